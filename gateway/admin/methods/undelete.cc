@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/admin/users.h"
+#include "client/object/history.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/buckets.h"
@@ -66,7 +67,14 @@ class Undeleter {
     } else {
       RETURN_IF_ERROR(RestoreBucket(*target.deleted));
     }
-    ASSIGN_OR_RETURN(undo_, ReadUndoState(call_, bucket_));
+    history_name_ =
+        target.means_deleted && request_.dry_run() ? target.deleted->HistoryName() : bucket_.name;
+    // Also for a bucket that exists, in case its restoration was interrupted.
+    const auto& restored = target.means_deleted ? target.deleted : target.restored_from;
+    if (restored.has_value() && !request_.dry_run()) {
+      RETURN_IF_ERROR(s3::DeletedBuckets(call_.client, &call_.cancel).AttachEntries(*restored));
+    }
+    RETURN_IF_ERROR(ReadUndo());
     restorer_.emplace(call_, bucket_);
     RETURN_IF_ERROR(RestoreKeys(generation));
     if (!target.means_deleted && target.deleted.has_value() &&
@@ -106,6 +114,13 @@ class Undeleter {
     if (!owner_gone) return absl::OkStatus();
     return Warn(absl::StrCat("the bucket's owner '", deleted.bucket.owner,
                              "' has been removed, so it goes to the store's own account"));
+  }
+
+  absl::Status ReadUndo() {
+    ASSIGN_OR_RETURN(const auto history,
+                     client::History(call_.client, &call_.cancel).Get({history_name_}));
+    undo_ = UndoStateOf(bucket_, history[0]);
+    return absl::OkStatus();
   }
 
   uint64_t WindowStart() const {
@@ -236,7 +251,7 @@ class Undeleter {
   absl::Status WarnOfLimitedReach() {
     constexpr uint64_t kClockSkewMsMax = 2000;
     if (keys_.exact) return absl::OkStatus();
-    ASSIGN_OR_RETURN(undo_, ReadUndoState(call_, bucket_));
+    RETURN_IF_ERROR(ReadUndo());
     if (undo_.window_ms() == 0) {
       return bucket_.versioning.empty()
                  ? Warn("the bucket's undo window is 0, so it keeps no deleted objects")
@@ -272,6 +287,7 @@ class Undeleter {
   const Stream<api::UndeleteResponse> stream_;
   s3::Quotas quotas_;
   s3::Bucket bucket_;
+  std::string history_name_;  // of bucket_, for History::Get
   api::UndoState undo_;
   std::optional<KeyRestorer> restorer_;
   std::atomic<uint64_t> examined_ = 0;

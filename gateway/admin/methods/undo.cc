@@ -28,7 +28,7 @@ namespace {
 // The bucket that has a name, and the deleted ones, without the record that it was restored from.
 struct BucketsOfName {
   std::optional<s3::Bucket> current;
-  std::string current_id;  // that it had as a deleted bucket
+  std::optional<s3::DeletedBucket> restored_from;
   std::vector<s3::DeletedBucket> deleted;
 };
 
@@ -44,7 +44,7 @@ absl::StatusOr<BucketsOfName> FindBucketsOfName(Call& call, const std::string& n
   for (s3::DeletedBucket& deleted : all) {
     if (found.current.has_value() &&
         found.current->created_unix_ms == deleted.bucket.created_unix_ms) {
-      found.current_id = VersionIdText(deleted.bucket.generation);
+      found.restored_from = std::move(deleted);
     } else {
       found.deleted.push_back(std::move(deleted));
     }
@@ -177,7 +177,10 @@ absl::StatusOr<UndoTarget> FindUndoTarget(Call& call, const std::string& name,
   ASSIGN_OR_RETURN(BucketsOfName found, FindBucketsOfName(call, name));
   UndoTarget target;
   target.current = std::move(found.current);
-  target.means_deleted = id.empty() ? !target.current.has_value() : id != found.current_id;
+  target.restored_from = std::move(found.restored_from);
+  const bool names_restored = target.restored_from.has_value() &&
+                              id == VersionIdText(target.restored_from->bucket.generation);
+  target.means_deleted = id.empty() ? !target.current.has_value() : !names_restored;
   for (s3::DeletedBucket& deleted : found.deleted) {
     if (id.empty() || id == VersionIdText(deleted.bucket.generation)) {
       target.deleted = std::move(deleted);

@@ -26,6 +26,7 @@ struct UndoTarget {
   std::optional<s3::Bucket> current;
   std::optional<s3::DeletedBucket> deleted;
   bool means_deleted = false;
+  std::optional<s3::DeletedBucket> restored_from;  // of `current`
 
   const s3::Bucket& bucket() const { return means_deleted ? deleted->bucket : *current; }
 };

@@ -296,32 +296,32 @@ absl::Status Buckets::CheckHistorySupported() {
 
 absl::Status Buckets::Purge(const Bucket& deleted) {
   const std::string key = KeyOf(deleted.name);
+  // If somebody else has finished this purge meanwhile, uploads and deleted entries may be those of a new bucket.
+  const auto is_finished = [&]() -> absl::StatusOr<bool> {
+    const auto record = client_.Stat(key);
+    if (ReasonOf(record.status()) == v1::REASON_OBJECT_NOT_FOUND) return true;
+    RETURN_IF_ERROR(record.status());
+    return record->generation() != deleted.generation;
+  };
   while (true) {
     ASSIGN_OR_RETURN(const client::UploadPage page,
                      client_.uploads().List(deleted.name + "/", "", 0, kListPageMax));
     if (page.uploads.empty()) break;
-    // They belong to a new bucket if somebody else has finished this purge meanwhile.
-    const auto record = client_.Stat(key);
-    if (ReasonOf(record.status()) == v1::REASON_OBJECT_NOT_FOUND) return absl::OkStatus();
-    RETURN_IF_ERROR(record.status());
-    if (record->generation() != deleted.generation) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const bool finished, is_finished());
+    if (finished) return absl::OkStatus();
     for (const v1::UploadInfo& upload : page.uploads) {
       RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id()));
     }
   }
   ASSIGN_OR_RETURN(const bool kept, DeletedBuckets(client_).Keep(deleted, key));
-  if (HasShardRules(deleted)) {
-    v1::SetBucketRulesRequest rest;
-    rest.set_bucket(deleted.name);
-    rest.set_revision(deleted.generation);
-    // Its entries keep their window until DeletedBuckets removes it with the next revision. This one is above
-    // any of the open bucket, whose record has been stored twice since.
-    if (const UndoWindow window = UndoWindowOf(deleted).value_or(UndoWindow());
-        kept && window.has_value()) {
-      rest.mutable_rules()->mutable_undo()->set_window_ms(*window);
-      rest.set_revision(deleted.generation - 1);
-    }
-    RETURN_IF_ERROR(client::Versions(client_).SetRules(rest));
+  if (kept || HasShardRules(deleted)) {
+    ASSIGN_OR_RETURN(const bool finished, is_finished());
+    if (finished) return absl::OkStatus();
+    // This also detaches its deleted entries from the name.
+    v1::SetBucketRulesRequest none;
+    none.set_bucket(deleted.name);
+    none.set_revision(deleted.generation);
+    RETURN_IF_ERROR(client::Versions(client_).SetRules(none));
   }
   const absl::Status status =
       client_.Delete(key, {.if_generation_match = deleted.generation}).status();

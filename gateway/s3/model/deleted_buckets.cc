@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -25,9 +26,9 @@
 namespace ballast::s3 {
 namespace {
 
-constexpr size_t kDeletedOfOneNameMax = 8;
+constexpr size_t kDeletedOfOneOwnerMax = 8;
 constexpr size_t kPeriodsMax = 32;
-constexpr uint64_t kDeletedRecordBytesMax = (kDeletedOfOneNameMax + 1) << 20;
+constexpr uint64_t kDeletedRecordBytesMax = (kDeletedOfOneOwnerMax + 1) << 20;
 constexpr int kKeepTriesMax = 100;
 
 std::string DeletedBucketsPrefix() { return absl::StrCat(kReservedPrefix, "s3/deleted_buckets/"); }
@@ -54,17 +55,34 @@ DeletedBucket EndPeriod(Bucket bucket, uint64_t unix_ms) {
   return {.bucket = std::move(bucket)};
 }
 
-bool HasOwnWindow(const Bucket& bucket) {
-  return UndoWindowOf(bucket).value_or(UndoWindow()).has_value();
+std::string EncodeDeleted(const std::vector<DeletedBucket>& buckets) {
+  std::string text;
+  for (const DeletedBucket& deleted : buckets) {
+    absl::StrAppend(&text, text.empty() ? "[" : ",", R"({"generation":)", deleted.bucket.generation,
+                    R"(,"bucket":)", EncodeBucket(deleted.bucket), "}");
+  }
+  return text + "]";
 }
 
-// `window_ms` is what the shards have for the name, which a later bucket may have changed.
-uint64_t ExpiryOf(const DeletedBucket& deleted, uint64_t window_ms) {
-  const UndoWindow own = UndoWindowOf(deleted.bucket).value_or(UndoWindow());
-  return deleted.deleted_unix_ms() + std::min(window_ms, own.value_or(window_ms));
+// Drops the oldest buckets of the newest one's owner until the record fits, so that nobody displaces those of
+// another. False if that takes the newest one too.
+bool FitRecord(std::vector<DeletedBucket>& buckets) {
+  const std::string owner = buckets.front().bucket.owner;
+  const auto is_own = [&](const DeletedBucket& one) { return one.bucket.owner == owner; };
+  auto count = static_cast<size_t>(std::count_if(buckets.begin(), buckets.end(), is_own));
+  for (; count > kDeletedOfOneOwnerMax || EncodeDeleted(buckets).size() > kDeletedRecordBytesMax;
+       --count) {
+    if (count == 1) return false;
+    buckets.erase(std::prev(std::find_if(buckets.rbegin(), buckets.rend(), is_own).base()));
+  }
+  return true;
 }
 
 }  // namespace
+
+std::string DeletedBucket::HistoryName() const {
+  return absl::StrCat(bucket.name, "/", bucket.generation);
+}
 
 absl::StatusOr<DeletedBuckets::Record> DeletedBuckets::Load(const std::string& name) {
   std::string text;
@@ -95,12 +113,7 @@ absl::Status DeletedBuckets::Store(const std::string& name, const Record& record
   const std::string key = DeletedBucketsPrefix() + name;
   if (record.buckets.empty())
     return client_.Delete(key, {.if_generation_match = record.generation}).status();
-  std::string text;
-  for (const DeletedBucket& deleted : record.buckets) {
-    absl::StrAppend(&text, text.empty() ? "[" : ",", R"({"generation":)", deleted.bucket.generation,
-                    R"(,"bucket":)", EncodeBucket(deleted.bucket), "}");
-  }
-  text += "]";
+  const std::string text = EncodeDeleted(record.buckets);
   client::PutOptions put;
   put.if_generation_match = record.generation;
   put.cancel = cancel_;
@@ -124,7 +137,11 @@ absl::StatusOr<bool> DeletedBuckets::Keep(const Bucket& deleted, const std::stri
       return earlier.bucket.created_unix_ms == deleted.created_unix_ms;
     });
     record.buckets.insert(record.buckets.begin(), EndPeriod(deleted, *now_unix_ms));
-    if (record.buckets.size() > kDeletedOfOneNameMax) record.buckets.pop_back();
+    if (!FitRecord(record.buckets)) {
+      LogWarning("s3.deleted_bucket_not_kept",
+                 {{"bucket", deleted.name}, {"why", "too many deleted buckets have this name"}});
+      return false;
+    }
     const absl::Status stored = Store(deleted.name, record);
     const v1::Reason reason = ReasonOf(stored);
     if (reason == v1::REASON_GENERATION_MISMATCH) continue;
@@ -149,20 +166,40 @@ absl::Status DeletedBuckets::BeginPeriod(Bucket& fresh) {
     from_unix_ms = std::max(from_unix_ms, earlier.deleted_unix_ms() + 1);
   }
   periods.push_back(from_unix_ms);
-  if (fresh.undo.empty() && !record.buckets.empty() &&
-      HasOwnWindow(record.buckets.front().bucket)) {
-    fresh.undo = EncodeUndoWindow(UndoWindow());
-  }
   return absl::OkStatus();
+}
+
+absl::Status DeletedBuckets::AttachEntries(const DeletedBucket& restored) {
+  v1::SetBucketRulesRequest request;
+  request.set_bucket(restored.bucket.name);
+  request.set_revision(restored.bucket.generation);
+  request.mutable_rules()->mutable_undo();
+  return client::Versions(client_, cancel_).SetRules(request);
+}
+
+absl::StatusOr<std::vector<v1::GetHistoryResponse::Bucket>> DeletedBuckets::ReadExpiry(
+    Record& record, uint64_t now_unix_ms) {
+  std::vector<std::string> names;
+  names.reserve(record.buckets.size());
+  for (const DeletedBucket& deleted : record.buckets) names.push_back(deleted.HistoryName());
+  ASSIGN_OR_RETURN(auto histories, client::History(client_, cancel_).Get(names));
+  for (size_t i = 0; i < names.size(); ++i) {
+    DeletedBucket& deleted = record.buckets[i];
+    const UndoWindow own = UndoWindowOf(deleted.bucket).value_or(UndoWindow());
+    deleted.expires_unix_ms = deleted.deleted_unix_ms() + own.value_or(histories[i].window_ms());
+    // The entries' window runs on the lock clock, which stops with the store and ignores a wrong wall clock.
+    if (histories[i].deleted_entries() > 0) {
+      deleted.expires_unix_ms =
+          std::max({deleted.expires_unix_ms, now_unix_ms + 1, deleted.deleted_unix_ms() + 1});
+    }
+  }
+  return histories;
 }
 
 absl::StatusOr<std::vector<DeletedBucket>> DeletedBuckets::Find(const std::string& name,
                                                                 uint64_t now_unix_ms) {
   ASSIGN_OR_RETURN(Record record, Load(name));
-  if (record.buckets.empty()) return record.buckets;
-  ASSIGN_OR_RETURN(const auto history, client::History(client_, cancel_).Get({name}));
-  for (DeletedBucket& deleted : record.buckets)
-    deleted.expires_unix_ms = ExpiryOf(deleted, history[0].window_ms());
+  RETURN_IF_ERROR(ReadExpiry(record, now_unix_ms).status());
   std::erase_if(record.buckets, [&](const DeletedBucket& deleted) {
     return deleted.expires_unix_ms <= std::max(now_unix_ms, deleted.deleted_unix_ms());
   });
@@ -200,24 +237,17 @@ absl::Status DeletedBuckets::SweepName(const std::string& name, uint64_t now_uni
   ASSIGN_OR_RETURN(Record record, Load(name));
   if (record.generation == 0) return absl::OkStatus();
   if (record.buckets.empty()) return Store(name, record);
-  ASSIGN_OR_RETURN(const auto history, client::History(client_, cancel_).Get({name}));
-  const Bucket newest = record.buckets.front().bucket;
-  // The masters must agree, in case this machine's clock is ahead.
-  const size_t expired = std::erase_if(record.buckets, [&](const DeletedBucket& deleted) {
-    return ExpiryOf(deleted, history[0].window_ms()) <= now_unix_ms &&
-           deleted.deleted_unix_ms() <= history[0].complete_from_unix_ms();
-  });
-  if (expired == 0) return absl::OkStatus();
-  const bool newest_stays =
-      !record.buckets.empty() && record.buckets.front().bucket.generation == newest.generation;
-  if (!newest_stays && HasOwnWindow(newest)) {
-    // Above the revision that Buckets left on the shards, and below any of a later bucket.
-    v1::SetBucketRulesRequest none;
-    none.set_bucket(name);
-    none.set_revision(newest.generation);
-    RETURN_IF_ERROR(client::Versions(client_, cancel_).SetRules(none));
+  ASSIGN_OR_RETURN(const auto histories, ReadExpiry(record, now_unix_ms));
+  Record rest{.buckets = {}, .generation = record.generation};
+  for (size_t i = 0; i < histories.size(); ++i) {
+    DeletedBucket& deleted = record.buckets[i];
+    // The masters must agree, in case this machine's clock is ahead.
+    if (deleted.expires_unix_ms > now_unix_ms ||
+        deleted.deleted_unix_ms() > histories[i].complete_from_unix_ms()) {
+      rest.buckets.push_back(std::move(deleted));
+    }
   }
-  return Store(name, record);
+  return rest.buckets.size() == histories.size() ? absl::OkStatus() : Store(name, rest);
 }
 
 }  // namespace ballast::s3

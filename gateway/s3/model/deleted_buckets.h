@@ -10,6 +10,7 @@
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
 #include "gateway/s3/model/buckets.h"
+#include "protos/history.pb.h"
 
 namespace ballast::s3 {
 
@@ -19,10 +20,12 @@ struct DeletedBucket {
   uint64_t expires_unix_ms = 0;
 
   uint64_t deleted_unix_ms() const { return bucket.periods_unix_ms.back(); }
+  // For History::Get.
+  std::string HistoryName() const;
 };
 
 // The records of deleted buckets, kept for their undo window: one object below kReservedPrefix for each name,
-// with the last few buckets that had it. A bucket that was restored stays among them, and is recognized by its
+// with the last few buckets of each owner that had it. A bucket that was restored stays among them, and is recognized by its
 // creation time.
 //
 // Thread-safe and cheap to construct; the client and `cancel` outlive it. Failure: the client's.
@@ -34,15 +37,16 @@ class DeletedBuckets {
   // Records a bucket whose own record, at `record_key`, says that it is deleted. It can be repeated. Returns
   // whether the bucket is kept, which it is not below feature level 9 or in a full store.
   absl::StatusOr<bool> Keep(const Bucket& deleted, const std::string& record_key);
-  // Begins the period of a bucket that is about to be created or restored, after all earlier ones of its name,
-  // and gives it a window of its own if the shards still have theirs.
+  // Begins the period of a bucket that is about to be created or restored, after all earlier ones of its name.
   absl::Status BeginPeriod(Bucket& fresh);
+  // Lets the window of a bucket that has been restored apply to its earlier entries again. It can be repeated.
+  absl::Status AttachEntries(const DeletedBucket& restored);
 
-  // Those whose window has not ended, newest first. NOT_SUPPORTED_YET.
+  // Those whose window has not ended or that still have entries, newest first. NOT_SUPPORTED_YET.
   absl::StatusOr<std::vector<DeletedBucket>> Find(const std::string& name, uint64_t now_unix_ms);
   absl::StatusOr<std::vector<std::string>> ListNames();
 
-  // Removes the records whose window has ended. Returns the first failure.
+  // Removes the records that Find no longer returns. Returns the first failure.
   absl::Status Sweep(uint64_t now_unix_ms);
 
  private:
@@ -55,6 +59,9 @@ class DeletedBuckets {
   absl::StatusOr<Record> Load(const std::string& name);
   // GENERATION_MISMATCH.
   absl::Status Store(const std::string& name, const Record& record);
+  // Sets the times of expiry. A bucket that still has entries expires after `now_unix_ms`.
+  absl::StatusOr<std::vector<v1::GetHistoryResponse::Bucket>> ReadExpiry(Record& record,
+                                                                         uint64_t now_unix_ms);
   absl::Status SweepName(const std::string& name, uint64_t now_unix_ms);
 
   client::Client& client_;

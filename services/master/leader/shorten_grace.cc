@@ -2,6 +2,7 @@
 #include "services/master/leader/shorten_grace.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -14,6 +15,8 @@ namespace {
 // Entries that the commands of one round may look at, and how many commands it has.
 constexpr size_t kEntriesPerRound = DoomedList::kDueByMax;
 constexpr size_t kCommandsPerRound = 256;
+// Choosing so many takes some milliseconds.
+constexpr size_t kOldestEntriesMax = 50'000;
 
 struct Shortening {
   struct Part {
@@ -25,6 +28,7 @@ struct Shortening {
   std::vector<Part> parts;
   absl::AnyInvocable<void(absl::Status)> done;
   bool keeps_windows = false;
+  uint64_t due_until_ms = 0;
 };
 
 void NextRound(const std::shared_ptr<Shortening>& work) {
@@ -39,6 +43,7 @@ void NextRound(const std::shared_ptr<Shortening>& work) {
     command.set_shard(part.shard.value());
     command.mutable_shorten_grace()->set_grace_ms(work->grace_ms);
     command.mutable_shorten_grace()->set_keeps_windows(work->keeps_windows);
+    command.mutable_shorten_grace()->set_due_until_ms(work->due_until_ms);
     const size_t taken = std::min(part.entries, left);
     left -= taken;
     part.entries -= taken;
@@ -76,6 +81,36 @@ void ShortenGrace(const MasterMachine& machine, Proposer& proposer, uint64_t gra
     }
   });
   NextRound(work);
+}
+
+bool EndOldestGraces(const MasterMachine& machine, Proposer& proposer, uint64_t bytes,
+                     absl::AnyInvocable<void(absl::Status)> done) {
+  struct Cursor {
+    const Shard* shard;
+    DoomedList::Entries::const_iterator entry;
+  };
+  std::multimap<uint64_t, Cursor> next;  // of each shard, by due time
+  const auto add = [&](Cursor cursor) {
+    if (cursor.entry == cursor.shard->doomed().entries().end()) return;
+    next.emplace(cursor.entry->second.due_ms, cursor);
+  };
+  machine.ForEachShard([&](const Shard& shard) {
+    if (shard.serving()) add({&shard, shard.doomed().entries().begin()});
+  });
+  auto work = std::make_shared<Shortening>(Shortening{proposer, 0, {}, std::move(done)});
+  std::map<ShardId, size_t> counts;
+  uint64_t freed = 0;
+  for (size_t i = 0; i < kOldestEntriesMax && freed < bytes && !next.empty(); ++i) {
+    Cursor cursor = next.extract(next.begin()).mapped();
+    work->due_until_ms = std::max<uint64_t>(cursor.entry->second.due_ms, 1);
+    freed += DoomedList::DiskBytes(cursor.entry->second);
+    ++counts[cursor.shard->id()];
+    ++cursor.entry;
+    add(cursor);
+  }
+  for (const auto& [shard, count] : counts) work->parts.push_back({shard, count});
+  NextRound(work);
+  return next.empty();
 }
 
 }  // namespace ballast::master

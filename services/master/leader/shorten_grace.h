@@ -17,4 +17,9 @@ namespace ballast::master {
 void ShortenGrace(const MasterMachine& machine, Proposer& proposer, uint64_t grace_ms,
                   absl::AnyInvocable<void(absl::Status)> done, bool keeps_windows = false);
 
+// The same with a grace period of 0, but only for the entries that are due first, as many as free `bytes` on disks.
+// Returns whether those are all.
+bool EndOldestGraces(const MasterMachine& machine, Proposer& proposer, uint64_t bytes,
+                     absl::AnyInvocable<void(absl::Status)> done);
+
 }  // namespace ballast::master

@@ -2,6 +2,8 @@
 #include "services/master/leader/space_reclaimer.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "common/base/byte_units.h"
@@ -15,19 +17,63 @@ namespace {
 constexpr absl::Duration kShortageBackoff = absl::Hours(1);
 // No write asks for more at once.
 constexpr uint64_t kNearlyFullBytes = GiB(16);
+// A step takes this part of what deleted objects occupy, so that the next writes fit too.
+constexpr uint64_t kStepDivisor = 8;
+// From a step to the deletion of its first replicas.
+constexpr absl::Duration kRemovalDelay = absl::Seconds(2);
+// A writer waits for 30 seconds (client/object/space_wait.h), which must be enough to free everything after this.
+constexpr absl::Duration kStepsTimeMax = absl::Seconds(12);
+// A writer that waits asks more often than this.
+constexpr absl::Duration kWaiterPause = absl::Seconds(5);
+
+uint64_t BytesToFree(absl::Span<const PlacementCandidate> candidates, const ChunksToPlace& write) {
+  return write.chunk_bytes * write.chunk_count *
+         candidates.size();  // what is freed spreads over all servers
+}
 
 }  // namespace
 
-void SpaceReclaimer::Reclaim() {
-  if (logging_) return;
-  const MasterMachine::Doomed doomed = leader_.machine().SumDoomed();
-  if (doomed.handles == 0) return;
-  if (!InProgress()) LogInfo("master.reclaiming_space", {{"bytes", doomed.disk_bytes}});
+void SpaceReclaimer::Reclaim(uint64_t bytes) {
+  const SteadyTime now = leader_.Now();
+  if (!last_waiter_.has_value() || now - *last_waiter_ >= kWaiterPause) waiting_since_ = now;
+  last_waiter_ = now;
+  Step(waiting_since_, bytes);
+}
+
+bool SpaceReclaimer::Step(SteadyTime since, uint64_t bytes) {
+  if (logging_) return false;
+  const MasterMachine& machine = leader_.machine();
+  const MasterMachine::Doomed doomed = machine.SumDoomed();
+  if (doomed.handles == 0) return false;
+  const SteadyTime now = leader_.Now();
+  const absl::Duration step_time = kRemovalDelay + ReportDelay();
+  bool takes_all = machine.SumDeletedRecordBytes() == 0 || step_time > kStepsTimeMax ||
+                   now - since >= kStepsTimeMax;
+  if (!takes_all && InProgress() && last_step_.has_value() && now - *last_step_ < step_time) {
+    return false;
+  }
+  if (!takes_all) bytes = std::max({bytes, doomed.disk_bytes / kStepDivisor, uint64_t{1}});
+  if (!InProgress()) {
+    LogInfo("master.reclaiming_space",
+            {{"bytes", takes_all ? doomed.disk_bytes : std::min(bytes, doomed.disk_bytes)}});
+  }
   logging_ = true;
-  ShortenGrace(leader_.machine(), leader_.proposer(), 0, life_.Guard([this](const absl::Status&) {
+  last_step_ = now;
+  auto done = life_.Guard([this](const absl::Status&) {
     logging_ = false;  // after a failure the writer's next attempt starts again
     last_progress_ = leader_.Now();
-  }));
+  });
+  if (takes_all) {
+    ShortenGrace(machine, leader_.proposer(), 0, std::move(done));
+  } else {
+    takes_all = EndOldestGraces(machine, leader_.proposer(), bytes, std::move(done));
+  }
+  return takes_all && logging_;
+}
+
+// A chunk server takes up to one interval to measure its file system and another to report it.
+absl::Duration SpaceReclaimer::ReportDelay() const {
+  return leader_.fleet.liveness.limits().interval * 2;
 }
 
 uint64_t SpaceReclaimer::FreeBytes(const PlacementCandidate& candidate) const {
@@ -48,15 +94,16 @@ void SpaceReclaimer::OnRequest() {
 
 void SpaceReclaimer::OnRepairBlocked() {
   const SteadyTime now = leader_.Now();
-  if ((repair_checked_.has_value() && now - *repair_checked_ < absl::Seconds(1)) ||
-      (repair_reclaimed_.has_value() && now - *repair_reclaimed_ < kShortageBackoff)) {
-    return;
-  }
+  if (repair_checked_.has_value() && now - *repair_checked_ < absl::Seconds(1)) return;
   repair_checked_ = now;
+  if (repair_shortage_.has_value() && now - repair_shortage_->since >= kShortageBackoff) {
+    repair_shortage_.reset();
+  }
+  if (repair_shortage_.has_value() && repair_shortage_->took_all) return;
   const MasterMachine::Doomed doomed = leader_.machine().SumDoomed();
   if (doomed.last_due_ms <= doomed.last_grace_due_ms) return;
-  repair_reclaimed_ = now;
-  Reclaim();
+  if (!repair_shortage_.has_value()) repair_shortage_ = Shortage{.since = now};
+  repair_shortage_->took_all = Step(repair_shortage_->since, 0);
 }
 
 void SpaceReclaimer::OnPlacement(absl::Span<const PlacementCandidate> candidates,
@@ -68,19 +115,20 @@ void SpaceReclaimer::OnPlacement(absl::Span<const PlacementCandidate> candidates
     return static_cast<size_t>(with_space) >= need.servers;
   };
   const SteadyTime now = leader_.Now();
-  if (shortage_.has_value() && !fits(*shortage_) && now - shortage_->since < kShortageBackoff)
-    return;
-  shortage_.reset();
-  const Shortage need{std::min<size_t>(write.wanted_replicas, candidates.size()), write.chunk_bytes,
-                      now};
+  if (shortage_.has_value() && (fits(*shortage_) || now - shortage_->since >= kShortageBackoff)) {
+    shortage_.reset();
+  }
+  if (shortage_.has_value() && shortage_->took_all) return;
+  Shortage need{std::min<size_t>(write.wanted_replicas, candidates.size()), write.chunk_bytes,
+                shortage_.has_value() ? shortage_->since : now};
   if (fits(need)) return;
-  Reclaim();
+  need.took_all = Step(need.since, BytesToFree(candidates, write));
   if (logging_) shortage_ = need;
 }
 
 void SpaceReclaimer::OnRefusal(absl::Span<const PlacementCandidate> candidates,
                                const ChunksToPlace& write) {
-  Reclaim();
+  Reclaim(BytesToFree(candidates, write));
   uint64_t replicas = 0;  // that would fit without promises
   for (const PlacementCandidate& candidate : candidates) {
     const ServerReport& report = *leader_.fleet.FindReport(candidate.server);
@@ -98,10 +146,8 @@ void SpaceReclaimer::OnProgress() {
 }
 
 bool SpaceReclaimer::InProgress() const {
-  // A chunk server takes up to one interval to measure its file system and another to report it.
-  const absl::Duration report_delay = leader_.fleet.liveness.limits().interval * 2;
   const auto recent = [&](const std::optional<SteadyTime>& time) {
-    return time.has_value() && leader_.Now() - *time < report_delay;
+    return time.has_value() && leader_.Now() - *time < ReportDelay();
   };
   return logging_ || recent(last_progress_) || recent(blocked_by_promises_);
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "common/base/steady_time.h"
 #include "common/env/later.h"
@@ -17,20 +18,23 @@ class Leader;
 // Ends the grace period of deleted objects when writes need their space, and knows whether space
 // is still being freed. Expiry and garbage collection do the deleting.
 //
+// While deleted objects can be restored, it takes those that are due first, in steps. A shortage that
+// lasts takes all of them, early enough for the writers that wait.
+//
 // Concurrency: everything on the executor.
 class SpaceReclaimer {
  public:
   explicit SpaceReclaimer(Leader& leader) : leader_(leader) {}
 
-  // Starts if there are deleted objects.
-  void Reclaim();
+  // For a writer that waits and retries. Starts if there are deleted objects, and takes at least `bytes` of them.
+  void Reclaim(uint64_t bytes = 0);
   // A writer has asked for it, perhaps because of another group. Entries that can be restored give way only if some
   // server is nearly full.
   void OnRequest();
-  // A repair lacks space. Starts, at most once an hour, if undo windows hold chunks beyond the grace period.
+  // A repair lacks space. Starts if undo windows hold chunks beyond the grace period, but not within an hour after it took all.
   void OnRepairBlocked();
-  // Starts if lack of space would cost this write a replica. Further placements then start nothing
-  // until such a write would fit, or for an hour: a disk may be full of data that is not deleted.
+  // Starts if lack of space would cost this write a replica. Once that has taken all, further placements start
+  // nothing until such a write would fit, or for an hour: a disk may be full of data that is not deleted.
   void OnPlacement(absl::Span<const PlacementCandidate> candidates, const ChunksToPlace& write);
   // A write was refused. If only space promised to earlier placements was in its way, it is worth
   // retrying: a promise ends with the next report, or expires if its chunk is never written.
@@ -43,14 +47,18 @@ class SpaceReclaimer {
   bool InProgress() const;
 
  private:
-  // A placement that started a reclaim and would still not fit.
+  // A placement that started a reclaim and would still not fit, or a repair.
   struct Shortage {
     size_t servers = 0;
     uint64_t chunk_bytes = 0;
     SteadyTime since;
+    bool took_all = false;
   };
 
+  // One step for a shortage that began at `since`. Returns whether it has started and takes all.
+  bool Step(SteadyTime since, uint64_t bytes);
   uint64_t FreeBytes(const PlacementCandidate& candidate) const;
+  absl::Duration ReportDelay() const;
 
   Leader& leader_;
   bool logging_ = false;  // ShortenGrace is running
@@ -58,7 +66,10 @@ class SpaceReclaimer {
   std::optional<SteadyTime> blocked_by_promises_;
   std::optional<Shortage> shortage_;
   std::optional<SteadyTime> repair_checked_;
-  std::optional<SteadyTime> repair_reclaimed_;
+  std::optional<Shortage> repair_shortage_;
+  std::optional<SteadyTime> last_step_;
+  std::optional<SteadyTime> last_waiter_;  // when a writer last asked
+  SteadyTime waiting_since_;               // and since when they have, without a pause
   Lifetime life_;
 };
 

@@ -3,11 +3,13 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/types/buckets.h"
@@ -25,13 +27,27 @@ std::string RecordPosition(absl::string_view key, Generation generation) {
   return absl::StrCat(DeletedEntries::kRecordPrefix, VersionPosition(key, generation));
 }
 
-std::string AgePrefix(absl::string_view bucket) {
-  return absl::StrCat(DeletedEntries::kAgePrefix, bucket, "/");
+std::string AgePrefix(absl::string_view state_id) {
+  return absl::StrCat(DeletedEntries::kAgePrefix, state_id, "/");
 }
 
-std::string AgePosition(absl::string_view key, uint64_t clock_ms, Generation generation) {
-  return absl::StrCat(AgePrefix(BucketOfKey(key)), OrderedBytes(clock_ms),
-                      OrderedBytes(generation.value()));
+std::string AgePosition(absl::string_view key, const mlog::DeletedRecord& record,
+                        Generation generation) {
+  return absl::StrCat(AgePrefix(DeletedEntries::StateId(BucketOfKey(key), record.period())),
+                      OrderedBytes(record.removed_clock_ms()), OrderedBytes(generation.value()));
+}
+
+template <typename States, typename Visit>
+void ForEachPeriod(States& states, absl::string_view bucket, Visit visit) {
+  for (auto it = states.lower_bound(bucket); it != states.end() && it->second.bucket() == bucket;
+       ++it) {
+    visit(it->second);
+  }
+}
+
+void AssignWindow(mlog::UndoState& state, std::optional<uint64_t> window_ms) {
+  state.clear_window_ms();
+  if (window_ms.has_value()) state.set_window_ms(*window_ms);
 }
 
 uint64_t WindowOf(const mlog::UndoState& state, uint64_t default_window_ms) {
@@ -48,52 +64,103 @@ bool HasEndedRecords(const mlog::UndoState& state) {
 
 }  // namespace
 
+UndoOwner UndoOwner::Parse(absl::string_view text) {
+  const size_t slash = text.find('/');
+  uint64_t revision = 0;
+  if (slash == absl::string_view::npos || !absl::SimpleAtoi(text.substr(slash + 1), &revision) ||
+      revision == 0) {
+    return {text};
+  }
+  return {text.substr(0, slash), revision};
+}
+
+std::string DeletedEntries::StateId(absl::string_view bucket, uint64_t period) {
+  return period == 0 ? std::string(bucket)
+                     : absl::StrCat(bucket, absl::string_view("\0", 1), period);
+}
+
 absl::StatusOr<ObjectRecord> DeletedEntries::EntryOf(absl::string_view key,
                                                      const mlog::DeletedRecord& record) {
   return ObjectCodec().Decode(key, /*in_history=*/false,
                               /*is_listing=*/record.restored_generation() != 0, record.object());
 }
 
-const mlog::UndoState* DeletedEntries::FindState(absl::string_view bucket) const {
-  const auto it = states_.find(bucket);
-  return it == states_.end() ? nullptr : &it->second;
+std::vector<const mlog::UndoState*> DeletedEntries::StatesOf(UndoOwner owner) const {
+  std::vector<const mlog::UndoState*> found;
+  ForEachPeriod(states_, owner.bucket, [&](const mlog::UndoState& state) {
+    if (state.deleted_revision() == owner.deleted_revision) found.push_back(&state);
+  });
+  return found;
+}
+
+bool DeletedEntries::HasRecords(absl::string_view bucket) const {
+  uint64_t records = 0;
+  ForEachPeriod(states_, bucket, [&](const mlog::UndoState& state) { records += state.records(); });
+  return records > 0;
 }
 
 std::optional<mlog::DeletedRecord> DeletedEntries::Find(const AuxiliaryTable& table,
                                                         absl::string_view key,
                                                         Generation generation) const {
-  if (BucketOfKey(key).empty() || FindState(BucketOfKey(key)) == nullptr) return std::nullopt;
+  if (!HasRecords(BucketOfKey(key))) return std::nullopt;
   return table.Find<mlog::DeletedRecord>(RecordPosition(key, generation));
 }
 
 mlog::UndoState* DeletedEntries::StateFor(absl::string_view bucket, RemovalTime time,
                                           std::optional<uint64_t> window_ms) {
-  auto it = states_.find(bucket);
-  if (it == states_.end()) {
+  mlog::UndoState* state = nullptr;
+  uint64_t next_period = 0;
+  ForEachPeriod(states_, bucket, [&](mlog::UndoState& one) {
+    next_period = std::max(next_period, one.period() + 1);
+    if (one.deleted_revision() == 0 && (state == nullptr || one.period() > state->period()))
+      state = &one;
+  });
+  if (state == nullptr) {
     if (!window_ms.has_value() && states_.size() >= kDefaultBucketsMax) {
       NoteLost(states_[""], time.unix_ms);
       return nullptr;
     }
-    it = states_.emplace(bucket, mlog::UndoState()).first;
-    it->second.set_bucket(it->first);
+    state = &states_[StateId(bucket, next_period)];
+    state->set_bucket(std::string(bucket));
+    state->set_period(next_period);
   }
-  mlog::UndoState& state = it->second;
-  if (state.records() == 0 || time.clock_ms < state.oldest_clock_ms()) {
-    state.set_oldest_clock_ms(time.clock_ms);
+  if (state->records() == 0 || time.clock_ms < state->oldest_clock_ms()) {
+    state->set_oldest_clock_ms(time.clock_ms);
   }
-  SetWindow(bucket, window_ms);
-  return &state;
+  AssignWindow(*state, window_ms);
+  return state;
+}
+
+mlog::UndoState& DeletedEntries::StateOf(absl::string_view key, const mlog::DeletedRecord& record) {
+  return states_.at(StateId(BucketOfKey(key), record.period()));
 }
 
 void DeletedEntries::SetWindow(absl::string_view bucket, std::optional<uint64_t> window_ms) {
-  const auto it = states_.find(bucket);
-  if (it == states_.end()) return;
-  it->second.clear_window_ms();
-  if (window_ms.has_value()) it->second.set_window_ms(*window_ms);
+  ForEachPeriod(states_, bucket, [&](mlog::UndoState& state) {
+    if (state.deleted_revision() == 0) AssignWindow(state, window_ms);
+  });
+}
+
+void DeletedEntries::Detach(absl::string_view bucket, uint64_t revision) {
+  bool is_late = false;
+  ForEachPeriod(states_, bucket, [&](const mlog::UndoState& state) {
+    is_late |= state.deleted_revision() >= revision;
+  });
+  if (is_late) return;
+  ForEachPeriod(states_, bucket, [&](mlog::UndoState& state) {
+    if (state.deleted_revision() == 0) state.set_deleted_revision(revision);
+  });
+}
+
+void DeletedEntries::Attach(UndoOwner deleted, std::optional<uint64_t> window_ms) {
+  ForEachPeriod(states_, deleted.bucket, [&](mlog::UndoState& state) {
+    if (state.deleted_revision() == deleted.deleted_revision) state.clear_deleted_revision();
+  });
+  SetWindow(deleted.bucket, window_ms);
 }
 
 void DeletedEntries::Count(absl::string_view key, const mlog::DeletedRecord& record, int change) {
-  mlog::UndoState& state = states_.find(BucketOfKey(key))->second;
+  mlog::UndoState& state = StateOf(key, record);
   const auto object = AuxiliaryTable::Parse<mlog::Object>(record.object());
   const uint64_t stored = 2 * key.size() + record.object().size();
   state.set_records(state.records() + change);
@@ -106,7 +173,8 @@ void DeletedEntries::Count(absl::string_view key, const mlog::DeletedRecord& rec
 
 bool DeletedEntries::Add(AuxiliaryTable& table, const ObjectRecord& entry, uint32_t cause,
                          RemovalTime time, std::optional<uint64_t> window_ms) {
-  if (StateFor(BucketOfKey(entry.key()), time, window_ms) == nullptr) return false;
+  const mlog::UndoState* const state = StateFor(BucketOfKey(entry.key()), time, window_ms);
+  if (state == nullptr) return false;
   mlog::Object object;
   ExportObject(entry, object);
   object.clear_key();
@@ -116,9 +184,10 @@ bool DeletedEntries::Add(AuxiliaryTable& table, const ObjectRecord& entry, uint3
   record.set_removed_unix_ms(time.unix_ms);
   record.set_removed_clock_ms(time.clock_ms);
   record.set_cause(cause);
+  record.set_period(state->period());
   Count(entry.key(), record, 1);
   table.Insert(RecordPosition(entry.key(), entry.generation()), record.SerializeAsString());
-  table.Insert(AgePosition(entry.key(), time.clock_ms, entry.generation()), entry.key());
+  table.Insert(AgePosition(entry.key(), record, entry.generation()), entry.key());
   return true;
 }
 
@@ -148,8 +217,8 @@ void DeletedEntries::Drop(AuxiliaryTable& table, absl::string_view key, Generati
   if (!record.has_value()) return;
   Count(key, *record, -1);
   table.Erase(RecordPosition(key, generation));
-  table.Erase(AgePosition(key, record->removed_clock_ms(), generation));
-  mlog::UndoState& state = states_.find(BucketOfKey(key))->second;
+  table.Erase(AgePosition(key, *record, generation));
+  mlog::UndoState& state = StateOf(key, *record);
   NoteLost(state, record->removed_unix_ms());
   state.set_lost_clock_ms(std::max(state.lost_clock_ms(), record->removed_clock_ms()));
 }
@@ -157,10 +226,11 @@ void DeletedEntries::Drop(AuxiliaryTable& table, absl::string_view key, Generati
 uint64_t DeletedEntries::RemainingMs(const AuxiliaryTable& table, absl::string_view key,
                                      Generation generation, uint64_t clock_ms,
                                      uint64_t default_window_ms) const {
-  const mlog::UndoState* const state = FindState(BucketOfKey(key));
   const std::optional<mlog::DeletedRecord> record = Find(table, key, generation);
-  if (!record.has_value() || record->removed_clock_ms() < state->ended_clock_ms()) return 0;
-  const uint64_t end_ms = record->removed_clock_ms() + WindowOf(*state, default_window_ms);
+  if (!record.has_value()) return 0;
+  const mlog::UndoState& state = states_.at(StateId(BucketOfKey(key), record->period()));
+  if (record->removed_clock_ms() < state.ended_clock_ms()) return 0;
+  const uint64_t end_ms = record->removed_clock_ms() + WindowOf(state, default_window_ms);
   return end_ms - std::min(end_ms, clock_ms);
 }
 
@@ -216,8 +286,10 @@ void DeletedEntries::Expire(
 
 bool DeletedEntries::IsValidRecord(absl::string_view position, absl::string_view value) {
   if (absl::StartsWith(position, kAgePrefix)) {
-    return ValidateKey(value).ok() && absl::StartsWith(position, AgePrefix(BucketOfKey(value))) &&
-           position.size() == AgePrefix(BucketOfKey(value)).size() + kAgeSuffixBytes;
+    const size_t slash = position.find('/', 1);
+    const absl::string_view id = position.substr(0, slash).substr(kAgePrefix.size());
+    return slash != absl::string_view::npos && position.size() == slash + 1 + kAgeSuffixBytes &&
+           ValidateKey(value).ok() && id.substr(0, id.find('\0')) == BucketOfKey(value);
   }
   mlog::DeletedRecord record;
   if (!absl::ConsumePrefix(&position, kRecordPrefix) ||
@@ -230,12 +302,14 @@ bool DeletedEntries::IsValidRecord(absl::string_view position, absl::string_view
 }
 
 bool DeletedEntries::Import(const mlog::UndoState& state) {
-  if ((!states_.empty() && state.bucket() <= states_.rbegin()->first) ||
-      state.bucket().size() > kBucketNameBytesMax || state.window_ms() > kUndoWindowMsMax ||
-      state.restorable() > state.records() || (state.bucket().empty() && state.records() > 0)) {
+  std::string id = StateId(state.bucket(), state.period());
+  if ((!states_.empty() && id <= states_.rbegin()->first) ||
+      absl::StrContains(state.bucket(), '\0') || state.bucket().size() > kBucketNameBytesMax ||
+      state.window_ms() > kUndoWindowMsMax || state.restorable() > state.records() ||
+      (state.bucket().empty() && (state.records() > 0 || state.period() > 0))) {
     return false;
   }
-  states_.emplace(state.bucket(), state);
+  states_.emplace(std::move(id), state);
   stored_bytes_ += state.stored_bytes();
   return true;
 }

@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
@@ -23,13 +24,25 @@ struct RemovalTime {
   uint64_t clock_ms = 0;  // the shard's lock clock
 };
 
+// The bucket that has a name, or a deleted one that had it.
+struct UndoOwner {
+  absl::string_view bucket;
+  uint64_t deleted_revision = 0;  // that removed its rules; 0: it is not deleted
+
+  // "BUCKET" or "BUCKET/REVISION", as in GetHistoryRequest. Any other text counts as a bucket.
+  static UndoOwner Parse(absl::string_view text);
+};
+
 // The removed entries of one shard that can be restored (docs/internals/protocols/history.md). Their records are in
 // the shard's auxiliary table, which the methods take, and their chunks stay in the doomed list.
+//
+// Each record belongs to the state of one period of its bucket's name. The deletion of a bucket ends the period,
+// so that the window of a later bucket does not apply to it.
 //
 // Concurrency: none.
 class DeletedEntries {
  public:
-  using States = std::map<std::string, mlog::UndoState, std::less<>>;  // by bucket
+  using States = std::map<std::string, mlog::UndoState, std::less<>>;  // by StateId
 
   // Both are part of what the log means.
   static constexpr size_t kExpiredMax = 256;
@@ -38,15 +51,19 @@ class DeletedEntries {
 
   // Records are at this, followed by the entry's VersionPosition.
   static constexpr absl::string_view kRecordPrefix = "/d";
-  // And their order by age at this, followed by the bucket.
+  // And their order by age at this, followed by the StateId and a slash.
   static constexpr absl::string_view kAgePrefix = "/e";
+  // The bucket, followed by a zero byte and the period unless that is 0.
+  static std::string StateId(absl::string_view bucket, uint64_t period);
   // DATA_LOSS if it is malformed.
   static absl::StatusOr<ObjectRecord> EntryOf(absl::string_view key,
                                               const mlog::DeletedRecord& record);
 
   const States& states() const { return states_; }
-  // Null if the bucket has had no removal within its window.
-  const mlog::UndoState* FindState(absl::string_view bucket) const;
+  // None if the owner has had no removal within its window, and several if it is a restored bucket.
+  std::vector<const mlog::UndoState*> StatesOf(UndoOwner owner) const;
+  // Of any bucket that has had the name.
+  bool HasRecords(absl::string_view bucket) const;
   uint64_t stored_bytes() const { return stored_bytes_; }
 
   std::optional<mlog::DeletedRecord> Find(const AuxiliaryTable& table, absl::string_view key,
@@ -58,6 +75,10 @@ class DeletedEntries {
   // Notes a removal that has no record.
   void AddLost(absl::string_view bucket, RemovalTime time, std::optional<uint64_t> window_ms);
   void SetWindow(absl::string_view bucket, std::optional<uint64_t> window_ms);
+  // The entries of the bucket that has the name become those of a deleted one. It can be repeated.
+  void Detach(absl::string_view bucket, uint64_t revision);
+  // The reverse. They get the window of the bucket that has the name.
+  void Attach(UndoOwner deleted, std::optional<uint64_t> window_ms);
   // These two do nothing if there is no such record.
   void MarkRestored(AuxiliaryTable& table, absl::string_view key, Generation generation,
                     Generation restored);
@@ -79,9 +100,10 @@ class DeletedEntries {
   bool Import(const mlog::UndoState& state);
 
  private:
-  // Null if there are too many.
+  // The newest one of the bucket that has the name. Null if there are too many.
   mlog::UndoState* StateFor(absl::string_view bucket, RemovalTime time,
                             std::optional<uint64_t> window_ms);
+  mlog::UndoState& StateOf(absl::string_view key, const mlog::DeletedRecord& record);
   // `change` is 1 or -1.
   void Count(absl::string_view key, const mlog::DeletedRecord& record, int change);
 

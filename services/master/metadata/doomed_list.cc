@@ -48,7 +48,7 @@ const DoomedEntry* DoomedList::Find(absl::string_view key, Generation generation
   return entry.key == key ? &entry : nullptr;
 }
 
-void DoomedList::DueBy(uint64_t due_ms, bool keeps_windows) {
+void DoomedList::DueBy(uint64_t due_ms, bool keeps_windows, uint64_t until_ms) {
   const auto bound = std::make_pair(due_ms, kLastGeneration);
   for (size_t i = 0; i < kDueByMax; ++i) {
     auto next = entries_.upper_bound(bound);
@@ -56,7 +56,7 @@ void DoomedList::DueBy(uint64_t due_ms, bool keeps_windows) {
       const auto order = grace_order_.upper_bound(bound);
       next = order == grace_order_.end() ? entries_.end() : entries_.find(*order);
     }
-    if (next == entries_.end()) return;
+    if (next == entries_.end() || (until_ms != 0 && next->second.due_ms > until_ms)) return;
     const mlog::Doomed::Undo undo = next->second.undo;
     const bool ends = !keeps_windows && undo != mlog::Doomed::UNDO_UNSPECIFIED;
     Reschedule(next->second.generation, due_ms, ends ? mlog::Doomed::UNDO_ENDED : undo);

@@ -40,10 +40,17 @@ std::optional<uint64_t> DiskBytesOf(const DoomedEntry& entry, const ChunkTable& 
 // Concurrency: none.
 class DoomedList {
  public:
+  using Entries =
+      std::map<std::pair<uint64_t, Generation>, DoomedEntry>;  // by (due_ms, generation)
+
+  const Entries& entries() const { return entries_; }
   size_t size() const { return entries_.size(); }
   uint64_t handle_count() const { return handle_count_; }
   // What removing the entries will free on disks, about; less those whose removal has begun.
   uint64_t disk_bytes() const { return disk_bytes_; }
+  static uint64_t DiskBytes(const DoomedEntry& entry) {
+    return entry.removing ? 0 : entry.disk_bytes.value_or(entry.size_bytes * entry.wanted_replicas);
+  }
   // When the first and the last entry are due. Requires: size() > 0.
   uint64_t first_due_ms() const { return entries_.begin()->first.first; }
   uint64_t last_due_ms() const { return entries_.rbegin()->first.first; }
@@ -69,8 +76,8 @@ class DoomedList {
 
   // Entries that would be due later become due at `due_ms`: the first kDueByMax of them, so that it
   // takes less than a millisecond however many there are.
-  // Unless `keeps_windows`, nothing postpones them again.
-  void DueBy(uint64_t due_ms, bool keeps_windows = false);
+  // Unless `keeps_windows`, nothing postpones them again. Those that are due after `until_ms` stay, unless that is 0.
+  void DueBy(uint64_t due_ms, bool keeps_windows = false, uint64_t until_ms = 0);
   static constexpr size_t kDueByMax = 1000;
 
   // Takes up to `handles_max` handles off due entries, earliest due first: fn(uint64_t sequence).
@@ -117,11 +124,8 @@ class DoomedList {
 
  private:
   static mlog::Doomed ToProto(const DoomedEntry& entry);
-  static uint64_t DiskBytes(const DoomedEntry& entry) {
-    return entry.removing ? 0 : entry.disk_bytes.value_or(entry.size_bytes * entry.wanted_replicas);
-  }
 
-  std::map<std::pair<uint64_t, Generation>, DoomedEntry> entries_;  // by (due_ms, generation)
+  Entries entries_;
   absl::btree_map<Generation, uint64_t> due_of_;
   absl::btree_set<std::pair<uint64_t, Generation>> grace_order_;  // of those without UNDO_WINDOW
   uint64_t handle_count_ = 0;

@@ -65,15 +65,16 @@ absl::Status FillDeleted(absl::string_view position, absl::string_view value,
 void ReadHistory(const MasterMachine& machine, const v1::GetHistoryRequest& request,
                  uint64_t unix_ms, uint64_t default_window_ms, v1::GetHistoryResponse& response) {
   for (const std::string& bucket : request.buckets()) {
+    const UndoOwner owner = UndoOwner::Parse(bucket);
     v1::GetHistoryResponse::Bucket& sum = *response.add_buckets();
     sum.set_window_ms(default_window_ms);
     std::map<uint64_t, v1::GetHistoryResponse::SnapshotUsage> snapshots;
     machine.ForEachShard([&](const Shard& shard) {
       if (!shard.serving()) return;
-      sum.set_window_ms(shard.UndoWindowOf(bucket).value_or(sum.window_ms()));
+      sum.set_window_ms(shard.UndoWindowOf(owner).value_or(sum.window_ms()));
       sum.set_complete_from_unix_ms(std::max(
-          sum.complete_from_unix_ms(), shard.UndoCompleteFrom(bucket, unix_ms, default_window_ms)));
-      if (const mlog::UndoState* const state = shard.deleted().FindState(bucket)) {
+          sum.complete_from_unix_ms(), shard.UndoCompleteFrom(owner, unix_ms, default_window_ms)));
+      for (const mlog::UndoState* const state : shard.deleted().StatesOf(owner)) {
         sum.set_deleted_entries(sum.deleted_entries() + state->restorable());
         sum.set_deleted_bytes(sum.deleted_bytes() + state->bytes());
       }
@@ -95,8 +96,7 @@ absl::AnyInvocable<absl::Status()> PlanDeletedPage(const MasterMachine& machine,
                                                    v1::ListDeletedResponse& response) {
   Readers readers;
   machine.ForEachShard([&](const Shard& shard) {
-    const mlog::UndoState* const state = shard.deleted().FindState(BucketOfKey(request.prefix()));
-    if (!shard.serving() || state == nullptr || state->records() == 0) return;
+    if (!shard.serving() || !shard.deleted().HasRecords(BucketOfKey(request.prefix()))) return;
     readers.push_back(std::make_unique<AuxiliaryTable::Reader>(
         shard.auxiliary(), absl::StrCat(DeletedEntries::kRecordPrefix, request.prefix())));
   });

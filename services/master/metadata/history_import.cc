@@ -19,7 +19,12 @@ bool HistoryImport::ImportRecord(const mlog::AuxiliaryRecord& record, AuxiliaryT
   if (PendingKeys::IsValidRecord(position, record.value())) {
     ++counts_[position.substr(0, PendingKeys::kKindPrefixBytes)];
   } else if (DeletedEntries::IsValidRecord(position, record.value())) {
-    ++counts_[position.substr(0, position.find('/', 1))];
+    std::string prefix = position.substr(0, position.find('/', 1));
+    if (absl::StartsWith(position, DeletedEntries::kRecordPrefix)) {
+      prefix = DeletedEntries::StateId(
+          prefix, AuxiliaryTable::Parse<mlog::DeletedRecord>(record.value()).period());
+    }
+    ++counts_[prefix];
   } else {
     return false;
   }
@@ -58,9 +63,9 @@ bool HistoryImport::MatchesCounts(const DeletedEntries& deleted, const Targets& 
     const auto node = rest.extract(prefix);
     matches &= (node ? node.mapped() : 0) == count;
   };
-  for (const auto& [bucket, state] : deleted.states()) {
-    expect(absl::StrCat(DeletedEntries::kRecordPrefix, bucket), state.records());
-    expect(absl::StrCat(DeletedEntries::kAgePrefix, bucket), state.records());
+  for (const auto& [id, state] : deleted.states()) {
+    expect(absl::StrCat(DeletedEntries::kRecordPrefix, id), state.records());
+    expect(absl::StrCat(DeletedEntries::kAgePrefix, id), state.records());
   }
   const AuxiliaryTable none(nullptr);
   for (const auto& [id, state] : targets) {

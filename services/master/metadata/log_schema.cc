@@ -24,6 +24,7 @@ std::vector<GatedField> GatedFields() {
       {"Command.FollowDefaultReplicas.new_source", 5},
       {"Command.FollowDefaultReplicas.versions", 3},
       {"Command.SetReplication.replica_source", 1},
+      {"Command.ShortenGrace.due_until_ms", 9},
       {"Command.ShortenGrace.keeps_windows", 9},
       {"Command.acknowledge_events", 6},
       {"Command.acknowledge_pending", 9},

@@ -18,6 +18,7 @@
 #include "common/types/stripe.h"
 #include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/commands.h"
+#include "services/master/metadata/deleted_entries.h"
 #include "services/master/metadata/version_commands.h"
 
 namespace ballast::master {
@@ -261,7 +262,9 @@ absl::Status Check(const v1::RestoreDeletedRequest& request, uint32_t shard_coun
 absl::Status Check(const v1::GetHistoryRequest& request) {
   if (static_cast<size_t>(request.buckets_size()) > kUsageBucketsMax)
     return InvalidArgument("buckets: more than 100");
-  for (const std::string& bucket : request.buckets()) RETURN_IF_ERROR(CheckBucketName(bucket));
+  for (const std::string& bucket : request.buckets()) {
+    RETURN_IF_ERROR(CheckBucketName(UndoOwner::Parse(bucket).bucket));
+  }
   return absl::OkStatus();
 }
 

@@ -130,7 +130,8 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
       return {};
     case mlog::Command::kShortenGrace:
       doomed_.DueBy(SaturatingAdd(now_ms, command.shorten_grace().grace_ms()),
-                    command.shorten_grace().keeps_windows());
+                    command.shorten_grace().keeps_windows(),
+                    command.shorten_grace().due_until_ms());
       return {};
     case mlog::Command::kRestoreDeleted:
       return RestoreDeleted(command, now_ms);

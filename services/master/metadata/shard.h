@@ -142,10 +142,9 @@ class Shard {
   // Whether the target's rule selects the key.
   bool Selects(const mlog::TargetState& target, absl::string_view key) const;
   // Every entry of the bucket that was removed here after this time can be restored.
-  uint64_t UndoCompleteFrom(absl::string_view bucket, uint64_t unix_ms,
-                            uint64_t default_window_ms) const;
-  // The bucket's own undo window, also while a deleted bucket has entries here.
-  std::optional<uint64_t> UndoWindowOf(absl::string_view bucket) const;
+  uint64_t UndoCompleteFrom(UndoOwner owner, uint64_t unix_ms, uint64_t default_window_ms) const;
+  // The bucket's own undo window. That of a deleted bucket is known until it has ended.
+  std::optional<uint64_t> UndoWindowOf(UndoOwner owner) const;
   // Handles for conversions in progress: the end of each run, by its first sequence.
   const std::map<uint64_t, uint64_t>& reserved() const { return reserved_; }
   // How default_replicas of the registry with this version applies here.
@@ -263,6 +262,10 @@ class Shard {
   void RemoveDoomed(uint64_t handles_max, uint64_t now_ms);
   // Fills in the shard's own fields of `rules`, which are about to replace the bucket's.
   void AdoptUndoWindow(mlog::BucketRules& rules);
+  // Before `removal` takes the rules of a deleted bucket away.
+  void DetachDeleted(const mlog::BucketRules& removal);
+  // Gives a restored bucket its entries back, if `op` has an undo window and the revision of its deletion.
+  bool AttachDeleted(const mlog::BucketRules& op);
   // shard_snapshots.cc
   // Likewise.
   void AdoptSnapshots(mlog::BucketRules& rules) const;

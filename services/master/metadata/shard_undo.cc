@@ -142,21 +142,23 @@ void Shard::RemoveDoomed(uint64_t handles_max, uint64_t now_ms) {
   });
 }
 
-std::optional<uint64_t> Shard::UndoWindowOf(absl::string_view bucket) const {
-  const mlog::UndoState* const state = deleted_.FindState(bucket);
-  if (state != nullptr && state->has_window_ms()) return state->window_ms();
-  return OwnWindow(FindRules(bucket));
+std::optional<uint64_t> Shard::UndoWindowOf(UndoOwner owner) const {
+  for (const mlog::UndoState* const state : deleted_.StatesOf(owner)) {
+    if (state->has_window_ms()) return state->window_ms();
+  }
+  return owner.deleted_revision == 0 ? OwnWindow(FindRules(owner.bucket)) : std::nullopt;
 }
 
-uint64_t Shard::UndoCompleteFrom(absl::string_view bucket, uint64_t unix_ms,
+uint64_t Shard::UndoCompleteFrom(UndoOwner owner, uint64_t unix_ms,
                                  uint64_t default_window_ms) const {
-  const std::optional<uint64_t> own_ms = UndoWindowOf(bucket);
+  const std::optional<uint64_t> own_ms = UndoWindowOf(owner);
   uint64_t from = unix_ms - std::min(unix_ms, own_ms.value_or(default_window_ms));
-  if (const mlog::BucketRules* const rules = FindRules(bucket)) {
+  const mlog::BucketRules* const rules = FindRules(owner.bucket);
+  if (rules != nullptr && owner.deleted_revision == 0) {
     from = std::max(from, rules->undo().complete_from_unix_ms());
   }
-  for (const absl::string_view name : {bucket, own_ms.has_value() ? bucket : ""}) {
-    if (const mlog::UndoState* const state = deleted_.FindState(name)) {
+  for (const UndoOwner one : {owner, own_ms.has_value() ? owner : UndoOwner()}) {
+    for (const mlog::UndoState* const state : deleted_.StatesOf(one)) {
       from = std::max(from, state->lost_until_unix_ms());
     }
   }
@@ -166,9 +168,32 @@ uint64_t Shard::UndoCompleteFrom(absl::string_view bucket, uint64_t unix_ms,
 void Shard::AdoptUndoWindow(mlog::BucketRules& rules) {
   if (rules.has_undo()) {
     rules.mutable_undo()->set_complete_from_unix_ms(
-        UndoCompleteFrom(rules.bucket(), command_unix_ms_, command_->undo().default_window_ms()));
+        UndoCompleteFrom({rules.bucket()}, command_unix_ms_, command_->undo().default_window_ms()));
   }
   deleted_.SetWindow(rules.bucket(), OwnWindow(&rules));
+}
+
+void Shard::DetachDeleted(const mlog::BucketRules& removal) {
+  if (removal.revision() == 1) return;  // only asks whether rules are supported
+  // A state takes over the window and the reach from the rules, even if the bucket has no entry here.
+  if (const mlog::BucketRules* const rules = FindRules(removal.bucket());
+      rules != nullptr && rules->has_undo()) {
+    deleted_.AddLost(removal.bucket(), {rules->undo().complete_from_unix_ms(), lock_clock_ms_},
+                     OwnWindow(rules));
+  }
+  deleted_.Detach(removal.bucket(), removal.revision());
+}
+
+bool Shard::AttachDeleted(const mlog::BucketRules& op) {
+  const UndoOwner deleted{op.bucket(), op.revision()};
+  if (!op.has_undo() || deleted_.StatesOf(deleted).empty()) return false;
+  if (const auto rules = rules_.find(op.bucket());
+      rules != rules_.end() && rules->second.has_undo()) {
+    rules->second.mutable_undo()->set_complete_from_unix_ms(
+        UndoCompleteFrom(deleted, command_unix_ms_, command_->undo().default_window_ms()));
+  }
+  deleted_.Attach(deleted, OwnWindow(FindRules(op.bucket())));
+  return true;
 }
 
 }  // namespace ballast::master

@@ -59,6 +59,7 @@ const mlog::BucketRules* Shard::RulesOf(absl::string_view key) const {
 
 mlog::Result Shard::SetBucketRules(const mlog::BucketRules& op) {
   if (absl::Status status = CheckBucketRules(op); !status.ok()) return Refusal(status);
+  if (AttachDeleted(op)) return {};
   const auto known = rules_.find(op.bucket());
   if (known != rules_.end() && known->second.revision() >= op.revision()) return {};
   if (!RemovesRules(op) && known == rules_.end() && rules_.size() >= kVersionedBucketsMax) {
@@ -69,6 +70,7 @@ mlog::Result Shard::SetBucketRules(const mlog::BucketRules& op) {
   if (absl::Status status = CheckTargets(op); !status.ok()) return Refusal(status);
   AdoptTargets(op);
   if (RemovesRules(op)) {
+    DetachDeleted(op);
     rules_.erase(op.bucket());
     return {};
   }

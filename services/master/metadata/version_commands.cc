@@ -128,7 +128,10 @@ void FitVersionOptions(FeatureLevel level, mlog::Command& command) {
   }
   if (level < kHistoryLevel) {
     command.clear_undo();
-    if (command.has_shorten_grace()) command.mutable_shorten_grace()->clear_keeps_windows();
+    if (command.has_shorten_grace()) {
+      command.mutable_shorten_grace()->clear_keeps_windows();
+      command.mutable_shorten_grace()->clear_due_until_ms();
+    }
   }
   if (level < kEventsLevel) command.clear_event_origin();
   if (level >= kVersionsLevel) return;

@@ -7,9 +7,12 @@ import subprocess
 import unittest
 
 from cluster_case import CALL_SECONDS, poll_until
+from disk_case import DiskCase
 from endpoints_case import ENDPOINTS, error_code
+from store_case import BALLASTD
 from undo_case import SECONDS, UndoCase, time_text
 from versions_case import CHUNKED
+from wrong_clock import LIBRARIES, shifted
 
 MIB = 1 << 20
 
@@ -335,6 +338,33 @@ class UndeleteTest(UndoCase):
         self.undelete()
         self.assertEqual(self.keys(), ["first"])
 
+    def test_later_buckets_of_the_name_take_nothing_from_a_deleted_one(self):
+        self.addCleanup(self.ballast, "settings", "--grace", "1h")
+        self.ballast("user", "create", "earlier")
+        self.ballast("user", "assign", "earlier", self.bucket)
+        self.window("7d")
+        contents = {f"{number}": CHUNKED for number in range(8)}
+        self.write_all(contents)
+        self.delete(*contents)
+        for _ in range(10):  # more than are kept of one owner
+            self.s3.delete_bucket(Bucket=self.bucket)
+            self.s3.create_bucket(Bucket=self.bucket)
+        first = self.deleted_buckets()[-1]
+        self.assertEqual((first["owner"], len(self.deleted_buckets())), ("earlier", 9))
+        self.assertEqual(self.window()["deleted_objects"], 0)
+        self.write_all(contents)
+        self.delete(*contents)
+        self.ballast("settings", "--grace", "1ms")
+        self.window("0")
+        poll_until(lambda: not self.deleted(), SECONDS, "the erasure of the new bucket's objects")
+        self.assertEqual(self.deleted_buckets(), [first])
+        self.s3.delete_bucket(Bucket=self.bucket)
+
+        self.assertNotIn("no longer be kept", self.ballast("undelete", self.bucket, "--bucket-id", first["id"]))
+        self.assertTrue(self.contents() == contents)
+        self.window("0")  # its window applies to its earlier entries again
+        poll_until(lambda: not self.deleted(), SECONDS, "the erasure of the restored bucket's entries")
+
     def test_a_later_user_of_the_same_name_does_not_gain_a_bucket(self):
         self.ballast("user", "create", "reused")
         self.ballast("user", "assign", "reused", self.bucket)
@@ -379,6 +409,26 @@ class FullDiskTest(UndoCase):
         self.assertTrue(self.contents() == {"small": b"kept", "k": data})
         self.ballast("rewind", self.bucket, "--to", time_text(state["complete_from_unix_ms"]))
         self.assertEqual(len(self.read()), 4 * MIB)
+
+
+@unittest.skipUnless(LIBRARIES, "needs libfaketime")
+class DowntimeTest(DiskCase):
+
+    def test_a_deleted_bucket_lasts_as_long_as_its_objects(self):
+        self.create(["disk"])
+        for bucket in "photos", "vacant":
+            self.client.create_bucket(Bucket=bucket)
+        self.client.put_object(Bucket="photos", Key="k", Body=CHUNKED)
+        self.client.delete_object(Bucket="photos", Key="k")
+        for bucket in "photos", "vacant":
+            self.client.delete_bucket(Bucket=bucket)
+        self.stop()
+        later = shifted("+2h")
+        self.start(BALLASTD, "disk", "--lifecycle-interval", "200ms", **later)
+        poll_until(lambda: "vacant" not in self.call("ballast", "ls", ".ballast/s3/deleted_buckets/"), SECONDS,
+                   "the sweep")
+        self.assertIn("1 restored", self.call("ballast", "undelete", "photos", **later))
+        self.assertIn("photos/k", self.call("ballast", "ls", "photos/"))
 
 
 if __name__ == "__main__":

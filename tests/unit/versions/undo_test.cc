@@ -36,6 +36,16 @@ class UndoTest : public UndoFixture {
     command.mutable_set_bucket_rules()->mutable_undo()->set_window_ms(window_ms);
     ASSERT_THAT(Log(command), Succeeded());
   }
+  // These two as an endpoint does it. Returns the name for Summary.
+  std::string DeleteBucket() {
+    EXPECT_THAT(Apply(RulesCommand(mlog::VERSIONING_UNSPECIFIED)), Succeeded());
+    return absl::StrCat("b/", revision);
+  }
+  void AttachEntries(const std::string& deleted) {
+    mlog::Command command = Rules();
+    command.mutable_set_bucket_rules()->set_revision(UndoOwner::Parse(deleted).deleted_revision);
+    EXPECT_THAT(Log(command), Succeeded());
+  }
   void Expire(uint64_t grace_ms = kGraceMs) {
     mlog::Command command;
     command.mutable_undo()->set_default_window_ms(grace_ms);
@@ -121,6 +131,67 @@ TEST_F(UndoTest, TheEntriesOfADeletedBucketKeepItsWindow) {
   EXPECT_THAT(Restore("b/k", generation), Succeeded());
 }
 
+TEST_F(UndoTest, BucketsOfOneNameEachKeepTheirWindow) {
+  ++revision;
+  KeepChunks("b/default");
+  Drop("b/default");
+  const std::string first = DeleteBucket();
+  SetWindow(10 * kGraceMs);
+  const uint64_t generation = KeepChunks("b/k");
+  Drop("b/k");
+  const std::string second = DeleteBucket();
+  SetWindow(0);
+  KeepChunks("b/k");
+  Drop("b/k");
+  Expire();
+  Reload();
+  EXPECT_EQ(Summary(first).deleted_entries(), 1u);
+  EXPECT_EQ(Summary(second).deleted_entries(), 1u);
+  EXPECT_EQ(Summary(second).window_ms(), 10 * kGraceMs);
+  EXPECT_EQ(Summary().deleted_entries(), 0u);
+  EXPECT_EQ(shard().chunks().chunk_count(), 4u);
+
+  SetWindow(100 * kGraceMs);
+  Pass(9 * kGraceMs);
+  Expire();
+  EXPECT_EQ(Summary(first).deleted_entries(), 0u) << "a later bucket does not extend it either";
+  EXPECT_THAT(Restore("b/k", generation), Succeeded());
+  Pass(kGraceMs);
+  Expire();
+  EXPECT_EQ(shard().auxiliary().records().size(), 0u);
+}
+
+TEST_F(UndoTest, ARestoredBucketGetsItsEntriesAndItsReachBack) {
+  SetWindow(10 * kGraceMs);
+  const uint64_t reach = Summary().complete_from_unix_ms();
+  KeepChunks("b/k");
+  Drop("b/k");
+  const std::string deleted = DeleteBucket();
+  Pass(5 * kGraceMs);
+  Expire();
+  SetWindow(10 * kGraceMs);
+  for (int i = 0; i < 2; ++i) AttachEntries(deleted);
+  EXPECT_EQ(Summary().complete_from_unix_ms(), reach);
+  EXPECT_EQ(Summary().window_ms(), 10 * kGraceMs);
+  EXPECT_EQ(Summary().deleted_entries(), 1u);
+  EXPECT_EQ(Summary(deleted).deleted_entries(), 0u);
+  SetWindow(0);
+  Expire();
+  EXPECT_EQ(shard().chunks().chunk_count(), 0u);
+}
+
+TEST_F(UndoTest, AProbeOrALateRemovalOfRulesDetachesNothing) {
+  const mlog::Command probe = RulesCommand(mlog::VERSIONING_UNSPECIFIED);
+  const mlog::Command removal = RulesCommand(mlog::VERSIONING_UNSPECIFIED);
+  for (const mlog::Command& command : {probe, removal}) {
+    Keep("b/k");
+    Drop("b/k");
+    ASSERT_THAT(Apply(command), Succeeded());
+    EXPECT_EQ(Summary().deleted_entries(), 1u);
+    ASSERT_THAT(Apply(removal), Succeeded());
+  }
+}
+
 TEST_F(UndoTest, TooManyBucketsLoseEntriesAndSaySo) {
   for (size_t i = 0; i <= DeletedEntries::kDefaultBucketsMax; ++i) {
     Keep(absl::StrCat(i, "/k"));
@@ -153,6 +224,7 @@ TEST_F(UndoTest, NothingOfItIsLoggedBelowItsFeatureLevel) {
   mlog::Command& put = *entry.add_commands() = StoreCommand("abc");
   put.mutable_undo();
   entry.add_commands()->mutable_shorten_grace()->set_keeps_windows(true);
+  entry.add_commands()->mutable_shorten_grace()->set_due_until_ms(1);
   EXPECT_EQ(*LogSchema().RequiredLevel(entry.SerializeAsString()), kHistoryLevel);
   for (mlog::Command& command : *entry.mutable_commands())
     FitVersionOptions(kHistoryLevel - 1, command);

@@ -2,7 +2,9 @@
 #include "services/master/leader/expiry_loop.h"
 
 #include <optional>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "gtest/gtest.h"
 #include "services/master/leader/shorten_grace.h"
@@ -200,6 +202,25 @@ TEST_F(ExpiryLoopTest, GraceEndsForMoreThanOneCommandTakes) {
   ASSERT_TRUE(scheduler_.RunUntilTrue([&] { return done.has_value(); }, absl::Seconds(1)));
   EXPECT_TRUE(done->ok());
   EXPECT_LE(machine_.SumDoomed().last_due_ms, proposer_.NowMs());
+}
+
+TEST_F(ExpiryLoopTest, TheOldestGracePeriodsOfAllShardsEndFirst) {
+  std::vector<std::string> keys;  // of two shards in turn
+  for (int n = 0; keys.size() < 6; ++n) {
+    const std::string key = "k" + std::to_string(n);
+    if (machine_.ShardOf(key).value() != keys.size() % 2) continue;
+    for (int i = 0; i < 2; ++i) PutChunk(key, 3600'000);
+    keys.push_back(key);
+    scheduler_.RunFor(absl::Seconds(1));
+  }
+  EXPECT_FALSE(EndOldestGraces(machine_, proposer_, 25, [](const absl::Status&) {}));
+  scheduler_.RunFor(absl::Seconds(3));
+  std::set<std::string> left;
+  machine_.ForEachShard([&](const Shard& shard) {
+    for (const auto& [order, entry] : shard.doomed().entries()) left.insert(entry.key);
+  });
+  EXPECT_EQ(left, std::set<std::string>(keys.begin() + 3, keys.end()));
+  EXPECT_TRUE(EndOldestGraces(machine_, proposer_, 30, [](const absl::Status&) {}));
 }
 
 }  // namespace

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <string>
+#include <vector>
 #include "tests/unit/master/redundancy/object_world.h"
 
 namespace ballast::master {
@@ -18,23 +20,29 @@ class SpaceReclaimerTest : public ObjectWorld {
     return chunk;
   }
 
-  // Into an undo window of a day.
-  ChunkHandle PutAndKeepDeleted() {
-    std::string key = "b/";
-    while (machine_.ShardOf(key += "k") != ShardId(0)) {
+  // `count` objects, a second apart.
+  std::vector<ChunkHandle> KeepDeleted(int count) {
+    std::vector<ChunkHandle> chunks;
+    for (int i = 0; i < count; ++i) {
+      chunks.push_back(PutAndKeepDeleted());
+      sim_.RunFor(absl::Seconds(1));
     }
-    Apply(Prepare(key, 1, kExplicit));
-    const ChunkHandle chunk = FirstChunk(key);
-    mlog::Command command;
-    command.mutable_delete_object()->set_key(key);
-    command.mutable_undo()->set_default_window_ms(86'400'000);
-    mlog::Command rules;
-    rules.mutable_set_bucket_rules()->set_bucket("b");
-    rules.mutable_set_bucket_rules()->set_revision(1);
-    rules.mutable_set_bucket_rules()->mutable_undo()->set_window_ms(86'400'000);
-    Apply(rules);
-    EXPECT_THAT(Apply(command), Succeeded());
-    return chunk;
+    return chunks;
+  }
+  // "x" for each chunk that is gone, "." for the others.
+  std::string Gone(const std::vector<ChunkHandle>& chunks) {
+    std::string text;
+    for (const ChunkHandle chunk : chunks) text += server(1).Holds(chunk) ? '.' : 'x';
+    return text;
+  }
+  // As a writer does that was refused. False if it would give up.
+  bool WaitForSpace(int seconds) {
+    for (int i = 0; i < 2 * seconds; ++i) {
+      leader().space.Reclaim();
+      if (!leader().space.InProgress()) return false;
+      sim_.RunFor(absl::Milliseconds(500));
+    }
+    return true;
   }
 
   void ReportFree(uint64_t bytes) {
@@ -144,6 +152,45 @@ TEST_F(SpaceReclaimerTest, AClientEndsAnUndoWindowOnlyIfADiskIsNearlyFull) {
     sim_.RunFor(absl::Seconds(5));
     EXPECT_EQ(server(1).Holds(deleted), !is_full);
   }
+}
+
+TEST_F(SpaceReclaimerTest, AShortWaitTakesOnlyTheOldestEighth) {
+  const std::vector<ChunkHandle> chunks = KeepDeleted(16);
+  EXPECT_TRUE(WaitForSpace(10));
+  sim_.RunFor(absl::Seconds(30));
+  EXPECT_EQ(Gone(chunks), "xx..............");
+  leader().space.Reclaim(5000);
+  sim_.RunFor(absl::Seconds(30));
+  EXPECT_EQ(Gone(chunks), "xxxxxxx.........") << "or what the write needs";
+}
+
+TEST_F(SpaceReclaimerTest, AWriterThatKeepsWaitingGetsEverythingInTime) {
+  const std::vector<ChunkHandle> chunks = KeepDeleted(16);
+  EXPECT_TRUE(WaitForSpace(20));
+  EXPECT_EQ(Gone(chunks), std::string(16, 'x'));
+}
+
+TEST_F(SpaceReclaimerTest, SlowHeartbeatsLeaveNoTimeForSteps) {
+  settings_.set_heartbeat_interval_ms(10'000);
+  SetRegistry();
+  const std::vector<ChunkHandle> chunks = KeepDeleted(4);
+  leader().space.Reclaim();
+  sim_.RunFor(absl::Seconds(30));
+  EXPECT_EQ(Gone(chunks), "xxxx");
+}
+
+TEST_F(SpaceReclaimerTest, AShortPlacementTakesEverythingOnlyIfAStepDidNotHelp) {
+  const std::vector<ChunkHandle> chunks = KeepDeleted(8);
+  PlaceWithOneFull(3);
+  sim_.RunFor(absl::Seconds(30));
+  EXPECT_EQ(Gone(chunks), "xxx.....");
+  Place(3, 1'000'000);
+  PlaceWithOneFull(3);
+  sim_.RunFor(absl::Seconds(30));
+  EXPECT_EQ(Gone(chunks), "xxxxxx..");
+  PlaceWithOneFull(3);
+  EXPECT_EQ(Gone(chunks), "xxxxxxxx");
+  EXPECT_FALSE(ShortPlacementReclaims());
 }
 
 class BlockedRepairTest : public SpaceReclaimerTest {
