@@ -15,6 +15,7 @@
 #include "gateway/replication/remote_link.h"
 #include "gateway/s3/model/key_ring_store.h"
 #include "gateway/transfer/verified_upload.h"
+#include "protos/replication.pb.h"
 
 namespace ballast::replication {
 
@@ -34,9 +35,8 @@ class KeyRequests final : public KeyStores {
     uint64_t piece_bytes;
   };
 
-  // `key` is with its bucket.
-  KeyRequests(const Context& context, const RemoteTraits& traits, const std::string& key)
-      : context_(context), traits_(traits), key_(key), name_(key.substr(key.find('/') + 1)) {}
+  KeyRequests(const Context& context, const RemoteTraits& traits, uint64_t target,
+              const v1::PendingKey& key);
 
   absl::StatusOr<std::vector<v1::ObjectInfo>> ListSource() override;
   absl::StatusOr<std::vector<RemoteEntry>> ListRemote() override;
@@ -48,8 +48,11 @@ class KeyRequests final : public KeyStores {
   absl::Status Delete(uint64_t unix_ms, const RemoteEntry& newest) override;
   absl::Status Remove(const std::string& version_id) override;
   absl::Status Update(const v1::ObjectInfo& version, const std::string& version_id) override;
+  absl::Status AbortUpload() override;
 
  private:
+  // As Upload::on_upload. Records the id with the pending key.
+  absl::Status OnUpload(const std::string& id);
   s3::importer::Headers ConditionOn(const RemoteEntry* newest) const;
   absl::StatusOr<s3::importer::Upload> PrepareUpload(const v1::ObjectInfo& version,
                                                      const ReplicaOrigin& origin,
@@ -65,8 +68,11 @@ class KeyRequests final : public KeyStores {
 
   const Context& context_;
   const RemoteTraits& traits_;
-  const std::string& key_;
+  const std::string& key_;  // with its bucket
   const std::string name_;
+  const uint64_t target_;
+  const uint32_t failures_;
+  std::string upload_id_;  // of an upload that may be incomplete
 };
 
 // Whether every key would fail like this, until an administrator acts: wrong credentials, no bucket, no space.

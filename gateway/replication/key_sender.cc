@@ -149,7 +149,7 @@ std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& 
   };
   const KeyRequests::Context context{context_.client, context_.ring, link_,
                                      cancel_,         admit,         context_.load.PieceBytes()};
-  KeyRequests requests(context, *traits, key.key());
+  KeyRequests requests(context, *traits, binding.target.id, key);
   KeyOutcome outcome =
       DeliverKey(key, RulesOfKey(key.key(), binding.target, link_.source_id(), *traits), requests);
   const absl::Status& error = outcome.error;

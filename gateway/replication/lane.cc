@@ -30,10 +30,7 @@ constexpr absl::Duration kPollMax = absl::Milliseconds(250);
 constexpr absl::Duration kLinger = absl::Seconds(5);
 constexpr absl::Duration kTurn = absl::Seconds(10);  // while other lanes wait to run
 constexpr absl::Duration kShortPause = absl::Seconds(1);
-// The masters keep a reservation for 20 s, but a new leader does not know it.
-constexpr absl::Duration kRenewal = absl::Seconds(1);
-constexpr absl::Duration kWritable = absl::Seconds(5);
-constexpr absl::Duration kReservationLost = absl::Seconds(15);
+constexpr absl::Duration kRefresh = absl::Seconds(1);  // of the rules
 
 client::CallControl BriefControl(client::Cancellation* cancel) {
   // A call that cannot be cancelled delays a shutdown.
@@ -75,17 +72,17 @@ void Lane::Run() {
     const SteadyTime now = RealClock().SteadyNow();
     const bool crowded = shared.load.is_crowded;
     const bool winds_down = sender_.Pause() > kShortPause || (crowded && now > begun + kTurn);
-    if (winds_down && keys_.empty()) break;
-    const size_t keys_before = keys_.size();
+    if (winds_down && reservation_.key_count() == 0) break;
+    const size_t keys_before = reservation_.key_count();
     const size_t limit = FetchLimit(!winds_down);
-    if ((limit != 0 || !renewed_.has_value() || now >= *renewed_ + kRenewal) && !Fetch(limit))
-      break;
-    if (keys_.empty() &&
+    if ((limit != 0 || reservation_.IsRenewalDue(now)) && !Fetch(limit)) break;
+    if (reservation_.key_count() == 0 &&
         (crowded || !fetched_keys_.has_value() || now > *fetched_keys_ + kLinger)) {
       break;
     }
     StartSenders();
-    poll = progressed || keys_.size() > keys_before ? kPollMin : std::min(poll * 2, kPollMax);
+    poll = progressed || reservation_.key_count() > keys_before ? kPollMin
+                                                                : std::min(poll * 2, kPollMax);
     const absl::MutexLock lock(&mu_);
     progressed_.WaitFor(mu_, poll, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
       return finished_.size() >= kBatchKeys || cancel_.cancelled();
@@ -101,7 +98,8 @@ size_t Lane::FetchLimit(bool may_begin_keys) {
   const size_t wanted = is_trial ? kTrialKeys : kQueuedSmallKeys;
   const absl::MutexLock lock(&mu_);
   const size_t queued = queues_[kSmall].tasks.size();
-  return queued > wanted * 3 / 4 ? 0 : std::min(wanted - queued, kKeysMax - keys_.size());
+  return queued > wanted * 3 / 4 ? 0
+                                 : std::min(wanted - queued, kKeysMax - reservation_.key_count());
 }
 
 bool Lane::Fetch(size_t limit) {
@@ -109,24 +107,23 @@ bool Lane::Fetch(size_t limit) {
   request.set_target(binding_->target.id);
   request.set_caller(context_.caller);
   request.set_limit(static_cast<uint32_t>(limit));
-  if (limit != 0) request.mutable_skip_keys()->Add(keys_.begin(), keys_.end());
+  reservation_.FillRequest(request);
   const SteadyTime asked = RealClock().SteadyNow();
   auto response = context_.sender.client.metadata().Ask<v1::FetchPendingKeysResponse>(
       client::Target(context_.group), request, BriefControl(&cancel_));
-  // After a longer gap, another endpoint may have had the keys.
-  if (renewed_.has_value() && RealClock().SteadyNow() > *renewed_ + kReservationLost) return false;
-  if (!response.ok()) return !keys_.empty();
-  if (!response->reserved()) return false;
-  renewed_ = asked;
-  if ((!response->keys().empty() || (!keys_.empty() && asked > refreshed_ + kRenewal)) &&
+  const SteadyTime now = RealClock().SteadyNow();
+  if (!response.ok()) return reservation_.key_count() != 0 && !reservation_.HasLapsed(now);
+  if (!reservation_.Renew(*response, asked, now)) return false;
+  if ((!response->keys().empty() ||
+       (reservation_.key_count() != 0 && asked > refreshed_ + kRefresh)) &&
       !RefreshBinding()) {
     return false;
   }
   const absl::MutexLock lock(&mu_);
-  writable_until_ = asked + kWritable;
+  writable_until_ = reservation_.writable_until();
   reserved_.NotifyAll();
   for (v1::PendingKey& key : *response->mutable_keys()) {
-    if (keys_.size() >= kKeysMax || !keys_.insert(key.key()).second) continue;
+    if (reservation_.key_count() >= kKeysMax || !reservation_.Add(key)) continue;
     fetched_keys_ = asked;
     const size_t queue = QueueOf(key);
     queues_[queue].tasks.push_back({std::move(key), binding_});
@@ -164,7 +161,7 @@ bool Lane::Acknowledge(client::Cancellation* cancel) {
     for (size_t bytes = 0; next < finished.size() && bytes < kBatchBytesMax &&
                            static_cast<size_t>(request.keys_size()) < kPendingKeysMax;
          ++next) {
-      keys_.erase(finished[next].key);
+      reservation_.Remove(finished[next].key);
       if (!finished[next].acknowledgement.has_value()) continue;
       bytes += finished[next].acknowledgement->ByteSizeLong();
       *request.add_keys() = *std::move(finished[next].acknowledgement);
@@ -234,6 +231,7 @@ void Lane::RunSender(size_t queue) {
     const absl::Duration pause = sender_.Pause();
     if (pause == absl::ZeroDuration() || (pause <= kShortPause && !cancel_.WaitFor(pause))) {
       finished.acknowledgement = sender_.Send(task.key, *task.binding);
+      if (cancel_.cancelled() && !finished.acknowledgement.has_value()) interrupted_ = true;
     }
     const absl::MutexLock lock(&mu_);
     finished_.push_back(std::move(finished));
@@ -253,7 +251,8 @@ void Lane::End() {
   Cancel();
   for (Sender& sender : senders_) sender.thread.join();
   Acknowledge(nullptr);
-  if (!renewed_.has_value()) return;
+  // The destination may yet execute an interrupted write, so the next endpoint has to wait.
+  if (!reservation_.granted() || interrupted_) return;
   v1::FetchPendingKeysRequest release;
   release.set_target(binding_->target.id);
   release.set_caller(context_.caller);

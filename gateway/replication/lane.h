@@ -9,7 +9,6 @@
 #include <list>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -22,6 +21,7 @@
 #include "common/base/steady_time.h"
 #include "common/env/steady_condition.h"
 #include "common/types/ids.h"
+#include "gateway/replication/core/reservation.h"
 #include "gateway/replication/key_sender.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/destinations.h"
@@ -91,9 +91,8 @@ class Lane {
 
   // Of the lane's own thread.
   std::shared_ptr<const Binding> binding_;
-  std::set<std::string> keys_;  // that were fetched and are not yet acknowledged
+  Reservation reservation_;  // with the keys that are not yet acknowledged
   std::list<Sender> senders_;
-  std::optional<SteadyTime> renewed_;
   SteadyTime refreshed_;
   std::optional<SteadyTime> fetched_keys_;
 
@@ -103,6 +102,7 @@ class Lane {
   std::array<Queue, 2> queues_ ABSL_GUARDED_BY(mu_);
   std::vector<Finished> finished_ ABSL_GUARDED_BY(mu_);
   SteadyTime writable_until_ ABSL_GUARDED_BY(mu_);
+  std::atomic<bool> interrupted_ = false;  // a request may still be in flight
 };
 
 }  // namespace ballast::replication

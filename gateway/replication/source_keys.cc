@@ -14,6 +14,21 @@
 #include "protos/replication.pb.h"
 
 namespace ballast::replication {
+namespace {
+
+absl::Status AcknowledgeKey(client::Client& client, uint64_t target,
+                            v1::AcknowledgePendingKeysRequest::Key key,
+                            client::Cancellation& cancel) {
+  ASSIGN_OR_RETURN(const ShardId shard, client.metadata().ShardOfKey(key.key()));
+  v1::AcknowledgePendingKeysRequest request;
+  request.set_target(target);
+  *request.add_keys() = std::move(key);
+  return client.metadata()
+      .Ask<v1::AcknowledgePendingKeysResponse>(client::Target(shard), request, {&cancel, {}})
+      .status();
+}
+
+}  // namespace
 
 absl::StatusOr<std::vector<v1::ObjectInfo>> SourceKeys::Next() {
   while (more_ && (listed_.empty() || listed_.front().key() == listed_.back().key())) {
@@ -36,20 +51,22 @@ absl::StatusOr<std::vector<v1::ObjectInfo>> SourceKeys::Next() {
 // The oldest first, because a worker may fetch the key between two calls.
 absl::Status ResendEntries(client::Client& client, uint64_t target, const std::string& key,
                            const std::vector<uint64_t>& generations, client::Cancellation& cancel) {
-  ASSIGN_OR_RETURN(const ShardId shard, client.metadata().ShardOfKey(key));
   for (size_t next = 0; next < generations.size();) {
-    v1::AcknowledgePendingKeysRequest request;
-    request.set_target(target);
-    v1::AcknowledgePendingKeysRequest::Key& one = *request.add_keys();
+    v1::AcknowledgePendingKeysRequest::Key one;
     one.set_key(key);
     const size_t end = std::min(next + kPendingEntriesMax, generations.size());
     for (; next < end; ++next) one.add_resend(generations[next]);
-    RETURN_IF_ERROR(
-        client.metadata()
-            .Ask<v1::AcknowledgePendingKeysResponse>(client::Target(shard), request, {&cancel, {}})
-            .status());
+    RETURN_IF_ERROR(AcknowledgeKey(client, target, std::move(one), cancel));
   }
   return absl::OkStatus();
+}
+
+absl::Status RecordUpload(client::Client& client, uint64_t target, const std::string& key,
+                          const std::string& upload, client::Cancellation& cancel) {
+  v1::AcknowledgePendingKeysRequest::Key one;
+  one.set_key(key);
+  one.set_begun_upload(upload);
+  return AcknowledgeKey(client, target, std::move(one), cancel);
 }
 
 }  // namespace ballast::replication

@@ -39,4 +39,8 @@ class SourceKeys {
 absl::Status ResendEntries(client::Client& client, uint64_t target, const std::string& key,
                            const std::vector<uint64_t>& generations, client::Cancellation& cancel);
 
+// Stores `upload` with the pending key, in the place of an earlier one.
+absl::Status RecordUpload(client::Client& client, uint64_t target, const std::string& key,
+                          const std::string& upload, client::Cancellation& cancel);
+
 }  // namespace ballast::replication

@@ -171,11 +171,16 @@ class UploadSender {
     // Without it, the requests below would replace and delete the object itself.
     if (id.empty()) return absl::UnavailableError("destination: it began no upload");
     StoreRequest abort = upload_.object.With("DELETE", {{"uploadId", id}});
-    absl::Status status = FillUpload(abort);
+    absl::Status status = Report(id);
+    if (status.ok()) status = FillUpload(abort);
     abort.is_cleanup = true;
     abort.silence_max = upload_.abort_max;
-    if (!status.ok()) destination_.Call(abort).IgnoreError();  // else it expires
+    if (status.ok() || destination_.Call(abort).ok()) Report("").IgnoreError();
     return status;
+  }
+
+  absl::Status Report(const std::string& id) const {
+    return upload_.on_upload == nullptr ? absl::OkStatus() : upload_.on_upload(id);
   }
 
   absl::Status FillUpload(const StoreRequest& upload) {
@@ -212,9 +217,14 @@ class UploadSender {
       complete.headers[HeaderOfChecksumKind(*upload_.checksum_kind)] = upload_.checksum;
       if (!upload_.to_ballast) complete.headers["x-amz-checksum-type"] = "FULL_OBJECT";
     }
-    RETURN_IF_ERROR(upload_.admit(0));
-    ASSIGN_OR_RETURN(const StoreReply reply, destination_.CallWithRetries(complete));
-    NoteWritten(reply, RootText(reply.body, "ETag"));
+    absl::StatusOr<StoreReply> reply;
+    uint32_t attempt = 0;
+    do {
+      RETURN_IF_ERROR(upload_.admit(0));
+      reply = destination_.Call(complete);
+    } while (absl::IsUnavailable(reply.status()) && destination_.AwaitRetry(attempt++));
+    RETURN_IF_ERROR(reply.status());
+    NoteWritten(*reply, RootText(reply->body, "ETag"));
     return uploaded_.etag.empty()
                ? absl::UnavailableError("destination: the upload was not completed")
                : absl::OkStatus();

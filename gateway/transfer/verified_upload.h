@@ -44,6 +44,9 @@ struct Upload {
       read = nullptr;
   // Called before these bytes are sent, and with 0 before the last request. Its error ends the upload.
   std::function<absl::Status(uint64_t bytes)> admit = nullptr;
+  // Called with the id of an upload in parts before its first part; its error ends the upload. Called with an empty id
+  // once that is completed or aborted. May be null.
+  std::function<absl::Status(const std::string& id)> on_upload = nullptr;
 };
 
 struct Uploaded {

@@ -14,6 +14,7 @@
 #include "services/master/leader/object_reads.h"
 #include "services/master/leader/propose_all.h"
 #include "services/master/master_service_calls.h"
+#include "services/master/metadata/as_of_reads.h"
 #include "services/master/metadata/requests.h"
 #include "services/master/reserved_access.h"
 
@@ -83,6 +84,21 @@ absl::Status MasterService::CheckLeading() const {
     return rpcs_.NotServing();
   }
   return NotLeaderError(rpcs_.LeaderAddress());
+}
+
+void MasterService::ScanBehindBarrier(UnaryAnswer answer, absl::AnyInvocable<Prefetch()> plan) {
+  auto then = [this, plan = std::move(plan)](UnaryAnswer behind) mutable {
+    if (const absl::Status leading = CheckLeading(); !leading.ok()) return behind.Finish(leading);
+    Prefetch work = plan();
+    if (!work) return behind.Finish(absl::OkStatus());
+    auto run = [this, work = std::move(work), behind = std::move(behind)]() mutable {
+      const absl::Status status = work();
+      status.ok() ? behind.Finish(status) : FailRead(std::move(behind), status);
+    };
+    if (!run_read_ || !HasStoredTables(machine_)) return run();
+    run_read_(std::move(run));
+  };
+  rpcs_.BehindBarrier(std::move(answer), std::move(then));
 }
 
 void MasterService::RunPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer,
@@ -230,13 +246,12 @@ grpc::ServerUnaryReactor* MasterService::ListObjects(Context* context,
   checked.Update(CheckMayRead(*context, request->prefix()));
   const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
   return AsLeader(context, checked, [this, request, response, hidden](UnaryAnswer answer) {
-    if (request->has_as_of()) {
-      return ScanBehindBarrier(std::move(answer),
-                               [=, this] { return PlanListAsOf(machine_, *request, *response); });
-    }
-    ListBehindBarrier(
-        std::move(answer), [=, this] { return PlanList(machine_, *request, *response, hidden); },
-        [=, this] { ReadList(machine_, *request, *response, hidden); });
+    ScanBehindBarrier(std::move(answer), [=, this] {
+      if (request->has_as_of()) return PlanListAsOf(machine_, *request, *response);
+      Prefetch work = run_read_ ? PlanList(machine_, *request, *response, hidden) : nullptr;
+      if (!work) ReadList(machine_, *request, *response, hidden);
+      return work;
+    });
   });
 }
 

@@ -186,10 +186,8 @@ class MasterService final : public v1::Master::CallbackService {
                            uint64_t version_id, Read read);
   template <typename Read>
   void ReadBehindBarrier(UnaryAnswer answer, Read read);
-  // Runs the work that plan() returns on a reader thread, or read() on the executor if it is null.
-  template <typename Plan, typename Read>
-  void ListBehindBarrier(UnaryAnswer answer, Plan plan, Read read);
-  // Runs the work that plan() returns behind a read barrier: on a reader thread if the records are in a database.
+  // Behind a read barrier, runs the Prefetch that plan() returns, unless it is null: on a reader thread if the records
+  // are in a database.
   void ScanBehindBarrier(UnaryAnswer answer, absl::AnyInvocable<Prefetch()> plan);
   // AsLeader for a call that requires feature level 9.
   template <typename Work>
@@ -233,8 +231,7 @@ class MasterService final : public v1::Master::CallbackService {
   const std::function<bool(const absl::Status&)> on_damage_;
   absl::Status damage_;  // the first that a request has met; on the executor
   const LogRpcs rpcs_;
-  EventReservations event_reservations_;   // on the executor
-  EventReservations target_reservations_;  // likewise
+  EventReservations event_reservations_;  // on the executor
 
   mutable absl::Mutex mu_;
   std::optional<v1::Settings> settings_ ABSL_GUARDED_BY(mu_);

@@ -57,22 +57,6 @@ grpc::ServerUnaryReactor* MasterService::ReadAsLeader(Context* context, const ab
   });
 }
 
-template <typename Plan, typename Read>
-void MasterService::ListBehindBarrier(UnaryAnswer answer, Plan plan, Read read) {
-  rpcs_.BehindBarrier(std::move(answer), [this, plan, read](UnaryAnswer behind) {
-    if (const absl::Status leading = CheckLeading(); !leading.ok()) return behind.Finish(leading);
-    auto work = run_read_ ? plan() : nullptr;
-    if (!work) {
-      read();
-      return behind.Finish(absl::OkStatus());
-    }
-    run_read_([this, work = std::move(work), behind = std::move(behind)]() mutable {
-      const absl::Status status = work();
-      status.ok() ? behind.Finish(status) : FailRead(std::move(behind), status);
-    });
-  });
-}
-
 template <typename Work>
 void MasterService::AfterPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer, Work work) {
   if (plan.empty() || !run_read_) {

@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdint>
-#include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "common/raft/level_rules.h"
 #include "common/types/error.h"
 #include "common/types/history.h"
 #include "services/master/leader/object_reads.h"
 #include "services/master/leader/propose_all.h"
 #include "services/master/master_service_calls.h"
-#include "services/master/metadata/as_of_reads.h"
 #include "services/master/metadata/history_calls.h"
 #include "services/master/metadata/replication_calls.h"
 #include "services/master/metadata/requests.h"
@@ -28,19 +25,6 @@ grpc::ServerUnaryReactor* MasterService::WithHistory(Context* context, const abs
     if (!level.ok()) return answer.Finish(level);
     work(std::move(answer));
   });
-}
-
-void MasterService::ScanBehindBarrier(UnaryAnswer answer, absl::AnyInvocable<Prefetch()> plan) {
-  rpcs_.BehindBarrier(std::move(answer),
-                      [this, plan = std::move(plan)](UnaryAnswer behind) mutable {
-                        if (const absl::Status leading = CheckLeading(); !leading.ok())
-                          return behind.Finish(leading);
-                        auto run = [this, work = plan(), behind = std::move(behind)]() mutable {
-                          const absl::Status status = work();
-                          status.ok() ? behind.Finish(status) : FailRead(std::move(behind), status);
-                        };
-                        run_read_&& HasStoredTables(machine_) ? run_read_(std::move(run)) : run();
-                      });
 }
 
 grpc::ServerUnaryReactor* MasterService::ListDeleted(Context* context,
@@ -98,22 +82,13 @@ grpc::ServerUnaryReactor* MasterService::GetReplicationBacklog(
   });
 }
 
-// Behind a barrier, because a deposed leader could return a deletion that a later write has cancelled.
+// Behind a barrier, because a deposed leader could return a deletion that a later write has cancelled, or
+// renew a reservation.
 grpc::ServerUnaryReactor* MasterService::FetchPendingKeys(
     Context* context, const v1::FetchPendingKeysRequest* request,
     v1::FetchPendingKeysResponse* response) {
   const auto read = [this, request, response] {
-    const std::string target = absl::StrCat(request->target());
-    if (request->releases()) {
-      target_reservations_.Release(target, request->caller());
-      return absl::OkStatus();
-    }
-    if (request->caller() != 0) {
-      response->set_reserved(
-          target_reservations_.Reserve(target, request->caller(), clock_.SteadyNow()));
-      if (!response->reserved()) return absl::OkStatus();
-    }
-    ReadPendingKeys(machine_, *request, ContextNow().wall_unix_ms, *response);
+    leader().reservations.Fetch(*request, clock_.SteadyNow(), ContextNow().wall_unix_ms, *response);
     return absl::OkStatus();
   };
   return WithHistory(context, Check(*request), [this, request, read](UnaryAnswer answer) {

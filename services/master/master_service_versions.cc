@@ -21,9 +21,11 @@ grpc::ServerUnaryReactor* MasterService::ListVersions(Context* context,
   checked.Update(CheckMayRead(*context, request->prefix()));
   const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
   const auto list = [this, request, response, hidden](UnaryAnswer loaded) {
-    ListBehindBarrier(
-        std::move(loaded), [=, this] { return PlanList(machine_, *request, *response, hidden); },
-        [=, this] { ReadVersions(machine_, *request, *response, hidden); });
+    ScanBehindBarrier(std::move(loaded), [=, this] {
+      Prefetch work = run_read_ ? PlanList(machine_, *request, *response, hidden) : nullptr;
+      if (!work) ReadVersions(machine_, *request, *response, hidden);
+      return work;
+    });
   };
   return AsLeader(context, checked, [this, request, list](UnaryAnswer answer) {
     std::vector<Prefetch> plan;

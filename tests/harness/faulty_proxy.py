@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An HTTP proxy on the loopback interface that lets a test change, delay or drop requests and responses."""
+"""A local HTTP proxy that lets a test change, delay or drop requests and responses."""
 
 import contextlib
 import http.client
@@ -38,12 +38,12 @@ class FaultyProxy(http.server.ThreadingHTTPServer):
 
     request_queue_size = 256
 
-    def __init__(self, case, url, tls=None):
-        super().__init__(("127.0.0.1", 0), Handler)
+    def __init__(self, case, url, tls=None, host="127.0.0.1"):
+        super().__init__((host, 0), Handler)
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.store = url.removeprefix("http://")
-        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
+        self.url = f"{'https' if tls else 'http'}://{host}:{self.server_port}"
         self.methods = set()
         self.fault = self.intercept = lambda exchange: None
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()

@@ -91,6 +91,9 @@ class KeyStores {
   virtual absl::Status Remove(const std::string& version_id) = 0;
   // Gives a replica the tags and the lock that the version has now.
   virtual absl::Status Update(const v1::ObjectInfo& version, const std::string& version_id) = 0;
+  // Aborts the multipart upload that this or an earlier attempt has left incomplete, if there is one. It fails only if
+  // that is worth another attempt.
+  virtual absl::Status AbortUpload() = 0;
 };
 
 }  // namespace ballast::replication

@@ -296,10 +296,10 @@ absl::Status TryComplete(Call& call, uint64_t id, const std::vector<NamedPart>& 
   ASSIGN_OR_RETURN(client::MetadataPairs metadata, MetadataOfParts(call, upload.info, parts));
   put.metadata = StoredMetadata(upload, metadata);
   ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
-  pin.ApplyTo(put);
   put.guard = GuardOfContent(call, IsEncrypted(upload.info));
   ASSIGN_OR_RETURN(put.new_version, KeptNewVersion(upload.info));
   AddEventOrigin(call, put.new_version);
+  pin.ApplyTo(put);
   std::vector<uint64_t> ids;
   for (const v1::PartInfo* part : parts) ids.push_back(part->part_id());
   const auto stored = call.client.uploads().Complete(call.key(), id, ids, put);

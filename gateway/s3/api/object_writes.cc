@@ -186,7 +186,7 @@ absl::StatusOr<Pin> CheckWriteConditions(Call& call) {
   const auto object = call.client.Stat(call.key());
   if (ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND &&
       !call.arguments.Has(param::kIfMatch)) {
-    return Pin{0, std::nullopt};
+    return Pin{0, std::nullopt, newest.newest};
   }
   RETURN_IF_ERROR(object.status());
   if (ComparesAttributes(call)) {
@@ -197,7 +197,7 @@ absl::StatusOr<Pin> CheckWriteConditions(Call& call) {
   // The ETag is fixed within a generation; the date is not.
   const bool by_date = call.arguments.Has(param::kIfUnmodifiedSince);
   return Pin{object->generation(),
-             by_date ? std::optional(object->modified_unix_ms()) : std::nullopt};
+             by_date ? std::optional(object->modified_unix_ms()) : std::nullopt, newest.newest};
 }
 
 absl::Status ExplainConflict(Call& call, const absl::Status& status) {

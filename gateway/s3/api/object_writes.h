@@ -72,11 +72,17 @@ client::WriteGuard GuardOf(Call& call);
 struct Pin {
   std::optional<uint64_t> generation;  // absent: no condition; 0: the object does not exist
   std::optional<uint64_t> modified_unix_ms;
+  // Without an object, this tells delete markers from each other and from no entry at all.
+  std::optional<v1::NewVersion> newest = std::nullopt;
 
+  // After the options have got their `new_version`.
   template <typename Options>
   void ApplyTo(Options& options) const {
     options.if_generation_match = generation;
     options.if_modified_unix_ms = modified_unix_ms;
+    if (!newest.has_value()) return;
+    if (!options.new_version.has_value()) options.new_version.emplace();
+    options.new_version->MergeFrom(*newest);
   }
 };
 // Whether the request has If-Match or one of its kin.

@@ -53,15 +53,20 @@ absl::StatusOr<Pin> CheckNewestEntry(Call& call) {
     return MakeError(kInvalidArgument,
                      absl::StrCat(kIfNewestHeader, " must be a version id or ", kNoEntry));
   }
-  const Pin absent{0, std::nullopt};
-  if (expected == kNoEntry && call.bucket.versioning.empty())
-    return absent;  // there are no markers
+  Pin pin{0, std::nullopt, v1::NewVersion()};
+  if (const std::optional<uint64_t> id = ParseVersionId(expected)) {
+    pin.newest->set_if_newest_id(*id);
+  } else {
+    pin.newest->set_if_no_entry(true);
+    if (call.bucket.versioning.empty()) return pin;  // there are no markers
+  }
   const auto object = client::Versions(call.client).Stat(call.key(), std::nullopt);
   if (ReasonOf(object.status()) != v1::REASON_OBJECT_NOT_FOUND) RETURN_IF_ERROR(object.status());
   const std::optional<uint64_t> newest =
       object.ok() ? object->version_id() : client::DeleteMarkerOf(object.status());
   if (newest != ParseVersionId(expected)) return ConditionFailed(kIfNewestHeader);
-  return object.ok() ? Pin{object->generation(), std::nullopt} : absent;
+  if (object.ok()) pin.generation = object->generation();
+  return pin;
 }
 
 void DescribeOrigin(Call& call, const v1::ObjectInfo& object) {

@@ -10,7 +10,7 @@
 
 namespace ballast::master {
 
-// Which endpoint delivers each target's events. It only avoids duplicates, so it is not logged.
+// Which endpoint delivers each target's events. It is not logged, so a new leader does not know it.
 //
 // Concurrency: none.
 class EventReservations {

@@ -72,6 +72,7 @@ Leader::Leader(const LeaderContext& context, RaftTerm term)
       space(*this),
       expiry(context_.executor, context_.machine, context_.proposer, ExpiryLoop::Options()),
       history(context_.executor, context_.clock, context_.machine, context_.proposer),
+      reservations(context_.machine, term, Now()),
       sender(*this, context_.image_piece_bytes),
       receiver(*this, context_.peers),
       tick_(context_.executor, [this] { Tick(); }) {
@@ -294,6 +295,7 @@ void Leader::OnShardReplaced(ShardId shard) {
   fleet.OnShardReplaced(shard);
   copies.trims.NoteShard(shard);
   conversions.OnShardReplaced(shard);
+  reservations.OnShardReplaced(shard, Now());
   receiver.StepSoon();
 }
 

@@ -33,6 +33,7 @@
 #include "services/master/leader/space_reclaimer.h"
 #include "services/master/leader/stripe_adoption.h"
 #include "services/master/leader/stripe_scrub.h"
+#include "services/master/leader/target_reservations.h"
 #include "services/master/maintenance/garbage_planner.h"
 #include "services/master/maintenance/location_planner.h"
 #include "services/master/metadata/machine_catalog.h"
@@ -146,6 +147,7 @@ class Leader final : public ChunkObserver {
   SpaceReclaimer space;
   ExpiryLoop expiry;
   HistoryLoop history;
+  TargetReservations reservations;
   ShardSender sender;
   ShardReceiver receiver;
   ChangeFeed change_feed;

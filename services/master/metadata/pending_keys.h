@@ -51,6 +51,7 @@ class PendingKeys {
     const int count = std::max({done.deliveries_size(), done.removals_size(), done.resend_size()});
     return static_cast<size_t>(count) <= kPendingEntriesMax &&
            done.error().size() <= kPendingErrorBytesMax &&
+           done.begun_upload().size() <= kRemoteVersionIdBytesMax &&
            std::all_of(done.deliveries().begin(), done.deliveries().end(),
                        [](const auto& delivery) {
                          return delivery.remote_version_id().size() <= kRemoteVersionIdBytesMax;

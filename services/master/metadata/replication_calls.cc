@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -44,11 +45,12 @@ const mlog::TargetState* FindServed(const Shard& shard, uint64_t target) {
 }
 
 // The shards whose queue has keys, oldest first.
-std::vector<const Shard*> ShardsWith(const MasterMachine& machine, uint64_t target, Queue queue) {
+std::vector<const Shard*> ShardsWith(const MasterMachine& machine, uint64_t target, Queue queue,
+                                     const std::set<ShardId>& withheld = {}) {
   std::vector<std::pair<uint64_t, const Shard*>> found;
   machine.ForEachShard([&](const Shard& shard) {
     const mlog::TargetState* const state = FindServed(shard, target);
-    if (state == nullptr) return;
+    if (state == nullptr || withheld.contains(shard.id())) return;
     const PendingKeys pending(shard.auxiliary(), *state);
     if (pending.CountOf(queue) > 0) found.emplace_back(pending.FirstOf(queue), &shard);
   });
@@ -90,6 +92,8 @@ void FillPendingKey(const Shard& shard, const mlog::TargetState& target, const s
   const PendingKeys pending(shard.auxiliary(), target);
   const mlog::PendingRecord record = pending.Find(key).value_or(mlog::PendingRecord());
   out.set_key(key);
+  out.set_shard(shard.id().value());
+  out.set_upload(record.upload());
   out.set_since_unix_ms(record.since_unix_ms());
   out.set_failures(record.failures());
   out.set_error(record.error());
@@ -116,15 +120,16 @@ void FillPendingKey(const Shard& shard, const mlog::TargetState& target, const s
 class Fetch {
  public:
   Fetch(const MasterMachine& machine, const v1::FetchPendingKeysRequest& request,
-        v1::FetchPendingKeysResponse& response)
+        const std::set<ShardId>& withheld, v1::FetchPendingKeysResponse& response)
       : machine_(machine),
+        withheld_(withheld),
         target_(request.target()),
         skipped_(request.skip_keys().begin(), request.skip_keys().end()),
         response_(response) {}
 
   // Adds keys of a queue, up to a time, until the response has `limit`.
   void Add(Queue queue, uint64_t until_unix_ms, size_t limit) {
-    const std::vector<const Shard*> shards = ShardsWith(machine_, target_, queue);
+    const std::vector<const Shard*> shards = ShardsWith(machine_, target_, queue, withheld_);
     for (const Shard* shard : shards) {
       const mlog::TargetState& target = *FindServed(*shard, target_);
       const PendingKeys pending(shard->auxiliary(), target);
@@ -150,6 +155,7 @@ class Fetch {
   }
 
   const MasterMachine& machine_;
+  const std::set<ShardId>& withheld_;
   const uint64_t target_;
   const absl::flat_hash_set<absl::string_view> skipped_;
   v1::FetchPendingKeysResponse& response_;
@@ -172,6 +178,7 @@ mlog::AcknowledgePending::Key ToLogged(const v1::AcknowledgePendingKeysRequest::
   logged.set_error(done.error());
   logged.set_retry_after_ms(done.retry_after_ms());
   *logged.mutable_resend() = done.resend();
+  logged.set_begun_upload(done.begun_upload());
   return logged;
 }
 
@@ -274,15 +281,16 @@ std::vector<Prefetch> PlanPendingPrefetch(const MasterMachine& machine,
 }
 
 void ReadPendingKeys(const MasterMachine& machine, const v1::FetchPendingKeysRequest& request,
-                     uint64_t unix_ms, v1::FetchPendingKeysResponse& response) {
+                     uint64_t unix_ms, v1::FetchPendingKeysResponse& response,
+                     const std::set<ShardId>& withheld) {
   constexpr uint64_t kNever = std::numeric_limits<uint64_t>::max();
   const size_t limit = std::min<size_t>(request.limit(), kFetchedKeysMax);
-  Fetch fetch(machine, request, response);
+  Fetch fetch(machine, request, withheld, response);
   if (request.selection() == v1::FetchPendingKeysRequest::SELECTION_FAILING) {
     return fetch.Add(Queue::kFailing, kNever, limit);
   }
   // Neither kind of key may starve the other.
-  const bool has_fresh = !ShardsWith(machine, request.target(), Queue::kFresh).empty();
+  const bool has_fresh = !ShardsWith(machine, request.target(), Queue::kFresh, withheld).empty();
   fetch.Add(Queue::kRetries, unix_ms, has_fresh ? (limit + 2) / 4 : limit);
   fetch.Add(Queue::kFresh, kNever, limit);
 }

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/types/ids.h"
 #include "protos/replication.pb.h"
 #include "services/master/metadata/master_machine.h"
 
@@ -26,7 +28,8 @@ void ReadReplicationBacklog(const MasterMachine& machine,
 std::vector<Prefetch> PlanPendingPrefetch(const MasterMachine& machine,
                                           const v1::FetchPendingKeysRequest& request);
 void ReadPendingKeys(const MasterMachine& machine, const v1::FetchPendingKeysRequest& request,
-                     uint64_t unix_ms, v1::FetchPendingKeysResponse& response);
+                     uint64_t unix_ms, v1::FetchPendingKeysResponse& response,
+                     const std::set<ShardId>& withheld = {});
 
 // One command for each served shard that is named.
 std::vector<mlog::Command> PlanAcknowledgement(const MasterMachine& machine,

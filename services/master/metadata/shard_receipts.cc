@@ -101,6 +101,10 @@ void Shard::AcknowledgeKey(const Acknowledged& done, mlog::TargetState& target,
   const std::optional<mlog::PendingRecord> before = pending.Find(key);
   if (!before.has_value()) return;
   mlog::PendingRecord record = *before;
+  if (!done.begun_upload().empty()) {
+    record.set_upload(done.begun_upload());
+    return pending.Replace(key, before, record);
+  }
   for (const mlog::AcknowledgePending::Delivery& delivery : done.deliveries()) {
     const Generation generation(delivery.generation());
     mlog::EntryNotes::Receipt receipt;

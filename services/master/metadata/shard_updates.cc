@@ -38,18 +38,31 @@ std::optional<mlog::Result> Shard::CheckCommandConditions(const mlog::Command& c
     refusal.set_write_epoch(write_epoch_);
     return refusal;
   }
-  if (!command.has_if_modified_unix_ms()) return std::nullopt;
-  // A missing object is reported by the operation itself.
-  const ObjectRecord* const object = TargetOf(TargetKey(command), command.version());
-  if (object == nullptr || object->modified_unix_ms() == command.if_modified_unix_ms()) {
-    return std::nullopt;
+  const absl::string_view key = TargetKey(command);
+  const mlog::VersionOptions& options = command.version();
+  const char* failure = nullptr;
+  if (command.has_if_modified_unix_ms()) {
+    // A missing object is reported by the operation itself.
+    const ObjectRecord* const object = TargetOf(key, options);
+    if (object != nullptr && object->modified_unix_ms() != command.if_modified_unix_ms()) {
+      failure = "if_modified_unix_ms does not hold";
+    }
   }
+  if (options.has_if_newest_id() || options.if_no_entry()) {
+    const ObjectRecord* const newest = FindEntry(key, std::nullopt);
+    if (newest == nullptr
+            ? options.has_if_newest_id()
+            : options.if_no_entry() || newest->version_id() != options.if_newest_id()) {
+      failure = "the condition on the newest entry does not hold";
+    }
+  }
+  if (failure == nullptr) return std::nullopt;
   // As after a failed if_generation_match, a draft ends and an upload stays open.
   if (const Draft* const draft = drafts_.Find(DraftId(command.commit().draft_id()));
-      draft != nullptr && !draft->is_upload() && !draft->is_part() && draft->key == object->key()) {
+      draft != nullptr && !draft->is_upload() && !draft->is_part() && draft->key == key) {
     EndDraft(draft->id, /*keep_chunks=*/false);
   }
-  return Refusal(v1::REASON_GENERATION_MISMATCH, "if_modified_unix_ms does not hold");
+  return Refusal(v1::REASON_GENERATION_MISMATCH, failure);
 }
 
 mlog::Result Shard::UpdateMetadata(const mlog::Command& command) {

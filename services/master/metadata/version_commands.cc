@@ -74,6 +74,9 @@ void CopyLock(const v1::ObjectLock& lock, mlog::Command& command) {
 void CopyNewVersion(const v1::NewVersion& version, mlog::Command& command) {
   CopyLock(version.lock(), command);
   if (version.has_origin()) CopyOrigin(version.origin(), *command.mutable_event_origin());
+  if (version.has_if_newest_id())
+    command.mutable_version()->set_if_newest_id(version.if_newest_id());
+  if (version.if_no_entry()) command.mutable_version()->set_if_no_entry(true);
   if (version.modified_unix_ms() != 0) {
     command.mutable_version()->set_modified_unix_ms(version.modified_unix_ms());
     command.mutable_version()->set_backdating(version.continues_history() ? mlog::BACKDATING_HISTORY
@@ -131,6 +134,10 @@ void FitVersionOptions(FeatureLevel level, mlog::Command& command) {
     if (command.has_shorten_grace()) {
       command.mutable_shorten_grace()->clear_keeps_windows();
       command.mutable_shorten_grace()->clear_due_until_ms();
+    }
+    if (command.has_version()) {
+      command.mutable_version()->clear_if_newest_id();
+      command.mutable_version()->clear_if_no_entry();
     }
   }
   if (level < kEventsLevel) command.clear_event_origin();

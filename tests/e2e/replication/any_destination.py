@@ -3,12 +3,14 @@
 
 import datetime
 import os
+import time
 
 from cluster_case import poll_until
 from replication_case import PART, future_day, moment_between, now_ms, outcome, put_in_parts
 from s3_stores import Ballast
 
 ODD_KEYS = ("a b+c%20&=?#", "ünï/ço€de", "a.b", "a/b", "a0")
+WRITABLE_SECONDS = 5  # for so long an endpoint may go on writing without a master
 
 
 class Changes:
@@ -153,6 +155,47 @@ class Faults:
         self.proxy.intercept = lambda exchange: paths.append(exchange.path)
         self.assert_copied()
         self.assertEqual([path for path in paths if not path.startswith(f"/{self.bucket}")], [])
+
+    def test_a_restarted_source_waits_and_then_aborts_only_its_own_uploads(self):
+        self.begin()
+        theirs = self.copy.s3.create_multipart_upload(**self.at("kept"))["UploadId"]
+        keys, sending, writes = ("kept", "removed", "denied"), set(), []
+
+        def refuse_an_abort(exchange):
+            if exchange.writes():
+                writes.append((time.monotonic(), exchange.path))
+            if exchange.method == "DELETE" and exchange.key == "denied":
+                exchange.status = 403
+        with self.held(lambda exchange: exchange.method == "PUT" and not sending.add(exchange.key)):
+            versions = {key: put_in_parts(self.s3, self.bucket, key, [b"part"])["VersionId"] for key in keys}
+            poll_until(lambda: len(sending) == 3, 30, "the parts are being sent")
+            self.delete("removed", versions["removed"])
+            self.source.kill()
+        killed = time.monotonic()
+        self.assertEqual([len(self.copy.uploads(self.bucket, key)) for key in keys], [2, 1, 1])
+        self.proxy.intercept = refuse_an_abort
+        self.source.start()
+        self.assert_copied()
+        self.assertEqual(self.copy.uploads(self.bucket, "removed"), [])
+        self.assertEqual([path for _, path in writes if theirs in path], [])
+        if "versions" in self.copy.features:  # in Garage, a new object ends the earlier uploads of its key
+            self.assertEqual(self.copy.uploads(self.bucket, "kept"), [theirs])
+        self.assertIn("replication.upload_left", self.source.log())
+        self.assertGreater(writes[0][0] - killed, WRITABLE_SECONDS)
+
+    def test_an_upload_is_aborted_after_the_outage_that_ended_it(self):
+        self.begin()
+        aborts = []
+
+        def fail_until_the_second_abort(exchange):
+            if exchange.method == "DELETE":
+                aborts.append(exchange.path)
+            if exchange.writes() and exchange.method != "POST" and len(aborts) < 2:
+                exchange.status = 503
+        self.proxy.intercept = fail_until_the_second_abort
+        put_in_parts(self.s3, self.bucket, "key", [b"part"])
+        self.assert_copied()
+        self.assertEqual(self.copy.uploads(self.bucket, "key"), [])
 
     def test_lost_responses_double_nothing(self):  # rustfs#1742, rustfs#6824
         self.begin()

@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """The requests between two Ballasts (docs/internals/protocols/delivery.md), and how an endpoint schedules them."""
 
+import contextlib
 import json
 import os
+import ssl
 import unittest
 from xml.etree import ElementTree
 
 from cluster_case import CALL_SECONDS, poll_until
+from faulty_proxy import FaultyProxy
+from paused_writes import PausedRequest
 from raw_client import RawClient
 from replication_case import PART, ReplicationCase
 
@@ -97,6 +101,49 @@ class DeliveryTest(ReplicationCase):
         self.assertEqual(send("PUT", "newest").status, 400)
         self.assertEqual(send("PUT", earlier[-1], **{"x-amz-ballast-replica": "a-1-1"}).status, 400)
         self.assertEqual(len(self.copy.entries(self.bucket)["key"]), 6)
+
+    def test_the_condition_on_the_newest_entry_holds_when_the_write_commits(self):
+        self.copy.create_bucket(self.bucket)
+        client = RawClient(self.copy.url, *self.copy.keys)
+        newest = "none"
+        for size, more in ((1000, {}), (1000, {"if-none-match": "*"}), (PART, {})):
+            target, headers = client.sign("PUT", f"/{self.bucket}/key", body=bytes(size),
+                                          headers={"x-amz-ballast-if-newest": newest, **more})
+            with contextlib.closing(PausedRequest("PUT", self.copy.url + target, bytes(size),
+                                                  [f"{name}: {value}" for name, value in headers])) as late:
+                newest = self.copy.s3.delete_object(**self.at("key"))["VersionId"]
+                self.assertEqual(late.finish(), "PreconditionFailed")
+        self.assertEqual(self.copy.listing(self.bucket), [])
+
+    def test_https_needs_the_right_authority(self):
+        for name in ("right", "wrong"):
+            self.source.call("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+                             "-nodes", "-subj", f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1",
+                             "-keyout", f"{name}.key", "-out", f"{name}.pem")
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(self.source.directory / "right.pem", self.source.directory / "right.key")
+        proxy = FaultyProxy(self, self.copy.url, tls)
+        self.create()
+        self.put("first", ServerSideEncryption="AES256")
+        self.source.run("destination", "remove", self.bucket)
+        self.source.add_destination(self.bucket, proxy.url, self.copy.keys, "--ca-file", "wrong.pem")
+        self.assertRegex(self.source.run("replicate", "add", self.bucket, self.bucket, status=1),
+                         "certificate.*--ca-file")
+        self.assertEqual(proxy.methods, set())
+
+        self.source.run("destination", "set", self.bucket, "--ca-file", "right.pem")
+        self.replicate()
+        self.assert_copied()
+        self.assertEqual(self.copy.s3.head_object(**self.at("first"))["ServerSideEncryption"], "AES256")
+
+        self.source.run("destination", "set", self.bucket, "--ca-file", "wrong.pem")
+        proxy.methods.clear()
+        self.put("second")
+        poll_until(lambda: "certificate" in self.source.log(), 30, "the failure is logged")
+        self.assertRegex(self.source.run("replicate", "status", self.bucket, status=None), "certificate.*--ca-file")
+        self.assertEqual((proxy.methods, self.state("second")), (set(), "PENDING"))
+        self.source.run("destination", "set", self.bucket, "--ca-file", "right.pem")
+        self.assert_copied()
 
     def test_two_sources_of_one_bucket_leave_each_others_objects_alone(self):
         self.begin("--permanent-deletes", versioned=False)

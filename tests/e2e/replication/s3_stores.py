@@ -121,6 +121,10 @@ class Store:
         pages = self.s3.get_paginator("list_objects_v2").paginate(Bucket=bucket)
         return [entry["Key"] for page in pages for entry in page.get("Contents", [])]
 
+    def uploads(self, bucket, key):
+        """The ids of the incomplete ones. Without a prefix, MinIO lists those of all buckets."""
+        return [one["UploadId"] for one in self.s3.list_multipart_uploads(Bucket=bucket, Prefix=key).get("Uploads", [])]
+
     def bodies(self, bucket):
         """Of the current objects."""
         return {key: self.s3.get_object(Bucket=bucket, Key=key)["Body"].read() for key in self.listing(bucket)}

@@ -37,6 +37,8 @@ class FakeRemote final : public KeyStores {
 
   absl::StatusOr<std::vector<v1::ObjectInfo>> ListSource() override { return source(); }
 
+  absl::Status AbortUpload() override { return absl::OkStatus(); }
+
   absl::StatusOr<std::vector<RemoteEntry>> ListRemote() override {
     std::vector<RemoteEntry> listed;
     RETURN_IF_ERROR(Request([&] {

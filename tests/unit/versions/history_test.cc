@@ -64,6 +64,25 @@ TEST_F(HistoryTest, ACompletedUploadReplacesTheNullMarker) {
   EXPECT_EQ(History(), "chunks0*");
 }
 
+TEST_F(HistoryTest, AConditionOnTheNewestEntryTellsMarkersAndNoEntryApart) {
+  const auto after = [this](std::optional<uint64_t> newest, mlog::Command command) {
+    v1::NewVersion version;
+    newest.has_value() ? version.set_if_newest_id(*newest) : version.set_if_no_entry(true);
+    CopyNewVersion(version, command);
+    return Apply(command);
+  };
+  const auto refused = RefusedFor(v1::REASON_GENERATION_MISMATCH);
+  Enable();
+  EXPECT_THAT(after(0, StoreCommand("a")), refused);
+  const uint64_t first = after({}, RemoveCommand({})).version_id();
+  EXPECT_THAT(after({}, RemoveCommand({})), refused);
+  const uint64_t second = after(first, RemoveCommand({})).version_id();
+  EXPECT_THAT(after(first, RemoveCommand({})), refused);
+  EXPECT_THAT(after(first, StoreCommand("a")), refused);
+  EXPECT_THAT(after(second, StoreCommand("b")), Succeeded());
+  EXPECT_EQ(History(), "b* x x");
+}
+
 TEST_F(HistoryTest, AFailedPutLeavesTheMarkerInPlace) {
   Enable();
   Store("a");

@@ -115,6 +115,21 @@ TEST_F(PendingKeysTest, AKeyThatKeepsChangingDoesNotHoldTheTimeBack) {
   EXPECT_EQ(Backlog().oldest_unix_ms(), fetched_ms);
 }
 
+TEST_F(PendingKeysTest, ABegunUploadStaysWithItsKeyEvenIfTheVersionGoes) {
+  SetTarget(mlog::VERSIONING_ENABLED);
+  const uint64_t version = Keep("b/k");
+  v1::AcknowledgePendingKeysRequest::Key begun;
+  begun.set_key("b/k");
+  begun.set_begun_upload("id");
+  Acknowledge(begun);
+  ASSERT_THAT(Drop("b/k", version), Succeeded());
+  Reload();
+  EXPECT_EQ(Fetch().at(0).upload(), "id");
+  Acknowledge(Sent(Fetch().at(0)));
+  Acknowledge(begun);
+  EXPECT_EQ(Backlog().keys(), 0u);
+}
+
 TEST_F(PendingKeysTest, AFailingKeyWaitsAloneAndHoldsTheTimeBack) {
   SetTarget(mlog::VERSIONING_UNSPECIFIED);
   Keep("b/bad");
