@@ -160,9 +160,14 @@ TEST(ShardMovesTest, TheLockClockContinuesAfterItsLastUseHasEnded) {
     finish.mutable_finish_shard()->set_version(version);
     ASSERT_THAT(to.Apply(finish), Succeeded());
   };
+  mlog::Command rules;
+  rules.mutable_set_bucket_rules()->set_bucket("b");
+  rules.mutable_set_bucket_rules()->set_revision(1);
+  rules.mutable_set_bucket_rules()->mutable_undo()->set_window_ms(100);
+  ASSERT_THAT(first.Apply(rules), Succeeded());
   first.Put("b/k", "1");
   mlog::Command replace = first.PutCommand("b/k", "2");
-  replace.mutable_undo()->set_default_window_ms(100);
+  replace.mutable_undo();
   ASSERT_THAT(first.Apply(replace), Succeeded());
   second.now_ms = 1'000'000;
   ASSERT_NO_FATAL_FAILURE(migrate(first, second, 2));
@@ -170,9 +175,9 @@ TEST(ShardMovesTest, TheLockClockContinuesAfterItsLastUseHasEnded) {
 
   second.now_ms += 500;
   mlog::Command expire;
-  expire.mutable_expire_deleted()->set_default_window_ms(100);
+  expire.mutable_expire_deleted();
   ASSERT_THAT(second.Apply(expire), Succeeded());
-  ASSERT_EQ(second.shard().deleted().stored_bytes(), 0u);
+  ASSERT_TRUE(second.shard().deleted().states().empty());
   ASSERT_NO_FATAL_FAILURE(migrate(second, first, 1));
   EXPECT_EQ(first.shard().ClockAt(first.now_ms), first.now_ms + 500);
 }
