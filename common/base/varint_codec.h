@@ -49,8 +49,9 @@ class VarintReader {
     ok_ = false;
     return 0;
   }
-  absl::string_view Bytes() {
-    const uint64_t length = Number();
+  absl::string_view Bytes() { return Bytes(Number()); }
+  // For bytes that their length does not precede.
+  absl::string_view Bytes(uint64_t length) {
     ok_ &= length <= rest_.size();
     const absl::string_view bytes = rest_.substr(0, ok_ ? length : 0);
     rest_.remove_prefix(bytes.size());

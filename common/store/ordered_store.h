@@ -50,6 +50,9 @@ class Cursor {
   // False at the end, and after an error.
   virtual bool valid() const = 0;
   virtual absl::Status status() const = 0;
+  // Replaces the end, so that one cursor serves many searches; the next call must be Seek. False if
+  // that takes a new cursor.
+  virtual bool SetEnd(absl::string_view /*end*/) { return false; }
 };
 
 // An ordered map of byte strings that may be larger than memory. It has no write-ahead log: only
@@ -86,6 +89,10 @@ class OrderedStore {
   // True if a checkpoint would allow much disk space to be freed.
   virtual bool WantsCheckpoint() const = 0;
 };
+
+// Gives the same number to keys that are put close to each other, so that the search for one can begin
+// at the previous one. Empty for other keys.
+using RunOfKey = std::optional<uint32_t> (*)(absl::string_view key);
 
 // Opens the store of a checkpoint's catalog, or a new one if that is empty. DATA_LOSS if it is damaged.
 using StoreOpener = std::function<absl::StatusOr<std::shared_ptr<OrderedStore>>(

@@ -3,9 +3,14 @@
 
 #include <rocksdb/env.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
 
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <numeric>
 #include <utility>
 
 #include "common/base/byte_units.h"
@@ -19,6 +24,27 @@ class SilentLogger final : public rocksdb::Logger {
   SilentLogger() : Logger(rocksdb::InfoLogLevel::FATAL_LEVEL) {}
   void Logv(const char*, va_list) override {}
   void Logv(rocksdb::InfoLogLevel, const char*, va_list) override {}
+};
+
+// A write buffer keeps a position, of about 300 bytes, for each name. Runs share names to bound that.
+class RunNames final : public rocksdb::SliceTransform {
+ public:
+  explicit RunNames(RunOfKey run_of) : run_of_(run_of) {
+    std::iota(names_.begin(), names_.end(), 0);
+  }
+
+  const char* Name() const override { return "ballast.RunNames"; }
+  bool InDomain(const rocksdb::Slice& key) const override {
+    return run_of_({key.data(), key.size()}).has_value();
+  }
+  rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
+    const uint16_t& name = names_[run_of_({key.data(), key.size()}).value_or(0) % names_.size()];
+    return {reinterpret_cast<const char*>(&name), sizeof(name)};
+  }
+
+ private:
+  const RunOfKey run_of_;
+  std::array<uint16_t, 8191> names_{};
 };
 
 // Indexes and filters are read in parts, so the cache also bounds them.
@@ -74,6 +100,16 @@ rocksdb::Options RocksOptions(std::shared_ptr<rocksdb::Cache> cache) {
   options.skip_stats_update_on_db_open = true;
   options.avoid_unnecessary_blocking_io = true;
   return options;
+}
+
+void TuneWriteBuffers(uint64_t buffer_bytes, RunOfKey run_of, rocksdb::Options& options) {
+  constexpr double kFilterShare = 1.0 / 64;  // ten bits for an entry of 80 bytes
+  options.memtable_whole_key_filtering = true;
+  options.memtable_prefix_bloom_size_ratio = kFilterShare * static_cast<double>(buffer_bytes) /
+                                             static_cast<double>(options.write_buffer_size);
+  if (run_of != nullptr) {
+    options.memtable_insert_with_hint_prefix_extractor = std::make_shared<RunNames>(run_of);
+  }
 }
 
 }  // namespace ballast::store

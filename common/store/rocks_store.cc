@@ -4,6 +4,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_context.h>
+#include <rocksdb/perf_level.h>
 #include <rocksdb/snapshot.h>
 #include <rocksdb/version.h>
 
@@ -48,6 +49,12 @@ rocksdb::ReadOptions ReadOptionsFor(OrderedStore::Access access) {
   return options;
 }
 
+// RocksDB counts each comparison of keys in thread-local storage, unless the thread turns that off.
+// Only cursors need a counter.
+void SetCounting(bool on) {
+  rocksdb::SetPerfLevel(on ? rocksdb::PerfLevel::kEnableCount : rocksdb::PerfLevel::kDisable);
+}
+
 // OK if the error was damage that has been repaired, so the operation may be repeated.
 absl::Status Recover(RocksFiles& files, const rocksdb::Status& error) {
   const absl::Status status = FromRocks(error);
@@ -61,6 +68,7 @@ class ErrorListener final : public rocksdb::EventListener {
 
   void OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
     RocksFiles::MarkFlushThread();
+    SetCounting(false);
   }
 
   void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
@@ -144,13 +152,18 @@ class RocksCursor final : public Cursor {
     if (empty_.Skip(successor_).data() != successor_.data()) return Seek(successor_);
     MoveTo(successor_, [&] { iterator_->Next(); });
   }
-  absl::string_view key() const override {
-    return {iterator_->key().data(), iterator_->key().size()};
-  }
+  absl::string_view key() const override { return key_; }
   absl::string_view value() const override {
-    return {iterator_->value().data(), iterator_->value().size()};
+    const rocksdb::Slice value = iterator_->value();
+    return {value.data(), value.size()};
   }
-  bool valid() const override { return status_.ok() && iterator_ != nullptr && iterator_->Valid(); }
+  bool valid() const override { return valid_; }
+  bool SetEnd(absl::string_view end) override {
+    end_.assign(end.data(), end.size());
+    bound_ = end_;
+    valid_ = false;
+    return status_.ok();
+  }
   absl::Status status() const override { return status_; }
 
  private:
@@ -159,9 +172,18 @@ class RocksCursor final : public Cursor {
   void MoveTo(absl::string_view from, const Move& move) {
     const uint64_t& counter = rocksdb::get_perf_context()->internal_delete_skipped_count;
     const uint64_t before = counter;
+    SetCounting(true);
     move();
     const uint64_t skipped = counter - before;
-    RetryIfDamaged(from);
+    valid_ = status_.ok() && iterator_->Valid();
+    if (!valid_) {
+      RetryIfDamaged(from);
+      valid_ = status_.ok() && iterator_->Valid();
+    }
+    if (valid_) {
+      const rocksdb::Slice key = iterator_->key();
+      key_ = {key.data(), key.size()};
+    }
     if (skipped == 0) return;
     erases_.skipped += skipped;
     if (skipped < kEmptyRangeErasesMin || !status_.ok()) return;
@@ -185,11 +207,13 @@ class RocksCursor final : public Cursor {
   RocksFiles& files_;
   Erases& erases_;
   const EmptyRanges empty_;  // as of the snapshot
-  const std::string end_;
-  const rocksdb::Slice bound_;
+  std::string end_;
+  rocksdb::Slice bound_;
   rocksdb::ManagedSnapshot snapshot_;
   rocksdb::ReadOptions options_;
   std::unique_ptr<rocksdb::Iterator> iterator_;
+  bool valid_ = false;
+  absl::string_view key_;
   std::string successor_;  // of the previous key
   absl::Status status_;
 };
@@ -226,9 +250,11 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
     write_options_.disableWAL = true;
   }
 
-  absl::Status Open(absl::string_view catalog, std::shared_ptr<rocksdb::Cache> cache) {
+  absl::Status Open(absl::string_view catalog, std::shared_ptr<rocksdb::Cache> cache,
+                    RunOfKey run_of) {
     if (!catalog.empty()) RETURN_IF_ERROR(files_->Restore(catalog));
     rocksdb::Options options = RocksOptions(std::move(cache));
+    TuneWriteBuffers(buffer_bytes_, run_of, options);
     options.env = env_.get();
     options.create_if_missing = catalog.empty();
     options.listeners.push_back(listener_);
@@ -243,6 +269,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   absl::StatusOr<std::optional<std::string>> Get(absl::string_view key, Access access) override {
     const rocksdb::ReadOptions options = ReadOptionsFor(access);
     std::string value;
+    SetCounting(false);
     rocksdb::Status status = db_->Get(options, ToSlice(key), &value);
     // For a block that is not cached, RocksDB may also report success without a value.
     if (access == Access::kCachedOnly && !status.IsNotFound() && (!status.ok() || value.empty())) {
@@ -265,6 +292,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   }
 
   void Put(absl::string_view key, absl::string_view value) override {
+    SetCounting(false);
     absl::ReleasableMutexLock lock(&erases_.mu);
     erases_.ranges.OnPut(key);
     const rocksdb::Status status = db_->Put(write_options_, ToSlice(key), ToSlice(value));
@@ -273,6 +301,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   }
 
   void Erase(absl::string_view key) override {
+    SetCounting(false);
     ++buffered_erases_;
     Wrote(db_->Delete(write_options_, ToSlice(key)), key.size());
   }
@@ -388,14 +417,16 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
 
 }  // namespace
 
-StoreOpener RocksOpener(uint64_t memory_bytes) {
+StoreOpener RocksOpener(uint64_t memory_bytes) { return RocksOpener(memory_bytes, nullptr); }
+
+StoreOpener RocksOpener(uint64_t memory_bytes, RunOfKey run_of) {
   // One buffer fills while another is flushed.
   const uint64_t buffer_bytes = std::min(memory_bytes / 6, MiB(64));
-  return [buffer_bytes, cache = rocksdb::NewLRUCache(memory_bytes - 2 * buffer_bytes, 3)](
+  return [buffer_bytes, run_of, cache = rocksdb::NewLRUCache(memory_bytes - 2 * buffer_bytes, 3)](
              const std::shared_ptr<TableDirectory>& directory,
              absl::string_view catalog) -> absl::StatusOr<std::shared_ptr<OrderedStore>> {
     auto store = std::make_shared<RocksStore>(directory, buffer_bytes);
-    RETURN_IF_ERROR(store->Open(catalog, cache));
+    RETURN_IF_ERROR(store->Open(catalog, cache, run_of));
     return store;
   };
 }

@@ -10,5 +10,7 @@ namespace ballast::store {
 // Opens OrderedStores on RocksDB. They share one block cache. That cache and the write buffers of one
 // store take about `memory_bytes`, unless the disk refuses writes.
 StoreOpener RocksOpener(uint64_t memory_bytes);
+// `run_of` only affects speed.
+StoreOpener RocksOpener(uint64_t memory_bytes, RunOfKey run_of);
 
 }  // namespace ballast::store

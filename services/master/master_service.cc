@@ -215,7 +215,7 @@ grpc::ServerUnaryReactor* MasterService::StatObject(Context* context,
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->key()));
   return ReadKeyAsLeader(
-      context, checked, request->key(), request->version_id(),
+      context, checked, [this, request](auto& plan) { PlanReadPrefetch(machine_, *request, plan); },
       [this, request, response] { return ReadInfo(machine_, *request, *response); });
 }
 
@@ -225,7 +225,7 @@ grpc::ServerUnaryReactor* MasterService::GetObject(Context* context,
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->key()));
   return ReadKeyAsLeader(
-      context, checked, request->key(), request->version_id(),
+      context, checked, [this, request](auto& plan) { PlanReadPrefetch(machine_, *request, plan); },
       [this, request, response] { return ReadObject(machine_, view_, *request, *response); });
 }
 
@@ -234,9 +234,10 @@ grpc::ServerUnaryReactor* MasterService::GetChunks(Context* context,
                                                    v1::GetChunksResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->key()));
-  return ReadKeyAsLeader(context, checked, request->key(), 0, [this, request, response] {
-    return ReadChunks(machine_, view_, *request, *response);
-  });
+  return ReadKeyAsLeader(
+      context, checked,
+      [this, request](auto& plan) { machine_.PlanPrefetch(request->key(), 0, plan); },
+      [this, request, response] { return ReadChunks(machine_, view_, *request, *response); });
 }
 
 grpc::ServerUnaryReactor* MasterService::ListObjects(Context* context,

@@ -180,10 +180,9 @@ class MasterService final : public v1::Master::CallbackService {
   // Answers with read(), called behind a read barrier.
   template <typename Read>
   Reactor* ReadAsLeader(Context* context, const absl::Status& checked, Read read);
-  // The same for a read of one key, whose records are prefetched.
-  template <typename Read>
-  Reactor* ReadKeyAsLeader(Context* context, const absl::Status& checked, absl::string_view key,
-                           uint64_t version_id, Read read);
+  // The same for a read of one key, whose records plan(std::vector<Prefetch>&) names.
+  template <typename Plan, typename Read>
+  Reactor* ReadKeyAsLeader(Context* context, const absl::Status& checked, Plan plan, Read read);
   template <typename Read>
   void ReadBehindBarrier(UnaryAnswer answer, Read read);
   // Behind a read barrier, runs the Prefetch that plan() returns, unless it is null: on a reader thread if the records

@@ -66,16 +66,19 @@ void MasterService::AfterPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer
   }
 }
 
-template <typename Read>
+// The plan is made behind the barrier, so that a read finds what it has cached before any other call runs.
+template <typename Plan, typename Read>
 grpc::ServerUnaryReactor* MasterService::ReadKeyAsLeader(Context* context,
-                                                         const absl::Status& checked,
-                                                         absl::string_view key, uint64_t version_id,
+                                                         const absl::Status& checked, Plan plan,
                                                          Read read) {
-  return AsLeader(context, checked, [this, key, version_id, read](UnaryAnswer answer) {
-    std::vector<Prefetch> plan;
-    machine_.PlanPrefetch(key, version_id, plan);
-    AfterPrefetch(std::move(plan), std::move(answer),
-                  [this, read](UnaryAnswer loaded) { ReadBehindBarrier(std::move(loaded), read); });
+  return AsLeader(context, checked, [this, plan, read](UnaryAnswer answer) {
+    rpcs_.BehindBarrier(std::move(answer), [this, plan, read](UnaryAnswer behind) {
+      if (const absl::Status leading = CheckLeading(); !leading.ok()) return behind.Finish(leading);
+      std::vector<Prefetch> loads;
+      plan(loads);
+      AfterPrefetch(std::move(loads), std::move(behind),
+                    [read](UnaryAnswer loaded) { loaded.Finish(read()); });
+    });
   });
 }
 

@@ -38,6 +38,7 @@
 #include "services/master/leader/registry_file.h"
 #include "services/master/leader_metrics.h"
 #include "services/master/master_service.h"
+#include "services/master/metadata/database_keys.h"
 #include "services/master/metadata/master_machine.h"
 #include "services/master/metadata/shard_rebase.h"
 #include "services/master/migration_service.h"
@@ -142,7 +143,8 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
       disk_(MakeThreadExecutor("master-disk")),
       snapshots_(MakeThreadExecutor("master-images")),
       readers_(std::make_unique<ThreadPool>("master-read", kReadThreads)),
-      machine_(identity().group, identity().shard_count, store::RocksOpener(options.cache_bytes)),
+      machine_(identity().group, identity().shard_count,
+               store::RocksOpener(options.cache_bytes, RunOfDatabaseKey)),
       peers_(std::make_unique<GrpcShardPeers>(*executor_, identity().cluster_id, options.shardctl)),
       member_(*executor_, RealClock(), machine_,
               {.cluster_id = identity().cluster_id,

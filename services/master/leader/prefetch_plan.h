@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "protos/master_service.pb.h"
+#include "services/master/metadata/as_of_reads.h"
 #include "services/master/metadata/master_machine.h"
 
 // Adds to `plan` the loading of the records that an operation will need (MasterMachine::PlanPrefetch).
@@ -22,14 +23,22 @@ inline void PlanPrefetch(const MasterMachine& machine, const mlog::Command& comm
   }
 }
 
+// For a GetObjectRequest or a StatObjectRequest.
+template <typename Request>
+void PlanReadPrefetch(const MasterMachine& machine, const Request& request,
+                      std::vector<Prefetch>& plan) {
+  if (request.has_as_of()) return PlanPrefetchAsOf(machine, request.key(), request.as_of(), plan);
+  machine.PlanPrefetch(request.key(), request.version_id(), plan);
+}
+
 // Only of its reads.
 inline void PlanPrefetch(const MasterMachine& machine, const v1::BatchRequest& request,
                          std::vector<Prefetch>& plan) {
   for (const v1::BatchRequest::Operation& one : request.operations()) {
     if (one.has_get_object()) {
-      machine.PlanPrefetch(one.get_object().key(), one.get_object().version_id(), plan);
+      PlanReadPrefetch(machine, one.get_object(), plan);
     } else if (one.has_stat_object()) {
-      machine.PlanPrefetch(one.stat_object().key(), one.stat_object().version_id(), plan);
+      PlanReadPrefetch(machine, one.stat_object(), plan);
     }
   }
 }

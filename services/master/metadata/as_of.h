@@ -16,6 +16,8 @@ struct Moment {
   std::optional<uint64_t> unix_ms = std::nullopt;
   Generation last_generation = Generation(std::numeric_limits<uint64_t>::max());
 
+  bool operator==(const Moment&) const = default;
+
   bool Existed(Generation generation, uint64_t modified_unix_ms) const {
     return generation <= last_generation && modified_unix_ms <= unix_ms.value_or(modified_unix_ms);
   }

@@ -79,6 +79,21 @@ absl::StatusOr<const ObjectRecord*> FindAsOf(const MasterMachine& machine, absl:
   return entry;
 }
 
+void PlanPrefetchAsOf(const MasterMachine& machine, absl::string_view key, const v1::AsOf& as_of,
+                      std::vector<Prefetch>& plan) {
+  const size_t planned = plan.size();
+  machine.PlanPrefetch(key, /*version_id=*/0, plan);
+  const Shard* const shard = machine.FindShard(machine.ShardOf(key));
+  if (shard == nullptr) return;
+  const ObjectTable& versions = shard->versions().records();
+  const absl::StatusOr<Moment> moment = MomentOf(*shard, key, as_of);
+  if (!moment.ok() || versions.database() == nullptr || versions.size() == 0) return;
+  const ObjectRecord* const current = plan.size() == planned ? shard->objects().Find(key) : nullptr;
+  if (current != nullptr && moment->Existed(*current)) return;
+  Prefetch prefetch = versions.database()->PlanPrefetchAt(versions.id(), key, *moment);
+  if (prefetch) plan.push_back(std::move(prefetch));
+}
+
 bool HasStoredTables(const MasterMachine& machine) {
   const std::vector<const ObjectTable*> tables = machine.ServedObjects();
   return !tables.empty() && tables.front()->database() != nullptr;

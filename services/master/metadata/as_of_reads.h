@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -18,6 +19,10 @@ namespace ballast::master {
 absl::StatusOr<const ObjectRecord*> FindAsOf(const MasterMachine& machine, absl::string_view key,
                                              std::optional<uint64_t> version_id,
                                              const v1::AsOf& as_of);
+
+// As MasterMachine::PlanPrefetch, for FindAsOf. A FindAsOf that follows at once does not search again.
+void PlanPrefetchAsOf(const MasterMachine& machine, absl::string_view key, const v1::AsOf& as_of,
+                      std::vector<Prefetch>& plan);
 
 // Whether the records are in a database, and PlanPagesAsOf's reader may run on any thread.
 bool HasStoredTables(const MasterMachine& machine);

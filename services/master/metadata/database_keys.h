@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 
@@ -33,6 +35,12 @@ inline std::string TableIdBytes(TableId table) {
           static_cast<char>(table >> 8), static_cast<char>(table)};
 }
 
+inline TableId ReadTableId(absl::string_view bytes) {
+  TableId table = 0;
+  for (const char byte : bytes.substr(0, 4)) table = table << 8 | static_cast<uint8_t>(byte);
+  return table;
+}
+
 // Records are ordered by table, so that a shard is exported sequentially.
 inline std::string RecordKey(TableId table, absl::string_view position) {
   return absl::StrCat("r", TableIdBytes(table), position);
@@ -50,10 +58,22 @@ inline absl::string_view PositionOfListingKey(absl::string_view key) {
   return key.substr(1, key.size() - 6);
 }
 inline TableId TableOfListingKey(absl::string_view key) {
-  TableId table = 0;
-  for (const char byte : key.substr(key.size() - 4))
-    table = table << 8 | static_cast<uint8_t>(byte);
-  return table;
+  return ReadTableId(key.substr(key.size() - 4));
+}
+
+// As store::RunOfKey. The records of a table are a run. In an auxiliary table, each kind of position is
+// one, since the queues among them only grow at their ends.
+inline std::optional<uint32_t> RunOfDatabaseKey(absl::string_view key) {
+  constexpr size_t kTargetKindBytes = 11;  // "/t", the target, and a letter
+  if (key.size() < 5 || key.front() != 'r') return std::nullopt;
+  uint32_t run = ReadTableId(key.substr(1));
+  if (KindOf(run) != TableKind::kAuxiliary) return run;
+  const absl::string_view position = PositionOfRecordKey(key);
+  for (const char byte :
+       position.substr(0, absl::StartsWith(position, "/t") ? kTargetKindBytes : 2)) {
+    run = run * 1031 + static_cast<uint8_t>(byte);
+  }
+  return run;
 }
 
 // The least key after all that start with `prefix`, which has a byte other than 0xFF.

@@ -159,9 +159,9 @@ void DeletedEntries::Attach(UndoOwner deleted, std::optional<uint64_t> window_ms
   SetWindow(deleted.bucket, window_ms);
 }
 
-void DeletedEntries::Count(absl::string_view key, const mlog::DeletedRecord& record, int change) {
+void DeletedEntries::Count(absl::string_view key, const mlog::DeletedRecord& record,
+                           const mlog::Object& object, int change) {
   mlog::UndoState& state = StateOf(key, record);
-  const auto object = AuxiliaryTable::Parse<mlog::Object>(record.object());
   const uint64_t stored = 2 * key.size() + record.object().size();
   state.set_records(state.records() + change);
   state.set_stored_bytes(state.stored_bytes() + stored * change);
@@ -185,7 +185,7 @@ bool DeletedEntries::Add(AuxiliaryTable& table, const ObjectRecord& entry, uint3
   record.set_removed_clock_ms(time.clock_ms);
   record.set_cause(cause);
   record.set_period(state->period());
-  Count(entry.key(), record, 1);
+  Count(entry.key(), record, object, 1);
   table.Insert(RecordPosition(entry.key(), entry.generation()), record.SerializeAsString());
   table.Insert(AgePosition(entry.key(), record, entry.generation()), entry.key());
   return true;
@@ -203,19 +203,19 @@ void DeletedEntries::MarkRestored(AuxiliaryTable& table, absl::string_view key,
                                   Generation generation, Generation restored) {
   std::optional<mlog::DeletedRecord> record = Find(table, key, generation);
   if (!record.has_value()) return;
-  Count(key, *record, -1);
   auto object = AuxiliaryTable::Parse<mlog::Object>(record->object());
+  Count(key, *record, object, -1);
   object.clear_inline_data();
   record->set_object(object.SerializeAsString());
   record->set_restored_generation(restored.value());
-  Count(key, *record, 1);
+  Count(key, *record, object, 1);
   table.Put(RecordPosition(key, generation), record->SerializeAsString());
 }
 
 void DeletedEntries::Drop(AuxiliaryTable& table, absl::string_view key, Generation generation) {
   const std::optional<mlog::DeletedRecord> record = Find(table, key, generation);
   if (!record.has_value()) return;
-  Count(key, *record, -1);
+  Count(key, *record, AuxiliaryTable::Parse<mlog::Object>(record->object()), -1);
   table.Erase(RecordPosition(key, generation));
   table.Erase(AgePosition(key, *record, generation));
   mlog::UndoState& state = StateOf(key, *record);

@@ -105,7 +105,9 @@ class DeletedEntries {
                             std::optional<uint64_t> window_ms);
   mlog::UndoState& StateOf(absl::string_view key, const mlog::DeletedRecord& record);
   // `change` is 1 or -1.
-  void Count(absl::string_view key, const mlog::DeletedRecord& record, int change);
+  // `object` is that of the record.
+  void Count(absl::string_view key, const mlog::DeletedRecord& record, const mlog::Object& object,
+             int change);
 
   States states_;
   uint64_t stored_bytes_ = 0;  // the sum over states_

@@ -2,8 +2,7 @@
 #include "services/master/metadata/object_codec.h"
 
 #include "common/base/check.h"
-#include "google/protobuf/io/coded_stream.h"
-#include "google/protobuf/wire_format_lite.h"
+#include "common/base/varint_codec.h"
 #include "services/master/metadata/commands.h"
 
 namespace ballast::master {
@@ -49,23 +48,22 @@ const ObjectCodec::Values& ObjectCodec::Encode(const ObjectRecord& record, bool 
 }
 
 ObjectCodec::Origin ObjectCodec::OriginOf(absl::string_view value) {
-  using google::protobuf::internal::WireFormatLite;
-  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(value.data()),
-                                            static_cast<int>(value.size()));
-  uint64_t generation = 0;
-  uint64_t unix_ms = 0;
-  for (bool more = true; more;) {
-    const uint32_t tag = in.ReadTag();
-    const int field = WireFormatLite::GetTagFieldNumber(tag);
-    if (field == mlog::Object::kGenerationFieldNumber) {
-      more = in.ReadVarint64(&generation);
-    } else if (field == mlog::Object::kModifiedUnixMsFieldNumber) {
-      more = in.ReadVarint64(&unix_ms) && generation == 0;
-    } else {
-      more = tag != 0 && WireFormatLite::SkipField(&in, tag);
+  constexpr uint64_t kVarint = 0;
+  constexpr uint64_t kFixed32 = 5;
+  Origin origin{};
+  // Encode writes the fields in the order of their numbers.
+  for (VarintReader in(value); in.ok() && !in.AtEnd();) {
+    const uint64_t tag = in.Number();
+    if (tag >> 3 > mlog::Object::kModifiedUnixMsFieldNumber) break;
+    if ((tag & 7) != kVarint) {
+      (tag & 7) == kFixed32 ? in.Bytes(4) : in.Bytes();
+      continue;
     }
+    const uint64_t number = in.Number();
+    if (tag >> 3 == mlog::Object::kGenerationFieldNumber) origin.generation = Generation(number);
+    if (tag >> 3 == mlog::Object::kModifiedUnixMsFieldNumber) origin.modified_unix_ms = number;
   }
-  return {Generation(generation), unix_ms};
+  return origin;
 }
 
 absl::StatusOr<ObjectRecord> ObjectCodec::Decode(absl::string_view position, bool in_history,

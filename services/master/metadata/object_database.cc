@@ -18,6 +18,21 @@ constexpr size_t kCacheEntryBytes = 96;
 
 void (*unreadable_handler)(const absl::Status&) = nullptr;
 
+std::string EndOfEntries(TableId table, absl::string_view key) {
+  return RecordKey(table, key) + '\1';
+}
+
+// The newer entries are not decoded.
+absl::Status SeekEntryAt(store::Cursor& cursor, TableId table, absl::string_view key,
+                         const Moment& moment) {
+  for (cursor.Seek(RecordKey(table, VersionPosition(key, moment.last_generation))); cursor.valid();
+       cursor.Next()) {
+    const ObjectCodec::Origin origin = ObjectCodec::OriginOf(cursor.value());
+    if (moment.Existed(origin.generation, origin.modified_unix_ms)) break;
+  }
+  return cursor.status();
+}
+
 }  // namespace
 
 void SetUnreadableHandler(void (*handler)(const absl::Status&)) { unreadable_handler = handler; }
@@ -67,6 +82,7 @@ absl::StatusOr<absl::string_view> ObjectDatabase::Restore(absl::string_view imag
 }
 
 store::CheckpointWriter ObjectDatabase::BeginCheckpoint(const std::vector<OwnedTable>& owned) {
+  EndSearches();
   VarintWriter head;
   head.Number(kDatabaseImageFormat).Number(tables_created_).Number(owned.size());
   std::set<TableId> others = tables_;
@@ -98,6 +114,7 @@ std::vector<StoredTable> ObjectDatabase::ClaimTables(ShardId shard) {
 }
 
 bool ObjectDatabase::Sweep(size_t records) {
+  EndSearches();  // a cursor keeps files and write buffers
   if (dropped_.empty()) return false;
   const TableId table = dropped_.front();
   std::vector<std::string> positions;
@@ -123,7 +140,7 @@ bool ObjectDatabase::Sweep(size_t records) {
 }
 
 std::optional<ObjectRecord>& ObjectDatabase::Cache(TableId table, const std::string& key,
-                                                   const std::optional<std::string>& value) {
+                                                   std::optional<absl::string_view> value) {
   std::optional<ObjectRecord> record;
   if (value.has_value()) {
     absl::StatusOr<ObjectRecord> decoded =
@@ -161,10 +178,12 @@ Prefetch ObjectDatabase::PlanPrefetch(TableId table, absl::string_view position)
 }
 
 std::optional<ObjectRecord> ObjectDatabase::Take(TableId table, absl::string_view position) {
+  EndSearches();
   return std::exchange(Load(table, position), std::nullopt);
 }
 
 void ObjectDatabase::Write(TableId table, const ObjectRecord& record) {
+  EndSearches();
   const std::string key = RecordKey(table, record.position());
   const ObjectCodec::Values& values = codec_.Encode(record, IsListed(KindOf(table)));
   store_->Put(key, values.record);
@@ -173,38 +192,62 @@ void ObjectDatabase::Write(TableId table, const ObjectRecord& record) {
 }
 
 void ObjectDatabase::Erase(TableId table, absl::string_view position) {
+  EndSearches();
   const std::string key = RecordKey(table, position);
   store_->Erase(key);
   if (IsListed(KindOf(table))) store_->Erase(ListingKey(table, position));
   cache_.erase(key);
 }
 
-std::unique_ptr<store::Cursor> ObjectDatabase::BeginScan(TableId table, absl::string_view prefix,
-                                                         absl::string_view after) {
-  auto cursor = store_->NewCursor(EndOfPrefix(RecordKey(table, prefix)),
-                                  prefix.empty() ? Access::kBulk : Access::kNormal);
-  const bool from_prefix = after.empty() || after < prefix;
-  cursor->Seek(from_prefix ? RecordKey(table, prefix) : RecordKey(table, after) + '\0');
-  return cursor;
+const ObjectRecord* ObjectDatabase::CacheAt(TableId table, const store::Cursor& cursor) {
+  if (!cursor.valid()) return nullptr;
+  const std::string key(cursor.key());
+  // A record that is cached may be in use.
+  if (const auto cached = cache_.find(key); cached != cache_.end() && cached->second.has_value()) {
+    return &*cached->second;
+  }
+  return &*Cache(table, key, cursor.value());
 }
 
-const ObjectRecord* ObjectDatabase::FindFirst(
-    TableId table, absl::string_view prefix, absl::string_view after,
-    absl::FunctionRef<bool(const ObjectCodec::Origin&)> is_wanted) {
-  const auto cursor = BeginScan(table, prefix, after);
-  while (cursor->valid() && !is_wanted(ObjectCodec::OriginOf(cursor->value()))) cursor->Next();
-  CheckReadable(cursor->status());
-  if (!cursor->valid()) return nullptr;
-  const std::string key(cursor->key());
-  // A record that is cached may be in use.
-  if (const auto cached = cache_.find(key); cached != cache_.end() && cached->second.has_value())
-    return &*cached->second;
-  return &*Cache(table, key, std::string(cursor->value()));
+bool ObjectDatabase::SearchCached(TableId table, absl::string_view key, const Moment& moment) {
+  if (found_.table == table && found_.key == key && found_.moment == moment) return true;
+  std::string end = EndOfEntries(table, key);
+  if (search_ == nullptr || !search_->SetEnd(end)) {
+    search_ = store_->NewCursor(std::move(end), Access::kCachedOnly);
+  }
+  if (!SeekEntryAt(*search_, table, key, moment).ok()) return false;
+  found_ = {table, std::string(key), moment, CacheAt(table, *search_)};
+  return true;
+}
+
+const ObjectRecord* ObjectDatabase::FindAt(TableId table, absl::string_view key,
+                                           const Moment& moment) {
+  if (SearchCached(table, key, moment)) return found_.entry;
+  const auto cursor = store_->NewCursor(EndOfEntries(table, key), Access::kNormal);
+  CheckReadable(SeekEntryAt(*cursor, table, key, moment));
+  return CacheAt(table, *cursor);
+}
+
+Prefetch ObjectDatabase::PlanPrefetchAt(TableId table, absl::string_view key,
+                                        const Moment& moment) {
+  if (SearchCached(table, key, moment)) return nullptr;
+  return [store = store_, table, key = std::string(key), moment] {
+    return SeekEntryAt(*store->NewCursor(EndOfEntries(table, key), Access::kNormal), table, key,
+                       moment);
+  };
+}
+
+void ObjectDatabase::EndSearches() {
+  found_.table = 0;
+  search_.reset();
 }
 
 absl::Status ObjectDatabase::Scan(TableId table, absl::string_view prefix, absl::string_view after,
                                   absl::FunctionRef<bool(const ObjectRecord&)> fn) {
-  const auto cursor = BeginScan(table, prefix, after);
+  const auto cursor = store_->NewCursor(EndOfPrefix(RecordKey(table, prefix)),
+                                        prefix.empty() ? Access::kBulk : Access::kNormal);
+  const bool from_prefix = after.empty() || after < prefix;
+  cursor->Seek(from_prefix ? RecordKey(table, prefix) : RecordKey(table, after) + '\0');
   for (; cursor->valid(); cursor->Next()) {
     ASSIGN_OR_RETURN(
         const ObjectRecord record,
@@ -217,6 +260,7 @@ absl::Status ObjectDatabase::Scan(TableId table, absl::string_view prefix, absl:
 
 void ObjectDatabase::TrimCache() {
   if (cache_bytes_ < kRecordCacheBytes) return;
+  found_.table = 0;
   cache_.clear();
   cache_bytes_ = 0;
 }

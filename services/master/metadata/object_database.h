@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "common/store/ordered_store.h"
 #include "common/types/ids.h"
+#include "services/master/metadata/as_of.h"
 #include "services/master/metadata/database_keys.h"
 #include "services/master/metadata/object_codec.h"
 #include "services/master/metadata/table_counts.h"
@@ -71,9 +72,10 @@ class ObjectDatabase {
   // As ObjectTable::Scan.
   absl::Status Scan(TableId table, absl::string_view prefix, absl::string_view after,
                     absl::FunctionRef<bool(const ObjectRecord&)> fn);
-  // As Find, for the first record of such a scan whose origin is wanted. The others are not decoded.
-  const ObjectRecord* FindFirst(TableId table, absl::string_view prefix, absl::string_view after,
-                                absl::FunctionRef<bool(const ObjectCodec::Origin&)> is_wanted);
+  // As Find, for the newest entry of `key` in a table of versions that existed at the moment.
+  const ObjectRecord* FindAt(TableId table, absl::string_view key, const Moment& moment);
+  // Null if FindAt would not wait for a disk.
+  Prefetch PlanPrefetchAt(TableId table, absl::string_view key, const Moment& moment);
   // Empties the cache of Find if it is large.
   void TrimCache();
 
@@ -91,10 +93,13 @@ class ObjectDatabase {
   // Returns the catalog of the store.
   absl::StatusOr<absl::string_view> Restore(absl::string_view image);
   std::optional<ObjectRecord>& Cache(TableId table, const std::string& key,
-                                     const std::optional<std::string>& value);
-  std::unique_ptr<store::Cursor> BeginScan(TableId table, absl::string_view prefix,
-                                           absl::string_view after);
+                                     std::optional<absl::string_view> value);
   std::optional<ObjectRecord>& Load(TableId table, absl::string_view position);
+  // Sets `found_` to the result of that search, unless it would wait for a disk.
+  bool SearchCached(TableId table, absl::string_view key, const Moment& moment);
+  // The record at the cursor, or null if it is at its end.
+  const ObjectRecord* CacheAt(TableId table, const store::Cursor& cursor);
+  void EndSearches();
 
   std::shared_ptr<store::OrderedStore> store_;
   ObjectCodec codec_;
@@ -106,6 +111,16 @@ class ObjectDatabase {
   // By RecordKey; also what was found to be absent.
   absl::node_hash_map<std::string, std::optional<ObjectRecord>> cache_;
   size_t cache_bytes_ = 0;  // at most
+
+  // Both are kept until the next change or sweep, since a new cursor costs as much as a search.
+  struct Found {
+    TableId table = 0;
+    std::string key;
+    Moment moment;
+    const ObjectRecord* entry = nullptr;
+  };
+  Found found_;
+  std::unique_ptr<store::Cursor> search_;
 };
 
 }  // namespace ballast::master

@@ -16,21 +16,12 @@ namespace ballast::master {
 const ObjectRecord* Shard::FindEntryAt(absl::string_view key, const Moment& moment) const {
   const ObjectRecord* const current = objects_.Find(key);
   if (current != nullptr && moment.Existed(*current)) return current;
-  // No position lies between this and that of the last generation.
-  const std::string after =
-      moment.last_generation.value() >= last_generation_
-          ? std::string()
-          : VersionPosition(key, Generation(moment.last_generation.value() + 1));
   const ObjectTable& table = versions_.records();
-  const std::string prefix = std::string(key) + '\0';
   if (table.database() != nullptr && table.size() > 0) {
-    return table.database()->FindFirst(
-        table.id(), prefix, after, [&moment](const ObjectCodec::Origin& origin) {
-          return moment.Existed(origin.generation, origin.modified_unix_ms);
-        });
+    return table.database()->FindAt(table.id(), key, moment);
   }
   std::optional<Generation> found;
-  table.Scan(prefix, after, [&](const ObjectRecord& entry) {
+  table.Scan(std::string(key) + '\0', "", [&](const ObjectRecord& entry) {
     if (moment.Existed(entry)) found = entry.generation();
     return !found.has_value();
   });

@@ -24,26 +24,41 @@ StoredListing::StoredListing(const std::vector<const ObjectTable*>& tables,
                              absl::string_view prefix)
     : store_(tables.front()->database()->store()) {
   for (const ObjectTable* table : tables) {
-    if (table->size() > 0) tables_.insert(table->id());
+    if (table->size() > 0) tables_.try_emplace(table->id());
   }
   for (const TableKind kind : {TableKind::kObjects, TableKind::kVersions}) {
-    if (absl::c_any_of(tables_, [kind](TableId table) { return KindOf(table) == kind; })) {
+    if (absl::c_any_of(tables_,
+                       [kind](const auto& table) { return KindOf(table.first) == kind; })) {
       sources_.push_back({kind, store_->NewCursor(EndOfPrefix(ListingPrefix(kind, prefix)),
                                                   store::OrderedStore::Access::kNormal)});
     }
   }
 }
 
-StoredListing::Source* StoredListing::Least(absl::string_view after) {
+void StoredListing::Settle(Source& source) {
+  for (store::Cursor& cursor = *source.cursor; cursor.valid(); cursor.Next()) {
+    const absl::string_view key = cursor.key();
+    source.position = PositionOfListingKey(key);
+    const TableId table = TableOfListingKey(key);
+    if (table == source.table && source.moment != nullptr) return;
+    const auto found = tables_.find(table);
+    if (found == tables_.end()) continue;
+    source.table = table;
+    source.moment = &found->second;
+    return;
+  }
+  source.moment = nullptr;
+}
+
+void StoredListing::Advance(Source& source) {
+  source.cursor->Next();
+  Settle(source);
+}
+
+StoredListing::Source* StoredListing::Least() {
   Source* least = nullptr;
   for (Source& source : sources_) {
-    store::Cursor& cursor = *source.cursor;
-    while (cursor.valid() && (!tables_.contains(TableOfListingKey(cursor.key())) ||
-                              PositionOfListingKey(cursor.key()) <= after)) {
-      cursor.Next();
-    }
-    if (cursor.valid() && (least == nullptr || PositionOfListingKey(cursor.key()) <
-                                                   PositionOfListingKey(least->cursor->key()))) {
+    if (source.moment != nullptr && (least == nullptr || source.position < least->position)) {
       least = &source;
     }
   }
@@ -52,59 +67,63 @@ StoredListing::Source* StoredListing::Least(absl::string_view after) {
 
 void StoredListing::SkipFolder(absl::string_view folder) {
   for (Source& source : sources_) {
-    const std::string start = ListingPrefix(source.kind, folder);
-    store::Cursor& cursor = *source.cursor;
-    if (cursor.valid() && absl::StartsWith(cursor.key(), start)) cursor.Seek(EndOfPrefix(start));
+    if (source.moment == nullptr || !absl::StartsWith(source.position, folder)) continue;
+    source.cursor->Seek(EndOfPrefix(ListingPrefix(source.kind, folder)));
+    Settle(source);
   }
 }
 
 void StoredListing::SkipVersions(absl::string_view key) {
   constexpr int kStepsMax = 8;  // a seek costs about as much
-  store::Cursor& cursor = *sources_.back().cursor;
-  if (sources_.back().kind != TableKind::kVersions) return;
-  const auto is_of_key = [&] {
-    return cursor.valid() && KeyOfVersionPosition(PositionOfListingKey(cursor.key())) == key;
-  };
-  for (int steps = 0; is_of_key(); ++steps) {
-    if (steps == kStepsMax) return cursor.Seek(ListingPrefix(TableKind::kVersions, key) + '\1');
-    cursor.Next();
+  Source& source = sources_.back();
+  if (source.kind != TableKind::kVersions) return;
+  for (int steps = 0; source.moment != nullptr && KeyOfVersionPosition(source.position) == key;
+       ++steps) {
+    if (steps == kStepsMax) {
+      source.cursor->Seek(ListingPrefix(TableKind::kVersions, key) + '\1');
+      return Settle(source);
+    }
+    Advance(source);
   }
 }
 
-absl::string_view StoredListing::Seek(const ListQuery& query) {
+void StoredListing::Seek(const ListQuery& query) {
   const absl::string_view after = query.after_position.empty() ? query.after : query.after_position;
   for (Source& source : sources_) {
     // Beyond a NUL, the key of an object's entry has its table, which does not compare with a position.
     const absl::string_view from =
         source.kind == TableKind::kObjects ? after.substr(0, after.find('\0')) : after;
     source.cursor->Seek(ListingPrefix(source.kind, std::max(from, query.prefix)));
+    Settle(source);
   }
   if (absl::StartsWith(query.after, query.prefix)) {
     if (const absl::string_view folder = FolderOf(query.after, query); !folder.empty()) {
       SkipFolder(folder);
     }
   }
-  return after;
+  for (Source& source : sources_) {
+    while (source.moment != nullptr && source.position <= after) Advance(source);
+  }
 }
 
 absl::StatusOr<ListPage> StoredListing::ListAt(
     const ListQuery& query, const absl::flat_hash_map<TableId, Moment>& moments) {
-  const absl::string_view after = Seek(query);
+  for (auto& [table, moment] : tables_) moment = moments.at(table);
+  Seek(query);
   const auto storage = std::make_shared<PageStorage>();
   ListPage page{.entries = {}, .more = false, .storage = storage};
-  while (Source* const source = Least(after)) {
-    store::Cursor& cursor = *source->cursor;
-    const Moment& moment = moments.at(TableOfListingKey(cursor.key()));
-    const absl::string_view position = PositionOfListingKey(cursor.key());
+  while (Source* const source = Least()) {
+    const Moment& moment = *source->moment;
     const bool in_history = source->kind == TableKind::kVersions;
-    const ObjectCodec::Origin origin = ObjectCodec::OriginOf(cursor.value());
+    const absl::string_view value = source->cursor->value();
+    const ObjectCodec::Origin origin = ObjectCodec::OriginOf(value);
     if (!moment.Existed(origin.generation, origin.modified_unix_ms)) {
-      cursor.Next();
+      Advance(*source);
       continue;
     }
     ASSIGN_OR_RETURN(ObjectRecord record,
-                     codec_.Decode(position, in_history, /*is_listing=*/true, cursor.value()));
-    if (!in_history) cursor.Next();
+                     codec_.Decode(source->position, in_history, /*is_listing=*/true, value));
+    Advance(*source);
     SkipVersions(record.key());
     if (!moment.Shows(record)) continue;
     page.more = page.entries.size() == query.limit;
@@ -122,12 +141,12 @@ absl::StatusOr<ListPage> StoredListing::ListAt(
 }
 
 absl::StatusOr<ListPage> StoredListing::List(const ListQuery& query) {
-  const absl::string_view after = Seek(query);
+  Seek(query);
   const auto storage = std::make_shared<PageStorage>();
   ListPage page{.entries = {}, .more = false, .storage = storage};
-  while (Source* const source = Least(after)) {
+  while (Source* const source = Least()) {
     const bool in_history = source->kind == TableKind::kVersions;
-    const absl::string_view position = PositionOfListingKey(source->cursor->key());
+    const absl::string_view position = source->position;
     const absl::string_view key = in_history ? KeyOfVersionPosition(position) : position;
     if (!absl::StartsWith(key, query.prefix)) break;
     page.more = page.entries.size() == query.limit;
@@ -141,7 +160,7 @@ absl::StatusOr<ListPage> StoredListing::List(const ListQuery& query) {
                                                         source->cursor->value()));
     const ObjectRecord& stored = storage->records.emplace_back(std::move(record));
     page.entries.push_back({stored.position(), &stored});
-    source->cursor->Next();
+    Advance(*source);
   }
   for (const Source& source : sources_) RETURN_IF_ERROR(source.cursor->status());
   return page;

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/container/flat_hash_set.h"
 #include "absl/status/statusor.h"
 #include "common/store/ordered_store.h"
 #include "services/master/metadata/as_of.h"
@@ -34,17 +33,23 @@ class StoredListing {
   struct Source {
     TableKind kind;
     std::unique_ptr<store::Cursor> cursor;
+    // Of the entry at the cursor, which is of one of the tables. The moment is null at the end.
+    absl::string_view position = {};
+    TableId table = 0;
+    const Moment* moment = nullptr;
   };
 
-  // The source whose entry comes next; null at the end. Skips other tables and positions up to `after`.
-  Source* Least(absl::string_view after);
+  // To be called after each move of the cursor. Skips other tables.
+  void Settle(Source& source);
+  void Advance(Source& source);
+  // The source whose entry comes next; null at the end.
+  Source* Least();
   void SkipFolder(absl::string_view folder);
   void SkipVersions(absl::string_view key);
-  // Returns the position after which the page starts.
-  absl::string_view Seek(const ListQuery& query);
+  void Seek(const ListQuery& query);
 
   std::shared_ptr<store::OrderedStore> store_;  // outlives the cursors
-  absl::flat_hash_set<TableId> tables_;
+  absl::flat_hash_map<TableId, Moment> tables_;
   std::vector<Source> sources_;
   ObjectCodec codec_;
 };

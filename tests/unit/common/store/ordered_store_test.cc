@@ -235,6 +235,36 @@ TEST_F(StoreTest, ACachedReadNeverMistakesAMissForAbsence) {
   EXPECT_GT(misses, 100);
 }
 
+TEST_F(StoreTest, AReusedCachedCursorFindsEachRangeOrReportsAMiss) {
+  Fill(2000);
+  Change(1500);
+  ASSERT_OK(Open(TakeCheckpoint().catalog));
+  Change(100);
+  std::unique_ptr<Cursor> cursor;
+  int misses = 0;
+  int reuses = 0;
+  for (int i = 0; i < 2000; ++i) {
+    const uint64_t first = rng_.Below(2000);
+    const std::string end = Key(first + rng_.Below(30));
+    if (cursor != nullptr && cursor->SetEnd(end)) {
+      ++reuses;
+    } else {
+      cursor = store_->NewCursor(end, Access::kCachedOnly);
+    }
+    cursor->Seek(Key(first));
+    Model found = Rest(*cursor);
+    if (absl::IsUnavailable(cursor->status())) {
+      ++misses;
+      const auto blocking = store_->NewCursor(end, Access::kNormal);
+      blocking->Seek(Key(first));
+      found = Rest(*blocking);
+    }
+    ASSERT_TRUE(found == Model(model_.lower_bound(Key(first)), model_.lower_bound(end))) << i;
+  }
+  EXPECT_GT(misses, 20);
+  EXPECT_GT(reuses, 20);
+}
+
 TEST_F(StoreTest, AFullDiskFailsCheckpointsAndLosesNothing) {
   Fill(100);
   TakeCheckpoint();

@@ -6,6 +6,7 @@
 #include "common/store/rocks_store.h"
 #include "common/store/table_directory.h"
 #include "gtest/gtest.h"
+#include "services/master/metadata/as_of_reads.h"
 #include "services/master/metadata/version_reads.h"
 #include "tests/support/hex_example.h"
 #include "tests/support/mem_file_system.h"
@@ -25,8 +26,8 @@ class EquivalenceTest : public ::testing::TestWithParam<bool> {
 
   EquivalenceTest()
       : stored_(GroupId(1), kShards, [this](const auto& directory, absl::string_view catalog) {
-          auto opened = (GetParam() ? store::RocksOpener(MiB(8)) : testing::MemoryOpener())(
-              directory, catalog);
+          auto opened = (GetParam() ? store::RocksOpener(MiB(8), RunOfDatabaseKey)
+                                    : testing::MemoryOpener())(directory, catalog);
           store_ = opened.value_or(nullptr);
           return opened;
         }) {
@@ -61,8 +62,9 @@ class EquivalenceTest : public ::testing::TestWithParam<bool> {
     command.mutable_request()->set_first_incomplete(index_);
     Apply(command);
   }
-  void Put(const std::string& key) {
+  void Put(const std::string& key, uint64_t unix_ms = 0) {
     mlog::Command command;
+    command.mutable_put_inline()->set_modified_unix_ms(unix_ms);
     command.mutable_put_inline()->set_key(key);
     command.mutable_put_inline()->set_value(key);
     command.mutable_put_inline()->set_crc32c(ComputeCrc32c(key).value);
@@ -184,6 +186,52 @@ TEST_P(EquivalenceTest, ListingsAndUsageAreTheSame) {
   EXPECT_GT(UsageOf(stored_, "b").delete_markers(), 0u);
   EXPECT_EQ(UsageOf(stored_, "b").DebugString(), UsageOf(memory_, "b").DebugString());
   EXPECT_TRUE(ImagesOf(stored_) == ImagesOf(memory_));
+}
+
+TEST_P(EquivalenceTest, ThePastIsTheSameAndIsPrefetched) {
+  Rng rng(7);
+  Configure({1, 1, 1, 1});
+  mlog::Command rules;
+  rules.mutable_set_bucket_rules()->set_bucket("b");
+  rules.mutable_set_bucket_rules()->set_revision(1);
+  rules.mutable_set_bucket_rules()->set_versioning(mlog::VERSIONING_ENABLED);
+  for (uint32_t shard = 0; shard < kShards; ++shard) {
+    rules.set_shard(shard);
+    ASSERT_THAT(Apply(rules), Succeeded());
+  }
+  const auto random_key = [&rng] { return absl::StrCat("b/", rng.Below(5), "/", rng.Below(8)); };
+  const auto found = [](const absl::StatusOr<const ObjectRecord*>& entry) {
+    return entry.ok() ? (*entry)->generation().value() : 0;
+  };
+  size_t prefetches = 0;
+  size_t shown = 0;
+  for (uint64_t now = 1; now <= 1000 && !HasFailure(); ++now) {
+    Put(random_key(), now);
+    if (now % 100 == 0) Restore(TakeCheckpoint());
+    v1::ListObjectsRequest request;
+    request.mutable_as_of()->set_unix_ms(rng.Between(1, now));
+    const std::string key = random_key();
+    std::vector<Prefetch> plan;
+    PlanPrefetchAsOf(stored_, key, request.as_of(), plan);
+    for (Prefetch& prefetch : plan) ASSERT_OK(prefetch());
+    prefetches += plan.size();
+    plan.clear();
+    PlanPrefetchAsOf(stored_, key, request.as_of(), plan);
+    EXPECT_TRUE(plan.empty());
+    if (rng.OneIn(2)) Put(key, now);  // what the plan has found is no longer the newest entry
+    const uint64_t expected = found(FindAsOf(memory_, key, std::nullopt, request.as_of()));
+    ASSERT_EQ(found(FindAsOf(stored_, key, std::nullopt, request.as_of())), expected) << now;
+    shown += expected == 0 ? 0 : 1;
+
+    request.set_prefix("b/");
+    if (rng.OneIn(3)) request.set_delimiter("/");
+    const std::string after = rng.OneIn(2) ? random_key() : "";
+    const size_t limit = rng.Between(1, 45);
+    ASSERT_EQ(Text(PlanPagesAsOf(stored_, request)(after, limit).value()),
+              Text(PlanPagesAsOf(memory_, request)(after, limit).value()));
+  }
+  EXPECT_GT(shown, 500u);
+  EXPECT_EQ(prefetches > 0, GetParam());
 }
 
 TEST_P(EquivalenceTest, AnImageKeepsItsMomentWhileTheShardChangesAndIsReset) {
