@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <vector>
 
 #include "client/object/history.h"
 #include "client/object/versions.h"
@@ -16,9 +17,9 @@ namespace {
 
 class KeyHistoryScan {
  public:
-  KeyHistoryScan(Call& call, const KeySelection& keys, const std::vector<uint64_t>& periods,
+  KeyHistoryScan(Call& call, const KeySelection& keys, const s3::EntryOwner& owner,
                  const KeyVisitor& visitor)
-      : call_(call), keys_(keys), periods_(periods), visitor_(visitor) {
+      : call_(call), keys_(keys), owner_(owner), visitor_(visitor) {
     position_.set_prefix(keys.prefix);
   }
 
@@ -62,8 +63,7 @@ class KeyHistoryScan {
     while (true) {
       ASSIGN_OR_RETURN(const v1::DeletedEntry* const deleted, PeekDeleted());
       if (deleted == nullptr || deleted->object().key() > key_) break;
-      if (deleted->object().key() == key_ &&
-          s3::IsInPeriods(periods_, deleted->removed_unix_ms())) {
+      if (deleted->object().key() == key_ && owner_.Owns(*deleted)) {
         visitor_.deleted(*deleted);
       }
       position_.set_start_after(deleted->object().key());
@@ -88,7 +88,7 @@ class KeyHistoryScan {
 
   Call& call_;
   const KeySelection& keys_;
-  const std::vector<uint64_t>& periods_;
+  const s3::EntryOwner& owner_;
   const KeyVisitor& visitor_;
   std::string key_;
   v1::ListDeletedRequest position_;
@@ -111,9 +111,9 @@ absl::StatusOr<KeySelection> SelectKeys(const std::string& target, bool exact) {
   return keys;
 }
 
-absl::Status ScanKeyHistory(Call& call, const KeySelection& keys,
-                            const std::vector<uint64_t>& periods, const KeyVisitor& visitor) {
-  return KeyHistoryScan(call, keys, periods, visitor).Run();
+absl::Status ScanKeyHistory(Call& call, const KeySelection& keys, const s3::EntryOwner& owner,
+                            const KeyVisitor& visitor) {
+  return KeyHistoryScan(call, keys, owner, visitor).Run();
 }
 
 }  // namespace ballast::admin

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cstdint>
 #include <string>
-#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/s3/model/undo_window.h"
 #include "protos/history.pb.h"
 #include "protos/object_info.pb.h"
 
@@ -30,12 +29,12 @@ struct KeyVisitor {
   absl::FunctionRef<absl::Status(const std::string& key)> finish;  // its error ends the scan
 };
 
-// Visits each selected key that has entries or deleted entries, in order: first its entries, then those that were
-// removed within `periods` (s3::PeriodsOf), both newest first.
+// Visits each selected key that has entries or deleted entries, in order: first its entries, then the deleted ones
+// of `owner`, both newest first.
 //
 // A key's deleted entries are read after its entries, so one that is removed meanwhile may be visited twice, but
 // is never missed. The visitor may change the keys that it has finished. Holds one page of each kind.
-absl::Status ScanKeyHistory(Call& call, const KeySelection& keys,
-                            const std::vector<uint64_t>& periods, const KeyVisitor& visitor);
+absl::Status ScanKeyHistory(Call& call, const KeySelection& keys, const s3::EntryOwner& owner,
+                            const KeyVisitor& visitor);
 
 }  // namespace ballast::admin

@@ -129,7 +129,7 @@ class Rewinder {
       return steps.size() < kListPageMax ? absl::OkStatus() : perform();
     };
     RETURN_IF_ERROR(
-        ScanKeyHistory(call_, selection_, s3::PeriodsOf(bucket_), {entry, deleted, finish}));
+        ScanKeyHistory(call_, selection_, {s3::PeriodsOf(bucket_)}, {entry, deleted, finish}));
     return perform();
   }
 

@@ -74,6 +74,7 @@ class Undeleter {
     if (restored.has_value() && !request_.dry_run()) {
       RETURN_IF_ERROR(s3::DeletedBuckets(call_.client, &call_.cancel).AttachEntries(*restored));
     }
+    owner_ = {s3::PeriodsOf(bucket_), target.deleted_revision()};
     RETURN_IF_ERROR(ReadUndo());
     restorer_.emplace(call_, bucket_);
     RETURN_IF_ERROR(RestoreKeys(generation));
@@ -146,7 +147,7 @@ class Undeleter {
       steps.push_back(planner.Finish(key));
       return steps.size() < kListPageMax ? absl::OkStatus() : PerformAll(std::exchange(steps, {}));
     };
-    RETURN_IF_ERROR(ScanKeyHistory(call_, keys_, s3::PeriodsOf(bucket_), {entry, deleted, finish}));
+    RETURN_IF_ERROR(ScanKeyHistory(call_, keys_, owner_, {entry, deleted, finish}));
     return PerformAll(steps);
   }
 
@@ -288,6 +289,7 @@ class Undeleter {
   s3::Quotas quotas_;
   s3::Bucket bucket_;
   std::string history_name_;  // of bucket_, for History::Get
+  s3::EntryOwner owner_;
   api::UndoState undo_;
   std::optional<KeyRestorer> restorer_;
   std::atomic<uint64_t> examined_ = 0;

@@ -107,13 +107,13 @@ absl::StatusOr<api::ListDeletedObjectsResponse> ListDeletedObjects(
   list.set_limit(request.limit());
   if (!request.page_token().empty()) RETURN_IF_ERROR(ContinueAfter(request.page_token(), list));
   ASSIGN_OR_RETURN(const UndoTarget target, FindUndoTarget(call, keys.bucket, request.bucket_id()));
-  const std::vector<uint64_t> periods = s3::PeriodsOf(target.bucket());
+  const s3::EntryOwner owner{s3::PeriodsOf(target.bucket()), target.deleted_revision()};
   ASSIGN_OR_RETURN(const auto page, client::History(call.client, &call.cancel).ListDeleted(list));
   api::ListDeletedObjectsResponse response;
   for (const v1::DeletedEntry& entry : page.entries()) {
     if (keys.exact && entry.object().key() != keys.prefix) return response;
     if (!entry.object().is_delete_marker() && entry.removed_unix_ms() >= request.since_unix_ms() &&
-        s3::IsInPeriods(periods, entry.removed_unix_ms())) {
+        owner.Owns(entry)) {
       *response.add_objects() = DeletedObjectMessage(entry);
     }
   }

@@ -29,6 +29,10 @@ struct UndoTarget {
   std::optional<s3::DeletedBucket> restored_from;  // of `current`
 
   const s3::Bucket& bucket() const { return means_deleted ? deleted->bucket : *current; }
+  uint64_t deleted_revision() const {
+    const std::optional<s3::DeletedBucket>& record = means_deleted ? deleted : restored_from;
+    return record.has_value() ? record->bucket.generation : 0;
+  }
 };
 // `id` as in ListDeletedObjectsRequest. NOT_FOUND; FAILED_PRECONDITION for a view.
 absl::StatusOr<UndoTarget> FindUndoTarget(Call& call, const std::string& name,

@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/undo_window_text.h"
+#include "protos/history.pb.h"
 
 // A bucket's undo window (docs/operations/undo.md), and which deleted entries are its own. Pure.
 
@@ -17,10 +18,20 @@ namespace ballast::s3 {
 absl::StatusOr<UndoWindow> UndoWindowOf(const Bucket& bucket);
 std::string EncodeUndoWindow(UndoWindow window);
 
-// The masters know a bucket only by its name. A deleted entry belongs to the bucket that had the name when
-// the entry was removed. These are the bucket's periods, alternately from and until, both inclusive. The last
+// The times during which the bucket had its name, alternately from and until, both inclusive. The last period
 // has no end while the bucket exists. Never empty.
 std::vector<uint64_t> PeriodsOf(const Bucket& bucket);
 bool IsInPeriods(const std::vector<uint64_t>& periods, uint64_t unix_ms);
+
+// Selects one bucket's deleted entries from those of its name.
+struct EntryOwner {
+  std::vector<uint64_t> periods;
+  uint64_t deleted_revision = 0;  // if the bucket is deleted, or was restored
+
+  bool Owns(const v1::DeletedEntry& entry) const {
+    return entry.deleted_revision() != 0 ? entry.deleted_revision() == deleted_revision
+                                         : IsInPeriods(periods, entry.removed_unix_ms());
+  }
+};
 
 }  // namespace ballast::s3

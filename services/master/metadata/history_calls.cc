@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -12,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/routing/shard_router.h"
 #include "common/types/buckets.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/requests.h"
@@ -47,8 +49,14 @@ absl::StatusOr<std::map<std::string, std::string>> ReadLeast(const Readers& read
   return least;
 }
 
+// The revisions that ended the periods of one bucket's name.
+struct Deletions {
+  uint32_t shard_count = 0;
+  std::map<std::pair<ShardId, uint64_t>, uint64_t> by_period;
+};
+
 absl::Status FillDeleted(absl::string_view position, absl::string_view value,
-                         v1::DeletedEntry& entry) {
+                         const Deletions& deletions, v1::DeletedEntry& entry) {
   position.remove_prefix(DeletedEntries::kRecordPrefix.size());
   const auto record = AuxiliaryTable::Parse<mlog::DeletedRecord>(value);
   ASSIGN_OR_RETURN(const ObjectRecord object,
@@ -57,6 +65,9 @@ absl::Status FillDeleted(absl::string_view position, absl::string_view value,
   entry.set_removed_unix_ms(record.removed_unix_ms());
   entry.set_cause(static_cast<v1::DeletedEntry::Cause>(record.cause()));
   entry.set_restored_generation(record.restored_generation());
+  const auto deletion =
+      deletions.by_period.find({ShardOfKey(object.key(), deletions.shard_count), record.period()});
+  if (deletion != deletions.by_period.end()) entry.set_deleted_revision(deletion->second);
   return absl::OkStatus();
 }
 
@@ -94,13 +105,21 @@ void ReadHistory(const MasterMachine& machine, const v1::GetHistoryRequest& requ
 absl::AnyInvocable<absl::Status()> PlanDeletedPage(const MasterMachine& machine,
                                                    const v1::ListDeletedRequest& request,
                                                    v1::ListDeletedResponse& response) {
+  const absl::string_view bucket = BucketOfKey(request.prefix());
   Readers readers;
+  Deletions deletions{machine.shard_count(), {}};
   machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving() || !shard.deleted().HasRecords(BucketOfKey(request.prefix()))) return;
+    if (!shard.serving() || !shard.deleted().HasRecords(bucket)) return;
+    const DeletedEntries::States& states = shard.deleted().states();
+    for (auto it = states.lower_bound(bucket); it != states.end() && it->second.bucket() == bucket;
+         ++it) {
+      deletions.by_period[{shard.id(), it->second.period()}] = it->second.deleted_revision();
+    }
     readers.push_back(std::make_unique<AuxiliaryTable::Reader>(
         shard.auxiliary(), absl::StrCat(DeletedEntries::kRecordPrefix, request.prefix())));
   });
-  return [readers = std::move(readers), &request, &response]() -> absl::Status {
+  return [readers = std::move(readers), deletions = std::move(deletions), &request,
+          &response]() -> absl::Status {
     const size_t limit = request.limit() == 0 ? kListPageMax : request.limit();
     const std::string after = absl::StrCat(
         DeletedEntries::kRecordPrefix,
@@ -111,7 +130,7 @@ absl::AnyInvocable<absl::Status()> PlanDeletedPage(const MasterMachine& machine,
       response.set_more(static_cast<size_t>(response.entries_size()) == limit ||
                         bytes > kReplyBytesTarget);
       if (response.more()) break;
-      RETURN_IF_ERROR(FillDeleted(position, value, *response.add_entries()));
+      RETURN_IF_ERROR(FillDeleted(position, value, deletions, *response.add_entries()));
       bytes += response.entries().rbegin()->ByteSizeLong();
     }
     return absl::OkStatus();

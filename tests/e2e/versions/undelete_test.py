@@ -430,6 +430,20 @@ class DowntimeTest(DiskCase):
         self.assertIn("1 restored", self.call("ballast", "undelete", "photos", **later))
         self.assertIn("photos/k", self.call("ballast", "ls", "photos/"))
 
+    def test_a_clock_that_is_set_back_gives_no_object_to_a_later_bucket(self):
+        self.create(["disk"])
+        self.client.create_bucket(Bucket="photos")
+        self.client.put_object(Bucket="photos", Key="k", Body=b"private")
+        self.stop()
+        self.start(BALLASTD, "disk", **shifted("+2h"))
+        self.call("ballast", "rm", "photos/k", **shifted("+2h"))
+        self.stop()
+        self.run_on("disk")
+        self.client.delete_bucket(Bucket="photos")
+        self.assertIn("photos/k", self.call("ballast", "deleted", "photos"))
+        self.client.create_bucket(Bucket="photos")
+        self.assertNotIn("photos/k", self.call("ballast", "deleted", "photos"))
+
 
 if __name__ == "__main__":
     unittest.main()
