@@ -44,6 +44,9 @@ rocksdb::Slice ToSlice(absl::string_view text) { return {text.data(), text.size(
 
 rocksdb::ReadOptions ReadOptionsFor(OrderedStore::Access access) {
   rocksdb::ReadOptions options;
+  // There are none. Looking for them, RocksDB 7.7 to 8.5 end a level without an error if the first block
+  // of its next table is damaged or not cached.
+  options.ignore_range_deletions = true;
   options.fill_cache = access != OrderedStore::Access::kBulk;
   if (access == OrderedStore::Access::kCachedOnly) options.read_tier = rocksdb::kBlockCacheTier;
   return options;

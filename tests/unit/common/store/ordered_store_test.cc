@@ -330,5 +330,31 @@ TEST_F(StoreTest, DamageWithoutACopyIsAnErrorOfItsBlockAlone) {
   EXPECT_THAT(cursor->status(), StatusIs(absl::StatusCode::kDataLoss));
 }
 
+TEST_F(LargeBufferTest, AnUnreadableStartOfALaterTableNeverEndsAScanSilently) {
+  Fill(100'000);
+  const Checkpoint checkpoint = TakeCheckpoint(/*reclaim=*/true);
+  ASSERT_GE(checkpoint.tables.size(), 2u);
+  const auto scan = [this](Access access) {
+    const auto cursor = store_->NewCursor("z", access);
+    size_t count = 0;
+    for (cursor->Seek(""); cursor->valid(); cursor->Next()) ++count;
+    EXPECT_LT(count, model_.size());
+    return cursor->status();
+  };
+  for (const TableFile& table : checkpoint.tables) {
+    store_.reset();
+    ASSERT_OK(fs_.FlipBit("/" + table.name, 100, 0));
+    ASSERT_OK(Open(checkpoint.catalog));
+    EXPECT_THAT(scan(Access::kNormal), StatusIs(absl::StatusCode::kDataLoss));
+    EXPECT_THAT(scan(Access::kCachedOnly), StatusIs(absl::StatusCode::kUnavailable));
+    // Nor does a compaction drop what it cannot read.
+    Put(Key(0));
+    const Checkpoint compacted = TakeCheckpoint(/*reclaim=*/true);
+    EXPECT_GE(BytesOf(compacted), BytesOf(checkpoint));
+    store_.reset();
+    ASSERT_OK(fs_.FlipBit("/" + table.name, 100, 0));
+  }
+}
+
 }  // namespace
 }  // namespace ballast::store
