@@ -9,7 +9,7 @@ to a bucket with the feature and to one without, in alternating order. A ratio i
               window and in one with a window of zero.
   history     GET of one key and ListObjectsV2 of its bucket, when that key has 100,000 versions and when it has one.
   views       GETs of 1 KiB and ListObjectsV2 through each kind of view, against the live bucket. Each of its 10,000
-              keys has four versions, and the views show the second.
+              keys has two versions, of which the views show the first; or four, of which they show the second.
   encryption  PUT and GET in a bucket whose default is SSE-S3, and in one without encryption.
   identities  GETs of 1 KiB in a store that has 10,000 users and 100 named policies. Each user reads an object, and has
               one policy directly and one through a group. The same 32 users are compared with a store that has no
@@ -158,28 +158,33 @@ def history(store: Store) -> Rows:
                           [[store.sign("GET", f"/{bucket}", **{"list-type": "2"})] for bucket in buckets], 0, 4))
 
 
-def views(store: Store) -> Rows:
-    store.create("live", "versioning", VERSIONING)
+def compare_views(store: Store, live: str, depth: int) -> Rows:
+    """Every key is written `depth` times before the moment of the views, and as often after it."""
+    store.create(live, "versioning", VERSIONING)
     keys = [f"{key:06}" for key in range(store.arguments.keys)]
-    writes = [store.sign("PUT", f"/live/{key}") for key in keys]
-    store.put(writes * 2, bytes(1024))
+    writes = [store.sign("PUT", f"/{live}/{key}") for key in keys] * depth
+    store.put(writes, bytes(1024))
     time.sleep(1)  # the name below has whole seconds
-    names = {"a time": time.strftime("live--at-%Y%m%dt%H%M%Sz", time.gmtime()), "a snapshot": "live--snap-second",
-             "a listed view": "listed"}
-    store.machine.output("ballast", "snapshot", "create", "live", "second")
-    store.machine.output("ballast", "view", "add", "listed", "--of", "live", "--snapshot", "second")
-    store.put(writes * 2, bytes(1024))
+    names = {"a time": time.strftime(f"{live}--at-%Y%m%dt%H%M%Sz", time.gmtime()), "a snapshot": f"{live}--snap-then",
+             "a listed view": f"{live}-listed"}
+    store.machine.output("ballast", "snapshot", "create", live, "then")
+    store.machine.output("ballast", "view", "add", f"{live}-listed", "--of", live, "--snapshot", "then")
+    store.put(writes, bytes(1024))
     random.Random(1).shuffle(shuffled := list(keys))
     pages = [{"list-type": "2", "start-after": key} for key in keys[:-1000:100]]
     rows = []
     for kind, view in names.items():
-        reads = [[store.sign("GET", f"/{bucket}/{key}") for key in shuffled] for bucket in ("live", view)]
-        lists = [[store.sign("GET", f"/{bucket}", **page) for page in pages] for bucket in ("live", view)]
+        reads = [[store.sign("GET", f"/{bucket}/{key}") for key in shuffled] for bucket in (live, view)]
+        lists = [[store.sign("GET", f"/{bucket}", **page) for page in pages] for bucket in (live, view)]
         if (listed := store.get(lists[1][-1]).count(b"<Contents>")) != 1000:
             raise RuntimeError(f"a page of {view} has {listed} keys")
-        rows += store.compare(f"GET, {kind}", "GET", reads, 0, 32)
-        rows += store.compare(f"list 1,000 keys, {kind}", "GET", lists, 0, 4)
+        rows += store.compare(f"{2 * depth} versions: GET, {kind}", "GET", reads, 0, 32)
+        rows += store.compare(f"{2 * depth} versions: list 1,000 keys, {kind}", "GET", lists, 0, 4)
     return rows
+
+
+def views(store: Store) -> Rows:
+    return compare_views(store, "deep", 2) + compare_views(store, "flat", 1)
 
 
 def encryption(store: Store) -> Rows:

@@ -107,7 +107,7 @@ PageReader PlanPagesAsOf(const MasterMachine& machine, const v1::ListObjectsRequ
     };
   }
   absl::Status status;
-  absl::flat_hash_map<TableId, Moment> moments;
+  absl::flat_hash_map<TableId, Moment> moments(size_t{2} * machine.shard_count());
   machine.ForEachShard([&](const Shard& shard) {
     if (!shard.serving()) return;
     const absl::StatusOr<Moment> moment = MomentOf(shard, request.prefix(), request.as_of());

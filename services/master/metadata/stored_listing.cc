@@ -23,6 +23,7 @@ struct PageStorage {
 StoredListing::StoredListing(const std::vector<const ObjectTable*>& tables,
                              absl::string_view prefix)
     : store_(tables.front()->database()->store()) {
+  tables_.reserve(tables.size());
   for (const ObjectTable* table : tables) {
     if (table->size() > 0) tables_.try_emplace(table->id());
   }
