@@ -28,7 +28,7 @@ namespace {
 // The bucket that has a name, and the deleted ones, without the record that it was restored from.
 struct BucketsOfName {
   std::optional<s3::Bucket> current;
-  std::string current_id;  // that it had as a deleted bucket
+  std::optional<s3::DeletedBucket> restored_from;
   std::vector<s3::DeletedBucket> deleted;
 };
 
@@ -44,7 +44,7 @@ absl::StatusOr<BucketsOfName> FindBucketsOfName(Call& call, const std::string& n
   for (s3::DeletedBucket& deleted : all) {
     if (found.current.has_value() &&
         found.current->created_unix_ms == deleted.bucket.created_unix_ms) {
-      found.current_id = VersionIdText(deleted.bucket.generation);
+      found.restored_from = std::move(deleted);
     } else {
       found.deleted.push_back(std::move(deleted));
     }
@@ -107,13 +107,13 @@ absl::StatusOr<api::ListDeletedObjectsResponse> ListDeletedObjects(
   list.set_limit(request.limit());
   if (!request.page_token().empty()) RETURN_IF_ERROR(ContinueAfter(request.page_token(), list));
   ASSIGN_OR_RETURN(const UndoTarget target, FindUndoTarget(call, keys.bucket, request.bucket_id()));
-  const std::vector<uint64_t> periods = s3::PeriodsOf(target.bucket());
+  const s3::EntryOwner owner{s3::PeriodsOf(target.bucket()), target.deleted_revision()};
   ASSIGN_OR_RETURN(const auto page, client::History(call.client, &call.cancel).ListDeleted(list));
   api::ListDeletedObjectsResponse response;
   for (const v1::DeletedEntry& entry : page.entries()) {
     if (keys.exact && entry.object().key() != keys.prefix) return response;
     if (!entry.object().is_delete_marker() && entry.removed_unix_ms() >= request.since_unix_ms() &&
-        s3::IsInPeriods(periods, entry.removed_unix_ms())) {
+        owner.Owns(entry)) {
       *response.add_objects() = DeletedObjectMessage(entry);
     }
   }
@@ -177,7 +177,10 @@ absl::StatusOr<UndoTarget> FindUndoTarget(Call& call, const std::string& name,
   ASSIGN_OR_RETURN(BucketsOfName found, FindBucketsOfName(call, name));
   UndoTarget target;
   target.current = std::move(found.current);
-  target.means_deleted = id.empty() ? !target.current.has_value() : id != found.current_id;
+  target.restored_from = std::move(found.restored_from);
+  const bool names_restored = target.restored_from.has_value() &&
+                              id == VersionIdText(target.restored_from->bucket.generation);
+  target.means_deleted = id.empty() ? !target.current.has_value() : !names_restored;
   for (s3::DeletedBucket& deleted : found.deleted) {
     if (id.empty() || id == VersionIdText(deleted.bucket.generation)) {
       target.deleted = std::move(deleted);

@@ -235,6 +235,36 @@ TEST_F(StoreTest, ACachedReadNeverMistakesAMissForAbsence) {
   EXPECT_GT(misses, 100);
 }
 
+TEST_F(StoreTest, AReusedCachedCursorFindsEachRangeOrReportsAMiss) {
+  Fill(2000);
+  Change(1500);
+  ASSERT_OK(Open(TakeCheckpoint().catalog));
+  Change(100);
+  std::unique_ptr<Cursor> cursor;
+  int misses = 0;
+  int reuses = 0;
+  for (int i = 0; i < 2000; ++i) {
+    const uint64_t first = rng_.Below(2000);
+    const std::string end = Key(first + rng_.Below(30));
+    if (cursor != nullptr && cursor->SetEnd(end)) {
+      ++reuses;
+    } else {
+      cursor = store_->NewCursor(end, Access::kCachedOnly);
+    }
+    cursor->Seek(Key(first));
+    Model found = Rest(*cursor);
+    if (absl::IsUnavailable(cursor->status())) {
+      ++misses;
+      const auto blocking = store_->NewCursor(end, Access::kNormal);
+      blocking->Seek(Key(first));
+      found = Rest(*blocking);
+    }
+    ASSERT_TRUE(found == Model(model_.lower_bound(Key(first)), model_.lower_bound(end))) << i;
+  }
+  EXPECT_GT(misses, 20);
+  EXPECT_GT(reuses, 20);
+}
+
 TEST_F(StoreTest, AFullDiskFailsCheckpointsAndLosesNothing) {
   Fill(100);
   TakeCheckpoint();
@@ -298,6 +328,32 @@ TEST_F(StoreTest, DamageWithoutACopyIsAnErrorOfItsBlockAlone) {
   cursor->Seek("");
   Rest(*cursor);
   EXPECT_THAT(cursor->status(), StatusIs(absl::StatusCode::kDataLoss));
+}
+
+TEST_F(LargeBufferTest, AnUnreadableStartOfALaterTableNeverEndsAScanSilently) {
+  Fill(100'000);
+  const Checkpoint checkpoint = TakeCheckpoint(/*reclaim=*/true);
+  ASSERT_GE(checkpoint.tables.size(), 2u);
+  const auto scan = [this](Access access) {
+    const auto cursor = store_->NewCursor("z", access);
+    size_t count = 0;
+    for (cursor->Seek(""); cursor->valid(); cursor->Next()) ++count;
+    EXPECT_LT(count, model_.size());
+    return cursor->status();
+  };
+  for (const TableFile& table : checkpoint.tables) {
+    store_.reset();
+    ASSERT_OK(fs_.FlipBit("/" + table.name, 100, 0));
+    ASSERT_OK(Open(checkpoint.catalog));
+    EXPECT_THAT(scan(Access::kNormal), StatusIs(absl::StatusCode::kDataLoss));
+    EXPECT_THAT(scan(Access::kCachedOnly), StatusIs(absl::StatusCode::kUnavailable));
+    // Nor does a compaction drop what it cannot read.
+    Put(Key(0));
+    const Checkpoint compacted = TakeCheckpoint(/*reclaim=*/true);
+    EXPECT_GE(BytesOf(compacted), BytesOf(checkpoint));
+    store_.reset();
+    ASSERT_OK(fs_.FlipBit("/" + table.name, 100, 0));
+  }
 }
 
 }  // namespace
