@@ -72,6 +72,13 @@ export interface AdminMethods {
   ChangeMember: { request: ChangeMemberRequest; response: GetMembersResponse; streams: false };
   /** Converts the running cluster to mutual TLS and roles. This cannot be undone. */
   Secure: { request: SecureRequest; response: SecureResponse; streams: false };
+  /**
+   * Takes one step of replacing the certificate authority and the sealing key. Nothing changes if the rotation is
+   * in another phase than `from_phase`, or waits for someone.
+   */
+  RotateKeys: { request: RotateKeysRequest; response: KeyRotation; streams: false };
+  /** The phase of that rotation, and whom it waits for. */
+  GetKeyRotation: { request: GetKeyRotationRequest; response: KeyRotation; streams: false };
   /** Issues a certificate for a key of the caller. FAILED_PRECONDITION if the cluster is not secured. */
   IssueCredentials: { request: IssueCredentialsRequest; response: IssueCredentialsResponse; streams: false };
   /** The holders of certificates, and the cluster's authority. */
@@ -444,6 +451,8 @@ export interface BackupResponse {
   cluster_id: string;
   shard_count: number;
   created_unix_ms: number;
+  /** the keys that a restore needs */
+  sealing_key_ids: string[];
 }
 
 /** Sizes are those of one copy. */
@@ -973,7 +982,8 @@ export type FindingCode =
   | "CODE_SPACE_SAVINGS"
   | "CODE_FEW_METADATA_DIRECTORIES"
   | "CODE_REPLICATION_BEHIND"
-  | "CODE_REPLICATION_FAILING";
+  | "CODE_REPLICATION_FAILING"
+  | "CODE_KEY_ROTATION";
 
 export interface FindingRemedy {
   /** what to do; it leads up to the command, if there is one */
@@ -1167,6 +1177,8 @@ export interface GetKeyRequest {
   id?: string;
 }
 
+export type GetKeyRotationRequest = Record<string, never>;
+
 export interface GetMaintenanceResponse {
   repair?: RepairState;
   rebalance?: RebalanceState;
@@ -1270,6 +1282,8 @@ export interface GetStatusResponse {
   replication?: ReplicationStatus;
   /** of the buckets that have any; empty during an outage */
   snapshots: BucketSnapshots[];
+  /** absent without registered machines, or if no controller leads */
+  master_groups?: MasterGroups;
 }
 
 export interface GetUserGroupRequest {
@@ -1540,6 +1554,32 @@ export interface KeyRingMasterKey {
   verified: boolean;
 }
 
+export interface KeyRotation {
+  /** unspecified: no rotation is in progress */
+  phase: RotationPhase;
+  /** the phase in words */
+  progress: string;
+  waiting: KeyRotationWaiting[];
+  /** of the newest key */
+  sealing_key_id: string;
+  /** which the latest rotation replaces */
+  previous_sealing_key_id: string;
+  /** of the latest rotation; 0: there is none, or it is in progress */
+  finished_unix_ms: number;
+  /** from RotateKeys */
+  warnings: string[];
+}
+
+/** Credentials whose holder has yet to complete the phase. */
+export interface KeyRotationWaiting {
+  id: string;
+  /** of the machine, or else of the credentials */
+  name: string;
+  role: string;
+  /** what to do if that lasts */
+  remedy: string;
+}
+
 /** The chunks of at least 1 MiB that are stored in one way. 1+0 stands for replicas. */
 export interface LayoutUsage {
   data_fragments: number;
@@ -1663,6 +1703,8 @@ export interface ListNodesRequest {
 
 export interface ListNodesResponse {
   nodes: Machine[];
+  /** absent without registered machines */
+  master_groups?: MasterGroups;
 }
 
 export type ListOpenIdProvidersRequest = Record<string, never>;
@@ -1775,6 +1817,8 @@ export interface Machine {
   controller: string;
   master: string;
   disks: number;
+  /** in which it is, or is becoming, a member; 0: none */
+  master_group: number;
 }
 
 /** A master. Fields are as in Controller. */
@@ -1799,6 +1843,47 @@ export interface MasterAddressInput {
   node_id?: number;
   /** host:port */
   address?: string;
+}
+
+/** The groups of masters in a cluster of ballastd (docs/operations/cluster.md#master-groups). */
+export interface MasterGroups {
+  /** by id */
+  groups: MasterGroupsGroup[];
+  /** in progress */
+  steps: MasterGroupsStep[];
+  /** the number of groups that the cluster has or moves toward */
+  wanted: number;
+  /** the setting `master_groups`; 0: automatic */
+  fixed: number;
+  /** one line on what the machines or zones do not allow; usually empty */
+  limit: string;
+  /** there are `wanted` groups, each has a leader, and no step is in progress */
+  settled: boolean;
+}
+
+export interface MasterGroupsGroup {
+  /** never used again after a merge */
+  id: number;
+  /** "forming", "joining", "active" or "merging" */
+  state: string;
+  /** the names of those that vote in it, or are about to */
+  machines: string[];
+  /** a machine's name; empty: the group has no leader */
+  leader: string;
+  /** that respond; 0 without a leader */
+  voters: number;
+  /** assigned to it, including those that are coming */
+  shards: number;
+  shards_coming: number;
+  shards_going: number;
+}
+
+export interface MasterGroupsStep {
+  /** "form", "split", "replace" or "merge" */
+  kind: string;
+  group: number;
+  /** one line */
+  text: string;
 }
 
 export interface MigrationInfo {
@@ -2612,6 +2697,31 @@ export interface RotateEncryptionRequest {
   to_sealing_key?: boolean;
 }
 
+export interface RotateKeysRequest {
+  /** the phase to end; unspecified: begin a rotation */
+  from_phase?: RotationPhase;
+  /** do not wait for clients and administrators to renew their credentials */
+  force?: boolean;
+}
+
+/**
+ * What servers do in each phase of a rotation (docs/internals/protocols/key_rotation.md). A phase ends when all
+ * have reported it. Stable numbers: they are stored.
+ */
+export type RotationPhase =
+  /** no rotation is in progress */
+  | "ROTATION_PHASE_UNSPECIFIED"
+  /** store a new private key, and report its public key */
+  | "ROTATION_PHASE_PREPARING"
+  /** trust both authorities */
+  | "ROTATION_PHASE_TRUSTING"
+  /** use the new private key, with a certificate of the new authority */
+  | "ROTATION_PHASE_SWITCHING"
+  /** refuse the old authority, then store the new sealing key */
+  | "ROTATION_PHASE_RETIRING"
+  /** encrypt with the new sealing key */
+  | "ROTATION_PHASE_SEALING";
+
 export interface RouteKeysRequest {
   pool?: string;
   /** at most 1000 */
@@ -2820,6 +2930,8 @@ export interface Settings {
   scrub_days: number;
   /** By bucket, the store's first; at most 1000. Empty until one is set, and never again afterwards. */
   protections: Protection[];
+  /** The number of master groups in a cluster of ballastd, 1..64; 0, the default: it follows the machines. */
+  master_groups: number;
 }
 
 /** At the source: the state of the identities and bucket settings at one destination. */
@@ -3063,6 +3175,8 @@ export interface UpdateSettingsRequest {
   set_protection?: ProtectionInput;
   /** of this bucket, which then follows the store */
   remove_protection?: string;
+  /** requires feature level 10 */
+  master_groups?: number;
 }
 
 /** An absent field stays as it is. */

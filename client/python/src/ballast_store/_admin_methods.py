@@ -28,17 +28,19 @@ class AdminMethods(AdminCalls):
             repair_server_mbps: int | None = None, repair_total_mbps: int | None = None,
             rebalance_server_mbps: int | None = None, rebalance_total_mbps: int | None = None,
             rebalance_auto: int | None = None, scrub_days: int | None = None,
-            set_protection: m.Protection | dict[str, Any] | None = None,
-            remove_protection: str | None = None) -> m.Settings:
+            set_protection: m.Protection | dict[str, Any] | None = None, remove_protection: str | None = None,
+            master_groups: int | None = None) -> m.Settings:
         """Changes the settings that are present in the request, and returns all. `set_protection`: These two require
-        feature level 5. `remove_protection`: of this bucket, which then follows the store."""
+        feature level 5. `remove_protection`: of this bucket, which then follows the store. `master_groups`: requires
+        feature level 10."""
         return self._call("UpdateSettings", "EFFECT_IDEMPOTENT", m.UpdateSettingsRequest, m.Settings,
                           default_replicas=default_replicas, min_replicas=min_replicas, inline_bytes=inline_bytes,
                           heartbeat_interval_ms=heartbeat_interval_ms, draft_expiry_ms=draft_expiry_ms,
                           grace_ms=grace_ms, session_idle_ms=session_idle_ms, repair_server_mbps=repair_server_mbps,
                           repair_total_mbps=repair_total_mbps, rebalance_server_mbps=rebalance_server_mbps,
                           rebalance_total_mbps=rebalance_total_mbps, rebalance_auto=rebalance_auto,
-                          scrub_days=scrub_days, set_protection=set_protection, remove_protection=remove_protection)
+                          scrub_days=scrub_days, set_protection=set_protection, remove_protection=remove_protection,
+                          master_groups=master_groups)
 
     def get_protection(self, *, bucket: str | None = None) -> m.ProtectionReport:
         """What data survives and how it is coded, for the store and for each bucket with a rule. `bucket`: only to warn
@@ -208,6 +210,17 @@ class AdminMethods(AdminCalls):
         are down. `certificate_lifetime_ms`: of servers, 10 s to 10 years; 0: unchanged."""
         return self._call("Secure", "EFFECT_IDEMPOTENT", m.SecureRequest, m.SecureResponse, stop=stop, force=force,
                           certificate_lifetime_ms=certificate_lifetime_ms)
+
+    def rotate_keys(self, *, from_phase: int | str | None = None, force: bool | None = None) -> m.KeyRotation:
+        """Takes one step of replacing the certificate authority and the sealing key. Nothing changes if the rotation is
+        in another phase than `from_phase`, or waits for someone. `from_phase`: the phase to end; unspecified: begin a
+        rotation. `force`: do not wait for clients and administrators to renew their credentials."""
+        return self._call("RotateKeys", "EFFECT_IDEMPOTENT", m.RotateKeysRequest, m.KeyRotation, from_phase=from_phase,
+                          force=force)
+
+    def get_key_rotation(self) -> m.KeyRotation:
+        """The phase of that rotation, and whom it waits for."""
+        return self._call("GetKeyRotation", "EFFECT_READ", m.GetKeyRotationRequest, m.KeyRotation)
 
     def issue_credentials(
             self, *, public_key: str | None = None, role: str | None = None, name: str | None = None,

@@ -215,6 +215,7 @@ class Finding(_Message):
         CODE_FEW_METADATA_DIRECTORIES: int
         CODE_REPLICATION_BEHIND: int
         CODE_REPLICATION_FAILING: int
+        CODE_KEY_ROTATION: int
     class Severity(_Enum):
         SEVERITY_UNSPECIFIED: int
         SEVERITY_NOTICE: int
@@ -283,6 +284,7 @@ class Finding(_Message):
     CODE_FEW_METADATA_DIRECTORIES: int
     CODE_REPLICATION_BEHIND: int
     CODE_REPLICATION_FAILING: int
+    CODE_KEY_ROTATION: int
     SEVERITY_UNSPECIFIED: int
     SEVERITY_NOTICE: int
     SEVERITY_WARNING: int
@@ -734,6 +736,14 @@ class RetentionMode(_Enum):
     RETENTION_MODE_GOVERNANCE: int
     RETENTION_MODE_COMPLIANCE: int
 
+class RotationPhase(_Enum):
+    ROTATION_PHASE_UNSPECIFIED: int
+    ROTATION_PHASE_PREPARING: int
+    ROTATION_PHASE_TRUSTING: int
+    ROTATION_PHASE_SWITCHING: int
+    ROTATION_PHASE_RETIRING: int
+    ROTATION_PHASE_SEALING: int
+
 class RouteResponse(_Message):
     servers: Sequence[str]
     pool_version: int
@@ -795,7 +805,8 @@ class Settings(_Message):
     rebalance_auto: int
     scrub_days: int
     protections: Sequence[Protection]
-    def __init__(self, *, default_replicas: int | None = ..., min_replicas: int | None = ..., inline_bytes: int | None = ..., heartbeat_interval_ms: int | None = ..., draft_expiry_ms: int | None = ..., grace_ms: int | None = ..., session_idle_ms: int | None = ..., repair_server_mbps: int | None = ..., repair_total_mbps: int | None = ..., rebalance_server_mbps: int | None = ..., rebalance_total_mbps: int | None = ..., rebalance_auto: int | None = ..., scrub_days: int | None = ..., protections: Sequence[Protection | dict[str, Any]] | None = ...) -> None: ...
+    master_groups: int
+    def __init__(self, *, default_replicas: int | None = ..., min_replicas: int | None = ..., inline_bytes: int | None = ..., heartbeat_interval_ms: int | None = ..., draft_expiry_ms: int | None = ..., grace_ms: int | None = ..., session_idle_ms: int | None = ..., repair_server_mbps: int | None = ..., repair_total_mbps: int | None = ..., rebalance_server_mbps: int | None = ..., rebalance_total_mbps: int | None = ..., rebalance_auto: int | None = ..., scrub_days: int | None = ..., protections: Sequence[Protection | dict[str, Any]] | None = ..., master_groups: int | None = ...) -> None: ...
 
 class ShardExplanation(_Message):
     shard: int
@@ -833,7 +844,8 @@ class UpdateSettingsRequest(_Message):
     scrub_days: int
     set_protection: Protection
     remove_protection: str
-    def __init__(self, *, default_replicas: int | None = ..., min_replicas: int | None = ..., inline_bytes: int | None = ..., heartbeat_interval_ms: int | None = ..., draft_expiry_ms: int | None = ..., grace_ms: int | None = ..., session_idle_ms: int | None = ..., repair_server_mbps: int | None = ..., repair_total_mbps: int | None = ..., rebalance_server_mbps: int | None = ..., rebalance_total_mbps: int | None = ..., rebalance_auto: int | None = ..., scrub_days: int | None = ..., set_protection: Protection | dict[str, Any] | None = ..., remove_protection: str | None = ...) -> None: ...
+    master_groups: int
+    def __init__(self, *, default_replicas: int | None = ..., min_replicas: int | None = ..., inline_bytes: int | None = ..., heartbeat_interval_ms: int | None = ..., draft_expiry_ms: int | None = ..., grace_ms: int | None = ..., session_idle_ms: int | None = ..., repair_server_mbps: int | None = ..., repair_total_mbps: int | None = ..., rebalance_server_mbps: int | None = ..., rebalance_total_mbps: int | None = ..., rebalance_auto: int | None = ..., scrub_days: int | None = ..., set_protection: Protection | dict[str, Any] | None = ..., remove_protection: str | None = ..., master_groups: int | None = ...) -> None: ...
 
 class UserMetadata(_Message):
     name: str
@@ -947,7 +959,8 @@ class BackupResponse(_Message):
     cluster_id: str
     shard_count: int
     created_unix_ms: int
-    def __init__(self, *, offset_bytes: int | None = ..., data: builtins.bytes | None = ..., crc32c: int | None = ..., size_bytes: int | None = ..., cluster_id: str | None = ..., shard_count: int | None = ..., created_unix_ms: int | None = ...) -> None: ...
+    sealing_key_ids: Sequence[str]
+    def __init__(self, *, offset_bytes: int | None = ..., data: builtins.bytes | None = ..., crc32c: int | None = ..., size_bytes: int | None = ..., cluster_id: str | None = ..., shard_count: int | None = ..., created_unix_ms: int | None = ..., sealing_key_ids: Sequence[str] | None = ...) -> None: ...
 
 class Bucket(_Message):
     name: str
@@ -1219,6 +1232,9 @@ class GetKeyRequest(_Message):
     id: str
     def __init__(self, *, id: str | None = ...) -> None: ...
 
+class GetKeyRotationRequest(_Message):
+    def __init__(self) -> None: ...
+
 class GetNamedPolicyRequest(_Message):
     name: str
     with_holders: bool
@@ -1276,7 +1292,8 @@ class GetStatusResponse(_Message):
     outage: Error
     replication: ReplicationStatus
     snapshots: Sequence[BucketSnapshots]
-    def __init__(self, *, cluster_id: str | None = ..., shard_count: int | None = ..., config_version: int | None = ..., controllers: Sequence[Controller | dict[str, Any]] | None = ..., members: Sequence[Master | dict[str, Any]] | None = ..., servers: Sequence[Server | dict[str, Any]] | None = ..., maintenance: Sequence[GroupMaintenance | dict[str, Any]] | None = ..., settings: Settings | dict[str, Any] | None = ..., controller_error: Error | dict[str, Any] | None = ..., servers_error: Error | dict[str, Any] | None = ..., redundancy: Redundancy | dict[str, Any] | None = ..., findings: Sequence[Finding | dict[str, Any]] | None = ..., capacity: Capacity | dict[str, Any] | None = ..., security: Security | dict[str, Any] | None = ..., outage: Error | dict[str, Any] | None = ..., replication: ReplicationStatus | dict[str, Any] | None = ..., snapshots: Sequence[BucketSnapshots | dict[str, Any]] | None = ...) -> None: ...
+    master_groups: MasterGroups
+    def __init__(self, *, cluster_id: str | None = ..., shard_count: int | None = ..., config_version: int | None = ..., controllers: Sequence[Controller | dict[str, Any]] | None = ..., members: Sequence[Master | dict[str, Any]] | None = ..., servers: Sequence[Server | dict[str, Any]] | None = ..., maintenance: Sequence[GroupMaintenance | dict[str, Any]] | None = ..., settings: Settings | dict[str, Any] | None = ..., controller_error: Error | dict[str, Any] | None = ..., servers_error: Error | dict[str, Any] | None = ..., redundancy: Redundancy | dict[str, Any] | None = ..., findings: Sequence[Finding | dict[str, Any]] | None = ..., capacity: Capacity | dict[str, Any] | None = ..., security: Security | dict[str, Any] | None = ..., outage: Error | dict[str, Any] | None = ..., replication: ReplicationStatus | dict[str, Any] | None = ..., snapshots: Sequence[BucketSnapshots | dict[str, Any]] | None = ..., master_groups: MasterGroups | dict[str, Any] | None = ...) -> None: ...
 
 class GetUserGroupRequest(_Message):
     name: str
@@ -1407,6 +1424,22 @@ class KeyRing(_Message):
     warnings: Sequence[str]
     def __init__(self, *, master_key: KeyRing.MasterKey | dict[str, Any] | None = ..., ring_keys: Sequence[KeyRing.Key | dict[str, Any]] | None = ..., error: Error | dict[str, Any] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
+class KeyRotation(_Message):
+    class Waiting(_Message):
+        id: str
+        name: str
+        role: str
+        remedy: str
+        def __init__(self, *, id: str | None = ..., name: str | None = ..., role: str | None = ..., remedy: str | None = ...) -> None: ...
+    phase: int
+    progress: str
+    waiting: Sequence[KeyRotation.Waiting]
+    sealing_key_id: str
+    previous_sealing_key_id: str
+    finished_unix_ms: int
+    warnings: Sequence[str]
+    def __init__(self, *, phase: int | str | None = ..., progress: str | None = ..., waiting: Sequence[KeyRotation.Waiting | dict[str, Any]] | None = ..., sealing_key_id: str | None = ..., previous_sealing_key_id: str | None = ..., finished_unix_ms: int | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+
 class ListBucketsRequest(_Message):
     bucket: str
     def __init__(self, *, bucket: str | None = ...) -> None: ...
@@ -1495,7 +1528,8 @@ class ListNodesRequest(_Message):
 
 class ListNodesResponse(_Message):
     nodes: Sequence[Machine]
-    def __init__(self, *, nodes: Sequence[Machine | dict[str, Any]] | None = ...) -> None: ...
+    master_groups: MasterGroups
+    def __init__(self, *, nodes: Sequence[Machine | dict[str, Any]] | None = ..., master_groups: MasterGroups | dict[str, Any] | None = ...) -> None: ...
 
 class ListOpenIdProvidersRequest(_Message):
     def __init__(self) -> None: ...
@@ -1578,7 +1612,8 @@ class Machine(_Message):
     controller: str
     master: str
     disks: int
-    def __init__(self, *, id: int | None = ..., name: str | None = ..., address: str | None = ..., zone: str | None = ..., state: str | None = ..., alive: bool | None = ..., controller: str | None = ..., master: str | None = ..., disks: int | None = ...) -> None: ...
+    master_group: int
+    def __init__(self, *, id: int | None = ..., name: str | None = ..., address: str | None = ..., zone: str | None = ..., state: str | None = ..., alive: bool | None = ..., controller: str | None = ..., master: str | None = ..., disks: int | None = ..., master_group: int | None = ...) -> None: ...
 
 class Master(_Message):
     group_id: int
@@ -1588,6 +1623,30 @@ class Master(_Message):
     error: Error
     entries_behind: int
     def __init__(self, *, group_id: int | None = ..., address: str | None = ..., role: str | None = ..., status: GetGroupStatusResponse | dict[str, Any] | None = ..., error: Error | dict[str, Any] | None = ..., entries_behind: int | None = ...) -> None: ...
+
+class MasterGroups(_Message):
+    class Group(_Message):
+        id: int
+        state: str
+        machines: Sequence[str]
+        leader: str
+        voters: int
+        shards: int
+        shards_coming: int
+        shards_going: int
+        def __init__(self, *, id: int | None = ..., state: str | None = ..., machines: Sequence[str] | None = ..., leader: str | None = ..., voters: int | None = ..., shards: int | None = ..., shards_coming: int | None = ..., shards_going: int | None = ...) -> None: ...
+    class Step(_Message):
+        kind: str
+        group: int
+        text: str
+        def __init__(self, *, kind: str | None = ..., group: int | None = ..., text: str | None = ...) -> None: ...
+    groups: Sequence[MasterGroups.Group]
+    steps: Sequence[MasterGroups.Step]
+    wanted: int
+    fixed: int
+    limit: str
+    settled: bool
+    def __init__(self, *, groups: Sequence[MasterGroups.Group | dict[str, Any]] | None = ..., steps: Sequence[MasterGroups.Step | dict[str, Any]] | None = ..., wanted: int | None = ..., fixed: int | None = ..., limit: str | None = ..., settled: bool | None = ...) -> None: ...
 
 class MoveShardRequest(_Message):
     shard: int
@@ -1961,6 +2020,11 @@ class RotateEncryptionRequest(_Message):
     key_file: KeyFile
     to_sealing_key: bool
     def __init__(self, *, key_file: KeyFile | dict[str, Any] | None = ..., to_sealing_key: bool | None = ...) -> None: ...
+
+class RotateKeysRequest(_Message):
+    from_phase: int
+    force: bool
+    def __init__(self, *, from_phase: int | str | None = ..., force: bool | None = ...) -> None: ...
 
 class RouteKeysRequest(_Message):
     pool: str
