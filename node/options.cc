@@ -67,6 +67,10 @@ absl::Status ResolveCluster(Options& options) {
   if (!options.store.name.empty()) RETURN_IF_ERROR(ValidateNodeName(options.store.name));
   RETURN_IF_ERROR(ValidateZone(options.store.zone));
   RETURN_IF_ERROR(master::ValidateCacheBytes(options.store.cache_bytes));
+  if (options.store.election_timeout < absl::Milliseconds(50) ||
+      options.store.election_timeout > absl::Minutes(1)) {
+    return absl::InvalidArgumentError("--election-timeout must be 50ms to 1m");
+  }
   if (join.peers.empty()) return absl::OkStatus();
   if (!join.token.empty()) return InvalidArgument("--join and --peers exclude each other");
   for (const std::string& peer : join.peers) RETURN_IF_ERROR(ValidateAddress(peer));
@@ -184,6 +188,10 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
       .Bytes("--pack-bytes", &options.store.pack_bytes,
              "Pack chunks up to this size, at most 4 MiB, into container files; 0: none")
       .Bytes("--cache-bytes", &options.store.cache_bytes, master::kCacheBytesHelp)
+      .Duration("--election-timeout", &options.store.election_timeout,
+                "Time without contact with a leader before a new election, 50ms to 1m; use the "
+                "same value "
+                "on all nodes, longer than a write to the slowest disk")
       .Duration("--backup-interval", &options.store.backups.interval,
                 "Time between automatic backups of the metadata; 0: none")
       .Uint("--backup-keep", &options.store.backups.keep, "Number of automatic backups to keep")

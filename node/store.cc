@@ -340,6 +340,7 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   master.folder = JoinPath(mirror_->root(), "master");
   master.node_storage = [this] { return DescribeStorage(); };
   master.cache_bytes = options.cache_bytes;
+  master.election_timeout = shardctl.election_timeout = options.election_timeout;
   master.repair_table = [this](const std::string& path, const store::TableFile& table) {
     absl::Status repaired = mirror_->RepairTable(path, table);
     if (absl::IsDataLoss(repaired)) repair_->OnDamagedTable();

@@ -45,6 +45,7 @@ struct StoreOptions {
   std::string zone;     // empty: as it was; in a secured cluster at first the node's name
   std::string recover;  // the cluster id, to confirm RecoverNode; empty: a normal start
   uint64_t cache_bytes = master::kCacheBytesDefault;
+  absl::Duration election_timeout = kElectionTimeoutDefault;
   BackupOptions backups;
   // Called now and then, on the starting thread, while no majority of the voters responds.
   WaitObserver on_waiting;
