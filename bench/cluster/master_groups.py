@@ -106,7 +106,7 @@ def measure_load(arguments: argparse.Namespace, groups: int) -> Figures:
         figures |= {"memory, MiB": max(full), "net memory, MiB": max(differences(full, empty))}
         store.check_count(BUCKET, arguments.objects)
         if store.with_roles("leader") != leaders:
-            print(f"warning: a leader of the {groups} groups has changed, so their figures are too low", file=sys.stderr)
+            print(f"warning: with {groups} groups a leader has changed, so the figures are too low", file=sys.stderr)
         return figures
 
 

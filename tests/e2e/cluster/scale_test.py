@@ -20,7 +20,7 @@ from machines_case import FOUNDER, MachinesCase, wipe
 from s3_load import BUCKET, SIZES
 from spanning_features import SpanningFeatures
 
-MACHINES = int(os.environ.get("BALLAST_MACHINES", 24))
+MACHINES = int(os.environ.get("BALLAST_MACHINES", "24"))
 MACHINES_TO_FORM, SEATS, SHARDS = 6, 5, 256  # the first two for each group
 GROUPS = MACHINES // MACHINES_TO_FORM
 CONTROLLERS = 0  # their group in the logs
@@ -71,7 +71,7 @@ class ScaleTest(MachinesCase):
         self.members.append(machine)
         self.load.pause_seconds = len(self.members) / REQUESTS_PER_SECOND
         self.load.add(machine)
-        self.by_id[str(machine.nodes()[machine.name]["id"])] = machine
+        self.by_id.update({str(node["id"]): self.machines[name] for name, node in machine.nodes().items()})
 
     def grow_to(self, count):
         while len(self.members) < count:
