@@ -44,7 +44,8 @@ class GroupedStore(Ballast):
         if self.fixed_groups:
             first.output("ballast", "settings", "--master-groups", str(self.fixed_groups))
         for machine in others:
-            machine.start("--join", first.invite())
+            self.launch(machine, "--join", first.invite())
+            machine.wait_serving()
         groups = self.fixed_groups or max(1, len(self.machines) // MACHINES_PER_GROUP)
         poll_until(lambda: has_settled_groups(first.master_groups(), groups) and
                    first.run("ballast", "status", "--check").returncode == 0,
@@ -88,10 +89,11 @@ def measure_load(arguments: argparse.Namespace, groups: int) -> Figures:
         masters, leaders = store.with_roles("leader", "voter"), store.with_roles("leader")
         store.address = f"{store.with_roles('none')[-1].host}:9000"
         objects, numbers = Objects(store, BUCKET, arguments.bytes), range(arguments.objects)
+        duration: float = arguments.seconds
         loads: dict[str, Callable[[], float]] = {  # each returns its number of requests
             "PUT": lambda: objects.put(numbers, CONNECTIONS).requests,
-            "GET": lambda: objects.get_rate(numbers, arguments.seconds) * arguments.seconds,
-            f"page of {PAGE:,} keys": lambda: objects.page_rate("first_page", arguments.seconds) * arguments.seconds}
+            "GET": lambda: objects.get_rate(numbers, duration) * duration,
+            f"page of {PAGE:,} keys": lambda: objects.page_rate("first_page", duration) * duration}
         idle, empty = idle_cores(masters, arguments.seconds), memory_mib(masters)
         figures = {}
         for name, load in loads.items():
@@ -148,10 +150,10 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=20, help="of reading, of listing and of idling")
     parser.add_argument("--rest-seconds", type=float, default=15, help="before idle time and memory are measured")
     parser.add_argument("--start-seconds", type=float, default=TIMEOUT_SECONDS, help="until a store must serve")
+    parser.add_argument("--ballastd-flags", default="", help="for every machine of both clusters")
     parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
     parser.add_argument("--quick", action="store_true", help="12 machines and few objects, to check that it runs")
     parser.add_argument("--json", action="store_true")
-    parser.set_defaults(ballastd_flags="")
     arguments = parser.parse_args()
     if arguments.quick:
         arguments.machines, arguments.objects, arguments.seconds, arguments.rest_seconds = 12, 2 * PAGE, 2, 1

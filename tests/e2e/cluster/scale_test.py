@@ -4,6 +4,7 @@ machine. Its masters form four groups and merge again, and a machine is killed d
 write is lost, and no request to a live machine fails. After each migration, the features that span groups are checked.
 
 It needs --full and several GiB of memory for its disks. BALLAST_MACHINES sets another size, of at least 12.
+BALLASTD_ELECTION_TIMEOUT is passed to the machines, for a host that is too slow for so many.
 """
 
 import collections
@@ -56,6 +57,13 @@ class ScaleTest(MachinesCase):
         cls.roles = {kind: itertools.cycle(roles) for kind, roles in VICTIMS.items()}
         cls.kills = collections.Counter()  # by the kind of step, those that came before its end
         cls.splits = []
+
+    @classmethod
+    def machine(cls, name, **options):
+        machine = super().machine(name, **options)
+        if timeout := os.environ.get("BALLASTD_ELECTION_TIMEOUT"):
+            machine.environment["BALLASTD_ELECTION_TIMEOUT"] = timeout
+        return machine
 
     def report(self, text):
         print(time.strftime("%T"), text, flush=True)
