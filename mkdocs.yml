@@ -62,6 +62,7 @@ nav:
           - operations/erasure.md
           - operations/background_work.md
           - operations/scale.md
+          - operations/large_clusters.md
           - operations/directories.md
       - Monitoring:
           - operations/status.md
@@ -76,6 +77,7 @@ nav:
   - Reference:
       - reference/configuration.md
       - reference/limits.md
+      - reference/compatibility.md
       - reference/performance.md
       - reference/glossary.md
       - reference/clients.md
@@ -87,6 +89,7 @@ nav:
       - reference/grpc.md
       - reference/gateway_messages.md
       - source/CHANGELOG.md
+      - source/SECURITY.md
   - Internals:
       - ARCHITECTURE.md
       - internals/fault_model.md
