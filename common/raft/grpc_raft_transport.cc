@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <atomic>
 #include <deque>
+#include <optional>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
@@ -11,9 +12,10 @@
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/base/log.h"
+#include "common/env/clock.h"
 #include "common/rpc/channel_pool.h"
-#include "common/rpc/dialing.h"
 #include "common/rpc/grpc_server.h"
+#include "common/rpc/security_watch.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
 #include "common/types/shard_config.h"
@@ -23,6 +25,8 @@ namespace ballast {
 namespace {
 
 constexpr size_t kAnnouncedAddressesMax = 64;
+// For so long a stream may outlast the credentials that it was opened with.
+constexpr absl::Duration kRedialTimeMax = absl::Seconds(10);
 
 }  // namespace
 
@@ -50,6 +54,7 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
   }
 
   void Send(std::string payload) {
+    RedialIfReady();
     std::shared_ptr<Stream> opened;
     {
       absl::MutexLock lock(&mu_);
@@ -65,6 +70,7 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
       }
       if (stream_ == nullptr && !pausing_) {
         opened = stream_ = std::make_shared<Stream>(shared_from_this());
+        dial_generation_ = DialGeneration();
       } else if (stream_ != nullptr) {
         stream_->WriteNext();
       }
@@ -180,13 +186,29 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
     const std::shared_ptr<Link> link_;
     std::unique_ptr<v1::RaftTransport::Stub> stub_;
     grpc::ClientContext context_;
-    const CancelOnRedial redial_{context_};
     v1::RaftExchangeResponse response_;
     v1::RaftEnvelope message_;  // being written
     bool open_ ABSL_GUARDED_BY(link_->mu_) = false;
     bool writing_ ABSL_GUARDED_BY(link_->mu_) = false;
     bool broken_ ABSL_GUARDED_BY(link_->mu_) = false;
   };
+
+  // After a change of credentials, the old stream serves until the new connection is up: on a busy
+  // machine, a handshake takes longer than an election timeout.
+  void RedialIfReady() {
+    {
+      absl::MutexLock lock(&mu_);
+      if (stream_ == nullptr || replacing_ || dial_generation_ == DialGeneration()) return;
+    }
+    const bool ready = channel_.Get()->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY;
+    const SteadyTime now = RealClock().SteadyNow();
+    absl::MutexLock lock(&mu_);
+    if (stream_ == nullptr) return;
+    if (!redial_by_.has_value()) redial_by_ = now + kRedialTimeMax;
+    if (!ready && now < *redial_by_) return;
+    replacing_ = true;
+    stream_->Cancel();
+  }
 
   void StreamEnded(const grpc::Status& status) {
     std::shared_ptr<Stream> ended;
@@ -195,7 +217,9 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
       absl::MutexLock lock(&mu_);
       ended = std::move(stream_);
       stream_ = nullptr;
-      queue_.clear();  // old by the time there is a new stream
+      redial_by_.reset();
+      if (std::exchange(replacing_, false)) return;  // the next message opens its successor
+      queue_.clear();                                // old by the time there is a new stream
       queue_bytes_ = 0;
       if (closed_) {
         return;
@@ -222,6 +246,9 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
   absl::Mutex mu_;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
   bool pausing_ ABSL_GUARDED_BY(mu_) = false;
+  uint64_t dial_generation_ ABSL_GUARDED_BY(mu_) = 0;  // of stream_
+  std::optional<SteadyTime> redial_by_ ABSL_GUARDED_BY(mu_);
+  bool replacing_ ABSL_GUARDED_BY(mu_) = false;  // stream_ was cancelled for a newer connection
   std::string own_address_ ABSL_GUARDED_BY(mu_);
   uint64_t own_address_version_ ABSL_GUARDED_BY(mu_) = 0;
   absl::Duration pause_ ABSL_GUARDED_BY(mu_);

@@ -2,7 +2,6 @@
 """The keys of a test's own cluster, read as docs/internals/formats describes them, to check what they still open."""
 
 import base64
-import datetime
 import hashlib
 import hmac
 import json
@@ -61,11 +60,10 @@ def sign(authority, authority_key, name):
     """A new private key and its certificate, made without the cluster."""
     key = ec.generate_private_key(ec.SECP256R1())
     issuer = x509.load_pem_x509_certificate(authority)
-    now = datetime.datetime.now(datetime.timezone.utc)
     certificate = (
         x509.CertificateBuilder().subject_name(x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)]))
         .issuer_name(issuer.subject).public_key(key.public_key()).serial_number(x509.random_serial_number())
-        .not_valid_before(now - datetime.timedelta(hours=1)).not_valid_after(now + datetime.timedelta(days=1))
+        .not_valid_before(issuer.not_valid_before).not_valid_after(issuer.not_valid_after)
         .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer.public_key()), False)
         .sign(authority_key, hashes.SHA256()))
     return (key.private_bytes(PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()),

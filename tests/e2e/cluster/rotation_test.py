@@ -141,7 +141,7 @@ class JoinedTest(RotationCase):
             self.assertIsNone(keys.unseal_record(self.old_key, name, text), name)
             self.assertIn(b"secret-of-", keys.unseal_record(new_key, name, text), name)
         ring = a.query("encryption", "status")
-        self.assertEqual((ring["master_key"]["fingerprint"], len(ring["keys"])), (keys.key_id(new_key), 2))
+        self.assertEqual((ring["master_key"]["fingerprint"], len(ring["ring_keys"])), (keys.key_id(new_key), 2))
         put_encrypted(b, "after")
         self.assertEqual([read(c, "before"), read(c, "after")], ["before", "after"])
         s3_client(c, "later", "the-secret-of-later").list_buckets()
@@ -293,9 +293,10 @@ class PeersTest(RotationCase):
         self.assertIn(FINISHED, b.output(*ROTATE))
         d.wait_serving()
         self.assertEqual(keys.sealing_key(security(d)), keys.sealing_key(security(a)))
-        self.restart(c, *flags)
-        self.load.advance()
         self.load.verify(d)
+        c.stop()
+        c.start(*flags)
+        self.wait_for_redundancy(c)
 
 
 @full_only
