@@ -48,10 +48,9 @@ class RotationCase(MachinesCase):
         """Runs the command until it waits."""
         (machine.home / "rotate.log").unlink(missing_ok=True)
         machine.spawn("rotate", *ROTATE, *flags)
-        found = self.wait_for(f"the command says {pattern}", lambda: re.search(pattern, machine.log("rotate")))
+        self.wait_for(f"the command says {pattern}", lambda: re.search(pattern, machine.log("rotate")))
         machine.processes["rotate"].kill()
         machine.wait_exit("rotate")
-        return found
 
     def restart(self, machine, *flags):
         self.kill(machine)
@@ -177,10 +176,10 @@ class JoinedTest(RotationCase):
 
         self.kill(c)
         a.output("ballast", "node", "remove", "c", "--no-wait")
-        remedy = self.kill_when_it_says(a, "waiting for c .*'(ballast credentials revoke .*)'", "--force")
-        a.output(*remedy[1].split())
+        a.output("ballast", "credentials", "revoke", keys.common_name(security(c)).removeprefix("node:"))
         self.assertIn(FINISHED, a.output(*ROTATE, "--force"))
         self.assertNotEqual(keys.sealing_key(security(c)), keys.sealing_key(security(a)))
+        self.wait_for("c is removed", a.nodes, lambda nodes: "c" not in nodes)
         c.start("--join", a.invite())
         self.load.add(c)
         self.assertEqual(keys.sealing_key(security(c)), keys.sealing_key(security(a)))
