@@ -93,8 +93,11 @@ class MasterGroupsTest(MachinesCase):
         s3, kinds = s3_client(self.machines["m0"]), set()
 
         def observe():
-            uploads = s3.list_multipart_uploads(Bucket=BUCKET, Prefix="key-")["Uploads"]
-            self.assertEqual([upload["Key"] for upload in uploads], KEYS)
+            try:
+                uploads = s3.list_multipart_uploads(Bucket=BUCKET, Prefix="key-")["Uploads"]
+                self.assertEqual([upload["Key"] for upload in uploads], KEYS)
+            except s3.exceptions.ClientError as error:  # on a busy machine; a listing must only never be incomplete
+                self.assertEqual(error.response["Error"]["Code"], "ServiceUnavailable")
             report = self.report()
             kinds.update(step["kind"] for step in report.get("steps", []))
             return report.get("settled")
