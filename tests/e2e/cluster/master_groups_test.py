@@ -3,6 +3,7 @@
 
 import contextlib
 import datetime
+import functools
 import json
 import re
 import shutil
@@ -49,7 +50,8 @@ class MasterGroupsTest(MachinesCase):
         report = self.wait_for(f"there are {count} groups", self.report,
                                lambda seen: seen.get("settled") and len(seen["groups"]) == count and
                                all(group["voters"] == 5 for group in seen["groups"]))
-        return [self.named(group["machines"]) for group in report["groups"]]
+        # A machine that joins again may get its id appended to its name.
+        return [self.named(name.partition("-")[0] for name in group["machines"]) for group in report["groups"]]
 
     def add(self, name, **options):
         machine = self.machine(name, **options)
@@ -71,7 +73,7 @@ class MasterGroupsTest(MachinesCase):
         first = self.found("m0", "--verbose")
         s3 = s3_client(first)
         s3.create_bucket(Bucket=VERSIONED, ObjectLockEnabledForBucket=True)
-        until = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=1)
+        until = datetime.datetime(2090, 1, 1, tzinfo=datetime.timezone.utc)
         for number in range(2):
             for key in KEYS:
                 s3.put_object(Bucket=VERSIONED, Key=key, Body=f"{key} {number}".encode(),
@@ -173,11 +175,13 @@ class MasterGroupsTest(MachinesCase):
     def test_6_the_removal_of_a_machine_merges_the_groups(self):
         one, two = self.wait_for_groups(2)
         two[0].output("ballast", "backup", self.scratch / "backup")
-        one[0].output("ballast", "node", "remove", one[1].name)
+        name = next(name for name, node in one[0].nodes().items() if node["address"] == one[1].address)
+        one[0].output("ballast", "node", "remove", name)
         self.assertEqual(one[1].wait_exit(), 2)
         self.wait_for_groups(1)
         for machine in two:
-            self.wait_for(f"{machine} has discarded the group's metadata", lambda: groups_on(machine) == {"1"})
+            self.wait_for(f"{machine} has discarded the metadata of group 2", functools.partial(groups_on, machine),
+                          lambda groups: groups == {"1"})
         self.assert_versions(two[0])
         self.load.verify(two[0])
 
