@@ -6,9 +6,9 @@ shards while they migrate. `check` lets them arrive, and compares everything tha
 
 import collections
 import contextlib
-import datetime
 import hashlib
 import random
+import time
 from typing import NamedTuple
 from urllib.parse import unquote_plus
 
@@ -88,8 +88,8 @@ class SpanningFeatures:
                     response = s3.put_object(Bucket=VERSIONED, Key=key, Body=data)
                 versions.insert(0, Version(response["VersionId"], data))
                 self.events.add((event, key, response["VersionId"]))
-            machine.output("ballast", "snapshot", "create", VERSIONED, name)
-            now = datetime.datetime.now(datetime.timezone.utc).strftime("%Y%m%dt%H%M%S%f")[:-3]
+            seconds, ms = divmod(int(machine.query("snapshot", "create", VERSIONED, name)["created_unix_ms"]), 1000)
+            now = f"{time.strftime('%Y%m%dt%H%M%S', time.gmtime(seconds))}{ms:03}"
             for view in (f"{VERSIONED}--snap-{name}", f"{VERSIONED}--at-{now}z"):
                 self.views[view] = self.current()
             self.deleted = {f"{name}/{key}": self.content() for key in KEYS}
