@@ -72,8 +72,15 @@ absl::Status AskControllers(client::MasterApi& api, const security::StoredSecuri
   if (leader == nullptr) return absl::OkStatus();
   facts.controllers_have_leader = true;
   ShardctlClient controller({.addresses = {leader->address}, .cluster_id = stored.cluster_id});
-  ASSIGN_OR_RETURN(facts.cluster, controller.Call<v1::ListNodesResponse>(v1::ListNodesRequest()));
-  ASSIGN_OR_RETURN(facts.shards, controller.Query(v1::QueryRequest()));
+  const auto cluster = controller.Call<v1::ListNodesResponse>(v1::ListNodesRequest());
+  const auto shards = cluster.ok() ? controller.Query(v1::QueryRequest()) : cluster.status();
+  if (!shards.ok()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("--recover: the leader of the shard controllers has just stopped serving (",
+                     shards.status().message(), "); run the command again"));
+  }
+  facts.cluster = *cluster;
+  facts.shards = *shards;
   return absl::OkStatus();
 }
 

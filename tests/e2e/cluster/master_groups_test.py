@@ -153,6 +153,7 @@ class MasterGroupsTest(MachinesCase):
         for group in (one, two):  # the controllers first
             group.sort(key=lambda machine: nodes[machine.name]["controller"] not in ("leader", "voter"))
         self.kill(*one[1:4], *two[:3])
+        self.wait_for("the controllers have no leader", self.report, lambda seen: not seen)
         two[3].stop()
         self.assert_one_line(two[3].run("ballastd", "--recover", status["cluster_id"], *two[3].disks),
                              "recover them first")
