@@ -77,6 +77,15 @@ bool SeatPlanner::IsSteady(const Group& group) const {
          });
 }
 
+// While a predecessor still votes, the group can wait for a machine in the right zone.
+bool SeatPlanner::LacksVoter(const Group& group) const {
+  const auto works = [](const v1::GroupMember& member) {
+    return member.voter() && member.responds();
+  };
+  return IsServing(group) &&
+         std::cmp_less(absl::c_count_if(LeaderOf(group)->members(), works), kSeatsPerGroup);
+}
+
 bool SeatPlanner::HasFailed(const Group& group, uint32_t node_id) const {
   const v1::GroupMember* const member = client::FindMember(*LeaderOf(group), node_id);
   const bool votes = member != nullptr && member->voter();
@@ -95,7 +104,7 @@ std::vector<SeatPlanner::Need> SeatPlanner::FailedSeats() const {
     for (const uint32_t node_id : group->seats()) {
       if (HasFailed(*group, node_id)) needs.push_back({group, node_id});
     }
-    if (IsServing(*group) && HasVacancy(*group)) needs.push_back({group, 0});
+    if (LacksVoter(*group) && HasVacancy(*group)) needs.push_back({group, 0});
   }
   return needs;
 }
@@ -168,7 +177,7 @@ std::optional<SeatChange> SeatPlanner::ReleaseMachineFor(const Need& need) const
 
 std::optional<SeatChange> SeatPlanner::ReplaceFailed() const {
   for (const Need& need : FailedSeats()) {
-    const size_t seats_per_zone = IsServing(*need.group) ? kSeatsPerGroup : seats_per_zone_;
+    const size_t seats_per_zone = LacksVoter(*need.group) ? kSeatsPerGroup : seats_per_zone_;
     if (const auto change = Fill(need, seats_per_zone)) return change;
     if (need.replaces == 0) continue;
     // An active voter keeps its seat until there is a successor, since it may return first.

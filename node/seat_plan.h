@@ -69,6 +69,7 @@ class SeatPlanner {
   const v1::Node& NodeOf(uint32_t node_id) const { return *nodes_.at(node_id); }
   bool IsActive(uint32_t node_id) const;
   const v1::GetMembersResponse* LeaderOf(const Group& group) const;
+  bool LacksVoter(const Group& group) const;
   bool HasFailed(const Group& group, uint32_t node_id) const;
   std::vector<Need> FailedSeats() const;
   std::vector<Need> MisplacedSeats() const;

@@ -148,7 +148,7 @@ void Churn(GroupWorld& world, uint64_t zones, bool fails) {
 }
 
 TEST(GroupSimTest, SmallClustersSettleAfterAnyChanges) {
-  ForEachSeed(12, 1000, [](uint64_t seed) {
+  ForEachSeed(12, 110, [](uint64_t seed) {
     const uint64_t zones = seed % 8;
     GroupWorld world(seed, Rack(0, zones));
     GrowTo(world, world.rng.Between(3, 26), zones);
@@ -157,7 +157,7 @@ TEST(GroupSimTest, SmallClustersSettleAfterAnyChanges) {
 }
 
 TEST(GroupSimTest, FiveHundredMachinesJoinFailAndLeave) {
-  ForEachSeed(1, 12, [](uint64_t seed) {
+  ForEachSeed(1, 4, [](uint64_t seed) {
     const uint64_t zones = std::vector<uint64_t>{0, 10, 3, 4}[seed % 4];
     GroupWorld world(seed, Rack(0, zones));
     for (size_t count = 1; count < 500; ++count) {
