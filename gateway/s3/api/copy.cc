@@ -275,11 +275,11 @@ absl::StatusOr<v1::ObjectInfo> CopyToNewObject(Call& call, const FoundSource& so
   const v1::ObjectInfo& object = source.object;
   ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
   client::PutOptions put;
-  pin.ApplyTo(put);
-  if (replaces_source) put.if_generation_match = pin.generation.value_or(object.generation());
   put.replicas = call.options.replicas;
   put.guard = GuardOfContent(call, target.key.has_value());
   ASSIGN_OR_RETURN(put.new_version, NewVersionOf(call, call.name.key));
+  pin.ApplyTo(put);
+  if (replaces_source) put.if_generation_match = pin.generation.value_or(object.generation());
   AddEventOrigin(call, put.new_version, v1::EVENT_TYPE_COPY);
   v1::ObjectInfo inherited;
   for (const v1::UserMetadata& entry : object.metadata()) {

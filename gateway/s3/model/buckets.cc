@@ -314,14 +314,18 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
     }
   }
   ASSIGN_OR_RETURN(const bool kept, DeletedBuckets(client_).Keep(deleted, key));
-  if (kept || HasShardRules(deleted)) {
+  const bool needs_removal = kept || HasShardRules(deleted);
+  if (needs_removal || CheckHistorySupported().ok()) {
     ASSIGN_OR_RETURN(const bool finished, is_finished());
     if (finished) return absl::OkStatus();
     // This also detaches its deleted entries from the name.
     v1::SetBucketRulesRequest none;
     none.set_bucket(deleted.name);
     none.set_revision(deleted.generation);
-    RETURN_IF_ERROR(client::Versions(client_).SetRules(none));
+    const absl::Status removed = client::Versions(client_).SetRules(none);
+    const bool is_full =
+        ReasonOf(removed) == v1::REASON_NO_SPACE || ReasonOf(removed) == v1::REASON_METADATA_FULL;
+    if (needs_removal || !is_full) RETURN_IF_ERROR(removed);
   }
   const absl::Status status =
       client_.Delete(key, {.if_generation_match = deleted.generation}).status();

@@ -25,6 +25,8 @@ constexpr absl::Duration kRemovalDelay = absl::Seconds(2);
 constexpr absl::Duration kStepsTimeMax = absl::Seconds(12);
 // A writer that waits asks more often than this.
 constexpr absl::Duration kWaiterPause = absl::Seconds(5);
+// If no repair was blocked for this long, the last step has helped.
+constexpr absl::Duration kRepairPause = absl::Minutes(1);
 
 uint64_t BytesToFree(absl::Span<const PlacementCandidate> candidates, const ChunksToPlace& write) {
   return write.chunk_bytes * write.chunk_count *
@@ -95,15 +97,16 @@ void SpaceReclaimer::OnRequest() {
 void SpaceReclaimer::OnRepairBlocked() {
   const SteadyTime now = leader_.Now();
   if (repair_checked_.has_value() && now - *repair_checked_ < absl::Seconds(1)) return;
-  repair_checked_ = now;
-  if (repair_shortage_.has_value() && now - repair_shortage_->since >= kShortageBackoff) {
-    repair_shortage_.reset();
+  const SteadyTime checked = std::exchange(repair_checked_, now).value_or(now);
+  if (repair_shortage_.has_value()) {
+    const bool took_all = repair_shortage_->took_all;
+    if (took_all && now - repair_shortage_->since < kShortageBackoff) return;
+    if (took_all || now - checked >= kRepairPause) repair_shortage_.reset();
   }
-  if (repair_shortage_.has_value() && repair_shortage_->took_all) return;
   const MasterMachine::Doomed doomed = leader_.machine().SumDoomed();
   if (doomed.last_due_ms <= doomed.last_grace_due_ms) return;
   if (!repair_shortage_.has_value()) repair_shortage_ = Shortage{.since = now};
-  repair_shortage_->took_all = Step(repair_shortage_->since, 0);
+  if (Step(repair_shortage_->since, 0)) repair_shortage_ = Shortage{.since = now, .took_all = true};
 }
 
 void SpaceReclaimer::OnPlacement(absl::Span<const PlacementCandidate> candidates,

@@ -10,6 +10,7 @@
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
 #include "protos/history.pb.h"
+#include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/shard.h"
 
 // Keeping removed entries, restoring them, and letting them go (docs/internals/protocols/history.md).
@@ -174,7 +175,8 @@ void Shard::AdoptUndoWindow(mlog::BucketRules& rules) {
 }
 
 void Shard::DetachDeleted(const mlog::BucketRules& removal) {
-  if (removal.revision() == 1) return;  // only asks whether rules are supported
+  if (removal.revision() == 1) return;      // only asks whether rules are supported
+  if (command_->has_write_epoch()) return;  // of a bucket that exists
   // A state takes over the window and the reach from the rules, even if the bucket has no entry here.
   if (const mlog::BucketRules* const rules = FindRules(removal.bucket());
       rules != nullptr && rules->has_undo()) {
@@ -186,7 +188,13 @@ void Shard::DetachDeleted(const mlog::BucketRules& removal) {
 
 bool Shard::AttachDeleted(const mlog::BucketRules& op) {
   const UndoOwner deleted{op.bucket(), op.revision()};
-  if (!op.has_undo() || deleted_.StatesOf(deleted).empty()) return false;
+  if (!op.has_undo() || command_->has_write_epoch()) return false;
+  if (deleted_.StatesOf(deleted).empty()) {
+    // The default window alone must not occupy one of the shard's rules.
+    mlog::BucketRules rest = op;
+    rest.clear_undo();
+    return !op.undo().has_window_ms() && RemovesRules(rest) && !rules_.contains(op.bucket());
+  }
   if (const auto rules = rules_.find(op.bucket());
       rules != rules_.end() && rules->second.has_undo()) {
     rules->second.mutable_undo()->set_complete_from_unix_ms(

@@ -276,6 +276,15 @@ class UndeleteTest(UndoCase):
 
     # --- buckets ---
 
+    def test_a_setting_that_leaves_a_bucket_without_rules_keeps_its_deleted_objects(self):
+        self.write(b"kept")
+        self.delete("k")
+        self.ballast("bucket", "undo", self.bucket, "default")
+        self.s3.put_bucket_notification_configuration(Bucket=self.bucket, NotificationConfiguration={})
+        self.assertEqual(self.deleted(), [("k", "deleted")])
+        self.undelete()
+        self.assertEqual(self.read(), b"kept")
+
     def test_a_deleted_bucket_returns_with_its_settings_and_objects(self):
         def settings():
             summary = self.json("bucket", "usage", self.bucket)[0]["buckets"][0]

@@ -192,6 +192,11 @@ TEST_F(UndoTest, AProbeOrALateRemovalOfRulesDetachesNothing) {
   }
 }
 
+TEST_F(UndoTest, AttachingEntriesLeavesNoRulesOnAShardWithoutThem) {
+  AttachEntries(DeleteBucket());
+  EXPECT_EQ(shard().FindRules("b"), nullptr);
+}
+
 TEST_F(UndoTest, TooManyBucketsLoseEntriesAndSaySo) {
   for (size_t i = 0; i <= DeletedEntries::kDefaultBucketsMax; ++i) {
     Keep(absl::StrCat(i, "/k"));

@@ -208,6 +208,15 @@ TEST_F(BlockedRepairTest, ARepairThatLacksSpaceEndsAnUndoWindow) {
   EXPECT_FALSE(server(1).Holds(deleted));
 }
 
+TEST_F(SpaceReclaimerTest, RepairsThatAreBlockedMinutesApartEachTakeOneStep) {
+  const std::vector<ChunkHandle> chunks = KeepDeleted(8);
+  for (const char* gone : {"x.......", "xx......"}) {
+    leader().space.OnRepairBlocked();
+    sim_.RunFor(absl::Seconds(70));
+    EXPECT_EQ(Gone(chunks), gone);
+  }
+}
+
 TEST_F(SpaceReclaimerTest, WritersDoNotWaitWhenNothingWasDeleted) {
   PutObject(1, kExplicit);
   leader().space.Reclaim();
