@@ -58,6 +58,7 @@ grpc::ServerUnaryReactor* MasterService::ReadAsLeader(Context* context, const ab
 }
 
 template <typename Work>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved on, which 14 does not see here
 void MasterService::AfterPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer, Work work) {
   if (plan.empty() || !run_read_) {
     work(std::move(answer));

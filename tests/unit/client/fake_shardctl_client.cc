@@ -9,6 +9,7 @@ namespace ballast {
 
 // The real one needs gRPC, which these tests do without.
 struct ShardctlClient::State {};
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the real class declares it so
 ShardctlClient::ShardctlClient(ShardctlClientOptions /*options*/)
     : run_([](const MethodCall& call, absl::Duration, absl::Duration limit) {
         client::FakeClient::controller_limit_ms = absl::ToInt64Milliseconds(limit);
