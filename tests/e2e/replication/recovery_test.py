@@ -62,9 +62,13 @@ class RecoveryTest(WholeStoreCase):
         source.add_destination(copy.directory.name, copy.url, copy.keys)
         source.run("replicate", "add", "--all", copy.directory.name, "--permanent-deletes")
 
-    @staticmethod
-    def is_public(store):
-        return RawClient(store.url).send("GET", "/photos/a/public").status == 200
+    def await_public(self, only):
+        """An endpoint may use a bucket's earlier policy for a second."""
+        def is_public(store):
+            return RawClient(store.url).send("GET", "/photos/a/public").status == 200
+
+        poll_until(lambda: all(is_public(store) == (store is only) for store in (self.home, self.copy)), 30,
+                   "the policy is not in force at that store alone")
 
     def test_switching_over_and_back(self):
         home, copy = self.home, self.copy
@@ -105,7 +109,7 @@ class RecoveryTest(WholeStoreCase):
         self.write(copy, "third")
         copy.s3.delete_object(Bucket="plain", Key="first")
         copy.wait()
-        self.assertEqual([self.is_public(store) for store in (home, copy)], [False, True])
+        self.await_public(copy)
         self.assertRegex(copy.run("replicate", "verify", "plain"), "extra.*early")
         home.s3.delete_object(Bucket="plain", Key="early")
         users = ("application", "leaver", "newcomer")
@@ -126,7 +130,7 @@ class RecoveryTest(WholeStoreCase):
         for key in (copy.keys[0], "auditor"):
             self.admin(home, "GetKey", code="NOT_FOUND", id=key)
         self.assertEqual(self.rights(copy, "auditor", "photos"), "read")
-        self.assertEqual([self.is_public(store) for store in (home, copy)], [True, False])
+        self.await_public(home)
         self.assertEqual(self.bucket_settings(home), settings)
         self.assertEqual(copy.s3.get_bucket_lifecycle_configuration(Bucket="photos")["Rules"][0]["ID"], "own")
         self.assertEqual(outcome(copy.s3.get_bucket_policy, Bucket="photos"), "NoSuchBucketPolicy")

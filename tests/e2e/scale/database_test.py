@@ -128,17 +128,32 @@ class DatabaseTest(DiskCase):
         table.write_bytes(intact)
         self.assert_values()
 
+    def refuses_listing(self, *flags):
+        """False if it is complete, because a compaction had read the tables before they were damaged."""
+        done = subprocess.run(["ballast", "ls", *flags, "files/many/"], cwd=self.scratch, env=self.environment,
+                              text=True, capture_output=True, timeout=300, check=False)
+        if done.returncode == 0:
+            self.assertEqual(done.stdout.count("files/many/"), VALUES)
+            return False
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("damaged in table-", done.stdout + done.stderr)
+        return True
+
     def test_a_listing_fails_on_damage_and_the_store_keeps_running(self):
         disk = self.load_one_disk()
-        self.stop()
-        self.run_on(disk, *SMALL_CACHE)
-        intact = {table: table.read_bytes() for table in self.named_tables(disk)}
-        for table in intact:
-            flip_bit(table, 12_000)  # the listing's entries come first in a table
-        for arguments in (["ls"], ["ls", "--versions"]):
-            self.assertIn("damaged in table-", self.call("ballast", *arguments, "files/many/", status=1))
-        for table, content in intact.items():
-            table.write_bytes(content)
+        for _ in range(5):
+            self.stop()
+            self.run_on(disk, *SMALL_CACHE)
+            intact = {table: table.read_bytes() for table in self.named_tables(disk)}
+            for table in intact:
+                flip_bit(table, 12_000)  # the listing's entries come first in a table
+            refused = [self.refuses_listing(), self.refuses_listing("--versions")]
+            for table, content in intact.items():
+                if table.exists():
+                    table.write_bytes(content)
+            if all(refused):
+                break
+        self.assertEqual(refused, [True, True])
         self.assertEqual(len(self.client.list_object_versions(Bucket="files", Prefix="many/")["Versions"]), 1000)
 
     def test_a_cache_that_is_too_small_is_refused(self):

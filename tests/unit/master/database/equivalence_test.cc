@@ -211,13 +211,15 @@ TEST_P(EquivalenceTest, ThePastIsTheSameAndIsPrefetched) {
     v1::ListObjectsRequest request;
     request.mutable_as_of()->set_unix_ms(rng.Between(1, now));
     const std::string key = random_key();
-    std::vector<Prefetch> plan;
-    PlanPrefetchAsOf(stored_, key, request.as_of(), plan);
-    for (Prefetch& prefetch : plan) ASSERT_OK(prefetch());
-    prefetches += plan.size();
-    plan.clear();
-    PlanPrefetchAsOf(stored_, key, request.as_of(), plan);
-    EXPECT_TRUE(plan.empty());
+    // A compaction can replace what was just loaded.
+    for (int round = 0;; ++round) {
+      ASSERT_LT(round, 20) << "a prefetch does not load what the search needs";
+      std::vector<Prefetch> plan;
+      PlanPrefetchAsOf(stored_, key, request.as_of(), plan);
+      if (plan.empty()) break;
+      for (Prefetch& prefetch : plan) ASSERT_OK(prefetch());
+      prefetches += plan.size();
+    }
     if (rng.OneIn(2)) Put(key, now);  // what the plan has found is no longer the newest entry
     const uint64_t expected = found(FindAsOf(memory_, key, std::nullopt, request.as_of()));
     ASSERT_EQ(found(FindAsOf(stored_, key, std::nullopt, request.as_of())), expected) << now;
