@@ -164,7 +164,7 @@ class ObjectsTest(AdminCase):
         downloads = [self.grpc().open(METHODS["Get"], [encode("Get", {"key": f"big{number}"})]) for number in range(12)]
         for download in downloads:
             next(download)
-        self.assertLess(max(*peaks, resident_mib()) - before, 512)  # of 768 MiB
+        self.assertLess(max(*peaks, resident_mib()) - before, 400)  # of 768 MiB
         self.stop()
 
 
