@@ -135,6 +135,7 @@ absl::StatusOr<log::Command> CommandOf(const v1::SetServerStateRequest& request)
   log::Command command;
   command.mutable_set_state()->set_server_id(request.server_id());
   command.mutable_set_state()->set_state(static_cast<uint32_t>(request.state()));
+  command.mutable_set_state()->set_expected_node_id(request.expected_node_id());
   return command;
 }
 

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
@@ -201,6 +202,15 @@ absl::Status ConfigMachine::ApplySetState(const Command::SetState& set) {
   if (known == index_of_.end()) {
     return MakeError(v1::REASON_UNKNOWN_SERVER,
                      absl::StrCat("no server ", set.server_id(), " is registered"));
+  }
+  const auto is_owner = [&](const log::ClusterRecord::Node& node) {
+    return node.node_id() == set.expected_node_id() &&
+           absl::c_linear_search(node.server_ids(), set.server_id());
+  };
+  if (set.expected_node_id() != 0 && absl::c_none_of(cluster_.nodes(), is_owner)) {
+    return MakeError(v1::REASON_VERSION_MISMATCH,
+                     absl::StrCat("server ", set.server_id(), " does not belong to node ",
+                                  set.expected_node_id()));
   }
   log::Server& server = servers_.at(known->second);
   if (server.state() != set.state()) {

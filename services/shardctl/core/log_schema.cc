@@ -13,6 +13,7 @@ namespace {
 std::vector<GatedField> GatedFields() {
   return {
       {"ClusterRecord.rotation", 10},
+      {"Command.SetState.expected_node_id", 10},
       {"Command.UpdateSettings.compact", kCompactModeLevel},
       {"Command.UpdateSettings.master_groups", kMasterGroupsLevel},
       {"Command.UpdateSettings.remove_protection", 5},
