@@ -134,7 +134,7 @@ class Rewinder {
   }
 
   absl::Status CheckReach() {
-    const absl::StatusOr<api::UndoState> undo = ReadUndoState(call_, bucket_);
+    const absl::StatusOr<api::UndoState> undo = ReadUndoState(call_, bucket_, bucket_.name);
     if (ReasonOf(undo.status()) == v1::REASON_NOT_SUPPORTED_YET) {
       return MakeError(
           v1::REASON_NOT_SUPPORTED_YET,

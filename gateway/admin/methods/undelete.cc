@@ -13,7 +13,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/admin/users.h"
-#include "client/object/history.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/buckets.h"
@@ -75,7 +74,7 @@ class Undeleter {
       RETURN_IF_ERROR(s3::DeletedBuckets(call_.client, &call_.cancel).AttachEntries(*restored));
     }
     owner_ = {s3::PeriodsOf(bucket_), target.deleted_revision()};
-    RETURN_IF_ERROR(ReadUndo());
+    ASSIGN_OR_RETURN(undo_, ReadUndoState(call_, bucket_, history_name_));
     restorer_.emplace(call_, bucket_);
     RETURN_IF_ERROR(RestoreKeys(generation));
     if (!target.means_deleted && target.deleted.has_value() &&
@@ -115,13 +114,6 @@ class Undeleter {
     if (!owner_gone) return absl::OkStatus();
     return Warn(absl::StrCat("the bucket's owner '", deleted.bucket.owner,
                              "' has been removed, so it goes to the store's own account"));
-  }
-
-  absl::Status ReadUndo() {
-    ASSIGN_OR_RETURN(const auto history,
-                     client::History(call_.client, &call_.cancel).Get({history_name_}));
-    undo_ = UndoStateOf(bucket_, history[0]);
-    return absl::OkStatus();
   }
 
   uint64_t WindowStart() const {
@@ -252,7 +244,7 @@ class Undeleter {
   absl::Status WarnOfLimitedReach() {
     constexpr uint64_t kClockSkewMsMax = 2000;
     if (keys_.exact) return absl::OkStatus();
-    RETURN_IF_ERROR(ReadUndo());
+    ASSIGN_OR_RETURN(undo_, ReadUndoState(call_, bucket_, history_name_));
     if (undo_.window_ms() == 0) {
       return bucket_.versioning.empty()
                  ? Warn("the bucket's undo window is 0, so it keeps no deleted objects")

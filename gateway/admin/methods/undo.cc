@@ -67,7 +67,7 @@ absl::StatusOr<api::UndoState> SetUndoWindow(Call& call, const api::SetUndoWindo
     return absl::OkStatus();
   }));
   ASSIGN_OR_RETURN(const s3::Bucket bucket, buckets.FindCurrent(request.bucket()));
-  return ReadUndoState(call, bucket);
+  return ReadUndoState(call, bucket, bucket.name);
 }
 
 api::DeletedObject DeletedObjectMessage(const v1::DeletedEntry& entry) {
@@ -155,9 +155,10 @@ api::UndoState UndoStateOf(const s3::Bucket& bucket,
   return state;
 }
 
-absl::StatusOr<api::UndoState> ReadUndoState(Call& call, const s3::Bucket& bucket) {
+absl::StatusOr<api::UndoState> ReadUndoState(Call& call, const s3::Bucket& bucket,
+                                             const std::string& history_name) {
   ASSIGN_OR_RETURN(const auto history,
-                   client::History(call.client, &call.cancel).Get({bucket.name}));
+                   client::History(call.client, &call.cancel).Get({history_name}));
   return UndoStateOf(bucket, history[0]);
 }
 

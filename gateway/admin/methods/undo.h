@@ -17,7 +17,9 @@
 namespace ballast::admin {
 
 api::UndoState UndoStateOf(const s3::Bucket& bucket, const v1::GetHistoryResponse::Bucket& history);
-absl::StatusOr<api::UndoState> ReadUndoState(Call& call, const s3::Bucket& bucket);
+// `history_name` is the bucket's name, or DeletedBucket::HistoryName while it is deleted.
+absl::StatusOr<api::UndoState> ReadUndoState(Call& call, const s3::Bucket& bucket,
+                                             const std::string& history_name);
 
 api::DeletedBucket DeletedBucketMessage(const s3::DeletedBucket& deleted);
 

@@ -85,10 +85,16 @@ absl::StatusOr<ObjectRecord> DeletedEntries::EntryOf(absl::string_view key,
                               /*is_listing=*/record.restored_generation() != 0, record.object());
 }
 
-std::vector<const mlog::UndoState*> DeletedEntries::StatesOf(UndoOwner owner) const {
+std::vector<const mlog::UndoState*> DeletedEntries::StatesOfName(absl::string_view bucket) const {
   std::vector<const mlog::UndoState*> found;
-  ForEachPeriod(states_, owner.bucket, [&](const mlog::UndoState& state) {
-    if (state.deleted_revision() == owner.deleted_revision) found.push_back(&state);
+  ForEachPeriod(states_, bucket, [&](const mlog::UndoState& state) { found.push_back(&state); });
+  return found;
+}
+
+std::vector<const mlog::UndoState*> DeletedEntries::StatesOf(UndoOwner owner) const {
+  std::vector<const mlog::UndoState*> found = StatesOfName(owner.bucket);
+  std::erase_if(found, [&](const mlog::UndoState* state) {
+    return state->deleted_revision() != owner.deleted_revision;
   });
   return found;
 }

@@ -60,6 +60,8 @@ class DeletedEntries {
                                               const mlog::DeletedRecord& record);
 
   const States& states() const { return states_; }
+  // Of every bucket that has had the name.
+  std::vector<const mlog::UndoState*> StatesOfName(absl::string_view bucket) const;
   // None if the owner has had no removal within its window, and several if it is a restored bucket.
   std::vector<const mlog::UndoState*> StatesOf(UndoOwner owner) const;
   // Of any bucket that has had the name.

@@ -110,10 +110,8 @@ absl::AnyInvocable<absl::Status()> PlanDeletedPage(const MasterMachine& machine,
   Deletions deletions{machine.shard_count(), {}};
   machine.ForEachShard([&](const Shard& shard) {
     if (!shard.serving() || !shard.deleted().HasRecords(bucket)) return;
-    const DeletedEntries::States& states = shard.deleted().states();
-    for (auto it = states.lower_bound(bucket); it != states.end() && it->second.bucket() == bucket;
-         ++it) {
-      deletions.by_period[{shard.id(), it->second.period()}] = it->second.deleted_revision();
+    for (const mlog::UndoState* const state : shard.deleted().StatesOfName(bucket)) {
+      deletions.by_period[{shard.id(), state->period()}] = state->deleted_revision();
     }
     readers.push_back(std::make_unique<AuxiliaryTable::Reader>(
         shard.auxiliary(), absl::StrCat(DeletedEntries::kRecordPrefix, request.prefix())));
