@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
@@ -50,25 +51,25 @@ ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes, uint64_t memory_bytes_max)
     }
   }
   // Not zeroed: pages are touched as they fill.
-  memory_.reset(new char[file_.get() < 0 ? capacity_bytes : kFillStepBytes]);
+  memory_.emplace(file_.get() < 0 ? capacity_bytes : kFillStepBytes);
 }
 
 ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes)
-    : capacity_bytes_(capacity_bytes), memory_(new char[capacity_bytes]) {}
+    : capacity_bytes_(capacity_bytes), memory_(std::in_place, capacity_bytes) {}
 
 ChunkBuffer::~ChunkBuffer() = default;
 
 absl::StatusOr<uint64_t> ChunkBuffer::Fill(ChunkSource source) {
   if (file_.get() < 0) {
-    if (memory_.use_count() > 1) memory_.reset(new char[capacity_bytes_]);
-    return source(memory_.get(), capacity_bytes_);
+    if (memory_->shared()) memory_.emplace(capacity_bytes_);
+    return source(memory_->data(), capacity_bytes_);
   }
   crc32c_ = Crc32c();
   for (uint64_t filled = 0;;) {
     const uint64_t wanted = std::min(kFillStepBytes, capacity_bytes_ - filled);
-    ASSIGN_OR_RETURN(const size_t got, source(memory_.get(), wanted));
-    crc32c_ = ExtendCrc32c(*crc32c_, {memory_.get(), got});
-    const ssize_t written = pwrite(file_.get(), memory_.get(), got, static_cast<off_t>(filled));
+    ASSIGN_OR_RETURN(const size_t got, source(memory_->data(), wanted));
+    crc32c_ = ExtendCrc32c(*crc32c_, {memory_->data(), got});
+    const ssize_t written = pwrite(file_.get(), memory_->data(), got, static_cast<off_t>(filled));
     if (written != static_cast<ssize_t>(got)) {
       return BufferFileError(written < 0 ? errno : ENOSPC);
     }
@@ -81,7 +82,7 @@ absl::StatusOr<uint64_t> ChunkBuffer::Fill(ChunkSource source) {
 
 absl::Status ChunkBuffer::Read(uint64_t offset, char* out, size_t bytes) const {
   if (file_.get() < 0) {
-    std::memcpy(out, memory_.get() + offset, bytes);
+    std::memcpy(out, memory_->data() + offset, bytes);
     return absl::OkStatus();
   }
   const ssize_t got = pread(file_.get(), out, bytes, static_cast<off_t>(offset));

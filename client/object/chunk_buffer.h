@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "client/chunk/chunk_io.h"
 #include "client/object/stream_memory.h"
+#include "client/object/write_memory.h"
 #include "common/env/local_socket.h"
 
 namespace ballast::client {
@@ -30,8 +31,10 @@ class ChunkBuffer {
   absl::Status Read(uint64_t offset, char* out, size_t bytes) const;
   // What it holds, unless that is in a file. Fill leaves these bytes alone while they are shared.
   std::shared_ptr<const char> memory() const {
-    return file_.get() < 0 ? std::shared_ptr<const char>(memory_, memory_.get()) : nullptr;
+    return file_.get() < 0 ? memory_->Share(0) : nullptr;
   }
+  // Whether the next Fill uses memory that it already has.
+  bool reuses_memory() const { return file_.get() < 0 && !memory_->shared(); }
   // Of what went into a file, for what comes out of it to be compared with; absent in memory.
   std::optional<Crc32c> crc32c() const { return crc32c_; }
 
@@ -39,7 +42,7 @@ class ChunkBuffer {
   const uint64_t capacity_bytes_;
   StreamMemory counted_;
   OwnedDescriptor file_;
-  std::shared_ptr<char[]> memory_;  // with a file: one step of filling it
+  std::optional<WriteMemory> memory_;  // always set; with a file: one step of filling it
   std::optional<Crc32c> crc32c_;
 };
 

@@ -87,7 +87,8 @@ absl::Status DraftWriter::ReadStream(std::optional<ChunkBuffer>& buffer, Job& jo
   if (stream_ended_) {
     return absl::OkStatus();
   }
-  if (!buffer.has_value() || buffer->memory() == nullptr) {  // memory may have become free
+  // Memory may have become free, or a stalled disk may still hold that of the previous chunk.
+  if (!buffer.has_value() || !buffer->reuses_memory()) {
     // One byte more than there should be shows the end.
     const uint64_t all =
         std::max<uint64_t>(source_.size_bytes().value_or(chunk_bytes_), head_.size()) + 1;

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <vector>
 
+#include "client/object/write_memory.h"
 #include "common/base/check.h"
 #include "common/base/reed_solomon.h"
 #include "common/base/status_macros.h"
@@ -25,8 +26,8 @@ class StripeWrite {
         profile_(geometry_.profile),
         piece_bytes_(geometry_.piece_bytes()),
         encoder_(ReedSolomon::Encoder(profile_.data, profile_.data, profile_.parity)),
-        buffer_(new char[input.memory != nullptr ? profile_.parity * piece_bytes_
-                                                 : profile_.fragments() * kStripeStepBytes]) {}
+        buffer_(input.memory != nullptr ? profile_.parity * piece_bytes_
+                                        : profile_.fragments() * kStripeStepBytes) {}
 
   StripeWriteResult Run(ChunkTransport& transport, const ChunkWriteRequest& options) {
     absl::Status status = Open(transport, options);
@@ -55,7 +56,7 @@ class StripeWrite {
   std::shared_ptr<const char> MemoryOf(uint32_t index) const {
     if (input_.memory == nullptr) return nullptr;
     if (index < profile_.data) return {input_.memory, input_.memory.get() + index * piece_bytes_};
-    return {buffer_, buffer_.get() + (index - profile_.data) * piece_bytes_};
+    return buffer_.Share((index - profile_.data) * piece_bytes_);
   }
 
   absl::Status Open(ChunkTransport& transport, ChunkWriteRequest request) {
@@ -81,7 +82,7 @@ class StripeWrite {
     for (uint32_t i = 0; i < profile_.data; ++i) {
       const uint64_t stored = geometry_.StoredBytes(i, offset, bytes);
       const uint64_t from = i * piece_bytes_ + offset;
-      char* const room = in_memory ? nullptr : buffer_.get() + i * kStripeStepBytes;
+      char* const room = in_memory ? nullptr : buffer_.data() + i * kStripeStepBytes;
       if (stored > 0) {
         if (!in_memory) RETURN_IF_ERROR(input_.read(from, room, stored));
         data[i] = in_memory ? input_.memory.get() + from : room;
@@ -95,7 +96,7 @@ class StripeWrite {
     }
     std::vector<char*> parity(profile_.parity);
     for (uint32_t i = 0; i < profile_.parity; ++i) {
-      parity[i] = buffer_.get() +
+      parity[i] = buffer_.data() +
                   (in_memory ? i * piece_bytes_ + offset : (profile_.data + i) * kStripeStepBytes);
     }
     encoder_.Apply(data, parity, bytes);
@@ -118,7 +119,7 @@ class StripeWrite {
   const uint64_t piece_bytes_;
   const ReedSolomon encoder_;
   // For input in memory, the whole parity fragments; otherwise one step of each fragment.
-  const std::shared_ptr<char[]> buffer_;
+  const WriteMemory buffer_;
   std::vector<ChunkFeed> feeds_;
   std::optional<int> failed_fragment_;
 };

@@ -23,7 +23,8 @@ absl::StatusOr<ChunkWriteResult> FakeChunks::WriteChunk(const ChunkWriteRequest&
                                                         ChunkSource source) {
   {
     absl::MutexLock lock(&mu_);
-    writes_.push_back(request);
+    writes_.emplace_back(request).data = nullptr;
+    if (kept_memory_.has_value()) kept_memory_->push_back(request.data);
     writing_max_ = std::max(writing_max_, ++writing_);
     writing_more_.NotifyAll();
     const auto enough = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
@@ -175,6 +176,12 @@ void FakeChunks::Set(const std::string& server_id, const std::function<void(Faul
 void FakeChunks::HoldWritesUntil(int under_way) {
   absl::MutexLock lock(&mu_);
   hold_until_ = under_way;
+}
+
+void FakeChunks::KeepWriteMemory(bool keeps) {
+  const absl::MutexLock lock(&mu_);
+  kept_memory_.reset();
+  if (keeps) kept_memory_.emplace();
 }
 
 void FakeChunks::OnRead(std::function<void()> action) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -44,6 +45,8 @@ class FakeChunks final : public ChunkTransport {
   // Lets no write go on before so many are under way at once. A writer that never has so many gets
   // through after ten seconds.
   void HoldWritesUntil(int under_way);
+  // While `keeps` is set, writes do not release their ChunkWriteRequest::data, as on a stalled disk.
+  void KeepWriteMemory(bool keeps);
   // Runs before every read, without the lock.
   void OnRead(std::function<void()> action);
 
@@ -64,6 +67,7 @@ class FakeChunks final : public ChunkTransport {
   std::map<std::string, Server> servers_ ABSL_GUARDED_BY(mu_);
   std::vector<ChunkReadRequest> reads_ ABSL_GUARDED_BY(mu_);
   std::vector<ChunkWriteRequest> writes_ ABSL_GUARDED_BY(mu_);
+  std::optional<std::vector<std::shared_ptr<const char>>> kept_memory_ ABSL_GUARDED_BY(mu_);
   std::function<void()> on_read_ ABSL_GUARDED_BY(mu_);
   int writing_ ABSL_GUARDED_BY(mu_) = 0;
   int writing_max_ ABSL_GUARDED_BY(mu_) = 0;

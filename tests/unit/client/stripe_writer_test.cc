@@ -3,7 +3,9 @@
 #include <set>
 
 #include "client/object/object_copier.h"
+#include "client/object/stream_memory.h"
 #include "common/env/clock.h"
+#include "common/types/stripe.h"
 #include "tests/unit/client/stripe_fixture.h"
 
 namespace ballast::client {
@@ -40,7 +42,7 @@ class StripeWriterTest : public StripeClientTest {
 
   absl::StatusOr<PutResult> PutFrom(From from, absl::string_view bytes,
                                     const PutOptions& put = {}) {
-    options_.stream_memory_bytes = from == From::kTemporaryFile ? 0 : UINT64_MAX;
+    options_.stream_memory_bytes = from == From::kTemporaryFile ? 0 : memory_bytes_;
     const auto stream = [&](char* out, size_t most) -> absl::StatusOr<size_t> {
       const size_t got = bytes.copy(out, most);
       bytes.remove_prefix(got);
@@ -73,6 +75,7 @@ class StripeWriterTest : public StripeClientTest {
   }
 
   const std::string bytes_ = SeededBytes(MiB(1) + 4097);
+  uint64_t memory_bytes_ = UINT64_MAX;
 };
 
 TEST_F(StripeWriterTest, EveryKindOfSourceGivesTheFragmentsOfTheFormat) {
@@ -178,6 +181,19 @@ TEST_F(StripeWriterTest, AnErrorOfTheSourceEndsThePutAndBlamesNoServer) {
   EXPECT_THAT(chunks_.writes(), ::testing::IsEmpty());
   EXPECT_THAT(health_.ToAvoid(RealClock().SteadyNow()), ::testing::IsEmpty());
   ExpectNoObjectOrDraft();
+}
+
+TEST_F(StripeWriterTest, MemoryThatServersDoNotReleaseCountsAndSendsLaterChunksToFiles) {
+  const StripeGeometry geometry{{4, 2}, kCodedChunk};
+  memory_bytes_ = 2 * (kCodedChunk + 2 * geometry.piece_bytes());  // two chunks with their parity
+  options_.puts_in_flight = 1;
+  const std::string bytes = SeededBytes(6 * kCodedChunk);
+  chunks_.KeepWriteMemory(true);
+  ASSERT_OK(PutFrom(From::kMemory, bytes));
+  EXPECT_EQ(StreamMemory::in_use_bytes(), memory_bytes_);
+  chunks_.KeepWriteMemory(false);
+  EXPECT_EQ(StreamMemory::in_use_bytes(), 0u);
+  EXPECT_TRUE(Holds("k", bytes));
 }
 
 TEST_F(StripeWriterTest, ACopyReadsItsSourceOnceAndMayHaveAnotherLayout) {
