@@ -29,9 +29,6 @@ class UndeleteTest(UndoCase):
             cls.cluster.add_arguments(name, "--encryption-key-file", str(key_file), "--lifecycle-interval", "1s")
             cls.cluster.restart_process(name)
 
-    def deleted_buckets(self):
-        return [one for one in self.json("deleted")[0]["buckets"] if one["name"] == self.bucket]
-
     def describe(self, key):
         head = self.s3.head_object(Bucket=self.bucket, Key=key)
         names = ("ETag", "ContentType", "Metadata", "ServerSideEncryption")
@@ -394,13 +391,45 @@ class UndeleteTest(UndoCase):
         self.assertEqual(self.window()["window_ms"], 3_600_000)
 
 
-class FullDiskTest(UndoCase):
+class SmallDiskCase(UndoCase):
+    CAPACITY = "64MiB"
 
     @classmethod
     def make_cluster(cls, folder):
         cluster = super().make_cluster(folder)
-        cluster.start = functools.partial(cluster.start, capacity="64MiB")
+        cluster.start = functools.partial(cluster.start, capacity=cls.CAPACITY)
         return cluster
+
+
+class NoSpaceTest(SmallDiskCase):
+    CAPACITY = "4KiB"  # no chunk fits, so only inline values can be stored
+
+    def test_a_bucket_that_cannot_be_kept_is_deleted_and_leaves_nothing_to_a_later_one(self):
+        def delete_and_create():
+            """The settings of one such bucket are an inline value, but those of two are not."""
+            tags = [{"Key": f"{number}", "Value": "v" * 250} for number in range(8)]
+            self.s3.put_bucket_tagging(Bucket=self.bucket, Tagging={"TagSet": tags})
+            self.s3.delete_bucket(Bucket=self.bucket)
+            self.assertEqual(self.s3.list_buckets()["Buckets"], [])
+            self.s3.create_bucket(Bucket=self.bucket)
+
+        self.assertEqual(error_code(self.write, body=CHUNKED), "InsufficientStorage")
+        delete_and_create()
+        kept = self.deleted_buckets()
+        self.assertEqual(len(kept), 1)
+        self.write(b"private")
+        self.delete("k")
+        self.assertEqual((self.deleted(), self.window()["deleted_objects"]), ([("k", "deleted")], 1))
+
+        delete_and_create()
+        self.assertRegex(self.cluster.log(ENDPOINTS[0]), "s3.deleted_bucket_not_kept.*the store is full")
+        self.assertEqual(self.deleted_buckets(), kept)
+        self.assertEqual((self.deleted(), self.window()["deleted_objects"]), ([], 0))
+        self.ballast("undelete", f"{self.bucket}/k", status=1)
+        self.assertEqual(self.keys(), [])
+
+
+class FullDiskTest(SmallDiskCase):
 
     def test_deleted_objects_give_way_and_the_reach_says_so(self):
         self.window("7d")

@@ -54,6 +54,9 @@ class UndoCase(VersionsCase):
         return [(one["key"].removeprefix(f"{self.bucket}/"), one["cause"])
                 for one in self.json("deleted", self.bucket, *flags)]
 
+    def deleted_buckets(self):
+        return [one for one in self.json("deleted")[0]["buckets"] if one["name"] == self.bucket]
+
     def undelete(self, key="", *flags):
         """The totals."""
         return self.json("undelete", f"{self.bucket}/{key}", *flags)[-1]
