@@ -5,7 +5,7 @@
 #include "client/object/object_copier.h"
 #include "client/object/stream_memory.h"
 #include "common/env/clock.h"
-#include "common/types/stripe.h"
+#include "common/types/erasure_profile.h"
 #include "tests/unit/client/stripe_fixture.h"
 
 namespace ballast::client {
