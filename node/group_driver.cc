@@ -97,20 +97,17 @@ uint64_t GroupDriver::LeaderlessMs(const GroupsView& view) {
   return static_cast<uint64_t>(absl::ToInt64Milliseconds(now - leaderless_since_));
 }
 
-// A feature level says nothing about the nodes that are no member of a group.
-absl::Status GroupDriver::CheckReleases(const GroupsView& view) {
-  for (const v1::Node& node : view.cluster.nodes()) {
-    if (!view.alive.contains(node.node_id()) || upgraded_.contains(node.node_id())) continue;
-    const auto master = CallServer<v1::GetGroupStatusResponse>(
-        *channels_.Get(WithPortOffset(node.address(), kMasterPortOffset)), controller_.cluster_id(),
-        v1::GetGroupStatusRequest(), kGroupCallLimit);
-    if (!master.ok()) continue;
-    if (master->feature_level_supported() < kMasterGroupsLevel) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          "no further group of masters is formed until ", node.name(), " has been upgraded"));
-    }
-    upgraded_.insert(node.node_id());
+absl::Status GroupDriver::CheckRelease(const v1::Node& node) {
+  if (upgraded_.contains(node.node_id())) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto master,
+                   CallServer<v1::GetGroupStatusResponse>(
+                       *channels_.Get(WithPortOffset(node.address(), kMasterPortOffset)),
+                       controller_.cluster_id(), v1::GetGroupStatusRequest(), kGroupCallLimit));
+  if (master.feature_level_supported() < kMasterGroupsLevel) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "no further group of masters is formed until ", node.name(), " has been upgraded"));
   }
+  upgraded_.insert(node.node_id());
   return absl::OkStatus();
 }
 
@@ -128,11 +125,9 @@ absl::StatusOr<bool> GroupDriver::Step(GroupsView view) {
   }
   view.fixed = fixed_;
   view.leaderless_ms = LeaderlessMs(view);
-  const std::optional<GroupStep> step = PlanGroupStep(view);
+  const auto check_release = [this](const v1::Node& node) { return CheckRelease(node); };
+  ASSIGN_OR_RETURN(const std::optional<GroupStep> step, PlanGroupStep(view, check_release));
   if (!step.has_value()) return false;
-  if (step->kind == GroupStep::Kind::kRecordSeats || step->kind == GroupStep::Kind::kFound) {
-    RETURN_IF_ERROR(CheckReleases(view));
-  }
   RETURN_IF_ERROR(Submit(controller_, *step));
   LogInfo(EventOf(step->kind), {{"group", step->subject.group},
                                 {"node", step->subject.node},

@@ -33,7 +33,7 @@ class GroupDriver {
 
  private:
   uint64_t LeaderlessMs(const GroupsView& view);
-  absl::Status CheckReleases(const GroupsView& view);
+  absl::Status CheckRelease(const v1::Node& node);
 
   ShardctlClient& controller_;
   ChannelPool& channels_;

@@ -3,12 +3,14 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/functional/function_ref.h"
 #include "client/admin/cluster_nodes.h"
 #include "client/admin/group_count.h"
+#include "common/base/status_macros.h"
 #include "common/types/master_groups.h"
 
 namespace ballast::standalone {
@@ -21,11 +23,11 @@ class GroupPlanner {
  public:
   using Step = std::optional<GroupStep>;
 
-  explicit GroupPlanner(const GroupsView& view)
+  GroupPlanner(const GroupsView& view, const std::set<uint32_t>& unfit)
       : view_(view),
         layout_(view.cluster.layout()),
         count_(client::CountGroups(view.cluster, view.shards, view.fixed)),
-        seats_(view, count_.seats_per_zone) {
+        seats_(view, count_.seats_per_zone, unfit) {
     for (const Group& group : layout_.groups()) {
       if (group.state() != Layout::STATE_SERVING) forming_ = &group;
     }
@@ -168,8 +170,8 @@ class GroupPlanner {
         if (info != nullptr) return SetState(Kind::kServe, id, Layout::STATE_SERVING);
       } else if (info == nullptr) {
         if (id != kNodeGroup) return Drop(Kind::kDissolve, id);
-        if (leader != nullptr && IsCalm())
-          return Publish(Kind::kJoin, *leader);  // after an operator
+        // An operator has had it leave.
+        if (leader != nullptr && IsCalm()) return Publish(Kind::kJoin, *leader);
       } else if (leader != nullptr && client::IsLeaving(view_.shards, id)) {
         // Its leader publishes no changes, and the others fetch its shards at the listed addresses.
         const v1::GroupMember* const own = client::FindMember(*leader, leader->node_id());
@@ -275,7 +277,24 @@ class GroupPlanner {
 
 }  // namespace
 
-std::optional<GroupStep> PlanGroupStep(const GroupsView& view) { return GroupPlanner(view).Plan(); }
+// Only the nodes that matter are checked, since a check may wait for a timeout.
+absl::StatusOr<std::optional<GroupStep>> PlanGroupStep(const GroupsView& view,
+                                                       ReleaseCheck check_release) {
+  using Kind = GroupStep::Kind;
+  std::set<uint32_t> unfit;
+  std::optional<GroupStep> step = GroupPlanner(view, unfit).Plan();
+  while (step.has_value() && step->kind == Kind::kSeat && step->subject.node != 0 &&
+         !check_release(*client::FindNode(view.cluster, step->subject.node)).ok()) {
+    unfit.insert(step->subject.node);
+    step = GroupPlanner(view, unfit).Plan();
+  }
+  if (step.has_value() && (step->kind == Kind::kRecordSeats || step->kind == Kind::kFound)) {
+    for (const v1::Node& node : view.cluster.nodes()) {
+      if (view.alive.contains(node.node_id())) RETURN_IF_ERROR(check_release(node));
+    }
+  }
+  return step;
+}
 
 bool HoldsMetadata(const GroupsView& view, uint32_t node_id) {
   const v1::GroupLayout& layout = view.cluster.layout();

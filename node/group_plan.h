@@ -5,6 +5,9 @@
 #include <optional>
 #include <variant>
 
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "node/seat_plan.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/master_status.pb.h"
@@ -41,8 +44,15 @@ struct GroupStep {
   std::variant<v1::SetGroupLayoutRequest, v1::JoinRequest, v1::LeaveRequest> request;
 };
 
+// OK if the live node is known to run a release that can change its group. A feature level says
+// nothing about the nodes that are no member of a group.
+using ReleaseCheck = absl::FunctionRef<absl::Status(const v1::Node&)>;
+
 // The members of the groups follow their seats by PlanMemberChange.
-std::optional<GroupStep> PlanGroupStep(const GroupsView& view);
+//
+// A node that fails the check gets no seat. If a group is to be formed, its error is returned.
+absl::StatusOr<std::optional<GroupStep>> PlanGroupStep(const GroupsView& view,
+                                                       ReleaseCheck check_release);
 
 // Whether a group of masters has, or may have, the node as a member, or is about to add it.
 bool HoldsMetadata(const GroupsView& view, uint32_t node_id);

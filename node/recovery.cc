@@ -39,7 +39,7 @@ bool MajorityResponds(const v1::GetMembersResponse& group, uint32_t own_id) {
 
 absl::StatusOr<RecoveryPlan> PlanRecoveryOfBoth(const RecoveryFacts& facts) {
   const uint32_t own_id = facts.controllers.node_id();
-  RecoveryPlan plan{.controller = true, .master = true, .evict = {}};
+  RecoveryPlan plan{.controller = true, .master = true, .evict = {}, .alone = true};
   bool needed = false;
   for (const v1::GetMembersResponse* const group : {&facts.controllers, &facts.masters}) {
     if (client::FindMember(*group, own_id) == nullptr) {
@@ -88,8 +88,9 @@ void AskOtherMasters(client::MasterApi& api, RecoveryFacts& facts) {
   v1::Configuration all;
   v1::GroupInfo& listed = *all.add_groups();
   for (const v1::Node& node : facts.cluster.nodes()) {
-    if (node.state() == v1::NODE_STATE_REMOVED || node.node_id() == facts.masters.node_id())
+    if (node.state() == v1::NODE_STATE_REMOVED || node.node_id() == facts.masters.node_id()) {
       continue;
+    }
     listed.add_masters()->set_address(WithPortOffset(node.address(), kMasterPortOffset));
   }
   for (const client::MemberStatus& master : client::AskMasters(api, all, nullptr)) {
@@ -152,7 +153,7 @@ absl::StatusOr<Recovery> RecoverNode(FileSystem& fs, const std::string& root,
   }
   if (plan.master) RETURN_IF_ERROR(master::Recover(fs, master));
   if (plan.controller) RETURN_IF_ERROR(shardctl::Recover(fs, controller));
-  if (several()) return Recovery{.alone = false, .note = NoteOn(plan, facts.masters.group_id())};
+  if (!plan.alone) return Recovery{.alone = false, .note = NoteOn(plan, facts.masters.group_id())};
   return Recovery{
       .alone = true,
       .note =

@@ -61,7 +61,7 @@ absl::Status CheckKnowsAllConfigurations(const RecoveryFacts& facts) {
 bool MayHaveSeveralGroups(const v1::ListNodesResponse& cluster) {
   const auto active = absl::c_count_if(
       cluster.nodes(), [](const v1::Node& node) { return node.state() == v1::NODE_STATE_ACTIVE; });
-  return !cluster.layout().groups().empty() || std::cmp_greater_equal(active, 2 * kSeatsPerGroup);
+  return cluster.layout().version() > 0 || std::cmp_greater_equal(active, 2 * kSeatsPerGroup);
 }
 
 absl::StatusOr<RecoveryPlan> PlanRecovery(const RecoveryFacts& facts) {
@@ -86,11 +86,17 @@ absl::StatusOr<RecoveryPlan> PlanRecovery(const RecoveryFacts& facts) {
   };
   RecoveryPlan plan;
   plan.controller = !facts.controllers_have_leader && HasLostMajority(facts.controllers, runs);
-  // A node that was removed from its group while it was down still has its former members.
+  // A node that was removed from its group may still have its former members. Without seats, it
+  // cannot be told from the learner, so either yields to a configured voter.
   const v1::GroupLayout& layout = facts.cluster.layout();
+  const auto is_successor = [&](const OtherMaster& other) {
+    return can_vote(other.node_id()) &&
+           client::BelongsTo(layout, facts.shards, group, other.node_id());
+  };
   const bool is_current =
       client::FindGroup(facts.shards, group) != nullptr &&
-      (layout.groups().empty() || client::BelongsTo(layout, facts.shards, group, own_id));
+      (client::BelongsTo(layout, facts.shards, group, own_id) ||
+       (layout.groups().empty() && absl::c_none_of(facts.others, is_successor)));
   plan.master = is_current && absl::c_none_of(facts.others, leads) &&
                 HasLostMajority(facts.masters, can_vote);
   if (!plan.controller && !plan.master) {
@@ -101,12 +107,14 @@ absl::StatusOr<RecoveryPlan> PlanRecovery(const RecoveryFacts& facts) {
   if (plan.controller) RETURN_IF_ERROR(CheckKnowsAllConfigurations(facts));
   const auto evict_silent = [&](const v1::GetMembersResponse& members) {
     for (const v1::GroupMember& member : members.members()) {
-      if (member.node_id() != own_id && !runs(member.node_id()))
+      if (member.node_id() != own_id && !runs(member.node_id())) {
         plan.evict.insert(member.node_id());
+      }
     }
   };
   if (plan.controller) evict_silent(facts.controllers);
   if (plan.master) evict_silent(facts.masters);
+  plan.alone = plan.controller && plan.master && facts.others.empty();
   return plan;
 }
 

@@ -11,8 +11,8 @@
 #include "protos/membership_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 
-// What `ballastd --recover` does in a cluster that is large enough for several groups of masters,
-// where a node is a member of the controllers' group and of one other at most. Pure.
+// What `ballastd --recover` does in a cluster that is or was large enough for several groups of
+// masters, where a node is a member of the controllers' group and of one other at most. Pure.
 
 namespace ballast::standalone {
 
@@ -34,9 +34,11 @@ struct RecoveryPlan {
   // The members of those groups that do not respond. The others are added again, and stay members
   // of their other group, which may need them.
   std::set<uint32_t> evict;
+  bool alone = false;  // this node has to serve without any other
 };
 
-// Whether the cluster has, or may have come to have, several groups.
+// Whether the cluster has, had, or may have come to have several groups. After a merge, the
+// controllers and the masters remain on different machines.
 bool MayHaveSeveralGroups(const v1::ListNodesResponse& cluster);
 
 // FAILED_PRECONDITION, with a message for the operator: neither group needs it, or it is unsafe.

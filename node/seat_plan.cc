@@ -28,9 +28,10 @@ bool HasVacancy(const v1::GroupLayout::Group& group) {
 
 }  // namespace
 
-SeatPlanner::SeatPlanner(const GroupsView& view, size_t seats_per_zone)
-    : view_(view), seats_per_zone_(seats_per_zone) {
-  std::set<uint32_t> taken;
+SeatPlanner::SeatPlanner(const GroupsView& view, size_t seats_per_zone,
+                         const std::set<uint32_t>& unfit)
+    : view_(view), seats_per_zone_(seats_per_zone), unfit_(unfit) {
+  std::set<uint32_t> taken = unfit;
   for (const Group& group : view.cluster.layout().groups()) {
     taken.insert(group.seats().begin(), group.seats().end());
     if (const v1::GetMembersResponse* const leader = LeaderOf(group)) {
@@ -98,6 +99,13 @@ bool SeatPlanner::HasFailed(const Group& group, uint32_t node_id) const {
          member->silent_ms() >= (waits ? kReplaceSilentAfterMs : kDropSilentAfterMs);
 }
 
+// The machine runs, but its master does not appear in the group.
+bool SeatPlanner::NeverTookSeat(const Group& group, uint32_t node_id) const {
+  const v1::GroupMember* const member = client::FindMember(*LeaderOf(group), node_id);
+  return member != nullptr && !member->voter() && view_.alive.contains(node_id) &&
+         HasFailed(group, node_id);
+}
+
 std::vector<SeatPlanner::Need> SeatPlanner::FailedSeats() const {
   std::vector<Need> needs;
   for (const Group* const group : groups_) {
@@ -134,22 +142,28 @@ std::vector<SeatPlanner::Need> SeatPlanner::MisplacedSeats() const {
 
 std::optional<SeatChange> SeatPlanner::Fill(const Need& need, size_t seats_per_zone) const {
   const client::ZoneCounts zones = ZonesOf(*need.group, need.replaces);
-  // The lowest wins: the group's emptiest zone, a machine that has the data, the most spares.
-  std::optional<std::tuple<size_t, bool, int64_t, uint32_t>> best;
+  // Such a machine becomes a spare again, and two of them would replace each other for ever. The
+  // machines therefore take turns, in the cyclic order of their ids.
+  const bool takes_turns = NeverTookSeat(*need.group, need.replaces);
+  // The lowest wins: its turn, the group's emptiest zone, a machine that has the data, the most spares.
+  std::optional<std::tuple<uint32_t, size_t, bool, int64_t, uint32_t>> best;
   const auto consider = [&](uint32_t node_id, bool is_member, size_t spares) {
+    const uint32_t turn = takes_turns ? node_id - need.replaces : 0;  // wraps around
     const size_t seats = CountIn(zones, NodeOf(node_id).zone());
-    const std::tuple rank(seats, !is_member, -static_cast<int64_t>(spares), node_id);
+    const std::tuple rank(turn, seats, !is_member, -static_cast<int64_t>(spares), node_id);
     if (seats < seats_per_zone && (!best.has_value() || rank < *best)) best = rank;
   };
-  for (const auto& [zone, spares] : spares_) consider(spares.front(), false, spares.size());
+  for (const auto& [zone, spares] : spares_) {
+    for (const uint32_t node_id : spares) consider(node_id, false, spares.size());
+  }
   for (const v1::GroupMember& member : LeaderOf(*need.group)->members()) {
-    if (member.responds() && IsActive(member.node_id()) &&
+    if (member.responds() && IsActive(member.node_id()) && !unfit_.contains(member.node_id()) &&
         client::FindSeat(view_.cluster.layout(), member.node_id()) == nullptr) {
       consider(member.node_id(), true, 0);
     }
   }
   if (!best.has_value()) return std::nullopt;
-  return SeatChange{need.group->group_id(), std::get<3>(*best), need.replaces};
+  return SeatChange{need.group->group_id(), std::get<4>(*best), need.replaces};
 }
 
 // A search for an augmenting path, from the group in need through groups that could give up a

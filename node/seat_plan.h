@@ -34,7 +34,7 @@ struct SeatChange {
   uint32_t replaces = 0;  // 0: it was vacant
 };
 
-// Chooses the machines for the seats of the layout's groups. Pure; the view outlives it.
+// Chooses the machines for the seats of the layout's groups. Pure; its arguments outlive it.
 //
 // A seat goes only to a live machine that no other group has as a member, so no two groups wait for
 // each other. A group without a leader keeps its seats.
@@ -42,7 +42,8 @@ class SeatPlanner {
  public:
   using Group = v1::GroupLayout::Group;
 
-  SeatPlanner(const GroupsView& view, size_t seats_per_zone);
+  // The machines in `unfit` get no seat.
+  SeatPlanner(const GroupsView& view, size_t seats_per_zone, const std::set<uint32_t>& unfit);
 
   // For a seat whose machine has failed or that a serving group lacks; in a crowded zone if there is
   // no other.
@@ -71,6 +72,7 @@ class SeatPlanner {
   const v1::GetMembersResponse* LeaderOf(const Group& group) const;
   bool LacksVoter(const Group& group) const;
   bool HasFailed(const Group& group, uint32_t node_id) const;
+  bool NeverTookSeat(const Group& group, uint32_t node_id) const;
   std::vector<Need> FailedSeats() const;
   std::vector<Need> MisplacedSeats() const;
   std::optional<SeatChange> Fill(const Need& need, size_t seats_per_zone) const;
@@ -78,6 +80,7 @@ class SeatPlanner {
 
   const GroupsView& view_;
   const size_t seats_per_zone_;
+  const std::set<uint32_t>& unfit_;
   std::map<uint32_t, const v1::Node*> nodes_;
   std::vector<const Group*> groups_;                     // that are founded and have a leader
   std::map<std::string, std::vector<uint32_t>> spares_;  // by zone; none is empty

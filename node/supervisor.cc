@@ -17,6 +17,7 @@
 #include "common/types/node_addresses.h"
 #include "node/cluster_plan.h"
 #include "node/group_plan.h"
+#include "node/server_retirement.h"
 
 namespace ballast::standalone {
 namespace {
@@ -138,7 +139,7 @@ absl::StatusOr<bool> Supervisor::AdvanceRemoval(const v1::Node& node,
   const std::vector<v1::ServerStatus> own = client::ServersOfNode(node, servers);
   for (const v1::ServerStatus& server : own) {
     if (server.admin_state() == v1::SERVER_STATE_ACTIVE) {
-      RETURN_IF_ERROR(SetServerState(server.server_id(), v1::SERVER_STATE_DRAINING));
+      RETURN_IF_ERROR(SetServerState(node, server.server_id(), v1::SERVER_STATE_DRAINING));
     }
   }
   if (is_member) return false;  // its disks still hold metadata that counts
@@ -158,21 +159,26 @@ absl::StatusOr<bool> Supervisor::AdvanceRemoval(const v1::Node& node,
   ASSIGN_OR_RETURN(const v1::CheckRemovalResponse cost,
                    client_.maintenance().CheckRemoval(server.server_id(), BriefControl()));
   if (!MayRemoveServer(cost, server.liveness() != v1::LIVENESS_DEAD, node.forced())) return false;
-  RETURN_IF_ERROR(SetServerState(server.server_id(), v1::SERVER_STATE_REMOVED));
+  RETURN_IF_ERROR(SetServerState(node, server.server_id(), v1::SERVER_STATE_REMOVED));
   return true;
 }
 
-absl::Status Supervisor::SetServerState(const std::string& server_id, v1::ServerState state) {
+absl::Status Supervisor::SetServerState(const v1::Node& node, const std::string& server_id,
+                                        v1::ServerState state) {
   ShardctlClient& controller = client_.controller();
   // The masters' view lags, and draining must not revive a server that was just removed.
   ASSIGN_OR_RETURN(const auto known, controller.Watch(v1::WatchRequest(), kSupervisorCallLimit));
   for (const v1::RegisteredServer& server : known.registry().servers()) {
     if (server.server_id() == server_id && server.state() >= state) return absl::OkStatus();
   }
-  v1::SetServerStateRequest request;
-  request.set_server_id(server_id);
-  request.set_state(state);
-  return controller.Call<v1::SetServerStateResponse>(request, kSupervisorCallLimit).status();
+  return RetireServer(
+      node.node_id(), server_id, state,
+      [&](const v1::SetServerStateRequest& request) {
+        return controller.Call<v1::SetServerStateResponse>(request, kSupervisorCallLimit).status();
+      },
+      [&] {
+        return controller.Call<v1::ListNodesResponse>(v1::ListNodesRequest(), kSupervisorCallLimit);
+      });
 }
 
 }  // namespace ballast::standalone

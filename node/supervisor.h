@@ -29,7 +29,8 @@ class Supervisor {
   // `is_member`: of any group.
   absl::StatusOr<bool> AdvanceRemoval(const v1::Node& node, const v1::ListServersResponse& servers,
                                       bool is_member, bool shards_migrate);
-  absl::Status SetServerState(const std::string& server_id, v1::ServerState state);
+  absl::Status SetServerState(const v1::Node& node, const std::string& server_id,
+                              v1::ServerState state);
 
   client::Client& client_;
   const uint32_t own_node_id_;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/harness/scaled.h"
 #include "tests/sim/group_world.h"
@@ -76,8 +77,9 @@ TEST(GroupSimTest, GroupsFormAtSixMachinesEachAndMergeBelowFive) {
 TEST(GroupSimTest, MachinesThatComeAndGoAtAThresholdMoveNoShard) {
   for (const uint64_t zones : {0, 3, 5}) {
     GroupWorld world(zones, Rack(0, zones));
-    while (world.groups() < 3 && !HasFailure())
+    while (world.groups() < 3 && !HasFailure()) {
       GrowTo(world, world.ActiveNodes().size() + 1, zones);
+    }
     for (uint64_t round = 0; round < 10; ++round) {
       const uint32_t node = AnyActive(world);
       world.Remove(node);
@@ -117,12 +119,33 @@ TEST(GroupSimTest, TheGroupsRegainFiveVotersWhileAZoneIsDownAndSpreadAgainAfterw
   world.Settle();
   for (const v1::GroupLayout::Group& group : world.layout().groups()) {
     EXPECT_EQ(world.Voters(group.group_id()).size(), 5U);
-    for (const uint32_t node : world.Voters(group.group_id()))
+    for (const uint32_t node : world.Voters(group.group_id())) {
       EXPECT_NE(world.ZoneOf(node), "rack0");
+    }
   }
   Rest(world);
   EXPECT_EQ(world.groups(), 3U);
   EXPECT_EQ(world.Crowding(), 2U);
+}
+
+TEST(GroupSimTest, SparesThatCannotChangeTheirGroupDoNotBlockASeat) {
+  for (const uint64_t zones : {0, 1, 3}) {
+    GroupWorld world(zones, Rack(0, zones));
+    world.fixed = 2;
+    GrowTo(world, 12, zones);
+    ASSERT_EQ(world.groups(), 2U);
+    const uint32_t lost = world.Voters(2).front();
+    for (const uint32_t node : world.ActiveNodes()) world.stuck.insert(node);
+    world.stuck.insert(world.Join(world.ZoneOf(lost)));
+    world.stuck.insert(world.Join(world.ZoneOf(lost)));
+    const uint32_t healthy = world.Join(world.ZoneOf(lost));
+    world.checks_survival = false;
+    world.Kill(lost);
+    world.Settle();
+    EXPECT_THAT(world.Voters(2),
+                ::testing::AllOf(::testing::SizeIs(5), ::testing::Contains(healthy)))
+        << zones;
+  }
 }
 
 void Churn(GroupWorld& world, uint64_t zones, bool fails) {

@@ -96,8 +96,9 @@ client::ZoneCounts GroupWorld::ZonesOfVoters(uint32_t group_id) const {
 size_t GroupWorld::Crowding() const {
   size_t most = 0;
   for (const GroupMembers& group : Config().groups) {
-    for (const auto& [zone, count] : ZonesOfVoters(group.group.value()))
+    for (const auto& [zone, count] : ZonesOfVoters(group.group.value())) {
       most = std::max(most, count);
+    }
   }
   return most;
 }
@@ -192,7 +193,7 @@ void GroupWorld::RunNodes() {
   for (auto& [id, machine] : machines_) {
     if (!machine.up) continue;
     const MasterRole role = RoleOfNode(layout(), id);
-    if (role.group == machine.group) continue;
+    if (role.group == machine.group || stuck.contains(id)) continue;
     v1::GetMembersResponse own;
     own.set_node_id(id);
     own.set_group_id(machine.group);
@@ -253,7 +254,8 @@ void GroupWorld::RunSupervisor() {
   }
   if (changed) return;
   const GroupsView view{cluster_, shards, alive, leaders, fixed, now_ms_ - led_ms_};
-  if (const auto step = PlanGroupStep(view)) {
+  const auto is_upgraded = [](const v1::Node&) { return absl::OkStatus(); };
+  if (const auto step = PlanGroupStep(view, is_upgraded).value()) {
     Send([this, step] { Apply(*step); });
     return;
   }

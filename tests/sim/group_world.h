@@ -54,6 +54,7 @@ class GroupWorld {
   uint32_t fixed = 0;
   // While it is set, no machine fails, and no step may lower what the metadata survives.
   bool checks_survival = true;
+  std::set<uint32_t> stuck;              // machines that run, but cannot change their group
   std::map<GroupStep::Kind, int> steps;  // that took effect
 
  private:

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The rules for several groups of masters. tests/sim/group_sim_test.cc runs them together.
 #include <initializer_list>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -54,6 +56,7 @@ struct GroupedCluster {
       AddSeats(*cluster.mutable_layout(), id, Layout::STATE_SERVING,
                {5 * id - 4, 5 * id - 3, 5 * id - 2, 5 * id - 1, 5 * id});
       cluster.mutable_layout()->set_seats_per_zone(seats_per_zone);
+      cluster.mutable_layout()->set_version(id);
     }
   }
 
@@ -248,6 +251,43 @@ TEST(MasterDiscardTest, ShardsAreKeptIfTheControllerHasForgottenThatTheirGroupJo
   EXPECT_FALSE(IsDissolved(own, after.cluster.layout(), after.shards, after.shards));
 }
 
+// Every machine runs, in one zone, and those in `old` have an older release.
+absl::StatusOr<std::optional<GroupStep>> PlanWithOld(const GroupedCluster& state,
+                                                     const std::set<uint32_t>& old) {
+  std::set<uint32_t> alive;
+  for (const v1::Node& node : state.cluster.nodes()) {
+    if (node.state() == v1::NODE_STATE_ACTIVE) alive.insert(node.node_id());
+  }
+  GroupLeaders leaders;
+  for (const v1::GroupInfo& group : state.shards.configuration().groups()) {
+    const uint32_t last = 5 * group.group_id();
+    v1::GetMembersResponse& leader = leaders[group.group_id()];
+    leader = MembersOfNode(last, group.group_id(), {last - 4, last - 3, last - 2, last - 1, last});
+    for (v1::GroupMember& member : *leader.mutable_members()) member.set_responds(true);
+  }
+  return PlanGroupStep({state.cluster, state.shards, alive, leaders}, [&](const v1::Node& node) {
+    return old.contains(node.node_id()) ? absl::UnavailableError("unknown release")
+                                        : absl::OkStatus();
+  });
+}
+
+TEST(OlderReleaseTest, NoGroupIsFormedUntilEveryLiveMachineIsKnownToBeUpgraded) {
+  for (const uint32_t groups : {1U, 2U}) {
+    const GroupedCluster state({18}, groups, 5);
+    EXPECT_TRUE(absl::IsUnavailable(PlanWithOld(state, {18}).status()));
+    EXPECT_EQ(PlanWithOld(state, {}).value().value().kind,
+              groups == 1 ? GroupStep::Kind::kRecordSeats : GroupStep::Kind::kFound);
+  }
+}
+
+TEST(OlderReleaseTest, AMachineWithAnOlderReleaseGetsNoSeat) {
+  GroupedCluster state({13}, 2, 5);
+  state.cluster.mutable_nodes(5)->set_state(v1::NODE_STATE_LEAVING);
+  EXPECT_EQ(PlanWithOld(state, {}).value().value().subject.node, 11U);
+  EXPECT_EQ(PlanWithOld(state, {11, 12}).value().value().subject.node, 13U);
+  EXPECT_FALSE(PlanWithOld(state, {11, 12, 13}).value().has_value());
+}
+
 // The controllers are the nodes 4 to 8, and so have members in the groups 1 and 2.
 RecoveryFacts FactsOf(uint32_t node, const std::vector<uint32_t>& responding) {
   const GroupedCluster state({15}, 3);
@@ -306,6 +346,57 @@ TEST(RecoveryPlanTest, AFormerMemberDoesNotRecoverItsFormerGroup) {
   ASSERT_OK(PlanRecovery(facts).status());
   facts.cluster.mutable_layout()->mutable_groups(2)->set_seats(0, 16);
   EXPECT_FALSE(PlanRecovery(facts).ok());
+}
+
+// After a merge, the controllers are the nodes 4 to 8, and the masters 4, 5, 6, 11 and 12.
+RecoveryFacts MergedFactsOf(uint32_t node, const std::vector<uint32_t>& responding) {
+  GroupedCluster state({12}, 1);
+  for (int i = 0; i < 3; ++i) state.cluster.mutable_nodes(i)->set_state(v1::NODE_STATE_REMOVED);
+  state.cluster.mutable_layout()->set_version(9);
+  RecoveryFacts facts;
+  facts.controllers = MembersOfNode(node, 0, {4, 5, 6, 7, 8});
+  facts.masters = MembersOfNode(node, 1, {4, 5, 6, 11, 12});
+  facts.cluster = state.cluster;
+  facts.shards = state.shards;
+  for (const v1::GroupMember& member : facts.masters.members()) {
+    facts.shards.mutable_configuration()->mutable_groups(0)->add_masters()->set_node_id(
+        member.node_id());
+  }
+  for (const uint32_t id : responding) {
+    v1::GetGroupStatusResponse& other = facts.others.emplace_back();
+    other.set_node_id(id);
+    other.set_group_id(1);
+  }
+  return facts;
+}
+
+TEST(RecoveryPlanTest, AClusterThatHasShrunkIsRecoveredGroupByGroup) {
+  RecoveryFacts facts = MergedFactsOf(8, {9, 10, 11, 12});
+  EXPECT_TRUE(MayHaveSeveralGroups(facts.cluster));
+  EXPECT_FALSE(MayHaveSeveralGroups(GroupedCluster({9}, 1).cluster));
+  auto plan = PlanRecovery(facts);
+  ASSERT_OK(plan.status());
+  EXPECT_TRUE(plan->controller && !plan->master && !plan->alone);
+  EXPECT_THAT(plan->evict, ElementsAre(4, 5, 6, 7));
+
+  facts = MergedFactsOf(5, {6, 7, 8, 9, 10});
+  facts.controllers_have_leader = true;
+  plan = PlanRecovery(facts);
+  ASSERT_OK(plan.status());
+  EXPECT_TRUE(plan->master && !plan->controller && !plan->alone);
+  EXPECT_THAT(plan->evict, ElementsAre(4, 11, 12));
+
+  plan = PlanRecovery(MergedFactsOf(5, {}));
+  ASSERT_OK(plan.status());
+  EXPECT_TRUE(plan->alone);
+}
+
+TEST(RecoveryPlanTest, AControllerThatWasOnceAMasterLeavesTheirRecoveryToAVoter) {
+  RecoveryFacts facts = MergedFactsOf(8, {9, 10, 11});
+  facts.masters = MembersOfNode(8, 1, {4, 5, 6, 7, 8});
+  EXPECT_FALSE(PlanRecovery(facts).value().master);
+  facts.others.pop_back();
+  EXPECT_TRUE(PlanRecovery(facts).value().master);
 }
 
 }  // namespace
