@@ -17,15 +17,21 @@ bool SpaceWait::ShouldRetry(const absl::Status& status) {
   const v1::Reason reason = ReasonOf(status);
   if (reason != v1::REASON_NO_SPACE && reason != v1::REASON_METADATA_FULL) return false;
   Pacer& pacer = metadata_.environment().pacer;
-  if (!deadline_.has_value())
-    deadline_ = pacer.Now() + std::min(kTimeout, metadata_.limits().total);
+  if (!deadline_.has_value()) {
+    const RetryLimits& limits = metadata_.limits();
+    deadline_ = pacer.Now() + limits.space_wait.value_or(std::min(kTimeout, limits.total));
+  }
   if (pacer.Now() >= *deadline_) return false;
   bool in_progress = false;
   const auto ask = [&](GroupId group) {
     const auto response = metadata_.Ask<v1::ReclaimSpaceResponse>(
         group, v1::ReclaimSpaceRequest(), {cancel_, RetryLimits{.total = kReclaimCallTimeout}});
-    in_progress |= response.ok() && response->in_progress();
-    return absl::OkStatus();  // other groups may help when this one is down or too old
+    // A group that is slow or elects a leader may have space to free; one that is too old has none.
+    const absl::Status& failure = response.status();
+    in_progress |= response.ok()
+                       ? response->in_progress()
+                       : absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure);
+    return absl::OkStatus();
   };
   if (!metadata_.ForEachGroup(ask).ok() || !in_progress) return false;
   pacer.Wait(kReclaimPause, cancel_);

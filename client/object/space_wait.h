@@ -19,7 +19,7 @@ class SpaceWait {
       : metadata_(metadata), cancel_(cancel) {}
 
   // If `status` reports a full disk, asks every group to reclaim space. Returns true, after a
-  // pause, if one of them is doing so; false after kTimeout or the client's own timeout.
+  // pause, if one of them may be doing so; false after RetryLimits::space_wait.
   bool ShouldRetry(const absl::Status& status);
 
  private:

@@ -35,6 +35,9 @@ struct RetryLimits {
   absl::Duration wait_max = absl::Seconds(5);
   // 0: only time limits.
   int tries_max = 0;
+  // How long a step of a write waits for space that is being reclaimed. Unset: 30 seconds, or
+  // `total` if that is less.
+  std::optional<absl::Duration> space_wait = std::nullopt;
 };
 
 // Which replica of a chunk is read first. Failed ones are always replaced by the next in the

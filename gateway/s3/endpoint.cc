@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/object/space_wait.h"
 #include "common/base/status_macros.h"
 #include "common/metrics/certificate_metrics.h"
 #include "gateway/s3/api/sts.h"
@@ -31,6 +32,8 @@ std::vector<absl::string_view> OperationNames() {
 void PrepareClient(client::ClientOptions& options) {
   constexpr absl::Duration kHeldMax = absl::Seconds(10);
   options.retry.total = options.chunk_read_retry.total = options.chunk_write_retry.total = kHeldMax;
+  options.retry.space_wait =
+      client::SpaceWait::kTimeout;  // masters free space in steps that need it
   options.stream_chunk_bytes = MiB(8);
   options.stream_memory_bytes = MiB(128);
   options.allocate_ahead_bytes = MiB(64);

@@ -14,6 +14,7 @@ class SpaceWaitTest : public ClientTest, public MasterApi {
     auto* const response = dynamic_cast<v1::ReclaimSpaceResponse*>(call.response);
     if (response == nullptr) return master_.Run(address, context, call);
     if (address != reclaiming_) return absl::UnimplementedError("");
+    if (pacer_.Now() < silent_until_) return absl::DeadlineExceededError("");
     response->set_in_progress(true);
     if (--calls_until_free_ == 0) SetFull(false);
     return absl::OkStatus();
@@ -24,7 +25,7 @@ class SpaceWaitTest : public ClientTest, public MasterApi {
     }
   }
   absl::Status Write(const std::string& bytes) {
-    MetadataClient metadata(*this, routing_, environment_, RetryLimits(), absl::Seconds(5));
+    MetadataClient metadata(*this, routing_, environment_, limits_, absl::Seconds(5));
     return ObjectWriter(metadata, chunks_, health_, options_)
         .Put("key", *MakeStringSource(bytes), {}, 4096)
         .status();
@@ -32,6 +33,8 @@ class SpaceWaitTest : public ClientTest, public MasterApi {
 
   std::string reclaiming_ = "m1:1";
   int calls_until_free_ = 3;
+  RetryLimits limits_;
+  SteadyTime silent_until_;
   const std::string bytes_ = RandomBytes(KiB(100));
 };
 
@@ -55,6 +58,25 @@ TEST_F(SpaceWaitTest, AWriteThatNeverFitsFailsAndLeavesNoDraft) {
   SetFull(true);
   EXPECT_THAT(Write(bytes_), HasReason(v1::REASON_NO_SPACE));
   EXPECT_EQ(master_.open_drafts(), 0u);
+}
+
+TEST_F(SpaceWaitTest, TheWaitForSpaceCanOutlastTheClientsTimeout) {
+  limits_.total = absl::Seconds(10);
+  const auto write_with_space_after_20_seconds = [&] {
+    calls_until_free_ = 40;
+    master_.Inject("PutInline", {MakeError(v1::REASON_METADATA_FULL, "full")}, 40);
+    return Write("small");
+  };
+  limits_.space_wait = SpaceWait::kTimeout;
+  EXPECT_EQ(write_with_space_after_20_seconds(), absl::OkStatus());
+  limits_.space_wait.reset();
+  EXPECT_THAT(write_with_space_after_20_seconds(), HasReason(v1::REASON_METADATA_FULL));
+}
+
+TEST_F(SpaceWaitTest, AGroupThatIsSlowToRespondIsWaitedFor) {
+  silent_until_ = pacer_.Now() + absl::Seconds(5);
+  master_.Inject("BeginWrite", {MakeError(v1::REASON_NO_SPACE, "full")});
+  EXPECT_EQ(Write(bytes_), absl::OkStatus());
 }
 
 TEST_F(SpaceWaitTest, NothingIsRetriedWhenNoGroupReclaims) {
