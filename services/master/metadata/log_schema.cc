@@ -7,7 +7,7 @@ namespace ballast::master {
 namespace {
 
 // One line for each command or field added after level 0, such as {"Command.new_command", 2}.
-// See "Adding a command or field" in docs/operations/upgrading.md.
+// See "Adding a command or field" in docs/internals/code_paths.md.
 std::vector<GatedField> GatedFields() {
   // clang-format off
   return {
