@@ -4,6 +4,7 @@
 #include <set>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/cluster_nodes.h"
 #include "client/admin/member_status.h"
@@ -12,6 +13,7 @@
 #include "common/raft/stored_members.h"
 #include "common/rpc/health_check.h"
 #include "common/rpc/shardctl_client.h"
+#include "common/security/certificates.h"
 #include "common/types/error.h"
 #include "common/types/node_addresses.h"
 #include "node/recovery_plan.h"
@@ -98,6 +100,21 @@ void AskOtherMasters(client::MasterApi& api, RecoveryFacts& facts) {
   }
 }
 
+// A rotation waits for the log of every member, so only a former member or an old copy fails this.
+absl::Status CheckIssuerIsKnown(const security::StoredSecurity& stored,
+                                const std::string& authorities) {
+  const auto own = security::ReadCertificate(stored.credentials.certificate);
+  const auto known = security::ReadAuthorities(authorities);
+  if (!own.ok() || !known.ok() || own->authority_id == 0 ||
+      absl::c_any_of(*known,
+                     [&](const security::Authority& one) { return one.id == own->authority_id; })) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      "--recover: this node's metadata is from before a rotation of the cluster's keys; recover "
+      "from a voter or the learner, or restore a backup");
+}
+
 std::string NoteOn(const RecoveryPlan& plan, uint32_t group) {
   return absl::StrCat("recovered: this node is the only voter of ",
                       plan.controller ? "the shard controllers" : "",
@@ -132,8 +149,10 @@ absl::StatusOr<Recovery> RecoverNode(FileSystem& fs, const std::string& root,
   ASSIGN_OR_RETURN(facts.masters, ReadStoredMembers(fs, master.folder));
   const bool is_controller =
       client::FindMember(facts.controllers, facts.controllers.node_id()) != nullptr;
+  std::string authorities;
   if (is_controller) {
-    RETURN_IF_ERROR(shardctl::ReadStoredCluster(fs, controller, facts.cluster, facts.shards));
+    RETURN_IF_ERROR(
+        shardctl::ReadStoredCluster(fs, controller, facts.cluster, facts.shards, authorities));
   }
   const auto several = [&] {
     return stored.has_certificate() &&
@@ -146,6 +165,7 @@ absl::StatusOr<Recovery> RecoverNode(FileSystem& fs, const std::string& root,
   }
   ASSIGN_OR_RETURN(const RecoveryPlan plan,
                    several() ? PlanRecovery(facts) : PlanRecoveryOfBoth(facts));
+  if (plan.controller) RETURN_IF_ERROR(CheckIssuerIsKnown(stored, authorities));
   if (stored.has_certificate()) {
     RETURN_IF_ERROR(security.Update([&](security::StoredSecurity& next) {
       next.evict.insert(plan.evict.begin(), plan.evict.end());

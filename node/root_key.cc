@@ -29,6 +29,8 @@ namespace {
 constexpr char kRootKeyRecord[] = "root_key";
 constexpr char kRootId[] = "id";
 constexpr char kRootFingerprint[] = "fingerprint";
+// Followed by the name of a field with a fingerprint.
+constexpr char kSealingKeyOf[] = "sealing key of ";
 // These three exist only during a change.
 constexpr char kRootChanging[] = "changing";
 constexpr char kRootsToRemove[] = "remove";
@@ -85,8 +87,9 @@ class RootKeyAttempt {
   absl::StatusOr<ProvisionedKey> Run(const std::vector<std::string>& disks) {
     ASSIGN_OR_RETURN(const client::SealingKeys::Keys sealing, client::SealingKeys(client_).Fetch());
     fingerprint_ = FingerprintWith(sealing.current);
+    sealing_key_id_ = security::SealingKeyId(sealing.current);
     ASSIGN_OR_RETURN(record_, ReadStartRecord(client_, kRootKeyRecord));
-    RETURN_IF_ERROR(UpdateFingerprints(sealing.others));
+    RETURN_IF_ERROR(UpdateFingerprints(sealing));
     const absl::StatusOr<client::AccessKey> existing = keys_.Get(root_.id);
     if (!absl::IsNotFound(existing.status())) RETURN_IF_ERROR(existing.status());
     if (existing.ok() && !existing->user.empty()) {
@@ -99,7 +102,7 @@ class RootKeyAttempt {
     const bool has_changed = !before.empty() && before != fingerprint_;
     if (record_.Field(kRootId).empty() || (has_changed && !is_current)) return Change();
     if (before != fingerprint_) {
-      record_.fields[node_field_] = fingerprint_;
+      SetFingerprint(node_field_);
       RETURN_IF_ERROR(WriteStartRecord(client_, record_));
     }
     if (!is_current) {
@@ -116,17 +119,34 @@ class RootKeyAttempt {
         sealing_key, absl::StrCat("root key\n", root_.id, "\n", root_.secret)));
   }
 
+  void SetFingerprint(const std::string& field) {
+    record_.fields[field] = fingerprint_;
+    record_.fields[kSealingKeyOf + field] = sealing_key_id_;
+  }
+
   // A rotation of the sealing key must not look like a change of the variables.
-  absl::Status UpdateFingerprints(const std::vector<std::string>& previous_keys) {
-    bool changed = false;
-    for (const std::string& key : previous_keys) {
-      const std::string previous = FingerprintWith(key);
-      for (auto& [name, value] : record_.fields) {
-        if (value != previous) continue;
-        value = fingerprint_;
-        changed = true;
-      }
+  absl::Status UpdateFingerprints(const client::SealingKeys::Keys& keys) {
+    const StartRecord before = record_;
+    std::set<std::string> fingerprints = {fingerprint_};
+    std::set<std::string> key_ids = {"", sealing_key_id_};  // earlier releases stored none
+    for (const std::string& key : keys.others) {
+      fingerprints.insert(FingerprintWith(key));
+      key_ids.insert(security::SealingKeyId(key));
     }
+    for (const auto& [field, value] : before.fields) {
+      if (fingerprints.contains(value)) SetFingerprint(field);
+    }
+    // After a restore without the key of a fingerprint, only a new user name is a recognizable change.
+    const auto lacks_key = [&](const std::string& field) {
+      return !key_ids.contains(before.Field(kSealingKeyOf + field));
+    };
+    const std::string own = before.Field(node_field_);
+    const bool was_root = own.empty() || own == before.Field(kRootFingerprint);
+    if (!was_root || before.Field(kRootId) == root_.id) {
+      if (lacks_key(node_field_)) SetFingerprint(node_field_);
+      if (was_root && lacks_key(kRootFingerprint)) SetFingerprint(kRootFingerprint);
+    }
+    const bool changed = record_.fields != before.fields;
     // A store that is full must still start.
     absl::Status written = changed ? WriteStartRecord(client_, record_) : absl::OkStatus();
     return IsConflict(written) ? written : absl::OkStatus();
@@ -134,7 +154,8 @@ class RootKeyAttempt {
 
   void NameRoot() {
     record_.fields[kRootId] = root_.id;
-    record_.fields[kRootFingerprint] = record_.fields[node_field_] = fingerprint_;
+    SetFingerprint(kRootFingerprint);
+    SetFingerprint(node_field_);
   }
 
   // An earlier release has created the key.
@@ -257,6 +278,7 @@ class RootKeyAttempt {
   const client::AccessKey& root_;
   const std::string node_field_;
   std::string fingerprint_;
+  std::string sealing_key_id_;
   StartRecord record_;
 };
 

@@ -375,7 +375,10 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
                  .controllers = controllers_,
                  .name = absl::StrCat("ballastd ", NodeNameOf(options)),
                  .hosts_controller = true,
-                 .on_locked_out = on_failure});
+                 .on_locked_out = on_failure,
+                 .log_is_behind = [this](const v1::GetTrustResponse& trust) {
+                   return shardctl_->LogIsBehind(trust);
+                 }});
   master.shardctl = controllers_;
   master_ = std::make_unique<MasterHost>(*mirror_, *trust_, master, on_failure,
                                          [this] { repair_->OnMasterReplaced(); });

@@ -62,7 +62,7 @@ absl::Status NoSuchKey(absl::string_view id) {
   return absl::NotFoundError(absl::StrCat("no such access key: '", id, "'"));
 }
 
-std::string SealingContext(const std::string& id) { return absl::StrCat("access key ", id); }
+std::string SealingContext(const std::string& id) { return absl::StrCat(kAccessKeyContext, id); }
 
 // Lets a listing find the secrets that a rotation has yet to encrypt again.
 std::string SealedMark(const SealingKeys::Keys& keys) {

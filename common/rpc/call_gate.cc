@@ -84,6 +84,10 @@ std::optional<Peer> TlsPeerOf(const grpc::ServerContextBase& context) {
   return TlsPeerOf(auth.get());
 }
 
+absl::Status AuthenticateNow(const Peer& peer) {
+  return Authenticate(peer, *CurrentSecurity(), RealClock().WallNow());
+}
+
 // From "ipv4:10.0.0.1:80" or "ipv6:%5Bfe80::1%252%5D:80" to the form of TcpEndpoint::ToString.
 std::string AddressOf(absl::string_view uri) {
   uri.remove_prefix(uri.find(':') + 1);
@@ -156,6 +160,7 @@ class CountedContextAllocator final : public grpc::ContextAllocator {
 };
 
 // Sees each admitted call just before its handler. Unlike the gate, it is told the peer's address.
+// The gate sees a unary call when its headers arrive, and the caller can delay the message for any time.
 class CallObserver final : public grpc::experimental::ServerInterceptorFactoryInterface {
  public:
   CallObserver(PortListener& listener, std::shared_ptr<Budgets> budgets)
@@ -166,10 +171,12 @@ class CallObserver final : public grpc::experimental::ServerInterceptorFactoryIn
     grpc::ServerContextBase& context = *call->server_context();
     const MethodRule* const rule = FindMethodRule(call->method());
     const std::optional<Peer> peer = TlsPeerOf(context);
-    // Public methods pass the gate without a valid certificate.
-    if (peer.has_value() &&
-        (!IsPublic(rule) || Authenticate(*peer, *CurrentSecurity(), RealClock().WallNow()).ok())) {
-      listener_.OnCertifiedCall(AddressOf(context.peer()), *peer);
+    if (peer.has_value()) {
+      if (AuthenticateNow(*peer).ok()) {
+        listener_.OnCertifiedCall(AddressOf(context.peer()), *peer);
+      } else if (!IsPublic(rule)) {  // those pass the gate without a valid certificate
+        Refuse(context);
+      }
     }
     if (auto* const counted = dynamic_cast<CountedContext*>(&context)) {
       counted->ChargeTo(budgets_->Of(rule));
@@ -178,6 +185,14 @@ class CallObserver final : public grpc::experimental::ServerInterceptorFactoryIn
   }
 
  private:
+  // gRPC runs the handler in any case. It can then send no response, and without the cluster id in
+  // the metadata, or a role from CallerOf, it changes nothing.
+  void Refuse(grpc::ServerContextBase& context) {
+    listener_.Disconnect(AddressOf(context.peer()));
+    const_cast<std::multimap<grpc::string_ref, grpc::string_ref>&>(context.client_metadata())
+        .clear();
+  }
+
   PortListener& listener_;
   const std::shared_ptr<Budgets> budgets_;
 };
@@ -305,8 +320,14 @@ PortListener::Handler InstallCallGate(grpc::ServerBuilder& builder, PortListener
 Caller CallerOf(const grpc::ServerContextBase& context) {
   const std::optional<Peer> peer = TlsPeerOf(context);
   if (!peer.has_value()) return {.role = Role::kAdministrator, .principal_id = ""};
-  if (!peer->certificate.has_value()) return {};
+  if (!peer->certificate.has_value() || !AuthenticateNow(*peer).ok()) return {};
   return {.role = peer->certificate->holder.role, .principal_id = peer->certificate->holder.id};
+}
+
+absl::Status RecheckCaller(const grpc::ServerContextBase& context) {
+  const std::optional<Peer> peer = TlsPeerOf(context);
+  return peer.has_value() && peer->certificate.has_value() ? AuthenticateNow(*peer)
+                                                           : absl::OkStatus();
 }
 
 std::string CertificateOfCaller(const grpc::ServerContextBase& context) {

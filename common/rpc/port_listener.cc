@@ -239,6 +239,11 @@ void PortListener::OnCertifiedCall(absl::string_view address, const Peer& peer) 
   if (id.has_value() && !table_.Admit(*id, peer)) CloseForLimit(*id, "connections");
 }
 
+void PortListener::Disconnect(absl::string_view address) {
+  absl::MutexLock lock(&mu_);
+  if (const std::optional<Id> id = table_.Find(address)) Close(*id);
+}
+
 void PortListener::Sweep(bool woken) {
   const SteadyTime now = RealClock().SteadyNow();
   if (woken || now >= next_lock_out_) {

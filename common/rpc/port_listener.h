@@ -42,6 +42,8 @@ class PortListener {
 
   // A call with a certificate arrived on the connection from `address` ("HOST:PORT").
   void OnCertifiedCall(absl::string_view address, const Peer& peer);
+  // Closes that connection. On return, nothing more is sent on it.
+  void Disconnect(absl::string_view address);
 
  private:
   using Id = ConnectionTable::Id;

@@ -41,12 +41,15 @@ struct ProcessSecurity {
 void SetProcessSecurity(ProcessSecurity security);
 ProcessSecurity GetProcessSecurity();
 
-// Who made a call that the role table has admitted.
+// Who made a call that the role table has admitted. Nobody, once its certificate is no longer accepted.
 struct Caller {
   Role role = Role::kNone;   // kAdministrator for plain text and for calls within the process
   std::string principal_id;  // empty without a certificate
 };
 Caller CallerOf(const grpc::ServerContextBase& context);
+// Fails if the caller has a certificate that is no longer accepted. For handlers that give out keys:
+// a call can wait for any time after its admission.
+absl::Status RecheckCaller(const grpc::ServerContextBase& context);
 // In PEM form; empty without one.
 std::string CertificateOfCaller(const grpc::ServerContextBase& context);
 

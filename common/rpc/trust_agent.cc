@@ -206,8 +206,12 @@ absl::Status TrustAgent::Poll() {
   Apply();
   version_ = trust->version();
   if (!secured) return status;
-  status.Update(FollowRotation(trust->rotation()));
-  status.Update(RenewIfDue());
+  const absl::Status followed = FollowRotation(*trust);
+  status.Update(followed);
+  // From SWITCHING on, a renewal would carry out the order.
+  if (followed.ok() || trust->rotation().phase() < v1::ROTATION_PHASE_SWITCHING) {
+    status.Update(RenewIfDue());
+  }
   return status;
 }
 
@@ -218,7 +222,8 @@ absl::Status TrustAgent::Adopt(absl::FunctionRef<absl::Status(StoredSecurity&)> 
   return adopted;
 }
 
-absl::Status TrustAgent::FollowRotation(const v1::RotationOrder& order) {
+absl::Status TrustAgent::FollowRotation(const v1::GetTrustResponse& trust) {
+  const v1::RotationOrder& order = trust.rotation();
   if (order.phase() == v1::ROTATION_PHASE_UNSPECIFIED) {
     rotation_.Clear();
     // The key of a rotation that a restore has undone must not serve a later one.
@@ -227,6 +232,10 @@ absl::Status TrustAgent::FollowRotation(const v1::RotationOrder& order) {
   }
   if (order.rotation_id() == rotation_.rotation_id() && order.phase() == rotation_.phase()) {
     return absl::OkStatus();
+  }
+  if (cluster_.log_is_behind && cluster_.log_is_behind(trust)) {
+    return absl::FailedPreconditionError(
+        "the rotation waits until this controller's log has the new keys");
   }
   if (security::NeedsNewCertificate(order, store_->Get())) {
     ASSIGN_OR_RETURN(const auto renewed, controller_->Call<v1::RenewCertificateResponse>(

@@ -36,6 +36,8 @@ class TrustAgent {
     bool hosts_controller = false;  // it then keeps the sealing key and a local administrator
     // Called once, on the agent's thread, when this process's certificate has been revoked.
     std::function<void(const absl::Status&)> on_locked_out;
+    // Of a controller: shardctl::Server::LogIsBehind. Called on the agent's thread.
+    std::function<bool(const v1::GetTrustResponse&)> log_is_behind = nullptr;
   };
 
   // Applies the stored state. With `local_only`, other users and machines need a certificate in
@@ -77,7 +79,7 @@ class TrustAgent {
   absl::Status OnRefused(const absl::Status& refusal);
   absl::Status Enroll();
   absl::Status RenewIfDue();
-  absl::Status FollowRotation(const v1::RotationOrder& order);
+  absl::Status FollowRotation(const v1::GetTrustResponse& trust);
   // Stores what `step` changes, and enforces it.
   absl::Status Adopt(absl::FunctionRef<absl::Status(security::StoredSecurity&)> step);
   absl::Status FetchSealingKey(const std::vector<std::string>& controllers);

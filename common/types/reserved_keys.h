@@ -10,6 +10,8 @@ namespace ballast {
 // bucket can be called so.
 inline constexpr absl::string_view kReservedPrefix = ".ballast/";
 inline constexpr absl::string_view kAccessKeysPrefix = ".ballast/access_keys/";
+// Followed by its id: the associated data of an access key's sealed secret.
+inline constexpr absl::string_view kAccessKeyContext = "access key ";
 
 inline bool IsReservedKey(absl::string_view key) { return absl::StartsWith(key, kReservedPrefix); }
 

@@ -2,6 +2,7 @@
 #include "services/shardctl/authority_keys.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "common/base/status_macros.h"
@@ -14,8 +15,6 @@
 
 namespace ballast::shardctl {
 namespace {
-
-constexpr char kAuthorityKeyContext[] = "authority key";
 
 absl::Time TimeOfMs(uint64_t ms) { return absl::FromUnixMillis(static_cast<int64_t>(ms)); }
 
@@ -44,8 +43,9 @@ absl::StatusOr<std::string> OpenAuthorityKey(const ClusterRecord& record, const 
                        .value_or(""));
   }
   for (const std::string& key : keys) {
-    if (auto opened = security::Unseal(key, kAuthorityKeyContext, sealed); opened.ok())
+    if (auto opened = security::Unseal(key, kAuthorityKeyContext, sealed); opened.ok()) {
       return opened;
+    }
   }
   return absl::FailedPreconditionError(
       "the leading controller's security/sealing.key is not this cluster's");
@@ -74,8 +74,8 @@ absl::Status AddNextKeys(ClusterRecord& record, const RotationReports& reports,
     if (principal.revoked() || report == reports.end()) continue;
     ClusterRecord::Rotation::Server& server = *rotation.add_servers();
     server.set_principal_id(principal.id());
-    server.set_next_public_key(report->second.next_public_key());
-    if (!report->second.keeps_sealing_key()) continue;
+    server.set_next_public_key(report->second.first.next_public_key());
+    if (!report->second.first.keeps_sealing_key()) continue;
     ASSIGN_OR_RETURN(*server.mutable_wrapped_sealing_key(),
                      security::WrapSealingKey(sealing_key, wrapping_key, server.next_public_key()));
   }
@@ -107,15 +107,6 @@ absl::StatusOr<v1::Certificates> Certify(ClusterRecord& record, ClusterRecord::P
     ASSIGN_OR_RETURN(*certificates.mutable_administrator(), issue(Role::kAdministrator));
   }
   return certificates;
-}
-
-std::vector<std::string> SealingKeysInUse(const ClusterRecord& record,
-                                          const security::StoredSecurity& stored) {
-  if (PhaseOf(record) >= v1::ROTATION_PHASE_RETIRING) {
-    return {record.rotation().previous_sealing_key_id(), record.rotation().next_sealing_key_id()};
-  }
-  if (stored.sealing_key.empty()) return {};
-  return {security::SealingKeyId(stored.sealing_key)};
 }
 
 }  // namespace ballast::shardctl

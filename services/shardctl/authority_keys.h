@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -31,9 +30,5 @@ absl::Status AddNextKeys(ClusterRecord& record, const RotationReports& reports,
 absl::StatusOr<v1::Certificates> Certify(ClusterRecord& record, ClusterRecord::Principal& principal,
                                          const security::StoredSecurity& stored, uint64_t valid_ms,
                                          uint64_t now_ms);
-
-// GetRotationResponse.sealing_key_ids.
-std::vector<std::string> SealingKeysInUse(const ClusterRecord& record,
-                                          const security::StoredSecurity& stored);
 
 }  // namespace ballast::shardctl

@@ -28,7 +28,9 @@ uint64_t WallMs() { return static_cast<uint64_t>(absl::ToUnixMillis(RealClock().
 grpc::ServerUnaryReactor* ClusterService::Amend(grpc::CallbackServerContext* context,
                                                 Change change) {
   return calls_.Decide(
-      context, [this, change = std::move(change)]() -> absl::StatusOr<std::optional<log::Command>> {
+      context,
+      [this, context, change = std::move(change)]() -> absl::StatusOr<std::optional<log::Command>> {
+        RETURN_IF_ERROR(RecheckCaller(*context));
         log::Command command;
         ClusterRecord& record = *command.mutable_put_cluster();
         record = machine_.cluster();
@@ -67,10 +69,10 @@ void ClusterService::NoteReport(const std::string& principal_id, const std::stri
                                 v1::RotationReport report) {
   const ClusterRecord& record = machine_.cluster();
   if (report.rotation_id() != record.rotation().id() || report.phase() != PhaseOf(record)) return;
-  // The first report of a phase stands.
+  // Spares the work below for a report that is repeated with every poll.
   const auto known = reports_.find(principal_id);
-  if (known != reports_.end() && known->second.rotation_id() == report.rotation_id() &&
-      known->second.phase() == report.phase()) {
+  if (known != reports_.end() &&
+      known->second.first.SerializeAsString() == report.SerializeAsString()) {
     return;
   }
   const auto public_key = security::PublicKeyOfCertificate(certificate);
@@ -80,7 +82,7 @@ void ClusterService::NoteReport(const std::string& principal_id, const std::stri
     if (!next.ok()) return;
     report.set_next_public_key(*next);
   }
-  reports_[principal_id] = std::move(report);
+  AddReport(reports_[principal_id], report);
 }
 
 v1::GetTrustResponse ClusterService::Trust(const ClusterRecord& record) const {
@@ -236,8 +238,12 @@ grpc::ServerUnaryReactor* ClusterService::GetRotation(grpc::CallbackServerContex
     for (auto& waiting : FindWaiting(record, reports_, /*force=*/false, WallMs())) {
       *response->add_waiting() = std::move(waiting);
     }
-    for (const std::string& id : SealingKeysInUse(record, Stored()))
+    const std::string key = Stored().sealing_key;
+    for (const std::string& id :
+         SealingKeysInUse(record, key.empty() ? "" : security::SealingKeyId(key))) {
       response->add_sealing_key_ids(id);
+    }
+    *response->mutable_removed_key_holders() = record.rotation().removed_key_holders();
     response->set_previous_sealing_key_id(record.rotation().previous_sealing_key_id());
     response->set_finished_unix_ms(record.rotation().finished_unix_ms());
     return absl::OkStatus();
@@ -277,6 +283,9 @@ grpc::ServerUnaryReactor* ClusterService::GetSealingKey(grpc::CallbackServerCont
                                                         v1::GetSealingKeyResponse* response) {
   absl::Status status = CheckClusterId(*context, calls_.cluster_id());
   const security::StoredSecurity stored = Stored();
+  // In this order: a new key is stored only after the old authority is refused.
+  status.Update(RecheckCaller(*context));
+  if (!status.ok()) return FinishNow(context, status);
   response->set_key(stored.sealing_key);
   for (const std::string& key : stored.OtherSealingKeys()) response->add_other_keys(key);
   if (response->key().empty()) {

@@ -48,7 +48,11 @@ absl::StatusOr<RunningServer> Start(Options options, TrustAgent& trust,
                        {.id = server->identity().cluster_id,
                         .controllers = ControllersOf(*server),
                         .name = "shardctl " + server->address(),
-                        .hosts_controller = true},
+                        .hosts_controller = true,
+                        .log_is_behind =
+                            [running = server.get()](const v1::GetTrustResponse& trust) {
+                              return running->LogIsBehind(trust);
+                            }},
                        log_serving};
 }
 

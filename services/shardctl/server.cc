@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/memory/memory.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
@@ -30,6 +31,7 @@
 #include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/config_machine.h"
 #include "services/shardctl/core/group_layout.h"
+#include "services/shardctl/core/rotation_rules.h"
 #include "services/shardctl/pool_service.h"
 #include "services/shardctl/shardctl_service.h"
 
@@ -81,12 +83,14 @@ absl::Status Recover(FileSystem& fs, const Options& options) {
 }
 
 absl::Status ReadStoredCluster(FileSystem& fs, const Options& options,
-                               v1::ListNodesResponse& cluster, v1::QueryResponse& shards) {
+                               v1::ListNodesResponse& cluster, v1::QueryResponse& shards,
+                               std::string& authorities) {
   ASSIGN_OR_RETURN(const MemberIdentity identity, ReadMemberIdentity(fs, options.folder));
   ConfigMachine machine(identity.shard_count);
   RETURN_IF_ERROR(
       RaftLog::ReadState(fs, LogOptionsOf(identity, JoinPath(options.folder, "log")), machine));
   for (const auto& node : machine.cluster().nodes()) *cluster.add_nodes() = ToWire(node);
+  authorities = TrustedAuthorities(machine.cluster());
   *cluster.mutable_layout() = ToWire(machine.cluster().layout());
   if (const ShardConfig* const config = machine.FindConfig(machine.current_version())) {
     *shards.mutable_configuration() = config->ToProto();
@@ -172,6 +176,19 @@ Server::~Server() = default;
 const std::string& Server::address() const { return state_->port_->address(); }
 const MemberIdentity& Server::identity() const { return state_->identity(); }
 v1::GetMembersResponse Server::members() const { return state_->membership_.members(); }
+
+bool Server::LogIsBehind(const v1::GetTrustResponse& trust) const {
+  const v1::GetMembersResponse group = members();
+  const bool is_member = absl::c_any_of(group.members(), [&](const v1::GroupMember& member) {
+    return member.node_id() == group.node_id() &&
+           absl::c_linear_search(trust.controllers(), member.address());
+  });
+  if (!is_member) return false;
+  bool behind = false;
+  RunAndWait(*state_->executor_,
+             [&] { behind = IsAheadOfRecord(trust.rotation(), state_->machine_.cluster()); });
+  return behind;
+}
 
 void Server::Introduce(NodeId member, const std::string& address) {
   RunAndWait(*state_->executor_, [&] { state_->transport_->Introduce(member, address); });

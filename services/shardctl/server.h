@@ -27,10 +27,11 @@ absl::Status Grow(FileSystem& fs, const Options& options);
 // check whether the other voters are really lost.
 absl::Status Recover(FileSystem& fs, const Options& options);
 
-// The nodes, their layout and the current configuration in the log of options.folder, which is not
+// The nodes, their layout, the current configuration and the trusted authorities in the log of options.folder, which is not
 // open, including entries that are not committed. Changes nothing. Errors: as ReadStoredMembers.
 absl::Status ReadStoredCluster(FileSystem& fs, const Options& options,
-                               v1::ListNodesResponse& cluster, v1::QueryResponse& shards);
+                               v1::ListNodesResponse& cluster, v1::QueryResponse& shards,
+                               std::string& authorities);
 
 // A whole shard controller in one object: folder, log, machine, service, port.
 //
@@ -58,6 +59,9 @@ class Server {
   const MemberIdentity& identity() const;
   // As GetMembers would respond, from memory. The progress is up to an election timeout old.
   v1::GetMembersResponse members() const;
+  // Whether the leader counts this process as a member, and its log lacks the new keys that the
+  // rotation's order needs.
+  bool LogIsBehind(const v1::GetTrustResponse& trust) const;
   // Tells the log where a member is now, for a group that cannot commit a change of address.
   void Introduce(NodeId member, const std::string& address);
 

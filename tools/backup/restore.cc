@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "absl/algorithm/container.h"
@@ -197,7 +198,7 @@ absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<G
   }
   return reader.ReadImages([&](const std::string& name, absl::string_view image) -> absl::Status {
     if (group.value() == 0) {
-      ASSIGN_OR_RETURN(const std::string settled, WithoutRotation(image));
+      ASSIGN_OR_RETURN(const std::string settled, WithoutRotation(image, reader.header()));
       return sink(name, settled);
     }
     const auto shard = owned.find(name);
@@ -301,8 +302,10 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
                    SurveyDisks(fs, options.disks, reader.header(), !options.dry_run));
   const bool compare = !options.separate && !options.disks.empty();
   RestoreReport report;
+  std::optional<SealedSample> access_key;
   const auto visit = [&](const master::Shard& shard) {
     ReportShard(fs, shard, compare ? &survey : nullptr, report);
+    if (!access_key.has_value()) access_key = FindSealedAccessKey(shard);
   };
   ASSIGN_OR_RETURN(const BackupContents contents, VerifyBackup(backup, visit));
   report.header = contents.header;
@@ -350,7 +353,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
                                      WithoutAbsentServers(contents.registry, survey.disks));
   };
   ASSIGN_OR_RETURN(report.moved_aside, InstallMetadata(fs, survey.disks, report.home, build));
-  RETURN_IF_ERROR(UseSealingKeyOf(fs, options.disks, contents.header));
+  RETURN_IF_ERROR(UseSealingKeyOf(fs, options.disks, contents, access_key));
   return report;
 }
 

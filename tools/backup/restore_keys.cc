@@ -2,12 +2,17 @@
 #include "tools/backup/restore_keys.h"
 
 #include <map>
+#include <nlohmann/json.hpp>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
 #include "common/security/certificates.h"
 #include "common/security/crypto.h"
+#include "common/types/reserved_keys.h"
 #include "protos/shardctl_log.pb.h"
 #include "services/shardctl/core/rotation_rules.h"
 
@@ -31,8 +36,9 @@ KeysOnDisks ReadKeysOnDisks(FileSystem& fs, const std::vector<std::string>& disk
       found.current_id = security::SealingKeyId(stored.sealing_key);
       stored.named_sealing_keys.insert(stored.sealing_key);
     }
-    for (const std::string& key : stored.named_sealing_keys)
+    for (const std::string& key : stored.named_sealing_keys) {
       found.by_id[security::SealingKeyId(key)] = key;
+    }
     if (!stored.named_sealing_keys.empty()) found.directories.push_back(directory);
   }
   return found;
@@ -63,11 +69,40 @@ absl::Status CheckSealingKeys(FileSystem& fs, const std::vector<std::string>& di
                    "without the secrets"));
 }
 
+std::optional<SealedSample> SampleOf(absl::string_view key, absl::string_view value) {
+  if (!absl::ConsumePrefix(&key, kAccessKeysPrefix)) return std::nullopt;
+  const nlohmann::json record =
+      nlohmann::json::parse(value.begin(), value.end(), nullptr, /*allow_exceptions=*/false);
+  const nlohmann::json& fields = record.contains("scoped") ? record["scoped"] : record;
+  SealedSample sample = {.context = absl::StrCat(kAccessKeyContext, key), .sealed = ""};
+  if (!fields.contains("sealed_secret") || !fields["sealed_secret"].is_string() ||
+      !absl::Base64Unescape(fields["sealed_secret"].get<std::string>(), &sample.sealed)) {
+    return std::nullopt;
+  }
+  return sample;
+}
+
+std::optional<SealedSample> FindSealedAccessKey(const master::Shard& shard) {
+  std::optional<SealedSample> sample;
+  shard.objects().Scan(kAccessKeysPrefix, "", [&](const master::ObjectRecord& object) {
+    if (object.is_inline()) sample = SampleOf(object.key(), object.inline_data());
+    return !sample.has_value();
+  });
+  return sample;
+}
+
 absl::Status UseSealingKeyOf(FileSystem& fs, const std::vector<std::string>& disks,
-                             const format::Header& header) {
-  if (header.sealing_key_ids().empty()) return absl::OkStatus();
+                             const BackupContents& contents,
+                             const std::optional<SealedSample>& access_key) {
+  const auto& named = contents.header.sealing_key_ids();
+  const SealedSample authority = {.context = shardctl::kAuthorityKeyContext,
+                                  .sealed = contents.sealed_authority_key};
+  const SealedSample sample = authority.sealed.empty() ? access_key.value_or(authority) : authority;
   const KeysOnDisks found = ReadKeysOnDisks(fs, disks);
-  const auto key = found.by_id.find(*header.sealing_key_ids().rbegin());
+  const auto key = absl::c_find_if(found.by_id, [&](const auto& one) {
+    return named.empty() ? security::Unseal(one.second, sample.context, sample.sealed).ok()
+                         : one.first == *named.rbegin();
+  });
   if (key == found.by_id.end() || key->first == found.current_id) return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto store, security::SecurityStore::Open(fs, found.directories));
   return store->Update([&](security::StoredSecurity& stored) { stored.sealing_key = key->second; });
@@ -82,12 +117,15 @@ bool HasOtherCredentials(const BackupContents& contents, const security::StoredS
          principal->second != security::PublicKeyOf(node.credentials.key).value_or("");
 }
 
-absl::StatusOr<std::string> WithoutRotation(absl::string_view image) {
+absl::StatusOr<std::string> WithoutRotation(absl::string_view image, const format::Header& header) {
   v1::shardctl_log::Image parsed;
-  if (!parsed.ParseFromString(std::string(image)))
+  if (!parsed.ParseFromString(std::string(image))) {
     return absl::DataLossError("the controller's image is damaged");
-  if (!shardctl::IsRotating(parsed.cluster())) return std::string(image);
-  shardctl::AbandonRotation(*parsed.mutable_cluster());
+  }
+  const std::vector<std::string> ids(header.sealing_key_ids().begin(),
+                                     header.sealing_key_ids().end());
+  if (!shardctl::IsRotating(parsed.cluster()) && ids.size() < 2) return std::string(image);
+  shardctl::AbandonRotation(*parsed.mutable_cluster(), ids);
   return parsed.SerializeAsString();
 }
 

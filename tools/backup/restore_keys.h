@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "client/backup/backup_file.h"
 #include "common/env/file_system.h"
 #include "common/security/security_directory.h"
+#include "services/master/metadata/shard.h"
 #include "tools/backup/verify.h"
 
 // How a restore treats the keys on the disks, which may be from before or after a rotation.
@@ -25,14 +27,25 @@ std::vector<std::string> MissingSealingKeys(FileSystem& fs, const std::vector<st
 absl::Status CheckSealingKeys(FileSystem& fs, const std::vector<std::string>& disks,
                               const format::Header& header);
 
-// Makes the backup's newest key the current one, if the disks have it. They keep all others.
+// An encrypted text of a backup, which identifies the sealing key if the header names none.
+struct SealedSample {
+  std::string context;
+  std::string sealed;
+};
+// Absent unless the object is an access key with a sealed secret.
+std::optional<SealedSample> SampleOf(absl::string_view key, absl::string_view value);
+std::optional<SealedSample> FindSealedAccessKey(const master::Shard& shard);
+
+// Makes the backup's newest key the current one, if the disks have it. They keep all others. For a backup
+// that names no key, it is the one that opens the authority's key, or else `access_key`.
 absl::Status UseSealingKeyOf(FileSystem& fs, const std::vector<std::string>& disks,
-                             const format::Header& header);
+                             const BackupContents& contents,
+                             const std::optional<SealedSample>& access_key);
 
 // Whether the node's certificate is not the one that the backup knows.
 bool HasOtherCredentials(const BackupContents& contents, const security::StoredSecurity& node);
 
 // The controller's image without a rotation in progress, which only the servers of that time could continue.
-absl::StatusOr<std::string> WithoutRotation(absl::string_view image);
+absl::StatusOr<std::string> WithoutRotation(absl::string_view image, const format::Header& header);
 
 }  // namespace ballast::backup

@@ -27,6 +27,7 @@ absl::Status VerifyController(BackupReader& reader, BackupContents& contents) {
   contents.has_layout = machine.cluster().has_layout();
   contents.secured = machine.cluster().mode() != v1::SECURITY_MODE_OPEN;
   contents.authority = machine.cluster().authority();
+  contents.sealed_authority_key = machine.cluster().sealed_authority_key();
   contents.rotating = shardctl::IsRotating(machine.cluster());
   for (const auto& principal : machine.cluster().principals()) {
     contents.principals[principal.id()] = principal.public_key();

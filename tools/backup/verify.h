@@ -22,6 +22,7 @@ struct BackupContents {
   bool has_layout = false;  // ballastd has formed groups, at any time
   bool secured = false;
   std::string authority;
+  std::string sealed_authority_key;
   std::map<std::string, std::string> principals;  // their public keys, by id
   std::map<uint32_t, std::string> nodes;          // the names of the active ones, by id
   bool rotating = false;                          // it was taken during a rotation of the keys

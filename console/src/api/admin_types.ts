@@ -1568,6 +1568,8 @@ export interface KeyRotation {
   finished_unix_ms: number;
   /** from RotateKeys */
   warnings: string[];
+  /** Servers that were locked out during the finished rotation. Their disks may have the new keys. */
+  removed_key_holders: string[];
 }
 
 /** Credentials whose holder has yet to complete the phase. */

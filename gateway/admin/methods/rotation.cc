@@ -54,8 +54,18 @@ std::string RemedyFor(const v1::GetRotationResponse::Waiting& waiting) {
                         principal.role(), " --out THEIR_DIRECTORY', run ", revoke,
                         ", or let them lapse with --force");
   }
-  if (waiting.leaving())
+  if (waiting.leaving()) {
     return absl::StrCat("wait until it is removed, or lock it out now with ", revoke);
+  }
+  if (waiting.conflict()) {
+    return absl::StrCat(
+        "two different new keys were reported with its private key, so someone else has a copy; "
+        "run ",
+        waiting.node().empty()
+            ? ""
+            : absl::StrCat("'ballast node remove ", waiting.node(), " --no-wait' and "),
+        revoke, ", and add it again after the rotation");
+  }
   return absl::StrCat(
       "start it, upgrade it or check its log; if it is gone, run ",
       waiting.node().empty() ? revoke : absl::StrCat("'ballast node remove ", waiting.node(), "'"));
@@ -72,8 +82,10 @@ api::KeyRotation KeyRotationOf(const v1::GetRotationResponse& state) {
     waiting.set_role(one.principal().role());
     waiting.set_remedy(RemedyFor(one));
   }
-  if (!state.sealing_key_ids().empty())
+  if (!state.sealing_key_ids().empty()) {
     rotation.set_sealing_key_id(*state.sealing_key_ids().rbegin());
+  }
+  *rotation.mutable_removed_key_holders() = state.removed_key_holders();
   rotation.set_previous_sealing_key_id(state.previous_sealing_key_id());
   rotation.set_finished_unix_ms(state.finished_unix_ms());
   return rotation;

@@ -23,11 +23,27 @@ bool HasRenewed(const ClusterRecord& record, const ClusterRecord::Principal& pri
   return absl::c_linear_search(record.rotation().renewed(), principal.id());
 }
 
-bool HasReported(const ClusterRecord& record, const RotationReports& reports,
-                 const std::string& principal_id) {
-  const auto report = reports.find(principal_id);
-  return report != reports.end() && report->second.rotation_id() == record.rotation().id() &&
-         report->second.phase() == PhaseOf(record);
+// Null unless it is of the current phase.
+const ServerReport* FindReport(const ClusterRecord& record, const RotationReports& reports,
+                               const std::string& principal_id) {
+  const auto found = reports.find(principal_id);
+  if (found == reports.end()) return nullptr;
+  const v1::RotationReport& first = found->second.first;
+  return first.rotation_id() == record.rotation().id() && first.phase() == PhaseOf(record)
+             ? &found->second
+             : nullptr;
+}
+
+// Their logs and private keys yield the new sealing key, and with it the new authority's key.
+std::vector<std::string> RemovedKeyHolders(const ClusterRecord& record) {
+  std::vector<std::string> names;
+  for (const ClusterRecord::Principal& principal : record.principals()) {
+    const auto* const server =
+        principal.revoked() ? FindRotatingServer(record, principal.id()) : nullptr;
+    if (server != nullptr && !server->wrapped_sealing_key().empty())
+      names.push_back(principal.name());
+  }
+  return names;
 }
 
 void RetireAuthority(ClusterRecord& record, uint64_t now_ms) {
@@ -48,6 +64,15 @@ void RetireAuthority(ClusterRecord& record, uint64_t now_ms) {
 }
 
 }  // namespace
+
+void AddReport(ServerReport& known, const v1::RotationReport& report) {
+  if (known.first.rotation_id() != report.rotation_id() || known.first.phase() != report.phase()) {
+    known = {.first = report, .conflict = false};
+  } else if (report.phase() == v1::ROTATION_PHASE_PREPARING &&
+             known.first.next_public_key() != report.next_public_key()) {
+    known.conflict = true;
+  }
+}
 
 v1::RotationPhase PhaseOf(const ClusterRecord& record) {
   return static_cast<v1::RotationPhase>(record.rotation().phase());
@@ -84,8 +109,9 @@ v1::RotationOrder OrderFor(const ClusterRecord& record, const std::string& princ
   v1::RotationOrder order;
   order.set_rotation_id(record.rotation().id());
   order.set_phase(PhaseOf(record));
-  if (order.phase() >= v1::ROTATION_PHASE_TRUSTING)
+  if (order.phase() >= v1::ROTATION_PHASE_TRUSTING) {
     order.set_authorities(TrustedAuthorities(record));
+  }
   const auto* const server = FindRotatingServer(record, principal_id);
   if (order.phase() >= v1::ROTATION_PHASE_RETIRING && server != nullptr) {
     order.set_wrapped_sealing_key(server->wrapped_sealing_key());
@@ -105,8 +131,10 @@ std::vector<v1::GetRotationResponse::Waiting> FindWaiting(const ClusterRecord& r
     if (principal.revoked()) continue;
     const ClusterRecord::Node* const node = nodes[principal.id()];
     const bool leaving = node != nullptr && node->state() != v1::NODE_STATE_ACTIVE;
+    const ServerReport* const report = FindReport(record, reports, principal.id());
+    const bool conflict = report != nullptr && report->conflict;
     const bool waits = IsServer(principal)
-                           ? !HasReported(record, reports, principal.id()) ||
+                           ? report == nullptr || conflict ||
                                  (leaving && PhaseOf(record) == v1::ROTATION_PHASE_PREPARING)
                            : PhaseOf(record) == v1::ROTATION_PHASE_TRUSTING && !force &&
                                  principal.expires_unix_ms() > now_ms &&
@@ -116,6 +144,7 @@ std::vector<v1::GetRotationResponse::Waiting> FindWaiting(const ClusterRecord& r
     *waiting.mutable_principal() = ToWire(principal);
     if (node != nullptr) waiting.set_node(node->name());
     waiting.set_leaving(leaving);
+    waiting.set_conflict(conflict);
   }
   return all;
 }
@@ -129,9 +158,11 @@ absl::Status BeginRotation(ClusterRecord& record, const std::string& id) {
   invitations.erase(std::remove_if(invitations.begin(), invitations.end(),
                                    [](const auto& one) { return one.expires_unix_ms() != 0; }),
                     invitations.end());
-  record.clear_rotation();
-  record.mutable_rotation()->set_id(id);
-  record.mutable_rotation()->set_phase(v1::ROTATION_PHASE_PREPARING);
+  ClusterRecord::Rotation rotation;
+  rotation.set_id(id);
+  rotation.set_phase(v1::ROTATION_PHASE_PREPARING);
+  *rotation.mutable_restored_sealing_key_ids() = record.rotation().restored_sealing_key_ids();
+  *record.mutable_rotation() = std::move(rotation);
   return absl::OkStatus();
 }
 
@@ -146,11 +177,35 @@ void EndPhase(ClusterRecord& record, uint64_t now_ms) {
   finished.set_previous_sealing_key_id(rotation.previous_sealing_key_id());
   finished.set_next_sealing_key_id(rotation.next_sealing_key_id());
   finished.set_finished_unix_ms(now_ms);
+  for (const std::string& name : RemovedKeyHolders(record)) finished.add_removed_key_holders(name);
   rotation = std::move(finished);
 }
 
-void AbandonRotation(ClusterRecord& record) {
+void AbandonRotation(ClusterRecord& record, const std::vector<std::string>& sealing_key_ids) {
   if (IsRotating(record)) record.clear_rotation();
+  if (sealing_key_ids.size() < 2) return;
+  record.mutable_rotation()->mutable_restored_sealing_key_ids()->Assign(sealing_key_ids.begin(),
+                                                                        sealing_key_ids.end());
+}
+
+std::vector<std::string> SealingKeysInUse(const ClusterRecord& record,
+                                          const std::string& current_id) {
+  const ClusterRecord::Rotation& rotation = record.rotation();
+  std::vector<std::string> ids;
+  const auto add = [&ids](const std::string& id) {
+    std::erase(ids, id);
+    if (!id.empty()) ids.push_back(id);
+  };
+  for (const std::string& id : rotation.restored_sealing_key_ids()) add(id);
+  if (IsRotating(record)) add(rotation.previous_sealing_key_id());
+  add(PhaseOf(record) >= v1::ROTATION_PHASE_RETIRING ? rotation.next_sealing_key_id() : current_id);
+  return ids;
+}
+
+bool IsAheadOfRecord(const v1::RotationOrder& order, const ClusterRecord& record) {
+  return order.phase() >= v1::ROTATION_PHASE_SWITCHING &&
+         (record.rotation().id() != order.rotation_id() ||
+          PhaseOf(record) < v1::ROTATION_PHASE_TRUSTING);
 }
 
 CertificatePlan PlanCertificate(ClusterRecord& record, const ClusterRecord::Principal& principal) {

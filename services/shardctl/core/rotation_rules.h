@@ -15,9 +15,19 @@
 
 namespace ballast::shardctl {
 
-// The latest report of each server, by principal id. Only the leader's memory has them: servers repeat
-// their reports with every poll.
-using RotationReports = std::map<std::string, v1::RotationReport>;
+// The associated data of ClusterRecord.sealed_authority_key.
+inline constexpr char kAuthorityKeyContext[] = "authority key";
+
+// What was reported with one server's key in the latest phase.
+struct ServerReport {
+  v1::RotationReport first;
+  bool conflict = false;  // a later report had another new key, so the server's key has two holders
+};
+// By principal id. Only the leader's memory has them: servers repeat their reports with every poll.
+using RotationReports = std::map<std::string, ServerReport>;
+
+// Requires: the report is of the current phase, and from a holder of the server's key.
+void AddReport(ServerReport& known, const v1::RotationReport& report);
 
 v1::RotationPhase PhaseOf(const ClusterRecord& record);
 bool IsRotating(const ClusterRecord& record);
@@ -48,8 +58,17 @@ absl::Status BeginRotation(ClusterRecord& record, const std::string& id);
 // Ends the phase. Requires: IsRotating, nobody is waited for, and after PREPARING the record has the new keys.
 void EndPhase(ClusterRecord& record, uint64_t now_ms);
 
-// For a restore, whose servers cannot continue the rotation. The authority is that of the record's phase.
-void AbandonRotation(ClusterRecord& record);
+// For a restore, whose servers cannot continue a rotation. The authority is that of the record's phase.
+// If the backup names several sealing keys, all stay in use until a rotation ends.
+void AbandonRotation(ClusterRecord& record, const std::vector<std::string>& sealing_key_ids);
+
+// GetRotationResponse.sealing_key_ids. `current_id` is that of the leader's current key, or empty.
+std::vector<std::string> SealingKeysInUse(const ClusterRecord& record,
+                                          const std::string& current_id);
+
+// Whether the order would give a controller a certificate that its own `record` does not know. It must
+// wait, because after a recovery that record would be the cluster's.
+bool IsAheadOfRecord(const v1::RotationOrder& order, const ClusterRecord& record);
 
 // What a principal's next certificate is made of.
 struct CertificatePlan {

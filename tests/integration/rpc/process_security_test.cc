@@ -9,6 +9,7 @@
 #include <cstring>
 #include <thread>
 
+#include "absl/synchronization/notification.h"
 #include "common/env/tcp_socket.h"
 #include "common/rpc/bulk_channel.h"
 #include "common/rpc/dialing.h"
@@ -168,6 +169,63 @@ TEST_P(RevocationTest, EndsThePrincipalsStreamsAndNoOthers) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Addresses, RevocationTest, ::testing::Values("127.0.0.1:0", "[::1]:0"));
+
+// One unary method, which is called once and notes what its handler is told.
+struct UnaryProbe final : grpc::Service {
+  UnaryProbe() {
+    using Method = grpc::internal::RpcServiceMethod;
+    AddMethod(new Method(kRead, Method::NORMAL_RPC, nullptr));
+    MarkMethodCallback(
+        0, new grpc::internal::CallbackUnaryHandler<grpc::ByteBuffer, grpc::ByteBuffer>(
+               [this](grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,
+                      grpc::ByteBuffer* response) {
+                 cluster = CheckClusterId(*context, "ours");
+                 recheck = RecheckCaller(*context);
+                 caller = CallerOf(*context);
+                 *response = *request;
+                 ran.Notify();
+                 grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
+                 reactor->Finish(grpc::Status::OK);
+                 return reactor;
+               }));
+  }
+
+  absl::Notification ran;
+  absl::Status cluster;
+  absl::Status recheck;
+  Caller caller;
+};
+
+class DelayedMessageTest : public SecurityFixture, public ::testing::WithParamInterface<bool> {};
+
+TEST_P(DelayedMessageTest, HasAnEffectOnlyIfTheCallersAuthorityIsStillTrusted) {
+  const bool trusted = GetParam();
+  UnaryProbe probe;
+  EchoService echo({kRaft});
+  const auto server = GrpcServer::Start("127.0.0.1:0", {&probe, &echo}).value();
+  ProcessSecurity security = Enforced();
+  SetProcessSecurity(security);
+  const auto channel = TlsChannel(server->address(), authority_.Issue(Role::kClient, "c"));
+  TestStream pending(channel, kRead, "ours");
+  // The gate has then seen the earlier headers. A call that it refuses leaves the connection anonymous.
+  ASSERT_TRUE(absl::IsPermissionDenied(CallOnce(channel, kRaft)));
+  ASSERT_FALSE(probe.ran.HasBeenNotified());
+
+  const TestAuthority next{};
+  security.authority_ids = {
+      security::ReadAuthorities((trusted ? authority_ : next).certificate())->front().id};
+  SetProcessSecurity(security);
+  pending.Send("request");
+  EXPECT_EQ(pending.Receive(), trusted);
+  EXPECT_EQ(pending.Finish().code(),
+            trusted ? absl::StatusCode::kOk : absl::StatusCode::kUnavailable);
+  ASSERT_TRUE(probe.ran.WaitForNotificationWithTimeout(kPatience));
+  EXPECT_EQ(probe.cluster.ok(), trusted);
+  EXPECT_EQ(probe.recheck.ok(), trusted);
+  EXPECT_EQ(probe.caller.role, trusted ? Role::kClient : Role::kNone);
+}
+
+INSTANTIATE_TEST_SUITE_P(Trusted, DelayedMessageTest, ::testing::Bool());
 
 TEST_F(ProcessSecurityTest, ACertificateThatExpiresLosesItsStreams) {
   SetProcessSecurity(Enforced());

@@ -103,10 +103,11 @@ class EchoService final : public grpc::Service {
 // A stream whose operations block.
 class TestStream {
  public:
-  TestStream(std::shared_ptr<grpc::Channel> channel, const std::string& path)
+  TestStream(std::shared_ptr<grpc::Channel> channel, const std::string& path,
+             const std::string& cluster_id = "")
       : channel_(std::move(channel)) {
     using Method = grpc::internal::RpcMethod;
-    PrepareContext(context_, "", kPatience);
+    PrepareContext(context_, cluster_id, kPatience);
     stream_.reset(
         grpc::internal::ClientReaderWriterFactory<grpc::ByteBuffer, grpc::ByteBuffer>::Create(
             channel_.get(), Method(path.c_str(), Method::BIDI_STREAMING), &context_));

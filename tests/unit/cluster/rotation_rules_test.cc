@@ -45,15 +45,19 @@ class RotationRulesTest : public ::testing::Test {
     return *FindPrincipal(record_, who);
   }
 
-  void Report(const std::string& who) {
-    reports_[who].set_rotation_id(record_.rotation().id());
-    reports_[who].set_phase(PhaseOf(record_));
+  void Report(const std::string& who, const std::string& next_public_key = "") {
+    v1::RotationReport report;
+    report.set_rotation_id(record_.rotation().id());
+    report.set_phase(PhaseOf(record_));
+    report.set_next_public_key(next_public_key);
+    AddReport(reports_[who], report);
   }
 
   std::vector<std::string> Waiting(bool force = false, uint64_t now_ms = kNowMs) {
     std::vector<std::string> ids;
-    for (const auto& one : FindWaiting(record_, reports_, force, now_ms))
+    for (const auto& one : FindWaiting(record_, reports_, force, now_ms)) {
       ids.push_back(one.principal().id());
+    }
     return ids;
   }
 
@@ -68,6 +72,8 @@ class RotationRulesTest : public ::testing::Test {
   void AddKeys() {
     record_.mutable_rotation()->set_next_authority("new,");
     record_.mutable_rotation()->set_sealed_next_authority_key("new key");
+    record_.mutable_rotation()->set_previous_sealing_key_id(current_id_);
+    record_.mutable_rotation()->set_next_sealing_key_id(current_id_ + "'");
     for (const std::string who : {"a", "b"}) {
       auto& server = *record_.mutable_rotation()->add_servers();
       server.set_principal_id(who);
@@ -78,6 +84,7 @@ class RotationRulesTest : public ::testing::Test {
 
   ClusterRecord record_;
   RotationReports reports_;
+  std::string current_id_ = "k";  // each rotation appends a prime
 };
 
 TEST_F(RotationRulesTest, NeedsASecuredClusterAndFeatureLevel10) {
@@ -95,7 +102,7 @@ TEST_F(RotationRulesTest, WaitsForEveryUnrevokedServerToReportThisPhaseOfThisRot
   EXPECT_THAT(Waiting(/*force=*/true), ::testing::ElementsAre("a", "b"));
   Report("a");
   Report("b");
-  reports_["b"].set_rotation_id("earlier");
+  reports_["b"].first.set_rotation_id("earlier");
   EXPECT_THAT(Waiting(), ::testing::ElementsAre("b"));
   Principal("b").set_revoked(true);
   EXPECT_THAT(Waiting(), ::testing::IsEmpty());
@@ -185,6 +192,59 @@ TEST_F(RotationRulesTest, NobodyIsAddedUntilTheEndAndOnlyTheStandingInvitationSu
   EXPECT_EQ(record_.rotation().servers_size(), 0);
   EXPECT_TRUE(absl::IsPermissionDenied(enroll("token")));
   EXPECT_OK(enroll("standing"));
+}
+
+TEST_F(RotationRulesTest, TwoNewKeysOfOneServerBlockTheFirstPhaseUntilItIsRevoked) {
+  GoTo(v1::ROTATION_PHASE_PREPARING);
+  Report("a", "next-a");
+  Report("a", "next-a");
+  Report("b", "of a copy");
+  EXPECT_THAT(Waiting(), ::testing::IsEmpty());
+  Report("b", "next-b");
+  Report("b", "of a copy");
+  ASSERT_THAT(Waiting(/*force=*/true), ::testing::ElementsAre("b"));
+  EXPECT_TRUE(FindWaiting(record_, reports_, /*force=*/true, kNowMs).front().conflict());
+  Principal("b").set_revoked(true);
+  EXPECT_THAT(Waiting(), ::testing::IsEmpty());
+}
+
+TEST_F(RotationRulesTest, TheEndNamesServersThatWereLockedOutWithTheNewKeys) {
+  GoTo(v1::ROTATION_PHASE_TRUSTING);
+  for (const char* who : {"a", "b", "app"}) Principal(who).set_revoked(true);
+  record_.mutable_rotation()->mutable_servers(0)->clear_wrapped_sealing_key();
+  GoTo(v1::ROTATION_PHASE_UNSPECIFIED);
+  EXPECT_THAT(record_.rotation().removed_key_holders(), ::testing::ElementsAre("b"));
+  GoTo(v1::ROTATION_PHASE_PREPARING);
+  EXPECT_THAT(record_.rotation().removed_key_holders(), ::testing::IsEmpty());
+}
+
+TEST_F(RotationRulesTest, TheKeysOfARestoredRotationStayInUseUntilAnotherOneEnds) {
+  GoTo(v1::ROTATION_PHASE_SWITCHING);
+  EXPECT_THAT(SealingKeysInUse(record_, "k"), ::testing::ElementsAre("k"));
+  GoTo(v1::ROTATION_PHASE_RETIRING);
+  AbandonRotation(record_, SealingKeysInUse(record_, "k"));
+  EXPECT_FALSE(IsRotating(record_));
+  current_id_ = "k'";
+  EXPECT_THAT(SealingKeysInUse(record_, "k'"), ::testing::ElementsAre("k", "k'"));
+  GoTo(v1::ROTATION_PHASE_SEALING);
+  EXPECT_THAT(SealingKeysInUse(record_, "k'"), ::testing::ElementsAre("k", "k'", "k''"));
+  GoTo(v1::ROTATION_PHASE_UNSPECIFIED);
+  EXPECT_THAT(SealingKeysInUse(record_, "k''"), ::testing::ElementsAre("k''"));
+}
+
+TEST_F(RotationRulesTest, AControllerSwitchesOnlyIfItsOwnRecordHasTheNewKeys) {
+  const ClusterRecord before = record_;
+  GoTo(v1::ROTATION_PHASE_PREPARING);
+  const ClusterRecord preparing = record_;
+  GoTo(v1::ROTATION_PHASE_TRUSTING);
+  ClusterRecord trusting = record_;
+  EXPECT_FALSE(IsAheadOfRecord(OrderFor(record_, "a"), before));
+  GoTo(v1::ROTATION_PHASE_SWITCHING);
+  EXPECT_TRUE(IsAheadOfRecord(OrderFor(record_, "a"), before));
+  EXPECT_TRUE(IsAheadOfRecord(OrderFor(record_, "a"), preparing));
+  EXPECT_FALSE(IsAheadOfRecord(OrderFor(record_, "a"), trusting));
+  trusting.mutable_rotation()->set_id("earlier");
+  EXPECT_TRUE(IsAheadOfRecord(OrderFor(record_, "a"), trusting));
 }
 
 TEST_F(RotationRulesTest, ANodeWithNewCredentialsGivesUpItsPreviousOnes) {

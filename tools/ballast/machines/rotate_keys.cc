@@ -9,6 +9,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "client/credentials.h"
 #include "common/base/status_macros.h"
@@ -33,7 +34,7 @@ std::string FinishedText(const api::KeyRotation& rotation) {
   const auto file = [](const std::string& id) {
     return absl::StrCat("DISK/security/", security::SealingKeyFileName(id));
   };
-  return absl::StrCat(
+  std::string text = absl::StrCat(
       "the certificate authority, the servers' keys and the sealing key are replaced\n"
       "copy the new sealing key to a safe place: ",
       file(rotation.sealing_key_id()), "\nkeep the old one as long as you keep earlier backups: ",
@@ -42,6 +43,13 @@ std::string FinishedText(const api::KeyRotation& rotation) {
       "webhooks, destinations and OpenID providers, and any --cluster-secret\n"
       "check 'ballast credentials list' and 'ballast key list' for entries that you do not know\n"
       "renew clients' credentials once more, so that they stop trusting the old authority\n");
+  if (!rotation.removed_key_holders().empty()) {
+    absl::StrAppend(&text,
+                    "ROTATE AGAIN: the new keys may be on the disks of servers that were locked "
+                    "out meanwhile: ",
+                    absl::StrJoin(rotation.removed_key_holders(), ", "), "\n");
+  }
+  return text;
 }
 
 class KeyRotator {

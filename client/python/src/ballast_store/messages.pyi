@@ -1438,7 +1438,8 @@ class KeyRotation(_Message):
     previous_sealing_key_id: str
     finished_unix_ms: int
     warnings: Sequence[str]
-    def __init__(self, *, phase: int | str | None = ..., progress: str | None = ..., waiting: Sequence[KeyRotation.Waiting | dict[str, Any]] | None = ..., sealing_key_id: str | None = ..., previous_sealing_key_id: str | None = ..., finished_unix_ms: int | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+    removed_key_holders: Sequence[str]
+    def __init__(self, *, phase: int | str | None = ..., progress: str | None = ..., waiting: Sequence[KeyRotation.Waiting | dict[str, Any]] | None = ..., sealing_key_id: str | None = ..., previous_sealing_key_id: str | None = ..., finished_unix_ms: int | None = ..., warnings: Sequence[str] | None = ..., removed_key_holders: Sequence[str] | None = ...) -> None: ...
 
 class ListBucketsRequest(_Message):
     bucket: str

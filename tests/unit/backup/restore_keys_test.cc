@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/backup/restore_keys.h"
+
+#include <optional>
+#include <string>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "common/security/crypto.h"
+#include "gtest/gtest.h"
+#include "tests/support/mem_file_system.h"
+#include "tests/support/status_matchers.h"
+
+namespace ballast::backup {
+namespace {
+
+// A disk after two rotations.
+class RestoreKeysTest : public ::testing::Test {
+ protected:
+  RestoreKeysTest() {
+    EXPECT_OK(fs_.CreateDir("/disk"));
+    const auto store = security::SecurityStore::Open(fs_, {"/disk/security"}).value();
+    for (const std::string& key : {first_, second_, third_}) {
+      EXPECT_OK(store->Update([&](security::StoredSecurity& stored) { stored.sealing_key = key; }));
+    }
+  }
+
+  std::string CurrentAfterRestore(const std::optional<SealedSample>& access_key) {
+    EXPECT_OK(UseSealingKeyOf(fs_, {"/disk"}, contents_, access_key));
+    return security::SecurityStore::Open(fs_, {"/disk/security"}).value()->Get().sealing_key;
+  }
+
+  const std::string first_ = std::string(security::kSealingKeyBytes, '1');
+  const std::string second_ = std::string(security::kSealingKeyBytes, '2');
+  const std::string third_ = std::string(security::kSealingKeyBytes, '3');
+  testing::MemFileSystem fs_;
+  BackupContents contents_;
+};
+
+TEST_F(RestoreKeysTest, TheNewestNamedKeyBecomesCurrent) {
+  contents_.header.add_sealing_key_ids(security::SealingKeyId(first_));
+  contents_.header.add_sealing_key_ids(security::SealingKeyId(second_));
+  EXPECT_EQ(CurrentAfterRestore(std::nullopt), second_);
+}
+
+TEST_F(RestoreKeysTest, WithoutNamesTheKeyThatOpensTheAuthoritysBecomesCurrent) {
+  EXPECT_EQ(CurrentAfterRestore(std::nullopt), third_);
+  contents_.sealed_authority_key = security::Seal(first_, "authority key", "private");
+  EXPECT_EQ(CurrentAfterRestore(std::nullopt), first_);
+}
+
+TEST_F(RestoreKeysTest, WithoutAnAuthorityTheKeyThatOpensAnAccessKeyBecomesCurrent) {
+  const auto record = [](const std::string& key) {
+    return absl::StrCat(R"({"sealed_secret":")",
+                        absl::Base64Escape(security::Seal(key, "access key id", "secret")),
+                        R"("})");
+  };
+  const std::string name = ".ballast/access_keys/id";
+  EXPECT_EQ(CurrentAfterRestore(SampleOf(name, record(first_))), first_);
+  EXPECT_EQ(CurrentAfterRestore(SampleOf(name, R"({"scoped":)" + record(second_) + "}")), second_);
+  EXPECT_FALSE(SampleOf("bucket/id", record(first_)).has_value());
+  for (const char* other :
+       {"", "[]", R"({"secret":"plain"})", R"({"scoped":1})", R"({"sealed_secret":1})"}) {
+    EXPECT_FALSE(SampleOf(name, other).has_value()) << other;
+  }
+}
+
+}  // namespace
+}  // namespace ballast::backup
