@@ -123,6 +123,7 @@ nav:
           - internals/formats/auxiliary_table.md
           - internals/formats/identity_records.md
           - internals/formats/master_folder.md
+          - internals/formats/group_layout.md
           - internals/formats/metadata_database.md
           - internals/formats/minio_disk.md
           - internals/formats/mirror.md

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -45,6 +46,13 @@ class Watch {
   // The events since the previous call. Fails if some may have been missed.
   absl::StatusOr<std::vector<v1::Event>> Next() {
     ASSIGN_OR_RETURN(const auto groups, client_.metadata().routing().Groups());
+    // A new group may have served shards already, and one that has left may have had last events.
+    const auto is_followed = [this](GroupId group) { return positions_.contains(group); };
+    if (!positions_.empty() &&
+        (groups.size() != positions_.size() || !absl::c_all_of(groups, is_followed))) {
+      return MakeError(kServiceUnavailable,
+                       "events may have been missed: the master groups changed");
+    }
     std::vector<v1::Event> events;
     for (const GroupId group : groups) {
       request_.mutable_watch()->clear_position();

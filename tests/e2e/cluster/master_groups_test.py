@@ -10,9 +10,11 @@ import shutil
 import unittest
 
 import machines_case
-from cluster_case import FULL
+from cluster_case import BINARIES, FULL
+from machines import Machine, has_settled_groups
 from machines_case import MachinesCase
 from s3_load import BUCKET, s3_client
+from spanning_features import SpanningFeatures
 
 VERSIONED, KEYS = "versions", [f"key-{number:02}" for number in range(12)]
 
@@ -33,7 +35,7 @@ class MasterGroupsTest(MachinesCase):
     def machine(cls, name, **options):
         """Ten nodes share a few cores, where a stall would start elections in all groups."""
         machine = super().machine(name, **options)
-        machine.environment["BALLASTD_ELECTION_TIMEOUT"] = "1500ms"
+        machine.environment["BALLASTD_ELECTION_TIMEOUT"] = "3s"
         return machine
 
     def running(self):
@@ -48,15 +50,25 @@ class MasterGroupsTest(MachinesCase):
     def wait_for_groups(self, count):
         """Returns the machines of each group."""
         report = self.wait_for(f"there are {count} groups", self.report,
-                               lambda seen: seen.get("settled") and len(seen["groups"]) == count and
+                               lambda seen: has_settled_groups(seen, count) and
                                all(group["voters"] == 5 for group in seen["groups"]))
         # A machine that joins again may get its id appended to its name.
         return [self.named(name.partition("-")[0] for name in group["machines"]) for group in report["groups"]]
 
-    def add(self, name, **options):
-        machine = self.machine(name, **options)
-        machine.start("--verbose", "--join", self.running()[0].invite())
-        return machine
+    def add(self, *names):
+        """They join at the same time."""
+        inviter = self.running()[0]
+        for name in names:
+            machine = self.machine(name, disk_count=2 if name in ("m7", "m9") else 1)
+            machine.launch("--verbose", "--join", inviter.invite())
+        for machine in self.named(names):
+            machine.wait_serving()
+
+    def check_features(self, machine):
+        """After a migration, with a round of changes from before it."""
+        self.features.check_pending(machine)
+        self.features.resume_deliveries()
+        self.features.check(machine)
 
     def assert_versions(self, machine):
         s3 = s3_client(machine)
@@ -84,14 +96,18 @@ class MasterGroupsTest(MachinesCase):
         self.load.finish()  # scale_test.py has the same steps under load
         self.assert_one_line(first.run("ballast", "settings", "--master-groups", "65"), "0 to 64")
         self.assertEqual(first.query("settings", "--master-groups", "2")["master_groups"], 2)
-        for number in range(1, 9):
-            self.add(f"m{number}", disk_count=2 if number == 7 else 1)
+        if FULL:
+            remote = Machine("remote", self.scratch, BINARIES)
+            self.addClassCleanup(remote.kill)
+            type(self).features = SpanningFeatures(self, first, remote)
+            self.features.write(first)
+        self.add(*(f"m{number}" for number in range(1, 9)))
         self.wait_for_groups(1)
-        self.assertIn("1 (set to 2): 2 groups need 10 machines, and the cluster has 9",
-                      first.output("ballast", "node", "list"))
+        self.wait_for("the number is explained", lambda: first.run("ballast", "node", "list").stdout,
+                      lambda text: "1 (set to 2): 2 groups need 10 machines, and the cluster has 9" in text)
 
     def test_2_the_tenth_machine_brings_the_second_group(self):
-        self.add("m9", disk_count=2)
+        self.add("m9")
         s3, kinds = s3_client(self.machines["m0"]), set()
 
         def observe():
@@ -102,19 +118,21 @@ class MasterGroupsTest(MachinesCase):
                 self.assertEqual(error.response["Error"]["Code"], "ServiceUnavailable")
             report = self.report()
             kinds.update(step["kind"] for step in report.get("steps", []))
-            return report.get("settled")
+            return has_settled_groups(report, 2)
         self.wait_for("the shards have migrated", observe)
         self.assertLessEqual(kinds, {"form", "split", "replace"})
         one, two = self.wait_for_groups(2)
         self.assertEqual(set(one) | set(two), set(self.machines.values()))
         report = self.machines["m0"].query("status")["master_groups"]
-        self.assertEqual([(group["id"], group["shards"]) for group in report["groups"]], [(1, 128), (2, 128)])
+        self.assertEqual([group["shards"] for group in report["groups"]], [128, 128])
         self.assertEqual({node["master_group"] for name, node in two[0].nodes().items()
-                          if self.machines[name] in two}, {2})
+                          if self.machines[name] in two}, {report["groups"][1]["id"]})
         self.assert_versions(two[0])
         self.load.verify(two[0])
-        self.wait_for_redundancy(two[0])
-        self.assertEqual(two[0].query("status")["redundancy"]["machine_losses"], 2)
+        if FULL:
+            self.check_features(two[0])
+            self.wait_for("it survives the loss of two machines", lambda: two[0].query("status")["redundancy"],
+                          lambda redundancy: redundancy["machine_losses"] == 2)
 
     @unittest.skipUnless(FULL, "runs with --full")
     def test_3_a_member_of_the_second_group_repairs_its_snapshot_and_its_log(self):
@@ -165,7 +183,7 @@ class MasterGroupsTest(MachinesCase):
         two[3].start("--recover", status["cluster_id"])
         one[0].wait_serving()
         self.assertIn("only voter of the shard controllers and of group 1", one[0].greeting())
-        self.assertIn("only voter of group 2", two[3].greeting())
+        self.assertIn(f"only voter of group {status['master_groups']['groups'][1]['id']}", two[3].greeting())
         self.assert_versions(two[4])
         for machine in (*one[1:4], *two[:3]):
             machine.start("--join", one[0].invite(), "--cluster-address", machine.address)
@@ -175,6 +193,8 @@ class MasterGroupsTest(MachinesCase):
 
     def test_6_the_removal_of_a_machine_merges_the_groups(self):
         one, two = self.wait_for_groups(2)
+        if FULL:
+            self.features.write(two[0])
         two[0].output("ballast", "backup", self.scratch / "backup")
         name = next(name for name, node in one[0].nodes().items() if node["address"] == one[1].address)
         one[0].output("ballast", "node", "remove", name)
@@ -185,6 +205,8 @@ class MasterGroupsTest(MachinesCase):
                           lambda groups: groups == {"1"})
         self.assert_versions(two[0])
         self.load.verify(two[0])
+        if FULL:
+            self.check_features(two[0])
 
     def test_7_the_backup_of_two_groups_is_restored_as_one(self):
         survivor = self.running()[-1]

@@ -48,6 +48,7 @@ class SpanningFeatures:
         self.versions = {key: [] for key in KEYS}  # newest first
         self.views = {}  # by bucket name, the objects that it shows
         self.events = set()
+        self.snapshot_unix_ms = 0  # of the latest round, after its changes
         self.deleted, self.restored = {}, {}
         self.receiver = Receiver(address=(Network.CLIENTS, 0))
         case.addClassCleanup(self.receiver.__exit__)
@@ -88,7 +89,8 @@ class SpanningFeatures:
                     response = s3.put_object(Bucket=VERSIONED, Key=key, Body=data)
                 versions.insert(0, Version(response["VersionId"], data))
                 self.events.add((event, key, response["VersionId"]))
-            seconds, ms = divmod(int(machine.query("snapshot", "create", VERSIONED, name)["created_unix_ms"]), 1000)
+            self.snapshot_unix_ms = int(machine.query("snapshot", "create", VERSIONED, name)["created_unix_ms"])
+            seconds, ms = divmod(self.snapshot_unix_ms, 1000)
             now = f"{time.strftime('%Y%m%dt%H%M%S', time.gmtime(seconds))}{ms:03}"
             for view in (f"{VERSIONED}--snap-{name}", f"{VERSIONED}--at-{now}z"):
                 self.views[view] = self.current()
@@ -96,6 +98,15 @@ class SpanningFeatures:
             for key, data in self.deleted.items():
                 s3.put_object(Bucket=UNDONE, Key=key, Body=data)
                 s3.delete_object(Bucket=UNDONE, Key=key)
+
+    def check_pending(self, machine):
+        """Between `write` and `resume_deliveries`, the backlogs of all groups add up to the round."""
+        target, = machine.query("replicate", "status", VERSIONED)["targets"]
+        self.case.assertEqual(int(target["pending_keys"]), len(KEYS))
+        self.case.assertLess(int(target.get("complete_unix_ms") or 0), self.snapshot_unix_ms)
+        webhook, = machine.query("webhook", "list")["webhooks"]
+        # Those of the previous round that were not acknowledged in time are still queued, too.
+        self.case.assertGreaterEqual(int(webhook["backlog_events"]), len(KEYS))
 
     def resume_deliveries(self):
         self.receiver.respond_with(200)

@@ -78,6 +78,12 @@ class WatchTest(EndpointsCase):
         self.assertRaises((http.client.IncompleteRead, ConnectionError), list, events)
         self.clients[0].list_buckets()
 
+    def test_the_stream_also_breaks_when_a_group_joins(self):
+        """It runs last, because events of different groups have no order."""
+        events = self.watch("/")
+        self.cluster.ballast("group", "join", 2, *self.cluster.add_group(2), "--no-wait")
+        self.assertRaises((http.client.IncompleteRead, ConnectionError), list, events)
+
 
 if __name__ == "__main__":
     unittest.main()
