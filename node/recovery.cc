@@ -121,7 +121,7 @@ std::string NoteOn(const RecoveryPlan& plan, uint32_t group) {
                       plan.controller && plan.master ? " and of " : "",
                       plan.master ? absl::StrCat("group ", group) : "",
                       " until others have caught up; recover any other group without a leader on "
-                      "one of its machines");
+                      "one of its voters");
 }
 
 }  // namespace
@@ -154,10 +154,7 @@ absl::StatusOr<Recovery> RecoverNode(FileSystem& fs, const std::string& root,
     RETURN_IF_ERROR(
         shardctl::ReadStoredCluster(fs, controller, facts.cluster, facts.shards, authorities));
   }
-  const auto several = [&] {
-    return stored.has_certificate() &&
-           (facts.masters.group_id() != client::kNodeGroup || MayHaveSeveralGroups(facts.cluster));
-  };
+  const auto several = [&] { return stored.has_certificate() && RecoversByGroup(facts); };
   if (several() || (stored.has_certificate() && !is_controller)) {
     const auto api = client::MakeGrpcMasterApi(stored.cluster_id, nullptr);
     RETURN_IF_ERROR(AskControllers(*api, stored, facts));

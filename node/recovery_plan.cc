@@ -58,10 +58,15 @@ absl::Status CheckKnowsAllConfigurations(const RecoveryFacts& facts) {
 
 }  // namespace
 
-bool MayHaveSeveralGroups(const v1::ListNodesResponse& cluster) {
-  const auto active = absl::c_count_if(
-      cluster.nodes(), [](const v1::Node& node) { return node.state() == v1::NODE_STATE_ACTIVE; });
-  return cluster.layout().version() > 0 || std::cmp_greater_equal(active, 2 * kSeatsPerGroup);
+bool RecoversByGroup(const RecoveryFacts& facts) {
+  const uint32_t own_id = facts.masters.node_id();
+  const bool is_only_master = client::FindMember(facts.masters, own_id) != nullptr &&
+                              client::FindMember(facts.controllers, own_id) == nullptr;
+  const auto active = absl::c_count_if(facts.cluster.nodes(), [](const v1::Node& node) {
+    return node.state() == v1::NODE_STATE_ACTIVE;
+  });
+  return is_only_master || facts.masters.group_id() != client::kNodeGroup ||
+         facts.cluster.layout().version() > 0 || std::cmp_greater_equal(active, 2 * kSeatsPerGroup);
 }
 
 absl::StatusOr<RecoveryPlan> PlanRecovery(const RecoveryFacts& facts) {

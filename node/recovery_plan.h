@@ -37,9 +37,9 @@ struct RecoveryPlan {
   bool alone = false;  // this node has to serve without any other
 };
 
-// Whether the cluster has, had, or may have come to have several groups. After a merge, the
-// controllers and the masters remain on different machines.
-bool MayHaveSeveralGroups(const v1::ListNodesResponse& cluster);
+// Whether the cluster has, had, or may have come to have several groups, or this node is a master
+// without being a controller. After a merge, the two groups remain on different machines.
+bool RecoversByGroup(const RecoveryFacts& facts);
 
 // FAILED_PRECONDITION, with a message for the operator: neither group needs it, or it is unsafe.
 absl::StatusOr<RecoveryPlan> PlanRecovery(const RecoveryFacts& facts);

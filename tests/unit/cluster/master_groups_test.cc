@@ -372,8 +372,7 @@ RecoveryFacts MergedFactsOf(uint32_t node, const std::vector<uint32_t>& respondi
 
 TEST(RecoveryPlanTest, AClusterThatHasShrunkIsRecoveredGroupByGroup) {
   RecoveryFacts facts = MergedFactsOf(8, {9, 10, 11, 12});
-  EXPECT_TRUE(MayHaveSeveralGroups(facts.cluster));
-  EXPECT_FALSE(MayHaveSeveralGroups(GroupedCluster({9}, 1).cluster));
+  EXPECT_TRUE(RecoversByGroup(facts));
   auto plan = PlanRecovery(facts);
   ASSERT_OK(plan.status());
   EXPECT_TRUE(plan->controller && !plan->master && !plan->alone);
@@ -389,6 +388,14 @@ TEST(RecoveryPlanTest, AClusterThatHasShrunkIsRecoveredGroupByGroup) {
   plan = PlanRecovery(MergedFactsOf(5, {}));
   ASSERT_OK(plan.status());
   EXPECT_TRUE(plan->alone);
+}
+
+TEST(RecoveryPlanTest, WithoutFactsAboutTheClusterOnlyAMasterThatIsNoControllerRecoversByGroup) {
+  for (const uint32_t node : {5U, 8U, 10U, 11U}) {
+    RecoveryFacts facts = MergedFactsOf(node, {});
+    facts.cluster.Clear();
+    EXPECT_EQ(RecoversByGroup(facts), node == 11) << node;
+  }
 }
 
 TEST(RecoveryPlanTest, AControllerThatWasOnceAMasterLeavesTheirRecoveryToAVoter) {
