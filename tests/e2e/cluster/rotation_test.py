@@ -8,7 +8,7 @@ import shutil
 
 import cluster_keys as keys
 import machines_case
-from cluster_case import full_only
+from cluster_case import FULL, full_only
 from machines import run_separate_programs, start_s3gateway, start_separate_programs
 from machines_case import FOUNDER, MachinesCase, wipe
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client
@@ -16,6 +16,7 @@ from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client
 ROTATE = ("ballast", "secure", "--rotate")
 FINISHED = "the sealing key are replaced"
 NOWHERE = "http://127.0.0.1:1"
+ROOT = {"MINIO_ROOT_USER": "root", "MINIO_ROOT_PASSWORD": "the-root-password"}
 
 
 def security(machine):
@@ -37,6 +38,10 @@ def remove_metadata(machine):
         (disk / "mirror").unlink(missing_ok=True)
 
 
+def principal_id(machine):
+    return keys.common_name(security(machine)).removeprefix("node:")
+
+
 class RotationCase(MachinesCase):
 
     def connect(self, address, authorities, identity):
@@ -51,6 +56,25 @@ class RotationCase(MachinesCase):
         self.wait_for(f"the command says {pattern}", lambda: re.search(pattern, machine.log("rotate")))
         machine.processes["rotate"].kill()
         machine.wait_exit("rotate")
+
+    def wait_for_status(self, machine, pattern):
+        """On a busy machine, the status may omit the rotation."""
+        self.wait_for(f"the status says {pattern}", lambda: machine.run("ballast", "status").stdout,
+                      lambda status: re.search(pattern, status))
+
+    def lock_out(self, operator, machine):
+        operator.output("ballast", "node", "remove", machine.name, "--no-wait")
+        operator.output("ballast", "credentials", "revoke", principal_id(machine))
+
+    def report_a_new_key(self, operator, identity):
+        """In the first step, as the server that this key and certificate name."""
+        authority = (security(operator) / "ca.pem").read_bytes()
+        leader = self.connect(self.machines[operator.leader("controller")].address, authority, identity)
+        # An order in the first phase has the same two fields as a report.
+        order = re.search(rb"\x0a\x24[-0-9a-f]{36}\x10\x01$", leader.call("Cluster/GetTrust"))[0]
+        public_key = operator.output("openssl", "pkey", "-pubout", stdin=identity[0].decode()).encode()
+        report = order + bytes([0x1a, len(public_key) | 0x80, 1]) + public_key
+        leader.call("Cluster/GetTrust", bytes([0x0a, len(report) | 0x80, 1]) + report)
 
     def restart(self, machine, *flags):
         self.kill(machine)
@@ -91,16 +115,17 @@ class JoinedTest(RotationCase):
         self.assertTrue(established.is_admitted())
         for step, operator in enumerate((a, b, c, a, b), 1):
             self.assertIn(f"stopped after step {step} of 5", operator.output(*ROTATE, "--step"))
-            self.assertRegex(c.output("ballast", "status"), f"being rotated .step {step} of 5")
             if step == 2:
                 self.check_that_only_known_clients_get_credentials()
             if step <= 3:
                 self.assertEqual(established.call("Cluster/GetSealingKey"), b"\x0a\x20" + self.old_key)
             else:
                 self.assertFalse(established.is_admitted())
-            a.output("ballast", "backup", self.scratch / f"step{step}.backup")
-            opened = keys.authority_keys(self.old_key, self.scratch / f"step{step}.backup")
-            self.assertEqual(len(opened), 1 if step <= 3 else 0)
+            if FULL or step == 4:
+                self.wait_for_status(c, f"being rotated .step {step} of 5")
+                a.output("ballast", "backup", self.scratch / f"step{step}.backup")
+                opened = keys.authority_keys(self.old_key, self.scratch / f"step{step}.backup")
+                self.assertEqual(len(opened), 1 if step <= 3 else 0)
             self.load.advance(3)
         report = c.output(*ROTATE)
         for key in (self.old_key, keys.sealing_key(security(a))):
@@ -175,9 +200,8 @@ class JoinedTest(RotationCase):
         self.wait_for_redundancy(c)
 
         self.kill(c)
-        a.output("ballast", "node", "remove", "c", "--no-wait")
-        a.output("ballast", "credentials", "revoke", keys.common_name(security(c)).removeprefix("node:"))
-        self.assertIn(FINISHED, a.output(*ROTATE, "--force"))
+        self.lock_out(a, c)
+        self.assertRegex(a.output(*ROTATE, "--force"), "ROTATE AGAIN: .*: ballastd c\n")
         self.assertNotEqual(keys.sealing_key(security(c)), keys.sealing_key(security(a)))
         self.wait_for("c is removed", a.nodes, lambda nodes: "c" not in nodes)
         c.start("--join", a.invite())
@@ -191,14 +215,8 @@ class JoinedTest(RotationCase):
         a.output("ballast", "backup", self.scratch / "waiting.backup")
         authority = (security(a) / "ca.pem").read_bytes()
         authority_key, = keys.authority_keys(keys.sealing_key(security(a)), self.scratch / "waiting.backup")
-        identity = keys.sign(authority, authority_key, keys.common_name(security(absent)))
-        leader = self.connect(self.machines[a.leader("controller")].address, authority, identity)
-        # An order in the first phase has the same two fields as a report.
-        order = re.search(rb"\x0a\x24[-0-9a-f]{36}\x10\x01$", leader.call("Cluster/GetTrust"))[0]
-        public_key = a.output("openssl", "pkey", "-pubout", stdin=identity[0].decode()).encode()
-        report = order + bytes([0x1a, len(public_key) | 0x80, 1]) + public_key
-        leader.call("Cluster/GetTrust", bytes([0x0a, len(report) | 0x80, 1]) + report)
-        self.assertIn(f"waiting for {absent.name};", a.output("ballast", "status"))
+        self.report_a_new_key(a, keys.sign(authority, authority_key, keys.common_name(security(absent))))
+        self.wait_for_status(a, f"waiting for {absent.name};")
 
     @full_only
     def test_7_the_backup_from_before_all_rotations_restores_the_cluster(self):
@@ -216,14 +234,63 @@ class JoinedTest(RotationCase):
         self.assertIn(FINISHED, b.output(*ROTATE, "--force"))
         self.assertEqual(read(c, "before"), "before")
 
+    @full_only
+    def test_8_a_second_holder_of_a_running_nodes_key_blocks_the_first_step(self):
+        a, c = self.named("ac")
+        a.output(*ROTATE, "--step")
+        self.report_a_new_key(a, [(security(c) / name).read_bytes() for name in ("key.pem", "cert.pem")])
+        self.kill_when_it_says(a, "waiting for c .*two different new keys", "--force")
+        self.lock_out(a, c)
+        self.assertNotIn("ROTATE AGAIN", a.output(*ROTATE, "--force"))
+
+
+@full_only
+class RecoveryTest(RotationCase):
+
+    def test_1_metadata_from_before_a_rotation_is_refused(self):
+        a = self.found("a")
+        b, c = self.join("b", a), self.join("c", a)
+        self.wait_for_voters([a, b, c])
+        type(self).cluster_id = a.query("backup", "backup")["cluster_id"]
+        disk = c.disks[0]
+        self.kill(c)
+        shutil.copytree(disk / "shardctl", c.home / "before")
+        c.start()
+        self.assertIn(FINISHED, a.output(*ROTATE))
+        self.kill(a, b, c)
+        (disk / "shardctl").rename(disk / "aside")
+        shutil.copytree(c.home / "before", disk / "shardctl")
+        self.assert_one_line(c.run("ballastd", "--recover", self.cluster_id, disk), "from before a rotation")
+        shutil.rmtree(disk / "shardctl")
+        (disk / "aside").rename(disk / "shardctl")
+        for machine in (a, b, c):
+            machine.launch()
+        for machine in (a, b, c):
+            machine.wait_serving()
+
+    def test_2_a_member_whose_log_is_stalled_stops_the_rotation_and_can_be_recovered(self):
+        if not shutil.which("nft"):
+            self.skipTest("nft is not installed")
+        leader = self.wait_for("the controllers have a leader", lambda: self.machines["a"].leader("controller"))
+        stalled, other = (machine for machine in self.named("abc") if machine.name != leader)
+        stalled.output("nft", "-f", "-", stdin="table ip t { chain in { type filter hook input priority 0; "
+                                               "iifname eth0 tcp dport 7400 reject; }; }")
+        self.kill_when_it_says(other, f"(?s)step 3 of 5.*waiting for {stalled.name} ")
+        self.wait_for("it says why", lambda: "waits until this controller's log" in stalled.log())
+        self.kill(*self.named("abc"))
+        stalled.output("nft", "flush", "ruleset")
+        stalled.start("--recover", self.cluster_id)
+        d = self.machine("d")
+        d.start("--join", stalled.invite())
+        self.assertIn(FINISHED, d.output(*ROTATE))
+
 
 @full_only
 class SingleMachineTest(RotationCase):
 
     def test_1_a_store_that_was_never_secured_keeps_its_removed_root_key_removed(self):
-        root = {"MINIO_ROOT_USER": "root", "MINIO_ROOT_PASSWORD": "the-root-password"}
         a = self.machine("a", disk_count=2)
-        a.start(env=root)
+        a.start(env=ROOT)
         a.output("ballast", "key", "create", "--id", ACCESS_KEY, "--secret", SECRET_KEY)
         a.output("ballast", "key", "remove", "root")
         s3_client(a).create_bucket(Bucket=BUCKET)
@@ -239,7 +306,7 @@ class SingleMachineTest(RotationCase):
         shutil.copytree(security(a), a.home / "new")
         self.load.verify(a)
         a.stop()
-        a.start(env=root)
+        a.start(env=ROOT)
         self.assertNotIn("root", a.output("ballast", "key", "list"))
         a.stop()
 
@@ -250,6 +317,8 @@ class SingleMachineTest(RotationCase):
                 a.output("ballast", "restore", "--force", f"{name}.backup", *a.disks)
                 a.start()
                 self.assertEqual(read(a, "before"), "before")
+                self.assertEqual(a.query("backup", "again.backup")["sealing_key_ids"],
+                                 a.query("restore", "--dry-run", f"{name}.backup")["sealing_key_ids"])
                 self.assertIn(FINISHED, a.output(*ROTATE))
                 self.assertEqual(read(a, "before"), "before")
                 a.stop()
@@ -266,7 +335,8 @@ class SingleMachineTest(RotationCase):
             self.assert_one_line(a.run(*restore), f"needs the sealing key {needed}")
             shutil.copy(a.home / right / "sealing.key", security(a) / f"sealing-{needed}.key")
             a.output(*restore)
-            a.start("--degraded")
+            a.start("--degraded", env=ROOT)
+            self.assertNotIn("root", a.output("ballast", "key", "list"))
             self.assertEqual(read(a, "before"), "before")
             self.assertIn(FINISHED, a.output(*ROTATE))
             a.stop()
@@ -326,6 +396,25 @@ class SeparateProgramsTest(RotationCase):
         self.kill(a, b, c, edge)
         for machine in (a, b, c):
             run_separate_programs(machine)
+        start_s3gateway(edge, "--credentials", edge.home / "gateway")
+        self.wait_for_redundancy(operator)
+        self.load.verify(edge)
+        self.check_that_a_backup_is_restored(operator, [a, b, c], edge)
+
+    def check_that_a_backup_is_restored(self, operator, servers, edge):
+        operator.output("ballast", "backup", "backup")
+        self.kill(*servers, edge)
+        restored = operator.home / "restored"
+        restored.mkdir()
+        operator.output("ballast", "restore", "--separate", "backup", restored)
+        for program in ("shardctl", "master"):
+            for machine in servers:
+                (machine.disks[0] / program).rename(machine.disks[0] / f"old-{program}")
+            disk = servers[0].disks[0]
+            shutil.move(restored / program, disk / program)
+            shutil.copytree(disk / f"old-{program}/security", disk / program / "security")
+        for machine in servers:
+            run_separate_programs(machine)  # only the first has metadata
         start_s3gateway(edge, "--credentials", edge.home / "gateway")
         self.wait_for_redundancy(operator)
         self.load.verify(edge)
