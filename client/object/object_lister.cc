@@ -2,8 +2,10 @@
 #include "client/object/object_lister.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
@@ -13,6 +15,20 @@
 #include "common/types/limits.h"
 
 namespace ballast::client {
+namespace {
+
+// How many of the first `limit` keys `group` probably has at most: keys are hashed to shards, so
+// this is the mean plus three standard deviations.
+size_t ShareOfPage(size_t limit, GroupId group, const std::vector<GroupId>& serving) {
+  if (serving.empty()) return limit;
+  const double part =
+      static_cast<double>(absl::c_count(serving, group)) / static_cast<double>(serving.size());
+  const double mean = static_cast<double>(limit) * part;
+  const double margin = 3 * std::sqrt(mean * (1 - part)) + 2;
+  return static_cast<size_t>(std::min(static_cast<double>(limit), mean + margin));
+}
+
+}  // namespace
 
 std::set<GroupId> ObjectLister::GroupsOfMissing() const {
   const std::vector<GroupId> serving = metadata_.routing().ServingGroups();
@@ -76,8 +92,13 @@ absl::Status ObjectLister::Complete(size_t limit) {
     ASSIGN_OR_RETURN(const ShardConfig config, metadata_.routing().Configuration());
     const uint32_t shard_count = static_cast<uint32_t>(config.owners.size());
     const std::set<GroupId> asked = GroupsOfMissing();
+    // Most listings end after one page, so at first each group supplies only its share.
+    const std::vector<GroupId> serving = pages_.empty() && asked.size() > 1
+                                             ? metadata_.routing().ServingGroups()
+                                             : std::vector<GroupId>();
     for (const GroupId group : asked) {
-      RETURN_IF_ERROR(Fetch(group, shard_count, limit));
+      RETURN_IF_ERROR(
+          Fetch(group, shard_count, ShareOfPage(std::min(limit, kListPageMax), group, serving)));
     }
     complete_ = GroupsOfMissing().empty();
     // A shard may have come to its owner since, or still be with whoever had it before.

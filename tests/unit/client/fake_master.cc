@@ -123,6 +123,11 @@ int FakeMaster::calls(const std::string& method) const {
   return it != calls_.end() ? it->second : 0;
 }
 
+int FakeMaster::entries_listed() const {
+  absl::MutexLock lock(&mu_);
+  return entries_listed_;
+}
+
 int FakeMaster::executions(const std::string& method) const {
   absl::MutexLock lock(&mu_);
   const auto it = executions_.find(method);
@@ -424,6 +429,7 @@ absl::Status FakeMaster::ListObjects(const v1::ListObjectsRequest& request,
       *response->add_objects() = object.object();
     }
   }
+  entries_listed_ += response->objects_size();
   return absl::OkStatus();
 }
 

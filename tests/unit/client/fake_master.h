@@ -71,6 +71,7 @@ class FakeMaster final : public MasterApi {
   int calls(const std::string& method) const;
   int executions(const std::string& method) const;  // of mutations, retries not counted
   std::optional<v1::GetObjectResponse> Find(const std::string& key) const;
+  int entries_listed() const;  // in all responses to ListObjects
   size_t open_drafts() const;
   std::vector<v1::ReportBadReplicaRequest> reports() const;
   std::vector<v1::AllocateChunksRequest> allocations() const;
@@ -202,6 +203,7 @@ class FakeMaster final : public MasterApi {
   std::map<std::string, std::function<void()>> actions_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, int> calls_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, int> executions_ ABSL_GUARDED_BY(mu_);
+  int entries_listed_ ABSL_GUARDED_BY(mu_) = 0;
   std::vector<v1::ReportBadReplicaRequest> reports_ ABSL_GUARDED_BY(mu_);
   std::vector<v1::AllocateChunksRequest> allocations_ ABSL_GUARDED_BY(mu_);
   std::vector<v1::RequestId> requests_ ABSL_GUARDED_BY(mu_);

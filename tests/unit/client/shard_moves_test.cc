@@ -231,6 +231,31 @@ TEST_F(ShardMovesTest, AListingOfTwoGroupsAtRestCostsOneCallEach) {
   EXPECT_EQ(master_.calls("ListObjects"), 2);
 }
 
+TEST_F(ShardMovesTest, EachGroupSuppliesOnlyItsShareOfAPage) {
+  for (int i = 1000; i < 2000; ++i) ASSERT_OK(PutValue(absl::StrCat("k", i)));
+  for (uint32_t shard = 0; shard < 8; ++shard) MoveAtOnce(shard, 2);
+  ASSERT_OK(routing_.Refresh(ConfigVersion(3)));
+  ASSERT_OK_AND_ASSIGN(const auto page, ObjectLister(metadata_, "", "", "", {}).Next(400));
+  ASSERT_EQ(page.size(), 400u);
+  EXPECT_EQ(page.back().key(), "k1399");
+  EXPECT_EQ(master_.calls("ListObjects"), 2);
+  EXPECT_LT(master_.entries_listed(), 480);
+}
+
+TEST_F(ShardMovesTest, AGroupWithMoreThanItsShareOfAPageIsAskedAgain) {
+  std::vector<std::string> keys;
+  for (int i = 1000; keys.size() < 200; ++i) {
+    if (ShardOf(absl::StrCat("k", i)) >= 8) continue;
+    keys.push_back(absl::StrCat("k", i));
+    ASSERT_OK(PutValue(keys.back()));
+  }
+  for (uint32_t shard = 0; shard < 8; ++shard) MoveAtOnce(shard, 2);
+  ASSERT_OK(routing_.Refresh(ConfigVersion(3)));
+  ASSERT_OK_AND_ASSIGN(const auto listed, List(201));
+  EXPECT_EQ(listed, keys);
+  EXPECT_EQ(master_.calls("ListObjects"), 3);
+}
+
 TEST_F(ShardMovesTest, AFolderOfTwoGroupsIsListedOnce) {
   for (int i = 10; i < 60; ++i) {
     ASSERT_OK(PutValue(absl::StrCat("a/", i)));
