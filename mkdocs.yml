@@ -81,8 +81,10 @@ nav:
       - reference/performance.md
       - reference/glossary.md
       - reference/clients.md
-      - source/examples/python/README.md
-      - source/examples/node/README.md
+      - Python package: source/client/python/README.md
+      - Node package: source/client/node/README.md
+      - Python example: source/examples/python/README.md
+      - Node example: source/examples/node/README.md
       - Examples: source/examples/README.md
       - reference/admin_api.md
       - reference/admin_methods.md
@@ -196,6 +198,7 @@ nav:
           - gateway: source/gateway/README.md
           - gateway/s3: source/gateway/s3/README.md
           - gateway/json: source/gateway/json/README.md
+          - tools: source/tools/README.md
           - node: source/node/README.md
           - console: source/console/README.md
           - bench: source/bench/README.md
