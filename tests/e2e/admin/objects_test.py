@@ -141,11 +141,16 @@ class ObjectsTest(AdminCase):
         ):
             self.assertEqual(self.send(name, fields).code, "PERMISSION_DENIED")
 
-    @unittest.skipIf(os.environ.get("BALLAST_SANITIZE"), "sanitizers keep freed memory")
+
+@unittest.skipIf(os.environ.get("BALLAST_SANITIZE"), "sanitizers keep freed memory")
+class MemoryTest(AdminCase):
     def test_memory_does_not_grow_with_unread_downloads_or_with_uploads(self):
         def resident_mib():
             return int(re.search(r"RssAnon:\s+(\d+)", Path(f"/proc/{self.process.pid}/status").read_text())[1]) >> 10
 
+        # How much freed memory the allocator keeps depends on the number of processors and on the scheduling.
+        self.environment["MALLOC_CONF"] = "dirty_decay_ms:0"
+        self.start_store("--erasure", "2+1", disks=3)
         piece = encode("Put", {"data": os.urandom(MIB)})
         peaks = []
 
@@ -161,10 +166,18 @@ class ObjectsTest(AdminCase):
         before = resident_mib()
         with ThreadPoolExecutor(12) as threads:
             self.assertEqual(set(threads.map(upload, range(12))), {"OK"})
-        downloads = [self.grpc().open(METHODS["Get"], [encode("Get", {"key": f"big{number}"})]) for number in range(12)]
-        for download in downloads:
-            next(download)
-        self.assertLess(max(*peaks, resident_mib()) - before, 400)  # of 768 MiB
+        # Of 768 MiB. The shared budget is 128 MiB and its parity 64 MiB, and a call takes about 8 MiB.
+        self.assertLess(max(peaks) - before, 400)
+
+        def download(number):
+            return self.grpc().open(METHODS["Get"], [encode("Get", {"key": f"big{number}"})])
+
+        before = resident_mib()
+        unread = [download(number) for number in range(12)]
+        for call in unread:
+            next(call)
+        # While one object is read to its end, the server has time to fetch the others.
+        self.assertLess(max(resident_mib() for _ in download(0)) - before, 128)
         self.stop()
 
 
