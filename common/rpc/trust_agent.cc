@@ -235,7 +235,7 @@ absl::Status TrustAgent::FollowRotation(const v1::GetTrustResponse& trust) {
   }
   if (cluster_.log_is_behind && cluster_.log_is_behind(trust)) {
     return absl::FailedPreconditionError(
-        "the rotation waits until this controller's log has the new keys");
+        "the rotation waits until the log of this controller has the new keys");
   }
   if (security::NeedsNewCertificate(order, store_->Get())) {
     ASSIGN_OR_RETURN(const auto renewed, controller_->Call<v1::RenewCertificateResponse>(

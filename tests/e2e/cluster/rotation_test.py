@@ -8,7 +8,7 @@ import shutil
 
 import cluster_keys as keys
 import machines_case
-from cluster_case import FULL, full_only
+from cluster_case import FULL, full_only, scaled
 from machines import run_separate_programs, start_s3gateway, start_separate_programs
 from machines_case import FOUNDER, MachinesCase, wipe
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client
@@ -126,7 +126,7 @@ class JoinedTest(RotationCase):
                 a.output("ballast", "backup", self.scratch / f"step{step}.backup")
                 opened = keys.authority_keys(self.old_key, self.scratch / f"step{step}.backup")
                 self.assertEqual(len(opened), 1 if step <= 3 else 0)
-            self.load.advance(3)
+            self.load.advance(scaled(1, 3))
         report = c.output(*ROTATE)
         for key in (self.old_key, keys.sealing_key(security(a))):
             self.assertIn(f"security/sealing-{keys.key_id(key)}.key", report)
@@ -135,7 +135,8 @@ class JoinedTest(RotationCase):
 
     def check_that_only_known_clients_get_credentials(self):
         a = self.machines["a"]
-        self.kill_when_it_says(a, "waiting for billing .client.: renew")
+        if FULL:
+            self.kill_when_it_says(a, "waiting for billing .client.: renew")
         self.assert_one_line(a.run("ballast", "credentials", "--out", "new"), "being rotated")
         self.assert_one_line(a.run("ballast", "invite"), "being rotated")
         a.output("ballast", "credentials", "--out", "app")
@@ -146,7 +147,7 @@ class JoinedTest(RotationCase):
         current = [(security(b) / name).read_bytes() for name in ("key.pem", "cert.pem")]
         previous = [(self.old / name).read_bytes() for name in ("key.pem", "cert.pem")]
         self.assertNotEqual(current[0], previous[0])
-        for machine in self.named("abc"):
+        for machine in self.named(scaled("c", "abc")):
             for port in (7400, 7401, 7402):
                 admitted = [self.connect(f"{machine.host}:{port}", authority, identity).is_admitted()
                             for identity in (current, previous, self.forged)]
@@ -276,7 +277,7 @@ class RecoveryTest(RotationCase):
         stalled.output("nft", "-f", "-", stdin="table ip t { chain in { type filter hook input priority 0; "
                                                "iifname eth0 tcp dport 7400 reject; }; }")
         self.kill_when_it_says(other, f"(?s)step 3 of 5.*waiting for {stalled.name} ")
-        self.wait_for("it says why", lambda: "waits until this controller's log" in stalled.log())
+        self.wait_for("it says why", lambda: "the rotation waits until" in stalled.log())
         self.kill(*self.named("abc"))
         stalled.output("nft", "flush", "ruleset")
         stalled.start("--recover", self.cluster_id)
