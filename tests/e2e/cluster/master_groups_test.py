@@ -195,7 +195,7 @@ class MasterGroupsTest(MachinesCase):
         one, two = self.wait_for_groups(2)
         if FULL:
             self.features.write(two[0])
-        two[0].output("ballast", "backup", self.scratch / "backup")
+            two[0].output("ballast", "backup", self.scratch / "backup")
         name = next(name for name, node in one[0].nodes().items() if node["address"] == one[1].address)
         one[0].output("ballast", "node", "remove", name)
         self.assertEqual(one[1].wait_exit(), 2)
@@ -208,6 +208,7 @@ class MasterGroupsTest(MachinesCase):
         if FULL:
             self.check_features(two[0])
 
+    @unittest.skipUnless(FULL, "runs with --full")
     def test_7_the_backup_of_two_groups_is_restored_as_one(self):
         survivor = self.running()[-1]
         self.kill(*self.running())
