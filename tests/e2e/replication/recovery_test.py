@@ -175,9 +175,17 @@ class RecoveryTest(WholeStoreCase):
             poll_until(lambda name=bucket: "somebody else" in copy.run("replicate", "status", name, status=None), 30,
                        "the write that was never sent is reported")
             self.assertEqual(home.bodies(bucket)["replaced"], b"never sent")
-            home.s3.delete_object(Bucket=bucket, Key="replaced")
+            unsent, _ = home.entries(bucket)["replaced"][-1]
+            version = {"VersionId": unsent} if bucket == "photos" else {}
+            home.s3.delete_object(Bucket=bucket, Key="replaced", **version)
         copy.wait()
         self.assertEqual([home.bodies(bucket)["replaced"] for bucket in ("photos", "plain")], [b"second"] * 2)
+        self.switch(copy, home)
+        copy.run("replicate", "demote")
+        home.run("replicate", "add", "--all", copy.directory.name)
+        home.wait()
+        home.run("replicate", "verify")
+        self.assertEqual(self.contents(copy), self.contents(home))
 
     def test_a_restored_source_erases_and_doubles_nothing(self):
         home, copy = self.home, self.copy
