@@ -134,9 +134,9 @@ void PeerMonitor::IntroduceMembers() {
     if (!moved && absl::c_linear_search(known, address) &&
         absl::c_any_of(masters.members(), is_there))
       continue;
-    const auto peer =
-        CallServer<v1::GetMembersResponse>(*MakeChannel(address), controller_.identity().cluster_id,
-                                           v1::GetMembersRequest(), kMonitorTimeout);
+    const auto peer = CallServer<v1::GetMembersResponse>(*channels_.Get(address),
+                                                         controller_.identity().cluster_id,
+                                                         v1::GetMembersRequest(), kMonitorTimeout);
     if (!peer.ok() || peer->node_id() == controller_.identity().node.value()) continue;
     controller_.Introduce(NodeId(peer->node_id()), address);
     master_.Introduce(NodeId(peer->node_id()), master);

@@ -9,6 +9,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/steady_time.h"
 #include "common/env/executor.h"
+#include "common/rpc/channel_pool.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/security/security_directory.h"
 #include "node/master_host.h"
@@ -50,6 +51,7 @@ class PeerMonitor {
   shardctl::Server& controller_;
   MasterHost& master_;
   ShardctlClient cluster_;
+  ChannelPool channels_;
   SteadyTime next_test_;
   SteadyTime next_look_up_;                // of the masters' addresses
   std::optional<SteadyTime> next_report_;  // of a missing majority

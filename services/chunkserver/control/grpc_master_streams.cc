@@ -15,6 +15,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "common/env/clock.h"
 #include "common/env/steady_condition.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/dialing.h"
@@ -30,12 +31,52 @@ namespace {
 constexpr absl::Duration kLastWords = absl::Seconds(1);
 // Limits the probes of all chunk servers together to 500 a second.
 constexpr absl::Duration kProbeIntervalPerServer = absl::Milliseconds(2);
+constexpr absl::Duration kUnusedChannelLifetime = absl::Seconds(30);
+
+// The search for a leader asks each member ten times a second. With a TLS handshake for each
+// attempt of each server, the members could be too busy to elect one. Thread-safe.
+class RecentChannels {
+ public:
+  std::shared_ptr<grpc::Channel> Get(const std::string& address) {
+    absl::MutexLock lock(&mu_);
+    std::shared_ptr<grpc::Channel> channel = Use(address).Get();
+    if (channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_TRANSIENT_FAILURE)
+      return channel;
+    entries_.erase(address);  // it would fail without trying
+    return Use(address).Get();
+  }
+
+  // Keeps this channel, and closes those that have not been used lately.
+  void Keep(const std::string& address) {
+    absl::MutexLock lock(&mu_);
+    Use(address);
+    const SteadyTime oldest = RealClock().SteadyNow() - kUnusedChannelLifetime;
+    std::erase_if(entries_, [oldest](const auto& entry) { return entry.second.used < oldest; });
+  }
+
+ private:
+  struct Entry {
+    explicit Entry(const std::string& address) : channel(address, kShortSilenceMax) {}
+    RedialingChannel channel;
+    SteadyTime used;
+  };
+
+  RedialingChannel& Use(const std::string& address) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    Entry& entry = entries_.try_emplace(address, address).first->second;
+    entry.used = RealClock().SteadyNow();
+    return entry.channel;
+  }
+
+  absl::Mutex mu_;
+  std::map<std::string, Entry> entries_ ABSL_GUARDED_BY(mu_);
+};
 
 }  // namespace
 
 struct GrpcMasterStreams::Shared {
   std::string cluster_id;
   std::atomic<size_t> server_count = 0;
+  const std::shared_ptr<RecentChannels> channels = std::make_shared<RecentChannels>();
   absl::Mutex mu;
   uint64_t next_call ABSL_GUARDED_BY(mu) = 1;
   std::map<uint64_t, std::function<void()>> calls ABSL_GUARDED_BY(mu);  // how to cancel each
@@ -48,10 +89,9 @@ namespace {
 class Call final : public grpc::ClientBidiReactor<v1::Heartbeat, v1::HeartbeatReply>,
                    public std::enable_shared_from_this<Call> {
  public:
-  Call(const std::string& address, bool alone, const std::string& cluster_id,
+  Call(const std::shared_ptr<grpc::Channel>& channel, const std::string& cluster_id,
        MasterStreamEvents events, absl::AnyInvocable<void()> on_gone)
-      : stub_(v1::ChunkServerControl::NewStub(
-            MakeChannel(address, alone ? kSilenceMax : kShortSilenceMax))),
+      : stub_(v1::ChunkServerControl::NewStub(channel)),
         events_(std::move(events)),
         on_gone_(std::move(on_gone)) {
     PrepareContext(context_, cluster_id, absl::InfiniteDuration());
@@ -215,17 +255,22 @@ class Call final : public grpc::ClientBidiReactor<v1::Heartbeat, v1::HeartbeatRe
 class GrpcMasterStream final : public MasterStream {
  public:
   GrpcMasterStream(std::shared_ptr<Call> call, std::string address, bool alone,
-                   absl::Duration probe_interval)
+                   absl::Duration probe_interval, std::shared_ptr<RecentChannels> channels)
       : call_(std::move(call)),
+        channels_(std::move(channels)),
         address_(std::move(address)),
         watch_(
             {&address_, alone ? 0u : 1u}, [this](size_t) { call_->OnSilent(); }, probe_interval) {}
   ~GrpcMasterStream() override { call_->Leave(); }
-  void Send(v1::Heartbeat heartbeat) override { call_->Send(std::move(heartbeat)); }
+  void Send(v1::Heartbeat heartbeat) override {
+    call_->Send(std::move(heartbeat));
+    channels_->Keep(address_);
+  }
   void CloseSends() override { call_->CloseSends(); }
 
  private:
   const std::shared_ptr<Call> call_;
+  const std::shared_ptr<RecentChannels> channels_;
   const std::string address_;
   // A new leader places no chunk before it has heard from the servers.
   const PeerWatch watch_;
@@ -256,12 +301,13 @@ std::unique_ptr<MasterStream> GrpcMasterStreams::Open(const std::string& address
     absl::MutexLock lock(&shared_->mu);
     id = shared_->next_call++;
   }
-  auto call = std::make_shared<Call>(address, alone, shared_->cluster_id, std::move(events),
-                                     [shared = shared_, id] {
-                                       absl::MutexLock lock(&shared->mu);
-                                       shared->calls.erase(id);
-                                       shared->ended.NotifyAll();
-                                     });
+  auto call =
+      std::make_shared<Call>(alone ? MakeChannel(address) : shared_->channels->Get(address),
+                             shared_->cluster_id, std::move(events), [shared = shared_, id] {
+                               absl::MutexLock lock(&shared->mu);
+                               shared->calls.erase(id);
+                               shared->ended.NotifyAll();
+                             });
   {
     absl::MutexLock lock(&shared_->mu);
     shared_->calls[id] = [weak = std::weak_ptr<Call>(call)] {
@@ -273,7 +319,8 @@ std::unique_ptr<MasterStream> GrpcMasterStreams::Open(const std::string& address
   call->Start();
   const absl::Duration probe_interval =
       std::max(PeerWatch::kProbeInterval, kProbeIntervalPerServer * shared_->server_count.load());
-  return std::make_unique<GrpcMasterStream>(std::move(call), address, alone, probe_interval);
+  return std::make_unique<GrpcMasterStream>(std::move(call), address, alone, probe_interval,
+                                            shared_->channels);
 }
 
 void GrpcMasterStreams::SetServerCount(size_t count) { shared_->server_count = count; }

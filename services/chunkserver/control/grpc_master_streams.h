@@ -8,7 +8,7 @@
 
 namespace ballast::chunkserver {
 
-// Heartbeat streams over gRPC, each on a connection of its own with keepalive, so that neither bulk
+// Heartbeat streams over gRPC, on a connection to each master with keepalive, so that neither bulk
 // bytes nor another master's silence delay it. Thread-safe.
 class GrpcMasterStreams final : public MasterStreams {
  public:

@@ -5,6 +5,8 @@
 #include <grpcpp/support/server_callback.h>
 
 #include <memory>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -47,8 +49,17 @@ class BusyMaster final : public v1::ChunkServerControl::CallbackService {
     return sequences_;
   }
 
+  size_t connections() {
+    absl::MutexLock lock(&mu_);
+    return peers_.size();
+  }
+
   grpc::ServerBidiReactor<v1::Heartbeat, v1::HeartbeatReply>* HeartbeatStream(
-      grpc::CallbackServerContext*) override {
+      grpc::CallbackServerContext* context) override {
+    {
+      absl::MutexLock lock(&mu_);
+      peers_.insert(context->peer());
+    }
     auto* const stream = new Stream(*this);
     stream->ReadNext();
     return stream;
@@ -100,6 +111,7 @@ class BusyMaster final : public v1::ChunkServerControl::CallbackService {
 
   absl::Mutex mu_;
   std::vector<uint64_t> sequences_ ABSL_GUARDED_BY(mu_);
+  std::set<std::string> peers_ ABSL_GUARDED_BY(mu_);
   Stream* held_ ABSL_GUARDED_BY(mu_) = nullptr;
   absl::Notification busy_;
   absl::Notification ended_;
@@ -135,6 +147,21 @@ TEST(GrpcMasterStreamsTest, ABusyMasterStillReadsTheLastWordsOfAStreamThatIsGone
   leaving.reset();
   master.GoOn();
   EXPECT_THAT(master.AwaitEnd(), ElementsAre(1u, 2u));
+}
+
+TEST(GrpcMasterStreamsTest, RepeatedStreamsToAMemberOfAGroupShareAConnection) {
+  BusyMaster master;
+  GrpcMasterStreams streams(kCluster);
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    absl::Notification ended;
+    MasterStreamEvents events = Ignore();
+    events.on_end = [&](const absl::Status&) { ended.Notify(); };
+    const std::unique_ptr<MasterStream> stream =
+        streams.Open(master.address(), false, std::move(events));
+    stream->CloseSends();
+    ended.WaitForNotification();
+  }
+  EXPECT_EQ(master.connections(), 1u);
 }
 
 }  // namespace
