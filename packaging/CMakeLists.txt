@@ -54,7 +54,7 @@ install(DIRECTORY ../client ../protos ${CMAKE_BINARY_DIR}/gen/client ${CMAKE_BIN
 install(DIRECTORY ../common/base ../common/env ../common/routing ../common/rpc ../common/security ../common/types
   DESTINATION ${headers}/common FILES_MATCHING PATTERN "*.h")
 install(EXPORT BallastTargets NAMESPACE Ballast:: DESTINATION ${package})
-write_basic_package_version_file(BallastConfigVersion.cmake COMPATIBILITY SameMajorVersion)
+write_basic_package_version_file(BallastConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES BallastConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/BallastConfigVersion.cmake DESTINATION ${package})
 
 add_custom_target(installable ALL DEPENDS ${man_pages} ${programs} ballast_client)
