@@ -51,7 +51,8 @@ int main(int argc, char** argv) {
   for (int i = 1; i < argc; ++i) arguments[kLoaderArguments + i - 1] = argv[i];
 
   // The machine's configuration is for its own OpenSSL, and may require that version's providers.
-  setenv("OPENSSL_CONF", "/dev/null", /*replace=*/0);
+  // ResetInheritedState() keeps only this value.
+  setenv("OPENSSL_CONF", "/dev/null", /*replace=*/1);
   execv(loader, arguments);
   Fail("run", loader);
 }

@@ -17,9 +17,11 @@ namespace ballast {
 namespace {
 
 // http_proxy and https_proxy stay for `ballast import`; channels ignore them.
-bool IsForOtherPrograms(absl::string_view name) {
+bool IsForOtherPrograms(absl::string_view name, absl::string_view value) {
   if (name == "GRPC_TRACE" || name == "GRPC_VERBOSITY") return false;  // they only log
-  return absl::StartsWithIgnoreCase(name, "GRPC_") || name == "OPENSSL_CONF";
+  // With /dev/null, packaging/launcher.c keeps the bundled OpenSSL from reading the machine's file.
+  if (name == "OPENSSL_CONF") return value != "/dev/null";
+  return absl::StartsWithIgnoreCase(name, "GRPC_");
 }
 
 }  // namespace
@@ -31,7 +33,8 @@ void ResetInheritedState() {
     names.emplace_back(text.substr(0, text.find('=')));
   }
   for (const std::string& name : names) {
-    if (IsForOtherPrograms(name)) ::unsetenv(name.c_str());
+    const char* const value = std::getenv(name.c_str());
+    if (value != nullptr && IsForOtherPrograms(name, value)) ::unsetenv(name.c_str());
   }
   ::umask(::umask(0) & (S_IRWXG | S_IRWXO));
   (void)std::signal(SIGCHLD, SIG_DFL);  // if ignored, the exit status of a child is lost
