@@ -112,6 +112,12 @@ bench_groups() {
   run_script metadata/groups.py --etcd "$etcd" "$@"
 }
 
+bench_hanging_disk() {
+  install_packages <(echo 'python3-boto3 boto3') >&2
+  build_unless_given ballastd
+  run_script s3/hanging_disk.py "$@"
+}
+
 bench_heal() {
   build_programs shardctl master chunkserver ballast heal_bench
   run_script repair/heal.py "$@"

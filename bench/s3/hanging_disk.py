@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Times PUTs of 16 MiB to a ballastd on six loop devices, before and after each disk in turn is frozen. Needs root."""
 
+import argparse
 import os
 import subprocess
 import sys
@@ -58,6 +59,7 @@ def measure(scratch: Path, frozen: int) -> None:
 
 
 def main() -> None:
+    argparse.ArgumentParser(description=__doc__).parse_args()
     if reason := enter_namespaces():
         sys.exit(f"needs namespaces: {reason}")
     run("ip", "link", "set", "lo", "up")
