@@ -9,6 +9,8 @@
 namespace ballast::standalone {
 namespace {
 
+constexpr int kUndoTriesMax = 5;
+
 // With the id 0 if there is none.
 v1::Node OwnerOfServer(const v1::ListNodesResponse& cluster, const std::string& server_id) {
   for (const v1::Node& node : cluster.nodes()) {
@@ -39,10 +41,17 @@ absl::Status RetireServer(
     status = set_state(request);
   }
   // Also after a timeout, and after a success: a leader of an older release ignores the condition.
-  ASSIGN_OR_RETURN(const v1::ListNodesResponse after, list_nodes());
-  if (OwnerOfServer(after, server_id).state() != v1::NODE_STATE_ACTIVE) return status;
   request.set_state(v1::SERVER_STATE_ACTIVE);
-  return set_state(request);
+  absl::Status undone;
+  for (int i = 0; i < kUndoTriesMax; ++i) {  // no later step returns to this server
+    const absl::StatusOr<v1::ListNodesResponse> after = list_nodes();
+    if (after.ok() && OwnerOfServer(*after, server_id).state() != v1::NODE_STATE_ACTIVE) {
+      return status;
+    }
+    undone = after.ok() ? set_state(request) : after.status();
+    if (!absl::IsUnavailable(undone) && !absl::IsDeadlineExceeded(undone)) break;
+  }
+  return undone;
 }
 
 }  // namespace ballast::standalone

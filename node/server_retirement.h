@@ -17,7 +17,7 @@ namespace ballast::standalone {
 // once, so the change must not outlast a takeover.
 //
 // From feature level 10 on, the controller checks the owner. Below, the change is undone afterwards,
-// which a crash in between prevents.
+// which a crash or a long outage in between prevents.
 //   VERSION_MISMATCH   the server no longer belongs to the node
 absl::Status RetireServer(
     uint32_t node_id, const std::string& server_id, v1::ServerState state,

@@ -15,7 +15,6 @@
 #include "common/env/steady_condition.h"
 
 namespace ballast {
-namespace {
 
 bool HasNumericHost(absl::string_view address) {
   absl::string_view host = address.substr(0, address.rfind(':'));
@@ -23,8 +22,6 @@ bool HasNumericHost(absl::string_view address) {
   in6_addr parsed = {};
   return inet_pton(is_v6 ? AF_INET6 : AF_INET, std::string(host).c_str(), &parsed) == 1;
 }
-
-}  // namespace
 
 struct AddressLookups::State {
   using Result = std::optional<std::vector<TcpEndpoint>>;  // set once, under mu

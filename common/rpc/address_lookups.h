@@ -14,6 +14,9 @@
 
 namespace ballast {
 
+// Whether the host of "HOST:PORT" is an IP address.
+bool HasNumericHost(absl::string_view address);
+
 // Resolves "HOST:PORT" with a timeout, which the system's resolver does not have.
 //
 // A host name is resolved on a thread of its own, which may outlive this object. Concurrent callers

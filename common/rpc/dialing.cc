@@ -7,8 +7,11 @@
 #include <grpcpp/security/tls_certificate_verifier.h>
 #include <grpcpp/security/tls_credentials_options.h>
 
+#include "absl/strings/str_cat.h"
 #include "common/base/check.h"
+#include "common/rpc/address_lookups.h"
 #include "common/rpc/channel_pool.h"
+#include "common/types/shard_config.h"
 
 namespace ballast {
 namespace {
@@ -32,6 +35,13 @@ std::shared_ptr<grpc::ChannelCredentials> VerifiedTls(const security::Credential
                                .pem_cert_chain = credentials.certificate});
 }
 
+// gRPC resolves a name again after each failed connection, and then builds a new TLS context, which
+// takes milliseconds. With these schemes it does neither.
+std::string TargetOf(const std::string& address) {
+  if (!ValidateAddress(address).ok() || !HasNumericHost(address)) return address;
+  return absl::StrCat(address.front() == '[' ? "ipv6:" : "ipv4:", address);
+}
+
 }  // namespace
 
 std::shared_ptr<grpc::Channel> Dial(const std::string& address,
@@ -47,7 +57,7 @@ std::shared_ptr<grpc::Channel> DialAs(const std::string& address,
                                       const security::Credentials& credentials,
                                       grpc::ChannelArguments arguments) {
   arguments.SetSslTargetNameOverride(security::kServerName);
-  return grpc::CreateCustomChannel(address, VerifiedTls(credentials), arguments);
+  return grpc::CreateCustomChannel(TargetOf(address), VerifiedTls(credentials), arguments);
 }
 
 const security::Credentials& PlaceholderCredentials() {

@@ -31,6 +31,7 @@ constexpr int kNotServing = 2;  // grpc.health.v1.HealthCheckResponse.NOT_SERVIN
 // A report of a stalled disk counts until the next probe should have ended.
 constexpr absl::Duration kStallReportLifetime = absl::Milliseconds(500);
 constexpr absl::Duration kProbeTimeout = absl::Seconds(3);
+constexpr absl::Duration kRedialTimeout = absl::Milliseconds(100);
 constexpr absl::Duration kProberTick = absl::Milliseconds(50);
 constexpr absl::Duration kProbeAfter = absl::Milliseconds(100);
 // A server that was silent earlier gets the time between these two to show that it is back.
@@ -72,6 +73,7 @@ class PeerWatch::Prober {
 
   struct Probe {
     std::string address;
+    bool redials = false;
     grpc::ClientContext context;
     ProbeResponse response;
     grpc::Status status;
@@ -117,7 +119,11 @@ class PeerWatch::Prober {
         channels_.try_emplace(address, address).first->second.Get();
     auto probe = std::make_unique<Probe>();
     probe->address = address;
-    PrepareContext(probe->context, "", kProbeTimeout);
+    // A server that refused the last connection may be back: this probe waits for one more attempt.
+    probe->redials = channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_TRANSIENT_FAILURE;
+    ConnectNow(*channel);
+    probe->context.set_wait_for_ready(probe->redials);
+    PrepareContext(probe->context, "", probe->redials ? kRedialTimeout : kProbeTimeout);
     ProbeRequest request;
     request.set_value(kDiskHealth);
     probe->call = grpc::TemplatedGenericStub<ProbeRequest, ProbeResponse>(channel).PrepareUnaryCall(
@@ -143,7 +149,7 @@ class PeerWatch::Prober {
       } else {
         stalled_until_.erase(probe->address);
       }
-      if (!responded) {
+      if (probe->status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED && !probe->redials) {
         channels_.erase(probe->address);  // a new connection notices the server's return sooner
       }
     }

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "common/env/clock.h"
@@ -40,10 +41,8 @@ class RecentChannels {
   std::shared_ptr<grpc::Channel> Get(const std::string& address) {
     absl::MutexLock lock(&mu_);
     std::shared_ptr<grpc::Channel> channel = Use(address).Get();
-    if (channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_TRANSIENT_FAILURE)
-      return channel;
-    entries_.erase(address);  // it would fail without trying
-    return Use(address).Get();
+    ConnectNow(*channel);
+    return channel;
   }
 
   // Keeps this channel, and closes those that have not been used lately.
@@ -89,9 +88,9 @@ namespace {
 class Call final : public grpc::ClientBidiReactor<v1::Heartbeat, v1::HeartbeatReply>,
                    public std::enable_shared_from_this<Call> {
  public:
-  Call(const std::shared_ptr<grpc::Channel>& channel, const std::string& cluster_id,
+  Call(absl::FunctionRef<std::shared_ptr<grpc::Channel>()> dial, const std::string& cluster_id,
        MasterStreamEvents events, absl::AnyInvocable<void()> on_gone)
-      : stub_(v1::ChunkServerControl::NewStub(channel)),
+      : stub_(v1::ChunkServerControl::NewStub(dial())),
         events_(std::move(events)),
         on_gone_(std::move(on_gone)) {
     PrepareContext(context_, cluster_id, absl::InfiniteDuration());
@@ -302,12 +301,11 @@ std::unique_ptr<MasterStream> GrpcMasterStreams::Open(const std::string& address
     id = shared_->next_call++;
   }
   auto call =
-      std::make_shared<Call>(alone ? MakeChannel(address) : shared_->channels->Get(address),
-                             shared_->cluster_id, std::move(events), [shared = shared_, id] {
-                               absl::MutexLock lock(&shared->mu);
-                               shared->calls.erase(id);
-                               shared->ended.NotifyAll();
-                             });
+      std::make_shared<Call>(dial, shared_->cluster_id, std::move(events), [shared = shared_, id] {
+        absl::MutexLock lock(&shared->mu);
+        shared->calls.erase(id);
+        shared->ended.NotifyAll();
+      });
   {
     absl::MutexLock lock(&shared_->mu);
     shared_->calls[id] = [weak = std::weak_ptr<Call>(call)] {
