@@ -300,6 +300,7 @@ std::unique_ptr<MasterStream> GrpcMasterStreams::Open(const std::string& address
     absl::MutexLock lock(&shared_->mu);
     id = shared_->next_call++;
   }
+  const auto dial = [&] { return alone ? MakeChannel(address) : shared_->channels->Get(address); };
   auto call =
       std::make_shared<Call>(dial, shared_->cluster_id, std::move(events), [shared = shared_, id] {
         absl::MutexLock lock(&shared->mu);
