@@ -19,9 +19,10 @@ constexpr char kRetiredServer[] = "00000000-0000-4000-8000-000000000001";
 
 struct ControllerFaults {
   FeatureLevel level = kFeatureLevelSupported;
-  bool ignores_owner = false;    // as the leader of an older release does
-  bool loses_responses = false;  // of the changes that it applies
-  int calls_until_crash = -1;    // of the supervisor
+  bool ignores_owner = false;       // as the leader of an older release does
+  bool loses_responses = false;     // of the changes that it applies
+  int listing_that_times_out = -1;  // by the number of the call
+  int calls_until_crash = -1;       // of the supervisor
 };
 
 // The server belongs to node 1, which is leaving. Node 2 is the same machine after it has joined again.
@@ -53,6 +54,7 @@ class RejoinRace {
         },
         [&]() -> absl::StatusOr<v1::ListNodesResponse> {
           if (!admit()) return absl::CancelledError("crashed");
+          if (calls - 1 == faults_.listing_that_times_out) return absl::DeadlineExceededError("");
           v1::ListNodesResponse cluster;
           for (const auto& node : machine_.cluster().nodes()) {
             *cluster.add_nodes() = shardctl::ToWire(node);
@@ -123,6 +125,7 @@ TEST(ServerRetirementTest, AMachineThatJoinsAgainKeepsItsDiskAtAnyLevel) {
     ExpectThatOnlyATakeoverKeepsTheServer({.level = level, .loses_responses = true});
   }
   ExpectThatOnlyATakeoverKeepsTheServer({.level = 9, .ignores_owner = true});
+  ExpectThatOnlyATakeoverKeepsTheServer({.level = 9, .listing_that_times_out = 3});
 }
 
 TEST(ServerRetirementTest, FromLevelTenOnItAlsoDoesIfTheSupervisorCrashes) {
