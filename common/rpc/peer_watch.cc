@@ -32,6 +32,8 @@ constexpr int kNotServing = 2;  // grpc.health.v1.HealthCheckResponse.NOT_SERVIN
 constexpr absl::Duration kStallReportLifetime = absl::Milliseconds(500);
 constexpr absl::Duration kProbeTimeout = absl::Seconds(3);
 constexpr absl::Duration kRedialTimeout = absl::Milliseconds(100);
+// Calls are slow when machines are busy, which is a bad time for new TLS connections.
+constexpr absl::Duration kChannelLifetime = absl::Minutes(2);
 constexpr absl::Duration kProberTick = absl::Milliseconds(50);
 constexpr absl::Duration kProbeAfter = absl::Milliseconds(100);
 // A server that was silent earlier gets the time between these two to show that it is back.
@@ -80,9 +82,16 @@ class PeerWatch::Prober {
     std::unique_ptr<grpc::ClientAsyncResponseReader<ProbeResponse>> call;
   };
 
+  struct Connection {
+    explicit Connection(const std::string& address) : channel(address) {}
+    RedialingChannel channel;
+    absl::Duration used;
+  };
+
   [[noreturn]] void Run() {
     while (true) {
       if (silence_.empty()) {
+        channels_.clear();
         absl::MutexLock lock(&mu_);
         const auto any = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return !watches_.empty(); };
         mu_.Await(absl::Condition(&any));
@@ -95,7 +104,9 @@ class PeerWatch::Prober {
       }
       silence_.Expire(now_);
       std::erase_if(stalled_until_, [this](const auto& entry) { return entry.second <= now_; });
-      std::erase_if(channels_, [this](const auto& entry) { return !silence_.Knows(entry.first); });
+      std::erase_if(channels_, [this](const auto& entry) {
+        return now_ - entry.second.used > kChannelLifetime;
+      });
     }
   }
 
@@ -115,8 +126,9 @@ class PeerWatch::Prober {
   }
 
   void Send(const std::string& address) {
-    const std::shared_ptr<grpc::Channel> channel =
-        channels_.try_emplace(address, address).first->second.Get();
+    Connection& connection = channels_.try_emplace(address, address).first->second;
+    connection.used = now_;
+    const std::shared_ptr<grpc::Channel> channel = connection.channel.Get();
     auto probe = std::make_unique<Probe>();
     probe->address = address;
     // A server that refused the last connection may be back: this probe waits for one more attempt.
@@ -202,7 +214,7 @@ class PeerWatch::Prober {
   absl::Duration now_;
   PeerSilence silence_;
   std::map<std::string, absl::Duration> stalled_until_;
-  std::map<std::string, RedialingChannel> channels_;
+  std::map<std::string, Connection> channels_;
   grpc::CompletionQueue queue_;
 
   std::thread thread_ ABSL_GUARDED_BY(mu_);

@@ -19,6 +19,7 @@
 #include "common/rpc/known_controllers.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
+#include "common/rpc/shared_channel.h"
 #include "common/rpc/unary_call.h"
 #include "common/types/error.h"
 
@@ -51,7 +52,7 @@ struct ShardctlClient::State {
   }
 
   const ShardctlClientOptions options;
-  ChannelPool channels{options.dial};
+  ChannelPool channels{options.dial ? options.dial : SharedChannel};
 
   absl::Mutex mu;
   bool stopped ABSL_GUARDED_BY(mu) = false;

@@ -16,6 +16,7 @@
 #include "common/rpc/known_controllers.h"
 #include "common/rpc/peer_watch.h"
 #include "common/rpc/retry_policy.h"
+#include "common/rpc/shared_channel.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
@@ -316,7 +317,7 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
   bool outage_ ABSL_GUARDED_BY(mu_) = false;
   ControllerRoute route_ ABSL_GUARDED_BY(mu_);
   Backoff backoff_ ABSL_GUARDED_BY(mu_);
-  ChannelPool channels_;
+  ChannelPool channels_{SharedChannel};
 };
 
 ShardctlWatcher::ShardctlWatcher(Executor& executor, ShardctlWatcherOptions options, Events events)

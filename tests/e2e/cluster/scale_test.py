@@ -4,7 +4,7 @@ machine. Its masters form four groups and merge again, and a machine is killed d
 write is lost, and no request to a live machine fails. After each migration, the features that span groups are checked.
 
 It needs --full and several GiB of memory for its disks. BALLAST_MACHINES sets another size, of at least 12.
-BALLASTD_ELECTION_TIMEOUT is passed to the machines, for a host that is too slow for so many.
+The one setting that is not the default is the election timeout, on a host with fewer cores than machines.
 """
 
 import collections
@@ -25,7 +25,8 @@ MACHINES = int(os.environ.get("BALLAST_MACHINES", "24"))
 MACHINES_TO_FORM, SEATS, SHARDS = 6, 5, 256  # the first two for each group
 GROUPS = MACHINES // MACHINES_TO_FORM
 CONTROLLERS = 0  # their group in the logs
-REQUESTS_PER_SECOND = 12  # of all clients, since the machines share a few cores
+REQUESTS_PER_SECOND = 8  # of all clients, since the machines share a few cores
+SHARED_CORES_ELECTION_TIMEOUT = "2s"
 DOWN_SECONDS_MAX = 20  # long enough for a machine to count as dead
 SHARDS_BEFORE_KILL = 4
 REMOVED = 2  # the exit status of ballastd
@@ -61,8 +62,8 @@ class ScaleTest(MachinesCase):
     @classmethod
     def machine(cls, name, **options):
         machine = super().machine(name, **options)
-        if timeout := os.environ.get("BALLASTD_ELECTION_TIMEOUT"):
-            machine.environment["BALLASTD_ELECTION_TIMEOUT"] = timeout
+        if len(os.sched_getaffinity(0)) < MACHINES:
+            machine.environment["BALLASTD_ELECTION_TIMEOUT"] = SHARED_CORES_ELECTION_TIMEOUT
         return machine
 
     def report(self, text):

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/rpc/shared_channel.h"
+
+#include <cstdint>
+#include <map>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "common/rpc/channel_pool.h"
+#include "common/rpc/process_security.h"
+
+namespace ballast {
+
+std::shared_ptr<grpc::Channel> SharedChannel(const std::string& address) {
+  struct Channels {
+    absl::Mutex mu;
+    std::map<std::pair<uint64_t, std::string>, std::weak_ptr<grpc::Channel>> by_generation
+        ABSL_GUARDED_BY(mu);
+  };
+  static auto* const kAll = new Channels;
+  absl::MutexLock lock(&kAll->mu);
+  std::erase_if(kAll->by_generation, [](const auto& entry) { return entry.second.expired(); });
+  std::weak_ptr<grpc::Channel>& known = kAll->by_generation[{DialGeneration(), address}];
+  std::shared_ptr<grpc::Channel> channel = known.lock();
+  if (channel == nullptr) known = channel = MakeChannel(address);
+  return channel;
+}
+
+}  // namespace ballast
