@@ -8,7 +8,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "common/rpc/channel_pool.h"
-#include "common/rpc/process_security.h"
+#include "common/rpc/security_watch.h"
 
 namespace ballast {
 

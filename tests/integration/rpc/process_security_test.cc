@@ -17,6 +17,7 @@
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/rpc_limits.h"
 #include "common/rpc/rpc_roles.h"
+#include "common/rpc/shared_channel.h"
 #include "common/types/limits.h"
 #include "gmock/gmock.h"
 #include "tests/integration/rpc/other_user.h"
@@ -60,6 +61,8 @@ TEST_F(ProcessSecurityTest, AMethodOfAnotherProgramIsUnimplemented) {
 
 TEST_F(ProcessSecurityTest, EveryKindOfChannelFollowsTheSetting) {
   ChannelPool pool;
+  ChannelPool sharing(SharedChannel);
+  ChannelPool also_sharing(SharedChannel);
   RedialingChannel own(address());
   BulkChannelPool bulk(/*idle_max=*/4, kPatience);
   BulkChannelPool::Lease returned_late = bulk.Take(address());
@@ -67,6 +70,8 @@ TEST_F(ProcessSecurityTest, EveryKindOfChannelFollowsTheSetting) {
   returned_late.KeepForReuse();
   const auto expect = [&](const std::string& principal) {
     EXPECT_EQ(CallerSeenThrough(pool.Get(address())), principal);
+    EXPECT_EQ(CallerSeenThrough(sharing.Get(address())), principal);
+    EXPECT_EQ(sharing.Get(address()), also_sharing.Get(address()));
     EXPECT_EQ(CallerSeenThrough(own.Get()), principal);
     for (int i = 0; i < 2; ++i) {
       BulkChannelPool::Lease lease = bulk.Take(address());
