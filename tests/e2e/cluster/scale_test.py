@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A store with default settings grows from 3 to 24 machines and shrinks to the 3 newest, under S3 load on every
+"""A store grows from 3 to 24 machines and shrinks to the 3 newest, under S3 load on every
 machine. Its masters form four groups and merge again, and a machine is killed during each kind of step. No acknowledged
 write is lost, and no request to a live machine fails. After each migration, the features that span groups are checked.
 
 It needs --full and several GiB of memory for its disks. BALLAST_MACHINES sets another size, of at least 12.
-The one setting that is not the default is the election timeout, on a host with fewer cores than machines.
+On a host with fewer cores than machines, the election timeout is longer and background copying is limited.
 """
 
 import collections
@@ -26,7 +26,10 @@ MACHINES_TO_FORM, SEATS, SHARDS = 6, 5, 256  # the first two for each group
 GROUPS = MACHINES // MACHINES_TO_FORM
 CONTROLLERS = 0  # their group in the logs
 REQUESTS_PER_SECOND = 8  # of all clients, since the machines share a few cores
+SHARES_CORES = len(os.sched_getaffinity(0)) < MACHINES
 SHARED_CORES_ELECTION_TIMEOUT = "2s"
+# Otherwise all machines open their connections for a drain or a repair in the same second.
+SHARED_CORES_SETTINGS = ("--rebalance-mbps-total", "2", "--repair-mbps-total", "2")
 DOWN_SECONDS_MAX = 20  # long enough for a machine to count as dead
 SHARDS_BEFORE_KILL = 4
 REMOVED = 2  # the exit status of ballastd
@@ -62,7 +65,7 @@ class ScaleTest(MachinesCase):
     @classmethod
     def machine(cls, name, **options):
         machine = super().machine(name, **options)
-        if len(os.sched_getaffinity(0)) < MACHINES:
+        if SHARES_CORES:
             machine.environment["BALLASTD_ELECTION_TIMEOUT"] = SHARED_CORES_ELECTION_TIMEOUT
         return machine
 
@@ -192,6 +195,8 @@ class ScaleTest(MachinesCase):
         founder.launch("--verbose", env=FOUNDER)
         self.admit(founder)
         founder.output("ballast", "bucket", "undo", BUCKET, "10s")  # the disks are in memory
+        if SHARES_CORES:
+            founder.output("ballast", "settings", *SHARED_CORES_SETTINGS)
         self.grow_to(3)
         self.wait_for_voters(self.members)
         self.settle(1)
