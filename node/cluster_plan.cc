@@ -181,7 +181,9 @@ class MemberPlanner {
   }
 
   Step AddLearner() const {
-    if (candidate_ == nullptr || members_ > target_) return std::nullopt;
+    if (candidate_ == nullptr || members_ > target_ || seats_.size() >= kMembersPlannedMax) {
+      return std::nullopt;
+    }
     return Make(Request::CHANGE_ADD_LEARNER, *candidate_);
   }
 
@@ -190,7 +192,11 @@ class MemberPlanner {
     const bool successor_coming = absl::c_any_of(seats_, [](const Seat& seat) {
       return seat.active() && !seat.voter() && seat.responds() && !seat.ready();
     });
-    if (voters_ == 0 || (voters_ < target_ && successor_coming)) return std::nullopt;
+    // If all voters leave, one has to go before the first successor can be promoted.
+    const bool makes_room = all_voters_ >= kVotersPlannedMax && ready_ > 0;
+    if ((voters_ == 0 && !makes_room) || (voters_ < target_ && successor_coming)) {
+      return std::nullopt;
+    }
     for (const Seat& seat : seats_) {
       if (!seat.active()) return Make(Request::CHANGE_REMOVE, *seat.node);
     }

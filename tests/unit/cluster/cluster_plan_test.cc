@@ -13,7 +13,10 @@ namespace ballast::standalone {
 namespace {
 
 using Change = v1::ChangeMembersRequest;
+using ::testing::AnyOfArray;
+using ::testing::Each;
 using ::testing::ElementsAre;
+using ::testing::Not;
 
 // One group, whose changes take effect at once. Learners catch up when nothing else is planned.
 class ModelCluster {
@@ -113,6 +116,7 @@ class ModelCluster {
       EXPECT_TRUE(!seats_[id].voter || (seats_[id].caught_up && alive.contains(id)));
     }
     EXPECT_LE(Members(true).size(), 5);
+    EXPECT_LE(seats_.size(), 9);
   }
 
   v1::ListNodesResponse cluster_;
@@ -149,6 +153,25 @@ TEST(ClusterPlanTest, ALeavingVoterStaysUntilItsSuccessorVotes) {
   cluster.Leave(1);
   EXPECT_EQ(cluster.Settle(), 3);
   EXPECT_THAT(cluster.Members(true), ElementsAre(2, 3, 4));
+}
+
+TEST(ClusterPlanTest, AnySetOfMembersCanLeaveAtOnce) {
+  for (const int machines : {6, 7, 9, 12}) {
+    for (unsigned set = 1; set < 63; ++set) {
+      SCOPED_TRACE(absl::StrCat(machines, " machines, set ", set));
+      ModelCluster cluster = ClusterOf(machines);
+      std::vector<uint32_t> leaving;
+      for (uint32_t id = 1; id <= 6; ++id) {
+        if ((set >> (id - 1) & 1U) != 0) leaving.push_back(id);
+      }
+      for (const uint32_t id : leaving) cluster.Leave(id);
+      const size_t wanted = VotersFor(static_cast<size_t>(machines) - leaving.size());
+      EXPECT_GE(cluster.Settle() + 1, wanted) << "at most one voter is missing on the way";
+      EXPECT_EQ(cluster.Members(true).size(), wanted);
+      EXPECT_THAT(cluster.Members(true), Each(Not(AnyOfArray(leaving))));
+      EXPECT_THAT(cluster.Members(false), Each(Not(AnyOfArray(leaving))));
+    }
+  }
 }
 
 TEST(ClusterPlanTest, ASilentVoterIsReplacedOnlyAfterAWhileAndOnlyIfThereIsASuccessor) {
