@@ -29,7 +29,7 @@ REQUESTS_PER_SECOND = 8  # of all clients, since the machines share a few cores
 SHARES_CORES = len(os.sched_getaffinity(0)) < MACHINES
 SHARED_CORES_ELECTION_TIMEOUT = "2s"
 # Otherwise all machines open their connections for a drain or a repair in the same second.
-SHARED_CORES_SETTINGS = ("--rebalance-mbps-total", "2", "--repair-mbps-total", "2")
+SHARED_CORES_MBPS = "2"
 DOWN_SECONDS_MAX = 20  # long enough for a machine to count as dead
 SHARDS_BEFORE_KILL = 4
 REMOVED = 2  # the exit status of ballastd
@@ -184,6 +184,9 @@ class ScaleTest(MachinesCase):
         self.features.check(self.members[0])
         self.features.write(self.members[-1])
 
+    def limit_copying(self, mbps):
+        self.members[-1].output("ballast", "settings", "--rebalance-mbps-total", mbps, "--repair-mbps-total", mbps)
+
     def set_groups(self, setting):
         """Returns the events from then on."""
         logs = Logs(self.machines)
@@ -196,7 +199,7 @@ class ScaleTest(MachinesCase):
         self.admit(founder)
         founder.output("ballast", "bucket", "undo", BUCKET, "10s")  # the disks are in memory
         if SHARES_CORES:
-            founder.output("ballast", "settings", *SHARED_CORES_SETTINGS)
+            self.limit_copying(SHARED_CORES_MBPS)
         self.grow_to(3)
         self.wait_for_voters(self.members)
         self.settle(1)
@@ -266,6 +269,7 @@ class ScaleTest(MachinesCase):
             self.settle_after_migration(groups - 1)
 
     def test_8_the_three_newest_machines_remain_and_nothing_was_lost(self):
+        self.limit_copying("0")
         self.shrink_to(3)
         self.wait_for_voters(self.members)
         self.features.resume_deliveries()

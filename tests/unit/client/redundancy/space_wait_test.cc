@@ -13,8 +13,8 @@ class SpaceWaitTest : public ClientTest, public MasterApi {
                    const MethodCall& call) override {
     auto* const response = dynamic_cast<v1::ReclaimSpaceResponse*>(call.response);
     if (response == nullptr) return master_.Run(address, context, call);
-    if (address != reclaiming_) return absl::UnimplementedError("");
     if (pacer_.Now() < silent_until_) return absl::DeadlineExceededError("");
+    if (address != reclaiming_) return absl::UnimplementedError("");
     response->set_in_progress(true);
     if (--calls_until_free_ == 0) SetFull(false);
     return absl::OkStatus();
