@@ -211,7 +211,7 @@ class IdentitiesTest(AdminCase):
         # They would give the cluster's own credentials or secrets.
         self.assertEqual(
             {name for name, action in actions.items() if not action},
-            {"AddDisk", "Backup", "ChangeMember", "Invite", "IssueCredentials", "JoinGroup", "Secure"},
+            {"AddDisk", "Backup", "ChangeMember", "Invite", "IssueCredentials", "JoinGroup", "RotateKeys", "Secure"},
         )
         for number, allowed in enumerate(("admin:*", "admin:ServerInfo", "admin:CreateUser", "admin:Unknown")):
             self.ok(self.root, "PutNamedPolicy", name=f"policy{number}", policy=admin_policy(allowed))
