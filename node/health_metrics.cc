@@ -24,10 +24,12 @@ void AddSamples(const client::Redundancy& redundancy, metrics::Samples& samples)
   std::map<int, int> counts;
   for (const v1::Finding& finding : redundancy.findings) ++counts[finding.code()];
   for (int code = 1; code <= v1::Finding::Code_MAX; ++code) {
-    // Replication is not assessed here, and has metrics of its own.
-    if (code == v1::Finding::CODE_REPLICATION_BEHIND ||
-        code == v1::Finding::CODE_REPLICATION_FAILING)
+    // A rotation is not assessed here, and neither is replication, which has metrics of its own.
+    if (!v1::Finding::Code_IsValid(code) || code == v1::Finding::CODE_KEY_ROTATION ||
+        code == v1::Finding::CODE_REPLICATION_BEHIND ||
+        code == v1::Finding::CODE_REPLICATION_FAILING) {
       continue;
+    }
     const std::string name = v1::Finding::Code_Name(static_cast<v1::Finding::Code>(code));
     samples.Gauge("ballast_health_findings", "Findings of 'ballast status', by code.", counts[code],
                   {{"code", absl::AsciiStrToLower(absl::StripPrefix(name, "CODE_"))}});
