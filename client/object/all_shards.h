@@ -45,7 +45,8 @@ bool CoverEachShardOnce(const std::vector<Response>& responses, uint32_t shard_c
   return std::all_of(times.begin(), times.end(), [](uint32_t count) { return count == 1; });
 }
 
-// Asks the groups again while a migration makes them miss or repeat a shard.
+// The responses of the groups that serve shards, with each shard in exactly one. Asks the groups again while a
+// migration makes them miss or repeat a shard.
 template <typename Response, typename Request>
 absl::StatusOr<std::vector<Response>> AskAllShards(MetadataClient& metadata, const Request& request,
                                                    const CallControl& control) {
@@ -53,18 +54,19 @@ absl::StatusOr<std::vector<Response>> AskAllShards(MetadataClient& metadata, con
                  control.cancel);
   while (true) {
     ASSIGN_OR_RETURN(const ShardConfig config, metadata.routing().Configuration());
+    const auto shard_count = static_cast<uint32_t>(config.owners.size());
     std::vector<Response> responses;
     for (const GroupMembers& group : config.groups) {
       absl::StatusOr<Response> response = metadata.Ask<Response>(group.group, request, control);
       if (ReasonOf(response.status()) == v1::REASON_UNKNOWN_GROUP) continue;
       RETURN_IF_ERROR(response.status());
+      // A group without shards knows no bucket's rules, and reports defaults instead.
+      if (response->shards() == ShardSet(shard_count).bytes()) continue;
       const bool has_all = response->shards().empty();
       if (has_all) responses.clear();
       responses.push_back(*std::move(response));
-      if (has_all) return responses;
+      if (has_all || CoverEachShardOnce(responses, shard_count)) return responses;
     }
-    if (CoverEachShardOnce(responses, static_cast<uint32_t>(config.owners.size())))
-      return responses;
     if (!loop.AgainUnsent(Migrating())) return loop.Explain(Migrating());
     metadata.routing().Refresh(config.version).IgnoreError();
   }
