@@ -101,10 +101,14 @@ grpc::ServerUnaryReactor* MasterService::AcknowledgePendingKeys(
     Context* context, const v1::AcknowledgePendingKeysRequest* request,
     v1::AcknowledgePendingKeysResponse* /*response*/) {
   return WithHistory(context, Check(*request), [this, request](UnaryAnswer answer) {
+    const absl::Status applicable = CheckApplicable(machine_, *request);
+    if (!applicable.ok()) return answer.Finish(applicable);
     ProposeAll(proposer_, PlanAcknowledgement(machine_, *request, ContextNow().wall_unix_ms),
-               [this, answer = std::move(answer)](const ProposedResults& results) mutable {
+               [this, must_apply = MustBeApplied(*request),
+                answer = std::move(answer)](const ProposedResults& results) mutable {
                  for (const absl::StatusOr<mlog::Result>& result : results) {
                    if (!result.ok()) return answer.Finish(rpcs_.WithHint(result.status()));
+                   if (must_apply && result->code() != 0) return answer.Finish(ToStatus(*result));
                  }
                  answer.Finish(absl::OkStatus());
                });

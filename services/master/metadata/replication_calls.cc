@@ -295,6 +295,21 @@ void ReadPendingKeys(const MasterMachine& machine, const v1::FetchPendingKeysReq
   fetch.Add(Queue::kFresh, kNever, limit);
 }
 
+bool MustBeApplied(const v1::AcknowledgePendingKeysRequest& request) {
+  return absl::c_any_of(request.keys(), [](const v1::AcknowledgePendingKeysRequest::Key& key) {
+    return !key.resend().empty() || !key.begun_upload().empty();
+  });
+}
+
+absl::Status CheckApplicable(const MasterMachine& machine,
+                             const v1::AcknowledgePendingKeysRequest& request) {
+  if (!MustBeApplied(request)) return absl::OkStatus();
+  for (const v1::AcknowledgePendingKeysRequest::Key& key : request.keys()) {
+    RETURN_IF_ERROR(machine.Serving(machine.ShardOf(key.key())).status());
+  }
+  return absl::OkStatus();
+}
+
 std::vector<mlog::Command> PlanAcknowledgement(const MasterMachine& machine,
                                                const v1::AcknowledgePendingKeysRequest& request,
                                                uint64_t unix_ms) {

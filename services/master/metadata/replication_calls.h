@@ -31,6 +31,11 @@ void ReadPendingKeys(const MasterMachine& machine, const v1::FetchPendingKeysReq
                      uint64_t unix_ms, v1::FetchPendingKeysResponse& response,
                      const std::set<ShardId>& withheld = {});
 
+// Whether the request has more than the results of deliveries. Those may be lost, because their keys stay pending.
+bool MustBeApplied(const v1::AcknowledgePendingKeysRequest& request);
+// MasterMachine::Serving's error if such a request names a shard that is not served.
+absl::Status CheckApplicable(const MasterMachine& machine,
+                             const v1::AcknowledgePendingKeysRequest& request);
 // One command for each served shard that is named.
 std::vector<mlog::Command> PlanAcknowledgement(const MasterMachine& machine,
                                                const v1::AcknowledgePendingKeysRequest& request,

@@ -87,6 +87,23 @@ TEST_F(PendingKeysTest, TheFirstCopyFindsEveryKeyInSeveralSteps) {
   EXPECT_EQ(shard().auxiliary().records().size(), 0u);
 }
 
+TEST_F(PendingKeysTest, AGroupWithoutTheShardIgnoresReceiptsButRefusesResendsAndUploads) {
+  const TestMachine other(1, /*owned=*/false, /*group=*/2);
+  v1::AcknowledgePendingKeysRequest receipt;
+  receipt.add_keys()->set_key("b/k");
+  v1::AcknowledgePendingKeysRequest resend = receipt;
+  v1::AcknowledgePendingKeysRequest upload = receipt;
+  receipt.mutable_keys(0)->add_deliveries()->set_generation(1);
+  resend.mutable_keys(0)->add_resend(1);
+  upload.mutable_keys(0)->set_begun_upload("u");
+  EXPECT_OK(CheckApplicable(other.machine, receipt));
+  for (const v1::AcknowledgePendingKeysRequest* request : {&resend, &upload}) {
+    EXPECT_THAT(CheckApplicable(other.machine, *request),
+                ::ballast::testing::HasReason(v1::REASON_WRONG_GROUP));
+    EXPECT_OK(CheckApplicable(machine, *request));
+  }
+}
+
 TEST_F(PendingKeysTest, AKeyWithManyVersionsIsSentInPartsAndStaysOldMeanwhile) {
   SetTarget(mlog::VERSIONING_ENABLED);
   const uint64_t first = Keep("b/k");
