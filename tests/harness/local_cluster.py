@@ -266,15 +266,16 @@ class Cluster:
         self._process(name)["arguments"] += [str(argument) for argument in arguments]
         self._save()
 
-    def start_process(self, name):
-        """Starts it with the arguments it was made with; it must not be running."""
+    def start_process(self, name, **environment):
+        """Starts it with the arguments it was made with, and these further variables; it must not be running."""
         if self.pid(name):
             raise ClusterError(f"{name} is running already, pid {self.pid(name)}")
         process = self._process(name)
         with open(self.folder / f"{name}.log", "ab") as log:
             child = subprocess.Popen(
                 [*(_DIE_WITH_PARENT if self._die_with_parent else []), *self._command(name)],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
+                env={**os.environ, **environment})
         process["pid"] = child.pid
         process["started"] = _start_time(child.pid)
         self._children[child.pid] = child
