@@ -780,7 +780,7 @@ export interface DemoteCopyResponse {
 export type DescribeRequest = Record<string, never>;
 
 export interface DescribeResponse {
-  /** "ballast 0.4.0" */
+  /** "ballast 1.0.0" */
   version: string;
   cluster_id: string;
 }

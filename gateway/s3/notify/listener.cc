@@ -62,7 +62,7 @@ class Watch {
         return MakeError(kServiceUnavailable,
                          positions_.contains(group)
                              ? "events were missed: the leader changed, or the client is too slow"
-                             : "watching needs masters of version 0.4");
+                             : "watching needs masters of version 1.0");
       }
       positions_[group] = response.watch_position();
       events.insert(events.end(), response.events().begin(), response.events().end());

@@ -116,7 +116,7 @@ class EndpointAdmin final : public AdminClient {
     absl::Status status = http_status >= 500 && http_status != 501
                               ? absl::UnavailableError(text + "; the store may be starting")
                               : absl::FailedPreconditionError(
-                                    text + ": it is not the S3 port of Ballast 0.4 or later");
+                                    text + ": it is not the S3 port of Ballast 1.0 or later");
     status.SetPayload(kForeignPayload, absl::Cord());
     return status;
   }
