@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Three identical nodes that form a secured cluster; any one of them may fail. Each serves S3, on ports 9000 to 9002
-# of this machine. See docs/operations/cluster.md.
+# of this machine (BALLAST_S3_PORT, BALLAST_S3_PORT_2 and BALLAST_S3_PORT_3 choose others).
+# See docs/operations/cluster.md.
 #
 #   printf 'BALLAST_CLUSTER_SECRET=%s\nBALLAST_S3_SECRET=%s\n' $(openssl rand -hex 20) $(openssl rand -hex 20) >>.env
 #   docker-compose -f docker-compose.cluster.yml up --detach
@@ -31,21 +32,21 @@ services:
     <<: *node
     build: .
     hostname: node1
-    ports: ["9000:9000", "127.0.0.1::9001"]  # the console gets a free port
+    ports: ["${BALLAST_S3_PORT:-9000}:9000", "127.0.0.1::9001"]  # the console gets a free port
     volumes: ["node1:/data", /var/tmp]
 
   node2:
     <<: *node
     depends_on: [node1]  # only for the image
     hostname: node2
-    ports: ["9001:9000"]
+    ports: ["${BALLAST_S3_PORT_2:-9001}:9000"]
     volumes: ["node2:/data", /var/tmp]
 
   node3:
     <<: *node
     depends_on: [node1]
     hostname: node3
-    ports: ["9002:9000"]
+    ports: ["${BALLAST_S3_PORT_3:-9002}:9000"]
     volumes: ["node3:/data", /var/tmp]
 
 volumes:

@@ -1,11 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 # Installs what only the tests need.
+. scripts/image.sh
+
+# Whether tests/e2e/compose_test.py will start a container engine of its own.
+needs_container_engine() {
+  [ -n "$BALLAST_FULL" ] && has_toolchain_of_image && [ "$(id -u)" = 0 ] && ! docker info >/dev/null 2>&1
+}
 
 # Before any build: installing a package invalidates the precompiled headers.
 install_test_packages() {
   local lists=(scripts/packages/{lint,test,browser,docs}.txt)
   [ -z "$BALLAST_FULL" ] || lists+=(scripts/packages/{full_test,release}.txt)
+  if needs_container_engine; then lists+=(scripts/packages/container_engine.txt); fi
   install_toolchain "${lists[@]}"
 }
 
@@ -31,6 +38,7 @@ download_test_tools() {
   if [ "$TOOLCHAIN" = debian ]; then # installed, these would start services
     unpack prometheus prometheus
     [ -z "$BALLAST_FULL" ] || unpack docker-registry docker-registry
+    if needs_container_engine && ! command -v dockerd >/dev/null; then unpack docker docker.io containerd runc tini; fi
   fi
   if [ -n "$BALLAST_FULL" ]; then
     install_from_conda minio minio minio-server minio-client

@@ -1,63 +1,66 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docker-compose.yml in a real engine. Not in ctest: ./dev test --full runs it; says so and skips where
+"""Both compose files in a real engine. Not in ctest: ./dev test --full runs it; says so and skips where
 no engine can be had."""
 
 import json
 import os
+import secrets
 import signal
 import subprocess
 import time
 import unittest
+from types import SimpleNamespace
 
-from cluster_case import BINARIES, TOP, poll_until
+from cluster_case import BINARIES, TOP, ClusterError, poll_until
 from container_engine import Engine, NoEngine
+from machines import has_designed_voters
+from s3_load import BUCKET, s3_client
 
 MIB = 1 << 20
-SERVICES = ["chunkserver1", "chunkserver2", "chunkserver3", "chunkserver4", "master1", "shardctl"]
+IMAGE = f"ballast-test:{os.getpid()}"
+FREE_PORT = "127.0.0.1:"
 HEALTHY_SECONDS = 120  # for a busy machine; the measured time is printed
 
 
-class ComposeTest(unittest.TestCase):
+def setUpModule():
+    """One engine and one image for all classes."""
+    if subprocess.run(["bash", "-euc", '. scripts/lib.sh; . scripts/image.sh; runs_in_image "$1"', "bash",
+                       BINARIES], cwd=TOP, check=False).returncode != 0:
+        raise unittest.SkipTest("the programs were not built with the libraries of Debian 12")
+    try:
+        engine = ComposeCase.engine = unittest.enterModuleContext(Engine())
+    except NoEngine as reason:
+        raise unittest.SkipTest(f"no container engine: {reason}")
+    engine.environment["BALLAST_IMAGE"] = IMAGE
+    build = subprocess.run(
+        ["bash", "-euc", '. scripts/lib.sh; . scripts/image.sh; prebuilt_image "$@"', "bash",
+         BINARIES, "--network", "host", "--build-arg", f"BASE={engine.base}"],
+        cwd=TOP, env=engine.environment, capture_output=True, text=True, check=False)
+    if build.returncode != 0:
+        raise AssertionError(build.stdout[-3000:] + build.stderr[-3000:])
+    unittest.addModuleCleanup(engine.docker, "rmi", "--force", IMAGE, check=False)
+
+
+class ComposeCase(unittest.TestCase):
+    """A project of FILE, with the variables of ENVIRONMENT. SERVICES are those that have a health check."""
 
     @classmethod
     def setUpClass(cls):
-        if subprocess.run(["bash", "-euc", '. scripts/lib.sh; . scripts/image.sh; runs_in_image "$1"', "bash",
-                           BINARIES], cwd=TOP, check=False).returncode != 0:
-            raise unittest.SkipTest("the programs were not built with the libraries of Debian 12")
-        try:
-            cls.engine = Engine()
-            cls.enterClassContext(cls.engine)
-        except NoEngine as reason:
-            raise unittest.SkipTest(f"no container engine: {reason}")
-        cls.image = f"ballast-test:{os.getpid()}"
-        cls.project = f"ballasttest{os.getpid()}"
-        cls.engine.environment.update(BALLAST_IMAGE=cls.image, COMPOSE_PROJECT_NAME=cls.project,
-                                      BALLAST_S3_PORT="0")
-        build = subprocess.run(
-            ["bash", "-euc", '. scripts/lib.sh; . scripts/image.sh; prebuilt_image "$@"', "bash",
-             BINARIES, "--network", "host", "--build-arg", f"BASE={cls.engine.base}"],
-            cwd=TOP, env=cls.engine.environment, capture_output=True, text=True, check=False)
-        if build.returncode != 0:
-            raise AssertionError(build.stdout[-3000:] + build.stderr[-3000:])
-        cls.addClassCleanup(cls.engine.docker, "rmi", "--force", cls.image, check=False)
+        cls.project = f"ballast{cls.__name__.lower()}{os.getpid()}"
         cls.addClassCleanup(cls.compose, "down", "--volumes", "--remove-orphans", check=False)
         begin = time.monotonic()
         cls.compose("up", "--detach", "--no-build")
         cls.wait_healthy()
-        print(f"six containers healthy after {time.monotonic() - begin:.1f} s", flush=True)
+        print(f"{len(cls.SERVICES)} containers healthy after {time.monotonic() - begin:.1f} s", flush=True)
 
     @classmethod
     def compose(cls, *arguments, check=True, **options):
-        done = subprocess.run([*cls.engine.compose, *map(str, arguments)], cwd=TOP,
-                              env=cls.engine.environment, capture_output=True, check=False,
-                              timeout=300, **options)
+        done = subprocess.run([*cls.engine.compose, "--file", cls.FILE, "--project-name", cls.project,
+                               *map(str, arguments)], cwd=TOP, env={**cls.engine.environment, **cls.ENVIRONMENT},
+                              capture_output=True, check=False, timeout=300, **options)
         if check and done.returncode != 0:
             raise AssertionError(f"compose {arguments}: {done.stderr.decode()[-3000:]}")
         return done
-
-    @classmethod
-    def client(cls, *arguments, **options):
-        return cls.compose("run", "--rm", "-T", "client", *arguments, **options)
 
     @classmethod
     def containers(cls, *filters):
@@ -77,8 +80,24 @@ class ComposeTest(unittest.TestCase):
 
     @classmethod
     def wait_healthy(cls):
-        poll_until(lambda: len(cls.containers("health=healthy")) == len(SERVICES), HEALTHY_SECONDS,
-                   "containers are not healthy")
+        cls.wait_for(lambda: len(cls.containers("health=healthy")) == len(cls.SERVICES), "containers are not healthy")
+
+    @classmethod
+    def wait_for(cls, condition, what):
+        try:
+            poll_until(condition, HEALTHY_SECONDS, what)
+        except ClusterError:
+            print(cls.compose("logs", "--no-color", "--tail", 40, check=False).stdout.decode(errors="replace"))
+            raise
+
+
+class SeparateProgramsTest(ComposeCase):
+    FILE = "docker-compose.yml"
+    SERVICES = ["chunkserver1", "chunkserver2", "chunkserver3", "chunkserver4", "master1", "shardctl"]
+    ENVIRONMENT = {"BALLAST_S3_PORT": FREE_PORT}
+
+    def client(self, *arguments, **options):
+        return self.compose("run", "--rm", "-T", "client", *arguments, **options)
 
     def setUp(self):
         self.compose("up", "--detach", "--no-build")
@@ -123,7 +142,7 @@ class ComposeTest(unittest.TestCase):
 
     def test_a_container_outside_joins_the_network(self):
         self.put("shared", b"with others")
-        done = self.engine.docker("run", "--rm", "--network", f"{self.project}_default", self.image,
+        done = self.engine.docker("run", "--rm", "--network", f"{self.project}_default", IMAGE,
                                   "ballast", "--cluster", "shardctl:7400", "get", "shared", "-")
         self.assertEqual(done.stdout, "with others")
 
@@ -147,7 +166,7 @@ class ComposeTest(unittest.TestCase):
 
     def test_servers_stop_in_order_when_asked(self):
         self.compose("stop")
-        for service in SERVICES:
+        for service in self.SERVICES:
             self.assertEqual(self.inspect(service, "{{.State.ExitCode}}"), "0",
                              f"{service} had to be killed")
 
@@ -188,7 +207,7 @@ class ComposeTest(unittest.TestCase):
     # --- the image -----------------------------------------------------------------------------
 
     def test_nothing_runs_as_root(self):
-        for service in SERVICES:
+        for service in self.SERVICES:
             process = self.engine.docker("top", self.container(service), "-o", "uid,pid")
             uids = {line.split()[0] for line in process.stdout.splitlines()[1:]}
             self.assertEqual(uids, {"10001"}, service)
@@ -201,6 +220,89 @@ class ComposeTest(unittest.TestCase):
         for program in self.programs():
             done = self.client(program, "--help")
             self.assertIn(f"Usage: {program}".encode(), done.stdout)
+
+
+class IdenticalNodesTest(ComposeCase):
+    """As in docs/operations/cluster.md, but the secrets are in the environment instead of .env."""
+
+    FILE = "docker-compose.cluster.yml"
+    SERVICES = ["node1", "node2", "node3"]
+    ENVIRONMENT = {"BALLAST_CLUSTER_SECRET": secrets.token_hex(20), "BALLAST_S3_SECRET": secrets.token_hex(20),
+                   "BALLAST_S3_KEY": "",  # the default, whatever .env says
+                   "BALLAST_S3_PORT": FREE_PORT, "BALLAST_S3_PORT_2": FREE_PORT, "BALLAST_S3_PORT_3": FREE_PORT}
+    stored = {}
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.wait_whole()
+        cls.s3("node1").create_bucket(Bucket=BUCKET)
+
+    @classmethod
+    def ballast(cls, node, *arguments):
+        return cls.compose("exec", "-T", node, "ballast", *arguments, check=False, stdin=subprocess.DEVNULL)
+
+    @classmethod
+    def s3(cls, node):
+        """A client without retries. The published port changes with each start."""
+        address = cls.engine.docker("port", cls.container(node), "9000/tcp").stdout.split()[0]
+        return s3_client(SimpleNamespace(url=f"http://{address}"), "admin", cls.ENVIRONMENT["BALLAST_S3_SECRET"])
+
+    @classmethod
+    def wait_whole(cls):
+        def all_vote():
+            done = cls.ballast("node1", "--json", "node", "list")
+            nodes = {node["name"]: node for node in json.loads(done.stdout)["nodes"]} if done.returncode == 0 else {}
+            return sorted(nodes) == cls.SERVICES and has_designed_voters(nodes)
+        cls.wait_for(all_vote, "not all nodes are voters")
+        cls.wait_for(lambda: cls.ballast("node1", "status", "--check").returncode == 0, "status --check fails")
+
+    def setUp(self):
+        self.bring_up()
+
+    def bring_up(self):
+        self.compose("up", "--detach", "--no-build")
+        self.wait_healthy()
+        self.wait_whole()
+
+    def write(self, node, prefix):
+        """An inline object, a replicated one and an erasure-coded one."""
+        s3 = self.s3(node)
+        for size in (100, 200_000, 3 * MIB):
+            key, data = f"{prefix}/{node}/{size}", os.urandom(size)
+            s3.put_object(Bucket=BUCKET, Key=key, Body=data)
+            self.stored[key] = data
+
+    def assert_all_stored(self, node):
+        s3 = self.s3(node)
+        for key, data in self.stored.items():
+            self.assertTrue(s3.get_object(Bucket=BUCKET, Key=key)["Body"].read() == data, f"{key} differs at {node}")
+
+    def test_every_node_serves_what_any_node_stored(self):
+        for node in self.SERVICES:
+            self.write(node, "shared")
+        for node in self.SERVICES:
+            self.assert_all_stored(node)
+            done = self.ballast(node, "status")
+            self.assertEqual(done.returncode, 0, done)
+
+    def test_any_node_may_be_killed_and_returns(self):
+        for victim in self.SERVICES:
+            writer, reader = (node for node in self.SERVICES if node != victim)
+            self.write(victim, "before")
+            self.compose("kill", victim)
+            self.write(writer, f"without-{victim}")
+            self.assert_all_stored(reader)
+            self.wait_for(lambda: self.ballast(reader, "status", "--check").returncode == 1,
+                          f"status --check does not miss {victim}")
+            self.bring_up()
+            self.assert_all_stored(victim)
+
+    def test_the_data_survive_the_containers(self):
+        self.write("node2", "kept")
+        self.compose("down")
+        self.bring_up()
+        self.assert_all_stored("node3")
 
 
 if __name__ == "__main__":

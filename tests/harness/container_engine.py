@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A container engine for a test: the one that runs, or one of the test's own, ended with it.
 
-An engine of our own needs root and Debian's docker.io. It keeps everything below a scratch folder,
-changes no firewall and no default bridge, and is reached by a socket in that folder. Where its base
-image cannot be pulled, one is made by debootstrap from this machine's own package source.
+An engine of our own needs root and Debian's docker.io, installed or as ./dev test --full unpacks it. It
+keeps everything below a scratch folder, changes no firewall and no default bridge, and is reached by a
+socket in that folder. It never pulls: its base image is made by debootstrap from this machine's own
+package source. An engine that was running pulls the base only if it lacks it and none has been made.
 """
 
 import os
@@ -17,6 +18,7 @@ from cluster_case import TOP, poll_until
 BASE_IMAGE = "debian:bookworm-slim"
 LOCAL_BASE_IMAGE = "ballast-test-base"
 LOCAL_BASE_TAR = TOP / "build/deps/bookworm-base.tar"  # made once, it takes a minute
+UNPACKED = TOP / "build/deps/docker/usr"
 PULL_SECONDS = 60
 # What apt needs to reach its source the way this machine does.
 APT_SETTINGS = ("/etc/apt/sources.list", "/etc/apt/sources.list.d", "/etc/apt/apt.conf.d",
@@ -42,7 +44,7 @@ class Engine:
     def __init__(self):
         if shutil.which("docker-compose"):
             self.compose = ["docker-compose"]
-        elif run("docker", "compose", "version", check=False).returncode == 0:
+        elif shutil.which("docker") and run("docker", "compose", "version", check=False).returncode == 0:
             self.compose = ["docker", "compose"]
         else:
             raise NoEngine("docker-compose is not installed: apt-get install docker-compose")
@@ -53,7 +55,7 @@ class Engine:
 
     def __enter__(self):
         try:
-            if self.docker("info", check=False).returncode != 0:
+            if not shutil.which("docker") or self.docker("info", check=False).returncode != 0:
                 self._start_own()
             self._find_base()
         except BaseException:
@@ -81,12 +83,16 @@ class Engine:
     # --- an engine of our own ------------------------------------------------------------------
 
     def _start_own(self):
-        if not shutil.which("dockerd"):
+        path = f"{UNPACKED}/sbin:{UNPACKED}/bin:{self.environment['PATH']}"
+        if not shutil.which("dockerd", path=path):
             raise NoEngine("no engine runs and dockerd is not installed: apt-get install docker.io")
         if os.geteuid() != 0:
             raise NoEngine("no engine runs, and starting one needs root")
         self._scratch = Path(tempfile.mkdtemp(prefix="ballast-engine-"))
         socket = f"unix://{self._scratch}/docker.sock"
+        # A newer client would choose BuildKit, which may ask a registry about a local image.
+        self.environment.update(PATH=path, DOCKER_HOST=socket, DOCKER_BUILDKIT="0")
+        self.environment.pop("DOCKER_CONTEXT", None)
         log = self._scratch / "log"
         with open(log, "wb") as output:
             self._daemon = subprocess.Popen(
@@ -94,8 +100,7 @@ class Engine:
                  "--exec-root", self._scratch / "run", "--pidfile", self._scratch / "pid",
                  "--bridge=none", "--iptables=false", "--ip6tables=false", "--ip-forward=false",
                  "--ip-masq=false"], stdin=subprocess.DEVNULL, stdout=output, stderr=output,
-                start_new_session=True)
-        self.environment["DOCKER_HOST"] = socket
+                env=self.environment, start_new_session=True)
 
         def ready():
             if self._daemon.poll() is not None:
@@ -107,23 +112,24 @@ class Engine:
     def _find_base(self):
         if self.docker("image", "inspect", BASE_IMAGE, check=False).returncode == 0:
             return
-        try:
-            pulled = self.docker("pull", "--quiet", BASE_IMAGE, check=False, timeout=PULL_SECONDS)
-            if pulled.returncode == 0:
-                return
-        except subprocess.TimeoutExpired:
-            pass
         if not LOCAL_BASE_TAR.exists():
+            if self._daemon is None and self._pull_base():
+                return
             self._make_base()
         self.base = LOCAL_BASE_IMAGE
         self.docker("import", LOCAL_BASE_TAR, LOCAL_BASE_IMAGE)
+
+    def _pull_base(self):
+        try:
+            return self.docker("pull", "--quiet", BASE_IMAGE, check=False, timeout=PULL_SECONDS).returncode == 0
+        except subprocess.TimeoutExpired:
+            return False
 
     @staticmethod
     def _make_base():
         """A minimal Debian 12 with this machine's package sources. It stays on this machine."""
         if not shutil.which("debootstrap") or os.geteuid() != 0:
-            raise NoEngine(f"{BASE_IMAGE} cannot be pulled; with root and debootstrap one could be "
-                           "made: apt-get install debootstrap")
+            raise NoEngine("making a base image needs root and debootstrap: apt-get install debootstrap")
         sources = run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages",
                       "Codename: bookworm", "Component: main").stdout.split()
         if not sources:
