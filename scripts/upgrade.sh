@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# The rolling upgrade tests, and the programs of the releases that they start from.
+# The tests of rolling upgrades and of released clients, and the programs of the releases that they need.
 
 # build_release COMMIT PROGRAM...: builds them from the git history into build/releases/COMMIT/build/release/bin.
 build_release() {
@@ -18,18 +18,23 @@ build_release() {
   "$tree/dev" build release "$@"
 }
 
-# upgrade_from COMMIT DIRECTORY CLASS...: DIRECTORY has the programs of that release; if it is empty, they are built.
+released_clients() { watched released_clients 300 "$PYTHON" -B tests/e2e/upgrade/released_clients.py "$@"; }
+
+# upgrade_from COMMIT DIRECTORY CLIENTS_CLASS UPGRADE_CLASS...: DIRECTORY has the programs of that release; if it is
+# empty, they are built.
 upgrade_from() {
-  local commit="$1" previous="$2"
-  shift 2
+  local commit="$1" previous="$2" clients="$3"
+  shift 3
   if [ -z "$previous" ]; then
-    build_release "$commit" ballast ballastd chunkserver master s3gateway shardctl
+    build_release "$commit" ballast ballastd chunkserver gateway master s3gateway shardctl
     previous="build/releases/$commit/build/release/bin"
   fi
+  BALLAST_PREVIOUS_BIN="$previous" released_clients "$clients"
   BALLAST_PREVIOUS_BIN="$previous" watched rolling_upgrade 300 "$PYTHON" -B tests/e2e/upgrade/rolling_upgrade.py "$@"
 }
 
 run_rolling_upgrade() {
-  upgrade_from a0fa220 "${BALLAST_PREVIOUS_BIN:-}" From02Test BallastdBackTo02Test
-  upgrade_from bc812f6 "${BALLAST_RELEASE_03_BIN:-}" From03Test
+  upgrade_from a0fa220 "${BALLAST_PREVIOUS_BIN:-}" ClientsOf02Test From02Test BallastdBackTo02Test
+  upgrade_from bc812f6 "${BALLAST_RELEASE_03_BIN:-}" ClientsOf03Test From03Test
+  released_clients ClientsOf01Test CppExamplesTest
 }
