@@ -3,6 +3,7 @@
 # The stages of ./dev test and ./dev check, each timed. A failed build ends the run, and failed tests let the rest run.
 REPORTS="$BALLAST_TOP/build/reports"
 BLOCKED_BY="" # the required stage that failed
+SELECTED_STAGES="" # those that --stage names, one on each line; none means all
 
 begin_stages() {
   rm -rf "$REPORTS" && mkdir -p "$REPORTS"
@@ -41,14 +42,34 @@ required_stage() {
   [ "$STAGE_STATUS" = 0 ] || BLOCKED_BY="$1"
 }
 
-# A stage that runs only with --full.
+# A stage that --stage can name. If it names only others, this one is left out.
+optional_stage() {
+  if [ -z "$SELECTED_STAGES" ] || grep -qxF -e "$1" <<<"$SELECTED_STAGES"; then
+    stage "$@"
+  else
+    skipped "stage '$1': not named by --stage"
+  fi
+}
+
+# An optional stage that runs only with --full.
 full_stage() {
   if [ -n "$BALLAST_FULL" ]; then
-    stage "$@"
+    optional_stage "$@"
   else
     skipped "stage '$1': needs ./dev test --full"
   fi
 }
+
+# optional_stages_of FUNCTION: prints their names, and runs no stage.
+# shellcheck disable=SC2317,SC2329 # FUNCTION calls these
+optional_stages_of() (
+  optional_stage() { printf '%s\n' "$1"; }
+  full_stage() { optional_stage "$@"; }
+  stage() { STAGE_STATUS=0; }
+  in_background() { ("$@"); }
+  finish_background() { :; }
+  "$1"
+)
 
 # in_background COMMAND...: starts its stages beside those that follow. finish_background prints their output.
 in_background() {

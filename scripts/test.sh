@@ -61,11 +61,11 @@ run_sanitized_programs() {
 # Runs on the processor time that the tests leave.
 static_checks() {
   renice -n 19 -p "$BASHPID" >/dev/null
-  stage "lint" lint_files
-  stage "lint, console" lint_console
-  stage "lint, Node package" lint_node_package
-  stage "tests, lint" watched lint_test 1800 "$PYTHON" tests/lint/lint_test.py
-  stage "site" build_site
+  optional_stage "lint" lint_files
+  optional_stage "lint, console" lint_console
+  optional_stage "lint, Node package" lint_node_package
+  optional_stage "tests, lint" watched lint_test 1800 "$PYTHON" tests/lint/lint_test.py
+  optional_stage "site" build_site
 }
 
 run_all_tests() {
@@ -75,8 +75,8 @@ run_all_tests() {
   finish_background # the programs embed the console, which needs its npm packages
   required_stage "build" build release
   in_background static_checks
-  stage "unit tests" run_unit_tests
-  stage "other tests" tests release --label-exclude unit
+  optional_stage "unit tests" run_unit_tests
+  optional_stage "other tests" tests release --label-exclude unit
   finish_background
   full_stage "fuzz" run_fuzz 15
   full_stage "tests, asan-ubsan" run_sanitized_unit_tests
@@ -112,18 +112,30 @@ run_matching_tests() {
   done
 }
 
+select_stage() {
+  local known
+  known=$(optional_stages_of run_all_tests)
+  grep -qxF -e "$1" <<<"$known" || die "no stage '$1'; there are:"$'\n'"$known"
+  SELECTED_STAGES+="$1"$'\n'
+  BALLAST_FULL=1
+}
+
 run_tests() {
-  local argument names=()
+  local names=()
   export BALLAST_FULL=""
   for_developers
-  for argument in "$@"; do
-    case "$argument" in
+  while [ $# -gt 0 ]; do
+    case "$1" in
       --full) BALLAST_FULL=1 ;;
+      --stage) select_stage "${2:-}"; shift ;;
+      --stage=*) select_stage "${1#*=}" ;;
       --list) install_test_packages >&2; select_tests "" | cut -d ' ' -f 1 | sort; return ;;
-      -* | "") die "test takes names of tests, --full or --list, not '$argument'" ;;
-      *) names+=("$argument") ;;
+      -* | "") die "test takes names of tests, --full, --stage NAME or --list, not '$1'" ;;
+      *) names+=("$1") ;;
     esac
+    shift
   done
+  [ -z "$SELECTED_STAGES" ] || [ "${#names[@]}" = 0 ] || die "test takes names of tests or --stage, not both"
   begin_stages
   if [ "${#names[@]}" = 0 ]; then run_all_tests; else run_matching_tests "${names[@]}"; fi
   summary

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The summary and exit status of ./dev test, with its builds and tests replaced by shell functions."""
 
+import re
 import shutil
 import subprocess
 import tempfile
@@ -9,19 +10,19 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[3]
 REPLACED = ("install_test_packages", "download_test_tools", "build", "lint_files", "lint_console", "watched", "tests",
-            "build_site", "lint_node_package")
+            "build_site", "lint_node_package", "run_fuzz", "run_rolling_upgrade")
 
 
 class StagesTest(unittest.TestCase):
 
-    def summary(self, status, **functions):
+    def summary(self, status, *arguments, **functions):
         with tempfile.TemporaryDirectory() as directory:
             shutil.copy(TOP / "dev", directory)
             shutil.copytree(TOP / "scripts", Path(directory, "scripts"))
             Path(directory, "build/release").mkdir(parents=True)
             with Path(directory, "scripts/test.sh").open("a") as sourced_last:
                 sourced_last.writelines(f"{name}() {{ {functions.get(name, 'true')}; }}\n" for name in REPLACED)
-            done = subprocess.run([Path(directory, "dev"), "test"], capture_output=True, text=True)
+            done = subprocess.run([Path(directory, "dev"), "test", *arguments], capture_output=True, text=True)
         self.assertEqual(done.returncode, status, done.stderr)
         return done.stderr
 
@@ -45,6 +46,24 @@ class StagesTest(unittest.TestCase):
         summary = self.summary(1, build='[ "$1" != release ]')
         self.assertIn("skipped  stage 'unit tests': 'build unit tests' failed", summary)
         self.assertNotIn(" s  site", summary)
+
+    def test_named_stages_run_as_with_full_after_the_set_up_and_the_build(self):
+        summary = self.summary(0, "--stage", "rolling upgrade", "--stage=fuzz", "--stage", "lint",
+                               run_fuzz='[ "$BALLAST_FULL" = 1 ]')
+        self.assertCountEqual(re.findall(r"(?m)^ +\d+ s  (.*)", summary), [
+            "packages", "test tools", "build unit tests", "build", "lint", "fuzz", "rolling upgrade"])
+        for name in ("lint, console", "unit tests", "containers"):
+            self.assertIn(f"skipped  stage '{name}': not named by --stage", summary)
+
+    def test_a_named_stage_needs_the_build(self):
+        summary = self.summary(1, "--stage", "fuzz", build="false")
+        self.assertIn("skipped  stage 'fuzz': 'build unit tests' failed", summary)
+
+    def test_a_wrong_stage_is_refused_before_anything_runs(self):
+        for arguments in (["--stage"], ["--stage="], ["--stage", "fuz"], ["--stage", "fuzz", "--stage", "build"]):
+            message = self.summary(1, *arguments, install_test_packages="echo installed >&2")
+            self.assertRegex(message, r"^dev: no stage '\w*'; there are:\nlint\n(.*\n)*rolling upgrade\n")
+        self.assertIn("not both", self.summary(1, "--stage", "fuzz", "erasure"))
 
 
 if __name__ == "__main__":
