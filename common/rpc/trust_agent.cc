@@ -233,6 +233,11 @@ absl::Status TrustAgent::FollowRotation(const v1::GetTrustResponse& trust) {
   if (order.rotation_id() == rotation_.rotation_id() && order.phase() == rotation_.phase()) {
     return absl::OkStatus();
   }
+  // If PREPARING ended with someone else's key for this server, the steps below may never succeed.
+  if (order.rotation_id() != rotation_.rotation_id() &&
+      order.phase() > v1::ROTATION_PHASE_PREPARING) {
+    RETURN_IF_ERROR(SetReport(order.rotation_id(), v1::ROTATION_PHASE_UNSPECIFIED));
+  }
   if (cluster_.log_is_behind && cluster_.log_is_behind(trust)) {
     return absl::FailedPreconditionError(
         "the rotation waits until the log of this controller has the new keys");
@@ -249,16 +254,19 @@ absl::Status TrustAgent::FollowRotation(const v1::GetTrustResponse& trust) {
   RETURN_IF_ERROR(
       Adopt([&](StoredSecurity& stored) { return security::AdoptSealingKey(order, stored); }));
 
-  v1::RotationReport report;
-  report.set_rotation_id(order.rotation_id());
-  report.set_phase(order.phase());
-  report.set_keeps_sealing_key(cluster_.hosts_controller);
-  if (order.phase() == v1::ROTATION_PHASE_PREPARING) {
-    ASSIGN_OR_RETURN(*report.mutable_next_public_key(),
-                     security::PublicKeyOf(store_->Get().next_key));
-  }
-  rotation_ = std::move(report);
   LogInfo("trust.rotation", {{"phase", v1::RotationPhase_Name(order.phase())}});
+  return SetReport(order.rotation_id(), order.phase());
+}
+
+absl::Status TrustAgent::SetReport(const std::string& rotation_id, v1::RotationPhase phase) {
+  const StoredSecurity stored = store_->Get();
+  v1::RotationReport report;
+  report.set_rotation_id(rotation_id);
+  report.set_phase(phase);
+  report.set_keeps_sealing_key(cluster_.hosts_controller);
+  ASSIGN_OR_RETURN(*report.mutable_next_public_key(),
+                   security::PublicKeyOf(security::NewestKey(stored)));
+  rotation_ = std::move(report);
   Wake();  // the next poll reports it
   return absl::OkStatus();
 }

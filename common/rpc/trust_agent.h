@@ -80,6 +80,7 @@ class TrustAgent {
   absl::Status Enroll();
   absl::Status RenewIfDue();
   absl::Status FollowRotation(const v1::GetTrustResponse& trust);
+  absl::Status SetReport(const std::string& rotation_id, v1::RotationPhase phase);
   // Stores what `step` changes, and enforces it.
   absl::Status Adopt(absl::FunctionRef<absl::Status(security::StoredSecurity&)> step);
   absl::Status FetchSealingKey(const std::vector<std::string>& controllers);

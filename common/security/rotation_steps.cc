@@ -14,6 +14,10 @@ constexpr char kWrappedKeyContext[] = "next sealing key";
 
 }  // namespace
 
+const std::string& NewestKey(const StoredSecurity& stored) {
+  return stored.next_key.empty() ? stored.credentials.key : stored.next_key;
+}
+
 absl::StatusOr<std::string> WrapSealingKey(const std::string& sealing_key,
                                            const std::string& wrapping_key,
                                            const std::string& public_key) {
@@ -24,8 +28,7 @@ absl::StatusOr<std::string> WrapSealingKey(const std::string& sealing_key,
 absl::StatusOr<std::string> UnwrapSealingKey(const std::string& wrapped,
                                              const std::string& wrapping_public_key,
                                              const StoredSecurity& stored) {
-  const std::string& own = stored.next_key.empty() ? stored.credentials.key : stored.next_key;
-  ASSIGN_OR_RETURN(const std::string shared, AgreeOnKey(own, wrapping_public_key));
+  ASSIGN_OR_RETURN(const std::string shared, AgreeOnKey(NewestKey(stored), wrapping_public_key));
   absl::StatusOr<std::string> key = Unseal(shared, kWrappedKeyContext, wrapped);
   if (key.ok() && key->size() == kSealingKeyBytes) return key;
   return absl::DataLossError("the new sealing key was not encrypted for this server's key");

@@ -13,6 +13,9 @@
 
 namespace ballast::security {
 
+// The key of the rotation in progress if the server has made one, and otherwise its present one.
+const std::string& NewestKey(const StoredSecurity& stored);
+
 // Only the holder of the private key of `public_key` can unwrap the result.
 absl::StatusOr<std::string> WrapSealingKey(const std::string& sealing_key,
                                            const std::string& wrapping_key,

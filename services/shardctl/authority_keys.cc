@@ -37,7 +37,8 @@ absl::StatusOr<std::string> OpenAuthorityKey(const ClusterRecord& record, const 
   std::vector<std::string> keys = stored.OtherSealingKeys();
   keys.push_back(stored.sealing_key);
   const auto own = security::ReadCertificate(stored.credentials.certificate);
-  if (const auto* const server = own.ok() ? FindRotatingServer(record, own->holder.id) : nullptr) {
+  const auto* const server = own.ok() ? FindRotatingServer(record, own->holder.id) : nullptr;
+  if (server != nullptr && !server->wrapped_sealing_key().empty()) {
     keys.push_back(security::UnwrapSealingKey(server->wrapped_sealing_key(),
                                               record.rotation().wrapping_public_key(), stored)
                        .value_or(""));
@@ -59,9 +60,8 @@ absl::Status AddFirstAuthority(ClusterRecord& record, const security::StoredSecu
                            *record.mutable_sealed_authority_key());
 }
 
-absl::Status AddNextKeys(ClusterRecord& record, const RotationReports& reports,
-                         const security::StoredSecurity& stored, const std::string& cluster_id,
-                         uint64_t now_ms) {
+absl::Status AddNextKeys(ClusterRecord& record, const security::StoredSecurity& stored,
+                         const std::string& cluster_id, uint64_t now_ms) {
   if (stored.sealing_key.empty()) return NoSealingKey();
   const std::string sealing_key = security::RandomBytes(security::kSealingKeyBytes);
   const std::string wrapping_key = security::GenerateKey();
@@ -69,13 +69,8 @@ absl::Status AddNextKeys(ClusterRecord& record, const RotationReports& reports,
   rotation.set_previous_sealing_key_id(security::SealingKeyId(stored.sealing_key));
   rotation.set_next_sealing_key_id(security::SealingKeyId(sealing_key));
   ASSIGN_OR_RETURN(*rotation.mutable_wrapping_public_key(), security::PublicKeyOf(wrapping_key));
-  for (const ClusterRecord::Principal& principal : record.principals()) {
-    const auto report = reports.find(principal.id());
-    if (principal.revoked() || report == reports.end()) continue;
-    ClusterRecord::Rotation::Server& server = *rotation.add_servers();
-    server.set_principal_id(principal.id());
-    server.set_next_public_key(report->second.first.next_public_key());
-    if (!report->second.first.keeps_sealing_key()) continue;
+  for (ClusterRecord::Rotation::Server& server : *rotation.mutable_servers()) {
+    if (!server.keeps_sealing_key()) continue;
     ASSIGN_OR_RETURN(*server.mutable_wrapped_sealing_key(),
                      security::WrapSealingKey(sealing_key, wrapping_key, server.next_public_key()));
   }

@@ -20,10 +20,10 @@ absl::Status AddFirstAuthority(ClusterRecord& record, const security::StoredSecu
                                const std::string& cluster_id, uint64_t now_ms);
 
 // Generates the authority and the sealing key of a rotation. The authority's key is encrypted with the new
-// sealing key, and that with the new public key of each controller. Requires: all servers have reported PREPARING.
-absl::Status AddNextKeys(ClusterRecord& record, const RotationReports& reports,
-                         const security::StoredSecurity& stored, const std::string& cluster_id,
-                         uint64_t now_ms);
+// sealing key, and that with the new public key of each controller. Requires: all servers have reported PREPARING,
+// and EndPhase, which drops the revoked ones, follows before the record is logged.
+absl::Status AddNextKeys(ClusterRecord& record, const security::StoredSecurity& stored,
+                         const std::string& cluster_id, uint64_t now_ms);
 
 // Extends the principal's expiry. `valid_ms` 0: the cluster's certificate lifetime.
 //   NOT_READY; FAILED_PRECONDITION   this controller has no sealing key, or not the right one

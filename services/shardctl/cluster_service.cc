@@ -65,24 +65,24 @@ absl::Status ClusterService::CreateAuthority(ClusterRecord& record, uint64_t now
   return AddFirstAuthority(record, Stored(), calls_.cluster_id(), now_ms);
 }
 
-void ClusterService::NoteReport(const std::string& principal_id, const std::string& certificate,
-                                v1::RotationReport report) {
+std::optional<KeyClaim> ClusterService::NoteReport(const std::string& principal_id,
+                                                   const std::string& certificate,
+                                                   v1::RotationReport report) {
   const ClusterRecord& record = machine_.cluster();
-  if (report.rotation_id() != record.rotation().id() || report.phase() != PhaseOf(record)) return;
+  if (report.rotation_id() != record.rotation().id()) return std::nullopt;
   // Spares the work below for a report that is repeated with every poll.
   const auto known = reports_.find(principal_id);
-  if (known != reports_.end() &&
-      known->second.first.SerializeAsString() == report.SerializeAsString()) {
-    return;
+  if (known != reports_.end() && known->second.SerializeAsString() == report.SerializeAsString()) {
+    return std::nullopt;
   }
   const auto public_key = security::PublicKeyOfCertificate(certificate);
-  if (!public_key.ok() || !IsRegisteredServer(record, principal_id, *public_key)) return;
-  if (report.phase() == v1::ROTATION_PHASE_PREPARING) {
-    const auto next = security::NormalizePublicKey(report.next_public_key());
-    if (!next.ok()) return;
-    report.set_next_public_key(*next);
+  if (!public_key.ok() || !IsRegisteredServer(record, principal_id, *public_key)) {
+    return std::nullopt;
   }
-  AddReport(reports_[principal_id], report);
+  const auto next = security::NormalizePublicKey(report.next_public_key());
+  if (!next.ok()) return std::nullopt;
+  report.set_next_public_key(*next);
+  return AddReport(record, reports_, principal_id, report);
 }
 
 v1::GetTrustResponse ClusterService::Trust(const ClusterRecord& record) const {
@@ -217,16 +217,22 @@ grpc::ServerUnaryReactor* ClusterService::RevokePrincipal(
 grpc::ServerUnaryReactor* ClusterService::GetTrust(grpc::CallbackServerContext* context,
                                                    const v1::GetTrustRequest* request,
                                                    v1::GetTrustResponse* response) {
-  return calls_.Read(context, [this, context, request, response] {
+  const auto decide = [this, context, request,
+                       response]() -> absl::StatusOr<std::optional<log::Command>> {
     const ClusterRecord& record = machine_.cluster();
     *response = Trust(record);
-    if (!IsRotating(record)) return absl::OkStatus();
+    if (!IsRotating(record)) return std::nullopt;
     const Caller caller = CallerOf(*context);
-    if (caller.role != Role::kNode) return absl::OkStatus();
-    NoteReport(caller.principal_id, CertificateOfCaller(*context), request->rotation());
+    if (caller.role != Role::kNode) return std::nullopt;
     *response->mutable_rotation() = OrderFor(record, caller.principal_id);
-    return absl::OkStatus();
-  });
+    const std::optional<KeyClaim> claim =
+        NoteReport(caller.principal_id, CertificateOfCaller(*context), request->rotation());
+    if (!claim.has_value()) return std::nullopt;
+    log::Command command;
+    *command.mutable_claim_key() = *claim;
+    return command;
+  };
+  return calls_.Decide(context, decide);
 }
 
 grpc::ServerUnaryReactor* ClusterService::GetRotation(grpc::CallbackServerContext* context,
@@ -260,7 +266,7 @@ grpc::ServerUnaryReactor* ClusterService::AdvanceRotation(
     }
     if (!IsRotating(record)) return BeginRotation(record, MakeUuid());
     if (PhaseOf(record) == v1::ROTATION_PHASE_PREPARING) {
-      RETURN_IF_ERROR(AddNextKeys(record, reports_, Stored(), calls_.cluster_id(), now_ms));
+      RETURN_IF_ERROR(AddNextKeys(record, Stored(), calls_.cluster_id(), now_ms));
     }
     EndPhase(record, now_ms);
     return absl::OkStatus();

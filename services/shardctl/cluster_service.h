@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "common/security/security_directory.h"
@@ -84,9 +85,10 @@ class ClusterService final : public v1::Cluster::CallbackService {
 
   security::StoredSecurity Stored() const;
   absl::Status CreateAuthority(ClusterRecord& record, uint64_t now_ms);
-  // Ignores a report that is not from the holder of the principal's registered key.
-  void NoteReport(const std::string& principal_id, const std::string& certificate,
-                  v1::RotationReport report);
+  // Ignores a report that is not from the holder of the principal's registered key. Returns what
+  // has to be logged for it.
+  std::optional<KeyClaim> NoteReport(const std::string& principal_id,
+                                     const std::string& certificate, v1::RotationReport report);
   v1::GetTrustResponse Trust(const ClusterRecord& record) const;
   uint32_t FirstUnusedNodeId() const;
 

@@ -13,6 +13,7 @@
 #include "services/shardctl/core/group_layout.h"
 #include "services/shardctl/core/log_schema.h"
 #include "services/shardctl/core/protections.h"
+#include "services/shardctl/core/rotation_rules.h"
 #include "services/shardctl/core/settings.h"
 
 namespace ballast::shardctl {
@@ -119,6 +120,9 @@ std::string ConfigMachine::Apply(RaftIndex index, absl::string_view bytes) {
       break;
     case Command::kPutCluster:
       status = ApplyPutCluster(command.put_cluster());
+      break;
+    case Command::kClaimKey:
+      ApplyClaim(cluster_, command.claim_key());
       break;
     case Command::OP_NOT_SET:
       CHECK(false) << "a command at index " << index << " that this version does not know";

@@ -18,6 +18,7 @@ std::vector<GatedField> GatedFields() {
       {"Command.UpdateSettings.master_groups", kMasterGroupsLevel},
       {"Command.UpdateSettings.remove_protection", 5},
       {"Command.UpdateSettings.set_protection", 5},
+      {"Command.claim_key", 10},
       {"Command.put_cluster", 2},
       {"ClusterRecord.layout", kMasterGroupsLevel},
   };

@@ -2,6 +2,7 @@
 #include "services/shardctl/core/rotation_rules.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -9,6 +10,9 @@
 
 namespace ballast::shardctl {
 namespace {
+
+// An entry of Rotation.servers, rounded up.
+constexpr size_t kRotatingServerBytes = 300;
 
 bool IsServer(const ClusterRecord::Principal& principal) {
   return principal.role() == RoleName(Role::kNode);
@@ -23,25 +27,45 @@ bool HasRenewed(const ClusterRecord& record, const ClusterRecord::Principal& pri
   return absl::c_linear_search(record.rotation().renewed(), principal.id());
 }
 
-// Null unless it is of the current phase.
-const ServerReport* FindReport(const ClusterRecord& record, const RotationReports& reports,
-                               const std::string& principal_id) {
-  const auto found = reports.find(principal_id);
-  if (found == reports.end()) return nullptr;
-  const v1::RotationReport& first = found->second.first;
-  return first.rotation_id() == record.rotation().id() && first.phase() == PhaseOf(record)
-             ? &found->second
-             : nullptr;
+bool IsOfCurrentPhase(const ClusterRecord& record, const v1::RotationReport& report) {
+  return report.rotation_id() == record.rotation().id() && report.phase() == PhaseOf(record);
 }
 
-// Their logs and private keys yield the new sealing key, and with it the new authority's key.
+bool HasReported(const ClusterRecord& record, const RotationReports& reports,
+                 const std::string& principal_id) {
+  if (PhaseOf(record) == v1::ROTATION_PHASE_PREPARING) {
+    return FindRotatingServer(record, principal_id) != nullptr;
+  }
+  const auto found = reports.find(principal_id);
+  return found != reports.end() && IsOfCurrentPhase(record, found->second);
+}
+
+bool IsNewClaim(const ClusterRecord& record, const KeyClaim& claim) {
+  if (!IsRotating(record) || claim.rotation_id() != record.rotation().id()) return false;
+  const auto* const server = FindRotatingServer(record, claim.principal_id());
+  if (server == nullptr) return PhaseOf(record) == v1::ROTATION_PHASE_PREPARING;
+  return !server->conflict() && server->next_public_key() != claim.next_public_key();
+}
+
+void DropRevokedServers(ClusterRecord& record) {
+  const auto is_revoked = [&record](const ClusterRecord::Rotation::Server& server) {
+    const ClusterRecord::Principal* const principal = FindPrincipal(record, server.principal_id());
+    return principal == nullptr || principal->revoked();
+  };
+  auto& servers = *record.mutable_rotation()->mutable_servers();
+  servers.erase(std::remove_if(servers.begin(), servers.end(), is_revoked), servers.end());
+}
+
+// Their logs and private keys yield the new sealing key, and with it the new authority's key. After a
+// conflict the registered key may be an intruder's, who can ask a controller for the sealing key.
 std::vector<std::string> RemovedKeyHolders(const ClusterRecord& record) {
   std::vector<std::string> names;
   for (const ClusterRecord::Principal& principal : record.principals()) {
     const auto* const server =
         principal.revoked() ? FindRotatingServer(record, principal.id()) : nullptr;
-    if (server != nullptr && !server->wrapped_sealing_key().empty())
+    if (server != nullptr && (!server->wrapped_sealing_key().empty() || server->conflict())) {
       names.push_back(principal.name());
+    }
   }
   return names;
 }
@@ -65,13 +89,34 @@ void RetireAuthority(ClusterRecord& record, uint64_t now_ms) {
 
 }  // namespace
 
-void AddReport(ServerReport& known, const v1::RotationReport& report) {
-  if (known.first.rotation_id() != report.rotation_id() || known.first.phase() != report.phase()) {
-    known = {.first = report, .conflict = false};
-  } else if (report.phase() == v1::ROTATION_PHASE_PREPARING &&
-             known.first.next_public_key() != report.next_public_key()) {
-    known.conflict = true;
+std::optional<KeyClaim> AddReport(const ClusterRecord& record, RotationReports& reports,
+                                  const std::string& principal_id,
+                                  const v1::RotationReport& report) {
+  const bool current = IsOfCurrentPhase(record, report);
+  // Only in PREPARING does a server make a new key. Any other report may name its old one.
+  if (!current && PhaseOf(record) == v1::ROTATION_PHASE_PREPARING) return std::nullopt;
+  KeyClaim claim;
+  claim.set_rotation_id(report.rotation_id());
+  claim.set_principal_id(principal_id);
+  claim.set_next_public_key(report.next_public_key());
+  claim.set_keeps_sealing_key(report.keeps_sealing_key());
+  if (IsNewClaim(record, claim)) return claim;
+  if (current) reports[principal_id] = report;
+  return std::nullopt;
+}
+
+void ApplyClaim(ClusterRecord& record, const KeyClaim& claim) {
+  if (!IsNewClaim(record, claim)) return;
+  record.set_version(record.version() + 1);
+  for (ClusterRecord::Rotation::Server& known : *record.mutable_rotation()->mutable_servers()) {
+    if (known.principal_id() != claim.principal_id()) continue;
+    known.set_conflict(true);
+    return;
   }
+  ClusterRecord::Rotation::Server& server = *record.mutable_rotation()->add_servers();
+  server.set_principal_id(claim.principal_id());
+  server.set_next_public_key(claim.next_public_key());
+  server.set_keeps_sealing_key(claim.keeps_sealing_key());
 }
 
 v1::RotationPhase PhaseOf(const ClusterRecord& record) {
@@ -131,10 +176,10 @@ std::vector<v1::GetRotationResponse::Waiting> FindWaiting(const ClusterRecord& r
     if (principal.revoked()) continue;
     const ClusterRecord::Node* const node = nodes[principal.id()];
     const bool leaving = node != nullptr && node->state() != v1::NODE_STATE_ACTIVE;
-    const ServerReport* const report = FindReport(record, reports, principal.id());
-    const bool conflict = report != nullptr && report->conflict;
+    const auto* const server = FindRotatingServer(record, principal.id());
+    const bool conflict = server != nullptr && server->conflict();
     const bool waits = IsServer(principal)
-                           ? report == nullptr || conflict ||
+                           ? !HasReported(record, reports, principal.id()) || conflict ||
                                  (leaving && PhaseOf(record) == v1::ROTATION_PHASE_PREPARING)
                            : PhaseOf(record) == v1::ROTATION_PHASE_TRUSTING && !force &&
                                  principal.expires_unix_ms() > now_ms &&
@@ -153,6 +198,15 @@ absl::Status BeginRotation(ClusterRecord& record, const std::string& id) {
   if (record.mode() != v1::SECURITY_MODE_ENFORCED) {
     return absl::FailedPreconditionError("the cluster is not secured; run 'ballast secure' first");
   }
+  // Claims are not refused, and an overfull record would take no further change.
+  size_t bytes = record.ByteSizeLong();
+  for (const ClusterRecord::Principal& principal : record.principals()) {
+    if (IsServer(principal) && !principal.revoked()) bytes += kRotatingServerBytes;
+  }
+  if (bytes > kClusterRecordBytesMax) {
+    return absl::FailedPreconditionError(
+        "the record of nodes and credentials has no room for the servers' new keys");
+  }
   // Tokens name the old authority. The standing invitation names none.
   auto& invitations = *record.mutable_invitations();
   invitations.erase(std::remove_if(invitations.begin(), invitations.end(),
@@ -168,6 +222,7 @@ absl::Status BeginRotation(ClusterRecord& record, const std::string& id) {
 
 void EndPhase(ClusterRecord& record, uint64_t now_ms) {
   ClusterRecord::Rotation& rotation = *record.mutable_rotation();
+  if (PhaseOf(record) == v1::ROTATION_PHASE_PREPARING) DropRevokedServers(record);
   if (PhaseOf(record) == v1::ROTATION_PHASE_SWITCHING) RetireAuthority(record, now_ms);
   if (PhaseOf(record) != v1::ROTATION_PHASE_SEALING) {
     rotation.set_phase(rotation.phase() + 1);

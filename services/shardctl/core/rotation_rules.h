@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,16 +19,20 @@ namespace ballast::shardctl {
 // The associated data of ClusterRecord.sealed_authority_key.
 inline constexpr char kAuthorityKeyContext[] = "authority key";
 
-// What was reported with one server's key in the latest phase.
-struct ServerReport {
-  v1::RotationReport first;
-  bool conflict = false;  // a later report had another new key, so the server's key has two holders
-};
-// By principal id. Only the leader's memory has them: servers repeat their reports with every poll.
-using RotationReports = std::map<std::string, ServerReport>;
+// The latest report of each server, by principal id. Only the leader's memory has them: servers repeat
+// their reports with every poll. The keys in them are logged.
+using RotationReports = std::map<std::string, v1::RotationReport>;
+using KeyClaim = v1::shardctl_log::Command::ClaimKey;
 
-// Requires: the report is of the current phase, and from a holder of the server's key.
-void AddReport(ServerReport& known, const v1::RotationReport& report);
+// Returns the report's claim if the record lacks it. The report then counts only once that is logged.
+// Requires: the report is from a holder of the server's key, and its new key is in canonical form.
+std::optional<KeyClaim> AddReport(const ClusterRecord& record, RotationReports& reports,
+                                  const std::string& principal_id,
+                                  const v1::RotationReport& report);
+
+// Registers a server's first new key in PREPARING, and notes a conflict for another one in any phase.
+// A change increments the version, so a record that was derived without the claim is refused.
+void ApplyClaim(ClusterRecord& record, const KeyClaim& claim);
 
 v1::RotationPhase PhaseOf(const ClusterRecord& record);
 bool IsRotating(const ClusterRecord& record);
@@ -52,10 +57,12 @@ std::vector<v1::GetRotationResponse::Waiting> FindWaiting(const ClusterRecord& r
                                                           const RotationReports& reports,
                                                           bool force, uint64_t now_ms);
 
-// Makes all join tokens invalid. FAILED_PRECONDITION: the cluster is not secured.
+// Makes all join tokens invalid. FAILED_PRECONDITION: the cluster is not secured, or the record has no
+// room for the servers' new keys.
 absl::Status BeginRotation(ClusterRecord& record, const std::string& id);
 
 // Ends the phase. Requires: IsRotating, nobody is waited for, and after PREPARING the record has the new keys.
+// Servers that were revoked in PREPARING lose their entries.
 void EndPhase(ClusterRecord& record, uint64_t now_ms);
 
 // For a restore, whose servers cannot continue a rotation. The authority is that of the record's phase.

@@ -236,10 +236,14 @@ class JoinedTest(RotationCase):
         self.assertEqual(read(c, "before"), "before")
 
     @full_only
-    def test_8_a_second_holder_of_a_running_nodes_key_blocks_the_first_step(self):
+    def test_8_a_second_holder_of_a_running_nodes_key_blocks_the_first_step_under_any_leader(self):
         a, c = self.named("ac")
         a.output(*ROTATE, "--step")
         self.report_a_new_key(a, [(security(c) / name).read_bytes() for name in ("key.pem", "cert.pem")])
+        leader = self.machines[a.leader("controller")]
+        self.kill(leader)
+        leader.start()
+        self.wait_for_voters(self.named("abc"))
         self.kill_when_it_says(a, "waiting for c .*two different new keys", "--force")
         self.lock_out(a, c)
         self.assertNotIn("ROTATE AGAIN", a.output(*ROTATE, "--force"))

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/shardctl/core/rotation_rules.h"
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "services/shardctl/core/command.h"
+#include "services/shardctl/core/config_machine.h"
 #include "services/shardctl/core/log_schema.h"
 #include "tests/support/status_matchers.h"
 
@@ -45,12 +48,22 @@ class RotationRulesTest : public ::testing::Test {
     return *FindPrincipal(record_, who);
   }
 
-  void Report(const std::string& who, const std::string& next_public_key = "") {
+  v1::RotationReport ReportOf(const std::string& next_public_key) const {
     v1::RotationReport report;
     report.set_rotation_id(record_.rotation().id());
     report.set_phase(PhaseOf(record_));
     report.set_next_public_key(next_public_key);
-    AddReport(reports_[who], report);
+    return report;
+  }
+
+  // Returns whether anything was logged.
+  bool Send(const std::string& who, const v1::RotationReport& report) {
+    const std::optional<KeyClaim> claim = AddReport(record_, reports_, who, report);
+    if (claim.has_value()) ApplyClaim(record_, *claim);
+    return claim.has_value();
+  }
+  bool Report(const std::string& who, const std::string& next_public_key = "") {
+    return Send(who, ReportOf(next_public_key.empty() ? "next-" + who : next_public_key));
   }
 
   std::vector<std::string> Waiting(bool force = false, uint64_t now_ms = kNowMs) {
@@ -75,10 +88,10 @@ class RotationRulesTest : public ::testing::Test {
     record_.mutable_rotation()->set_previous_sealing_key_id(current_id_);
     record_.mutable_rotation()->set_next_sealing_key_id(current_id_ + "'");
     for (const std::string who : {"a", "b"}) {
-      auto& server = *record_.mutable_rotation()->add_servers();
-      server.set_principal_id(who);
-      server.set_next_public_key("next-" + who);
-      server.set_wrapped_sealing_key("wrapped-" + who);
+      if (FindRotatingServer(record_, who) == nullptr) Report(who);
+    }
+    for (auto& server : *record_.mutable_rotation()->mutable_servers()) {
+      server.set_wrapped_sealing_key("wrapped-" + server.principal_id());
     }
   }
 
@@ -101,8 +114,9 @@ TEST_F(RotationRulesTest, WaitsForEveryUnrevokedServerToReportThisPhaseOfThisRot
   GoTo(v1::ROTATION_PHASE_PREPARING);
   EXPECT_THAT(Waiting(/*force=*/true), ::testing::ElementsAre("a", "b"));
   Report("a");
-  Report("b");
-  reports_["b"].first.set_rotation_id("earlier");
+  v1::RotationReport earlier = ReportOf("next-b");
+  earlier.set_rotation_id("earlier");
+  Send("b", earlier);
   EXPECT_THAT(Waiting(), ::testing::ElementsAre("b"));
   Principal("b").set_revoked(true);
   EXPECT_THAT(Waiting(), ::testing::IsEmpty());
@@ -206,6 +220,82 @@ TEST_F(RotationRulesTest, TwoNewKeysOfOneServerBlockTheFirstPhaseUntilItIsRevoke
   EXPECT_TRUE(FindWaiting(record_, reports_, /*force=*/true, kNowMs).front().conflict());
   Principal("b").set_revoked(true);
   EXPECT_THAT(Waiting(), ::testing::IsEmpty());
+}
+
+TEST_F(RotationRulesTest, ANewLeaderKnowsEveryClaimAndConflict) {
+  GoTo(v1::ROTATION_PHASE_PREPARING);
+  EXPECT_TRUE(Report("a"));
+  EXPECT_TRUE(Report("b"));
+  reports_.clear();
+  EXPECT_FALSE(Report("a"));
+  EXPECT_TRUE(Report("b", "of a copy"));
+  reports_.clear();
+  EXPECT_FALSE(Report("b", "of a third holder"));
+  ASSERT_THAT(Waiting(/*force=*/true), ::testing::ElementsAre("b"));
+  Principal("b").set_revoked(true);
+  GoTo(v1::ROTATION_PHASE_TRUSTING);
+  EXPECT_EQ(FindRotatingServer(record_, "b"), nullptr);
+  GoTo(v1::ROTATION_PHASE_UNSPECIFIED);
+  EXPECT_THAT(record_.rotation().removed_key_holders(), ::testing::IsEmpty());
+}
+
+TEST_F(RotationRulesTest, AServerThatMissedTheFirstPhaseStopsALaterOneAndIsNamedAtTheEnd) {
+  const ClusterRecord before = record_;
+  for (const auto phase : {v1::ROTATION_PHASE_TRUSTING, v1::ROTATION_PHASE_SWITCHING}) {
+    record_ = before;
+    reports_.clear();
+    GoTo(v1::ROTATION_PHASE_PREPARING);
+    Report("b", "of a copy");
+    GoTo(phase);
+    record_.mutable_rotation()->mutable_servers(0)->clear_wrapped_sealing_key();
+    Report("a");
+    Report("b", "of a copy");
+    EXPECT_THAT(Waiting(/*force=*/true), ::testing::IsEmpty());
+    v1::RotationReport late = ReportOf("key-b");
+    late.clear_phase();
+    EXPECT_TRUE(Send("b", late));
+    EXPECT_THAT(Waiting(/*force=*/true), ::testing::ElementsAre("b"));
+    Principal("b").set_revoked(true);
+    GoTo(v1::ROTATION_PHASE_UNSPECIFIED);
+    EXPECT_THAT(record_.rotation().removed_key_holders(), ::testing::ElementsAre("b"));
+  }
+}
+
+TEST_F(RotationRulesTest, OnlyAReportOfTheFirstPhaseRegistersAKey) {
+  GoTo(v1::ROTATION_PHASE_PREPARING);
+  v1::RotationReport report = ReportOf("key-b");
+  report.clear_phase();
+  EXPECT_FALSE(Send("b", report));
+}
+
+TEST_F(RotationRulesTest, APhaseDoesNotEndWithARecordThatLacksALoggedClaim) {
+  GoTo(v1::ROTATION_PHASE_PREPARING);
+  Report("a");
+  Report("b");
+  record_.set_version(1);
+  log::Command put, claim;
+  *put.mutable_put_cluster() = record_;
+  *claim.mutable_claim_key() = AddReport(record_, reports_, "b", ReportOf("of a copy")).value();
+  EXPECT_EQ(LogSchema().RequiredLevel(claim.SerializeAsString()).value_or(0), 10);
+  ConfigMachine machine(4);
+  machine.Apply(RaftIndex(1), put.SerializeAsString());
+  machine.Apply(RaftIndex(2), claim.SerializeAsString());
+  GoTo(v1::ROTATION_PHASE_TRUSTING);
+  record_.set_version(2);
+  *put.mutable_put_cluster() = record_;
+  machine.Apply(RaftIndex(3), put.SerializeAsString());
+
+  ConfigMachine successor(4);
+  ASSERT_OK(successor.RestoreImage("controller", machine.TakeImage("controller")));
+  record_ = successor.cluster();
+  reports_.clear();
+  EXPECT_EQ(PhaseOf(record_), v1::ROTATION_PHASE_PREPARING);
+  EXPECT_THAT(Waiting(), ::testing::ElementsAre("b"));
+}
+
+TEST_F(RotationRulesTest, DoesNotBeginWithoutRoomForTheNewKeys) {
+  record_.set_authority(std::string(kClusterRecordBytesMax - record_.ByteSizeLong() - 100, 'x'));
+  EXPECT_TRUE(absl::IsFailedPrecondition(BeginRotation(record_, "first")));
 }
 
 TEST_F(RotationRulesTest, TheEndNamesServersThatWereLockedOutWithTheNewKeys) {
