@@ -1,6 +1,6 @@
 # A whole store in one process.
-ballast_library(node_plan SOURCES cluster_plan.cc group_plan.cc recovery_plan.cc seat_plan.cc server_retirement.cc
-  DEPS client_group_count common_types)
+ballast_library(node_plan SOURCES cluster_plan.cc group_plan.cc recovery_plan.cc seat_plan.cc
+  DEPS client_group_count common_raft_interface common_types)
 ballast_library(node_port_rotation SOURCES port_rotation.cc DEPS common_types)
 ballast_library(node_restart SOURCES restart.cc)
 ballast_library(node_minio_variables SOURCES minio_variables.cc DEPS common_cli)

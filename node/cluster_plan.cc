@@ -8,6 +8,7 @@
 
 #include "absl/algorithm/container.h"
 #include "client/admin/cluster_nodes.h"
+#include "common/raft/membership.h"
 #include "common/types/node_addresses.h"
 
 namespace ballast::standalone {
@@ -16,7 +17,6 @@ namespace {
 using Request = v1::ChangeMembersRequest;
 
 constexpr size_t kVotersPlannedMax = 5;
-constexpr size_t kMembersPlannedMax = 9;
 constexpr size_t kReplicasPlannedMax = 3;
 
 struct Seat {
@@ -181,7 +181,7 @@ class MemberPlanner {
   }
 
   Step AddLearner() const {
-    if (candidate_ == nullptr || members_ > target_ || seats_.size() >= kMembersPlannedMax) {
+    if (candidate_ == nullptr || members_ > target_ || seats_.size() >= kGroupMembersMax) {
       return std::nullopt;
     }
     return Make(Request::CHANGE_ADD_LEARNER, *candidate_);
@@ -255,7 +255,7 @@ class MemberPlanner {
   }
 
   Step AddSeated() const {
-    if (seats_.size() >= kMembersPlannedMax) return std::nullopt;
+    if (seats_.size() >= kGroupMembersMax) return std::nullopt;
     for (const uint32_t node_id : view_.seats->seats()) {
       const v1::Node* const node = client::FindNode(view_.cluster, node_id);
       if (node == nullptr || node->state() != v1::NODE_STATE_ACTIVE) continue;

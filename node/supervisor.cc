@@ -12,12 +12,12 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/rpc/server_call.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/types/master_groups.h"
 #include "common/types/node_addresses.h"
 #include "node/cluster_plan.h"
 #include "node/group_plan.h"
-#include "node/server_retirement.h"
 
 namespace ballast::standalone {
 namespace {
@@ -58,6 +58,7 @@ Supervisor::Supervisor(client::Client& client, uint32_t own_node_id, bool adapts
 
 absl::StatusOr<bool> Supervisor::Step(const std::string& own_address) {
   if (RealClock().SteadyNow() < rests_until_) return false;
+  own_address_ = own_address;
   ShardctlClient& controller = client_.controller();
   ASSIGN_OR_RETURN(const auto controllers, controllers_.Members({own_address}));
   // Fails while the configuration has only a previous address, which a change below corrects.
@@ -171,14 +172,14 @@ absl::Status Supervisor::SetServerState(const v1::Node& node, const std::string&
   for (const v1::RegisteredServer& server : known.registry().servers()) {
     if (server.server_id() == server_id && server.state() >= state) return absl::OkStatus();
   }
-  return RetireServer(
-      node.node_id(), server_id, state,
-      [&](const v1::SetServerStateRequest& request) {
-        return controller.Call<v1::SetServerStateResponse>(request, kSupervisorCallLimit).status();
-      },
-      [&] {
-        return controller.Call<v1::ListNodesResponse>(v1::ListNodesRequest(), kSupervisorCallLimit);
-      });
+  v1::SetServerStateRequest request;
+  request.set_server_id(server_id);
+  request.set_state(state);
+  request.set_expected_node_id(node.node_id());
+  // Never to another leader, which may run an older release and ignore the condition.
+  return CallServer<v1::SetServerStateResponse>(
+             *channels_.Get(own_address_), controller.cluster_id(), request, kSupervisorCallLimit)
+      .status();
 }
 
 }  // namespace ballast::standalone

@@ -29,12 +29,14 @@ class Supervisor {
   // `is_member`: of any group.
   absl::StatusOr<bool> AdvanceRemoval(const v1::Node& node, const v1::ListServersResponse& servers,
                                       bool is_member, bool shards_migrate);
+  // VERSION_MISMATCH: the server no longer belongs to the node.
   absl::Status SetServerState(const v1::Node& node, const std::string& server_id,
                               v1::ServerState state);
 
   client::Client& client_;
   const uint32_t own_node_id_;
   const bool adapts_replicas_;
+  std::string own_address_;  // of this process's controller, as of the current step
   ChannelPool channels_;
   client::GroupLeader controllers_;
   GroupDriver masters_;

@@ -134,13 +134,16 @@ class LogCalls {
   }
 
   // `decide()` sees the current state, makes the response and returns the command that has to be
-  // applied before it is sent, if any.
+  // applied before it is sent, if any. `fill` completes the response once that is applied.
   using Decision = std::function<absl::StatusOr<std::optional<log::Command>>()>;
-  grpc::ServerUnaryReactor* Decide(grpc::CallbackServerContext* context, Decision decide) {
-    const auto behind_barrier = [this, decide = std::move(decide)](UnaryAnswer answer) {
+  grpc::ServerUnaryReactor* Decide(grpc::CallbackServerContext* context, Decision decide,
+                                   std::function<void(const log::Result&)> fill = nullptr) {
+    if (fill == nullptr) fill = [](const log::Result&) {};
+    const auto behind_barrier = [this, decide = std::move(decide),
+                                 fill = std::move(fill)](UnaryAnswer answer) {
       const absl::StatusOr<std::optional<log::Command>> command = decide();
       if (command.ok() && command->has_value()) {
-        Submit(std::move(answer), (*command)->SerializeAsString(), [](const log::Result&) {});
+        Submit(std::move(answer), (*command)->SerializeAsString(), fill);
       } else {
         answer.Finish(command.status());
       }
@@ -150,6 +153,9 @@ class LogCalls {
                          rpcs_.BehindBarrier(std::move(answer), behind_barrier);
                        });
   }
+
+  // Requires: called by a Decision.
+  FeatureLevel feature_level() const { return log_->state().feature_level; }
 
   // Answers how this member is, leader or not.
   grpc::ServerUnaryReactor* Describe(grpc::CallbackServerContext* context,

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/shardctl/shardctl_service.h"
 
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
+#include "common/base/status_macros.h"
 #include "common/rpc/process_security.h"
 #include "services/shardctl/core/command.h"
 
@@ -75,10 +78,15 @@ grpc::ServerUnaryReactor* ShardctlService::RegisterChunkServer(
 grpc::ServerUnaryReactor* ShardctlService::SetServerState(grpc::CallbackServerContext* context,
                                                           const v1::SetServerStateRequest* request,
                                                           v1::SetServerStateResponse* response) {
-  return calls_.Mutate(context, *request,
-                       [this, response, server_id = request->server_id()](const log::Result&) {
-                         *response->mutable_server() = ToWire(*machine_.FindServer(server_id));
-                       });
+  const auto fill = [this, response, server_id = request->server_id()](const log::Result&) {
+    *response->mutable_server() = ToWire(*machine_.FindServer(server_id));
+  };
+  if (request->expected_node_id() == 0) return calls_.Mutate(context, *request, fill);
+  const auto decide = [this, request]() -> absl::StatusOr<std::optional<log::Command>> {
+    ASSIGN_OR_RETURN(log::Command command, machine_.PlanSetState(*request, calls_.feature_level()));
+    return std::optional<log::Command>(std::move(command));
+  };
+  return calls_.Decide(context, decide, fill);
 }
 
 grpc::ServerUnaryReactor* ShardctlService::UpdateSettings(grpc::CallbackServerContext* context,

@@ -200,13 +200,7 @@ absl::Status ConfigMachine::PutServer(log::Server server) {
   return absl::OkStatus();
 }
 
-absl::Status ConfigMachine::ApplySetState(const Command::SetState& set) {
-  RETURN_IF_ERROR(ValidateServerState(set.state()));
-  const auto known = index_of_.find(set.server_id());
-  if (known == index_of_.end()) {
-    return MakeError(v1::REASON_UNKNOWN_SERVER,
-                     absl::StrCat("no server ", set.server_id(), " is registered"));
-  }
+absl::Status ConfigMachine::CheckOwner(const Command::SetState& set) const {
   const auto is_owner = [&](const log::ClusterRecord::Node& node) {
     return node.node_id() == set.expected_node_id() &&
            absl::c_linear_search(node.server_ids(), set.server_id());
@@ -216,6 +210,28 @@ absl::Status ConfigMachine::ApplySetState(const Command::SetState& set) {
                      absl::StrCat("server ", set.server_id(), " does not belong to node ",
                                   set.expected_node_id()));
   }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<log::Command> ConfigMachine::PlanSetState(const v1::SetServerStateRequest& request,
+                                                         FeatureLevel level) const {
+  ASSIGN_OR_RETURN(Command command, CommandOf(request));
+  ASSIGN_OR_RETURN(const FeatureLevel required, RequiredLevel(command.SerializeAsString()));
+  if (required > level) {
+    RETURN_IF_ERROR(CheckOwner(command.set_state()));
+    command.mutable_set_state()->clear_expected_node_id();
+  }
+  return command;
+}
+
+absl::Status ConfigMachine::ApplySetState(const Command::SetState& set) {
+  RETURN_IF_ERROR(ValidateServerState(set.state()));
+  const auto known = index_of_.find(set.server_id());
+  if (known == index_of_.end()) {
+    return MakeError(v1::REASON_UNKNOWN_SERVER,
+                     absl::StrCat("no server ", set.server_id(), " is registered"));
+  }
+  RETURN_IF_ERROR(CheckOwner(set));
   log::Server& server = servers_.at(known->second);
   if (server.state() != set.state()) {
     server.set_state(set.state());

@@ -19,6 +19,7 @@
 #include "common/rpc/shardctl_client.h"
 #include "common/rpc/shardctl_watcher.h"
 #include "common/rpc/status_bridge.h"
+#include "common/types/error.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "services/shardctl/core/command.h"
@@ -141,6 +142,9 @@ TEST(ShardctlServiceTest, AnswersEveryCallThroughTheClient) {
   v1::SetServerStateRequest state;
   state.set_server_id(RegisterOf(1, 1).server_id());
   state.set_state(v1::SERVER_STATE_DRAINING);
+  v1::SetServerStateRequest of_another_node = state;
+  of_another_node.set_expected_node_id(7);
+  EXPECT_EQ(ReasonOf(client.SetServerState(of_another_node).status()), v1::REASON_VERSION_MISMATCH);
   ASSERT_OK_AND_ASSIGN(const auto drained, client.SetServerState(state));
   EXPECT_EQ(drained.server().state(), v1::SERVER_STATE_DRAINING);
   v1::UpdateSettingsRequest update;

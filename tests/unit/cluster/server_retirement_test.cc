@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/server_retirement.h"
-
+#include <cstdint>
+#include <deque>
 #include <string>
 
-#include "absl/strings/str_cat.h"
 #include "common/types/error.h"
 #include "common/types/feature_level.h"
 #include "gtest/gtest.h"
-#include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/command.h"
 #include "services/shardctl/core/config_machine.h"
 #include "tests/support/status_matchers.h"
@@ -17,73 +15,69 @@ namespace {
 
 constexpr char kRetiredServer[] = "00000000-0000-4000-8000-000000000001";
 
-struct ControllerFaults {
-  FeatureLevel level = kFeatureLevelSupported;
-  bool ignores_owner = false;       // as the leader of an older release does
-  bool loses_responses = false;     // of the changes that it applies
-  int listing_that_times_out = -1;  // by the number of the call
-  int calls_until_crash = -1;       // of the supervisor
-};
-
 // The server belongs to node 1, which is leaving. Node 2 is the same machine after it has joined again.
 class RejoinRace {
  public:
-  explicit RejoinRace(ControllerFaults faults) : faults_(faults) {
+  // The takeover is proposed and applied, and then the activation.
+  static constexpr int kSteps = 4;
+
+  explicit RejoinRace(FeatureLevel level) : level_(level) {
     v1::RegisterChunkServerRequest server;
     server.set_server_id(kRetiredServer);
     server.set_address("host:7402");
     server.set_zone("host");
     server.set_boot_epoch(1);
-    EXPECT_OK(Apply(shardctl::CommandOf(server).value()));
-    SetOwner(1);
+    Propose(shardctl::CommandOf(server).value());
+    ProposeOwner(1);
+    ApplyProposed();
   }
 
-  // The takeover comes before the supervisor's call of this number, or after its last one.
-  v1::ServerState Run(v1::ServerState state, int takeover_at) {
-    int calls = 0;
-    const auto admit = [&] {
-      if (calls == takeover_at) TakeOver();
-      const bool crashed = faults_.calls_until_crash >= 0 && calls >= faults_.calls_until_crash;
-      ++calls;
-      return !crashed;
-    };
-    RetireServer(
-        1, kRetiredServer, state,
-        [&](const v1::SetServerStateRequest& request) {
-          return admit() ? SetState(request) : absl::CancelledError("crashed");
-        },
-        [&]() -> absl::StatusOr<v1::ListNodesResponse> {
-          if (!admit()) return absl::CancelledError("crashed");
-          if (calls - 1 == faults_.listing_that_times_out) return absl::DeadlineExceededError("");
-          v1::ListNodesResponse cluster;
-          for (const auto& node : machine_.cluster().nodes()) {
-            *cluster.add_nodes() = shardctl::ToWire(node);
-          }
-          return cluster;
-        })
-        .IgnoreError();
-    if (takeover_at >= calls) TakeOver();
+  // The supervisor's only call. It may crash at any time afterwards.
+  absl::Status Retire(v1::ServerState state) {
+    v1::SetServerStateRequest request = RequestFor(state);
+    request.set_expected_node_id(1);
+    const auto command = machine_.PlanSetState(request, level_);
+    if (command.ok()) Propose(*command);
+    return command.status();
+  }
+
+  void Rejoin(int first_step, int end_step) {
+    for (int step = first_step; step < end_step; ++step) {
+      if (step == 0) {
+        ProposeOwner(2);
+      } else if (step == 2) {
+        Propose(shardctl::CommandOf(RequestFor(v1::SERVER_STATE_ACTIVE)).value());
+      } else {
+        ApplyProposed();
+      }
+    }
+  }
+
+  v1::ServerState FinalState() {
+    ApplyProposed();
     return static_cast<v1::ServerState>(machine_.FindServer(kRetiredServer)->state());
   }
 
  private:
-  absl::Status Apply(const v1::shardctl_log::Command& command) {
-    const std::string bytes = command.SerializeAsString();
-    if (machine_.RequiredLevel(bytes).value() > faults_.level) {
-      return MakeError(v1::REASON_NOT_SUPPORTED_YET, "the level is too low");
+  static v1::SetServerStateRequest RequestFor(v1::ServerState state) {
+    v1::SetServerStateRequest request;
+    request.set_server_id(kRetiredServer);
+    request.set_state(state);
+    return request;
+  }
+
+  void Propose(const v1::shardctl_log::Command& command) {
+    proposed_.push_back(command.SerializeAsString());
+    EXPECT_LE(machine_.RequiredLevel(proposed_.back()).value(), level_);
+  }
+
+  void ApplyProposed() {
+    for (; !proposed_.empty(); proposed_.pop_front()) {
+      machine_.Apply(RaftIndex(++index_), proposed_.front());
     }
-    v1::shardctl_log::Result result;
-    EXPECT_TRUE(result.ParseFromString(machine_.Apply(RaftIndex(++index_), bytes)));
-    return shardctl::StatusOf(result);
   }
 
-  absl::Status SetState(v1::SetServerStateRequest request) {
-    if (faults_.ignores_owner) request.clear_expected_node_id();
-    const absl::Status status = Apply(shardctl::CommandOf(request).value());
-    return status.ok() && faults_.loses_responses ? absl::DeadlineExceededError("lost") : status;
-  }
-
-  void SetOwner(uint32_t owner) {
+  void ProposeOwner(uint32_t owner) {
     v1::shardctl_log::Command command;
     auto& record = *command.mutable_put_cluster();
     record.set_version(machine_.cluster().version() + 1);
@@ -93,43 +87,39 @@ class RejoinRace {
       node.set_state(id == 1 ? v1::NODE_STATE_LEAVING : v1::NODE_STATE_ACTIVE);
       if (id == owner) node.add_server_ids(kRetiredServer);
     }
-    EXPECT_OK(Apply(command));
+    Propose(command);
   }
 
-  void TakeOver() {
-    SetOwner(2);
-    v1::SetServerStateRequest request;
-    request.set_server_id(kRetiredServer);
-    request.set_state(v1::SERVER_STATE_ACTIVE);
-    EXPECT_OK(Apply(shardctl::CommandOf(request).value()));
-  }
-
-  const ControllerFaults faults_;
+  const FeatureLevel level_;
   shardctl::ConfigMachine machine_{4};
+  std::deque<std::string> proposed_;
   uint64_t index_ = 0;
 };
 
-void ExpectThatOnlyATakeoverKeepsTheServer(const ControllerFaults& faults) {
-  for (const v1::ServerState state : {v1::SERVER_STATE_DRAINING, v1::SERVER_STATE_REMOVED}) {
-    EXPECT_EQ(RejoinRace(faults).Run(state, -1), state);
-    for (int call = 0; call <= 4; ++call) {
-      EXPECT_EQ(RejoinRace(faults).Run(state, call), v1::SERVER_STATE_ACTIVE) << "call " << call;
+TEST(ServerRetirementTest, TheDiskOfALeavingNodeIsRetiredAtAnyLevel) {
+  for (const FeatureLevel level : {9U, 10U}) {
+    for (const v1::ServerState state : {v1::SERVER_STATE_DRAINING, v1::SERVER_STATE_REMOVED}) {
+      RejoinRace race(level);
+      EXPECT_OK(race.Retire(state));
+      EXPECT_EQ(race.FinalState(), state) << "level " << level;
     }
   }
 }
 
-TEST(ServerRetirementTest, AMachineThatJoinsAgainKeepsItsDiskAtAnyLevel) {
+TEST(ServerRetirementTest, AMachineThatJoinsAgainKeepsItsDiskAtAnyLevelWithoutARepair) {
   for (const FeatureLevel level : {9U, 10U}) {
-    SCOPED_TRACE(absl::StrCat("level ", level));
-    ExpectThatOnlyATakeoverKeepsTheServer({.level = level});
-    ExpectThatOnlyATakeoverKeepsTheServer({.level = level, .loses_responses = true});
+    for (const v1::ServerState state : {v1::SERVER_STATE_DRAINING, v1::SERVER_STATE_REMOVED}) {
+      for (int step = 0; step <= RejoinRace::kSteps; ++step) {
+        RejoinRace race(level);
+        race.Rejoin(0, step);
+        const absl::Status status = race.Retire(state);
+        EXPECT_TRUE(status.ok() || ReasonOf(status) == v1::REASON_VERSION_MISMATCH) << status;
+        race.Rejoin(step, RejoinRace::kSteps);
+        EXPECT_EQ(race.FinalState(), v1::SERVER_STATE_ACTIVE)
+            << "level " << level << ", step " << step;
+      }
+    }
   }
-  ExpectThatOnlyATakeoverKeepsTheServer({.level = 9, .ignores_owner = true});
-  ExpectThatOnlyATakeoverKeepsTheServer({.level = 9, .listing_that_times_out = 3});
-}
-
-TEST(ServerRetirementTest, FromLevelTenOnItAlsoDoesIfTheSupervisorCrashes) {
-  ExpectThatOnlyATakeoverKeepsTheServer({.calls_until_crash = 1});
 }
 
 }  // namespace
