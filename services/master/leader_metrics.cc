@@ -118,14 +118,10 @@ void CollectMigrations(Leader& leader, metrics::Samples& samples) {
 void CollectEvents(Leader& leader, metrics::Samples& samples) {
   v1::GetEventBacklogResponse response;
   ReadEventBacklog(leader.machine(), response);
-  uint64_t events = 0;
   uint64_t full_queues = 0;
-  for (const auto& backlog : response.backlogs()) {
-    events += backlog.events();
-    full_queues += backlog.full_shards();
-  }
+  for (const auto& backlog : response.backlogs()) full_queues += backlog.full_shards();
   samples.Gauge("ballast_master_queued_events", "Bucket notifications that await delivery.",
-                events);
+                CountHeldEvents(leader.machine()));
   samples.Gauge("ballast_master_full_event_queues",
                 "Queues of notifications that are full and refuse changes.", full_queues);
 }

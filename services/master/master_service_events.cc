@@ -1,22 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <utility>
 
+#include "services/master/leader/object_reads.h"
 #include "services/master/leader/propose_all.h"
 #include "services/master/master_service_calls.h"
 #include "services/master/metadata/event_calls.h"
 
-// The queues of bucket notifications. Endpoints poll the two reads, so these skip the read barrier: a
-// stale response can only delay or repeat an event.
+// The queues of bucket notifications. Endpoints poll the two reads, so by default these skip the read
+// barrier: a stale response can only delay or repeat an event.
 
 namespace ballast::master {
 
-grpc::ServerUnaryReactor* MasterService::GetEventBacklog(
-    Context* context, const v1::GetEventBacklogRequest* /*request*/,
-    v1::GetEventBacklogResponse* response) {
-  return AskLeader(context, absl::OkStatus(), [this, response] {
+grpc::ServerUnaryReactor* MasterService::GetEventBacklog(Context* context,
+                                                         const v1::GetEventBacklogRequest* request,
+                                                         v1::GetEventBacklogResponse* response) {
+  const auto read = [this, request, response] {
     ReadEventBacklog(machine_, *response);
+    if (request->exact()) response->set_shards(ListedShards(machine_));
     return absl::OkStatus();
-  });
+  };
+  return request->exact() ? ReadAsLeader(context, absl::OkStatus(), read)
+                          : AskLeader(context, absl::OkStatus(), read);
 }
 
 grpc::ServerUnaryReactor* MasterService::FetchEvents(Context* context,

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 #include "absl/algorithm/container.h"
 #include "absl/status/status.h"
@@ -14,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "client/master/metadata_client.h"
 #include "client/master/routing_cache.h"
+#include "client/object/all_shards.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/ids.h"
@@ -38,6 +40,28 @@ struct WebhookUse {
   uint32_t full_shards = 0;
 };
 
+// The responses count each shard once, unless a master runs an older release.
+absl::StatusOr<std::vector<v1::GetEventBacklogResponse>> ReadEventBacklogs(Call& call) {
+  client::MetadataClient& metadata = call.client.metadata();
+  v1::GetEventBacklogRequest request;
+  request.set_exact(true);
+  auto exact = client::AskAllShards<v1::GetEventBacklogResponse>(metadata, request, call.control());
+  // A response without `shards` is taken for that of the only group, and is returned alone.
+  const bool older = exact.ok() ? !exact->empty() && !exact->front().has_shards()
+                                : absl::IsUnimplemented(exact.status());
+  if (!older) return exact;
+  std::vector<v1::GetEventBacklogResponse> responses;
+  RETURN_IF_ERROR(metadata.ForEachGroup([&](GroupId group) -> absl::Status {
+    auto response =
+        metadata.Ask<v1::GetEventBacklogResponse>(client::Target(group), request, call.control());
+    // A still older release has no events.
+    if (absl::IsUnimplemented(response.status())) return absl::OkStatus();
+    if (response.ok()) responses.push_back(std::move(*response));
+    return response.status();
+  }));
+  return responses;
+}
+
 // By the name of the webhook.
 absl::StatusOr<std::map<std::string, WebhookUse>> FindWebhookUses(Call& call) {
   std::map<std::string, WebhookUse> uses;
@@ -49,22 +73,16 @@ absl::StatusOr<std::map<std::string, WebhookUse>> FindWebhookUses(Call& call) {
       uses[one.target()].buckets.insert(bucket.name);
     }
   }
-  client::MetadataClient& metadata = call.client.metadata();
-  RETURN_IF_ERROR(metadata.ForEachGroup([&](GroupId group) {
-    const auto response = metadata.Ask<v1::GetEventBacklogResponse>(
-        client::Target(group), v1::GetEventBacklogRequest(), call.control());
-    // An older release has no events.
-    if (absl::IsUnimplemented(response.status())) return absl::OkStatus();
-    if (!response.ok()) return response.status();
-    for (const auto& backlog : response->backlogs()) {
+  ASSIGN_OR_RETURN(const auto responses, ReadEventBacklogs(call));
+  for (const v1::GetEventBacklogResponse& response : responses) {
+    for (const auto& backlog : response.backlogs()) {
       WebhookUse& use = uses[backlog.target()];
       use.oldest_unix_ms = use.events == 0 ? backlog.oldest_unix_ms()
                                            : std::min(use.oldest_unix_ms, backlog.oldest_unix_ms());
       use.events += backlog.events();
       use.full_shards += backlog.full_shards();
     }
-    return absl::OkStatus();
-  }));
+  }
   return uses;
 }
 

@@ -54,6 +54,14 @@ void ReadEventBacklog(const MasterMachine& machine, v1::GetEventBacklogResponse&
   for (auto& [target, backlog] : backlogs) *response.add_backlogs() = std::move(backlog);
 }
 
+uint64_t CountHeldEvents(const MasterMachine& machine) {
+  uint64_t events = 0;
+  machine.ForEachShard([&](const Shard& shard) {
+    for (const auto& [target, queue] : shard.events().queues()) events += queue.events.size();
+  });
+  return events;
+}
+
 void ReadEvents(const MasterMachine& machine, const std::string& target,
                 v1::FetchEventsResponse& response) {
   std::vector<std::pair<ShardId, const EventQueues::Queue*>> queues;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -14,6 +15,9 @@ namespace ballast::master {
 void FillEvent(ShardId shard, const mlog::QueuedEvent& queued, v1::Event& event);
 
 void ReadEventBacklog(const MasterMachine& machine, v1::GetEventBacklogResponse& response);
+
+// Also counts the group's copies of migrating shards that it does not serve, so some group counts each event.
+uint64_t CountHeldEvents(const MasterMachine& machine);
 
 // The oldest events of each shard, in equal shares: at most 1024, and about 1 MiB.
 void ReadEvents(const MasterMachine& machine, const std::string& target,

@@ -229,7 +229,12 @@ class EventsTest(EndpointsCase):
         receiver, keys = self.subscribed(status=503), [str(number) for number in range(24)]
         for key in keys:
             self.write(key)
-        self.cluster.ballast("group", "join", 2, *self.cluster.add_group(2))
+        self.cluster.ballast("group", "join", 2, *self.cluster.add_group(2), "--no-wait")
+
+        def counted_until_migrated():
+            self.assertEqual(self.listed(receiver)["backlog_events"], len(keys))
+            return "from_group" not in self.cluster.ballast("shards", "--json").stdout
+        poll_until(counted_until_migrated, 120, "shards still migrate")
         for key in keys:
             self.other.delete_object(Bucket=self.bucket, Key=key)
         for name in (*ENDPOINTS, *self.cluster.names("master")):

@@ -4,6 +4,7 @@
 
 #include "common/types/events.h"
 #include "services/master/leader/event_reservations.h"
+#include "services/master/leader/object_reads.h"
 #include "services/master/metadata/event_calls.h"
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/log_schema.h"
@@ -220,6 +221,20 @@ TEST_F(EventQueueTest, TheQueueMigratesWithWhatChangesMeanwhile) {
   ASSERT_THAT(to.Put("b/4", ""), Succeeded());
   ASSERT_THAT(Summary(to.machine), ElementsAre("PUT b/2", "PUT b/3", "PUT b/4"));
   EXPECT_EQ(Queued(to.machine)[1].sequence(), Queued(machine).at(1).sequence());
+}
+
+TEST_F(EventQueueTest, AFrozenShardIsLeftOutOfTheBacklogsShardsButItsEventsAreStillHeld) {
+  Subscribe();
+  Store("", "b/1");
+  Store("", "b/2");
+  Configure({2});
+  EXPECT_EQ(ListedShards(machine), "");
+  mlog::Command freeze;
+  freeze.mutable_freeze_shard()->set_version(2);
+  ASSERT_THAT(Apply(freeze), Succeeded());
+  EXPECT_EQ(ListedShards(machine).find_first_not_of('\0'), std::string::npos);
+  EXPECT_NE(ListedShards(machine), "");
+  EXPECT_EQ(CountHeldEvents(machine), 2u);
 }
 
 TEST_F(EventQueueTest, ARestoreKeepsTheQueueAndSkipsLaterSequences) {
