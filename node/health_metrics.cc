@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/strip.h"
 #include "client/admin/findings.h"
+#include "client/admin/redundancy_rules.h"
 #include "common/env/stop_executor.h"
 
 namespace ballast::standalone {
@@ -21,17 +22,12 @@ constexpr int kPauseFactor = 50;
 void AddSamples(const client::Redundancy& redundancy, metrics::Samples& samples) {
   samples.Gauge("ballast_health_check_ok", "1 if 'ballast status --check' passes.",
                 client::WorstSeverity(redundancy.findings) < v1::Finding::SEVERITY_UNKNOWN);
-  std::map<int, int> counts;
+  std::map<v1::Finding::Code, int> counts;
+  for (const v1::Finding::Code code : client::kAssessedCodes) counts[code] = 0;
   for (const v1::Finding& finding : redundancy.findings) ++counts[finding.code()];
-  for (int code = 1; code <= v1::Finding::Code_MAX; ++code) {
-    // A rotation is not assessed here, and neither is replication, which has metrics of its own.
-    if (!v1::Finding::Code_IsValid(code) || code == v1::Finding::CODE_KEY_ROTATION ||
-        code == v1::Finding::CODE_REPLICATION_BEHIND ||
-        code == v1::Finding::CODE_REPLICATION_FAILING) {
-      continue;
-    }
-    const std::string name = v1::Finding::Code_Name(static_cast<v1::Finding::Code>(code));
-    samples.Gauge("ballast_health_findings", "Findings of 'ballast status', by code.", counts[code],
+  for (const auto& [code, count] : counts) {
+    const std::string name = v1::Finding::Code_Name(code);
+    samples.Gauge("ballast_health_findings", "Findings of 'ballast status', by code.", count,
                   {{"code", absl::AsciiStrToLower(absl::StripPrefix(name, "CODE_"))}});
   }
   if (redundancy.capacity.has_usable_bytes()) {

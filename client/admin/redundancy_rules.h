@@ -13,6 +13,44 @@ namespace ballast::client {
 // The responses to CountCopies by group id; groups without a leader are absent.
 using GroupCopies = std::map<uint32_t, absl::StatusOr<v1::CountCopiesResponse>>;
 
+// The codes of the findings that an assessment can have.
+inline constexpr v1::Finding::Code kAssessedCodes[] = {
+    v1::Finding::CODE_REDUNDANCY_UNKNOWN,
+    v1::Finding::CODE_NO_LEADER,
+    v1::Finding::CODE_METADATA_DAMAGED,
+    v1::Finding::CODE_OBJECTS_UNREADABLE,
+    v1::Finding::CODE_OBJECTS_LACK_COPIES,
+    v1::Finding::CODE_OBJECTS_ON_ONE_MACHINE,
+    v1::Finding::CODE_NEW_OBJECTS_LACK_COPIES,
+    v1::Finding::CODE_METADATA_LACKS_COPIES,
+    v1::Finding::CODE_METADATA_SYNCING,
+    v1::Finding::CODE_MACHINE_DOWN,
+    v1::Finding::CODE_PORT_UNREACHABLE,
+    v1::Finding::CODE_TOO_FEW_VOTERS,
+    v1::Finding::CODE_VOTER_DOWN,
+    v1::Finding::CODE_VOTER_BEHIND,
+    v1::Finding::CODE_VOTER_IMPAIRED,
+    v1::Finding::CODE_DISK_FAILED,
+    v1::Finding::CODE_DISK_UNHEALTHY,
+    v1::Finding::CODE_DISK_FULL,
+    v1::Finding::CODE_DISK_NEARLY_FULL,
+    v1::Finding::CODE_DISK_GONE,
+    v1::Finding::CODE_DISK_DRAINED,
+    v1::Finding::CODE_DRAIN_BLOCKED,
+    v1::Finding::CODE_REPAIR_LIMITED,
+    v1::Finding::CODE_REPAIR_BLOCKED,
+    v1::Finding::CODE_REBALANCE_BLOCKED,
+    v1::Finding::CODE_DATA_QUARANTINED,
+    v1::Finding::CODE_NOT_REDUNDANT,
+    v1::Finding::CODE_TWO_MACHINES,
+    v1::Finding::CODE_WRITES_NEED_MACHINE,
+    v1::Finding::CODE_CLOCK_SKEW,
+    v1::Finding::CODE_BACKUP_FAILED,
+    v1::Finding::CODE_NOT_SECURED,
+    v1::Finding::CODE_SPACE_SAVINGS,
+    v1::Finding::CODE_FEW_METADATA_DIRECTORIES,
+};
+
 // Decides what a store survives: the least of what its objects, each group of masters and the
 // shard controllers survive. A group needs a majority of its voters, and a voter one current copy
 // of its log. While no object has chunks, the copies that the next one would get stand in. Pure.

@@ -79,7 +79,13 @@ class MachinesStatusTest : public ::testing::Test {
     fill(counts_.mutable_objects_by_zones(), zones);
     counts_.set_shards_counted(1);
   }
-  Redundancy Assess() const { return AssessRedundancy(status_, {{1, counts_}}); }
+  Redundancy Assess() const {
+    Redundancy redundancy = AssessRedundancy(status_, {{1, counts_}});
+    for (const v1::Finding& finding : redundancy.findings) {
+      EXPECT_THAT(kAssessedCodes, ::testing::Contains(finding.code()));
+    }
+    return redundancy;
+  }
 
   ClusterStatus status_;
   v1::CountCopiesResponse counts_;

@@ -88,7 +88,13 @@ class RedundancyRulesTest : public ::testing::Test {
     copies_[group] = counts;
   }
   v1::NodeStorageStatus& node() { return *status_.members[0].status->mutable_node_storage(); }
-  Redundancy Assess() const { return AssessRedundancy(status_, copies_); }
+  Redundancy Assess() const {
+    Redundancy redundancy = AssessRedundancy(status_, copies_);
+    for (const v1::Finding& finding : redundancy.findings) {
+      EXPECT_THAT(kAssessedCodes, ::testing::Contains(finding.code()));
+    }
+    return redundancy;
+  }
 
   ClusterStatus status_;
   GroupCopies copies_;
