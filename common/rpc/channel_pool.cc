@@ -57,17 +57,34 @@ void ConnectNow(grpc::Channel& channel) {
 }
 
 std::shared_ptr<grpc::Channel> ChannelPool::Get(const std::string& address) {
+  std::shared_ptr<grpc::Channel> channel = Find(address);
+  ConnectNow(*channel);
+  return channel;
+}
+
+std::shared_ptr<grpc::Channel> ChannelPool::Find(const std::string& address) {
   absl::MutexLock lock(&mu_);
   if (const uint64_t generation = DialGeneration(); generation != dial_generation_) {
     dial_generation_ = generation;
     channels_.clear();  // calls in flight own their channels
   }
-  std::shared_ptr<grpc::Channel>& channel = channels_[address];
-  if (channel == nullptr) {
-    channel = dial_ ? dial_(address) : MakeChannel(address);
+  Entry& entry = channels_[address];
+  if (entry.channel == nullptr) {
+    entry.channel = dial_ ? dial_(address) : MakeChannel(address);
   }
-  ConnectNow(*channel);
-  return channel;
+  entry.used = RealClock().SteadyNow();
+  return entry.channel;
+}
+
+void ChannelPool::Close(const std::string& address) {
+  absl::MutexLock lock(&mu_);
+  channels_.erase(address);
+}
+
+void ChannelPool::CloseUnused(absl::Duration period) {
+  const SteadyTime oldest = RealClock().SteadyNow() - period;
+  absl::MutexLock lock(&mu_);
+  std::erase_if(channels_, [oldest](const auto& entry) { return entry.second.used <= oldest; });
 }
 
 void PrepareContext(grpc::ClientContext& context, absl::string_view cluster_id,

@@ -16,6 +16,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "common/env/clock.h"
 
 namespace ballast {
 
@@ -33,12 +34,24 @@ class ChannelPool {
 
   // The channel to "host:port", made at first use, for a call now; connecting happens in the background.
   std::shared_ptr<grpc::Channel> Get(const std::string& address);
+  // Like Get, but does not end the pause after a failed connection.
+  std::shared_ptr<grpc::Channel> Find(const std::string& address);
+
+  // The next call gets a new channel. Calls in flight keep theirs.
+  void Close(const std::string& address);
+  // Closes the channels that nobody has asked for within `period`.
+  void CloseUnused(absl::Duration period);
 
  private:
+  struct Entry {
+    std::shared_ptr<grpc::Channel> channel;
+    SteadyTime used;
+  };
+
   const Dialer dial_;
   absl::Mutex mu_;
   uint64_t dial_generation_ ABSL_GUARDED_BY(mu_) = 0;
-  std::map<std::string, std::shared_ptr<grpc::Channel>, std::less<>> channels_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, Entry, std::less<>> channels_ ABSL_GUARDED_BY(mu_);
 };
 
 // How long a server may be silent, also when the connection itself asks, before all that waits for it

@@ -82,16 +82,10 @@ class PeerWatch::Prober {
     std::unique_ptr<grpc::ClientAsyncResponseReader<ProbeResponse>> call;
   };
 
-  struct Connection {
-    explicit Connection(const std::string& address) : channel(address) {}
-    RedialingChannel channel;
-    absl::Duration used;
-  };
-
   [[noreturn]] void Run() {
     while (true) {
       if (silence_.empty()) {
-        channels_.clear();
+        channels_.CloseUnused(absl::ZeroDuration());
         absl::MutexLock lock(&mu_);
         const auto any = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return !watches_.empty(); };
         mu_.Await(absl::Condition(&any));
@@ -104,9 +98,7 @@ class PeerWatch::Prober {
       }
       silence_.Expire(now_);
       std::erase_if(stalled_until_, [this](const auto& entry) { return entry.second <= now_; });
-      std::erase_if(channels_, [this](const auto& entry) {
-        return now_ - entry.second.used > kChannelLifetime;
-      });
+      channels_.CloseUnused(kChannelLifetime);
     }
   }
 
@@ -126,9 +118,7 @@ class PeerWatch::Prober {
   }
 
   void Send(const std::string& address) {
-    Connection& connection = channels_.try_emplace(address, address).first->second;
-    connection.used = now_;
-    const std::shared_ptr<grpc::Channel> channel = connection.channel.Get();
+    const std::shared_ptr<grpc::Channel> channel = channels_.Find(address);
     auto probe = std::make_unique<Probe>();
     probe->address = address;
     // A server that refused the last connection may be back: this probe waits for one more attempt.
@@ -162,7 +152,7 @@ class PeerWatch::Prober {
         stalled_until_.erase(probe->address);
       }
       if (probe->status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED && !probe->redials) {
-        channels_.erase(probe->address);  // a new connection notices the server's return sooner
+        channels_.Close(probe->address);  // a new connection notices the server's return sooner
       }
     }
     // A pause of this process is no silence of others.
@@ -214,7 +204,7 @@ class PeerWatch::Prober {
   absl::Duration now_;
   PeerSilence silence_;
   std::map<std::string, absl::Duration> stalled_until_;
-  std::map<std::string, Connection> channels_;
+  ChannelPool channels_;
   grpc::CompletionQueue queue_;
 
   std::thread thread_ ABSL_GUARDED_BY(mu_);

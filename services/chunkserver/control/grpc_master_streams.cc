@@ -34,48 +34,15 @@ constexpr absl::Duration kLastWords = absl::Seconds(1);
 constexpr absl::Duration kProbeIntervalPerServer = absl::Milliseconds(2);
 constexpr absl::Duration kUnusedChannelLifetime = absl::Seconds(30);
 
-// The search for a leader asks each member ten times a second. With a TLS handshake for each
-// attempt of each server, the members could be too busy to elect one. Thread-safe.
-class RecentChannels {
- public:
-  std::shared_ptr<grpc::Channel> Get(const std::string& address) {
-    absl::MutexLock lock(&mu_);
-    std::shared_ptr<grpc::Channel> channel = Use(address).Get();
-    ConnectNow(*channel);
-    return channel;
-  }
-
-  // Keeps this channel, and closes those that have not been used lately.
-  void Keep(const std::string& address) {
-    absl::MutexLock lock(&mu_);
-    Use(address);
-    const SteadyTime oldest = RealClock().SteadyNow() - kUnusedChannelLifetime;
-    std::erase_if(entries_, [oldest](const auto& entry) { return entry.second.used < oldest; });
-  }
-
- private:
-  struct Entry {
-    explicit Entry(const std::string& address) : channel(address, kShortSilenceMax) {}
-    RedialingChannel channel;
-    SteadyTime used;
-  };
-
-  RedialingChannel& Use(const std::string& address) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    Entry& entry = entries_.try_emplace(address, address).first->second;
-    entry.used = RealClock().SteadyNow();
-    return entry.channel;
-  }
-
-  absl::Mutex mu_;
-  std::map<std::string, Entry> entries_ ABSL_GUARDED_BY(mu_);
-};
-
 }  // namespace
 
 struct GrpcMasterStreams::Shared {
   std::string cluster_id;
   std::atomic<size_t> server_count = 0;
-  const std::shared_ptr<RecentChannels> channels = std::make_shared<RecentChannels>();
+  // The search for a leader asks each member ten times a second. With a TLS handshake for each
+  // attempt of each server, the members could be too busy to elect one.
+  const std::shared_ptr<ChannelPool> channels = std::make_shared<ChannelPool>(
+      [](const std::string& address) { return MakeChannel(address, kShortSilenceMax); });
   absl::Mutex mu;
   uint64_t next_call ABSL_GUARDED_BY(mu) = 1;
   std::map<uint64_t, std::function<void()>> calls ABSL_GUARDED_BY(mu);  // how to cancel each
@@ -254,7 +221,7 @@ class Call final : public grpc::ClientBidiReactor<v1::Heartbeat, v1::HeartbeatRe
 class GrpcMasterStream final : public MasterStream {
  public:
   GrpcMasterStream(std::shared_ptr<Call> call, std::string address, bool alone,
-                   absl::Duration probe_interval, std::shared_ptr<RecentChannels> channels)
+                   absl::Duration probe_interval, std::shared_ptr<ChannelPool> channels)
       : call_(std::move(call)),
         channels_(std::move(channels)),
         address_(std::move(address)),
@@ -263,13 +230,14 @@ class GrpcMasterStream final : public MasterStream {
   ~GrpcMasterStream() override { call_->Leave(); }
   void Send(v1::Heartbeat heartbeat) override {
     call_->Send(std::move(heartbeat));
-    channels_->Keep(address_);
+    channels_->Find(address_);  // counts as a use
+    channels_->CloseUnused(kUnusedChannelLifetime);
   }
   void CloseSends() override { call_->CloseSends(); }
 
  private:
   const std::shared_ptr<Call> call_;
-  const std::shared_ptr<RecentChannels> channels_;
+  const std::shared_ptr<ChannelPool> channels_;
   const std::string address_;
   // A new leader places no chunk before it has heard from the servers.
   const PeerWatch watch_;
