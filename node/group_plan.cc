@@ -308,6 +308,23 @@ bool HoldsMetadata(const GroupsView& view, uint32_t node_id) {
   });
 }
 
+std::vector<v1::GroupMember> ControllerSuccessors(const GroupsView& view,
+                                                  const v1::GetMembersResponse& controllers) {
+  const auto leads_masters = [&](uint32_t node_id) {
+    return absl::c_any_of(view.leaders,
+                          [&](const auto& group) { return group.second.node_id() == node_id; });
+  };
+  if (view.leaders.size() < 2 || !leads_masters(controllers.node_id())) return {};
+  std::vector<v1::GroupMember> successors;
+  for (const v1::GroupMember& member : controllers.members()) {
+    if (member.voter() && member.responds() && member.caught_up() &&
+        view.alive.contains(member.node_id()) && !leads_masters(member.node_id())) {
+      successors.push_back(member);
+    }
+  }
+  return successors;
+}
+
 MasterRole RoleOfNode(const v1::GroupLayout& layout, uint32_t node_id) {
   const v1::GroupLayout::Group* const group = client::FindSeat(layout, node_id);
   if (group == nullptr) return {};

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <variant>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -53,6 +54,11 @@ using ReleaseCheck = absl::FunctionRef<absl::Status(const v1::Node&)>;
 // A node that fails the check gets no seat. If a group is to be formed, its error is returned.
 absl::StatusOr<std::optional<GroupStep>> PlanGroupStep(const GroupsView& view,
                                                        ReleaseCheck check_release);
+
+// With several groups, the controllers' leader gives way if its machine also leads masters. Returns the
+// voters that could take over; none: it stays. `controllers` is that leader's report.
+std::vector<v1::GroupMember> ControllerSuccessors(const GroupsView& view,
+                                                  const v1::GetMembersResponse& controllers);
 
 // Whether a group of masters has, or may have, the node as a member, or is about to add it.
 bool HoldsMetadata(const GroupsView& view, uint32_t node_id);

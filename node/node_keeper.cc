@@ -31,7 +31,8 @@ NodeKeeper::NodeKeeper(Self self, TrustAgent& trust, const shardctl::Server& con
       controller_(controller),
       client_(client),
       disks_(disks),
-      supervisor_(client, self_.node_id, self_.adapts_replicas),
+      supervisor_(client, self_.node_id, self_.adapts_replicas,
+                  [&controller](uint32_t to) { controller.TransferLeadership(NodeId(to)); }),
       keys_(client),
       executor_(MakeThreadExecutor("node")) {
   executor_->Post([this] { Tick(); });

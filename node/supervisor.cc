@@ -26,6 +26,7 @@ constexpr absl::Duration kSupervisorCallLimit = absl::Seconds(2);
 constexpr absl::Duration kRestPerMachine = absl::Milliseconds(80);
 constexpr absl::Duration kBusyRestPerMachine = absl::Milliseconds(4);
 constexpr absl::Duration kRestMax = absl::Seconds(10);
+constexpr absl::Duration kHandOverPause = absl::Minutes(1);
 
 client::CallControl BriefControl() {
   return {nullptr, client::RetryLimits{.total = kSupervisorCallLimit}};
@@ -49,10 +50,12 @@ absl::Duration RestAfterIdleStep(const v1::ListNodesResponse& cluster,
 
 }  // namespace
 
-Supervisor::Supervisor(client::Client& client, uint32_t own_node_id, bool adapts_replicas)
+Supervisor::Supervisor(client::Client& client, uint32_t own_node_id, bool adapts_replicas,
+                       std::function<void(uint32_t)> hand_over)
     : client_(client),
       own_node_id_(own_node_id),
       adapts_replicas_(adapts_replicas),
+      hand_over_(std::move(hand_over)),
       controllers_(channels_, client.controller().cluster_id()),
       masters_(client.controller(), channels_) {}
 
@@ -104,8 +107,24 @@ absl::StatusOr<bool> Supervisor::Step(const std::string& own_address) {
   }
   if (changed) return true;
   RETURN_IF_ERROR(failure);
+  SpreadLeaders(groups, controllers);
   rests_until_ = RealClock().SteadyNow() + RestAfterIdleStep(cluster, shards);
   return false;
+}
+
+// It is the controllers' leader that moves, because no request for an object waits for its successor.
+void Supervisor::SpreadLeaders(const GroupsView& groups,
+                               const v1::GetMembersResponse& controllers) {
+  if (hand_over_ == nullptr || RealClock().SteadyNow() < next_hand_over_) return;
+  for (const v1::GroupMember& member : ControllerSuccessors(groups, controllers)) {
+    next_hand_over_ = RealClock().SteadyNow() + kHandOverPause;
+    const auto status = CallServer<v1::GetControllerStatusResponse>(
+        *channels_.Get(member.address()), client_.controller().cluster_id(),
+        v1::GetControllerStatusRequest(), kSupervisorCallLimit);
+    if (!status.ok() || !status->trouble().empty()) continue;  // a full leader refuses changes
+    LogInfo("ballastd.leaders_spread", {{"node", member.node_id()}});
+    return hand_over_(member.node_id());
+  }
 }
 
 absl::StatusOr<bool> Supervisor::Change(client::GroupLeader& leader, const GroupView& view) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -18,7 +19,9 @@ namespace ballast::standalone {
 class Supervisor {
  public:
   // `adapts_replicas`: the operator has not fixed the number of copies.
-  Supervisor(client::Client& client, uint32_t own_node_id, bool adapts_replicas);
+  // `hand_over` transfers the leadership of this node's controller to another node; null: it never does.
+  Supervisor(client::Client& client, uint32_t own_node_id, bool adapts_replicas,
+             std::function<void(uint32_t)> hand_over = nullptr);
 
   // Returns whether it changed anything, so that the next step should follow soon.
   absl::StatusOr<bool> Step(const std::string& own_address);
@@ -26,6 +29,7 @@ class Supervisor {
  private:
   absl::StatusOr<bool> Change(client::GroupLeader& leader, const GroupView& view);
   absl::Status AdaptReplicas(size_t machines);
+  void SpreadLeaders(const GroupsView& groups, const v1::GetMembersResponse& controllers);
   // `is_member`: of any group.
   absl::StatusOr<bool> AdvanceRemoval(const v1::Node& node, const v1::ListServersResponse& servers,
                                       bool is_member, bool shards_migrate);
@@ -36,11 +40,13 @@ class Supervisor {
   client::Client& client_;
   const uint32_t own_node_id_;
   const bool adapts_replicas_;
+  const std::function<void(uint32_t)> hand_over_;
   std::string own_address_;  // of this process's controller, as of the current step
   ChannelPool channels_;
   client::GroupLeader controllers_;
   GroupDriver masters_;
   SteadyTime rests_until_;
+  SteadyTime next_hand_over_;
 };
 
 }  // namespace ballast::standalone

@@ -300,7 +300,11 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
       }
       const absl::Status valid = service_.Check(message_);
       if (!valid.ok()) {
-        LogWarning("raft.stream_refused", {{"from", message_.from()}, {"error", valid.ToString()}});
+        // A sender tries again with every heartbeat, for example until this node has changed its group.
+        if (service_.last_refused_.exchange(message_.from()) != message_.from()) {
+          LogWarning("raft.stream_refused",
+                     {{"from", message_.from()}, {"error", valid.message()}});
+        }
         Finish(ToGrpc(valid));
         return;
       }
@@ -373,6 +377,7 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
   Executor& executor_;
   const std::shared_ptr<Shared> shared_;
   std::atomic<uint64_t> streams_ = 0;
+  std::atomic<int64_t> last_refused_ = -1;  // a sender's node id
 };
 
 // --- both ---------------------------------------------------------------------------------------

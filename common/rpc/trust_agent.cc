@@ -171,6 +171,7 @@ void TrustAgent::PollAndReport() {
 
 absl::Status TrustAgent::Poll() {
   v1::GetTrustRequest request;
+  request.set_known_version(version_);
   if (!rotation_.rotation_id().empty()) *request.mutable_rotation() = rotation_;
   const auto trust = controller_->Call<v1::GetTrustResponse>(request);
   if (IsRefusal(trust.status())) return OnRefused(trust.status());

@@ -103,9 +103,11 @@ class Replicator::Poller {
     std::vector<Work> work;
     const auto groups = client_.metadata().routing().Groups();
     bool complete = groups.ok();
+    v1::GetReplicationBacklogRequest request;
+    request.set_may_be_stale(true);
     for (const GroupId group : groups.value_or(std::vector<GroupId>())) {
       const auto response = client_.metadata().Ask<v1::GetReplicationBacklogResponse>(
-          client::Target(group), v1::GetReplicationBacklogRequest(),
+          client::Target(group), request,
           {&stop_, client::RetryLimits{.total = absl::Seconds(2), .tries_max = 4}});
       complete &= response.ok();
       if (!response.ok()) continue;  // also from an older release

@@ -72,13 +72,15 @@ grpc::ServerUnaryReactor* MasterService::GetReplicationBacklog(
     Context* context, const v1::GetReplicationBacklogRequest* request,
     v1::GetReplicationBacklogResponse* response) {
   return WithHistory(context, Check(*request), [this, request, response](UnaryAnswer answer) {
-    // Before the barrier, which covers only what was acknowledged when it began.
-    response->set_unix_ms(ContextNow().wall_unix_ms);
-    ReadBehindBarrier(std::move(answer), [this, request, response] {
+    const auto read = [this, request, response] {
       ReadReplicationBacklog(machine_, *request, *response);
       response->set_shards(ListedShards(machine_));
       return absl::OkStatus();
-    });
+    };
+    if (request->may_be_stale()) return answer.Finish(read());
+    // Before the barrier, which covers only what was acknowledged when it began.
+    response->set_unix_ms(ContextNow().wall_unix_ms);
+    ReadBehindBarrier(std::move(answer), read);
   });
 }
 

@@ -232,7 +232,12 @@ grpc::ServerUnaryReactor* ClusterService::GetTrust(grpc::CallbackServerContext* 
     *command.mutable_claim_key() = *claim;
     return command;
   };
-  return calls_.Decide(context, decide);
+  const auto unchanged = [this, request] {
+    const ClusterRecord& record = machine_.cluster();
+    return request->known_version() != 0 && request->known_version() == record.version() &&
+           !IsRotating(record);
+  };
+  return calls_.DecidePoll(context, unchanged, decide);
 }
 
 grpc::ServerUnaryReactor* ClusterService::GetRotation(grpc::CallbackServerContext* context,

@@ -138,20 +138,27 @@ class LogCalls {
   using Decision = std::function<absl::StatusOr<std::optional<log::Command>>()>;
   grpc::ServerUnaryReactor* Decide(grpc::CallbackServerContext* context, Decision decide,
                                    std::function<void(const log::Result&)> fill = nullptr) {
-    if (fill == nullptr) fill = [](const log::Result&) {};
-    const auto behind_barrier = [this, decide = std::move(decide),
-                                 fill = std::move(fill)](UnaryAnswer answer) {
-      const absl::StatusOr<std::optional<log::Command>> command = decide();
-      if (command.ok() && command->has_value()) {
-        Submit(std::move(answer), (*command)->SerializeAsString(), fill);
-      } else {
-        answer.Finish(command.status());
-      }
-    };
-    return rpcs_.Start(context, absl::OkStatus(), rpcs_.NotServing(),
-                       [this, behind_barrier](UnaryAnswer answer) {
-                         rpcs_.BehindBarrier(std::move(answer), behind_barrier);
-                       });
+    return rpcs_.Start(
+        context, absl::OkStatus(), rpcs_.NotServing(),
+        [this, decide = std::move(decide), fill = std::move(fill)](UnaryAnswer answer) {
+          DecideBehindBarrier(std::move(answer), decide, fill);
+        });
+  }
+
+  // Decide, for frequent polls. While this node leads and `unchanged()` holds, the caller learns nothing
+  // new, so `decide` runs without a barrier, which would cost a message to every voter. It must then
+  // return no command.
+  grpc::ServerUnaryReactor* DecidePoll(grpc::CallbackServerContext* context,
+                                       std::function<bool()> unchanged, Decision decide) {
+    return rpcs_.Start(
+        context, absl::OkStatus(), rpcs_.NotServing(),
+        [this, unchanged = std::move(unchanged), decide = std::move(decide)](UnaryAnswer answer) {
+          if (log_ != nullptr && log_->state().role == ReplicatedLog::Role::kLeader &&
+              unchanged()) {
+            return answer.Finish(decide().status());
+          }
+          DecideBehindBarrier(std::move(answer), decide, nullptr);
+        });
   }
 
   // Requires: called by a Decision.
@@ -204,6 +211,20 @@ class LogCalls {
   }
 
  private:
+  void DecideBehindBarrier(UnaryAnswer answer, Decision decide,
+                           std::function<void(const log::Result&)> fill) {
+    if (fill == nullptr) fill = [](const log::Result&) {};
+    rpcs_.BehindBarrier(std::move(answer), [this, decide = std::move(decide),
+                                            fill = std::move(fill)](UnaryAnswer behind) {
+      const absl::StatusOr<std::optional<log::Command>> command = decide();
+      if (command.ok() && command->has_value()) {
+        Submit(std::move(behind), (*command)->SerializeAsString(), fill);
+      } else {
+        behind.Finish(command.status());
+      }
+    });
+  }
+
   template <typename Fill>
   void Submit(UnaryAnswer answer, std::string command, Fill fill) {
     log_->Propose(std::move(command), [this, answer = std::move(answer), fill = std::move(fill)](

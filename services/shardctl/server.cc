@@ -194,6 +194,10 @@ void Server::Introduce(NodeId member, const std::string& address) {
   RunAndWait(*state_->executor_, [&] { state_->transport_->Introduce(member, address); });
 }
 
+void Server::TransferLeadership(NodeId to) const {
+  RunAndWait(*state_->executor_, [&] { state_->log_->TransferLeadership(to); });
+}
+
 absl::Status Server::State::OpenLog(FileSystem& fs, const Options& own,
                                     std::function<void(const absl::Status&)> on_failure) {
   RaftLogOptions options = LogOptionsOf(identity(), folder_->log_folder());

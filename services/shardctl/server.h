@@ -64,6 +64,8 @@ class Server {
   bool LogIsBehind(const v1::GetTrustResponse& trust) const;
   // Tells the log where a member is now, for a group that cannot commit a change of address.
   void Introduce(NodeId member, const std::string& address);
+  // Asks that voter to take over, if this controller leads. Does not wait for it.
+  void TransferLeadership(NodeId to) const;
 
  private:
   struct State;  // keeps gRPC and the services out of this header, which many include

@@ -102,6 +102,37 @@ TEST(GroupCountTest, AGroupOfAnOperatorFreezesTheNumber) {
   EXPECT_THAT(state.Count().limit, HasSubstr("group 9 was added by hand"));
 }
 
+TEST(ControllerSuccessorsTest, ALeaderThatAlsoLeadsOneOfSeveralGroupsGivesWayToAFitVoter) {
+  const GroupedCluster state({12}, 2);
+  std::set<uint32_t> alive = {1, 2, 3, 4, 5, 6, 7};
+  GroupLeaders leaders;
+  leaders[1].set_node_id(1);
+  v1::GetMembersResponse controllers;
+  controllers.set_node_id(1);
+  for (const uint32_t id : alive) {
+    v1::GroupMember& member = *controllers.add_members();
+    member.set_node_id(id);
+    member.set_voter(id != 7);
+    member.set_responds(id != 2);
+    member.set_caught_up(id != 3);
+  }
+  const auto successors = [&] {
+    std::vector<uint32_t> ids;
+    for (const auto& member :
+         ControllerSuccessors({state.cluster, state.shards, alive, leaders}, controllers)) {
+      ids.push_back(member.node_id());
+    }
+    return ids;
+  };
+  EXPECT_THAT(successors(), ElementsAre()) << "with one group";
+  leaders[2].set_node_id(6);
+  EXPECT_THAT(successors(), ElementsAre(4, 5));
+  alive.erase(4);
+  EXPECT_THAT(successors(), ElementsAre(5));
+  controllers.set_node_id(5);
+  EXPECT_THAT(successors(), ElementsAre()) << "the successor stays";
+}
+
 class GroupLayoutTest : public ::testing::Test {
  protected:
   GroupLayoutTest() {
