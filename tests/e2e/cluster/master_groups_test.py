@@ -127,6 +127,9 @@ class MasterGroupsTest(MachinesCase):
         self.assertEqual([group["shards"] for group in report["groups"]], [128, 128])
         self.assertEqual({node["master_group"] for name, node in two[0].nodes().items()
                           if self.machines[name] in two}, {report["groups"][1]["id"]})
+        self.wait_for("no machine leads both the controllers and a group", two[0].nodes,
+                      lambda nodes: [node["master"] == "leader" for node in nodes.values()
+                                     if node["controller"] == "leader"] == [False])
         self.assert_versions(two[0])
         self.load.verify(two[0])
         if FULL:
