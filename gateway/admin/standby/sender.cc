@@ -42,7 +42,10 @@ void Sender::Run() {
     const SteadyTime begin = RealClock().SteadyNow();
     const absl::StatusOr<std::vector<s3::StoreRule>> rules = s3::LoadStoreRules(client_, &stop_);
     if (!rules.ok() || rules->empty()) {
-      pause = 2 * kPollMin;
+      // All endpoints ask the one group that has the rules, and more groups mean more endpoints.
+      const auto groups = client_.metadata().routing().Groups();
+      pause = std::clamp(2 * kPollMin * (groups.ok() ? std::ssize(*groups) : 1), 2 * kPollMin,
+                         kPollMax);
       continue;
     }
     const absl::StatusOr<std::string> digest = DigestSettings(client_, &stop_);
