@@ -5,6 +5,7 @@
         number of groups fixed at 1, and the other at 4. All requests go to a machine that is in no group, and by
         default the objects are small enough to need no chunk server, so the processes in the groups work only as
         masters. "Net" excludes what the same process took before: its CPU time while idle, its memory while empty.
+        On a host with fewer cores than machines, the election timeout is 2 s, because the load starves the leaders.
   idle  the CPU time and memory of a node without requests, in an empty cluster of 3 machines and in one of 24, with
         default settings.
 
@@ -12,6 +13,7 @@ CPU time is that of the whole process, in user space and in the kernel. Memory i
 
 import argparse
 import contextlib
+import os
 import statistics
 import sys
 import time
@@ -24,7 +26,7 @@ from namespaces import Rows, new_machines, run_parts
 from paths import TOP
 from report import MIB
 from stores import BUCKET, Ballast, memory_bytes, running
-from wrk_load import CONNECTIONS, PAGE, Objects
+from wrk_load import LOAD_CONNECTIONS, PAGE, Objects
 
 MACHINES_PER_GROUP, SMALL_CLUSTER = 6, 3
 LOAD_GOAL, IDLE_GOAL = 0.35, 2
@@ -91,8 +93,8 @@ def measure_load(arguments: argparse.Namespace, groups: int) -> Figures:
         objects, numbers = Objects(store, BUCKET, arguments.bytes), range(arguments.objects)
         duration: float = arguments.seconds
         loads: dict[str, Callable[[], float]] = {  # each returns its number of requests
-            "PUT": lambda: objects.put(numbers, CONNECTIONS).requests,
-            "GET": lambda: objects.get_rate(numbers, duration) * duration,
+            "PUT": lambda: objects.put(numbers, LOAD_CONNECTIONS).requests,
+            "GET": lambda: objects.get_rate(numbers, duration, LOAD_CONNECTIONS) * duration,
             f"page of {PAGE:,} keys": lambda: objects.page_rate("first_page", duration) * duration}
         idle, empty = idle_cores(masters, arguments.seconds), memory_mib(masters)
         figures = {}
@@ -129,6 +131,9 @@ def compare(results: dict[str, Figures], goal: float) -> Rows:
 
 
 def load(arguments: argparse.Namespace) -> Rows:
+    if len(os.sched_getaffinity(0)) < arguments.machines:
+        flags = f"--election-timeout 2s {arguments.ballastd_flags}"
+        arguments = argparse.Namespace(**{**vars(arguments), "ballastd_flags": flags})
     return compare({f"groups: {groups}": measure_load(arguments, groups)
                     for groups in (1, arguments.machines // MACHINES_PER_GROUP)}, LOAD_GOAL)
 
@@ -145,9 +150,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", choices=PARTS)
     parser.add_argument("--machines", type=int, default=24, help="of the large cluster, with a group for every six")
-    parser.add_argument("--objects", type=int, default=200_000, help="that are written once, then read at random")
+    parser.add_argument("--objects", type=int, default=50_000, help="that are written once, then read at random")
     parser.add_argument("--bytes", type=int, default=1024, help="of an object; above 4096, chunk servers work too")
-    parser.add_argument("--seconds", type=float, default=20, help="of reading, of listing and of idling")
+    parser.add_argument("--seconds", type=float, default=10, help="of reading, of listing and of idling")
     parser.add_argument("--rest-seconds", type=float, default=15, help="before idle time and memory are measured")
     parser.add_argument("--start-seconds", type=float, default=TIMEOUT_SECONDS, help="until a store must serve")
     parser.add_argument("--ballastd-flags", default="", help="for every machine of both clusters")

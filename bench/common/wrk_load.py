@@ -46,8 +46,8 @@ class Objects:
     def delete(self, numbers: range) -> Result:
         return self._run("delete", numbers, LOAD_CONNECTIONS, DAY_SECONDS)
 
-    def get_rate(self, numbers: range, seconds: float) -> float:
-        return self._run("get", numbers, CONNECTIONS, seconds).rate
+    def get_rate(self, numbers: range, seconds: float, connections: int = CONNECTIONS) -> float:
+        return self._run("get", numbers, connections, seconds).rate
 
     def page_rate(self, page: str, seconds: float) -> float:
         """Full pages per second: "first_page", or "key_page" or "prefix_page" from a random prefix on."""
