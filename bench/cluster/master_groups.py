@@ -5,6 +5,8 @@
         number of groups fixed at 1, and the other at 4. All requests go to a machine that is in no group, and by
         default the objects are small enough to need no chunk server, so the processes in the groups work only as
         masters. "Net" excludes what the same process took before: its CPU time while idle, its memory while empty.
+        Requests are sent on the same number of connections, and then on the same number for each group, which
+        gives the leaders of both clusters batches of the same size.
         On a host with fewer cores than machines, the election timeout is 2 s, because the load starves the leaders.
   idle  the CPU time and memory of a node without requests, in an empty cluster of 3 machines and in one of 24, with
         default settings.
@@ -26,7 +28,7 @@ from namespaces import Rows, new_machines, run_parts
 from paths import TOP
 from report import MIB
 from stores import BUCKET, Ballast, memory_bytes, running
-from wrk_load import LOAD_CONNECTIONS, PAGE, Objects
+from wrk_load import CONNECTIONS, LOAD_CONNECTIONS, PAGE, Objects
 
 MACHINES_PER_GROUP, SMALL_CLUSTER = 6, 3
 LOAD_GOAL, IDLE_GOAL = 0.35, 2
@@ -92,9 +94,13 @@ def measure_load(arguments: argparse.Namespace, groups: int) -> Figures:
         store.address = f"{store.with_roles('none')[-1].host}:9000"
         objects, numbers = Objects(store, BUCKET, arguments.bytes), range(arguments.objects)
         duration: float = arguments.seconds
+        same, scaled = f"{LOAD_CONNECTIONS} connections", f"{CONNECTIONS} connections a group"
+        half = len(numbers) // 2
         loads: dict[str, Callable[[], float]] = {  # each returns its number of requests
-            "PUT": lambda: objects.put(numbers, LOAD_CONNECTIONS).requests,
-            "GET": lambda: objects.get_rate(numbers, duration, LOAD_CONNECTIONS) * duration,
+            f"PUT, {same}": lambda: objects.put(numbers[:half], LOAD_CONNECTIONS).requests,
+            f"PUT, {scaled}": lambda: objects.put(numbers[half:], CONNECTIONS * groups).requests,
+            f"GET, {same}": lambda: objects.get_rate(numbers, duration, LOAD_CONNECTIONS) * duration,
+            f"GET, {scaled}": lambda: objects.get_rate(numbers, duration, CONNECTIONS * groups) * duration,
             f"page of {PAGE:,} keys": lambda: objects.page_rate("first_page", duration) * duration}
         idle, empty = idle_cores(masters, arguments.seconds), memory_mib(masters)
         figures = {}
