@@ -21,3 +21,5 @@ set_tests_properties(
 
 # Their clients never pause, so they keep more than one processor busy.
 set_tests_properties(linearizable_e2e partition_e2e s3_linearizable_e2e PROPERTIES COST 30 PROCESSORS 2)
+# Ten machines with the default election timeout: starved of processor time, they also starve the clusters beside them.
+set_tests_properties(cluster_master_groups_e2e PROPERTIES COST 100 PROCESSORS 3)
