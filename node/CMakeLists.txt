@@ -15,5 +15,5 @@ if(BALLAST_GRPC)
     minio_activity.cc minio_conversion.cc minio_settings.cc root_key.cc start_record.cc
     DEPS apply_provision disk_conversion node_minio_variables node_port_rotation s3_openid_settings
          backup_core chunkserver_server client common_disk_arguments common_mirror gateway_rpc master_server node_cluster node_restart s3_console s3_endpoint_flags shardctl_server
-         common_metrics_exporter ballast_allocator)
+         common_metrics_exporter grpc_lookups ballast_allocator)
 endif()

@@ -64,7 +64,7 @@ if(BALLAST_GRPC)
          s3_request_log s3_traffic client s3_curl s3_oidc)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
   ballast_library(s3_openid_settings SOURCES openid_settings.cc DEPS s3_oidc)
-  ballast_binary(s3gateway SOURCES main.cc DEPS gateway_rpc s3_console s3_endpoint_flags client common_metrics_exporter)
+  ballast_binary(s3gateway SOURCES main.cc DEPS grpc_lookups gateway_rpc s3_console s3_endpoint_flags client common_metrics_exporter)
 endif()
 
 add_subdirectory(console)

@@ -39,5 +39,5 @@ if(BALLAST_GRPC)
   ballast_library(chunkserver_server
     SOURCES control/grpc_master_streams.cc disk_metrics.cc options.cc server.cc
     DEPS chunkserver_hosting common_cli common_metrics common_routing)
-  ballast_binary(chunkserver SOURCES main.cc DEPS server_main chunkserver_server)
+  ballast_binary(chunkserver SOURCES main.cc DEPS server_main grpc_lookups chunkserver_server)
 endif()

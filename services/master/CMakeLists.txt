@@ -15,5 +15,5 @@ if(BALLAST_GRPC)
     SOURCES group_publisher.cc leader_metrics.cc options.cc published_masters.cc server.cc
     DEPS master_service common_raft common_raft_backup_service common_raft_grpc common_routing common_cli
          common_metrics_log common_store_rocks)
-  ballast_binary(master SOURCES main.cc DEPS server_main master_server ballast_allocator)
+  ballast_binary(master SOURCES main.cc DEPS server_main grpc_lookups master_server ballast_allocator)
 endif()
