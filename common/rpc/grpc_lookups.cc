@@ -27,10 +27,10 @@ int SystemLookup(const char* host, const char* port, const addrinfo* hints, addr
   return kFunction(host, port, hints, found);
 }
 
-bool IsOnResolverThread() {
+bool IsOnExecutorOfGrpc() {
   char name[16] = {};
   pthread_getname_np(pthread_self(), name, sizeof name);
-  return absl::StartsWith(name, "resolver-exec");
+  return absl::StartsWith(name, "resolver-exec") || absl::StartsWith(name, "default-exec");
 }
 
 std::vector<TcpEndpoint> FindPromptly(const char* host) {
@@ -64,7 +64,7 @@ int PromptLookup(const char* host, const char* port, const addrinfo& hints, addr
 
 // NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): the system's names are reserved
 int getaddrinfo(const char* host, const char* port, const addrinfo* hints, addrinfo** found) {
-  return host != nullptr && hints != nullptr && ballast::IsOnResolverThread()
+  return host != nullptr && hints != nullptr && ballast::IsOnExecutorOfGrpc()
              ? ballast::PromptLookup(host, port, *hints, found)
              : ballast::SystemLookup(host, port, hints, found);
 }
