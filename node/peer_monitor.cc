@@ -77,13 +77,13 @@ void PeerMonitor::Tick() {
     if (controller_.members().members_size() > 1) RememberMembership(options_.disks, true);
     if (RealClock().SteadyNow() >= next_test_) {
       if (led) RefreshPorts();
-      std::vector<std::string> closed =
-          shardctl::FindUnreachable(ports_.Next(unreachable()), kMonitorTimeout);
+      closed_ = shardctl::FindUnreachable(ports_.Next(closed_), kMonitorTimeout);
+      std::vector<std::string> confirmed = ports_.Confirm(closed_, RealClock().SteadyNow());
       next_test_ = RealClock().SteadyNow() + kPortTestInterval;
       absl::MutexLock lock(&mu_);
-      unreachable_ = std::move(closed);
+      unreachable_ = std::move(confirmed);
     }
-    std::vector<std::string> missing = unreachable();
+    std::vector<std::string> missing = closed_;
     // The leader notices a silent node sooner than the next test of the ports.
     const v1::GetMembersResponse group = controller_.members();
     for (const v1::GroupMember& member : group.members()) {
@@ -94,7 +94,7 @@ void PeerMonitor::Tick() {
     }
     std::erase_if(missing, [this](const std::string& port) { return !ports_.IsNode(port); });
     // A node that has just returned opens the ports of its disks last.
-    const std::vector<std::string> others = missing.empty() ? unreachable() : decltype(missing)();
+    const std::vector<std::string> others = missing.empty() ? closed_ : decltype(missing)();
     if (shardctl::FindUnreachable(missing, kMonitorInterval, kMemberCall) != missing ||
         shardctl::FindUnreachable(others, kMonitorInterval) != others) {
       next_test_ = SteadyTime();

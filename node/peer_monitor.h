@@ -36,7 +36,7 @@ class PeerMonitor {
               shardctl::Server& controller, MasterHost& master);
   ~PeerMonitor();
 
-  // host:port of other nodes' servers that accepted no connection at the last test.
+  // host:port of other nodes' servers that accept no connection (PortRotation::Confirm).
   std::vector<std::string> unreachable() const;
 
  private:
@@ -58,6 +58,7 @@ class PeerMonitor {
   v1::WatchRequest watch_;                 // names what has been read
   v1::Registry registry_;
   PortRotation ports_;
+  std::vector<std::string> closed_;  // at the last test
 
   mutable absl::Mutex mu_;
   std::vector<std::string> unreachable_ ABSL_GUARDED_BY(mu_);

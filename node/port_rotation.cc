@@ -46,6 +46,21 @@ std::vector<std::string> PortRotation::Next(const std::vector<std::string>& clos
   return ports;
 }
 
+std::vector<std::string> PortRotation::Confirm(const std::vector<std::string>& closed,
+                                               SteadyTime now) {
+  std::erase_if(closed_since_,
+                [&](const auto& entry) { return !absl::c_linear_search(closed, entry.first); });
+  std::vector<std::string> confirmed;
+  for (const std::string& port : closed) {
+    const SteadyTime since = closed_since_.try_emplace(port, now).first->second;
+    const bool node_closed = absl::c_any_of(nodes_, [&](const std::vector<std::string>& ports) {
+      return absl::c_linear_search(ports, port) && absl::c_linear_search(closed, ports.front());
+    });
+    if (node_closed || now - since >= kClosedTimeMin) confirmed.push_back(port);
+  }
+  return confirmed;
+}
+
 bool PortRotation::IsNode(const std::string& address) const {
   return absl::c_any_of(
       nodes_, [&](const std::vector<std::string>& ports) { return ports.front() == address; });

@@ -71,7 +71,8 @@ void AssessVotes(const ClusterStatus& status, const Machines& machines, Findings
         {Finding::Subject::KIND_MACHINE, node->name(), "", node->address()},
         absl::StrCat("machine ", node->name(), " does not vote yet, so the cluster has ", voters,
                      " of ", wanted, " voters"),
-        {"if that lasts, check that the other machines can reach its ports"}));
+        {"that is normal for some seconds after a join; if it lasts, check that the other "
+         "machines can reach its ports"}));
   }
 }
 

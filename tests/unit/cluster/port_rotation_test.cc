@@ -65,6 +65,27 @@ TEST(PortRotationTest, RepeatsANodeWhileOneOfItsPortsIsClosed) {
   }
 }
 
+TEST(PortRotationTest, ReportsAPortOfARunningNodeOnlyIfItStaysClosed) {
+  PortRotation rotation = RotationAmong(4);
+  const std::vector<std::string> master = {"host4:7401"};
+  const auto at = [](int seconds) { return SteadyTime() + absl::Seconds(seconds); };
+  EXPECT_TRUE(rotation.Confirm(master, at(0)).empty());
+  EXPECT_TRUE(rotation.Confirm(master, at(5)).empty());
+  EXPECT_TRUE(rotation.Confirm({}, at(6)).empty());
+  EXPECT_TRUE(rotation.Confirm(master, at(11)).empty()) << "it was open in between";
+  EXPECT_TRUE(rotation.Confirm(master, at(16)).empty());
+  EXPECT_EQ(rotation.Confirm(master, at(21)), master);
+  EXPECT_TRUE(rotation.Confirm({}, at(22)).empty());
+}
+
+TEST(PortRotationTest, ReportsTheClosedPortsOfADeadNodeAtOnce) {
+  PortRotation rotation = RotationAmong(4);
+  const std::vector<std::string> dead = {"host4:7400", "host4:7401", "host4:7402"};
+  std::vector<std::string> closed = dead;
+  closed.emplace_back("host3:7401");
+  EXPECT_EQ(rotation.Confirm(closed, SteadyTime()), dead);
+}
+
 TEST(PortRotationTest, HasNothingToTestAlone) {
   PortRotation rotation = RotationAmong(1);
   EXPECT_TRUE(rotation.empty());
