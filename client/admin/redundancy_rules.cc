@@ -280,7 +280,7 @@ class Assessment {
     if (shards < status_.shard_count) {
       const std::string waiting = WaitingText();
       if (waiting.empty() && !silent_nodes_.empty()) Unknown("the copies are being counted");
-      Unknown(waiting.empty() ? "waiting for disks to report, or for shards to migrate" : waiting);
+      Unknown(waiting.empty() ? UncountedText() : waiting);
     }
     if (const uint64_t count = result_.objects_unavailable; count > 0) {
       Summarize(MakeFinding(
@@ -301,6 +301,20 @@ class Assessment {
         below != result_.objects_unavailable + result_.objects_with_one_copy) {
       details_.push_back(lacking);
     }
+  }
+
+  // A shard has no owner while it migrates. Its new group then waits for the disks to report it.
+  std::string UncountedText() const {
+    uint64_t owned = 0;
+    for (const absl::Span<const MemberStatus> members : ByGroup(status_.members)) {
+      if (const auto* const leader = LeaderOf(members)) owned += leader->status->shard_count();
+    }
+    if (owned > 0 && owned < status_.shard_count) {
+      return "shards are migrating between groups, and their copies are counted once they have "
+             "arrived (see 'ballast migrations')";
+    }
+    return "waiting for disks to report, which normally takes some seconds after a start, an "
+           "election or a migration of shards";
   }
 
   // After the failure of a machine, the disks report to a new leader although nothing is starting.

@@ -186,6 +186,15 @@ TEST_F(MachinesStatusTest, AMachineIsDownBeforeTheLeaderKnows) {
   EXPECT_THAT(Assess().text, StartsWith("DEGRADED: redundancy unknown: waiting for "));
 }
 
+TEST_F(MachinesStatusTest, MigratingShardsAreNamedAndTheirRedundancyIsNotGuessed) {
+  Start("vvv", 3);
+  status_.shard_count = 2;
+  status_.members[0].status->set_shard_count(1);
+  EXPECT_THAT(Assess().text, StartsWith("redundancy unknown: shards are migrating"));
+  status_.members[0].status->set_shard_count(2);
+  EXPECT_THAT(Assess().text, StartsWith("redundancy unknown: waiting for disks to report"));
+}
+
 TEST_F(MachinesStatusTest, AMachineOutsideTheGroupsIsDownWhenAllItsPortsAreClosed) {
   Start("vvvvvs", 3);
   status_.members.pop_back();
