@@ -379,6 +379,11 @@ class Assessment {
     fatal_.LimitTo(
         AssessVoters(absl::MakeConstSpan(status_.controllers), "shardctl", "shard controllers"));
     if (single_metadata_copy_) details_.push_back("the metadata has one copy");
+    if (unknown_.empty() && of_objects > 1 && fatal_.directories > 0 && !at_majority_.empty()) {
+      details_.push_back(absl::StrCat("the metadata sets this limit: the ",
+                                      absl::StrJoin(at_majority_, " and the "),
+                                      " lose their majority with one more voter"));
+    }
     const bool limits = of_objects != kNoLimit && fatal_.directories < of_objects;
     for (const Finding& finding : AssessMetadataDirectories(status_, machines_, limits))
       Add(finding);
@@ -447,6 +452,11 @@ class Assessment {
     if (absent > 0) {
       details_.push_back(absl::StrCat(absent, " of ", voters.size(), " ", group,
                                       absent == 1 ? " is" : " are", " unavailable"));
+    }
+    const auto working = static_cast<size_t>(
+        absl::c_count_if(voters, [](const LogCopies& log) { return !log.empty(); }));
+    if (working + absent < voters.size() && working == voters.size() / 2 + 1) {
+      at_majority_.emplace_back(group);
     }
     single_metadata_copy_ |=
         voters.size() == 1 && voters.front().size() == 1 && !mirror_short_ && !has_learner;
@@ -544,6 +554,7 @@ class Assessment {
   FatalLosses fatal_;
   std::string unknown_;  // the first reason
   std::vector<std::string> details_;
+  std::vector<std::string> at_majority_;   // groups that silent nodes have left no voter to spare
   std::map<uint64_t, LogCopies> mirrors_;  // by process: ballastd's master and controller share one
   std::map<uint64_t, std::vector<std::string>> by_device_;
   std::set<std::pair<uint64_t, std::string>> roles_;  // device, role

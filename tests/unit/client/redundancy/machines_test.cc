@@ -163,6 +163,23 @@ TEST_F(MachinesStatusTest, AMachineThatIsDownIsOneWarning) {
   EXPECT_THAT(Assess().warnings, ElementsAre(HasSubstr("ballast node remove n3")));
 }
 
+TEST_F(MachinesStatusTest, AGroupThatCanLoseNoMoreVotersIsNamedAsTheLimit) {
+  Start("vvvvv", 3);
+  const auto stop = [&](size_t i) {
+    (*status_.servers)[i].set_liveness(v1::LIVENESS_DEAD);
+    status_.members[i].status = absl::UnavailableError("");
+    status_.controllers[i].status = absl::UnavailableError("");
+  };
+  stop(4);
+  EXPECT_THAT(Assess().text, Not(HasSubstr("majority")));
+  stop(3);
+  EXPECT_THAT(Assess().text,
+              HasSubstr("the metadata sets this limit: the masters of group 1 and the shard "
+                        "controllers lose their majority with one more voter"));
+  SetObjects(1, 1);
+  EXPECT_THAT(Assess().text, Not(HasSubstr("majority"))) << "the objects survive no more";
+}
+
 TEST_F(MachinesStatusTest, AMachineIsDownBeforeTheLeaderKnows) {
   Start("vvv", 3);
   status_.members[2].status = absl::UnavailableError("");
