@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "client/admin/protection.h"
 #include "common/base/status_macros.h"
+#include "common/types/erasure_profile.h"
 #include "gateway/admin/request_checks.h"
 #include "protos/admin_cluster.pb.h"
 #include "tools/ballast/command.h"
@@ -59,10 +60,21 @@ absl::StatusOr<api::ProtectionReport> GetOrSetProtection(Command& command,
   return command.Call<api::ProtectionReport>(request);
 }
 
+// The settings do not record who chose the number of copies. Only a profile K+M limits it.
+bool RisesWithMachines(const ProtectionFlags& flags) {
+  return flags.bucket.empty() && (flags.survive == "0" || flags.survive == "1") &&
+         !ErasureProfile::Parse(flags.erasure.value_or("")).has_value();
+}
+
 absl::Status RunProtection(Command& command, const ProtectionFlags& flags) {
   ASSIGN_OR_RETURN(api::ProtectionReport report, GetOrSetProtection(command, flags));
   if (!command.options.quiet && !command.options.json && flags.survive == "0")
     Note("with --survive 0, data is lost with any disk");
+  if (!command.options.quiet && !command.options.json && RisesWithMachines(flags)) {
+    Note(
+        "as machines join, ballastd raises this to 1 with two machines and to 2 with three or "
+        "more, unless it runs with --replicas");
+  }
   if (flags.wait) {
     int polls = 0;
     const absl::Status ended = command.Follow<api::ProtectionReport>(
