@@ -72,7 +72,9 @@ v1::RepairState MaintenanceReport::Repair() {
   state.set_bytes_copied(totals.bytes);
   const uint64_t rate = copies.history().RateOf(CopyPurpose::kRepair, leader_.Now());
   state.set_bytes_per_second(rate);
-  state.set_eta_ms(EtaMs(counts.bytes_short, std::nullopt, rate));
+  // The rate says nothing about chunks that wait.
+  const bool waits = !repair.blocked().empty() || repair.breaker().open();
+  state.set_eta_ms(EtaMs(counts.bytes_short, std::nullopt, waits ? 0 : rate));
   state.set_only_last_copies(repair.breaker().open());
   if (repair.breaker().open()) {
     state.set_only_last_copies_ends_ms(

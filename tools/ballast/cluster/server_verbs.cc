@@ -31,6 +31,7 @@
 #include "tools/ballast/command.h"
 #include "tools/ballast/output/group_text.h"
 #include "tools/ballast/output/protection_text.h"
+#include "tools/ballast/output/repair_text.h"
 #include "tools/ballast/output/text_output.h"
 #include "tools/ballast/verbs.h"
 
@@ -66,10 +67,10 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
                     " of data cannot be read or rebuilt now; 'ballast fsck' names the objects\n");
   }
   if (short_chunks > 0 || repair.copies_under_way() > 0) {
-    absl::StrAppendFormat(&text, "repair    %s copies (%d with one left), %s to copy, %s/s, %s\n",
+    absl::StrAppendFormat(&text, "repair    %s copies (%d with one left), %s to copy, %s\n",
                           Quantity(short_chunks, "chunk lacks", "chunks lack"),
                           repair.chunks_one_left(), FormatBytes(repair.bytes_short()),
-                          FormatBytes(repair.bytes_per_second()), EtaText(repair.eta_ms()));
+                          RepairPaceText(repair));
   } else if (repair.shards_unsettled() == 0) {
     absl::StrAppend(&text, "repair    nothing to do\n");
   } else {

@@ -5,6 +5,7 @@
 #include "common/types/error.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tools/ballast/output/repair_text.h"
 
 namespace ballast::client {
 namespace {
@@ -164,6 +165,18 @@ TEST(TextOutputTest, ServersShowsEveryRegisteredServer) {
   ClusterStatus unasked = TwoServers();
   unasked.servers = absl::UnavailableError("no master");
   EXPECT_THAT(ServersText(unasked), HasSubstr("h:2"));
+}
+
+TEST(TextOutputTest, ARepairThatWaitsHasNoRateAndNoEta) {
+  v1::RepairState repair;
+  repair.set_bytes_per_second(MiB(3));
+  repair.set_eta_ms(17'000);
+  EXPECT_EQ(RepairPaceText(repair), "3.0 MiB/s, ETA 17s");
+  repair.add_blocked("2 chunks: add or replace a disk");
+  EXPECT_EQ(RepairPaceText(repair), "waiting");
+  repair.set_copies_under_way(1);
+  repair.set_eta_ms(-1);
+  EXPECT_EQ(RepairPaceText(repair), "3.0 MiB/s, ETA unknown");
 }
 
 TEST(TextOutputTest, ObjectsShowSizeAndMetadata) {
