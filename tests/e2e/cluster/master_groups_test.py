@@ -94,7 +94,8 @@ class MasterGroupsTest(MachinesCase):
             s3.create_multipart_upload(Bucket=BUCKET, Key=key)
         self.load.advance(20)
         self.load.finish()  # scale_test.py has the same steps under load
-        self.assert_one_line(first.run("ballast", "settings", "--master-groups", "65"), "0 to 64")
+        self.assert_one_line(first.run("ballast", "settings", "--master-groups", "65"),
+                             "--master-groups must be auto or 1 to 64", status=2)
         self.assertEqual(first.query("settings", "--master-groups", "2")["master_groups"], 2)
         if FULL:
             remote = Machine("remote", self.scratch, BINARIES)

@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
+#include "common/types/master_groups.h"
 #include "protos/admin_cluster.pb.h"
 #include "protos/shardctl_service.pb.h"
 #include "tools/ballast/cli_options.h"
@@ -47,7 +48,7 @@ absl::Status RunSettings(Command& command) {
 }
 
 // What can be set, in the order of --help.
-enum class Kind { kNumber, kBytes, kDuration, kSwitch, kNumberOrAuto };
+enum class Kind { kNumber, kBytes, kDuration, kSwitch, kGroupCount };
 struct Setting {
   const char* flag;
   Kind kind;
@@ -82,7 +83,7 @@ constexpr Setting kSettings[] = {
      "on: rebalance in the background; off: only with 'ballast rebalance run'"},
     {"--scrub-days", Kind::kNumber, &v1::UpdateSettingsRequest::set_scrub_days,
      "Interval in days within which every chunk is read and verified, 1 to 365"},
-    {"--master-groups", Kind::kNumberOrAuto, &v1::UpdateSettingsRequest::set_master_groups,
+    {"--master-groups", Kind::kGroupCount, &v1::UpdateSettingsRequest::set_master_groups,
      "Groups of masters in a cluster of ballastd, 1 to 64, each on five machines; auto: one for "
      "every six machines"},
 };
@@ -91,8 +92,11 @@ absl::StatusOr<uint64_t> ParseSetting(const Setting& setting, const std::string&
   switch (setting.kind) {
     case Kind::kNumber:
       return ParseCount(setting.flag, text);
-    case Kind::kNumberOrAuto:
-      return ParseCount(setting.flag, text == "auto" ? "0" : text);
+    case Kind::kGroupCount: {
+      absl::StatusOr<uint64_t> count = ParseCount(setting.flag, text == "auto" ? "0" : text);
+      if (count.ok() && *count <= kFixedGroupsMax) return count;
+      return Misuse(absl::StrCat(setting.flag, " must be auto or 1 to ", kFixedGroupsMax));
+    }
     case Kind::kBytes:
       return ParseSize(setting.flag, text);
     case Kind::kSwitch:

@@ -163,7 +163,9 @@ absl::Status RunStatus(Command& command) {
   std::string text =
       RedundancyText(response) + StatusText(status) + MasterGroupsText(response.master_groups());
   for (api::GroupMaintenance group : response.maintenance()) {
-    if (response.maintenance_size() > 1) absl::StrAppend(&text, "group ", group.group(), "\n");
+    if (response.maintenance_size() > 1) {
+      absl::StrAppend(&text, "maintenance of group ", group.group(), ":\n");
+    }
     for (v1::DrainState& drain : *group.mutable_state()->mutable_drains()) {
       if (!drain.name().empty()) drain.set_name(NamesOf(status.registry)(drain.server_id()));
     }

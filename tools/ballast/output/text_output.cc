@@ -307,12 +307,16 @@ std::string ServersText(const ClusterStatus& status, bool with_removed) {
     } else {
       const v1::ServerStatus& s = *view.status;
       const int64_t heard = s.last_heartbeat_ms_ago();
+      // Of a dead server's last report, only a fault still holds.
+      const bool stale = s.liveness() == v1::LIVENESS_DEAD &&
+                         (s.loading() || s.health() == "ok" || s.health() == "stopping");
+      const std::string health = s.loading() ? "loading" : PrintableKey(s.health());
       row.insert(row.end(),
                  {std::string(LivenessName(s.liveness())), FormatBytes(s.used_bytes()),
                   FormatBytes(s.capacity_bytes()), absl::StrFormat("%.1f", s.utilization_pct()),
                   absl::StrCat(s.chunk_count()),
                   heard < 0 ? "never" : absl::StrFormat("%.1fs", static_cast<double>(heard) / 1000),
-                  s.loading() ? "loading" : PrintableKey(s.health())});
+                  stale ? std::string("-") : health});
     }
     table.Row(std::move(row));
   }

@@ -305,6 +305,7 @@ TEST(CliOptionsTest, MisuseIsOneLineAndExitStatusTwo) {
       {"ls", "--limit", "1e3"},
       {"health", "::1:7400"},
       {"group", "join", "1", "::1:7500"},
+      {"settings", "--master-groups", "65"},
       {"settings", "erase"},
       {"settings", "set"},
       {"settings", "show", "--min-replicas", "1"},

@@ -167,6 +167,17 @@ TEST(TextOutputTest, ServersShowsEveryRegisteredServer) {
   EXPECT_THAT(ServersText(unasked), HasSubstr("h:2"));
 }
 
+TEST(TextOutputTest, ADeadServerShowsItsLastHealthOnlyIfThatIsAFault) {
+  ClusterStatus status = TwoServers();
+  v1::ServerStatus& server = status.servers->front();
+  server.set_health("stopping");
+  EXPECT_THAT(ServersText(status), HasSubstr("stopping"));
+  server.set_liveness(v1::LIVENESS_DEAD);
+  EXPECT_THAT(ServersText(status), Not(HasSubstr("stopping")));
+  server.set_health("failed");
+  EXPECT_THAT(ServersText(status), HasSubstr("failed"));
+}
+
 TEST(TextOutputTest, ARepairThatWaitsHasNoRateAndNoEta) {
   v1::RepairState repair;
   repair.set_bytes_per_second(MiB(3));
