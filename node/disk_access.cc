@@ -38,7 +38,8 @@ bool IsOwnEntry(const std::string& directory, const std::string& name) {
   const std::string path = JoinPath(directory, name);
   if (name == "log") return HasType(JoinPath(path, "wal"), S_IFDIR) || EntriesOf(path).empty();
   if (name == "chunks" || name == "staging") return absl::EndsWith(directory, "/chunkserver");
-  return (absl::c_linear_search(files, name) || absl::EndsWith(name, ".tmp")) &&
+  const bool is_named_key = absl::StartsWith(name, "sealing-") && absl::EndsWith(name, ".key");
+  return (absl::c_linear_search(files, name) || is_named_key || absl::EndsWith(name, ".tmp")) &&
          !HasType(path, S_IFDIR);
 }
 

@@ -46,6 +46,22 @@ uint32_t ReplicasAtFirst(size_t disks) {
   return static_cast<uint32_t>(std::min<size_t>(disks, kReplicasAtFirstMax));
 }
 
+// After a restore, the operator may have put back only a sealing-ID.key.
+// Requires: there is no other controller, which would supply the present key.
+absl::Status AdoptNamedSealingKey(security::SecurityStore& store) {
+  const security::StoredSecurity stored = store.Get();
+  if (!stored.sealing_key.empty() || stored.named_sealing_keys.empty()) return absl::OkStatus();
+  if (stored.named_sealing_keys.size() > 1) {
+    return absl::FailedPreconditionError(
+        "the disks have several files security/sealing-ID.key and no security/sealing.key; copy "
+        "the present key to that name. After a restore, it is the last one that 'ballast restore "
+        "--dry-run' names");
+  }
+  return store.Update([&stored](security::StoredSecurity& next) {
+    next.sealing_key = *stored.named_sealing_keys.begin();
+  });
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreOptions& options,
@@ -370,6 +386,7 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
     absl::c_for_each(trust_->store().Get().controllers, add);
     absl::c_for_each(options.controllers, add);
   }
+  if (group.members_size() == 1) RETURN_IF_ERROR(AdoptNamedSealingKey(trust_->store()));
   EnsureSealingKey(local_only && group.members_size() == 1);
   trust_->Start({.id = identity.cluster_id,
                  .controllers = controllers_,

@@ -9,6 +9,7 @@ import sys
 import unittest
 
 import machines_case
+import cluster_keys
 from cluster_case import TOP
 from machines_case import FOUNDER, NOBODY, MachinesCase, can_change_user, contents
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client
@@ -77,8 +78,12 @@ class SecretsTest(MachinesCase):
         a, new = self.machines["a"], self.machine("new")
         new.output("ballast", "restore", "--force", self.backup, *new.disks)
         (new.disks[0] / "security").mkdir(mode=0o700, exist_ok=True)
-        shutil.copy(a.disks[0] / "security/sealing.key", new.disks[0] / "security")
+        key = cluster_keys.sealing_key(a.disks[0] / "security")
+        shutil.copy(a.disks[0] / "security/sealing.key",
+                    new.disks[0] / f"security/sealing-{cluster_keys.key_id(key)}.key")
         new.start("--degraded")
+        self.assertEqual(cluster_keys.sealing_key(new.disks[0] / "security"), key)
+        new.invite()  # needs the authority
         s3_client(new, self.key["id"], self.key["secret"]).head_bucket(Bucket=BUCKET)
         new.stop()
 
