@@ -3,12 +3,17 @@
 
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "client/admin/records.h"
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/security/security_directory.h"
 #include "common/types/error.h"
+#include "common/types/reserved_keys.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/stored_access.h"
@@ -29,6 +34,25 @@ const client::AccessKey* SelectKey(const std::vector<client::AccessKey>& stored,
   const bool only_key = !first && wanted.id.empty() && wanted.secret.empty() &&
                         stored.size() == 1 && !stored[0].read_only && stored[0].buckets.empty();
   return only_key ? stored.data() : nullptr;
+}
+
+// Only records that were written after a rotation name their sealing key; the others have "1".
+std::string UndecryptableNote(client::Client& client, const std::string& id) {
+  std::string needed;
+  const auto find_mark = [&](const v1::ObjectInfo& object) {
+    if (object.key() != absl::StrCat(kAccessKeysPrefix, id)) return false;
+    for (const auto& entry : object.metadata()) {
+      if (entry.name() == "sealed" && entry.value() != "1") needed = PrintableText(entry.value());
+    }
+    return false;
+  };
+  client::Records(client, "access_keys").ReadAll(find_mark).IgnoreError();
+  return absl::StrCat(
+      "the secret of the key '", id, "' cannot be decrypted: put back ",
+      needed.empty() ? "the sealing key that 'ballast restore --dry-run' names"
+                     : "the sealing key " + needed,
+      " as DISK/security/", security::SealingKeyFileName(needed.empty() ? "ID" : needed),
+      " and restart, or set a new secret with --access-key and --secret-key");
 }
 
 struct BucketEntry {
@@ -89,9 +113,7 @@ absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client, const client
       RETURN_IF_ERROR(keys.Change(key->id, set_secret).status());
       result.note = "the secret was changed; the previous one no longer works";
     } else if (key->secret.empty()) {
-      result.note =
-          "this key's secret cannot be decrypted: restore security/sealing.key on the disks, or "
-          "set a new one with --access-key and --secret-key";
+      result.note = UndecryptableNote(client, key->id);
     }
   } else if (stored.empty() || first) {
     RETURN_IF_ERROR(BeginRootKeyRecord(client));
@@ -105,6 +127,10 @@ absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client, const client
                      wanted.id, " --secret SECRET'");
   } else if (!wanted.secret.empty()) {
     result.note = "--secret-key was NOT applied: add --access-key to say which key it is for";
+  } else {
+    const auto lost = absl::c_find_if(
+        stored, [](const client::AccessKey& other) { return other.secret.empty(); });
+    if (lost != stored.end()) result.note = UndecryptableNote(client, lost->id);
   }
   return result;
 }

@@ -139,9 +139,12 @@ absl::Status RunRestore(client::Command& command, RestoreOptions options) {
   };
   if (!options.disks.empty() && !options.separate &&
       absl::c_none_of(options.disks, has_sealing_key)) {
-    client::Note(
-        "no disk has security/sealing.key. If the store had one, put your copy there before the "
-        "first start: access keys and SSE-S3 objects need it");
+    const std::vector<std::string>& ids = report.missing_sealing_keys;
+    client::Note(absl::StrCat(
+        "no disk has security/sealing.key. ",
+        ids.empty() ? "If the store had one" : "The backup needs the key " + ids.back(),
+        ids.empty() ? "," : ";",
+        " put your copy there before the first start: access keys and SSE-S3 objects need it"));
   } else if (!options.disks.empty() && !options.separate && !report.missing_sealing_keys.empty()) {
     client::Note(absl::StrCat("no disk has the sealing key ", report.missing_sealing_keys.front(),
                               ", which a restore needs"));

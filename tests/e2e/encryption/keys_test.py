@@ -118,7 +118,8 @@ class KeysTest(EncryptionCase):
         self.stop()
         shutil.move(self.scratch / "disk/security/sealing.key", self.scratch / "master.key")
         shutil.rmtree(self.scratch / "disk/security")
-        self.assertIn("no disk has security/sealing.key", self.ballast("restore", "--force", "backup", "disk"))
+        self.assertRegex(self.ballast("restore", "--force", "backup", "disk"),
+                         r"no disk has security/sealing.key. The backup needs the key \w+;")
         self.serve("disk")  # with a new sealing key
         self.assertIn("security/sealing.key", refusal(self.get, "k")[1])
         self.assertIn("back that file up", self.ballast("encryption", "rotate", *FLAG, "--to-sealing-key"))

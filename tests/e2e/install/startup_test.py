@@ -12,6 +12,7 @@ from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
 from cluster_case import TOP
+import cluster_keys
 from store_case import BALLASTD, FILES, StoreCase, http_status
 
 ENTRY_POINT = TOP / "docker/entrypoint.sh"
@@ -85,6 +86,27 @@ class StartupTest(StoreCase):
         self.assertIn("--buckets: 'a/b'", self.call(BALLASTD, "d", "--buckets", "good,a/b", status=2))
         self.start(BALLASTD, "d")
         self.assertEqual(self.s3().list_buckets()["Buckets"], [])
+
+    def test_a_lost_sealing_key_is_named_and_accepted_under_that_name(self):
+        self.start(BALLASTD, "d")
+        secret = self.exported["SECRET_ACCESS_KEY"]
+        self.call("ballast", "secure", "--rotate")
+        needed = cluster_keys.key_id(cluster_keys.sealing_key(self.scratch / "d/security"))
+        self.call("ballast", "backup", "saved")
+        self.stop()
+        self.call("mv", "d/security", "kept")
+        self.call("ballast", "restore", "--force", "saved", "d")
+        self.assertIn(f"DISK/security/sealing-{needed}.key", self.start(BALLASTD, "d"))
+        self.stop()
+        self.call("rm", "-r", "d/security")
+        self.call("ballast", "restore", "--force", "saved", "d")
+        self.call("install", "-D", "-t", "d/security", *(self.scratch / "kept").glob("sealing-*.key"))
+        self.assertIn("several files", self.call(BALLASTD, "d", status=1))
+        self.call("rm", "-r", "d/security")
+        self.call("install", "-D", "-t", "d/security", f"kept/sealing-{needed}.key")
+        self.assertNotIn("cannot be decrypted", self.start(BALLASTD, "d"))
+        self.assertEqual(cluster_keys.key_id(cluster_keys.sealing_key(self.scratch / "d/security")), needed)
+        self.assertEqual(self.s3(secret=secret).list_buckets()["Buckets"], [])
 
     def test_a_changed_secret_is_applied_and_never_printed(self):
         printed = self.start(BALLASTD, "d", "--access-key", "admin", "--secret-key", "swordfish0")
