@@ -2,6 +2,7 @@
 #include <iostream>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
@@ -59,6 +60,7 @@ std::string ClientSetup(const std::string& url, const std::string& region,
                       complete         ? ""
                       : key.id.empty() ? " and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
                                        : " and set AWS_SECRET_ACCESS_KEY",
+                      complete ? "" : " (if it is lost, 'ballast key create' prints a new key)",
                       ":\n  export AWS_ENDPOINT_URL=", url, " AWS_DEFAULT_REGION=", region,
                       key.id.empty() ? "" : " AWS_ACCESS_KEY_ID=", key.id,
                       complete ? " AWS_SECRET_ACCESS_KEY=" : "", key.generated_secret, "\n\n");
@@ -109,9 +111,9 @@ std::string ConsoleLine(const OptionalConsole& console) {
       (*console)->exposed() ? "  (also reachable from the network, without TLS)" : "", "\n");
 }
 
-// Scripts wait for the last line, the only one that contains "ballast status".
-std::string Greeting(const Store& store, const Options& options, int port,
-                     const std::string& other_addresses, const ProvisionedKey& key) {
+// The part of the greeting that waits for nothing.
+std::string GreetingHead(const Store& store, const Options& options, int port,
+                         const std::string& other_addresses, const ProvisionedKey& key) {
   const std::string url = options.s3.Url(port);
   std::string text = options.quiet ? "" : absl::StrCat("S3 endpoint  ", url, "\n");
   text += other_addresses;
@@ -130,11 +132,17 @@ std::string Greeting(const Store& store, const Options& options, int port,
   for (const std::string& note : notes) {
     absl::StrAppend(&text, "note         ", PrintableText(note), "\n");
   }
-  if (options.quiet) return text + WarningLines(store.AwaitRedundancy());
-  absl::StrAppend(&text, DataLines(store), "\n");
+  return text;
+}
+
+// Scripts wait for the last line, the only one that contains "ballast status".
+std::string GreetingTail(const Store& store, const Options& options, int port,
+                         const ProvisionedKey& key) {
+  if (options.quiet) return WarningLines(store.AwaitRedundancy());
+  std::string text = DataLines(store) + "\n";
   const std::string cluster = store.ClientAddresses();
   absl::StrAppend(
-      &text, ClientSetup(url, options.s3.region, key),
+      &text, ClientSetup(options.s3.Url(port), options.s3.region, key),
       "'ballast key create' adds an access key, 'ballast status' shows the store's health",
       cluster == "127.0.0.1:7400" ? "" : absl::StrCat(", with BALLAST_CLUSTER=", cluster), ".\n");
   return text;
@@ -240,7 +248,11 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
   std::string addresses = options.quiet && console.ok() ? "" : ConsoleLine(console);
   if (const std::string url = options.s3.WebsiteUrl(*endpoint); !url.empty() && !options.quiet)
     absl::StrAppend(&addresses, "websites     ", url, "\n");
-  std::cout << Greeting(store, options, endpoint->port(), addresses, key) << std::flush;
+  std::string greeting = GreetingHead(store, options, endpoint->port(), addresses, key);
+  // No later start can show the secret, and the rest can take seconds.
+  if (!key.generated_secret.empty()) std::cout << std::exchange(greeting, "") << std::flush;
+  greeting += GreetingTail(store, options, endpoint->port(), key);
+  std::cout << greeting << std::flush;
   const HealthMetrics health_metrics(store.client());
   const int exit_code = WaitForStop([&] { Reload(store, options); });
   services.Stop(kStopGrace);

@@ -84,8 +84,10 @@ class StartupTest(StoreCase):
 
     def test_a_failed_first_start_does_not_lose_the_generated_secret(self):
         self.assertIn("--buckets: 'a/b'", self.call(BALLASTD, "d", "--buckets", "good,a/b", status=2))
-        self.start(BALLASTD, "d")
+        self.assertNotIn("if it is lost", self.start(BALLASTD, "d"))
         self.assertEqual(self.s3().list_buckets()["Buckets"], [])
+        self.stop()
+        self.assertIn("if it is lost, 'ballast key create' prints a new key", self.start(BALLASTD, "d"))
 
     def test_a_lost_sealing_key_is_named_and_accepted_under_that_name(self):
         self.start(BALLASTD, "d")
