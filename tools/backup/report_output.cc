@@ -118,7 +118,7 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
         "machines "
         "have joined again, run 'ballast secure --rotate'\n";
   }
-  for (const std::string& server : report.absent_servers) {
+  for (const std::string& server : report.absent_places) {
     absl::StrAppend(&text, "the disk that was ", PrintableKey(server),
                     " is not among these disks; if it is gone for good, run 'ballast servers "
                     "remove' after the start\n");

@@ -87,15 +87,16 @@ v1::Registry WithoutAbsentServers(const v1::Registry& registry, const std::vecto
   return present;
 }
 
-std::vector<std::string> AbsentServers(const v1::Registry& registry,
-                                       const std::vector<Disk>& disks) {
-  std::vector<std::string> absent;
-  for (const v1::RegisteredServer& server : registry.servers()) {
-    if (IsAbsent(server, disks)) {
-      absent.push_back(server.name().empty() ? server.address() : server.name());
-    }
+void ReportAbsentServers(const BackupContents& contents, const std::vector<Disk>& disks,
+                         RestoreReport& report) {
+  for (const v1::RegisteredServer& server : contents.registry.servers()) {
+    if (!IsAbsent(server, disks)) continue;
+    const std::string name = server.name().empty() ? server.address() : server.name();
+    const auto machine = contents.machines.find(server.server_id());
+    report.absent_servers.push_back(name);
+    report.absent_places.push_back(
+        machine == contents.machines.end() ? name : absl::StrCat(name, " on ", machine->second));
   }
-  return absent;
 }
 
 absl::Status CheckRestorable(const BackupContents& contents, const std::vector<Disk>& disks,
@@ -170,8 +171,18 @@ bool ReplaceCredentials(FileSystem& fs, std::vector<Disk>& disks, bool with_stat
 }
 
 // `node`: the ballastd that the disks belong to, which need not be the one that led at the backup.
-MemberIdentity IdentityOf(const format::Header& header, const format::Group& group,
+format::Group GroupOnNode(const format::Header& header, format::Group group,
                           const security::StoredSecurity& node) {
+  if (node.node_id != 0 && node.cluster_id == header.cluster_id() && group.group_id() <= 1) {
+    group.set_node_id(node.node_id);
+    group.set_address(WithPortOffset(node.address, group.group_id() == 0 ? 0 : kMasterPortOffset));
+  }
+  return group;
+}
+
+MemberIdentity IdentityOf(const format::Header& header, const format::Group& saved,
+                          const security::StoredSecurity& node) {
+  const format::Group group = GroupOnNode(header, saved, node);
   MemberIdentity identity;
   identity.service = group.group_id() == 0 ? "shardctl" : "master";
   identity.cluster_id = header.cluster_id();
@@ -179,12 +190,6 @@ MemberIdentity IdentityOf(const format::Header& header, const format::Group& gro
   identity.group = GroupId(group.group_id());
   identity.node = NodeId(group.node_id());
   identity.voters = {{identity.node, group.address()}};
-  if (node.node_id != 0 && node.cluster_id == header.cluster_id() && group.group_id() <= 1) {
-    identity.node = NodeId(node.node_id);
-    identity.voters = {
-        {identity.node,
-         WithPortOffset(node.address, group.group_id() == 0 ? 0 : kMasterPortOffset)}};
-  }
   return identity;
 }
 
@@ -310,7 +315,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   ASSIGN_OR_RETURN(const BackupContents contents, VerifyBackup(backup, visit));
   report.header = contents.header;
   report.groups = contents.groups;
-  if (compare) report.absent_servers = AbsentServers(contents.registry, survey.disks);
+  if (compare) ReportAbsentServers(contents, survey.disks, report);
   for (const std::string& disk : options.disks) {
     const auto found =
         security::SecurityStore::Open(fs, {JoinPath(disk, security::kSecurityDirectoryName)});
@@ -338,6 +343,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   const security::StoredSecurity node =
       credentials.ok() && !report.unsecured ? (*credentials)->Get() : security::StoredSecurity();
   if (!options.separate) RETURN_IF_ERROR(CheckNodeIsKnown(contents, node));
+  for (format::Group& group : report.groups) group = GroupOnNode(contents.header, group, node);
   // The node then enrolls with the restored authority. A repeated restore finds a node without a certificate.
   const bool outdated =
       node.has_certificate() ? HasOtherCredentials(contents, node) : node.node_id != 0;

@@ -31,6 +31,7 @@ struct RestoreReport {
   // The rest compares the backup with the disks, and is empty if there are none or with `separate`.
   std::set<std::string> missing_objects;    // keys with a chunk that none of the disks holds
   std::vector<std::string> absent_servers;  // registered in the backup, but not among the disks
+  std::vector<std::string> absent_places;   // the same, each with its machine if that is known
   uint64_t newer_chunks = 0;
   bool has_other_machines = false;  // according to the disks, whatever the backup says
   bool unsecured =

@@ -34,6 +34,7 @@ absl::Status VerifyController(BackupReader& reader, BackupContents& contents) {
   }
   for (const auto& node : machine.cluster().nodes()) {
     if (node.state() == v1::NODE_STATE_ACTIVE) contents.nodes[node.node_id()] = node.name();
+    for (const std::string& id : node.server_ids()) contents.machines[id] = node.name();
   }
   return absl::OkStatus();
 }

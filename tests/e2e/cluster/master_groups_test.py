@@ -220,7 +220,10 @@ class MasterGroupsTest(MachinesCase):
         (new.disks[0] / "security").mkdir(mode=0o700)
         shutil.copy(survivor.disks[0] / "security/sealing.key", new.disks[0] / "security")
         for machine in (new, survivor):
-            machine.output("ballast", "restore", "--force", self.scratch / "backup", *machine.disks)
+            report = machine.output("ballast", "restore", "--force", self.scratch / "backup", *machine.disks)
+            self.assertRegex(report, r"the disk that was \S+ on \S+ is not among")
+            if machine is survivor:
+                self.assertRegex(report, rf"shardctl: node \d+ at {machine.address}\n")
             machine.start("--degraded", "--cluster-address", machine.address)
             self.assert_versions(machine)
             s3_client(machine).put_object(Bucket=BUCKET, Key="after", Body=b"the restore")
