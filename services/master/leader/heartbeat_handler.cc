@@ -19,6 +19,9 @@ namespace {
 
 constexpr size_t kHealthTextMax = 256;
 constexpr size_t kAsksPerReply = 1024;
+// A server can learn a configuration first, and list shards that this group is about to own. After
+// these delays it is asked for the lists that were ignored, which would wait for its next heartbeat.
+constexpr int kAskAgainAfterMs[] = {25, 100, 400, 1600};
 constexpr uint32_t kAgeMsMax = 600'000;
 // Of one turn of the executor (ReplicaMap::Ingest): well below 2 ms.
 constexpr int64_t kWorkPerTurn = 16384;
@@ -95,6 +98,19 @@ void HeartbeatHandler::OnStreamHeartbeat(uint64_t stream,
   if (!server.ok()) {
     CloseStream(stream, server.status());
     return;
+  }
+  if (heartbeat->shards_size() > 0 &&
+      heartbeat->config_version() > leader_.machine().config_version().value()) {
+    const auto ask_again = [this, stream, index = *server] {
+      const auto open = streams_.find(stream);
+      if (open == streams_.end() || IsLoading(index)) return;
+      v1::HeartbeatReply reply;
+      AskForLists(index, v1::Heartbeat(), reply);
+      if (reply.resend_shards_size() > 0) open->second.sink->Push(std::move(reply));
+    };
+    for (const int delay_ms : kAskAgainAfterMs) {
+      leader_.executor().RunAfter(absl::Milliseconds(delay_ms), life_.Guard(ask_again));
+    }
   }
   auto ingest = std::make_shared<Ingest>();
   ingest->heartbeat = heartbeat;

@@ -165,6 +165,21 @@ TEST_F(HeartbeatHandlerTest, ASumThatDoesNotFitLeadsToTheListThatDiffers) {
   EXPECT_EQ(server(1).last_answer.resend_shards(0), 2u);
 }
 
+TEST_F(HeartbeatHandlerTest, ListsThatPrecedeTheConfigurationAreAskedForBeforeTheNextHeartbeat) {
+  servers_.push_back(std::make_unique<FakeChunkServer>(member_, 1));
+  SetRegistry();
+  sim_.RunFor(absl::Milliseconds(10));
+  server(1).Connect();
+  v1::Heartbeat early = server(1).MakeHeartbeat(kShards);
+  early.set_config_version(1);
+  server(1).Say(early);
+  ASSERT_EQ(server(1).answers, 1);
+  EXPECT_EQ(server(1).resends, 0);
+  Configure(1);
+  sim_.RunFor(absl::Seconds(2));
+  EXPECT_EQ(server(1).resends, 1);
+}
+
 TEST_F(HeartbeatHandlerTest, AHostileReportEndsTheStream) {
   StartServers(1);
   v1::Heartbeat bad = server(1).MakeHeartbeat(0);
