@@ -187,6 +187,16 @@ class DockerfileTest(unittest.TestCase):
         self.assertEqual(run.count("apt-get install"), 1)
         self.assertIn("runtime_packages.txt", run)
 
+    def test_setup_lets_cmake_download_sources_except_in_the_first_layer(self):
+        with tempfile.TemporaryDirectory() as name:
+            top = Path(name)
+            (top / "scripts").mkdir()
+            (top / "scripts/lib.sh").write_text('setup() { echo setup; }; configure() { echo "configure $1"; }')
+            command = ["bash", shutil.copy(TOP / "dev", top), "setup"]
+            self.assertEqual(subprocess.check_output(command, text=True), "setup\n")
+            (top / "CMakeLists.txt").touch()
+            self.assertEqual(subprocess.check_output(command, text=True), "setup\nconfigure release\n")
+
     def test_packages_of_the_image_are_those_that_the_programs_name(self):
         if shell('runs_in_image "$1"', BINARIES).returncode != 0:
             self.skipTest("the programs were not built with the libraries of Debian 12")

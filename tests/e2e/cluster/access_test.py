@@ -8,8 +8,8 @@ import subprocess
 import sys
 import unittest
 
-import machines_case
 import cluster_keys
+import machines_case
 from cluster_case import TOP
 from machines_case import FOUNDER, NOBODY, MachinesCase, can_change_user, contents
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client

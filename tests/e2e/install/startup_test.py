@@ -11,8 +11,8 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
-from cluster_case import TOP
 import cluster_keys
+from cluster_case import TOP
 from store_case import BALLASTD, FILES, StoreCase, http_status
 
 ENTRY_POINT = TOP / "docker/entrypoint.sh"
