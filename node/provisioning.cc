@@ -47,12 +47,12 @@ std::string UndecryptableNote(client::Client& client, const std::string& id) {
     return false;
   };
   client::Records(client, "access_keys").ReadAll(find_mark).IgnoreError();
-  return absl::StrCat(
-      "the secret of the key '", id, "' cannot be decrypted: put back ",
-      needed.empty() ? "the sealing key that 'ballast restore --dry-run' names"
-                     : "the sealing key " + needed,
-      " as DISK/security/", security::SealingKeyFileName(needed.empty() ? "ID" : needed),
-      " and restart, or set a new secret with --access-key and --secret-key");
+  return absl::StrCat("the secret of the key '", id, "' cannot be decrypted: put back ",
+                      needed.empty() ? "the sealing key that 'ballast restore --dry-run' names"
+                                     : "the sealing key " + needed,
+                      " as DISK/security/",
+                      security::SealingKeyFileName(needed.empty() ? "ID" : needed),
+                      " and restart, or set a new secret with --access-key and --secret-key");
 }
 
 struct BucketEntry {
