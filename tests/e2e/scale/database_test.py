@@ -139,21 +139,23 @@ class DatabaseTest(DiskCase):
         self.assertIn("damaged in table-", done.stdout + done.stderr)
         return True
 
+    def refuses_listing_after_damage(self, disk, *flags):
+        self.stop()
+        self.run_on(disk, *SMALL_CACHE)
+        intact = {table: table.read_bytes() for table in self.named_tables(disk)}
+        for table in intact:
+            flip_bit(table, 12_000)  # the listing's entries come first in a table
+        refused = self.refuses_listing(*flags)
+        for table, content in intact.items():
+            if table.exists():
+                table.write_bytes(content)
+        return refused
+
     def test_a_listing_fails_on_damage_and_the_store_keeps_running(self):
         disk = self.load_one_disk()
-        for _ in range(5):
-            self.stop()
-            self.run_on(disk, *SMALL_CACHE)
-            intact = {table: table.read_bytes() for table in self.named_tables(disk)}
-            for table in intact:
-                flip_bit(table, 12_000)  # the listing's entries come first in a table
-            refused = [self.refuses_listing(), self.refuses_listing("--versions")]
-            for table, content in intact.items():
-                if table.exists():
-                    table.write_bytes(content)
-            if all(refused):
-                break
-        self.assertEqual(refused, [True, True])
+        # Each has its own start: a compaction that a start resumes can end between two listings.
+        for flags in ([], ["--versions"]):
+            self.assertTrue(any(self.refuses_listing_after_damage(disk, *flags) for _ in range(5)), flags)
         self.assertEqual(len(self.client.list_object_versions(Bucket="files", Prefix="many/")["Versions"]), 1000)
 
     def test_a_cache_that_is_too_small_is_refused(self):
