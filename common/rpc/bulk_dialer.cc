@@ -120,8 +120,9 @@ absl::Status BulkDialer::Lease::Connect() {
 
 absl::Status BulkDialer::Lease::Dial() {
   if (dialer_.RefusedLately(address_)) return absl::UnimplementedError("no bulk transport");
+  const auto lookup = dialer_.lookups_.Begin(address_);
   const absl::StatusOr<std::vector<TcpEndpoint>> endpoints =
-      dialer_.lookups_.Find(address_, std::min(TimeLeft(), stall_timeout_), interrupted_);
+      dialer_.lookups_.Await(*lookup, std::min(TimeLeft(), stall_timeout_), interrupted_);
   absl::Status status = endpoints.status();
   status.Update(absl::UnavailableError("no address of the host can be reached"));
   for (const TcpEndpoint& endpoint : endpoints.value_or(std::vector<TcpEndpoint>())) {

@@ -14,12 +14,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "common/rpc/prompt_lookups.h"
+#include "common/rpc/address_lookups.h"
 
 namespace ballast {
 namespace {
-
-constexpr absl::Duration kLookupPatience = absl::Milliseconds(100);
 
 int SystemLookup(const char* host, const char* port, const addrinfo* hints, addrinfo** found) {
   static const auto kFunction =
@@ -34,13 +32,11 @@ bool IsOnExecutorOfGrpc() {
 }
 
 std::vector<TcpEndpoint> FindPromptly(const char* host) {
-  static auto* const kLookups = new PromptLookups(
-      [](absl::string_view address) {
-        pthread_setname_np(pthread_self(), "lookup");  // a new thread has the name of its parent
-        return ResolveTcpAddress(address);
-      },
-      kLookupPatience);
-  return kLookups->Find(absl::StrCat(host, ":0"));
+  static auto* const kLookups = new AddressLookups([](absl::string_view address) {
+    pthread_setname_np(pthread_self(), "lookup");  // a new thread has the name of its parent
+    return ResolveTcpAddress(address);
+  });
+  return kLookups->FindPromptly(absl::StrCat(host, ":0"));
 }
 
 // The system makes each part of the list, so that freeaddrinfo can free it.

@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/shardctl/port_probe.h"
 
-#include <netdb.h>
 #include <poll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
+#include <cstdint>
+#include <iterator>
+#include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/env/clock.h"
+#include "common/env/tcp_socket.h"
+#include "common/rpc/address_lookups.h"
 #include "common/types/error.h"
 #include "common/types/node_addresses.h"
 
@@ -19,29 +22,57 @@ namespace ballast::shardctl {
 namespace {
 
 constexpr absl::Duration kJoinProbeTimeout = absl::Seconds(3);
+constexpr absl::Duration kJoinLookupTimeout = absl::Seconds(30);
+constexpr absl::Duration kLookupPollInterval = absl::Milliseconds(5);
 constexpr uint32_t kProbedPortsMax = 1024;
 constexpr size_t kProbeResultsMax = 64;
 
-// A connecting socket for each IP address of the host.
-std::vector<int> BeginConnections(const std::string& address) {
-  const size_t colon = address.rfind(':');
-  std::string host = address.substr(0, colon);
-  std::erase_if(host, [](char c) { return c == '[' || c == ']'; });
-  addrinfo wanted{};
-  wanted.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  std::vector<int> sockets;
-  if (getaddrinfo(host.c_str(), address.c_str() + colon + 1, &wanted, &found) != 0) return sockets;
-  for (const addrinfo* ip = found; ip != nullptr; ip = ip->ai_next) {
-    const int fd = socket(ip->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0) continue;
-    if (connect(fd, ip->ai_addr, ip->ai_addrlen) == 0 || errno == EINPROGRESS) {
-      sockets.push_back(fd);
-    } else {
-      close(fd);
+AddressLookups& LookupsOfProbes() {
+  static auto* const kLookups = new AddressLookups(ResolveTcpAddress);
+  return *kLookups;
+}
+
+std::shared_ptr<const AddressLookups::Lookup> BeginHostLookup(AddressLookups& lookups,
+                                                              const std::string& host) {
+  return lookups.Begin(absl::StrCat(host, ":0"));
+}
+
+// For each address, a connecting socket for each IP address of its host. The ports of a host share one
+// lookup, and a lookup that hangs does not keep the other hosts waiting.
+std::vector<std::vector<OwnedDescriptor>> BeginConnections(
+    AddressLookups& lookups, const std::vector<std::string>& addresses, SteadyTime deadline) {
+  struct Host {
+    std::shared_ptr<const AddressLookups::Lookup> lookup;
+    std::map<size_t, uint16_t> ports;  // by index in `addresses`
+  };
+  std::map<std::string, Host> pending;
+  for (size_t i = 0; i < addresses.size(); ++i) {
+    const size_t colon = addresses[i].rfind(':');
+    uint32_t port = 0;
+    if (colon != std::string::npos && absl::SimpleAtoi(addresses[i].substr(colon + 1), &port) &&
+        port <= UINT16_MAX) {
+      pending[addresses[i].substr(0, colon)].ports[i] = static_cast<uint16_t>(port);
     }
   }
-  freeaddrinfo(found);
+  for (auto& [name, host] : pending) host.lookup = BeginHostLookup(lookups, name);
+  std::vector<std::vector<OwnedDescriptor>> sockets(addresses.size());
+  do {
+    for (auto it = pending.begin(); it != pending.end();) {
+      const Host& host = it->second;
+      const absl::StatusOr<std::vector<TcpEndpoint>> found =
+          lookups.Await(*host.lookup, absl::ZeroDuration());
+      for (TcpEndpoint endpoint : found.value_or(std::vector<TcpEndpoint>())) {
+        for (const auto& [index, port] : host.ports) {
+          endpoint.port = port;
+          OwnedDescriptor connecting = BeginTcpConnect(endpoint);
+          if (connecting.get() >= 0) sockets[index].push_back(std::move(connecting));
+        }
+      }
+      it = found.ok() ? pending.erase(it) : std::next(it);
+    }
+    if (pending.empty()) break;
+    lookups.Await(*pending.begin()->second.lookup, kLookupPollInterval).IgnoreError();
+  } while (RealClock().SteadyNow() < deadline);
   return sockets;
 }
 
@@ -49,13 +80,20 @@ std::vector<int> BeginConnections(const std::string& address) {
 
 std::vector<std::string> FindUnreachable(const std::vector<std::string>& addresses,
                                          absl::Duration timeout, const std::string& greeting) {
-  std::vector<std::vector<int>> sockets(addresses.size());
-  std::transform(addresses.begin(), addresses.end(), sockets.begin(), BeginConnections);
+  return FindUnreachable(LookupsOfProbes(), addresses, timeout, greeting);
+}
+
+std::vector<std::string> FindUnreachable(AddressLookups& lookups,
+                                         const std::vector<std::string>& addresses,
+                                         absl::Duration timeout, const std::string& greeting) {
   const SteadyTime deadline = RealClock().SteadyNow() + timeout;
+  std::vector<std::vector<OwnedDescriptor>> sockets =
+      BeginConnections(lookups, addresses, deadline);
   std::vector<std::string> unreachable;
   for (size_t i = 0; i < addresses.size(); ++i) {
     bool connected = false;
-    for (const int fd : sockets[i]) {
+    for (const OwnedDescriptor& connecting : sockets[i]) {
+      const int fd = connecting.get();
       const int64_t left_ms = absl::ToInt64Milliseconds(deadline - RealClock().SteadyNow());
       pollfd state{.fd = fd, .events = POLLOUT, .revents = 0};
       if (!connected && poll(&state, 1, static_cast<int>(std::max<int64_t>(left_ms, 0))) == 1 &&
@@ -63,8 +101,8 @@ std::vector<std::string> FindUnreachable(const std::vector<std::string>& address
         connected = true;
         (void)send(fd, greeting.data(), greeting.size(), MSG_NOSIGNAL);
       }
-      close(fd);
     }
+    sockets[i].clear();
     if (!connected) unreachable.push_back(addresses[i]);
   }
   return unreachable;
@@ -80,6 +118,12 @@ absl::Status JoinProbes::Poll(const std::string& address, uint32_t ports) {
     executor_->Post([this, address, ports] {
       std::vector<std::string> addresses(ports);
       for (uint32_t i = 0; i < ports; ++i) addresses[i] = WithPortOffset(address, i);
+      // A slow name server must not refuse the join: the probe falls back on this result.
+      AddressLookups& lookups = LookupsOfProbes();
+      lookups
+          .Await(*BeginHostLookup(lookups, address.substr(0, address.rfind(':'))),
+                 kJoinLookupTimeout)
+          .IgnoreError();
       const std::vector<std::string> closed = FindUnreachable(addresses, kJoinProbeTimeout);
       absl::MutexLock done(&mu_);
       results_[address] =

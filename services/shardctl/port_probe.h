@@ -12,11 +12,19 @@
 #include "absl/time/time.h"
 #include "common/env/executor.h"
 
+namespace ballast {
+class AddressLookups;
+}  // namespace ballast
+
 namespace ballast::shardctl {
 
 // Those of `addresses` (host:port) that accept no TCP connection within `timeout`. Tries all at once,
-// and sends `greeting` to the others. Blocks.
+// and sends `greeting` to the others. Blocks; `timeout` includes the lookup of host names.
 std::vector<std::string> FindUnreachable(const std::vector<std::string>& addresses,
+                                         absl::Duration timeout, const std::string& greeting = "");
+// The same with other lookups than those of the process.
+std::vector<std::string> FindUnreachable(AddressLookups& lookups,
+                                         const std::vector<std::string>& addresses,
                                          absl::Duration timeout, const std::string& greeting = "");
 
 // Tests the ports of joining machines on a thread of its own. Thread-safe.

@@ -1,6 +1,6 @@
 # Tests of this folder.
 ballast_test(shardctl_service_test LABEL integration
-  SOURCES shardctl/pool_service_test.cc shardctl/shardctl_service_test.cc
+  SOURCES shardctl/pool_service_test.cc shardctl/port_probe_test.cc shardctl/shardctl_service_test.cc
   DEPS shardctl_service client test_support)
 ballast_test(shardctl_server_test LABEL integration
   SOURCES shardctl/shardctl_server_test.cc

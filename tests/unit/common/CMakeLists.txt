@@ -19,8 +19,8 @@ if(BALLAST_GRPC)
   ballast_test(rpc_test LABEL unit
     SOURCES rpc/direct_call_test.cc rpc/grpc_process_test.cc rpc/own_address_test.cc rpc/raw_block_codec_test.cc
             rpc/retry_policy_test.cc rpc/status_bridge_test.cc rpc/connection_table_test.cc rpc/peer_silence_test.cc
-            rpc/channel_pool_test.cc rpc/prompt_lookups_test.cc
-    DEPS common_prompt_lookups common_rpc test_support)
+            rpc/channel_pool_test.cc rpc/address_lookups_test.cc
+    DEPS common_rpc test_support)
   ballast_test(controller_discovery_test LABEL unit SOURCES rpc/controller_discovery_test.cc DEPS common_rpc)
   # A program of its own: it replaces the C library's clock.
   ballast_test(grpc_timers_test LABEL unit SOURCES rpc/grpc_timers_test.cc DEPS common_rpc)
