@@ -72,8 +72,9 @@ TEST_F(MembershipSimTest, NothingAcknowledgedIsLostWhileMembersChangeUnderFaults
     cluster.RunFaults(absl::Seconds(6), /*harsh=*/seed % 2 == 0);
     cluster.Converge();
     ASSERT_EQ(cluster.violation(), "");
-    // Whatever its directory has been through, every node can be added again.
-    cluster.sim().RunFor(absl::Milliseconds(500));
+    // Whatever its directory has been through, every node can be added again. That needs the
+    // feature level, for which the leader polls every two election timeouts.
+    cluster.sim().RunFor(absl::Seconds(1));
     for (size_t node = 0; node < profile.voters + profile.spares; ++node) {
       ASSERT_EQ(cluster.ChangeMembers(kAdd, node), absl::OkStatus());
     }
