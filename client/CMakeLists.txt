@@ -12,7 +12,7 @@ ballast_library(client_logic
           admin/disk_states.cc admin/machine_losses.cc admin/machines.cc admin/redundancy.cc admin/redundancy_rules.cc object/replica_counts.cc object/space_wait.cc object/write_guard.cc
           master/request_identity.cc master/retry_loop.cc master/retry_policy.cc master/routing_cache.cc admin/shard_arrival.cc master/shardctl_source.cc sink.cc source.cc object/uploads.cc
           admin/capacity.cc admin/findings.cc admin/maintenance_findings.cc admin/metadata_findings.cc
-          admin/node_findings.cc
+          admin/key_findings.cc admin/node_findings.cc
           admin/protection.cc admin/savings.cc admin/server_names.cc admin/status_words.cc object/versions.cc
           object/history.cc
   DEPS client_upload common_cli common_env common_retry common_routing common_security common_types)

@@ -11,6 +11,7 @@
 #include "client/admin/findings.h"
 #include "client/admin/redundancy_rules.h"
 #include "common/env/stop_executor.h"
+#include "gateway/s3/model/missing_keys.h"
 
 namespace ballast::standalone {
 namespace {
@@ -62,6 +63,11 @@ void HealthMetrics::Collect(metrics::Samples& samples) {
 void HealthMetrics::Assess() {
   const SteadyTime begin = RealClock().SteadyNow();
   client::Redundancy redundancy = client::GetRedundancy(client_, &cancel_);
+  if (redundancy.known) {
+    if (const auto finding = s3::FindMissingSealingKeys(client_, &cancel_)) {
+      redundancy.findings.push_back(*finding);
+    }
+  }
   const SteadyTime end = RealClock().SteadyNow();
   // Timeouts of members that are down take time too, and must not hide the recovery for long.
   const absl::Duration pause = std::clamp((end - begin) * kPauseFactor, kPauseMin,

@@ -38,9 +38,15 @@ absl::StatusOr<Records::Record> Records::Read(absl::string_view name, Cancellati
 
 absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll(
     absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted) const {
+  return ReadAll(wanted, nullptr);
+}
+
+absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll(
+    absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted, Cancellation* cancel) const {
   std::vector<BatchOperation> gets;
   ListOptions options;
   options.prefix = prefix_;
+  options.cancel = cancel;
   ListResult page;
   do {
     ASSIGN_OR_RETURN(page, client_.List(options));
@@ -53,13 +59,14 @@ absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll(
   for (size_t begin = 0; begin < gets.size(); begin += kRecordsPerBatch) {
     const auto first = gets.begin() + static_cast<ptrdiff_t>(begin);
     const auto count = static_cast<ptrdiff_t>(std::min(kRecordsPerBatch, gets.size() - begin));
-    std::vector<absl::StatusOr<BatchResult>> results = client_.Batch({first, first + count});
+    std::vector<absl::StatusOr<BatchResult>> results =
+        client_.Batch({first, first + count}, cancel);
     for (size_t i = 0; i < results.size(); ++i) {
       const std::string name = gets[begin + i].key.substr(prefix_.size());
       absl::StatusOr<Record> record =
           results[i].ok() && results[i]->is_inline
               ? Record{std::move(results[i]->value), results[i]->generation}
-              : Read(name);
+              : Read(name, cancel);
       if (absl::IsNotFound(record.status())) continue;  // removed meanwhile
       ASSIGN_OR_RETURN(records[name], std::move(record));
     }

@@ -35,6 +35,8 @@ class Records {
   // Reads those that `wanted` selects by their attributes.
   absl::StatusOr<std::map<std::string, Record>> ReadAll(
       absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted) const;
+  absl::StatusOr<std::map<std::string, Record>> ReadAll(
+      absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted, Cancellation* cancel) const;
   absl::StatusOr<std::map<std::string, Record>> ReadAll() const;
   // `generation` is the one to replace, or 0 for a new record; GENERATION_MISMATCH otherwise.
   // INVALID_ARGUMENT if it is too large.

@@ -49,6 +49,7 @@ inline constexpr v1::Finding::Code kAssessedCodes[] = {
     v1::Finding::CODE_NOT_SECURED,
     v1::Finding::CODE_SPACE_SAVINGS,
     v1::Finding::CODE_FEW_METADATA_DIRECTORIES,
+    v1::Finding::CODE_SEALING_KEY_MISSING,  // from AssessSealingKeys
 };
 
 // Decides what a store survives: the least of what its objects, each group of masters and the

@@ -56,7 +56,7 @@ if(BALLAST_GRPC)
 
             api/permissions.cc api/request_context.cc api/user_cache.cc api/sts.cc model/stored_access.cc
 
-            api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
+            api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc model/missing_keys.cc
             model/bucket_record.cc model/deleted_buckets.cc model/undelete_planner.cc model/undo_window.cc
 
             model/snapshots.cc model/view_name.cc model/views.cc

@@ -18,6 +18,7 @@ const severeCodes = new Set<FindingCode>([
   "CODE_MACHINE_DOWN",
   "CODE_VOTER_DOWN",
   "CODE_NOT_SECURED",
+  "CODE_SEALING_KEY_MISSING",
 ]);
 
 const replicationLink = { to: "/replication", label: "Show replication" };

@@ -15,7 +15,7 @@
 
 namespace ballast::admin {
 
-void AddBucketStatus(Call& call, absl::Duration timeout, api::GetStatusResponse& response) {
+void RunBriefly(Call& call, absl::Duration timeout, absl::FunctionRef<void(Call&)> run) {
   client::Cancellation limit;
   const client::Cancellation::Hook hook(&call.cancel, [&limit] { limit.Cancel(); });
   std::vector<std::thread> timer;
@@ -25,14 +25,20 @@ void AddBucketStatus(Call& call, absl::Duration timeout, api::GetStatusResponse&
   };
   if (!TryStartThread(timer, expire)) return;
   Call brief{call.client, limit, call.timeout, call.controllers};
-  AddSnapshotStatus(brief, response).IgnoreError();
-  auto replication = s3::MeasureAllProgress(call.client, &limit);
-  if (replication.ok() && replication->has_value()) {
-    standby::AddProgress(call.client, "", 0, **replication, &limit).IgnoreError();
-    AddReplicationStatus(**replication, response);
-  }
+  run(brief);
   limit.Cancel();
   timer.front().join();
+}
+
+void AddBucketStatus(Call& call, absl::Duration timeout, api::GetStatusResponse& response) {
+  RunBriefly(call, timeout, [&](Call& brief) {
+    AddSnapshotStatus(brief, response).IgnoreError();
+    auto replication = s3::MeasureAllProgress(call.client, &brief.cancel);
+    if (replication.ok() && replication->has_value()) {
+      standby::AddProgress(call.client, "", 0, **replication, &brief.cancel).IgnoreError();
+      AddReplicationStatus(**replication, response);
+    }
+  });
 }
 
 }  // namespace ballast::admin

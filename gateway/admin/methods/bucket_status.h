@@ -11,4 +11,7 @@ namespace ballast::admin {
 // its majority responds to no read, and the health of the store must be reported anyway.
 void AddBucketStatus(Call& call, absl::Duration timeout, api::GetStatusResponse& response);
 
+// Runs `run` with a call that is cancelled after `timeout`; not at all if no thread can be started.
+void RunBriefly(Call& call, absl::Duration timeout, absl::FunctionRef<void(Call&)> run);
+
 }  // namespace ballast::admin

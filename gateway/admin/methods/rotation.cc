@@ -16,6 +16,7 @@
 #include "gateway/admin/methods/secure.h"
 #include "gateway/s3/crypto/key_ring.h"
 #include "gateway/s3/model/key_ring_store.h"
+#include "gateway/s3/model/missing_keys.h"
 #include "protos/admin_machines.pb.h"
 #include "protos/admin_rotation.pb.h"
 #include "protos/cluster_service.pb.h"
@@ -143,6 +144,14 @@ absl::StatusOr<api::KeyRotation> RotateKeys(Call& call, const api::RotateKeysReq
   return after;
 }
 
+void AddKeyFinding(const v1::Finding& finding, api::GetStatusResponse& status) {
+  status.mutable_redundancy()->add_warnings(client::FindingLine(finding));
+  *status.add_findings() = finding;
+  std::stable_sort(
+      status.mutable_findings()->begin(), status.mutable_findings()->end(),
+      [](const v1::Finding& a, const v1::Finding& b) { return a.severity() > b.severity(); });
+}
+
 }  // namespace
 
 void AddRotationStatus(Call& call, api::GetStatusResponse& status) {
@@ -161,11 +170,13 @@ void AddRotationStatus(Call& call, api::GetStatusResponse& status) {
   const v1::Finding finding = client::MakeFinding(
       v1::Finding::CODE_KEY_ROTATION, v1::Finding::SEVERITY_WARNING, {}, text,
       {"if the command is no longer running, continue with", "ballast secure --rotate"});
-  status.mutable_redundancy()->add_warnings(client::FindingLine(finding));
-  *status.add_findings() = finding;
-  std::stable_sort(
-      status.mutable_findings()->begin(), status.mutable_findings()->end(),
-      [](const v1::Finding& a, const v1::Finding& b) { return a.severity() > b.severity(); });
+  AddKeyFinding(finding, status);
+}
+
+void AddSealingKeyStatus(Call& call, api::GetStatusResponse& status) {
+  if (const auto finding = s3::FindMissingSealingKeys(call.client, &call.cancel)) {
+    AddKeyFinding(*finding, status);
+  }
 }
 
 void AddRotationMethods(Handlers& handlers) {

@@ -8,6 +8,8 @@ namespace ballast::admin {
 
 // Adds a finding while the cluster's keys are being rotated, if the caller may know.
 void AddRotationStatus(Call& call, api::GetStatusResponse& status);
+// Adds one while stored secrets need a sealing key that the cluster lacks, if the caller may know.
+void AddSealingKeyStatus(Call& call, api::GetStatusResponse& status);
 
 void AddRotationMethods(Handlers& handlers);
 

@@ -79,6 +79,10 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   }
   if (!response.has_outage()) AddBucketStatus(call, absl::Seconds(10), response);
   if (status.controller.ok()) AddRotationStatus(call, response);
+  if (status.controller.ok() && !response.has_outage() && redundancy.known) {
+    RunBriefly(call, absl::Seconds(5),
+               [&response](Call& brief) { AddSealingKeyStatus(brief, response); });
+  }
   return response;
 }
 

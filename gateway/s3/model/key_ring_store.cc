@@ -86,8 +86,10 @@ absl::StatusOr<crypto::Key> KeyRingStore::FindKey(const std::string& id) {
   return absl::DataLossError(absl::StrCat("the object's key ", id, " is not in ", kKeyRingObject));
 }
 
-absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Describe() {
-  ASSIGN_OR_RETURN(const Record record, Load());
+absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Describe() { return Describe(nullptr); }
+
+absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Describe(client::Cancellation* cancel) {
+  ASSIGN_OR_RETURN(const Record record, Load(cancel));
   if (record.generation == 0) return std::nullopt;
   return WrappedRing::Parse(record.text);
 }
@@ -109,8 +111,8 @@ absl::StatusOr<WrappedRing> KeyRingStore::Rotate(bool to_sealing_key) {
   return RingContended();
 }
 
-absl::StatusOr<KeyRingStore::Record> KeyRingStore::Load() {
-  const auto object = client_.Stat(kKeyRingObject);
+absl::StatusOr<KeyRingStore::Record> KeyRingStore::Load(client::Cancellation* cancel) {
+  const auto object = client_.Stat(kKeyRingObject, cancel);
   if (ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND) return Record{};
   RETURN_IF_ERROR(object.status());
   return Record{object->generation(), std::string(MetadataOf(*object, kRingEntry))};

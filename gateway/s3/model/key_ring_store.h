@@ -44,6 +44,7 @@ class KeyRingStore {
 
   // The record, without opening it; absent before the first use of SSE-S3.
   absl::StatusOr<std::optional<crypto::WrappedRing>> Describe();
+  absl::StatusOr<std::optional<crypto::WrappedRing>> Describe(client::Cancellation* cancel);
   // Whether a master key that opens `ring` is at hand.
   absl::Status CheckOpens(const crypto::WrappedRing& ring);
 
@@ -65,7 +66,7 @@ class KeyRingStore {
   using Snapshot = std::shared_ptr<const OpenRing>;
 
   absl::StatusOr<std::vector<crypto::Key>> FileKeys() const;
-  absl::StatusOr<Record> Load();
+  absl::StatusOr<Record> Load(client::Cancellation* cancel = nullptr);
   // False if the record's generation is another one.
   absl::StatusOr<bool> Store(const std::string& text, uint64_t generation);
   // The current ring; null if there is none.
