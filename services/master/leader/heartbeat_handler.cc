@@ -19,9 +19,6 @@ namespace {
 
 constexpr size_t kHealthTextMax = 256;
 constexpr size_t kAsksPerReply = 1024;
-// A server can learn a configuration first, and list shards that this group is about to own. After
-// these delays it is asked for the lists that were ignored, which would wait for its next heartbeat.
-constexpr int kAskAgainAfterMs[] = {25, 100, 400, 1600};
 constexpr uint32_t kAgeMsMax = 600'000;
 // Of one turn of the executor (ReplicaMap::Ingest): well below 2 ms.
 constexpr int64_t kWorkPerTurn = 16384;
@@ -80,7 +77,8 @@ ServerReport ReportOf(const v1::Heartbeat& heartbeat, const std::string& address
 HeartbeatHandler::HeartbeatHandler(Leader& leader, std::string cluster_id)
     : leader_(leader),
       cluster_id_(std::move(cluster_id)),
-      last_stream_(leader.term().value() << 32) {}
+      last_stream_(leader.term().value() << 32),
+      push_asks_(leader.executor(), [this] { PushAsks(); }) {}
 
 // --- streams -------------------------------------------------------------------------------------
 
@@ -98,19 +96,6 @@ void HeartbeatHandler::OnStreamHeartbeat(uint64_t stream,
   if (!server.ok()) {
     CloseStream(stream, server.status());
     return;
-  }
-  if (heartbeat->shards_size() > 0 &&
-      heartbeat->config_version() > leader_.machine().config_version().value()) {
-    const auto ask_again = [this, stream, index = *server] {
-      const auto open = streams_.find(stream);
-      if (open == streams_.end() || IsLoading(index)) return;
-      v1::HeartbeatReply reply;
-      AskForLists(index, v1::Heartbeat(), reply);
-      if (reply.resend_shards_size() > 0) open->second.sink->Push(std::move(reply));
-    };
-    for (const int delay_ms : kAskAgainAfterMs) {
-      leader_.executor().RunAfter(absl::Milliseconds(delay_ms), life_.Guard(ask_again));
-    }
   }
   auto ingest = std::make_shared<Ingest>();
   ingest->heartbeat = heartbeat;
@@ -375,6 +360,29 @@ void HeartbeatHandler::AskForLists(ServerIndex server, const v1::Heartbeat& hear
       replicas.WantsAllDigests(server, heartbeat.lists_digest(), heartbeat.lists_replica_count(),
                                leader_.Now(), timeout)) {
     reply.set_tell_digests(true);
+  }
+}
+
+void HeartbeatHandler::OnShardAcquired() {
+  next_asked_ = ServerIndex(0);
+  push_asks_.Soon();
+}
+
+void HeartbeatHandler::PushAsks() {
+  int64_t work = kWorkPerTurn;
+  for (auto it = sessions_.lower_bound(next_asked_); it != sessions_.end(); ++it) {
+    if (work <= 0) {
+      next_asked_ = it->first;
+      push_asks_.Soon();
+      return;
+    }
+    const auto stream = streams_.find(it->second.stream);
+    if (stream == streams_.end() || IsLoading(it->first)) continue;
+    work -= leader_.machine().shard_count();
+    v1::HeartbeatReply reply;
+    AskForLists(it->first, v1::Heartbeat::default_instance(), reply);
+    // A request that the sink refuses is repeated like one that the server has ignored.
+    if (reply.resend_shards_size() > 0) stream->second.sink->Push(std::move(reply));
   }
 }
 

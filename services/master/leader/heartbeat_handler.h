@@ -51,6 +51,9 @@ class HeartbeatHandler {
   // --- unary ---
   void OnUnaryHeartbeat(std::shared_ptr<const v1::Heartbeat> heartbeat, UnaryDone done);
 
+  // Earlier lists of the shard were ignored. Requests the missing lists on all streams in the next
+  // turns of the executor, without waiting for a heartbeat.
+  void OnShardAcquired();
   // The server was removed from the registry.
   void DropServer(ServerIndex server);
   // Ends all streams.
@@ -92,6 +95,7 @@ class HeartbeatHandler {
   absl::Status TakeSlice(Ingest& ingest, bool* more);
   absl::Status TakeReports(Ingest& ingest, int64_t& work, bool* more);
   void AskForLists(ServerIndex server, const v1::Heartbeat& heartbeat, v1::HeartbeatReply& reply);
+  void PushAsks();
   v1::HeartbeatReply MakeReply(ServerIndex server, const v1::Heartbeat& heartbeat);
   void EndStream(uint64_t stream, bool by_server);
   void CloseStream(uint64_t stream, const absl::Status& status);
@@ -102,6 +106,8 @@ class HeartbeatHandler {
   uint64_t last_session_ = 0;
   std::map<uint64_t, Stream> streams_;
   std::map<ServerIndex, Session> sessions_;
+  ServerIndex next_asked_;  // where PushAsks continues
+  LaterRun push_asks_;
   Lifetime life_;
 };
 

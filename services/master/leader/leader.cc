@@ -293,6 +293,7 @@ void Leader::OnChunkRemoved(ChunkHandle handle, const ChunkRecord& record) {
 void Leader::OnShardReplaced(ShardId shard) {
   catalog_.Invalidate();
   fleet.OnShardReplaced(shard);
+  if (catalog_.chunks(shard) != nullptr) heartbeats.OnShardAcquired();
   copies.trims.NoteShard(shard);
   conversions.OnShardReplaced(shard);
   reservations.OnShardReplaced(shard, Now());

@@ -174,10 +174,31 @@ TEST_F(HeartbeatHandlerTest, ListsThatPrecedeTheConfigurationAreAskedForBeforeTh
   early.set_config_version(1);
   server(1).Say(early);
   ASSERT_EQ(server(1).answers, 1);
+  sim_.RunFor(absl::Seconds(3));
   EXPECT_EQ(server(1).resends, 0);
   Configure(1);
+  EXPECT_EQ(server(1).resends, 1) << "one request for all shards";
   sim_.RunFor(absl::Seconds(2));
   EXPECT_EQ(server(1).resends, 1);
+}
+
+TEST_F(HeartbeatHandlerTest, AnAcquiredShardIsRequestedOnEveryStreamThatCanListIt) {
+  for (uint32_t i = 1; i <= 4; ++i) {
+    servers_.push_back(std::make_unique<FakeChunkServer>(member_, i));
+  }
+  SetRegistry();
+  sim_.RunFor(absl::Milliseconds(10));
+  server(1).BeatUnary(kShards);
+  server(2).health = v1::SERVER_HEALTH_LOADING;
+  for (uint32_t i = 2; i <= 4; ++i) {
+    server(i).Connect();
+    server(i).Beat(kShards);
+  }
+  Configure(1);
+  EXPECT_EQ(server(1).resends, 0);
+  EXPECT_EQ(server(2).resends, 0);
+  EXPECT_EQ(server(3).resends, 1);
+  EXPECT_EQ(server(4).resends, 1);
 }
 
 TEST_F(HeartbeatHandlerTest, AHostileReportEndsTheStream) {
