@@ -1,6 +1,7 @@
 # Tests of this folder.
 ballast_test(shardctl_service_test LABEL integration
   SOURCES shardctl/pool_service_test.cc shardctl/port_probe_test.cc shardctl/shardctl_service_test.cc
+          shardctl/trust_poll_test.cc
   DEPS shardctl_service client test_support)
 ballast_test(shardctl_server_test LABEL integration
   SOURCES shardctl/shardctl_server_test.cc

@@ -49,6 +49,7 @@ void LocalLog::Propose(std::string command, ProposeCallback done) {
 }
 
 void LocalLog::ReadBarrier(ReadCallback done) {
+  ++barriers_;
   owner_.Post([this, done = std::move(done)]() mutable {
     done(state_.role == Role::kLeader ? absl::OkStatus() : NotLeaderError(""));
   });

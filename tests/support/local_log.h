@@ -36,6 +36,9 @@ class LocalLog final : public ReplicatedLog {
     state_.feature_level = state_.feature_level_proposed = level;
   }
 
+  // Calls of ReadBarrier so far.
+  int barriers() const { return barriers_; }
+
   void SetRoom(Room room) { room_ = std::move(room); }
 
   // All proposals are refused with this; OK: no longer.
@@ -58,6 +61,7 @@ class LocalLog final : public ReplicatedLog {
   RoleObserver observer_;
   absl::Status refusal_;
   Task after_proposal_;
+  int barriers_ = 0;
   bool lose_reply_ = false;
   bool apply_lost_ = false;
 };

@@ -349,6 +349,32 @@ TEST_F(MasterServiceTest, StatusCountsAndServersAreShown) {
   EXPECT_EQ(servers.servers_size(), 3);
 }
 
+TEST_F(MasterServiceTest, OnlyAnExactReadOfTheBacklogWaitsForABarrier) {
+  Start();
+  const auto barriers = [this] {
+    int count = 0;
+    OnExecutor([&] { count = log_->barriers(); });
+    return count;
+  };
+  const int before = barriers();
+  v1::GetReplicationBacklogRequest request;
+  v1::GetReplicationBacklogResponse exact;
+  ASSERT_OK(Call(&Stub::GetReplicationBacklog, request, &exact));
+  EXPECT_EQ(barriers(), before + 1);
+  EXPECT_GT(exact.unix_ms(), 0u);
+
+  request.set_may_be_stale(true);
+  v1::GetReplicationBacklogResponse stale;
+  ASSERT_OK(Call(&Stub::GetReplicationBacklog, request, &stale));
+  EXPECT_EQ(barriers(), before + 1);
+  exact.clear_unix_ms();
+  EXPECT_EQ(stale.SerializeAsString(), exact.SerializeAsString());
+
+  OnExecutor([this] { log_->SetRole(ReplicatedLog::Role::kFollower, NodeId(2)); });
+  EXPECT_THAT(Call(&Stub::GetReplicationBacklog, request, &stale),
+              HasReason(v1::REASON_NOT_LEADER));
+}
+
 TEST_F(MasterServiceTest, AComplaintReachesTheView) {
   Start();
   v1::ReportBadReplicaRequest request;

@@ -11,6 +11,7 @@
 #include "common/env/executor.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/shardctl_client.h"
+#include "services/shardctl/cluster_service.h"
 #include "services/shardctl/control/watch_calls.h"
 #include "services/shardctl/core/config_machine.h"
 #include "services/shardctl/pool_service.h"
@@ -42,7 +43,9 @@ class Node {
     });
     service_ = std::make_unique<ShardctlService>(*calls_, machine_, watches_);
     pools_ = std::make_unique<PoolService>(*calls_, machine_, pool_watches_);
-    auto server = GrpcServer::Start(listen, {service_.get(), pools_.get()});
+    cluster_ = std::make_unique<ClusterService>(*calls_, machine_, nullptr,
+                                                [] { return v1::GetMembersResponse(); });
+    auto server = GrpcServer::Start(listen, {service_.get(), pools_.get(), cluster_.get()});
     CHECK_OK(server.status());
     server_ = *std::move(server);
     OnExecutor([this] {
@@ -104,6 +107,7 @@ class Node {
   std::unique_ptr<LogCalls> calls_;
   std::unique_ptr<ShardctlService> service_;
   std::unique_ptr<PoolService> pools_;
+  std::unique_ptr<ClusterService> cluster_;
   std::unique_ptr<testing::LocalLog> log_;
   std::unique_ptr<GrpcServer> server_;
   std::string image_;

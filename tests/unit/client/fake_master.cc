@@ -89,6 +89,15 @@ void FakeMaster::SetResponse(const google::protobuf::Descriptor* request, const 
   };
 }
 
+void FakeMaster::ObserveRequests(const google::protobuf::Descriptor* request,
+                                 std::function<void(const Message&)> observe) {
+  absl::MutexLock lock(&mu_);
+  handlers_[request] = [observe = std::move(observe)](const Message& message, Message*) {
+    observe(message);
+    return absl::OkStatus();
+  };
+}
+
 void FakeMaster::ForgetSessions() {
   absl::MutexLock lock(&mu_);
   sessions_.clear();

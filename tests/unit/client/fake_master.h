@@ -58,6 +58,9 @@ class FakeMaster final : public MasterApi {
   // For a method that this class does not implement. Before any call of it.
   void SetResponse(const google::protobuf::Descriptor* request,
                    const google::protobuf::Message& response);
+  // Likewise, with an empty response. `observe` sees each request, with the lock held.
+  void ObserveRequests(const google::protobuf::Descriptor* request,
+                       std::function<void(const google::protobuf::Message&)> observe);
   void ForgetSessions();
   void EndDrafts();
   // Generations of `key` below the current one are no longer readable.
@@ -174,7 +177,7 @@ class FakeMaster final : public MasterApi {
                               v1::ListMigrationsResponse* response)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
-  // Set by the constructor and SetResponse.
+  // Set by the constructor, SetResponse and ObserveRequests.
   std::map<const google::protobuf::Descriptor*,
            std::function<absl::Status(const Message&, Message*)>>
       handlers_;

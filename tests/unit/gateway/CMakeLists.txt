@@ -47,6 +47,6 @@ ballast_test(admin_messages_test LABEL unit SOURCES admin/message_json_test.cc D
 if(BALLAST_GRPC)
   ballast_test(admin_status_test LABEL integration
     SOURCES admin/bucket_status_test.cc ../client/fake_chunks.cc ../client/fake_client.cc ../client/fake_cluster.cc
-            ../client/fake_master.cc ../client/fake_master_writes.cc
+            ../client/fake_master.cc ../client/fake_master_writes.cc replicator_test.cc
     DEPS admin_methods test_support)
 endif()
