@@ -33,16 +33,27 @@ constexpr SecretDirectory kSecretDirectories[] = {
     {"s3/destinations", "destination", "sealed_secrets", ""},
 };
 
+enum class SecretSelection { kOldest, kAll };
+
 void CollectSealedSecrets(client::Client& client, const SecretDirectory& directory,
-                          client::Cancellation* cancel, std::vector<client::SealedSecret>& found) {
+                          SecretSelection selection, client::Cancellation* cancel,
+                          std::vector<client::SealedSecret>& found) {
   // Only access keys that were written after a rotation name their sealing key.
   std::map<std::string, std::string> key_ids;
-  const auto note_key_id = [&key_ids](const v1::ObjectInfo& object) {
+  std::map<std::string, uint64_t> oldest_by_mark;
+  const auto select = [&](const v1::ObjectInfo& object) {
     const std::string mark(MetadataOf(object, "sealed"));
+    const uint64_t written = object.first_modified_unix_ms() != 0 ? object.first_modified_unix_ms()
+                                                                  : object.modified_unix_ms();
+    const auto [oldest, is_first] = oldest_by_mark.emplace(mark, written);
+    if (selection == SecretSelection::kOldest && !is_first && written >= oldest->second) {
+      return false;
+    }
+    oldest->second = written;
     if (mark != "1") key_ids[object.key()] = mark;
     return true;
   };
-  const auto records = client::Records(client, directory.path).ReadAll(note_key_id, cancel);
+  const auto records = client::Records(client, directory.path).ReadAll(select, cancel);
   if (!records.ok()) return;
   for (const auto& [name, record] : *records) {
     const nlohmann::json whole =
@@ -64,13 +75,11 @@ void CollectSealedSecrets(client::Client& client, const SecretDirectory& directo
   }
 }
 
-}  // namespace
-
-std::optional<v1::Finding> FindMissingSealingKeys(client::Client& client,
-                                                  client::Cancellation* cancel) {
+std::optional<v1::Finding> AssessStoredSecrets(client::Client& client, SecretSelection selection,
+                                               client::Cancellation* cancel) {
   std::vector<client::SealedSecret> secrets;
   for (const SecretDirectory& directory : kSecretDirectories) {
-    CollectSealedSecrets(client, directory, cancel, secrets);
+    CollectSealedSecrets(client, directory, selection, cancel, secrets);
   }
   std::string ring_key_id;
   if (const auto ring = KeyRingStore(client, "").Describe(cancel);
@@ -84,6 +93,16 @@ std::optional<v1::Finding> FindMissingSealingKeys(client::Client& client,
   if (!keys.ok()) return std::nullopt;
   if (!keys->current.empty()) keys->others.push_back(keys->current);
   return client::AssessSealingKeys(secrets, ring_key_id, keys->others);
+}
+
+}  // namespace
+
+std::optional<v1::Finding> FindMissingSealingKeys(client::Client& client,
+                                                  client::Cancellation* cancel) {
+  // The loss of a key affects the records that were written before it, so a healthy store reads only a few.
+  if (!AssessStoredSecrets(client, SecretSelection::kOldest, cancel).has_value())
+    return std::nullopt;
+  return AssessStoredSecrets(client, SecretSelection::kAll, cancel);
 }
 
 }  // namespace ballast::s3
