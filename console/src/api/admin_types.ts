@@ -983,7 +983,8 @@ export type FindingCode =
   | "CODE_FEW_METADATA_DIRECTORIES"
   | "CODE_REPLICATION_BEHIND"
   | "CODE_REPLICATION_FAILING"
-  | "CODE_KEY_ROTATION";
+  | "CODE_KEY_ROTATION"
+  | "CODE_SEALING_KEY_MISSING";
 
 export interface FindingRemedy {
   /** what to do; it leads up to the command, if there is one */

@@ -216,6 +216,7 @@ class Finding(_Message):
         CODE_REPLICATION_BEHIND: int
         CODE_REPLICATION_FAILING: int
         CODE_KEY_ROTATION: int
+        CODE_SEALING_KEY_MISSING: int
     class Severity(_Enum):
         SEVERITY_UNSPECIFIED: int
         SEVERITY_NOTICE: int
@@ -285,6 +286,7 @@ class Finding(_Message):
     CODE_REPLICATION_BEHIND: int
     CODE_REPLICATION_FAILING: int
     CODE_KEY_ROTATION: int
+    CODE_SEALING_KEY_MISSING: int
     SEVERITY_UNSPECIFIED: int
     SEVERITY_NOTICE: int
     SEVERITY_WARNING: int
