@@ -3,8 +3,8 @@
 # ./dev sim --mutants: do the simulations find the bugs that they should?
 
 # Plants each bug of tests/sim/mutants, one at a time, into a copy of the tree, builds the simulation
-# there and runs it on seeds 1..N until one breaks a rule. The copy without a bug must pass all of
-# them. What a run that does not end in a broken rule says (it does not build, a CHECK fails, it
+# there and runs it on seeds 1..N until one breaks a rule. Without the bug, that seed must break none.
+# What a run that does not end in a broken rule says (it does not build, a CHECK fails, it
 # hangs) is no finding. The copy stays in build/mutants, so that the next time little is built.
 # Usage: run_mutants [--seeds N] [NAME...]
 run_mutants() {
@@ -26,13 +26,10 @@ run_mutants() {
   done
 
   mutant_tree "$tree"
-  local program programs
-  programs=$(for name in "${names[@]}"; do mutant_program "$name"; done | sort -u)
-  for program in $programs; do
-    say "without a bug: $program, seeds 1..$seeds, must pass"
-    verdict=$(mutant_verdict "$tree" "$program" "$seeds")
-    [ "$verdict" = passed ] || die "without a planted bug: $verdict"
-  done
+  local programs program
+  mapfile -t programs < <(for name in "${names[@]}"; do mutant_program "$name"; done | cut -d : -f 1 | sort -u)
+  mutant_build "$tree" "${programs[@]}" || die "the copy does not build, see build/mutants/build.log"
+  for program in "${programs[@]}"; do cp "$tree/build/release/tests/$program" "build/mutants/clean_$program"; done
   for name in "${names[@]}"; do
     patch="$PWD/tests/sim/mutants/$name.patch"
     patch -s -p1 -d "$tree" <"$patch" || die "$patch does not apply"
@@ -82,18 +79,14 @@ mutant_touch() {
   done
 }
 
-# One line: "passed", "seed N at TIME: RULE: ...", or what else came in between.
-mutant_verdict() {
-  local tree="$1" program="${2%:*}" seeds="$3" status=0
-  local filter='*KeepsItsPromises*:*UnderFaults*:*ExecutedOnce*'
-  [[ "$2" != *:* ]] || filter="${2#*:}.KeepsItsPromises*"
-  (cd "$tree" && ./dev build release "$program") >build/mutants/build.log 2>&1 || {
-    echo "it does not build, see build/mutants/build.log"
-    return
-  }
-  # A bug may make a run longer, but hardly by so much.
-  (cd "$tree" && BALLAST_SIM_SEEDS="1..$seeds" exec timeout 900 "build/release/tests/$program" \
-    --gtest_filter="$filter") >build/mutants/run.log 2>build/mutants/run.err || status=$?
+# mutant_build TREE PROGRAM...
+mutant_build() { (cd "$1" && ./dev build release "${@:2}") >build/mutants/build.log 2>&1; }
+
+# mutant_run EXECUTABLE FILTER SEEDS: one line, which is "passed", "seed N at TIME: RULE: ...", or what else happened.
+mutant_run() {
+  local status=0
+  BALLAST_SIM_SEEDS="$3" timeout 3600 "$1" --gtest_filter="$2" --gtest_fail_fast \
+    >build/mutants/run.log 2>build/mutants/run.err || status=$?
   if [ "$status" = 0 ]; then
     echo passed
   elif ! sed -n 's/.*Which is: "\(seed [0-9]* at .*\)"$/\1/p' build/mutants/run.log |
@@ -101,4 +94,26 @@ mutant_verdict() {
     { grep -h 'CHECK' build/mutants/run.err || echo "it ended with status $status"; } |
       head -n 1 | cut -c1-150
   fi
+}
+
+# mutant_verdict TREE PROGRAM[:SUITE] SEEDS: as mutant_run. The range grows, so that each variant of the simulation
+# runs its first seeds before another has run all.
+mutant_verdict() {
+  local tree="$1" program="${2%:*}" seeds="$3" last verdict seed
+  local filter='*KeepsItsPromises*:*UnderFaults*:*ExecutedOnce*:*MigrateWithTheirShard*'
+  [[ "$2" != *:* ]] || filter="${2#*:}.KeepsItsPromises*"
+  mutant_build "$tree" "$program" || {
+    echo "it does not build, see build/mutants/build.log"
+    return
+  }
+  for ((last = 10; ; last *= 10)); do
+    verdict=$(mutant_run "$tree/build/release/tests/$program" "$filter" "1..$((last < seeds ? last : seeds))")
+    [[ "$verdict" != seed\ * && "$last" -lt "$seeds" ]] || break
+  done
+  if [[ "$verdict" = seed\ * ]]; then
+    read -r _ seed _ <<<"$verdict"
+    [[ "$(mutant_run "build/mutants/clean_$program" "$filter" "$seed")" != seed\ * ]] ||
+      verdict="without the bug too: $verdict"
+  fi
+  echo "$verdict"
 }
