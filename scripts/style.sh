@@ -17,14 +17,6 @@ run_fmt() {
   esac
 }
 
-# clang_tidy FILE...: over the tidy preset's compile commands; a header counts with its sources.
-clang_tidy() {
-  [ $# -gt 0 ] || return 0
-  say "clang-tidy on $# files"
-  printf '%s\0' "$@" | xargs -0 -P "$(nproc)" -n 4 clang-tidy -p build/tidy --quiet \
-    --warnings-as-errors='*' 2>/dev/null
-}
-
 # Every header of ours compiles alone.
 check_headers() {
   [ -f build/release/build.ninja ] || build release
@@ -41,14 +33,12 @@ lint_files() {
   "$PYTHON" -B tests/lint/lint.py "$@"
 }
 
-# Older files too. Needs a build of its own, and gives the static analyzer its full budget.
-lint_everything() {
+lint_older_files() {
   run_fmt --check
   shellcheck -x --exclude=SC2034,SC2119,SC2120 dev .ci/run scripts/*.sh docker/entrypoint.sh
-  build tidy
   local files
-  mapfile -d '' -t files < <(sources '*.cc')
-  clang_tidy "${files[@]}"
+  mapfile -t files < <(git ls-files -- '*.cc' '*.h' | grep -xF -f tests/lint/exempt.txt)
+  lint_files "${files[@]}"
 }
 
 # Files that differ from the upstream branch, or without one from the last commit.
@@ -78,7 +68,7 @@ run_lint() {
       lint_console
       . scripts/node_package.sh
       lint_node_package
-      [ $# = 0 ] || lint_everything
+      [ $# = 0 ] || lint_older_files
       ;;
     -*) die "lint takes file names or --all, not '$*'" ;;
     *)

@@ -14,8 +14,8 @@ from pathlib import Path
 from compile_commands import compile_commands
 
 PLUGIN = "tests/lint/libskip_system_headers.so"
-# Paths that the static analyzer explores in one function. With the default of 225,000, which
-# ./dev lint --all uses, every GoogleTest case takes seconds.
+# Paths that the static analyzer explores in one function. With the default of 225,000, every GoogleTest case takes
+# seconds.
 ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
 
 
