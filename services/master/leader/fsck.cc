@@ -277,7 +277,12 @@ void Fsck::AddChecks(const std::vector<CheckedReplica>& checked, v1::FsckRespons
 void Fsck::DeepPage(ChunkHandle after, absl::AnyInvocable<void(v1::FsckResponse)> done) {
   ToRead to_read = ChooseToRead(after);
   const ChunkHandle until = to_read.until.value_or(ChunkHandle(~uint64_t{0}));
-  leader_.checks.Run(std::move(to_read.replicas), [this, after, until, done = std::move(done)](
+  std::set<ShardId> reported;
+  for (const ShardId shard : leader_.catalog().owned_shards()) {
+    if (leader_.fleet.ReportsOf(shard) != nullptr) reported.insert(shard);
+  }
+  leader_.checks.Run(std::move(to_read.replicas), [this, after, until, read = std::move(reported),
+                                                   done = std::move(done)](
                                                       std::vector<CheckedReplica> checked) mutable {
     v1::FsckResponse response = Examine(after, until);
     AddChecks(checked, response);
@@ -285,10 +290,13 @@ void Fsck::DeepPage(ChunkHandle after, absl::AnyInvocable<void(v1::FsckResponse)
       response.set_more(true);
       response.set_next_after(until.value());
     }
+    uint32_t unread = 0;  // also those that were reported, or arrived, while the others were read
     for (const ShardId shard : leader_.catalog().owned_shards()) {
       response.set_chunks_total(response.chunks_total() +
                                 leader_.catalog().chunks(shard)->stored_count());
+      if (shard >= after.shard() && shard <= until.shard() && !read.contains(shard)) ++unread;
     }
+    if (unread > response.shards_unsettled()) response.set_shards_unsettled(unread);
     NameObjects(std::move(response), std::move(done));
   });
 }

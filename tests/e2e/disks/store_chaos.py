@@ -13,7 +13,7 @@ import time
 import unittest
 
 from disk_case import KEY, SECRET, DiskCase, empty, flip_bit, metadata_files
-from local_cluster import free_ports
+from local_cluster import free_ports, poll_until
 from s3_writer import Writer
 
 
@@ -56,7 +56,12 @@ class StoreChaos(DiskCase):
         for path in metadata_files(disk) + self.rng.sample(chunks, min(len(chunks), 5)):
             flip_bit(path, self.rng.randrange(len(path.read_bytes().rstrip(b"\0")) or 1))
         self.run_on(*self.disks)
-        self.ask("fsck", "--deep")
+        # The next fault may take the other copy, so all damage must have been found.
+        poll_until(self.reads_all_copies, 60, "a complete deep check")
+
+    def reads_all_copies(self):
+        output = self.ask("fsck", "--deep")
+        return "copies read" in output and "unchecked" not in output
 
     def damage_identity(self, disk):
         self.kill()
@@ -109,9 +114,13 @@ class StoreChaos(DiskCase):
         for fault, disk in itertools.cycle(plan):
             self.let_clients_work()
             print(f"chaos: {fault.__name__} {disk.name} of {self.disk_count}", flush=True)
-            fault(disk)
-            self.settle()
-            self.verify()
+            try:
+                fault(disk)
+                self.settle()
+                self.verify()
+            except Exception as error:
+                error.add_note(self.log.read_text(errors="replace")[-20_000:])
+                raise
             counts["faults"] += 1
             if time.monotonic() > end:
                 break

@@ -31,6 +31,22 @@ TEST_F(FsckTest, ADeepCheckRaisesNoAlarmForAChunkThatIsCollectedMeanwhile) {
   }
 }
 
+TEST_F(FsckTest, ADeepCheckDoesNotPassShardsThatWereReportedTooLateToBeRead) {
+  StoreReplicated();
+  sim_.RunFor(absl::Seconds(6));
+  LeadAnew();
+  std::optional<v1::FsckResponse> page;
+  leader().fsck.DeepPage(ChunkHandle(), [&](v1::FsckResponse done) { page = std::move(done); });
+  for (const auto& server : servers_) {
+    server->Connect();
+    server->Beat(kShards);
+  }
+  ASSERT_EQ(leader().fsck.Page(ChunkHandle()).shards_unsettled(), 0u);
+  ASSERT_TRUE(sim_.RunUntilTrue([&] { return page.has_value(); }, absl::Minutes(1)));
+  EXPECT_EQ(page->replicas_read(), 0u);
+  EXPECT_EQ(page->shards_unsettled(), kShards);
+}
+
 TEST_F(FsckTest, TheSearchForOwnersGoesOnWhereItsLastSliceEnded) {
   std::map<ChunkHandle, std::string> keys;
   std::set<ChunkHandle> handles = {TestMachine::Handle(9999), ChunkHandle(ShardId(2), 1)};
