@@ -53,6 +53,8 @@ run_sanitized_programs() {
   rm -rf "$reports" && mkdir -m 1777 "$reports"
   BALLAST_FULL="" BALLAST_TIMEOUT_FACTOR=3 BALLAST_TEST_JOBS="${BALLAST_TEST_JOBS:-$((2 * $(nproc)))}" \
     tests asan-programs --tests-regex '_e2e$' || status=$?
+  # A process that is killed during its leak check writes only this notice.
+  find "$reports" -type f ! -empty ! -exec grep -qv 'was not suspended. False leaks are possible' {} ';' -delete
   find "$reports" -type f -exec tail -v -n 100 {} +
   [ -z "$(ls "$reports")" ] || die "sanitizers reported errors in $reports"
   return "$status"
