@@ -3,7 +3,7 @@
 # ./dev sim --mutants: do the simulations find the bugs that they should?
 
 # Plants each bug of tests/sim/mutants, one at a time, into a copy of the tree, builds the simulation
-# there and runs it on seeds 1..N until one breaks a rule. Without the bug, that seed must break none.
+# there and runs it on seeds 1..N until one breaks a rule. Without the bug, that seed must pass.
 # What a run that does not end in a broken rule says (it does not build, a CHECK fails, it
 # hangs) is no finding. The copy stays in build/mutants, so that the next time little is built.
 # Usage: run_mutants [--seeds N] [NAME...]
@@ -99,7 +99,7 @@ mutant_run() {
 # mutant_verdict TREE PROGRAM[:SUITE] SEEDS: as mutant_run. The range grows, so that each variant of the simulation
 # runs its first seeds before another has run all.
 mutant_verdict() {
-  local tree="$1" program="${2%:*}" seeds="$3" last verdict seed
+  local tree="$1" program="${2%:*}" seeds="$3" last verdict seed clean
   local filter='*KeepsItsPromises*:*UnderFaults*:*ExecutedOnce*:*MigrateWithTheirShard*'
   [[ "$2" != *:* ]] || filter="${2#*:}.KeepsItsPromises*"
   mutant_build "$tree" "$program" || {
@@ -112,8 +112,8 @@ mutant_verdict() {
   done
   if [[ "$verdict" = seed\ * ]]; then
     read -r _ seed _ <<<"$verdict"
-    [[ "$(mutant_run "build/mutants/clean_$program" "$filter" "$seed")" != seed\ * ]] ||
-      verdict="without the bug too: $verdict"
+    clean=$(mutant_run "build/mutants/clean_$program" "$filter" "$seed")
+    [ "$clean" = passed ] || verdict="without the bug, seed $seed fails too: $clean"
   fi
   echo "$verdict"
 }
