@@ -1,21 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/provisioning.h"
 
+#include <optional>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "client/admin/records.h"
-#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/security/security_directory.h"
 #include "common/types/error.h"
-#include "common/types/reserved_keys.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/missing_keys.h"
 #include "gateway/s3/model/stored_access.h"
 #include "node/root_key.h"
 
@@ -36,23 +34,11 @@ const client::AccessKey* SelectKey(const std::vector<client::AccessKey>& stored,
   return only_key ? stored.data() : nullptr;
 }
 
-// Only records that were written after a rotation name their sealing key; the others have "1".
 std::string UndecryptableNote(client::Client& client, const std::string& id) {
-  std::string needed;
-  const auto find_mark = [&](const v1::ObjectInfo& object) {
-    if (object.key() != absl::StrCat(kAccessKeysPrefix, id)) return false;
-    for (const auto& entry : object.metadata()) {
-      if (entry.name() == "sealed" && entry.value() != "1") needed = PrintableText(entry.value());
-    }
-    return false;
-  };
-  client::Records(client, "access_keys").ReadAll(find_mark).IgnoreError();
-  return absl::StrCat("the secret of the key '", id, "' cannot be decrypted: put back ",
-                      needed.empty() ? "the sealing key that 'ballast restore --dry-run' names"
-                                     : "the sealing key " + needed,
-                      " as DISK/security/",
-                      security::SealingKeyFileName(needed.empty() ? "ID" : needed),
-                      " and restart, or set a new secret with --access-key and --secret-key");
+  const std::optional<v1::Finding> finding = s3::FindMissingSealingKeys(client, nullptr);
+  return absl::StrCat("the secret of the key '", id, "' cannot be decrypted; ",
+                      finding.has_value() ? finding->remedy().text() + ". " : "",
+                      "--access-key and --secret-key set a new secret");
 }
 
 struct BucketEntry {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/admin/key_findings.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -39,6 +40,21 @@ std::string SealingKeyRemedy(const std::set<std::string>& key_ids) {
 }
 
 }  // namespace
+
+void SecretSampler::Add(const std::string& name, const std::string& kind,
+                        uint64_t written_unix_ms) {
+  const Written written(written_unix_ms, name);
+  auto& [oldest, newest] = span_by_kind_.try_emplace(kind, written, written).first->second;
+  oldest = std::min(oldest, written);
+  newest = std::max(newest, written);
+}
+
+std::set<std::string> SecretSampler::Names() const {
+  std::set<std::string> names;
+  for (const auto& [kind, span] : span_by_kind_)
+    names.insert({span.first.second, span.second.second});
+  return names;
+}
 
 std::optional<v1::Finding> AssessSealingKeys(const std::vector<SealedSecret>& secrets,
                                              const std::string& ring_key_id,

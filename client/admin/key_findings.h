@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "protos/findings.pb.h"
@@ -16,6 +20,19 @@ struct SealedSecret {
   std::string context;  // as for security::Unseal
   std::string sealed;
   std::string key_id = {};  // empty: the record does not name its key
+};
+
+// Selects, while records are listed, a few that show whether a sealing key is missing. Every write of a record seals
+// it with the current key, so a key that is lost or replaced affects the oldest or the newest of them.
+class SecretSampler {
+ public:
+  void Add(const std::string& name, const std::string& kind, uint64_t written_unix_ms);
+  // The oldest and the newest of each kind.
+  std::set<std::string> Names() const;
+
+ private:
+  using Written = std::pair<uint64_t, std::string>;  // time and name
+  std::map<std::string, std::pair<Written, Written>> span_by_kind_;
 };
 
 // The finding about what none of `sealing_keys` decrypts, if there is any. `ring_key_id` names the

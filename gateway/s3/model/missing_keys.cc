@@ -9,9 +9,12 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "client/admin/key_findings.h"
 #include "client/admin/records.h"
 #include "client/admin/sealing_keys.h"
+#include "common/types/events.h"
+#include "common/types/history.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/model/key_ring_store.h"
 #include "gateway/s3/model/object_facts.h"
@@ -20,58 +23,79 @@ namespace ballast::s3 {
 namespace {
 
 struct SecretDirectory {
-  absl::string_view path;  // below kReservedPrefix
+  absl::string_view prefix;
   absl::string_view noun;
-  const char* field;
-  absl::string_view context;  // followed by the record's name; empty: the context is its key
 };
 
 constexpr SecretDirectory kSecretDirectories[] = {
-    {"access_keys", "access key", "sealed_secret", kAccessKeyContext},
-    {"access_keys/.openid", "OpenID provider", "sealed_secrets", ""},
-    {"s3/webhooks", "webhook", "sealed_secrets", ""},
-    {"s3/destinations", "destination", "sealed_secrets", ""},
+    {kAccessKeysPrefix, "access key"},
+    {kWebhooksPrefix, "webhook"},
+    {kDestinationsPrefix, "destination"},
 };
 
-enum class SecretSelection { kOldest, kAll };
+enum class SecretSelection { kSample, kAll };
+
+// No access key's id starts with a dot.
+bool IsProviderRecord(absl::string_view key) {
+  return absl::ConsumePrefix(&key, kAccessKeysPrefix) && absl::ConsumePrefix(&key, ".");
+}
+
+std::optional<client::SealedSecret> SealedSecretOf(const SecretDirectory& directory,
+                                                   const std::string& name,
+                                                   const std::string& text) {
+  const nlohmann::json whole = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const nlohmann::json& fields = whole.contains("scoped") ? whole["scoped"] : whole;
+  client::SealedSecret secret = {.noun = std::string(directory.noun),
+                                 .name = name,
+                                 .context = absl::StrCat(directory.prefix, name),
+                                 .sealed = ""};
+  if (IsProviderRecord(secret.context)) {
+    secret.noun = "OpenID provider";
+    secret.name = name.substr(name.rfind('/') + 1);
+  }
+  auto field = fields.find("sealed_secret");
+  if (field != fields.end()) {
+    secret.context = absl::StrCat(kAccessKeyContext, name);
+  } else {
+    field = fields.find("sealed_secrets");
+  }
+  if (field == fields.end() || !field->is_string() ||
+      !absl::Base64Unescape(field->get<std::string>(), &secret.sealed)) {
+    return std::nullopt;
+  }
+  return secret;
+}
 
 void CollectSealedSecrets(client::Client& client, const SecretDirectory& directory,
                           SecretSelection selection, client::Cancellation* cancel,
                           std::vector<client::SealedSecret>& found) {
   // Only access keys that were written after a rotation name their sealing key.
   std::map<std::string, std::string> key_ids;
-  std::map<std::string, uint64_t> oldest_by_mark;
+  client::SecretSampler sampler;
   const auto select = [&](const v1::ObjectInfo& object) {
     const std::string mark(MetadataOf(object, "sealed"));
     const uint64_t written = object.first_modified_unix_ms() != 0 ? object.first_modified_unix_ms()
                                                                   : object.modified_unix_ms();
-    const auto [oldest, is_first] = oldest_by_mark.emplace(mark, written);
-    if (selection == SecretSelection::kOldest && !is_first && written >= oldest->second) {
-      return false;
-    }
-    oldest->second = written;
-    if (mark != "1") key_ids[object.key()] = mark;
-    return true;
+    const std::string name = object.key().substr(directory.prefix.size());
+    sampler.Add(name, absl::StrCat(IsProviderRecord(object.key()) ? "provider " : "", mark),
+                written);
+    if (mark != "1") key_ids[name] = mark;
+    return selection == SecretSelection::kAll;
   };
-  const auto records = client::Records(client, directory.path).ReadAll(select, cancel);
-  if (!records.ok()) return;
-  for (const auto& [name, record] : *records) {
-    const nlohmann::json whole =
-        nlohmann::json::parse(record.text, nullptr, /*allow_exceptions=*/false);
-    const nlohmann::json& fields = whole.contains("scoped") ? whole["scoped"] : whole;
-    const auto field = fields.find(directory.field);
-    std::string sealed;
-    if (field == fields.end() || !field->is_string() ||
-        !absl::Base64Unescape(field->get<std::string>(), &sealed)) {
-      continue;
+  const client::Records records(
+      client, absl::StripSuffix(absl::StripPrefix(directory.prefix, kReservedPrefix), "/"));
+  auto read = records.ReadAll(select, cancel);
+  if (!read.ok()) return;
+  if (selection == SecretSelection::kSample) {
+    for (const std::string& name : sampler.Names()) {
+      if (auto record = records.Read(name, cancel); record.ok()) (*read)[name] = *std::move(record);
     }
-    const std::string key = absl::StrCat(kReservedPrefix, directory.path, "/", name);
-    found.push_back(
-        {.noun = std::string(directory.noun),
-         .name = name,
-         .context = directory.context.empty() ? key : absl::StrCat(directory.context, name),
-         .sealed = std::move(sealed),
-         .key_id = key_ids[key]});
+  }
+  for (const auto& [name, record] : *read) {
+    if (auto secret = SealedSecretOf(directory, name, record.text)) {
+      secret->key_id = key_ids[name];
+      found.push_back(*std::move(secret));
+    }
   }
 }
 
@@ -99,9 +123,9 @@ std::optional<v1::Finding> AssessStoredSecrets(client::Client& client, SecretSel
 
 std::optional<v1::Finding> FindMissingSealingKeys(client::Client& client,
                                                   client::Cancellation* cancel) {
-  // The loss of a key affects the records that were written before it, so a healthy store reads only a few.
-  if (!AssessStoredSecrets(client, SecretSelection::kOldest, cancel).has_value())
+  if (!AssessStoredSecrets(client, SecretSelection::kSample, cancel).has_value()) {
     return std::nullopt;
+  }
   return AssessStoredSecrets(client, SecretSelection::kAll, cancel);
 }
 

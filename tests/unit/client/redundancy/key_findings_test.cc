@@ -51,5 +51,16 @@ TEST_F(KeyFindingsTest, ManySecretsAreCountedAndAnUnnamedKeyIsLookedUp) {
   EXPECT_THAT(finding.remedy().text(), ::testing::HasSubstr("ballast restore --dry-run"));
 }
 
+TEST(SecretSamplerTest, SelectsTheOldestAndTheNewestOfEachKind) {
+  SecretSampler sampler;
+  EXPECT_THAT(sampler.Names(), ::testing::IsEmpty());
+  sampler.Add("a", "sealed", 50);
+  sampler.Add("b", "sealed", 90);
+  sampler.Add("c", "sealed", 10);
+  sampler.Add("d", "sealed", 70);
+  sampler.Add("e", "sealed with another key", 60);
+  EXPECT_THAT(sampler.Names(), ::testing::ElementsAre("b", "c", "e"));
+}
+
 }  // namespace
 }  // namespace ballast::client
