@@ -192,6 +192,7 @@ Fsck::ToRead Fsck::ChooseToRead(ChunkHandle after) {
     if (shard < after.shard() || leader_.fleet.ReportsOf(shard) == nullptr) {
       continue;
     }
+    chosen.shards.insert(shard);
     const ChunkTable& table = *leader_.catalog().chunks(shard);
     auto next = table.FirstFrom(shard == after.shard() ? after.sequence() + 1 : 0);
     for (; next.has_value(); next = table.FirstFrom(*next + 1)) {
@@ -277,28 +278,26 @@ void Fsck::AddChecks(const std::vector<CheckedReplica>& checked, v1::FsckRespons
 void Fsck::DeepPage(ChunkHandle after, absl::AnyInvocable<void(v1::FsckResponse)> done) {
   ToRead to_read = ChooseToRead(after);
   const ChunkHandle until = to_read.until.value_or(ChunkHandle(~uint64_t{0}));
-  std::set<ShardId> reported;
-  for (const ShardId shard : leader_.catalog().owned_shards()) {
-    if (leader_.fleet.ReportsOf(shard) != nullptr) reported.insert(shard);
-  }
-  leader_.checks.Run(std::move(to_read.replicas), [this, after, until, read = std::move(reported),
-                                                   done = std::move(done)](
-                                                      std::vector<CheckedReplica> checked) mutable {
-    v1::FsckResponse response = Examine(after, until);
-    AddChecks(checked, response);
-    if (!response.more() && until != ChunkHandle(~uint64_t{0})) {
-      response.set_more(true);
-      response.set_next_after(until.value());
-    }
-    uint32_t unread = 0;  // also those that were reported, or arrived, while the others were read
-    for (const ShardId shard : leader_.catalog().owned_shards()) {
-      response.set_chunks_total(response.chunks_total() +
-                                leader_.catalog().chunks(shard)->stored_count());
-      if (shard >= after.shard() && shard <= until.shard() && !read.contains(shard)) ++unread;
-    }
-    if (unread > response.shards_unsettled()) response.set_shards_unsettled(unread);
-    NameObjects(std::move(response), std::move(done));
-  });
+  leader_.checks.Run(
+      std::move(to_read.replicas),
+      [this, after, until, read = std::move(to_read.shards),
+       done = std::move(done)](std::vector<CheckedReplica> checked) mutable {
+        v1::FsckResponse response = Examine(after, until);
+        AddChecks(checked, response);
+        if (!response.more() && until != ChunkHandle(~uint64_t{0})) {
+          response.set_more(true);
+          response.set_next_after(until.value());
+        }
+        // Also those that were reported, or arrived, while the others were read.
+        uint32_t unread = 0;
+        for (const ShardId shard : leader_.catalog().owned_shards()) {
+          response.set_chunks_total(response.chunks_total() +
+                                    leader_.catalog().chunks(shard)->stored_count());
+          if (shard >= after.shard() && shard <= until.shard() && !read.contains(shard)) ++unread;
+        }
+        if (unread > response.shards_unsettled()) response.set_shards_unsettled(unread);
+        NameObjects(std::move(response), std::move(done));
+      });
 }
 
 // --- an operator's questions ---------------------------------------------------------------------

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -51,6 +52,7 @@ class Fsck {
   struct ToRead {
     std::vector<CheckedReplica> replicas;
     std::optional<ChunkHandle> until;
+    std::set<ShardId> shards;  // those that were considered; the others are not reported yet
   };
 
   // Chunks after `after` and up to `until`, as many as one call takes.
