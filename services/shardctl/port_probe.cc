@@ -108,6 +108,20 @@ std::vector<std::string> FindUnreachable(AddressLookups& lookups,
   return unreachable;
 }
 
+absl::Status ProbeJoiningMachine(AddressLookups& lookups, const std::string& address,
+                                 uint32_t ports, absl::Duration timeout) {
+  std::vector<std::string> addresses(ports);
+  for (uint32_t i = 0; i < ports; ++i) addresses[i] = WithPortOffset(address, i);
+  // A slow name server must not refuse the join: the probe falls back on this result.
+  const auto lookup = BeginHostLookup(lookups, address.substr(0, address.rfind(':')));
+  lookups.Await(*lookup, kJoinLookupTimeout).IgnoreError();
+  const std::vector<std::string> closed = FindUnreachable(lookups, addresses, timeout);
+  if (closed.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the cluster cannot connect to ", absl::StrJoin(closed, ", "),
+                   "; open these TCP ports in the firewall, or correct --cluster-address"));
+}
+
 absl::Status JoinProbes::Poll(const std::string& address, uint32_t ports) {
   if (ports > kProbedPortsMax) return InvalidArgument("too many ports to test");
   absl::MutexLock lock(&mu_);
@@ -116,22 +130,10 @@ absl::Status JoinProbes::Poll(const std::string& address, uint32_t ports) {
     results_[address].reset();
     if (executor_ == nullptr) executor_ = MakeThreadExecutor("join-probes");
     executor_->Post([this, address, ports] {
-      std::vector<std::string> addresses(ports);
-      for (uint32_t i = 0; i < ports; ++i) addresses[i] = WithPortOffset(address, i);
-      // A slow name server must not refuse the join: the probe falls back on this result.
-      AddressLookups& lookups = LookupsOfProbes();
-      lookups
-          .Await(*BeginHostLookup(lookups, address.substr(0, address.rfind(':'))),
-                 kJoinLookupTimeout)
-          .IgnoreError();
-      const std::vector<std::string> closed = FindUnreachable(addresses, kJoinProbeTimeout);
+      absl::Status result =
+          ProbeJoiningMachine(LookupsOfProbes(), address, ports, kJoinProbeTimeout);
       absl::MutexLock done(&mu_);
-      results_[address] =
-          closed.empty()
-              ? absl::OkStatus()
-              : absl::FailedPreconditionError(absl::StrCat(
-                    "the cluster cannot connect to ", absl::StrJoin(closed, ", "),
-                    "; open these TCP ports in the firewall, or correct --cluster-address"));
+      results_[address] = std::move(result);
     });
   } else if (known->second.has_value()) {
     absl::Status result = known->second.value_or(absl::OkStatus());

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -26,6 +27,11 @@ std::vector<std::string> FindUnreachable(const std::vector<std::string>& address
 std::vector<std::string> FindUnreachable(AddressLookups& lookups,
                                          const std::vector<std::string>& addresses,
                                          absl::Duration timeout, const std::string& greeting = "");
+
+// FAILED_PRECONDITION unless `ports` consecutive ports from that of `address` accept connections. Blocks; `timeout`
+// begins when the host's name has been resolved.
+absl::Status ProbeJoiningMachine(AddressLookups& lookups, const std::string& address,
+                                 uint32_t ports, absl::Duration timeout);
 
 // Tests the ports of joining machines on a thread of its own. Thread-safe.
 class JoinProbes {

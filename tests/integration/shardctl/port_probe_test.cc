@@ -43,5 +43,24 @@ TEST(PortProbeTest, ANameThatHangsIsTriedAtItsLastAddressAndHidesNoOtherHost) {
   names->responds.Notify();
 }
 
+TEST(PortProbeTest, ANameServerThatIsSlowerThanTheProbeDoesNotRefuseAJoin) {
+  static constexpr absl::Duration kProbeTimeout = absl::Milliseconds(50);
+  AddressLookups lookups(
+      [](absl::string_view) {
+        absl::Notification().WaitForNotificationWithTimeout(4 * kProbeTimeout);
+        return ResolveTcpAddress("127.0.0.1:0");
+      },
+      absl::Milliseconds(1));
+  std::vector<OwnedDescriptor> listeners = ListenOnTcp("127.0.0.1:0");
+  ASSERT_EQ(listeners.size(), 1u);
+  const std::string address = absl::StrCat(
+      "slow.invalid:", LocalEndpointOf(listeners.front().get()).value_or(TcpEndpoint()).port);
+
+  EXPECT_EQ(ProbeJoiningMachine(lookups, address, 1, kProbeTimeout), absl::OkStatus());
+  listeners.clear();
+  EXPECT_THAT(std::string(ProbeJoiningMachine(lookups, address, 1, kProbeTimeout).message()),
+              ::testing::HasSubstr("cannot connect to " + address));
+}
+
 }  // namespace
 }  // namespace ballast::shardctl
