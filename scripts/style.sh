@@ -17,12 +17,18 @@ run_fmt() {
   esac
 }
 
+# Headers that no source includes first, NUL-separated. Compiling each source alone checks the others.
+unchecked_headers() {
+  comm -z -23 <(sources '*.h' ':!:common/raft/craft_shim_internal.h' | sort -z) \
+    <(sources '*.cc' | xargs -0 grep -h -m 1 '^#include' | cut -d '"' -f 2 | tr '\n' '\0' | sort -zu)
+}
+
 # Every header of ours compiles alone.
 check_headers() {
   [ -f build/release/build.ninja ] || build release
   local flags=(-std=c++20 -fsyntax-only -Wall -Wextra -I. -isystem build/release/gen
     -isystem build/release/raft/raft-*/include -x c++)
-  sources '*.h' ':!:common/raft/craft_shim_internal.h' |
+  unchecked_headers |
     xargs -0 -P "$(nproc)" -I{} sh -c 'g++ "$@" {} 2>&1 | grep -v "pragma once in main file" |
       grep -E "error|warning" && { echo "not self-contained: {}"; exit 1; } || exit 0' sh "${flags[@]}"
 }

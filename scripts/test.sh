@@ -60,6 +60,12 @@ run_sanitized_programs() {
   return "$status"
 }
 
+run_gcc_tests() {
+  build gcc
+  BALLAST_FULL="" tests gcc --label-regex unit
+  BALLAST_FULL="" tests gcc --tests-regex '^s3_smoke_e2e$'
+}
+
 # Runs on the processor time that the tests leave.
 static_checks() {
   renice -n 19 -p "$BASHPID" >/dev/null
@@ -92,6 +98,7 @@ run_all_tests() {
   full_stage "lint of older files" lint_older_files
   full_stage "sources alone" build tidy
   full_stage "headers alone" check_headers
+  full_stage "tests, gcc" run_gcc_tests
 }
 
 # select_tests NAME...: see scripts/select_tests.py.
