@@ -13,7 +13,7 @@ from pathlib import Path
 
 import yaml
 
-from cluster_case import BINARIES, TOP
+from cluster_case import BINARIES, TOP, without_sanitizers
 
 PORTS = {"shardctl": 7400, "master": 7500, "chunkserver": 7600}
 
@@ -197,6 +197,7 @@ class DockerfileTest(unittest.TestCase):
             (top / "CMakeLists.txt").touch()
             self.assertEqual(subprocess.check_output(command, text=True), "setup\nconfigure release\n")
 
+    @without_sanitizers
     def test_packages_of_the_image_are_those_that_the_programs_name(self):
         if shell('runs_in_image "$1"', BINARIES).returncode != 0:
             self.skipTest("the programs were not built with the libraries of Debian 12")
