@@ -13,7 +13,7 @@ from cluster_case import FULL, full_only
 from machines_case import MachinesCase, contents, wipe
 
 STEPS = ("checked", "key", "enrolled", "credentials", "formatted", "started")
-# libfaketime cannot be used: it deadlocks with jemalloc.
+# Unlike libfaketime, this works with sanitizers.
 SHIFTED_CLOCK = """
 #include <sys/syscall.h>
 #include <time.h>

@@ -7,13 +7,13 @@ from backdating import backdated
 from cluster_case import poll_until
 from disk_case import KEY, SECRET, DiskCase
 from store_case import BALLASTD
-from wrong_clock import LIBRARIES, shifted
+from wrong_clock import needs_wrong_clock, shifted
 
 SWEEPS = ("--lifecycle-interval", "200ms")
 RECORD = ".ballast/s3/lifecycle_clock"
 
 
-@unittest.skipUnless(LIBRARIES, "needs libfaketime")
+@needs_wrong_clock
 class ClockTest(DiskCase):
 
     def check_secured_at(self, offset):

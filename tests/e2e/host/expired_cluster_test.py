@@ -1,18 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """A cluster whose certificates have all expired, as after the correction of a clock that was behind."""
 
-import unittest
-
 import machines_case
 from machines_case import FOUNDER, MachinesCase
-from wrong_clock import LIBRARIES, shifted
+from wrong_clock import needs_wrong_clock, shifted
 
 
 def certificate(machine):
     return (machine.disks[0] / "security/cert.pem").read_text()
 
 
-@unittest.skipUnless(LIBRARIES, "needs libfaketime")
+@needs_wrong_clock
 class ExpiredClusterTest(MachinesCase):
 
     def test_a_majority_renews_its_certificates_and_so_does_a_late_node(self):

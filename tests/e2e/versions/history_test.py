@@ -12,7 +12,7 @@ from endpoints_case import ENDPOINTS, error_code
 from backdating import backdated
 from undo_case import UndoCase
 from versions_case import CHUNKED
-from wrong_clock import LIBRARIES, shifted
+from wrong_clock import needs_wrong_clock, shifted
 
 DAY_MS = 86_400_000
 
@@ -137,7 +137,7 @@ class HistoryTest(UndoCase):
         pages = self.s3.get_paginator("list_multipart_uploads").paginate(Bucket=self.bucket, MaxUploads=5)
         return [(one["Key"], one["UploadId"]) for page in pages for one in page.get("Uploads", [])]
 
-    @unittest.skipUnless(LIBRARIES, "needs libfaketime")
+    @needs_wrong_clock
     def test_with_groups_one_sweep_expires_all_that_is_due_while_shards_migrate(self):
         groups, sweeper = ClusterGroups(self, 1, 2), ENDPOINTS[1]
         self.cluster.stop_process(sweeper)

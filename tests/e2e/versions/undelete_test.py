@@ -12,7 +12,7 @@ from endpoints_case import ENDPOINTS, error_code
 from store_case import BALLASTD
 from undo_case import SECONDS, UndoCase, time_text
 from versions_case import CHUNKED
-from wrong_clock import LIBRARIES, shifted
+from wrong_clock import needs_wrong_clock, shifted
 
 MIB = 1 << 20
 
@@ -449,7 +449,7 @@ class FullDiskTest(SmallDiskCase):
         self.assertEqual(len(self.read()), 4 * MIB)
 
 
-@unittest.skipUnless(LIBRARIES, "needs libfaketime")
+@needs_wrong_clock
 class DowntimeTest(DiskCase):
 
     def test_a_deleted_bucket_lasts_as_long_as_its_objects(self):
