@@ -7,7 +7,7 @@ import resource
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster_case import poll_until
+from cluster_case import poll_until, without_sanitizers
 from console_case import Page, console_url
 from disk_case import KEY, SECRET, DiskCase
 from machines_case import NOBODY, can_change_user
@@ -26,6 +26,7 @@ class LimitsTest(DiskCase):
         self.assert_files(self.client)
         self.client.delete_object(Bucket="files", Key="large")
 
+    @without_sanitizers  # UBSan needs a pipe to check a virtual call
     def test_without_descriptors_requests_wait_and_no_disk_fails(self):
         disks = self.create(self.paths(2))
         self.kill()
