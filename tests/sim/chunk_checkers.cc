@@ -162,6 +162,7 @@ std::vector<DiskId> ChunkChecker::SoundOn(ChunkHandle handle) const {
 
 void ChunkChecker::OnProcessEnd(DiskId disk) {
   disks_[disk]->touched.clear();
+  disks_[disk]->given_up.clear();
   disks_[disk]->containers->InvalidateAll();
   for (ChunkHandle handle : std::exchange(disks_[disk]->rotting, {})) {
     std::map<DiskId, Rotten>& rotten = chunks_.at(handle).rotten;
@@ -199,6 +200,9 @@ absl::Duration ChunkChecker::Entitled() const {
 }
 
 void ChunkChecker::LookForNoticed(DiskId disk, chunkserver::ChunkStore& store) {
+  std::erase_if(disks_[disk]->given_up, [&](ChunkHandle handle) {
+    return !chunks_.at(handle).sound.contains(disk) || store.Stat(handle).ok();
+  });
   for (ChunkHandle handle : std::set<ChunkHandle>(disks_[disk]->unseen)) {
     const auto facts = store.Stat(handle);
     if (facts.ok() ? facts->state == chunkserver::ReplicaState::kCorrupt : store.serving()) {
@@ -343,7 +347,7 @@ int ChunkChecker::OthersThatCount(DiskId disk, ChunkHandle handle, const Chunk& 
   return static_cast<int>(std::count_if(others.begin(), others.end(), [&](DiskId other) {
     // One that was trimmed later is deleted only once enough are checked without this one.
     const std::optional<Trim> theirs = TrimOf(handle, disks_[other]->server);
-    return other != disk &&
+    return other != disk && !disks_[other]->given_up.contains(handle) &&
            (!theirs.has_value() || (trim.has_value() && theirs->since > trim->since));
   }));
 }
@@ -362,6 +366,7 @@ void ChunkChecker::CheckRemoval(DiskId id, ChunkHandle handle) {
   if (!chunk.sound.contains(id)) {
     return;  // never durable, or damaged: it is no replica that counts
   }
+  if (!disks_[id]->given_up.insert(handle).second) return;
   if (!Needed(handle, chunk)) {
     if (!log_.IsProvableGarbage(handle) && !IsDoomed(handle)) {
       Violate(absl::StrCat("I6: ", name, " is removed, and the log ",

@@ -97,7 +97,7 @@ class ChunkChecker {
   void OnRot(DiskId disk, ChunkHandle handle);
   // An order to read the whole replica has reached the server.
   void OnVerifyOrder(DiskId disk, ChunkHandle handle);
-  // To be called when the server may have noticed damage to its replicas.
+  // To be called when the server may have noticed damage to its replicas, or taken one back.
   void LookForNoticed(DiskId disk, chunkserver::ChunkStore& store);
   // True if the log could do without this replica, or this disk.
   bool MayDestroy(DiskId disk, ChunkHandle handle) const;
@@ -209,6 +209,9 @@ class ChunkChecker {
     std::set<ChunkHandle> touched;  // names that changed and were not synced
     std::set<ChunkHandle> rotting;  // rot that the process has not noticed
     std::set<ChunkHandle> unseen;   // likewise, nor one after it
+    // Replicas that the process began to remove by right and no longer reports. If the disk failed then, their bytes
+    // are still there: they count for nothing, and may go at any time.
+    std::set<ChunkHandle> given_up;
   };
   struct Judge {
     RaftTerm term;

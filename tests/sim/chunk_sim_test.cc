@@ -160,6 +160,11 @@ TEST_F(ChunkSimTest, KeepsItsPromisesOnRealLogs) {
   LiveAll(first, last, /*real_logs=*/true);
 }
 
+// With this seed a disk fails while a trimmed replica is marked as deleted, and compaction removes it later.
+TEST_F(ChunkSimTest, AFailedDeleteMayBeCompletedAfterItsTrim) {
+  LiveAll(761, 761, /*real_logs=*/true);
+}
+
 // Writes, repairs, trims and deletes that one group began end when another one has the shard.
 TEST_F(ChunkSimTest, KeepsItsPromisesWhileShardsMigrate) {
   const auto [first, last] = SimSeeds(1, Scaled(4, 20));
