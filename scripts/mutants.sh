@@ -46,14 +46,15 @@ run_mutants() {
   [ ${#failed[@]} = 0 ] || die "not found: ${failed[*]}"
 }
 
-# The simulation that is to find a bug, by its name: PROGRAM, or PROGRAM:SUITE.
+# The simulation that is to find a bug, by its name: PROGRAM, or PROGRAM:PREFIX of its tests.
 mutant_program() {
   case "$1" in
     raft_*) echo raft_sim_test ;;
     history_*) echo history_sim_test ;;
     shard_*) echo shard_sim_test ;;
-    stripe_*) echo chunk_sim_test:StripeSimTest ;;
-    *) echo chunk_sim_test:ChunkSimTest ;;
+    stripe_*) echo chunk_sim_test:StripeSimTest.KeepsItsPromises ;;
+    migrated_*) echo chunk_sim_test:ChunkSimTest.KeepsItsPromisesWhileShardsMigrate ;;
+    *) echo chunk_sim_test:ChunkSimTest.KeepsItsPromises ;;
   esac
 }
 
@@ -96,12 +97,12 @@ mutant_run() {
   fi
 }
 
-# mutant_verdict TREE PROGRAM[:SUITE] SEEDS: as mutant_run. The range grows, so that each variant of the simulation
+# mutant_verdict TREE PROGRAM[:PREFIX] SEEDS: as mutant_run. The range grows, so that each variant of the simulation
 # runs its first seeds before another has run all.
 mutant_verdict() {
   local tree="$1" program="${2%:*}" seeds="$3" last verdict seed clean
   local filter='*KeepsItsPromises*:*UnderFaults*:*ExecutedOnce*:*MigrateWithTheirShard*'
-  [[ "$2" != *:* ]] || filter="${2#*:}.KeepsItsPromises*"
+  [[ "$2" != *:* ]] || filter="${2#*:}*"
   mutant_build "$tree" "$program" || {
     echo "it does not build, see build/mutants/build.log"
     return
