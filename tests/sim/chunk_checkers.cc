@@ -352,6 +352,26 @@ int ChunkChecker::OthersThatCount(DiskId disk, ChunkHandle handle, const Chunk& 
   }));
 }
 
+std::string ChunkChecker::Describe(ChunkHandle handle, const Chunk& chunk) const {
+  const master::ChunkRecord* const record = log_.FindChunk(handle);
+  std::string text;
+  for (DiskId id = 0; id < disks_.size(); ++id) {
+    const ServerIndex server = disks_[id]->server;
+    std::string state = chunk.sound.contains(id) ? " sound" : "";
+    if (const auto rotten = chunk.rotten.find(id); rotten != chunk.rotten.end()) {
+      absl::StrAppend(&state, " rotten, last verified at ",
+                      absl::FormatDuration(rotten->second.read_order));
+    }
+    if (record != nullptr && (record->FlagsOf(server) & master::ChunkRecord::kLogged) != 0)
+      state += " logged";
+    if (const std::optional<Trim> trim = TrimOf(handle, server)) {
+      absl::StrAppend(&state, " trimmed at ", absl::FormatDuration(trim->since));
+    }
+    if (!state.empty()) absl::StrAppend(&text, "[server ", server.value(), ":", state, "]");
+  }
+  return text;
+}
+
 void ChunkChecker::CheckRemoval(DiskId id, ChunkHandle handle) {
   Examine(id, handle);
   ++counts_.removed;
@@ -384,7 +404,7 @@ void ChunkChecker::CheckRemoval(DiskId id, ChunkHandle handle) {
   const int others = OthersThatCount(id, handle, chunk, trim);
   if (others < trim->keep) {
     Violate(absl::StrCat("I2: ", name, " is removed with ", others, " others, to keep are ",
-                         trim->keep));
+                         trim->keep, "; ", Describe(handle, chunk)));
   }
   const size_t wanted = std::min<size_t>(log_.FindChunk(handle)->wanted_replicas(), chunk.acked_on);
   if (calm_ && static_cast<size_t>(others) < wanted) {
@@ -543,7 +563,8 @@ std::string ChunkChecker::Unfinished() const {
       const ServerIndex server = disks_[id]->server;
       if ((record->FlagsOf(server) & master::ChunkRecord::kLogged) == 0 &&
           record->LoggedServers().size() < kReplicasMax) {
-        add("chunk ", handle.ToString(), " lies on server ", server.value(), " and is not logged");
+        add("chunk ", handle.ToString(), " lies on server ", server.value(), " and is not logged; ",
+            Describe(handle, chunk));
       }
     }
     for (ServerIndex server : record->LoggedServers()) {

@@ -227,6 +227,7 @@ class ChunkChecker {
   bool HasSoundFile(const Disk& disk, ChunkHandle handle) const;
   size_t SoundRecords(const Disk& disk, ChunkHandle handle) const;
   void CheckRemoval(DiskId disk, ChunkHandle handle);
+  std::string Describe(ChunkHandle handle, const Chunk& chunk) const;
   // Of those that were held back: none may be sealed without a replica.
   void CheckHeldBack();
   // Whether the log needs sound replicas of it.

@@ -178,7 +178,13 @@ void ChunkCluster::CheckMembersEqual() {
     });
   };
   if (violation().empty() && !RunUntil(applied, absl::Minutes(1)) && violation().empty()) {
-    checker_.Violate("I7: a master does not get the whole log");
+    std::string indexes;
+    for (const MasterSlot& slot : masters_) {
+      absl::StrAppend(&indexes, " ",
+                      slot.process == nullptr ? 0 : slot.process->machine().applied().value(), "/",
+                      checker_.log().of_group(slot.place.group).applied().value());
+    }
+    checker_.Violate("I7: a master does not get the whole log; applied:" + indexes);
   }
   for (size_t i = 0; i < masters_.size() && violation().empty(); ++i) {
     const master::MasterMachine& machine = masters_[i].process->machine();
