@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the store makes of a disk that refuses something, and of files that changed behind its back.
+#include <algorithm>
 #include <atomic>
 #include <utility>
 
@@ -233,6 +234,11 @@ void ChunkStore::StoreDamaged() {
   absl::Status stored = CheckChunksFolder();  // else it would go to an empty mount point
   if (stored.ok()) {
     stored = WriteFileAtomically(fs_, layout_.DamagedFile(), EncodeDamagedList(damaged));
+    // An outdated list would make the next start report a new replica as damaged. Removing it needs no space.
+    if (!stored.ok() && !std::ranges::includes(damaged, damaged_stored_) &&
+        fs_.Remove(layout_.DamagedFile()).ok() && fs_.SyncDir(options_.folder).ok()) {
+      damaged_stored_.clear();
+    }
   }
   if (stored.ok()) {
     damaged_stored_ = std::move(damaged);

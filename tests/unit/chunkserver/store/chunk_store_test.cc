@@ -252,6 +252,23 @@ TEST_F(ChunkStoreTest, WhatWasFoundDamagedStaysKnownUntilItIsWholeOrGone) {
   EXPECT_THAT(ReadWhole(*store_, other), IsOkAndHolds(data));
 }
 
+TEST_F(ChunkStoreTest, AListOfDamageThatAFullDiskCannotUpdateDoesNotCondemnANewReplica) {
+  const ChunkHandle other(ShardId(3), 18);
+  for (const ChunkHandle handle : {kHandle, other}) {
+    ASSERT_OK(WriteChunk(*store_, handle, "hello"));
+    ASSERT_OK(fs_.FlipBit(PathOf(handle), kChunkPrefixBytes, 0));
+    EXPECT_THAT(store_->Verify(handle), HasReason(v1::REASON_CHECKSUM_MISMATCH));
+  }
+  fs_.SetSpace(0);
+  ASSERT_OK(store_->Delete(kHandle, 0));
+  fs_.SetSpace(uint64_t{1} << 40);
+  ASSERT_OK(WriteChunk(*store_, kHandle, "hello"));
+  fs_.Crash(nullptr);
+  Reopen();
+  EXPECT_THAT(ReadWhole(*store_, kHandle), IsOkAndHolds("hello"));
+  EXPECT_THAT(store_->Verify(other), HasReason(v1::REASON_CHECKSUM_MISMATCH));
+}
+
 TEST_F(ChunkStoreTest, ADamagedListOfDamageIsAnEmptyOne) {
   ASSERT_OK(WriteChunk(*store_, kHandle, "hello"));
   ASSERT_OK(fs_.FlipBit(PathOf(kHandle), kChunkPrefixBytes, 0));
