@@ -295,6 +295,8 @@ void Leader::OnShardReplaced(ShardId shard) {
   fleet.OnShardReplaced(shard);
   if (catalog_.chunks(shard) != nullptr) heartbeats.OnShardAcquired();
   copies.trims.NoteShard(shard);
+  // A late response must not revoke a trim for which another group has sent a delete since.
+  commands.ledger.CancelAll(CommandKind::kKeep, shard);
   conversions.OnShardReplaced(shard);
   reservations.OnShardReplaced(shard, Now());
   receiver.StepSoon();

@@ -91,6 +91,16 @@ void CommandLedger::Cancel(ServerIndex server, CommandKind kind, ChunkHandle han
   }
 }
 
+void CommandLedger::CancelAll(CommandKind kind, ShardId shard) {
+  for (auto& [server, orders] : servers_) {
+    auto it = orders.by_key.lower_bound({kind, ChunkHandle(shard, 0)});
+    while (it != orders.by_key.end() && it->first.kind == kind &&
+           it->first.handle.shard() == shard) {
+      Erase(orders, (it++)->first);
+    }
+  }
+}
+
 bool CommandLedger::IsUnderWay(ServerIndex server, CommandKind kind, ChunkHandle handle) const {
   const auto orders = servers_.find(server);
   return orders != servers_.end() && orders->second.by_key.contains({kind, handle});

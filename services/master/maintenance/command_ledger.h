@@ -41,6 +41,8 @@ class CommandLedger {
   std::optional<Order> Finish(ServerIndex server, uint64_t command_id, bool done);
   // The order was taken back: it is over.
   void Cancel(ServerIndex server, CommandKind kind, ChunkHandle handle);
+  // The same for all orders of this kind about the shard's chunks.
+  void CancelAll(CommandKind kind, ShardId shard);
 
   // Gives up what has waited for longer than its timeout.
   void Tick(SteadyTime now);

@@ -28,6 +28,13 @@ void TrimPlanner::Note(ChunkHandle handle) {
   noted_.insert(handle);
 }
 
+void TrimPlanner::NoteShard(ShardId shard) {
+  shards_.insert(shard);
+  const auto of_shard = [shard](const auto& entry) { return entry.first.first.shard() == shard; };
+  erase_if(progress_, of_shard);
+  erase_if(checks_, of_shard);
+}
+
 void TrimPlanner::OnChecked(ServerIndex server, ChunkHandle handle, uint64_t command_id) {
   const auto trim = progress_.lower_bound({handle, ServerIndex(0)});
   if (trim != progress_.end() && trim->first.first == handle) {

@@ -59,8 +59,8 @@ class TrimPlanner {
  public:
   // Trims of this chunk have begun or ended: it is looked at first.
   void Note(ChunkHandle handle);
-  // The shard's state is new to us.
-  void NoteShard(ShardId shard) { shards_.insert(shard); }
+  // The shard has arrived or left. Another group may end and begin its trims, so what is known of them is void.
+  void NoteShard(ShardId shard);
   // The server has answered Keep: it will not delete the replica.
   void OnKept(ServerIndex server, ChunkHandle handle) { progress_[{handle, server}].kept = true; }
   // The server has read its replica for this Verify, and it is sound.

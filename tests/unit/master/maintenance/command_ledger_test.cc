@@ -27,6 +27,23 @@ TEST(CommandLedgerTest, TheSameOrderIsSentAgainOnlyAfterItsPatience) {
   EXPECT_EQ(ledger.Finish(kA, second, true)->handle, kChunk);
 }
 
+TEST(CommandLedgerTest, TheOrdersOfOneKindAndShardAreCancelled) {
+  CommandLedger ledger;
+  const auto keep = [&](ServerIndex server, ChunkHandle handle) {
+    return ledger.TryBegin(server, CommandKind::kKeep, handle, 10, At(0), absl::Seconds(10));
+  };
+  const ChunkHandle chunk(ShardId(1), 7);
+  const uint64_t at_a = keep(kA, chunk);
+  const uint64_t at_b = keep(kB, chunk);
+  const uint64_t of_other_shard = keep(kA, ChunkHandle(ShardId(2), 7));
+  const uint64_t of_other_kind = Begin(ledger, kA, chunk, At(0));
+  ledger.CancelAll(CommandKind::kKeep, ShardId(1));
+  EXPECT_FALSE(ledger.Finish(kA, at_a, true).has_value());
+  EXPECT_FALSE(ledger.Finish(kB, at_b, true).has_value());
+  EXPECT_TRUE(ledger.Finish(kA, of_other_shard, true).has_value());
+  EXPECT_TRUE(ledger.Finish(kA, of_other_kind, true).has_value());
+}
+
 TEST(CommandLedgerTest, LimitsHoldPerServerAndKind) {
   CommandLedger ledger;
   EXPECT_NE(Begin(ledger, kA, ChunkHandle(1), At(0)), 0u);

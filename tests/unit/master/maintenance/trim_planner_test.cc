@@ -182,6 +182,19 @@ TEST_F(TrimPlannerTest, ANewTrimAfterARevokedOneIsANewMatter) {
   EXPECT_THAT(StepsOnceChecked(), ElementsAre("delete 1"));
 }
 
+TEST_F(TrimPlannerTest, AShardThatReturnsNeedsNewChecks) {
+  EXPECT_THAT(Steps(), ElementsAre("verify 2", "verify 3", "verify 4"));
+  AnswerChecks();
+  planner_.NoteShard(kChunk.shard());
+  EXPECT_THAT(Steps(), ElementsAre("verify 2", "verify 3", "verify 4"));
+}
+
+TEST_F(TrimPlannerTest, AShardThatReturnsNeedsANewKeep) {
+  planner_.OnKept(ServerIndex(1), kChunk);
+  planner_.NoteShard(kChunk.shard());
+  EXPECT_THAT(StepsOnceChecked(), ElementsAre("delete 1"));
+}
+
 TEST_F(TrimPlannerTest, OtherTrimmedReplicasAreNoHelp) {
   Trim(kChunk, 2, 2);
   EXPECT_THAT(StepsOnceChecked(), ElementsAre("delete 2", "keep 1"))
