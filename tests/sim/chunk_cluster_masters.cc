@@ -173,8 +173,14 @@ void ChunkCluster::CheckRestored(uint64_t applied, const master::MasterMachine& 
 void ChunkCluster::CheckMembersEqual() {
   const auto applied = [&] {
     return std::all_of(masters_.begin(), masters_.end(), [&](const MasterSlot& slot) {
-      return slot.process != nullptr && slot.process->machine().applied() ==
-                                            checker_.log().of_group(slot.place.group).applied();
+      if (slot.process == nullptr) return false;
+      const master::MasterMachine& machine = slot.process->machine();
+      const master::MasterMachine& log = checker_.log().of_group(slot.place.group);
+      if (machine.applied() != RaftIndex()) return machine.applied() == log.applied();
+      // It has applied nothing since its snapshot, whose images name the index.
+      const std::string image = log.ImageNames().front();
+      return machine.ImageNames() == log.ImageNames() &&
+             machine.TakeImage(image) == log.TakeImage(image);
     });
   };
   if (violation().empty() && !RunUntil(applied, absl::Minutes(1)) && violation().empty()) {

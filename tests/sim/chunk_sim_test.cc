@@ -161,9 +161,15 @@ TEST_F(ChunkSimTest, KeepsItsPromisesOnRealLogs) {
   LiveAll(first, last, /*real_logs=*/true);
 }
 
-// With this seed a disk fails while a trimmed replica is marked as deleted, and compaction removes it later.
-TEST_F(ChunkSimTest, AFailedDeleteMayBeCompletedAfterItsTrim) {
+TEST_F(ChunkSimTest, SeedsWithRareEvents) {
+  // A disk fails while a trimmed replica is marked as deleted, and compaction removes it later.
   LiveAll(761, 761, /*real_logs=*/true);
+  // A full disk cannot store its list of damaged chunks, one of which is then replaced.
+  LiveAll(1258, 1258, /*real_logs=*/false, /*groups=*/3);
+  // A shard leaves during a trim and returns, and the same replica is trimmed again.
+  LiveAll(1485, 1485, /*real_logs=*/true, /*groups=*/2);
+  // A member restarts from a snapshot of the whole log.
+  LiveAll(1546, 1546, /*real_logs=*/true, /*groups=*/2);
 }
 
 // Writes, repairs, trims and deletes that one group began end when another one has the shard.
