@@ -70,6 +70,7 @@ class DiskWatch::Looker {
     if (suspended || probes || (audit && audit_time_ == absl::ZeroDuration()) ||
         !seen.look.unreadable.empty() || now >= next_try_) {
       next_try_ = now + kTryInterval;
+      store_.RetryDamagedList();
       TryFiles(suspended || probes, seen.look);
     }
     seen.look.probed = probes;

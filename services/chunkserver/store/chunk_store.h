@@ -263,6 +263,8 @@ class ChunkStore {
   void Suspect() { healthy_.store(false); }
   // Whether a write that was in flight at the previous call still is.
   bool HasSlowWrite();
+  // Writes the list of damaged chunks if the last attempt failed, as it does on a full disk.
+  void RetryDamagedList();
   // Reads the beginning of the chunk's file from the disk itself. NOT_FOUND: there is none.
   absl::Status TryReading(ChunkHandle handle);
   // OK: the folder of chunks is there, on the device on which the last scan found it.
@@ -431,6 +433,7 @@ class ChunkStore {
   // found damage, or removed some. Taken before mu_.
   absl::Mutex damaged_mu_;
   std::vector<ChunkHandle> damaged_stored_ ABSL_GUARDED_BY(damaged_mu_);
+  std::atomic<bool> damaged_list_outdated_ = false;
 
   absl::Mutex mu_;  // a leaf: nothing is called with it held but the pure parts below
   uint64_t chunks_device_ ABSL_GUARDED_BY(mu_) = 0;

@@ -229,6 +229,7 @@ void ChunkStore::StoreDamaged() {
     damaged = index_.Corrupt(kDamagedListMax);
   }
   if (damaged == damaged_stored_) {
+    damaged_list_outdated_.store(false);
     return;
   }
   absl::Status stored = CheckChunksFolder();  // else it would go to an empty mount point
@@ -240,11 +241,16 @@ void ChunkStore::StoreDamaged() {
       damaged_stored_.clear();
     }
   }
+  const bool failed_before = damaged_list_outdated_.exchange(!stored.ok());
   if (stored.ok()) {
     damaged_stored_ = std::move(damaged);
-  } else {
+  } else if (!failed_before) {
     LogWarning("chunk_store.damaged_list_not_stored", {{"error", stored.ToString()}});
   }
+}
+
+void ChunkStore::RetryDamagedList() {
+  if (damaged_list_outdated_.load()) StoreDamaged();
 }
 
 // --- looks at the disk ---------------------------------------------------------------------------

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "services/chunkserver/store/sealed_text.h"
 #include "tests/unit/chunkserver/control/heartbeater_fixture.h"
@@ -95,6 +96,18 @@ TEST_F(DiskWatchTest, FilesThatAreRemovedByHandAreReportedWithinAMinute) {
   world_.RunFor(absl::Minutes(1));
   EXPECT_EQ(Told().size(), 0u);
   EXPECT_EQ(Health(), v1::SERVER_HEALTH_OK) << "the disk is fine, and can take new ones";
+}
+
+TEST_F(DiskWatchTest, DamageFoundOnAFullDiskIsListedOnceThereIsSpace) {
+  ASSERT_OK(fs_.FlipBit(store_->layout().ChunkFile(Handle(1)), kChunkPrefixBytes, 0));
+  fs_.SetSpace(0);
+  ASSERT_FALSE(store_->Verify(Handle(1)).ok());
+  world_.RunFor(2 * DiskWatch::kTryInterval);
+  ASSERT_FALSE(ReadFile(fs_, store_->layout().DamagedFile(), KiB(1)).ok());
+  fs_.SetSpace(GiB(1));
+  world_.RunFor(2 * DiskWatch::kTryInterval);
+  EXPECT_THAT(ReadFile(fs_, store_->layout().DamagedFile(), KiB(1)),
+              ::ballast::testing::IsOkAndHolds(::testing::HasSubstr(Handle(1).ToString())));
 }
 
 TEST_F(DiskWatchTest, ADiskThatReadsNothingHasFailedAlthoughNobodyReads) {
