@@ -225,6 +225,17 @@ TEST_F(CopyDriverTest, ATrimIsRevokedWhenTheTargetIsLost) {
   EXPECT_TRUE(server(1).Holds(handle));
 }
 
+TEST_F(CopyDriverTest, AKeepThatIsOpenWhenItsShardIsReplacedIsCancelled) {
+  StartServers(1);
+  const ChunkHandle handle = StoreAndReport({1});
+  CommandLedger& ledger = leader().commands.ledger;
+  const uint64_t keep = ledger.TryBegin(ServerIndex(1), CommandKind::kKeep, handle, 10,
+                                        leader().Now(), absl::Minutes(1));
+  ASSERT_TRUE(ledger.IsUnderWay(ServerIndex(1), CommandKind::kKeep, handle));
+  leader().OnShardReplaced(handle.shard());
+  EXPECT_FALSE(ledger.Finish(ServerIndex(1), keep, true).has_value());
+}
+
 // A log refuses at once while its disk has no room or leadership is handed over.
 TEST_F(CopyDriverTest, WhatTheLogRefusesIsProposedAgainInALaterTick) {
   const auto is_busy = [this] {
