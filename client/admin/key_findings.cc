@@ -3,14 +3,18 @@
 
 #include <algorithm>
 #include <map>
+#include <nlohmann/json.hpp>
 #include <set>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "client/admin/findings.h"
 #include "common/security/crypto.h"
 #include "common/security/security_directory.h"
+#include "common/types/reserved_keys.h"
 
 namespace ballast::client {
 namespace {
@@ -40,6 +44,25 @@ std::string SealingKeyRemedy(const std::set<std::string>& key_ids) {
 }
 
 }  // namespace
+
+std::optional<SealedSecret> SealedSecretIn(absl::string_view key, absl::string_view record) {
+  const nlohmann::json whole =
+      nlohmann::json::parse(record.begin(), record.end(), nullptr, /*allow_exceptions=*/false);
+  const nlohmann::json& fields = whole.contains("scoped") ? whole["scoped"] : whole;
+  SealedSecret secret;
+  auto field = fields.find("sealed_secret");
+  if (field != fields.end()) {
+    secret.context = absl::StrCat(kAccessKeyContext, absl::StripPrefix(key, kAccessKeysPrefix));
+  } else {
+    secret.context = std::string(key);
+    field = fields.find("sealed_secrets");
+  }
+  if (field == fields.end() || !field->is_string() ||
+      !absl::Base64Unescape(field->get<std::string>(), &secret.sealed)) {
+    return std::nullopt;
+  }
+  return secret;
+}
 
 void SecretSampler::Add(const std::string& name, const std::string& kind,
                         uint64_t written_unix_ms) {

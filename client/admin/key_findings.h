@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/string_view.h"
 #include "protos/findings.pb.h"
 
 namespace ballast::client {
@@ -21,6 +22,9 @@ struct SealedSecret {
   std::string sealed;
   std::string key_id = {};  // empty: the record does not name its key
 };
+
+// The secret in the record that is stored under the reserved `key`, without its noun and name; absent if it has none.
+std::optional<SealedSecret> SealedSecretIn(absl::string_view key, absl::string_view record);
 
 // Selects, while records are listed, a few that show whether a sealing key is missing. Every write of a record seals
 // it with the current key, so a key that is lost or replaced affects the oldest or the newest of them.

@@ -2,13 +2,12 @@
 #include "tools/backup/restore_keys.h"
 
 #include <map>
-#include <nlohmann/json.hpp>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/strip.h"
+#include "client/admin/key_findings.h"
 #include "common/base/status_macros.h"
 #include "common/security/certificates.h"
 #include "common/security/crypto.h"
@@ -70,16 +69,10 @@ absl::Status CheckSealingKeys(FileSystem& fs, const std::vector<std::string>& di
 }
 
 std::optional<SealedSample> SampleOf(absl::string_view key, absl::string_view value) {
-  if (!absl::ConsumePrefix(&key, kAccessKeysPrefix)) return std::nullopt;
-  const nlohmann::json record =
-      nlohmann::json::parse(value.begin(), value.end(), nullptr, /*allow_exceptions=*/false);
-  const nlohmann::json& fields = record.contains("scoped") ? record["scoped"] : record;
-  SealedSample sample = {.context = absl::StrCat(kAccessKeyContext, key), .sealed = ""};
-  if (!fields.contains("sealed_secret") || !fields["sealed_secret"].is_string() ||
-      !absl::Base64Unescape(fields["sealed_secret"].get<std::string>(), &sample.sealed)) {
-    return std::nullopt;
-  }
-  return sample;
+  if (!absl::StartsWith(key, kAccessKeysPrefix)) return std::nullopt;
+  const std::optional<client::SealedSecret> secret = client::SealedSecretIn(key, value);
+  if (!secret.has_value()) return std::nullopt;
+  return SealedSample{.context = secret->context, .sealed = secret->sealed};
 }
 
 std::optional<SealedSample> FindSealedAccessKey(const master::Shard& shard) {

@@ -32,7 +32,7 @@ struct SealedSample {
   std::string context;
   std::string sealed;
 };
-// Absent unless the object is an access key with a sealed secret.
+// Absent unless the object is an access key or an OpenID provider with a sealed secret.
 std::optional<SealedSample> SampleOf(absl::string_view key, absl::string_view value);
 std::optional<SealedSample> FindSealedAccessKey(const master::Shard& shard);
 

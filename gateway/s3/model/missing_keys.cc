@@ -2,12 +2,10 @@
 #include "gateway/s3/model/missing_keys.h"
 
 #include <map>
-#include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/admin/key_findings.h"
@@ -18,6 +16,7 @@
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/model/key_ring_store.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/oidc/provider_store.h"
 
 namespace ballast::s3 {
 namespace {
@@ -35,35 +34,9 @@ constexpr SecretDirectory kSecretDirectories[] = {
 
 enum class SecretSelection { kSample, kAll };
 
-// No access key's id starts with a dot.
 bool IsProviderRecord(absl::string_view key) {
-  return absl::ConsumePrefix(&key, kAccessKeysPrefix) && absl::ConsumePrefix(&key, ".");
-}
-
-std::optional<client::SealedSecret> SealedSecretOf(const SecretDirectory& directory,
-                                                   const std::string& name,
-                                                   const std::string& text) {
-  const nlohmann::json whole = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
-  const nlohmann::json& fields = whole.contains("scoped") ? whole["scoped"] : whole;
-  client::SealedSecret secret = {.noun = std::string(directory.noun),
-                                 .name = name,
-                                 .context = absl::StrCat(directory.prefix, name),
-                                 .sealed = ""};
-  if (IsProviderRecord(secret.context)) {
-    secret.noun = "OpenID provider";
-    secret.name = name.substr(name.rfind('/') + 1);
-  }
-  auto field = fields.find("sealed_secret");
-  if (field != fields.end()) {
-    secret.context = absl::StrCat(kAccessKeyContext, name);
-  } else {
-    field = fields.find("sealed_secrets");
-  }
-  if (field == fields.end() || !field->is_string() ||
-      !absl::Base64Unescape(field->get<std::string>(), &secret.sealed)) {
-    return std::nullopt;
-  }
-  return secret;
+  return absl::ConsumePrefix(&key, kReservedPrefix) &&
+         absl::ConsumePrefix(&key, oidc::kProviderDirectory);
 }
 
 void CollectSealedSecrets(client::Client& client, const SecretDirectory& directory,
@@ -77,25 +50,28 @@ void CollectSealedSecrets(client::Client& client, const SecretDirectory& directo
     const uint64_t written = object.first_modified_unix_ms() != 0 ? object.first_modified_unix_ms()
                                                                   : object.modified_unix_ms();
     const std::string name = object.key().substr(directory.prefix.size());
+    if (mark != "1") key_ids[name] = mark;
+    if (selection == SecretSelection::kAll) return true;
     sampler.Add(name, absl::StrCat(IsProviderRecord(object.key()) ? "provider " : "", mark),
                 written);
-    if (mark != "1") key_ids[name] = mark;
-    return selection == SecretSelection::kAll;
+    return false;
   };
   const client::Records records(
       client, absl::StripSuffix(absl::StripPrefix(directory.prefix, kReservedPrefix), "/"));
   auto read = records.ReadAll(select, cancel);
   if (!read.ok()) return;
-  if (selection == SecretSelection::kSample) {
-    for (const std::string& name : sampler.Names()) {
-      if (auto record = records.Read(name, cancel); record.ok()) (*read)[name] = *std::move(record);
-    }
+  for (const std::string& name : sampler.Names()) {
+    if (auto record = records.Read(name, cancel); record.ok()) (*read)[name] = *std::move(record);
   }
   for (const auto& [name, record] : *read) {
-    if (auto secret = SealedSecretOf(directory, name, record.text)) {
-      secret->key_id = key_ids[name];
-      found.push_back(*std::move(secret));
-    }
+    const std::string key = absl::StrCat(directory.prefix, name);
+    std::optional<client::SealedSecret> secret = client::SealedSecretIn(key, record.text);
+    if (!secret.has_value()) continue;
+    const bool of_provider = IsProviderRecord(key);
+    secret->noun = of_provider ? "OpenID provider" : std::string(directory.noun);
+    secret->name = of_provider ? name.substr(name.rfind('/') + 1) : name;
+    secret->key_id = key_ids[name];
+    found.push_back(*std::move(secret));
   }
 }
 
