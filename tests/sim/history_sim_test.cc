@@ -14,5 +14,8 @@ TEST(HistorySimTest, KeepsItsPromisesUnderFaults) {
   for (uint64_t seed = first; seed <= last; ++seed) ASSERT_EQ(HistoryWorld(seed).Run(400), "");
 }
 
+// A marker is removed while its successor is being sent, and the acknowledgement is lost.
+TEST(HistorySimTest, SeedsWithRareEvents) { EXPECT_EQ(HistoryWorld(1913).Run(400), ""); }
+
 }  // namespace
 }  // namespace ballast::testing

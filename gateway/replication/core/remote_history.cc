@@ -106,7 +106,12 @@ void RemoteHistory::SearchMarkers(const std::vector<SourceEntry>& entries, size_
       if (generation > entry.generation()) end = std::min(end, index);
     }
     if (entry.is_marker() && ReplicaOf(entry) == nullptr && !follows_gap) {
-      if (const auto index = FindMarker(entry.origin, begin, end)) Pair(entry.generation(), *index);
+      std::optional<size_t> index = FindMarker(entry.origin, begin, end);
+      // An attempt that had not fetched a marker's removal may have taken its replica for this one.
+      if (!index.has_value() && rules_.remote_id.empty() && HasNewerThan(entry)) {
+        index = FindRemovedMarker(begin);
+      }
+      if (index.has_value()) Pair(entry.generation(), *index);
     }
     follows_gap |= ReplicaOf(entry) == nullptr && !HasNewerThan(entry);
   }
@@ -126,9 +131,17 @@ std::optional<size_t> RemoteHistory::FindMarker(const ReplicaOrigin& origin, siz
   return found;
 }
 
-bool RemoteHistory::IsInSource(const SourceEntry& entry) const {
-  return absl::c_any_of(
-      source_, [&](const SourceEntry& one) { return one.generation() == entry.generation(); });
+std::optional<size_t> RemoteHistory::FindRemovedMarker(size_t end) const {
+  for (size_t index = end; index > 0 && remote_[index - 1].is_marker; --index) {
+    const auto claim = claims_.find(index - 1);
+    if (claim != claims_.end() && !SourceHas(claim->second)) return index - 1;
+  }
+  return std::nullopt;
+}
+
+bool RemoteHistory::SourceHas(uint64_t generation) const {
+  return absl::c_any_of(source_,
+                        [&](const SourceEntry& one) { return one.generation() == generation; });
 }
 
 const RemoteEntry* RemoteHistory::ReplicaOf(const SourceEntry& entry) const {

@@ -34,7 +34,7 @@ class RemoteHistory {
   absl::Status Search(const std::vector<SourceEntry>& entries);
 
   // These answer for entries that were searched.
-  bool IsInSource(const SourceEntry& entry) const;
+  bool IsInSource(const SourceEntry& entry) const { return SourceHas(entry.generation()); }
   const RemoteEntry* ReplicaOf(const SourceEntry& entry) const;  // null: none
   bool HasNewerThan(const SourceEntry& entry) const;
   // After Search. Described if it is a version; null if there is none.
@@ -55,6 +55,9 @@ class RemoteHistory {
   void SearchMarkers(const std::vector<SourceEntry>& entries, size_t begin);
   // The first unclaimed marker in the range that can be the one with this origin.
   std::optional<size_t> FindMarker(const ReplicaOrigin& origin, size_t begin, size_t end) const;
+  // Among the markers directly before `end`, one whose original has left the source.
+  std::optional<size_t> FindRemovedMarker(size_t end) const;
+  bool SourceHas(uint64_t generation) const;
 
   const KeyRules& rules_;
   KeyStores& stores_;

@@ -42,6 +42,19 @@ TEST_P(KeyDeliveryTest, ALostAcknowledgementDoublesNothing) {
   EXPECT_THAT(remote_.updated, ElementsAre("r1", "r2", "r5"));  // their tags may have changed
 }
 
+TEST_P(KeyDeliveryTest, AMarkerThatTookTheReplicaOfARemovedOneKeepsItAfterALostAcknowledgement) {
+  Put(1);
+  const std::vector<uint64_t> removed = {Delete(), Delete()};
+  Settle();
+  for (int i = 0; i < 3; ++i) Delete();
+  Put(2);
+  const v1::PendingKey fetched = source_.Pending();
+  for (const uint64_t generation : removed) source_.Remove(generation);
+  ASSERT_EQ(Attempt(fetched).error, absl::OkStatus());
+  Settle();
+  EXPECT_EQ(RemoteHistory(), "1 x x x 2");
+}
+
 TEST_P(KeyDeliveryTest, AStaleWorkerSendsNothingAgain) {
   Put(1);
   const v1::PendingKey version = source_.Pending();
