@@ -58,6 +58,10 @@ class ChunkCluster {
   SimMaster* master(size_t number) { return masters_[number].process.get(); }
   void StartMaster(size_t number);
   void KillMaster(size_t number);
+  // From the master's next start.
+  void SetSurplusHold(size_t number, int intervals) {
+    masters_[number].place.repair.surplus_hold_intervals = intervals;
+  }
   // Masters are numbered group by group. The log of this one's group, and its number there:
   SimGroup& group_of(size_t number) { return *groups_[masters_[number].place.group]; }
   size_t member_of(size_t number) const { return masters_[number].place.member; }

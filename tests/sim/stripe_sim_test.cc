@@ -140,9 +140,11 @@ TEST_F(StripeSimTest, KeepsItsPromisesWithOneFragmentDoubledAndOneLost) {
   for (uint64_t seed = first; seed <= last; ++seed) {
     ChunkCluster::Profile profile = CodedProfile(6, 6);
     profile.masters = 1;
-    profile.surplus_hold_intervals = 100'000;
     ChunkCluster cluster(seed, profile);
     ASSERT_NO_FATAL_FAILURE(Fill(cluster, {2, 2})) << Again(seed);
+    cluster.KillMaster(0);
+    cluster.SetSurplusHold(0, 100'000);
+    cluster.StartMaster(0);
     ChunkChecker& checker = cluster.checker();
     const std::vector<ChunkHandle> stripe = checker.LoggedStripes().front();
     master::CopyTask copy;
