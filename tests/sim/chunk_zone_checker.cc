@@ -26,7 +26,8 @@ std::string ChunkChecker::Unspread(const std::map<DiskId, std::string>& zones) c
       if (used.size() < record->wanted_replicas() && !used.contains(zone) && !disks_[id]->lost &&
           FreeBytes(*disks_[id]) > room) {
         return absl::StrCat("\n  chunk ", handle.ToString(), " is in ", used.size(),
-                            " zones, although there is room in ", zone);
+                            " zones, although there is room in ", zone, " on server ",
+                            disks_[id]->server.value(), "; ", Describe(handle, chunk));
       }
     }
   }
