@@ -17,7 +17,9 @@ std::string ChunkChecker::Unspread(const std::map<DiskId, std::string>& zones) c
     }
     std::set<std::string> used;  // also by replicas whose damage nobody has noticed
     for (const auto& [id, zone] : zones) {
-      if (!disks_[id]->lost && Holds(*disks_[id], handle)) {
+      // A container's last record looks like an interrupted write once it is damaged.
+      if (!disks_[id]->lost &&
+          (Holds(*disks_[id], handle) || disks_[id]->unseen.contains(handle))) {
         used.insert(zone);
       }
     }
