@@ -109,7 +109,6 @@ ChunkCluster::~ChunkCluster() {
     slot.process.reset();
     slot.impostor_log.reset();
     slot.impostor_machine.reset();
-    checker_.OnOldTrims(nullptr);
   }
 }
 

@@ -143,6 +143,7 @@ void ChunkCluster::EndImpostor(size_t number) {
     orders_.OnMasterEnd(absl::StrCat("impostor", number));
     slot.process.reset();
     slot.impostor_log.reset();
+    checker_.OnOldTrims(nullptr);
   }
 }
 

@@ -170,6 +170,10 @@ TEST_F(ChunkSimTest, SeedsWithRareEvents) {
   LiveAll(1485, 1485, /*real_logs=*/true, /*groups=*/2);
   // A member restarts from a snapshot of the whole log.
   LiveAll(1546, 1546, /*real_logs=*/true, /*groups=*/2);
+  // The last record of a container is damaged, and nobody reads it.
+  LiveAll(1750, 1750, /*real_logs=*/true, /*groups=*/2);
+  // A master on an old copy of its directory trims a replica that the real leader later counts.
+  LiveAll(2872, 2872, /*real_logs=*/false);
 }
 
 // Writes, repairs, trims and deletes that one group began end when another one has the shard.
