@@ -66,7 +66,9 @@ void Proposer::Attach(ReplicatedLog* log) {
 
 void Proposer::OnRole(const ReplicatedLog::State& state) {
   const bool leads = state.role == ReplicatedLog::Role::kLeader;
-  if (leads && !leading_) {
+  // Another member may have led between two terms of this one, with an earlier group time.
+  if (leads && (!leading_ || state.term != term_)) {
+    term_ = state.term;
     base_ms_ = machine_.group_time_ms();
     awake_since_ms_ = base_ms_;
     since_base_ = absl::ZeroDuration();

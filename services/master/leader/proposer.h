@@ -77,6 +77,7 @@ class Proposer {
 
   ReplicatedLog* log_ = nullptr;
   bool leading_ = false;
+  RaftTerm term_;
   uint64_t base_ms_ = 0;  // group time when this term began here
   absl::Duration since_base_ = absl::ZeroDuration();
   SteadyTime last_look_;

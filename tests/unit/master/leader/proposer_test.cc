@@ -74,6 +74,15 @@ TEST_F(ProposerTest, ANewTermGoesOnFromTheLastStamp) {
   EXPECT_EQ(proposer_.NowMs(), last + 2000);
 }
 
+TEST_F(ProposerTest, ATermThatDirectlyFollowsAnotherContinuesFromTheLastStamp) {
+  scheduler_.RunFor(absl::Seconds(5));
+  ASSERT_GE(proposer_.NowMs(), machine_.group_time_ms() + 5000);
+  ReplicatedLog::State state = log_.state();
+  state.term = RaftTerm(state.term.value() + 2);
+  proposer_.OnRole(state);
+  EXPECT_EQ(proposer_.NowMs(), machine_.group_time_ms());
+}
+
 TEST_F(ProposerTest, ALongPauseOfTheLeaderCountsAsTenSeconds) {
   const uint64_t before = proposer_.NowMs();
   scheduler_.RunFor(absl::Hours(2));
