@@ -16,7 +16,6 @@
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/model/key_ring_store.h"
 #include "gateway/s3/model/object_facts.h"
-#include "gateway/s3/oidc/provider_store.h"
 
 namespace ballast::s3 {
 namespace {
@@ -34,9 +33,9 @@ constexpr SecretDirectory kSecretDirectories[] = {
 
 enum class SecretSelection { kSample, kAll };
 
+// No access key's id starts with a dot.
 bool IsProviderRecord(absl::string_view key) {
-  return absl::ConsumePrefix(&key, kReservedPrefix) &&
-         absl::ConsumePrefix(&key, oidc::kProviderDirectory);
+  return absl::ConsumePrefix(&key, kAccessKeysPrefix) && absl::ConsumePrefix(&key, ".");
 }
 
 void CollectSealedSecrets(client::Client& client, const SecretDirectory& directory,
