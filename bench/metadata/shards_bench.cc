@@ -19,8 +19,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/public/cancellation.h"
 #include "client/client.h"
+#include "client/public/cancellation.h"
 #include "common/base/byte_units.h"
 #include "common/base/rng.h"
 #include "common/base/status_macros.h"

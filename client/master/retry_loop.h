@@ -8,8 +8,8 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "client/public/cancellation.h"
 #include "client/master/retry_policy.h"
+#include "client/public/cancellation.h"
 #include "common/base/rng.h"
 
 namespace ballast::client {

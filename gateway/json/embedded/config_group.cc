@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/public/cancellation.h"
 #include "client/master/grpc_master_api.h"
+#include "client/public/cancellation.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/limits.h"

@@ -9,8 +9,8 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "client/public/cancellation.h"
 #include "client/master/routing_cache.h"
+#include "client/public/cancellation.h"
 
 namespace ballast::client {
 

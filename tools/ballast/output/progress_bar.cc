@@ -6,8 +6,8 @@
 
 #include <utility>
 
-#include "tools/ballast/output/text_output.h"
 #include "common/cli/descriptors.h"
+#include "tools/ballast/output/text_output.h"
 
 namespace ballast::client {
 namespace {

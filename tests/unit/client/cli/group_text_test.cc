@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/ballast/output/group_text.h"
 
-#include "tools/ballast/output/json_output.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tools/ballast/output/json_output.h"
 
 namespace ballast::client {
 namespace {
