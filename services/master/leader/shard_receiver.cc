@@ -22,6 +22,8 @@ constexpr int kRoundsMax = 8;  // each has the commands that came during the one
 constexpr absl::Duration kRetryAfter = absl::Milliseconds(50);
 constexpr int kRetryDoublingsMax = 5;
 constexpr absl::Duration kRestMax = absl::Seconds(1);
+// A group's time does not count more than this of a pause of its leader (see Proposer).
+constexpr absl::Duration kSilenceMax = absl::Seconds(10);
 
 }  // namespace
 
@@ -213,7 +215,9 @@ void ShardReceiver::AskForCommands(ShardId shard, Task& task, bool freeze) {
   request.set_first(task.replayed);
   request.set_freeze(freeze);
   request.set_feature_level(leader_.proposer().feature_level());
-  task.asks_again = false;
+  if (!std::exchange(task.asks_again, false)) {
+    task.asked_at = leader_.Now();
+  }
   if (freeze && !task.freeze) {
     task.frozen_at = leader_.Now();
   }
@@ -240,6 +244,13 @@ void ShardReceiver::AskForCommands(ShardId shard, Task& task, bool freeze) {
 }
 
 void ShardReceiver::TookCommands(ShardId shard, Task& task, v1::FetchCommandsResponse commands) {
+  // If the sender's time stood still meanwhile, the periods that its later commands begin would
+  // be shorter here. A new image aligns the clocks again.
+  const bool has_all = commands.frozen() && commands.count() == task.replayed;
+  if (!has_all && leader_.Now() - task.asked_at > kSilenceMax) {
+    Retry(task, absl::UnavailableError("the sending group did not respond for a long time"));
+    return;
+  }
   const uint64_t first = task.replayed;
   task.replayed += static_cast<uint64_t>(commands.applied_size());
   if (commands.applied_size() > 0) {

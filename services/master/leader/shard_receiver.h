@@ -53,7 +53,7 @@ class ShardReceiver {
     int failures = 0;          // since something was logged
     SteadyTime since;
     SteadyTime begun_at;
-    SteadyTime asked_at;   // for the latest piece
+    SteadyTime asked_at;   // for the latest piece, or commands
     SteadyTime frozen_at;  // when the sender was asked to stop serving, or before
     SteadyTime again_at;   // not before
     absl::Status failure;
