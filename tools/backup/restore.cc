@@ -307,10 +307,10 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
                    SurveyDisks(fs, options.disks, reader.header(), !options.dry_run));
   const bool compare = !options.separate && !options.disks.empty();
   RestoreReport report;
-  std::optional<SealedSample> access_key;
+  std::optional<client::SealedSecret> sample;
   const auto visit = [&](const master::Shard& shard) {
     ReportShard(fs, shard, compare ? &survey : nullptr, report);
-    if (!access_key.has_value()) access_key = FindSealedAccessKey(shard);
+    if (!sample.has_value()) sample = FindSample(shard);
   };
   ASSIGN_OR_RETURN(const BackupContents contents, VerifyBackup(backup, visit));
   report.header = contents.header;
@@ -359,7 +359,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
                                      WithoutAbsentServers(contents.registry, survey.disks));
   };
   ASSIGN_OR_RETURN(report.moved_aside, InstallMetadata(fs, survey.disks, report.home, build));
-  RETURN_IF_ERROR(UseSealingKeyOf(fs, options.disks, contents, access_key));
+  RETURN_IF_ERROR(UseSealingKeyOf(fs, options.disks, contents, sample));
   return report;
 }
 

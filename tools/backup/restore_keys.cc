@@ -7,7 +7,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/admin/key_findings.h"
 #include "common/base/status_macros.h"
 #include "common/security/certificates.h"
 #include "common/security/crypto.h"
@@ -68,15 +67,13 @@ absl::Status CheckSealingKeys(FileSystem& fs, const std::vector<std::string>& di
                    "without the secrets"));
 }
 
-std::optional<SealedSample> SampleOf(absl::string_view key, absl::string_view value) {
+std::optional<client::SealedSecret> SampleOf(absl::string_view key, absl::string_view value) {
   if (!absl::StartsWith(key, kAccessKeysPrefix)) return std::nullopt;
-  const std::optional<client::SealedSecret> secret = client::SealedSecretIn(key, value);
-  if (!secret.has_value()) return std::nullopt;
-  return SealedSample{.context = secret->context, .sealed = secret->sealed};
+  return client::SealedSecretIn(key, value);
 }
 
-std::optional<SealedSample> FindSealedAccessKey(const master::Shard& shard) {
-  std::optional<SealedSample> sample;
+std::optional<client::SealedSecret> FindSample(const master::Shard& shard) {
+  std::optional<client::SealedSecret> sample;
   shard.objects().Scan(kAccessKeysPrefix, "", [&](const master::ObjectRecord& object) {
     if (object.is_inline()) sample = SampleOf(object.key(), object.inline_data());
     return !sample.has_value();
@@ -86,14 +83,16 @@ std::optional<SealedSample> FindSealedAccessKey(const master::Shard& shard) {
 
 absl::Status UseSealingKeyOf(FileSystem& fs, const std::vector<std::string>& disks,
                              const BackupContents& contents,
-                             const std::optional<SealedSample>& access_key) {
+                             const std::optional<client::SealedSecret>& sample) {
   const auto& named = contents.header.sealing_key_ids();
-  const SealedSample authority = {.context = shardctl::kAuthorityKeyContext,
-                                  .sealed = contents.sealed_authority_key};
-  const SealedSample sample = authority.sealed.empty() ? access_key.value_or(authority) : authority;
+  client::SealedSecret secret = sample.value_or(client::SealedSecret());
+  if (!contents.sealed_authority_key.empty()) {
+    secret.context = shardctl::kAuthorityKeyContext;
+    secret.sealed = contents.sealed_authority_key;
+  }
   const KeysOnDisks found = ReadKeysOnDisks(fs, disks);
   const auto key = absl::c_find_if(found.by_id, [&](const auto& one) {
-    return named.empty() ? security::Unseal(one.second, sample.context, sample.sealed).ok()
+    return named.empty() ? security::Unseal(one.second, secret.context, secret.sealed).ok()
                          : one.first == *named.rbegin();
   });
   if (key == found.by_id.end() || key->first == found.current_id) return absl::OkStatus();

@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "client/admin/key_findings.h"
 #include "client/backup/backup_file.h"
 #include "common/env/file_system.h"
 #include "common/security/security_directory.h"
@@ -27,20 +28,15 @@ std::vector<std::string> MissingSealingKeys(FileSystem& fs, const std::vector<st
 absl::Status CheckSealingKeys(FileSystem& fs, const std::vector<std::string>& disks,
                               const format::Header& header);
 
-// An encrypted text of a backup, which identifies the sealing key if the header names none.
-struct SealedSample {
-  std::string context;
-  std::string sealed;
-};
-// Absent unless the object is an access key or an OpenID provider with a sealed secret.
-std::optional<SealedSample> SampleOf(absl::string_view key, absl::string_view value);
-std::optional<SealedSample> FindSealedAccessKey(const master::Shard& shard);
+// A secret of an access key or an OpenID provider. It identifies the sealing key if the header names none.
+std::optional<client::SealedSecret> SampleOf(absl::string_view key, absl::string_view value);
+std::optional<client::SealedSecret> FindSample(const master::Shard& shard);
 
 // Makes the backup's newest key the current one, if the disks have it. They keep all others. For a backup
-// that names no key, it is the one that opens the authority's key, or else `access_key`.
+// that names no key, it is the one that opens the authority's key, or else `sample`.
 absl::Status UseSealingKeyOf(FileSystem& fs, const std::vector<std::string>& disks,
                              const BackupContents& contents,
-                             const std::optional<SealedSample>& access_key);
+                             const std::optional<client::SealedSecret>& sample);
 
 // Whether the node's certificate is not the one that the backup knows.
 bool HasOtherCredentials(const BackupContents& contents, const security::StoredSecurity& node);

@@ -25,8 +25,8 @@ class RestoreKeysTest : public ::testing::Test {
     }
   }
 
-  std::string CurrentAfterRestore(const std::optional<SealedSample>& access_key) {
-    EXPECT_OK(UseSealingKeyOf(fs_, {"/disk"}, contents_, access_key));
+  std::string CurrentAfterRestore(const std::optional<client::SealedSecret>& sample) {
+    EXPECT_OK(UseSealingKeyOf(fs_, {"/disk"}, contents_, sample));
     return security::SecurityStore::Open(fs_, {"/disk/security"}).value()->Get().sealing_key;
   }
 
@@ -63,6 +63,14 @@ TEST_F(RestoreKeysTest, WithoutAnAuthorityTheKeyThatOpensAnAccessKeyBecomesCurre
        {"", "[]", R"({"secret":"plain"})", R"({"scoped":1})", R"({"sealed_secret":1})"}) {
     EXPECT_FALSE(SampleOf(name, other).has_value()) << other;
   }
+}
+
+TEST_F(RestoreKeysTest, TheSecretOfAnOpenIdProviderIdentifiesTheKeyToo) {
+  const std::string name = ".ballast/access_keys/.openid/company";
+  const std::string record =
+      absl::StrCat(R"({"sealed_secrets":")",
+                   absl::Base64Escape(security::Seal(second_, name, "secrets")), R"("})");
+  EXPECT_EQ(CurrentAfterRestore(SampleOf(name, record)), second_);
 }
 
 }  // namespace
