@@ -11,6 +11,8 @@ from store_case import BALLASTD, StoreCase
 
 SIZE = 16 << 10
 SECONDS = 30
+# On a slow disk, zeros for 32 records are written ahead in the active container.
+ZEROS_AHEAD_MAX = 33 * SIZE
 
 
 def content(number):
@@ -41,10 +43,13 @@ class PackingTest(StoreCase):
         return replicas(self.scratch / disk / "chunkserver")
 
     def container_bytes(self):
+        """Without the zeros that are written ahead."""
         try:
-            return sum(path.stat().st_size for path in self.scratch.glob("d1/chunkserver/containers/*"))
+            files = [path.read_bytes() for path in self.scratch.glob("d1/chunkserver/containers/*")]
         except FileNotFoundError:
             return self.container_bytes()
+        written = sum(len(file.rstrip(b"\0")) for file in files)
+        return max(written, sum(map(len, files)) - ZEROS_AHEAD_MAX)
 
     def test_objects_survive_a_kill_and_deleted_ones_free_their_space(self):
         self.serve("d1")
