@@ -185,7 +185,7 @@ class MetadataTest(DiskCase):
         self.assertIn("different store", self.refusal("new", "--metadata", foreign))
         self.assertEqual({path: path.read_bytes() for path in self.scratch.glob("*/mirror")}, records)
 
-    @unittest.skipUnless(PREVIOUS, "BALLAST_PREVIOUS_BIN is not set")
+    @unittest.skipUnless(PREVIOUS, "runs in the stage 'rolling upgrade'")
     def test_the_previous_release_refuses_the_store(self) -> None:
         self.create(self.disks, "--metadata", self.ssds[0])
         self.kill()
