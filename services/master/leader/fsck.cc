@@ -44,6 +44,10 @@ void Fsck::AddFinding(ChunkHandle handle, ServerIndex server, Finding::Kind kind
     Finding& finding = *response.add_findings();
     finding.set_handle(handle.value());
     finding.set_kind(kind);
+    const Shard* const shard = leader_.machine().FindShard(handle.shard());
+    if (shard != nullptr && shard->drafts().Owns(handle.sequence())) {
+      text += " (of an unfinished write)";
+    }
     finding.set_text(std::move(text));
     finding.set_server_id(server_id);
   }

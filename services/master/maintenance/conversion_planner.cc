@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/types/buckets.h"
+
 namespace ballast::master {
 namespace {
 
@@ -31,11 +33,13 @@ const Shard* ShardToExamine(const World& world, ShardId id) {
   return nullptr;
 }
 
-void ExamineRun(const Shard& shard, Run run, ErasureProfile profile, Findings& found) {
+void ExamineRun(const Shard& shard, Run run, ErasureProfile profile, Findings& found,
+                bool only_coded = false) {
   shard.chunks().ForEachChunk(
       run.first, run.end(), [&](uint64_t sequence, const ChunkRecord& chunk) {
-        if (chunk.length_bytes() >= kCodedChunkBytesMin &&
-            chunk.stripe().value_or(StripeLayout()).profile != profile) {
+        const ErasureProfile stored = chunk.stripe().value_or(StripeLayout()).profile;
+        if (chunk.length_bytes() >= kCodedChunkBytesMin && stored != profile &&
+            (stored.coded() || !only_coded)) {
           found.chunks.push_back(
               {ChunkHandle(shard.id(), sequence), profile, chunk.wanted_replicas()});
         }
@@ -77,6 +81,15 @@ void ExamineDrafts(const World& world, const Shard& shard, Findings& found) {
   });
 }
 
+// A stripe that no longer fits the disks would hold up a drain for the whole undo window. Replicas are not
+// worth coding.
+void ExamineDeleted(const World& world, const Shard& shard, const DoomedEntry& entry,
+                    Findings& found) {
+  if (entry.removing || entry.undo == mlog::Doomed::UNDO_UNSPECIFIED) return;
+  const ErasureProfile profile = world.policy.ProfileOfBucket(BucketOfKey(entry.key));
+  for (const Run& run : entry.chunks) ExamineRun(shard, run, profile, found, /*only_coded=*/true);
+}
+
 }  // namespace
 
 void ConversionPlanner::NoteObject(ShardId shard, absl::string_view key, Generation generation) {
@@ -100,7 +113,11 @@ Findings ConversionPlanner::Step(const World& world, size_t visits_max) {
     if (object == nullptr || object->generation() != noted.generation) {
       object = shard->versions().Find(noted.key, noted.generation);
     }
-    if (object != nullptr) ExamineObject(world, *shard, *object, found);
+    if (object != nullptr) {
+      ExamineObject(world, *shard, *object, found);
+    } else if (const DoomedEntry* const entry = shard->doomed().Find(noted.key, noted.generation)) {
+      ExamineDeleted(world, *shard, *entry, found);
+    }
     visits_left -=
         std::min<size_t>(visits_left, 1 + (object == nullptr ? 0 : object->chunk_count()));
   }
@@ -120,6 +137,7 @@ Findings ConversionPlanner::Step(const World& world, size_t visits_max) {
 
 bool ConversionPlanner::ContinueScan(const World& world, const Shard& shard, size_t& visits_left,
                                      Findings& found) {
+  if (scan_->next_doomed.has_value()) return ContinueDeleted(world, shard, visits_left, found);
   const ObjectTable& table = scan_->in_versions ? shard.versions().records() : shard.objects();
   const auto visit = [&](const ObjectRecord& object) {
     ExamineObject(world, shard, object, found);
@@ -131,7 +149,23 @@ bool ConversionPlanner::ContinueScan(const World& world, const Shard& shard, siz
   if (!table.all_inline()) table.TryScan("", std::string(scan_->after), visit).IgnoreError();
   if (visits_left == 0) return true;
   scan_->after.clear();
-  return !std::exchange(scan_->in_versions, true);
+  if (std::exchange(scan_->in_versions, true)) scan_->next_doomed.emplace(0, Generation());
+  return true;
+}
+
+bool ConversionPlanner::ContinueDeleted(const World& world, const Shard& shard, size_t& visits_left,
+                                        Findings& found) {
+  const DoomedList::Entries& entries = shard.doomed().entries();
+  for (auto it = entries.lower_bound(*scan_->next_doomed); it != entries.end(); ++it) {
+    if (visits_left == 0) {
+      scan_->next_doomed = it->first;
+      return true;
+    }
+    const size_t before = found.chunks.size();
+    ExamineDeleted(world, shard, it->second, found);
+    visits_left -= std::min(visits_left, 1 + found.chunks.size() - before);
+  }
+  return false;
 }
 
 }  // namespace ballast::master

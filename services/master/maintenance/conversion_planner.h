@@ -20,8 +20,8 @@ struct MisstoredChunk {
 };
 
 // Finds the chunks to convert, and the objects whose replicas do not follow their bucket's protection.
-// It reads the objects, versions and drafts of the shards that it is told to scan, and single objects that
-// have changed. A shard whose counters show that all is in order costs constant time.
+// It reads the objects, versions, drafts and deleted objects of the shards that it is told to scan, and single
+// objects that have changed. A shard whose counters show that all is in order costs constant time.
 //
 // Pure; not thread-safe. What changes during a scan may be found twice.
 class ConversionPlanner {
@@ -56,10 +56,14 @@ class ConversionPlanner {
     ShardId shard;
     bool in_versions = false;
     std::string after;
+    std::optional<DoomedList::Entries::key_type> next_doomed =
+        {};  // present: all objects were read
   };
 
   // False when the shard has been read to its end.
   bool ContinueScan(const World& world, const Shard& shard, size_t& visits_left, Findings& found);
+  bool ContinueDeleted(const World& world, const Shard& shard, size_t& visits_left,
+                       Findings& found);
 
   std::deque<Noted> noted_;
   std::set<ShardId> queued_;

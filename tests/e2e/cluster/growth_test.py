@@ -13,6 +13,7 @@ from machines_case import MachinesCase
 from s3_load import BUCKET, s3_client
 
 EARLY = {f"early/{number}": bytes([number]) * 100_000 for number in range(8 if FULL else 3)}
+DELETED = bytes(range(256)) * 10_000  # large enough for a stripe
 
 
 def leader_first(members):
@@ -89,6 +90,13 @@ class GrowthTest(MachinesCase):
         members = self.named("abcde")
         self.wait_for_voters(members)
         self.kill_and_restart(self.named([members[0].leader()]), members)
+        s3 = s3_client(members[0])
+        s3.create_bucket(Bucket="undo")
+        members[0].output("ballast", "bucket", "undo", "undo", "1d")
+        s3.put_object(Bucket="undo", Key="deleted", Body=DELETED)
+        self.wait_for("it has a fragment on each of five machines", lambda: members[0].output(
+            "ballast", "explain", "undo/deleted"), lambda text: "3+2" in text)
+        s3.delete_object(Bucket="undo", Key="deleted")
 
     @full_only
     def test_5_each_of_five_is_killed_and_unplugged_in_turn_and_then_two_at_once(self):
@@ -129,6 +137,8 @@ class GrowthTest(MachinesCase):
             self.wait_for_voters(members)
             self.wait_for_redundancy(members[0])
         self.assert_early_objects_on(members)
+        members[0].output("ballast", "undelete", "undo/deleted")
+        self.assertTrue(s3_client(members[0]).get_object(Bucket="undo", Key="deleted")["Body"].read() == DELETED)
 
     def test_8_all_machines_are_killed_at_once_and_start_again(self):
         members = self.survivors
@@ -155,7 +165,11 @@ class GrowthTest(MachinesCase):
         self.load.verify(members[0])
         self.wait_for_redundancy(members[0])
         members[0].output("ballast", "free")  # the chunks of replaced objects still want three copies
-        self.wait_for("fsck passes", lambda: members[0].run("ballast", "fsck"), lambda done: done.returncode == 0)
+
+        def is_clean(report):  # the writes of killed machines expire after an hour
+            *findings, total = report.splitlines() or [""]
+            return " chunks, " in total and all("of an unfinished write" in finding for finding in findings)
+        self.wait_for("fsck finds nothing", lambda: members[0].run("ballast", "fsck").stdout, is_clean)
 
 
 if __name__ == "__main__":

@@ -27,7 +27,7 @@ ballast_test(master_maintenance_test LABEL unit FAST_HEAP
   DEPS master_maintenance test_support)
 ballast_test(master_redundancy_test LABEL unit
   SOURCES redundancy/copy_census_test.cc redundancy/default_replicas_test.cc redundancy/shard_sender_test.cc
-    redundancy/shard_receiver_test.cc redundancy/space_reclaimer_test.cc
+    redundancy/removal_check_test.cc redundancy/shard_receiver_test.cc redundancy/space_reclaimer_test.cc
   DEPS master_leader test_support)
 ballast_test(master_stripes_test LABEL unit
   SOURCES

@@ -338,6 +338,25 @@ class HeartbeatWorld : public ::testing::Test {
       if (ShardOfKey(key, kShards) == ShardId(0)) return key;
     }
   }
+  // Of shard 0, in the bucket "b".
+  std::string KeyInBucket() const {
+    std::string key = "b/";
+    while (machine_.ShardOf(key += "k") != ShardId(0)) {
+    }
+    return key;
+  }
+  // The window of the bucket "b" becomes a day.
+  void DeleteIntoUndoWindow(const std::string& key) {
+    mlog::Command rules;
+    rules.mutable_set_bucket_rules()->set_bucket("b");
+    rules.mutable_set_bucket_rules()->set_revision(1);
+    rules.mutable_set_bucket_rules()->mutable_undo()->set_window_ms(86'400'000);
+    Apply(rules);
+    mlog::Command command;
+    command.mutable_delete_object()->set_key(key);
+    command.mutable_undo()->set_default_window_ms(86'400'000);
+    EXPECT_EQ(Apply(command).text(), "");
+  }
   struct Written {
     uint64_t draft = 0;
     ChunkHandle handle;

@@ -103,6 +103,28 @@ TEST_F(StripeMaintenanceTest, ANewLeaderConvertsForADrainWithoutWaitingForADeadD
   EXPECT_THAT(HoldersOfStripe(LayoutOf(chunk).first), ElementsAre(1, 3, 4, 5, 6, 7));
 }
 
+TEST_F(StripeMaintenanceTest, TheStripeOfAnObjectThatCanBeRestoredIsConvertedForADrain) {
+  Start(6);
+  key_ = KeyInBucket();
+  const ChunkHandle chunk = ChunkOf(StoreStripe());
+  DeleteIntoUndoWindow(key_);
+  settings_.mutable_protections(0)->set_mode(v1::ERASURE_MODE_UNSPECIFIED);
+  SetRegistry({{2, v1::SERVER_STATE_DRAINING}});
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_FALSE(LayoutOf(chunk).profile.coded());
+  EXPECT_TRUE(leader().report.Drains().at(0).done());
+}
+
+TEST_F(StripeMaintenanceTest, TheReplicasOfADeletedObjectAreNotCoded) {
+  Start(6);
+  key_ = KeyInBucket();
+  const ChunkHandle chunk = StoreReplicated();
+  DeleteIntoUndoWindow(key_);
+  RestartLeader();
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_FALSE(LayoutOf(chunk).profile.coded());
+}
+
 class StripeScrubTest : public StripeMaintenanceTest {
  protected:
   StripeScrubTest() {

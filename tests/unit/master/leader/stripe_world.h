@@ -46,11 +46,13 @@ class StripeWorld : public HealingTest {
     return handle;
   }
   // Of the object that was stored last.
-  std::string LastKey() const { return KeyIn(0, kShards, 1000 * objects_); }
+  std::string LastKey() const { return key_.empty() ? KeyIn(0, kShards, 1000 * objects_) : key_; }
   ReplicaFacts FactsOfFragment(uint32_t index) const {
     return {static_cast<uint32_t>(StripeGeometry{{4, 2}, kSampleBytes}.FragmentBytes(index)),
             stripe_.crc32c(static_cast<int>(index)), false};
   }
+
+  std::string key_;  // of the objects to be stored; empty: a new one for each
 
  private:
   mlog::Result BeginObject(uint32_t fragment_count) {

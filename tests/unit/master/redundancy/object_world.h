@@ -73,22 +73,11 @@ class ObjectWorld : public HeartbeatWorld {
     command.mutable_delete_object()->set_grace_ms(TestMachine::kGraceMs);
     EXPECT_THAT(Apply(command), Succeeded());
   }
-  // Into an undo window of a day.
   ChunkHandle PutAndKeepDeleted() {
-    std::string key = "b/";
-    while (machine_.ShardOf(key += "k") != ShardId(0)) {
-    }
+    const std::string key = KeyInBucket();
     Apply(Prepare(key, 1, kExplicit));
     const ChunkHandle chunk = FirstChunk(key);
-    mlog::Command command;
-    command.mutable_delete_object()->set_key(key);
-    command.mutable_undo()->set_default_window_ms(86'400'000);
-    mlog::Command rules;
-    rules.mutable_set_bucket_rules()->set_bucket("b");
-    rules.mutable_set_bucket_rules()->set_revision(1);
-    rules.mutable_set_bucket_rules()->mutable_undo()->set_window_ms(86'400'000);
-    Apply(rules);
-    EXPECT_THAT(Apply(command), Succeeded());
+    DeleteIntoUndoWindow(key);
     return chunk;
   }
   const ObjectRecord& ObjectAt(const std::string& key) { return **machine_.FindObject(key); }
