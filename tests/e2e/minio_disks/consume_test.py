@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`ballast import --from-disks --consume` deletes only verified keys, and loses none when it is stopped."""
 
+import contextlib
 import itertools
 import os
 import shutil
@@ -117,8 +118,10 @@ class ConsumeTest(DisksCase):
         self.new = self.s3()
         self.environment["BALLAST_DESTINATION"] = self.url
         small = Path(f"/proc/{self.process.pid}/root{self.scratch}/small")
-        with open(small / "filler", "wb") as filler:
-            os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(small).free - (2 << 20))
+        with open(small / "filler", "ab") as filler:
+            while (excess := shutil.disk_usage(small).free - (2 << 20)) > 0:
+                with contextlib.suppress(OSError):  # the store was faster: it is still allocating its log files
+                    os.posix_fallocate(filler.fileno(), filler.seek(0, os.SEEK_END), excess)
         report = self.convert("d{1...2}", "--consume", "--retries", "0", status=1,
                               BALLAST_DESTINATION_KEY=self.exported["ACCESS_KEY_ID"],
                               BALLAST_DESTINATION_SECRET=self.exported["SECRET_ACCESS_KEY"])
