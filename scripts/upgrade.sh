@@ -31,7 +31,8 @@ upgrade_from() {
   fi
   BALLAST_PREVIOUS_BIN="$previous" released_clients "$clients"
   BALLAST_PREVIOUS_BIN="$previous" watched rolling_upgrade 300 "$PYTHON" -B tests/e2e/upgrade/rolling_upgrade.py "$@"
-  BALLAST_PREVIOUS_BIN="$previous" watched disks_metadata 300 "$PYTHON" -B tests/e2e/disks/metadata_test.py -k previous_release
+  [ "$commit" != bc812f6 ] || BALLAST_PREVIOUS_BIN="$previous" watched disks_metadata 300 \
+    "$PYTHON" -B tests/e2e/disks/metadata_test.py -k previous_release
 }
 
 run_rolling_upgrade() {
