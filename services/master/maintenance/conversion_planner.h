@@ -56,8 +56,8 @@ class ConversionPlanner {
     ShardId shard;
     bool in_versions = false;
     std::string after;
-    std::optional<DoomedList::Entries::key_type> next_doomed =
-        {};  // present: all objects were read
+    // Present once all objects were read.
+    std::optional<DoomedList::Entries::key_type> next_doomed = {};
   };
 
   // False when the shard has been read to its end.

@@ -7,7 +7,6 @@
 #include "absl/algorithm/container.h"
 
 namespace ballast::master {
-
 namespace {
 
 // Of a chunk that a server has a part of. A stripe counts as the replicas that survive as many losses.

@@ -52,8 +52,9 @@ class RemovalCheck {
   std::string after_;
   Generation generation_;
   uint64_t position_ = 0;
-  bool lost_ = false;                                         // it has a lost chunk
-  std::optional<DoomedList::Entries::key_type> next_doomed_;  // present: all objects were seen
+  bool lost_ = false;  // it has a lost chunk
+  // Present once all objects were seen.
+  std::optional<DoomedList::Entries::key_type> next_doomed_;
 };
 
 }  // namespace ballast::master

@@ -248,6 +248,11 @@ void Shard::Doom(const ObjectRecord& object, uint64_t grace_ms, uint64_t now_ms,
   entry.chunks.assign(object.chunks().begin(), object.chunks().end());
   entry.disk_bytes = DiskBytesOf(entry, chunks_);
   doomed_.Add(std::move(entry));
+  // Its stripes may still await a conversion, which a scan of the objects would no longer find.
+  if (observer_ != nullptr && undo != mlog::Doomed::UNDO_UNSPECIFIED &&
+      object.size_bytes() >= kCodedChunkBytesMin) {
+    observer_->OnObjectChanged(id_, object.key(), object.generation());
+  }
 }
 
 void Shard::EraseChunk(uint64_t sequence) {
