@@ -16,6 +16,7 @@
 #include "common/raft/member_folder.h"
 #include "common/raft/membership.h"
 #include "common/rpc/own_address.h"
+#include "common/rpc/patience.h"
 #include "common/rpc/retry_policy.h"
 #include "common/security/crypto.h"
 #include "common/types/error.h"
@@ -357,6 +358,7 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   master.node_storage = [this] { return DescribeStorage(); };
   master.cache_bytes = options.cache_bytes;
   master.election_timeout = shardctl.election_timeout = options.election_timeout;
+  AdaptPatience(options.election_timeout);
   master.repair_table = [this](const std::string& path, const store::TableFile& table) {
     absl::Status repaired = mirror_->RepairTable(path, table);
     if (absl::IsDataLoss(repaired)) repair_->OnDamagedTable();

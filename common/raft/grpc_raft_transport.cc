@@ -15,6 +15,7 @@
 #include "common/env/clock.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/grpc_server.h"
+#include "common/rpc/patience.h"
 #include "common/rpc/security_watch.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
@@ -42,7 +43,7 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
         to_(to),
         address_(address),
         executor_(executor),
-        channel_(address, kShortSilenceMax),
+        channel_(address, kShortSilenceMax * PatienceFactor()),
         pause_(options.backoff_min) {}
 
   const std::string& address() const { return address_; }

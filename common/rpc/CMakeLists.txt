@@ -1,5 +1,6 @@
 # Pure: when and where a failed call is tried again.
-ballast_library(common_retry SOURCES controller_route.cc known_controllers.cc peer_silence.cc retry_policy.cc
+ballast_library(common_retry SOURCES controller_route.cc known_controllers.cc patience.cc peer_silence.cc
+  retry_policy.cc
   DEPS common_types)
 
 if(BALLAST_GRPC)

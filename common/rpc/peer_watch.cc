@@ -21,6 +21,7 @@
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/deadline.h"
 #include "common/rpc/grpc_server.h"
+#include "common/rpc/patience.h"
 #include "common/rpc/peer_silence.h"
 
 namespace ballast {
@@ -125,7 +126,8 @@ class PeerWatch::Prober {
     probe->redials = channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_TRANSIENT_FAILURE;
     ConnectNow(*channel);
     probe->context.set_wait_for_ready(probe->redials);
-    PrepareContext(probe->context, "", probe->redials ? kRedialTimeout : kProbeTimeout);
+    PrepareContext(probe->context, "",
+                   probe->redials ? kRedialTimeout : kProbeTimeout * PatienceFactor());
     ProbeRequest request;
     request.set_value(kDiskHealth);
     probe->call = grpc::TemplatedGenericStub<ProbeRequest, ProbeResponse>(channel).PrepareUnaryCall(
@@ -156,7 +158,7 @@ class PeerWatch::Prober {
       }
     }
     // A pause of this process is no silence of others.
-    now_ += std::min(RealClock().SteadyNow() - begin, 2 * kProberTick);
+    now_ += std::min(RealClock().SteadyNow() - begin, 2 * kProberTick) / PatienceFactor();
   }
 
   // The callback that is due, which is taken from the watch, and the position of its server.

@@ -20,6 +20,7 @@
 #include "common/env/steady_condition.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/dialing.h"
+#include "common/rpc/patience.h"
 #include "common/rpc/peer_watch.h"
 #include "common/rpc/status_bridge.h"
 #include "protos/chunkserver_control_service.grpc.pb.h"
@@ -41,8 +42,10 @@ struct GrpcMasterStreams::Shared {
   std::atomic<size_t> server_count = 0;
   // The search for a leader asks each member ten times a second. With a TLS handshake for each
   // attempt of each server, the members could be too busy to elect one.
-  const std::shared_ptr<ChannelPool> channels = std::make_shared<ChannelPool>(
-      [](const std::string& address) { return MakeChannel(address, kShortSilenceMax); });
+  const std::shared_ptr<ChannelPool> channels =
+      std::make_shared<ChannelPool>([](const std::string& address) {
+        return MakeChannel(address, kShortSilenceMax * PatienceFactor());
+      });
   absl::Mutex mu;
   uint64_t next_call ABSL_GUARDED_BY(mu) = 1;
   std::map<uint64_t, std::function<void()>> calls ABSL_GUARDED_BY(mu);  // how to cancel each

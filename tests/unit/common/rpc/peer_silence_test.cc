@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "common/rpc/patience.h"
+
 namespace ballast {
 namespace {
 
@@ -63,6 +65,16 @@ TEST_F(PeerSilenceTest, ServersThatNobodyWaitsForAreForgotten) {
   End("a:1", false, 100);
   silence_.Expire(absl::Minutes(1));
   EXPECT_TRUE(silence_.empty());
+}
+
+TEST(PatienceTest, FollowsALongElectionTimeoutUpToThreeSeconds) {
+  const auto patience_with = [](absl::Duration election_timeout) {
+    AdaptPatience(election_timeout);
+    return PeerSilence::kPatience * PatienceFactor();
+  };
+  EXPECT_EQ(patience_with(absl::Milliseconds(1200)), absl::Milliseconds(1200));
+  EXPECT_EQ(patience_with(absl::Minutes(1)), absl::Seconds(3));
+  EXPECT_EQ(patience_with(absl::Milliseconds(300)), PeerSilence::kPatience);
 }
 
 }  // namespace
