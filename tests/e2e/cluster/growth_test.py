@@ -164,12 +164,7 @@ class GrowthTest(MachinesCase):
         self.assert_early_objects_on(members)
         self.load.verify(members[0])
         self.wait_for_redundancy(members[0])
-        members[0].output("ballast", "free")  # the chunks of replaced objects still want three copies
-
-        def is_clean(report):  # the writes of killed machines expire after an hour
-            *findings, total = report.splitlines() or [""]
-            return " chunks, " in total and all("of an unfinished write" in finding for finding in findings)
-        self.wait_for("fsck finds nothing", lambda: members[0].run("ballast", "fsck").stdout, is_clean)
+        self.wait_for_clean_fsck(members[0])
 
 
 if __name__ == "__main__":
