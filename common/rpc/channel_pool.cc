@@ -47,6 +47,8 @@ std::shared_ptr<grpc::Channel> RedialingChannel::Get() {
   if (std::exchange(dial_generation_, generation) != generation || channel_ == nullptr) {
     channel_ = MakeChannel(address_, silence_max_);
   }
+  // gRPC's own pause has a timer thread that RunWakeUps (grpc_process.cc) cannot reach.
+  ConnectNow(*channel_);
   return channel_;
 }
 

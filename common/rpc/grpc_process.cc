@@ -49,10 +49,9 @@ void CallNobody() {
 // One that had no callback to run for a second sleeps for 100 ms, and reads no socket meanwhile. After
 // a burst of calls all of them do so at the same time, and the next call waits. So one is kept busy.
 //
-// Timers (deadlines, keepalives, the pause before a channel connects again) are due by the
-// steady clock, but the thread that waits for the next one sleeps by Abseil's CondVar, and so by
-// the wall clock: set back by an hour in the meantime, no timer of the process goes off for an
-// hour, and no channel that had lost its server comes back. Woken, the thread looks at the steady
+// Timers (deadlines, keepalives) are due by the steady clock, but the thread that waits for the
+// next one sleeps by Abseil's CondVar, and so by the wall clock: set back by an hour in the
+// meantime, no timer of the process goes off for an hour. Woken, the thread looks at the steady
 // clock. The function for that is no part of the library's interface, and may be missing.
 [[noreturn]] void RunWakeUps() {
   Semaphore never;

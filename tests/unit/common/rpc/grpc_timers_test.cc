@@ -2,13 +2,17 @@
 #include <grpcpp/client_context.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
 
 #include <atomic>
+#include <memory>
+#include <string>
 
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
@@ -30,39 +34,75 @@ extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
   return static_cast<int>(result);
 }
 
+extern "C" int gettimeofday(timeval* time, void* /*zone*/) noexcept {
+  timespec now = {};
+  const int result = clock_gettime(CLOCK_REALTIME, &now);
+  *time = {.tv_sec = now.tv_sec, .tv_usec = now.tv_nsec / 1000};
+  return result;
+}
+
 namespace ballast {
 namespace {
 
-// To a server that never says a word: the call ends by its deadline, or when this test is given up.
-TEST(GrpcTimersTest, DeadlinesComeAlthoughTheWallClockWasSetBack) {
-  // The backup poller waits for no time at all, which this program's clock would make an hour.
-  ::setenv("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "0", /*overwrite=*/1);
-  const int silent = ::socket(AF_INET, SOCK_STREAM, 0);
-  sockaddr_in address = {};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t length = sizeof address;
-  ASSERT_EQ(::bind(silent, reinterpret_cast<sockaddr*>(&address), length), 0);
-  ASSERT_EQ(::listen(silent, 1), 0);
-  ASSERT_EQ(::getsockname(silent, reinterpret_cast<sockaddr*>(&address), &length), 0);
-  const auto channel = MakeChannel(absl::StrCat("127.0.0.1:", ntohs(address.sin_port)));
-  grpc::ClientContext context;
-  context.set_wait_for_ready(true);
-  PrepareContext(context, "", absl::Milliseconds(300));
-  const grpc::Slice nothing;
-  const grpc::ByteBuffer request(&nothing, 1);
-  grpc::ByteBuffer response;
-  absl::Notification done;
-  grpc::Status status;
-  grpc::GenericStub(channel).UnaryCall(&context, "/none", grpc::StubOptions(), &request, &response,
-                                       [&](const grpc::Status& result) {
-                                         status = result;
-                                         done.Notify();
-                                       });
-  done.WaitForNotification();
-  EXPECT_EQ(status.error_code(), grpc::StatusCode::DEADLINE_EXCEEDED);
-  ::close(silent);
-  EXPECT_GT(reads_of_the_wall_clock, 0) << "gRPC does not read the clock as this test believes";
+// A port on loopback, which refuses connections until Listen, and never responds.
+class GrpcTimersTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    // The backup poller waits for no time at all, which this program's clock would make an hour.
+    ::setenv("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "0", /*overwrite=*/1);
+    sockaddr_in address = {};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t length = sizeof address;
+    ASSERT_EQ(::bind(socket_, reinterpret_cast<sockaddr*>(&address), length), 0);
+    ASSERT_EQ(::getsockname(socket_, reinterpret_cast<sockaddr*>(&address), &length), 0);
+    address_ = absl::StrCat("127.0.0.1:", ntohs(address.sin_port));
+  }
+  void TearDown() override {
+    ::close(socket_);
+    EXPECT_GT(reads_of_the_wall_clock, 0) << "gRPC does not read the clock as this test believes";
+  }
+
+  void Listen() const { ASSERT_EQ(::listen(socket_, 1), 0); }
+  bool WasConnectedTo() const {
+    pollfd waiting = {.fd = socket_, .events = POLLIN, .revents = 0};
+    return ::poll(&waiting, 1, 0) == 1;
+  }
+  static grpc::StatusCode Call(const std::shared_ptr<grpc::Channel>& channel, bool wait_for_ready) {
+    grpc::ClientContext context;
+    context.set_wait_for_ready(wait_for_ready);
+    PrepareContext(context, "", absl::Milliseconds(300));
+    const grpc::Slice nothing;
+    const grpc::ByteBuffer request(&nothing, 1);
+    grpc::ByteBuffer response;
+    absl::Notification done;
+    grpc::Status status;
+    grpc::GenericStub(channel).UnaryCall(&context, "/none", grpc::StubOptions(), &request,
+                                         &response, [&](const grpc::Status& result) {
+                                           status = result;
+                                           done.Notify();
+                                         });
+    done.WaitForNotification();
+    return status.error_code();
+  }
+
+  const int socket_ = ::socket(AF_INET, SOCK_STREAM, 0);
+  std::string address_;
+};
+
+TEST_F(GrpcTimersTest, DeadlinesComeAlthoughTheWallClockWasSetBack) {
+  Listen();
+  EXPECT_EQ(Call(MakeChannel(address_), /*wait_for_ready=*/true),
+            grpc::StatusCode::DEADLINE_EXCEEDED);
+}
+
+TEST_F(GrpcTimersTest, ChannelsConnectAgainAlthoughTheWallClockWasSetBack) {
+  RedialingChannel own(address_);
+  while (Call(own.Get(), /*wait_for_ready=*/false) != grpc::StatusCode::UNAVAILABLE) {
+  }
+  Listen();
+  for (int i = 0; i < 20 && !WasConnectedTo(); ++i) Call(own.Get(), /*wait_for_ready=*/true);
+  EXPECT_TRUE(WasConnectedTo());
 }
 
 }  // namespace
