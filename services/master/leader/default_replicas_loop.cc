@@ -30,8 +30,8 @@ void DefaultReplicasLoop::Tick() {
     return;
   }
   busy_ = true;
-  const int keys = command->follow_default_replicas().keys_size() +
-                   command->follow_default_replicas().versions_size();
+  const mlog::Command::FollowDefaultReplicas& op = command->follow_default_replicas();
+  const int keys = op.keys_size() + op.versions_size() + op.deleted_size();
   if (keys == 0) {
     leader_.executor().Post(life_.Guard([this] {
       busy_ = false;

@@ -16,7 +16,6 @@
 namespace ballast::master {
 namespace {
 
-constexpr absl::Duration kStepMax = absl::Seconds(10);
 constexpr absl::Duration kPause = absl::Milliseconds(1500);
 // For how long after deleted entries were dropped their space may still return, and the least that is worth the wait.
 constexpr absl::Duration kReclaimTime = absl::Seconds(15);

@@ -34,6 +34,9 @@ class Proposer {
   //   UNAVAILABLE / OUTCOME_UNKNOWN: perhaps executed
   using Done = absl::AnyInvocable<void(absl::StatusOr<mlog::Result>)>;
 
+  // Group time counts no more than this of a pause of the leader.
+  static constexpr absl::Duration kStepMax = absl::Seconds(10);
+
   Proposer(Executor& executor, Clock& clock, const MasterMachine& machine)
       : executor_(executor), clock_(clock), machine_(machine) {}
 

@@ -22,8 +22,6 @@ constexpr int kRoundsMax = 8;  // each has the commands that came during the one
 constexpr absl::Duration kRetryAfter = absl::Milliseconds(50);
 constexpr int kRetryDoublingsMax = 5;
 constexpr absl::Duration kRestMax = absl::Seconds(1);
-// A group's time does not count more than this of a pause of its leader (see Proposer).
-constexpr absl::Duration kSilenceMax = absl::Seconds(10);
 
 }  // namespace
 
@@ -247,7 +245,7 @@ void ShardReceiver::TookCommands(ShardId shard, Task& task, v1::FetchCommandsRes
   // If the sender's time stood still meanwhile, the periods that its later commands begin would
   // be shorter here. A new image aligns the clocks again.
   const bool has_all = commands.frozen() && commands.count() == task.replayed;
-  if (!has_all && leader_.Now() - task.asked_at > kSilenceMax) {
+  if (!has_all && leader_.Now() - task.asked_at > Proposer::kStepMax) {
     Retry(task, absl::UnavailableError("the sending group did not respond for a long time"));
     return;
   }

@@ -85,7 +85,6 @@ void ExamineDrafts(const World& world, const Shard& shard, Findings& found) {
 // worth coding.
 void ExamineDeleted(const World& world, const Shard& shard, const DoomedEntry& entry,
                     Findings& found) {
-  if (entry.removing || entry.undo == mlog::Doomed::UNDO_UNSPECIFIED) return;
   const ErasureProfile profile = world.policy.ProfileOfBucket(BucketOfKey(entry.key));
   for (const Run& run : entry.chunks) ExamineRun(shard, run, profile, found, /*only_coded=*/true);
 }
@@ -115,7 +114,8 @@ Findings ConversionPlanner::Step(const World& world, size_t visits_max) {
     }
     if (object != nullptr) {
       ExamineObject(world, *shard, *object, found);
-    } else if (const DoomedEntry* const entry = shard->doomed().Find(noted.key, noted.generation)) {
+    } else if (const DoomedEntry* const entry = shard->doomed().Find(noted.generation);
+               entry != nullptr && entry->restorable()) {
       ExamineDeleted(world, *shard, *entry, found);
     }
     visits_left -=
@@ -137,7 +137,13 @@ Findings ConversionPlanner::Step(const World& world, size_t visits_max) {
 
 bool ConversionPlanner::ContinueScan(const World& world, const Shard& shard, size_t& visits_left,
                                      Findings& found) {
-  if (scan_->next_doomed.has_value()) return ContinueDeleted(world, shard, visits_left, found);
+  if (scan_->next_doomed.has_value()) {
+    return shard.doomed().WalkRestorable(*scan_->next_doomed, visits_left,
+                                         [&](const DoomedEntry& entry) {
+                                           ExamineDeleted(world, shard, entry, found);
+                                           return CountOf(entry.chunks);
+                                         });
+  }
   const ObjectTable& table = scan_->in_versions ? shard.versions().records() : shard.objects();
   const auto visit = [&](const ObjectRecord& object) {
     ExamineObject(world, shard, object, found);
@@ -149,23 +155,8 @@ bool ConversionPlanner::ContinueScan(const World& world, const Shard& shard, siz
   if (!table.all_inline()) table.TryScan("", std::string(scan_->after), visit).IgnoreError();
   if (visits_left == 0) return true;
   scan_->after.clear();
-  if (std::exchange(scan_->in_versions, true)) scan_->next_doomed.emplace(0, Generation());
+  if (std::exchange(scan_->in_versions, true)) scan_->next_doomed.emplace();
   return true;
-}
-
-bool ConversionPlanner::ContinueDeleted(const World& world, const Shard& shard, size_t& visits_left,
-                                        Findings& found) {
-  const DoomedList::Entries& entries = shard.doomed().entries();
-  for (auto it = entries.lower_bound(*scan_->next_doomed); it != entries.end(); ++it) {
-    if (visits_left == 0) {
-      scan_->next_doomed = it->first;
-      return true;
-    }
-    const size_t before = found.chunks.size();
-    ExamineDeleted(world, shard, it->second, found);
-    visits_left -= std::min(visits_left, 1 + found.chunks.size() - before);
-  }
-  return false;
 }
 
 }  // namespace ballast::master

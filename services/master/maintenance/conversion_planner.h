@@ -57,13 +57,11 @@ class ConversionPlanner {
     bool in_versions = false;
     std::string after;
     // Present once all objects were read.
-    std::optional<DoomedList::Entries::key_type> next_doomed = {};
+    std::optional<DoomedList::Position> next_doomed = {};
   };
 
   // False when the shard has been read to its end.
   bool ContinueScan(const World& world, const Shard& shard, size_t& visits_left, Findings& found);
-  bool ContinueDeleted(const World& world, const Shard& shard, size_t& visits_left,
-                       Findings& found);
 
   std::deque<Noted> noted_;
   std::set<ShardId> queued_;

@@ -10,8 +10,8 @@
 
 namespace ballast::master {
 
-// Finds the objects whose wanted replicas differ from what default_replicas means for them, going
-// round the owned shards. A shard without such objects costs constant time. Concurrency: none.
+// Finds the objects, also deleted ones that can be restored, whose wanted replicas differ from what default_replicas
+// means for them, going round the owned shards. A shard without such objects costs constant time. Concurrency: none.
 class DefaultReplicasPlanner {
  public:
   // Examines about `visits_max` more objects and chunks of one shard. Returns a
@@ -20,12 +20,20 @@ class DefaultReplicasPlanner {
                                     size_t visits_max);
 
  private:
+  // A shard's tables, in the order in which objects pass through them.
+  enum class Table { kObjects, kVersions, kDeleted };
+
+  // These add to `op`, and return true if they stopped before the end.
+  bool Scan(const ObjectTable& table, const DefaultReplicas& setting, size_t visits_max,
+            mlog::Command::FollowDefaultReplicas& op);
+  bool ScanDeleted(const DoomedList& doomed, const DefaultReplicas& setting, size_t visits_max,
+                   mlog::Command::FollowDefaultReplicas& op);
   void NextTable(uint32_t shard_count);
-  void NextShard(uint32_t shard_count);
 
   ShardId shard_;
-  bool in_versions_ = false;
+  Table table_ = Table::kObjects;
   std::string after_;
+  DoomedList::Position next_deleted_;
 };
 
 }  // namespace ballast::master

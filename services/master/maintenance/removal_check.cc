@@ -2,6 +2,7 @@
 #include "services/master/maintenance/removal_check.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -50,8 +51,7 @@ void RemovalCheck::Look(const ChunkStatus& chunk, const ObjectRecord& object) {
     return;
   }
   result_.set_chunks_lost(result_.chunks_lost() + 1);
-  if (!lost_) {
-    lost_ = true;
+  if (!std::exchange(at_.lost, true)) {
     result_.set_objects_lost(result_.objects_lost() + 1);
     if (result_.keys_lost_size() < kKeysMax) {
       result_.add_keys_lost(std::string(object.key()));
@@ -59,16 +59,11 @@ void RemovalCheck::Look(const ChunkStatus& chunk, const ObjectRecord& object) {
   }
 }
 
-// Their number of replicas does not follow a lowered default, so it may exceed the servers that stay.
-size_t RemovalCheck::LookAtKept(const Shard& shard, const ClusterView& view,
-                                const ShardReports& reports, const Runs& chunks) {
-  const auto stays = [this](const ServerView& server) {
-    return server.server != server_ && server.live && server.managed && !server.draining;
-  };
-  size_t count = 0;
+// They may want more replicas than servers stay: parts do not follow a lowered default.
+size_t RemovalCheck::LookAtKept(const Scene& scene, const Runs& chunks) {
   for (const Run& run : chunks) {
-    for (uint64_t sequence = run.first; sequence < run.end(); ++sequence, ++count) {
-      const ChunkStatus chunk = StatusOf(shard, view, reports, sequence);
+    for (uint64_t sequence = run.first; sequence < run.end(); ++sequence) {
+      const ChunkStatus chunk = StatusOf(scene.shard, scene.view, scene.reports, sequence);
       const std::optional<Copies> copies = CopiesWithout(server_, chunk);
       if (!copies.has_value() || copies->others >= copies->wanted) {
         continue;
@@ -76,33 +71,85 @@ size_t RemovalCheck::LookAtKept(const Shard& shard, const ClusterView& view,
       const bool can_be_saved =
           chunk.stripe.has_value()
               ? chunk.stripe->Copies([](const ReplicaStatus& r) { return r.present(); }) > 0
-              : copies->others < absl::c_count_if(view.servers(), stays);
+              : copies->others < scene.staying;
       result_.set_chunks_short(result_.chunks_short() + (can_be_saved ? 1 : 0));
     }
   }
-  return count;
+  return CountOf(chunks);
 }
 
-bool RemovalCheck::LookAtDeleted(const Shard& shard, const ClusterView& view,
-                                 const ShardReports& reports, size_t& visits_max) {
-  const DoomedList::Entries& entries = shard.doomed().entries();
-  for (auto it = entries.lower_bound(*next_doomed_); it != entries.end(); ++it) {
-    if (visits_max == 0) {
-      next_doomed_ = it->first;
+bool RemovalCheck::LookAtParts(const Scene& scene, size_t& visits_left) {
+  while (const Draft* const draft = scene.shard.drafts().After(at_.after_draft)) {
+    if (visits_left == 0) {
+      return true;
+    }
+    at_.after_draft = draft->id;
+    // An unfinished write cannot be committed if its chunks have too few copies.
+    const size_t chunks = draft->finished() ? LookAtKept(scene, draft->PrefixRuns()) : 0;
+    visits_left -= std::clamp<size_t>(chunks, 1, visits_left);
+  }
+  return false;
+}
+
+bool RemovalCheck::LookAtObjects(const Scene& scene, const ObjectTable& table,
+                                 size_t& visits_left) {
+  bool paused = false;
+  const auto visit = [&](const ObjectRecord& object) {
+    if (object.generation() != at_.generation) {
+      at_.generation = object.generation();
+      at_.chunk = 0;
+      at_.lost = false;
+    }
+    paused = visits_left == 0;
+    if (paused) {
       return false;
     }
-    const DoomedEntry& entry = it->second;
-    const bool restorable = !entry.removing && entry.undo != mlog::Doomed::UNDO_UNSPECIFIED;
-    visits_max -=
-        std::min(visits_max, restorable ? LookAtKept(shard, view, reports, entry.chunks) : 1);
+    const uint64_t chunks = object.chunk_count();
+    const uint64_t count = std::min<uint64_t>(visits_left, chunks - at_.chunk);
+    ForEachInRuns(object.chunks(), at_.chunk, count, [&](uint64_t, uint64_t chunk) {
+      Look(StatusOf(scene.shard, scene.view, scene.reports, chunk), object);
+    });
+    at_.chunk += count;
+    visits_left -= std::max<uint64_t>(count, 1);
+    paused = at_.chunk < chunks;
+    if (!paused) {
+      at_.after = std::string(object.position());
+    }
+    return !paused;
+  };
+  if (!table.all_inline() && !table.TryScan("", std::string(at_.after), visit).ok() && !paused) {
+    result_.set_shards_unsettled(result_.shards_unsettled() + 1);
+    at_.phase = Phase::kDone;
   }
-  return true;
+  return paused;
+}
+
+bool RemovalCheck::Continue(const Scene& scene, size_t& visits_left) {
+  switch (at_.phase) {
+    case Phase::kParts:
+      return LookAtParts(scene, visits_left);
+    case Phase::kObjects:
+      return LookAtObjects(scene, scene.shard.objects(), visits_left);
+    case Phase::kVersions:
+      return LookAtObjects(scene, scene.shard.versions().records(), visits_left);
+    case Phase::kDeleted:
+      return scene.shard.doomed().WalkRestorable(
+          at_.next_deleted, visits_left,
+          [&](const DoomedEntry& entry) { return LookAtKept(scene, entry.chunks); });
+    case Phase::kDone:
+      break;
+  }
+  return false;
 }
 
 bool RemovalCheck::Step(const MasterMachine& machine, const ClusterView& view,
                         absl::FunctionRef<const ShardReports*(ShardId)> reports,
                         size_t visits_max) {
-  for (; shard_.value() < machine.shard_count(); BeginShard(shard_.Next())) {
+  const auto staying =
+      static_cast<int>(absl::c_count_if(view.servers(), [this](const ServerView& one) {
+        return one.server != server_ && one.live && one.managed && !one.draining;
+      }));
+  for (; shard_.value() < machine.shard_count(); shard_ = shard_.Next(), at_ = {}) {
     const Shard* const shard = machine.FindShard(shard_);
     if (shard == nullptr || shard->state() == mlog::SHARD_STATE_NONE) {
       continue;
@@ -113,71 +160,15 @@ bool RemovalCheck::Step(const MasterMachine& machine, const ClusterView& view,
       result_.set_shards_unsettled(result_.shards_unsettled() + 1);
       continue;
     }
-    // In the order in which chunks change their owners, so that none escapes.
-    if (!std::exchange(parts_seen_, true)) {
-      shard->drafts().ForEach([&](const Draft& draft) {
-        if (draft.finished()) {
-          visits_max -= std::min(visits_max, LookAtKept(*shard, view, *known, draft.PrefixRuns()));
-        }
-      });
-    }
-    bool paused = false;
-    const auto visit = [&](const ObjectRecord& object) {
-      if (object.generation() != generation_) {
-        generation_ = object.generation();
-        position_ = 0;
-        lost_ = false;
+    for (; at_.phase < Phase::kDone;
+         at_.phase = static_cast<Phase>(static_cast<int>(at_.phase) + 1)) {
+      if (Continue({*shard, view, *known, staying}, visits_max)) {
+        return true;
       }
-      paused = visits_max == 0;
-      if (paused) {
-        return false;
-      }
-      const uint64_t chunks = object.chunk_count();
-      const uint64_t count = std::min<uint64_t>(visits_max, chunks - position_);
-      ForEachInRuns(object.chunks(), position_, count, [&](uint64_t, uint64_t chunk) {
-        Look(StatusOf(*shard, view, *known, chunk), object);
-      });
-      position_ += count;
-      visits_max -= std::max<uint64_t>(count, 1);
-      paused = position_ < chunks;
-      if (!paused) {
-        after_ = std::string(object.position());
-      }
-      return !paused;
-    };
-    const auto scan = [&](const ObjectTable& table) {
-      return table.all_inline() || table.TryScan("", std::string(after_), visit).ok();
-    };
-    bool readable = in_versions_ || scan(shard->objects());
-    if (readable && !paused && !next_doomed_.has_value()) {
-      if (!std::exchange(in_versions_, true)) {
-        after_.clear();
-      }
-      readable = scan(shard->versions().records());
-    }
-    if (paused) {
-      return true;
-    }
-    if (!readable) {
-      result_.set_shards_unsettled(result_.shards_unsettled() + 1);
-      continue;
-    }
-    if (!next_doomed_.has_value()) {
-      next_doomed_.emplace(0, Generation());
-    }
-    if (!LookAtDeleted(*shard, view, *known, visits_max)) {
-      return true;
+      at_.after.clear();
     }
   }
   return false;
-}
-
-void RemovalCheck::BeginShard(ShardId shard) {
-  shard_ = shard;
-  parts_seen_ = in_versions_ = false;
-  next_doomed_.reset();
-  after_.clear();
-  generation_ = Generation();
 }
 
 }  // namespace ballast::master

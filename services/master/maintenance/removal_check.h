@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 
 #include "absl/functional/function_ref.h"
@@ -34,27 +34,39 @@ class RemovalCheck {
   const v1::CheckRemovalResponse& result() const { return result_; }
 
  private:
-  void BeginShard(ShardId shard);
+  // In the order in which chunks change their owners, so that none escapes.
+  enum class Phase { kParts, kObjects, kVersions, kDeleted, kDone };
+  // What a step sees of one shard.
+  struct Scene {
+    const Shard& shard;
+    const ClusterView& view;
+    const ShardReports& reports;
+    int staying = 0;  // servers
+  };
+  // Where it continues in a shard.
+  struct Position {
+    Phase phase = Phase::kParts;
+    DraftId after_draft;
+    // Behind the last object that was looked at whole, and of the next one so far.
+    std::string after;
+    Generation generation;
+    uint64_t chunk = 0;
+    bool lost = false;  // that object has a lost chunk
+    DoomedList::Position next_deleted;
+  };
+
+  // These three continue the phase, and return true if they paused before its end.
+  bool Continue(const Scene& scene, size_t& visits_left);
+  bool LookAtParts(const Scene& scene, size_t& visits_left);
+  bool LookAtObjects(const Scene& scene, const ObjectTable& table, size_t& visits_left);
   void Look(const ChunkStatus& chunk, const ObjectRecord& object);
   // Returns the number of chunks.
-  size_t LookAtKept(const Shard& shard, const ClusterView& view, const ShardReports& reports,
-                    const Runs& chunks);
-  // False if it paused before the end.
-  bool LookAtDeleted(const Shard& shard, const ClusterView& view, const ShardReports& reports,
-                     size_t& visits_max);
+  size_t LookAtKept(const Scene& scene, const Runs& chunks);
 
   const ServerIndex server_;
   v1::CheckRemovalResponse result_;
-  // Where it goes on: behind the last object that was looked at whole, and of the next one so far.
   ShardId shard_;
-  bool parts_seen_ = false;
-  bool in_versions_ = false;  // noncurrent versions count as objects
-  std::string after_;
-  Generation generation_;
-  uint64_t position_ = 0;
-  bool lost_ = false;  // it has a lost chunk
-  // Present once all objects were seen.
-  std::optional<DoomedList::Entries::key_type> next_doomed_;
+  Position at_;
 };
 
 }  // namespace ballast::master

@@ -349,7 +349,7 @@ class ChunkObserver {
   // The shard's whole state was replaced or dropped, or it came, was frozen or thawed: what its live
   // views say is of no use any more, nor is what was worked out over all shards served.
   virtual void OnShardReplaced(ShardId shard) = 0;
-  // An object with chunks was stored, or its wanted replicas were set.
+  // An object with chunks was stored, or its wanted replicas were set, or it was deleted into an undo window.
   virtual void OnObjectChanged(ShardId /*shard*/, absl::string_view /*key*/,
                                Generation /*generation*/) {}
   // A command has changed a key for which WatchesKey is true.

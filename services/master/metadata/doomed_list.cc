@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/doomed_list.h"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -19,7 +20,7 @@ void DoomedList::Add(DoomedEntry entry) {
   CHECK(!entry.chunks.empty());
   CHECK(due_of_.emplace(entry.generation, entry.due_ms).second);
   handle_count_ += CountOf(entry.chunks);
-  disk_bytes_ += DiskBytes(entry);
+  Count(entry, 1);
   const auto order = std::make_pair(entry.due_ms, entry.generation);
   if (entry.undo != mlog::Doomed::UNDO_WINDOW) grace_order_.insert(order);
   entries_.emplace(order, std::move(entry));
@@ -30,8 +31,26 @@ DoomedEntry DoomedList::Take(Generation generation) {
   DoomedEntry entry = std::move(entries_.extract(order).mapped());
   grace_order_.erase(order);
   handle_count_ -= CountOf(entry.chunks);
-  disk_bytes_ -= DiskBytes(entry);
+  Count(entry, -1);
   return entry;
+}
+
+void DoomedList::Count(const DoomedEntry& entry, int change) {
+  disk_bytes_ += DiskBytes(entry) * change;
+  if (entry.restorable()) restorable_[{entry.replica_source, entry.wanted_replicas}] += change;
+}
+
+bool DoomedList::IsChangedBy(const DefaultReplicas& setting) const {
+  return std::any_of(restorable_.begin(), restorable_.end(), [&](const auto& counted) {
+    const auto [source, wanted] = counted.first;
+    return counted.second > 0 && setting.For(source, wanted) != wanted;
+  });
+}
+
+void DoomedList::SetWanted(Generation generation, uint32_t wanted_replicas) {
+  DoomedEntry entry = Take(generation);
+  entry.wanted_replicas = wanted_replicas;
+  Add(std::move(entry));
 }
 
 void DoomedList::Reschedule(Generation generation, uint64_t due_ms, mlog::Doomed::Undo undo) {
@@ -42,10 +61,26 @@ void DoomedList::Reschedule(Generation generation, uint64_t due_ms, mlog::Doomed
 }
 
 const DoomedEntry* DoomedList::Find(absl::string_view key, Generation generation) const {
+  const DoomedEntry* const entry = Find(generation);
+  return entry != nullptr && entry->key == key ? entry : nullptr;
+}
+
+const DoomedEntry* DoomedList::Find(Generation generation) const {
   const auto due = due_of_.find(generation);
-  if (due == due_of_.end()) return nullptr;
-  const DoomedEntry& entry = entries_.at({due->second, generation});
-  return entry.key == key ? &entry : nullptr;
+  return due == due_of_.end() ? nullptr : &entries_.at({due->second, generation});
+}
+
+bool DoomedList::WalkRestorable(Position& next, size_t& visits_left,
+                                absl::FunctionRef<size_t(const DoomedEntry&)> visit) const {
+  for (auto it = entries_.lower_bound(next); it != entries_.end(); ++it) {
+    if (visits_left == 0) {
+      next = it->first;
+      return true;
+    }
+    visits_left -=
+        std::clamp<size_t>(it->second.restorable() ? visit(it->second) : 0, 1, visits_left);
+  }
+  return false;
 }
 
 void DoomedList::DueBy(uint64_t due_ms, bool keeps_windows, uint64_t until_ms) {
@@ -76,6 +111,7 @@ mlog::Doomed DoomedList::ToProto(const DoomedEntry& entry) {
   }
   proto.set_removing(entry.removing);
   proto.set_undo(entry.undo);
+  proto.set_replica_source(entry.replica_source);
   return proto;
 }
 
@@ -93,7 +129,11 @@ bool DoomedList::Import(const mlog::Doomed& proto, uint64_t last_generation, Chu
   entry.size_bytes = proto.size_bytes();
   entry.removing = proto.removing();
   entry.undo = proto.undo();
-  if (!mlog::Doomed::Undo_IsValid(entry.undo)) return false;
+  entry.replica_source = proto.replica_source();
+  if (!mlog::Doomed::Undo_IsValid(entry.undo) ||
+      !mlog::ReplicaSource_IsValid(entry.replica_source)) {
+    return false;
+  }
   const auto order = std::make_pair(entry.due_ms, entry.generation);
   if (!entries_.empty() && entries_.rbegin()->first >= order) return false;
   if (!ValidateKey(entry.key).ok() || proto.generation() == 0 ||

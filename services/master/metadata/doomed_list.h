@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -9,9 +10,11 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
+#include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
 #include "common/types/ids.h"
 #include "services/master/metadata/chunk_table.h"
+#include "services/master/metadata/replica_source.h"
 #include "services/master/metadata/results.h"
 #include "services/master/metadata/runs.h"
 
@@ -29,6 +32,9 @@ struct DoomedEntry {
   // An estimate, if it is not size_bytes * wanted_replicas. Not replicated.
   std::optional<uint64_t> disk_bytes = std::nullopt;
   mlog::Doomed::Undo undo = mlog::Doomed::UNDO_UNSPECIFIED;
+  ReplicaSource replica_source = {};  // unspecified unless it was restorable at first
+
+  bool restorable() const { return !removing && undo != mlog::Doomed::UNDO_UNSPECIFIED; }
 };
 
 // DoomedEntry::disk_bytes, judged by the entry's first chunk.
@@ -40,8 +46,8 @@ std::optional<uint64_t> DiskBytesOf(const DoomedEntry& entry, const ChunkTable& 
 // Concurrency: none.
 class DoomedList {
  public:
-  using Entries =
-      std::map<std::pair<uint64_t, Generation>, DoomedEntry>;  // by (due_ms, generation)
+  using Position = std::pair<uint64_t, Generation>;  // (due_ms, generation)
+  using Entries = std::map<Position, DoomedEntry>;
 
   const Entries& entries() const { return entries_; }
   size_t size() const { return entries_.size(); }
@@ -68,6 +74,17 @@ class DoomedList {
 
   // The entry of this key and generation; null if there is none (any more).
   const DoomedEntry* Find(absl::string_view key, Generation generation) const;
+  const DoomedEntry* Find(Generation generation) const;
+
+  // Visits the restorable entries from `next` on. Each entry costs one of `visits_left`, or what `visit` returns
+  // if that is more. True if they ran out before the end; `next` is then where to continue.
+  bool WalkRestorable(Position& next, size_t& visits_left,
+                      absl::FunctionRef<size_t(const DoomedEntry&)> visit) const;
+
+  // Whether the setting gives a restorable entry another number of replicas. Takes constant time.
+  bool IsChangedBy(const DefaultReplicas& setting) const;
+  // Requires: a generation in the list.
+  void SetWanted(Generation generation, uint32_t wanted_replicas);
 
   // True if some entry is due.
   bool HasDue(uint64_t now_ms) const {
@@ -91,13 +108,12 @@ class DoomedList {
   void TakeDue(uint64_t now_ms, uint64_t handles_max, Fn&& fn, Remaining&& remaining_ms) {
     while (handles_max > 0 && HasDue(now_ms)) {
       DoomedEntry& entry = entries_.begin()->second;
-      const bool restorable = !entry.removing && entry.undo != mlog::Doomed::UNDO_UNSPECIFIED;
-      if (const uint64_t delay_ms = restorable ? remaining_ms(entry) : 0; delay_ms > 0) {
+      if (const uint64_t delay_ms = entry.restorable() ? remaining_ms(entry) : 0; delay_ms > 0) {
         Reschedule(entry.generation, now_ms + delay_ms, mlog::Doomed::UNDO_WINDOW);
         --handles_max;
         continue;
       }
-      disk_bytes_ -= DiskBytes(entry);
+      Count(entry, -1);
       entry.removing = true;
       while (handles_max > 0 && !entry.chunks.empty()) {
         Run& run = entry.chunks.back();
@@ -124,12 +140,16 @@ class DoomedList {
 
  private:
   static mlog::Doomed ToProto(const DoomedEntry& entry);
+  // `change` is 1 or -1. An entry that is being removed counts for nothing.
+  void Count(const DoomedEntry& entry, int change);
 
   Entries entries_;
   absl::btree_map<Generation, uint64_t> due_of_;
-  absl::btree_set<std::pair<uint64_t, Generation>> grace_order_;  // of those without UNDO_WINDOW
+  absl::btree_set<Position> grace_order_;  // of those without UNDO_WINDOW
   uint64_t handle_count_ = 0;
   uint64_t disk_bytes_ = 0;
+  absl::btree_map<std::pair<ReplicaSource, uint32_t>, uint64_t>
+      restorable_;  // by source and replicas
 };
 
 }  // namespace ballast::master

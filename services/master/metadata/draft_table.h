@@ -147,6 +147,11 @@ class DraftTable {
   void ForEach(Fn&& fn) const {
     for (const auto& [id, draft] : drafts_) fn(static_cast<const Draft&>(*draft));
   }
+  // The draft with the next higher id; null if there is none.
+  const Draft* After(DraftId id) const {
+    const auto next = drafts_.upper_bound(id);
+    return next == drafts_.end() ? nullptr : next->second.get();
+  }
 
   // --- image ---
   template <typename Fn>

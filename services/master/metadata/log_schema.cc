@@ -21,6 +21,7 @@ std::vector<GatedField> GatedFields() {
       {"Command.BeginWrite.replica_source", 1},
       {"Command.ConvertChunk.adopts", 8},
       {"Command.Delete.mark_missing", 3},
+      {"Command.FollowDefaultReplicas.deleted", 9},
       {"Command.FollowDefaultReplicas.new_source", 5},
       {"Command.FollowDefaultReplicas.versions", 3},
       {"Command.SetReplication.replica_source", 1},

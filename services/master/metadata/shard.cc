@@ -245,6 +245,7 @@ void Shard::Doom(const ObjectRecord& object, uint64_t grace_ms, uint64_t now_ms,
   entry.generation = object.generation();
   entry.size_bytes = object.size_bytes();
   entry.wanted_replicas = object.wanted_replicas();
+  if (entry.restorable()) entry.replica_source = object.replica_source();
   entry.chunks.assign(object.chunks().begin(), object.chunks().end());
   entry.disk_bytes = DiskBytesOf(entry, chunks_);
   doomed_.Add(std::move(entry));

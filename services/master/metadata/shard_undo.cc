@@ -89,6 +89,7 @@ absl::StatusOr<Shard::Restorable> Shard::FindRestorable(const mlog::RestoreDelet
       return NotKept();
     }
     facts.chunks = doomed->chunks;
+    facts.wanted_replicas = doomed->wanted_replicas;  // it may have followed the setting since
   }
   return Restorable{generation, std::move(facts)};
 }

@@ -266,7 +266,8 @@ mlog::Result Shard::FollowDefaultReplicas(const mlog::Command::FollowDefaultRepl
   if (op.default_replicas() == 0 || op.default_replicas() > kReplicasMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "default_replicas is not 1..5");
   }
-  if (static_cast<size_t>(std::max(op.keys_size(), op.versions_size())) > kFollowKeysMax) {
+  if (static_cast<size_t>(std::max({op.keys_size(), op.versions_size(), op.deleted_size()})) >
+      kFollowKeysMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "more than 256 keys");
   }
   const bool rebinds = op.new_source() != mlog::REPLICA_SOURCE_UNSPECIFIED;
@@ -285,6 +286,13 @@ mlog::Result Shard::FollowDefaultReplicas(const mlog::Command::FollowDefaultRepl
   };
   for (const std::string& key : op.keys()) follow(objects_.Find(key));
   for (const std::string& position : op.versions()) follow(versions_.records().Find(position));
+  for (const uint64_t generation : op.deleted()) {
+    const DoomedEntry* const entry = doomed_.Find(Generation(generation));
+    if (entry == nullptr || !entry->restorable()) continue;
+    const uint32_t wanted = setting.For(entry->replica_source, entry->wanted_replicas);
+    for (const Run& run : entry->chunks) chunks_.SetWanted(run.first, run.end(), wanted);
+    doomed_.SetWanted(Generation(generation), wanted);
+  }
   return {};
 }
 

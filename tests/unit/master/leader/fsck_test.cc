@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Findings of fsck while the metadata changes, and the search for their objects.
 #include <optional>
+#include <set>
 
 #include "services/master/leader/chunk_owners.h"
 #include "tests/unit/master/leader/stripe_world.h"
@@ -45,6 +46,23 @@ TEST_F(FsckTest, ADeepCheckDoesNotPassShardsThatWereReportedTooLateToBeRead) {
   ASSERT_TRUE(sim_.RunUntilTrue([&] { return page.has_value(); }, absl::Minutes(1)));
   EXPECT_EQ(page->replicas_read(), 0u);
   EXPECT_EQ(page->shards_unsettled(), kShards);
+}
+
+TEST_F(FsckTest, AFindingSaysWhetherItsWriteIsUnfinished) {
+  const ChunkHandle unfinished = Store({1}).handle;
+  const ChunkHandle committed = StoreReplicated();
+  sim_.RunFor(absl::Seconds(6));
+  Silence(1);
+  sim_.RunFor(absl::Minutes(1));
+  std::set<ChunkHandle> found;
+  const v1::FsckResponse page = leader().fsck.Page(ChunkHandle());
+  for (const v1::FsckResponse::Finding& finding : page.findings()) {
+    found.emplace(finding.handle());
+    EXPECT_EQ(finding.text().ends_with(" (of an unfinished write)"),
+              finding.handle() == unfinished.value())
+        << finding.text();
+  }
+  EXPECT_EQ(found, (std::set{unfinished, committed}));
 }
 
 TEST_F(FsckTest, TheSearchForOwnersGoesOnWhereItsLastSliceEnded) {

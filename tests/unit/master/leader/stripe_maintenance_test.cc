@@ -115,6 +115,19 @@ TEST_F(StripeMaintenanceTest, TheStripeOfAnObjectThatCanBeRestoredIsConvertedFor
   EXPECT_TRUE(leader().report.Drains().at(0).done());
 }
 
+TEST_F(StripeMaintenanceTest, AnObjectThatIsDeletedBeforeItsConversionIsStillConverted) {
+  Start(6);
+  key_ = KeyInBucket();
+  settings_.mutable_protections(0)->set_mode(v1::ERASURE_MODE_UNSPECIFIED);
+  SetRegistry({{2, v1::SERVER_STATE_DRAINING}});
+  sim_.RunFor(absl::Minutes(1));
+  const ChunkHandle chunk = ChunkOf(StoreStripe());
+  DeleteIntoUndoWindow(key_);
+  ASSERT_TRUE(LayoutOf(chunk).profile.coded());
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_FALSE(LayoutOf(chunk).profile.coded());
+}
+
 TEST_F(StripeMaintenanceTest, TheReplicasOfADeletedObjectAreNotCoded) {
   Start(6);
   key_ = KeyInBucket();

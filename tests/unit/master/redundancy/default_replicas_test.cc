@@ -57,6 +57,32 @@ TEST_F(DefaultReplicasTest, ManyObjectsTakeSeveralCommandsAndThenNoMore) {
       DefaultReplicasPlanner().Plan(machine_, member_.directory().registry(), 1).has_value());
 }
 
+TEST_F(DefaultReplicasTest, DeletedObjectsFollowTheSettingAndAreRestoredWithIt) {
+  const std::string key = KeyInBucket();
+  const ChunkHandle requested = PutAndKeepDeleted();
+  std::vector<ChunkHandle> chunks(kFollowKeysMax + 1);
+  mlog::Command restore;
+  restore.mutable_restore_deleted()->set_key(key);
+  for (ChunkHandle& chunk : chunks) {
+    ASSERT_THAT(Apply(Prepare(key, 2, kDefault)), Succeeded());
+    chunk = FirstChunk(key);
+    restore.mutable_restore_deleted()->set_generation(ObjectAt(key).generation().value());
+    DeleteIntoUndoWindow(key);
+  }
+  for (const uint32_t replicas : {1, 3}) {
+    SetDefault(replicas);
+    for (const ChunkHandle chunk : chunks)
+      ASSERT_EQ(machine_.FindChunk(chunk)->wanted_replicas(), replicas);
+    EXPECT_EQ(machine_.FindChunk(requested)->wanted_replicas(), 1u);
+    EXPECT_EQ(machine_.FindShard(ShardId(0))->doomed().disk_bytes(),
+              1000 * (1 + replicas * chunks.size()));
+    EXPECT_FALSE(
+        DefaultReplicasPlanner().Plan(machine_, member_.directory().registry(), 1).has_value());
+  }
+  ASSERT_THAT(Apply(restore), Succeeded());
+  EXPECT_EQ(Wanted(key), 3u);
+}
+
 TEST_F(DefaultReplicasTest, NothingNewIsLoggedBeforeTheFeatureLevelAllowsIt) {
   log_.SetFeatureLevel(0);
   const std::string key = PutObject(2, kDefault);
@@ -122,6 +148,8 @@ TEST_F(DefaultReplicasTest, SnapshotsKeepSourcesAndTheFollowedVersion) {
   PutObject(2, kDefault);
   PutObject(2, kExplicit);
   PutObject(2, kUnrecorded);
+  ASSERT_THAT(Apply(Prepare(KeyInBucket(), 2, kDefault)), Succeeded());
+  DeleteIntoUndoWindow(KeyInBucket());
   const DraftId draft(Prepare(NewKey(), 1, kExplicit).commit().draft_id());
   SetDefault(3);
   MasterMachine restored(GroupId(1), kShards);
@@ -132,6 +160,8 @@ TEST_F(DefaultReplicasTest, SnapshotsKeepSourcesAndTheFollowedVersion) {
   EXPECT_EQ(shard.objects().CountChangedBy(shard.DefaultOf(4, registry_version_)), 2u);
   EXPECT_EQ(shard.objects().CountChangedBy(shard.DefaultOf(1, registry_version_)), 1u);
   EXPECT_EQ(shard.objects().CountChangedBy(shard.DefaultOf(1, registry_version_ - 1)), 0u);
+  EXPECT_TRUE(shard.doomed().IsChangedBy(shard.DefaultOf(1, registry_version_)));
+  EXPECT_FALSE(shard.doomed().IsChangedBy(shard.DefaultOf(3, registry_version_)));
   EXPECT_EQ(shard.drafts().Find(draft)->replica_source, kExplicit);
 }
 

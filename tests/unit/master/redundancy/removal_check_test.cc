@@ -64,9 +64,10 @@ TEST_F(RemovalCheckTest, ObjectsThatCannotBeRestoredDoNotCount) {
 
 TEST_F(RemovalCheckTest, APartOfAnUploadNeedsNoMoreCopiesThanServersStay) {
   const ChunkHandle chunk = UploadPart({1, 2});
-  EXPECT_EQ(CostOf(1).chunks_short(), 1u);
+  UploadPart({1, 2});
+  EXPECT_EQ(CostOf(1).chunks_short(), 2u);
   server(3).Put(chunk);
-  EXPECT_EQ(CostOf(1).chunks_short(), 0u);
+  EXPECT_EQ(CostOf(1).chunks_short(), 1u);
 }
 
 }  // namespace
