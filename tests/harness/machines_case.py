@@ -146,12 +146,8 @@ class MachinesCase(unittest.TestCase):
                       lambda done: done.returncode == 0)
 
     def wait_for_clean_fsck(self, machine):
-        """Apart from the writes of killed machines, which expire after an hour."""
-        def is_clean(report):
-            *findings, total = report.splitlines() or [""]
-            return " chunks, " in total and all("of an unfinished write" in finding for finding in findings)
-        machine.output("ballast", "free")  # the chunks of replaced objects want their former number of copies
-        self.wait_for("fsck finds nothing", lambda: machine.run("ballast", "fsck").stdout, is_clean)
+        """Killed machines leave unfinished writes, so the store needs a short `--draft-expiry`."""
+        self.wait_for("fsck passes", lambda: machine.run("ballast", "fsck"), lambda done: done.returncode == 0)
 
     def assert_one_line(self, done, pattern, status=1):
         """A refusal: nothing on standard output, and one line on standard error."""

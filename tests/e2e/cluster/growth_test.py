@@ -59,6 +59,7 @@ class GrowthTest(MachinesCase):
 
     def test_1_one_machine_grows_to_three_and_its_data_spreads(self):
         a = self.found("a", disk_count=2)
+        a.output("ballast", "settings", "--draft-expiry=1m")
         s3 = s3_client(a)
         for key, data in EARLY.items():
             s3.put_object(Bucket=BUCKET, Key=key, Body=data)

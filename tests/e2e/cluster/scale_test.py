@@ -198,6 +198,7 @@ class ScaleTest(MachinesCase):
         founder.launch("--verbose", env=FOUNDER)
         self.admit(founder)
         founder.output("ballast", "bucket", "undo", BUCKET, "10s")  # the disks are in memory
+        founder.output("ballast", "settings", "--draft-expiry=2m")
         if SHARES_CORES:
             self.limit_copying(SHARED_CORES_MBPS)
         self.grow_to(3)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`ballast import --from-disks --consume` deletes only verified keys, and loses none when it is stopped."""
 
-import contextlib
+import errno
 import itertools
 import os
 import shutil
@@ -120,8 +120,10 @@ class ConsumeTest(DisksCase):
         small = Path(f"/proc/{self.process.pid}/root{self.scratch}/small")
         with open(small / "filler", "ab") as filler:
             while (excess := shutil.disk_usage(small).free - (2 << 20)) > 0:
-                with contextlib.suppress(OSError):  # the store was faster: it is still allocating its log files
+                try:
                     os.posix_fallocate(filler.fileno(), filler.seek(0, os.SEEK_END), excess)
+                except OSError as error:
+                    self.assertEqual(error.errno, errno.ENOSPC)  # the store is still allocating its log files
         report = self.convert("d{1...2}", "--consume", "--retries", "0", status=1,
                               BALLAST_DESTINATION_KEY=self.exported["ACCESS_KEY_ID"],
                               BALLAST_DESTINATION_SECRET=self.exported["SECRET_ACCESS_KEY"])

@@ -43,18 +43,19 @@ class PackingTest(StoreCase):
         return replicas(self.scratch / disk / "chunkserver")
 
     def container_bytes(self):
-        """Without the zeros that are written ahead."""
         try:
-            files = [path.read_bytes() for path in self.scratch.glob("d1/chunkserver/containers/*")]
+            return sum(path.stat().st_size for path in self.scratch.glob("d1/chunkserver/containers/*"))
         except FileNotFoundError:
             return self.container_bytes()
-        written = sum(len(file.rstrip(b"\0")) for file in files)
-        return max(written, sum(map(len, files)) - ZEROS_AHEAD_MAX)
+
+    def zeros_ahead(self):
+        files = [path.read_bytes() for path in self.scratch.glob("d1/chunkserver/containers/*")]
+        return min(sum(len(file) - len(file.rstrip(b"\0")) for file in files), ZEROS_AHEAD_MAX)
 
     def test_objects_survive_a_kill_and_deleted_ones_free_their_space(self):
         self.serve("d1")
         self.fill(600)  # more than one container
-        self.assertLess(self.container_bytes(), 1.02 * 600 * SIZE)
+        self.assertLess(self.container_bytes() - self.zeros_ahead(), 1.02 * 600 * SIZE)
         self.assertEqual(list(self.scratch.glob("d1/chunkserver/chunks/*")), [])
         self.kill()
         self.serve("d1")
