@@ -25,7 +25,7 @@ BANNED = [
      r"bench/|gateway/s3/api/encryption\.cc$"),  # there, the passing of a cache's lifetime is what is awaited
     ("the wall clock", "system_clock gettimeofday time",
      r"\bsystem_clock\s*::\s*now\b|\bgettimeofday\b|\btime\s*\(\s*(nullptr|NULL|0)\s*\)",
-     r"$^"),
+     r"tests/.*/grpc_timers_test\.cc$"),  # it replaces the clock
     ("a clock behind common/env/clock.h's back", "steady_clock clock_gettime",
      r"\bsteady_clock\s*::\s*now\b|\bclock_gettime\b",
      r"common/env/(clock\.cc|semaphore\.h)$|bench/|tests/.*/grpc_timers_test\.cc$"),
