@@ -2,6 +2,8 @@
 #include "client/public/client.h"
 
 #include <future>
+#include <set>
+#include <string>
 #include <utility>
 
 #include "client/admin/member_status.h"
@@ -31,6 +33,13 @@ void AskNodesAndSecurity(ShardctlClient& controller, ClusterStatus& status) {
   const auto listed = controller.Call<v1::ListNodesResponse>(v1::ListNodesRequest(), kStatusWait);
   if (listed.ok()) {
     status.nodes.assign(listed->nodes().begin(), listed->nodes().end());
+    std::set<std::string> revoked;
+    for (const v1::Principal& principal : listed->principals()) {
+      if (principal.revoked()) revoked.insert(principal.id());
+    }
+    for (const v1::Node& node : status.nodes) {
+      if (revoked.contains(node.principal_id())) status.locked_out_nodes.insert(node.node_id());
+    }
   }
 }
 

@@ -180,7 +180,15 @@ class Joiner {
            token.authority_sha256();
   }
 
-  // A node that has missed a rotation cannot connect, so only a token's authority can tell it of its removal.
+  // During a rotation, a node trusts two authorities.
+  bool Trusts(const v1::JoinToken& token) const {
+    const auto trusted = security::ReadAuthorities(stored_.credentials.authority);
+    return !trusted.ok() || absl::c_any_of(*trusted, [&](const security::Authority& one) {
+      return one.fingerprint == token.authority_sha256();
+    });
+  }
+
+  // A node that has missed a rotation or a restore cannot connect, so only a token's authority can tell it that.
   absl::StatusOr<bool> WasRemovedUnaware(const v1::JoinToken& token) const {
     const absl::StatusOr<Enrollment> enrollment = Enrollment::Begin(token);
     if (!enrollment.ok()) return false;
@@ -189,7 +197,9 @@ class Joiner {
     request.set_name(NodeNameOf(options_));
     request.set_address(stored_.address);
     const absl::Status status = enrollment->Check(request, stored_.credentials.key);
-    if (stored_.locked_out || absl::StrContains(status.message(), shardctl::kNodeRemovedText)) {
+    const bool is_restored = status.ok() && !Trusts(token);
+    if (is_restored || stored_.locked_out ||
+        absl::StrContains(status.message(), shardctl::kNodeRemovedText)) {
       return true;
     }
     if (stored_.named_sealing_keys.empty()) RETURN_IF_ERROR(status);  // says more than OtherCluster

@@ -220,15 +220,19 @@ class Assessment {
   // A machine that is down is one problem, not one for each of its servers.
   void AssessSilentNodes() {
     for (const v1::Node* const node : silent_nodes_) {
-      Summarize(
-          MakeFinding(Finding::CODE_MACHINE_DOWN, Finding::SEVERITY_DEGRADED,
-                      {Finding::Subject::KIND_MACHINE, node->name(), "", node->address()},
-                      absl::StrCat("machine ", node->name(), " does not respond"),
-                      node->state() == v1::NODE_STATE_LEAVING
-                          ? Remedy{"it is being removed"}
-                          : GiveUp("start it or check its network", "if it is permanently lost",
-                                   "ballast node remove " + ShellWord(node->name()))));
+      Summarize(MakeFinding(Finding::CODE_MACHINE_DOWN, Finding::SEVERITY_DEGRADED,
+                            {Finding::Subject::KIND_MACHINE, node->name(), "", node->address()},
+                            absl::StrCat("machine ", node->name(), " does not respond"),
+                            RemedyForSilent(*node)));
     }
+  }
+  Remedy RemedyForSilent(const v1::Node& node) const {
+    if (node.state() == v1::NODE_STATE_LEAVING) return {"it is being removed"};
+    return GiveUp(
+        status_.locked_out_nodes.contains(node.node_id())
+            ? "after the restore, start it only with --join and a token from 'ballast invite'"
+            : "start it or check its network",
+        "if it is permanently lost", "ballast node remove " + ShellWord(node.name()));
   }
 
   MachineLosses AssessMachines(const GroupCopies& copies) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -54,6 +55,8 @@ struct ClusterStatus {
   std::vector<v1::Node> nodes = {};
   v1::SecurityMode security_mode = v1::SECURITY_MODE_OPEN;
   bool accepts_anyone = false;  // plain-text callers of any user and machine are served
+  // Ids of the nodes whose credentials are revoked, as those of all other nodes are after a restore.
+  std::set<uint32_t> locked_out_nodes = {};
 };
 
 }  // namespace ballast::client

@@ -112,6 +112,12 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
         "the store was not secured at the backup, so its certificates were moved there too; after "
         "the start, 'ballast invite' secures it again, or 'ballast secure' on a network address\n";
   }
+  if (report.has_other_machines && !options.dry_run) {
+    text +=
+        "keep the other machines stopped, or they may continue as a second cluster; start this one "
+        "with "
+        "--degraded, and then each other one with --join and a token from 'ballast invite'\n";
+  }
   if (report.old_keys) {
     text +=
         "the store is back at the authority and the sealing key of the backup; when all its "

@@ -195,20 +195,27 @@ MemberIdentity IdentityOf(const format::Header& header, const format::Group& sav
 
 using Rebase = absl::FunctionRef<absl::StatusOr<std::string>(ShardId, absl::string_view image)>;
 
+// What the restore changes in the images.
+struct ImageChanges {
+  Rebase rebase;
+  uint32_t restored_node = 0;  // see RestoredController
+};
+
 absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<GroupId>& owners,
-                        Rebase rebase, ImageSink sink) {
+                        ImageChanges changes, ImageSink sink) {
   std::map<std::string, ShardId> owned;
   for (uint32_t shard = 0; shard < owners.size(); ++shard) {
     if (owners[shard] == group) owned[master::ShardImageName(ShardId(shard))] = ShardId(shard);
   }
   return reader.ReadImages([&](const std::string& name, absl::string_view image) -> absl::Status {
     if (group.value() == 0) {
-      ASSIGN_OR_RETURN(const std::string settled, WithoutRotation(image, reader.header()));
+      ASSIGN_OR_RETURN(const std::string settled,
+                       RestoredController(image, reader.header(), changes.restored_node));
       return sink(name, settled);
     }
     const auto shard = owned.find(name);
     if (shard == owned.end()) return sink(name, image);
-    ASSIGN_OR_RETURN(const std::string rebased, rebase(shard->second, image));
+    ASSIGN_OR_RETURN(const std::string rebased, changes.rebase(shard->second, image));
     RETURN_IF_ERROR(
         master::Shard::Import(shard->second, reader.header().shard_count(), rebased).status());
     return sink(name, rebased);
@@ -228,13 +235,13 @@ absl::Status BuildGroup(FileSystem& fs, const std::string& staging, const format
 }
 
 absl::Status BuildGroups(FileSystem& fs, const std::string& staging, BackupReader& reader,
-                         const std::vector<GroupId>& owners, Rebase rebase,
+                         const std::vector<GroupId>& owners, ImageChanges changes,
                          const security::StoredSecurity& node) {
   while (true) {
     ASSIGN_OR_RETURN(const std::optional<format::Group> group, reader.NextGroup());
     if (!group.has_value()) return absl::OkStatus();
     RETURN_IF_ERROR(BuildGroup(fs, staging, reader.header(), *group, node, [&](ImageSink sink) {
-      return CopyImages(reader, GroupId(group->group_id()), owners, rebase, sink);
+      return CopyImages(reader, GroupId(group->group_id()), owners, changes, sink);
     }));
   }
 }
@@ -252,7 +259,7 @@ std::vector<format::Group> MergedGroups(const std::vector<format::Group>& groups
 
 // As BuildGroups, for the two groups of MergedGroups.
 absl::Status BuildMergedGroups(FileSystem& fs, const std::string& staging, BackupReader& reader,
-                               const BackupContents& contents, Rebase rebase,
+                               const BackupContents& contents, ImageChanges changes,
                                const security::StoredSecurity& node) {
   GroupMerger merger;
   const auto copy_next_group = [&](ImageSink sink) -> absl::Status {
@@ -264,7 +271,7 @@ absl::Status BuildMergedGroups(FileSystem& fs, const std::string& staging, Backu
                                  absl::string_view image) -> absl::StatusOr<std::string> {
       rebased.insert(master::ShardImageName(shard));
       ASSIGN_OR_RETURN(const std::string merged, merger.MergeShard(image));
-      return rebase(shard, merged);
+      return changes.rebase(shard, merged);
     };
     // Drops the empty images of shards that the group once had.
     const auto merge_rest = [&](const std::string& name, absl::string_view image) -> absl::Status {
@@ -274,7 +281,8 @@ absl::Status BuildMergedGroups(FileSystem& fs, const std::string& staging, Backu
                        id == 0 ? merger.MergeController(image) : merger.MergeGroup(image));
       return sink(name, merged);
     };
-    return CopyImages(reader, GroupId(id), contents.owners, merge_shard, merge_rest);
+    return CopyImages(reader, GroupId(id), contents.owners, {merge_shard, changes.restored_node},
+                      merge_rest);
   };
   for (const format::Group& group : MergedGroups(contents.groups)) {
     RETURN_IF_ERROR(BuildGroup(fs, staging, reader.header(), group, node, [&](ImageSink sink) {
@@ -321,6 +329,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
         security::SecurityStore::Open(fs, {JoinPath(disk, security::kSecurityDirectoryName)});
     report.has_other_machines |= compare && found.ok() && (*found)->Get().controllers.size() > 1;
   }
+  report.has_other_machines |= compare && contents.nodes.size() > 1;
   report.missing_sealing_keys = MissingSealingKeys(fs, options.disks, contents.header);
   if (options.dry_run) return report;
 
@@ -350,9 +359,10 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   report.old_keys =
       !options.separate && outdated && ReplaceCredentials(fs, survey.disks, /*with_state=*/false);
   report.old_keys |= contents.rotating;
+  const ImageChanges changes{rebase, options.separate ? 0 : report.groups.front().node_id()};
   const auto build = [&](const std::string& staging) -> absl::Status {
-    RETURN_IF_ERROR(merges ? BuildMergedGroups(fs, staging, reader, contents, rebase, node)
-                           : BuildGroups(fs, staging, reader, contents.owners, rebase, node));
+    RETURN_IF_ERROR(merges ? BuildMergedGroups(fs, staging, reader, contents, changes, node)
+                           : BuildGroups(fs, staging, reader, contents.owners, changes, node));
     if (options.separate) return absl::OkStatus();
     // ballastd checks its disks against this file. The master replaces it once shardctl responds.
     return master::WriteRegistryFile(fs, JoinPath(staging, "master/registry"),

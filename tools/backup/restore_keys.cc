@@ -12,6 +12,7 @@
 #include "common/security/crypto.h"
 #include "common/types/reserved_keys.h"
 #include "protos/shardctl_log.pb.h"
+#include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/rotation_rules.h"
 
 namespace ballast::backup {
@@ -109,15 +110,25 @@ bool HasOtherCredentials(const BackupContents& contents, const security::StoredS
          principal->second != security::PublicKeyOf(node.credentials.key).value_or("");
 }
 
-absl::StatusOr<std::string> WithoutRotation(absl::string_view image, const format::Header& header) {
+absl::StatusOr<std::string> RestoredController(absl::string_view image,
+                                               const format::Header& header,
+                                               uint32_t restored_node) {
   v1::shardctl_log::Image parsed;
   if (!parsed.ParseFromString(std::string(image))) {
     return absl::DataLossError("the controller's image is damaged");
   }
   const std::vector<std::string> ids(header.sealing_key_ids().begin(),
                                      header.sealing_key_ids().end());
-  if (!shardctl::IsRotating(parsed.cluster()) && ids.size() < 2) return std::string(image);
-  shardctl::AbandonRotation(*parsed.mutable_cluster(), ids);
+  const bool rotates = shardctl::IsRotating(parsed.cluster()) || ids.size() > 1;
+  const bool has_others = restored_node != 0 && parsed.cluster().nodes_size() > 1;
+  if (!rotates && !has_others) return std::string(image);
+  auto& record = *parsed.mutable_cluster();
+  if (rotates) shardctl::AbandonRotation(record, ids);
+  for (const auto& node : record.nodes()) {
+    auto* const principal = shardctl::FindPrincipal(record, node.principal_id());
+    if (has_others && node.node_id() != restored_node && principal != nullptr)
+      principal->set_revoked(true);
+  }
   return parsed.SerializeAsString();
 }
 

@@ -42,6 +42,9 @@ absl::Status UseSealingKeyOf(FileSystem& fs, const std::vector<std::string>& dis
 bool HasOtherCredentials(const BackupContents& contents, const security::StoredSecurity& node);
 
 // The controller's image without a rotation in progress, which only the servers of that time could continue.
-absl::StatusOr<std::string> WithoutRotation(absl::string_view image, const format::Header& header);
+// Unless `restored_node` is 0, all other nodes are locked out: with their metadata they would be a second cluster.
+absl::StatusOr<std::string> RestoredController(absl::string_view image,
+                                               const format::Header& header,
+                                               uint32_t restored_node);
 
 }  // namespace ballast::backup

@@ -44,5 +44,29 @@ class JoinedTest(MachinesCase):
         self.assertTrue(s3_client(b).get_object(Bucket=BUCKET, Key="large")["Body"].read() == LARGE)
 
 
+class OtherMachinesTest(MachinesCase):
+
+    def test_after_a_restore_they_do_not_start_until_they_join_again(self):
+        a = self.found("a")
+        b, c = self.join("b", a), self.join("c", a)
+        self.wait_for_voters([a, b, c])
+        self.load.finish()
+        a.output("ballast", "backup", self.scratch / "backup")
+        self.kill(a, b, c)
+        self.assertIn("keep the other machines stopped",
+                      b.output("ballast", "restore", "--force", self.scratch / "backup", *b.disks))
+        b.start("--degraded")
+        self.wait_for("the status says how they return", lambda: b.run("ballast", "status").stdout,
+                      lambda text: "after the restore, start it only with --join" in text)
+        for machine in (a, c):
+            machine.launch()
+            self.assertEqual(machine.wait_exit(), 2)
+            self.assertIn("start this one with --join", machine.log())
+        for machine in (a, c):
+            machine.start("--join", b.invite())
+        self.wait_for_voters([a, b, c])
+        self.load.verify(c)
+
+
 if __name__ == "__main__":
     machines_case.main()

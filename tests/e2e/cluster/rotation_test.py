@@ -31,13 +31,6 @@ def read(machine, name):
     return s3_client(machine).get_object(Bucket=BUCKET, Key=name)["Body"].read().decode()
 
 
-def remove_metadata(machine):
-    for disk in machine.disks:
-        shutil.rmtree(disk / "master", ignore_errors=True)
-        shutil.rmtree(disk / "shardctl", ignore_errors=True)
-        (disk / "mirror").unlink(missing_ok=True)
-
-
 def principal_id(machine):
     return keys.common_name(security(machine)).removeprefix("node:")
 
@@ -228,7 +221,6 @@ class JoinedTest(RotationCase):
         a.start("--degraded")
         self.assertEqual(keys.sealing_key(security(a)), self.old_key)
         for machine in (b, c):
-            remove_metadata(machine)
             machine.start("--join", a.invite())
         self.wait_for_voters([a, b, c])
         self.assertEqual(read(b, "before"), "before")
