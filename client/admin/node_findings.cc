@@ -6,6 +6,7 @@
 #include <map>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/admin/cluster_nodes.h"
@@ -118,6 +119,11 @@ void AssessPorts(const ClusterStatus& status, const Machines& machines,
   for (const auto& [address, callers] : callers_by_address) {
     const v1::Node* const node = NodeAt(status, machines, address);
     if (node != nullptr && (down.contains(node) || !IsStaying(*node))) continue;
+    // Until their next test, the others still report the ports of a node that has been removed.
+    const auto was_there = [host = HostOfAddress(address)](const v1::Node& one) {
+      return one.state() == v1::NODE_STATE_REMOVED && HostOfAddress(one.address()) == host;
+    };
+    if (node == nullptr && absl::c_any_of(status.nodes, was_there)) continue;
     const std::string name = node != nullptr ? node->name() : std::string(HostOfAddress(address));
     findings.push_back(MakeFinding(
         Finding::CODE_PORT_UNREACHABLE, Finding::SEVERITY_DEGRADED,

@@ -236,6 +236,15 @@ TEST_F(MachinesStatusTest, AThirdMachineThatDoesNotVoteIsDegradedAndItsClosedPor
   EXPECT_EQ(finding.text(), "port 7401 of machine n3 (host3:7401) cannot be reached from n1");
 }
 
+TEST_F(MachinesStatusTest, ThePortsOfARemovedMachineAreNoFinding) {
+  Start("vvv", 3);
+  v1::Node& removed = status_.nodes.emplace_back();
+  removed.set_address("host4:7400");
+  removed.set_state(v1::NODE_STATE_REMOVED);
+  status_.members[0].status->mutable_node_storage()->add_unreachable("host4:7402");
+  EXPECT_THAT(Assess().warnings, IsEmpty());
+}
+
 TEST_F(MachinesStatusTest, AVoterInTroubleIsDegradedAndOneFinding) {
   Start("vvv", 3);
   status_.members[1].status->set_trouble("master 2: disk full");
