@@ -423,6 +423,7 @@ absl::Status CheckDeviceIsNew(FileSystem& fs, const std::string& path,
                               const std::map<uint64_t, std::string>& disks) {
   std::string existing = path;
   while (!fs.Exists(existing).value_or(true)) existing = ParentPath(existing);
+  if (!fs.List(existing).ok()) return absl::OkStatus();  // adding it says what is wrong
   const auto device_of = [&fs](const std::string& directory) {
     return fs.Space(directory).value_or(SpaceInfo()).device;
   };

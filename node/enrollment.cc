@@ -32,8 +32,9 @@ absl::Status Verify(const v1::JoinToken& token, const std::string& address,
   const std::string fingerprint = security::FingerprintOf(response.authority()).value_or("");
   if (!token.authority_sha256().empty()) {
     if (fingerprint != token.authority_sha256()) {
-      return absl::PermissionDeniedError(
-          absl::StrCat("the join token is not for the cluster that responds at ", address));
+      return absl::PermissionDeniedError(absl::StrCat(
+          "the join token is not for the cluster that responds at ", address,
+          ", or is from before a rotation of its keys; get a new one with 'ballast invite'"));
     }
   } else if (response.proof().empty()) {
     return absl::UnavailableError(absl::StrCat(address, " does not accept peers yet"));

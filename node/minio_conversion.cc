@@ -17,6 +17,7 @@
 #include "client/admin/access_keys.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/clock.h"
@@ -74,6 +75,12 @@ absl::Status RefuseLoss(uint64_t count, const std::vector<std::string>& listed) 
                    "'ballast import'"));
 }
 
+std::string ImportAdvice(const std::vector<std::string>& disks) {
+  std::string text = "copy it with 'ballast import --from-disks";
+  for (const std::string& disk : disks) absl::StrAppend(&text, " ", ShellWord(disk));
+  return text + "'";
+}
+
 }  // namespace
 
 absl::Status ConversionFlags::Validate() const {
@@ -90,9 +97,9 @@ MinioConversion::MinioConversion(ConversionFlags flags, std::vector<std::string>
     const std::string disk = backup::EnclosingDisk(directory);
     if (!disk.empty() && HasMinioData(disk)) source_.paths.push_back(disk);
     if (!HasMinioData(directory)) continue;
-    notes_.push_back(
-        directory +
-        " holds MinIO data, which is not served; copy it with 'ballast import --from-disks'");
+    notes_.push_back(directory +
+                     " holds MinIO data, which is not served; copy it with 'ballast import "
+                     "--from-disks' and all of MinIO's disks");
   }
 }
 
@@ -144,9 +151,12 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
     int64_t converted = 0;
     if (absl::SimpleAtoi(record_.Field(kLastWriteField), &converted) &&
         LastMinioWrite(source_.paths) > converted) {
-      notes_.push_back(absl::StrCat("MinIO has run on ", absl::StrJoin(source_.paths, ", "),
-                                    " since the conversion, and what it stored then is NOT in this "
-                                    "store; copy it with 'ballast import --from-disks'"));
+      notes_.push_back(
+          absl::StrCat("MinIO has run on ", absl::StrJoin(source_.paths, ", "),
+                       " since the conversion, and what it stored then is NOT in this "
+                       "store; ",
+                       ImportAdvice(source_.paths),
+                       ", which also brings back the objects that you have deleted here"));
       LogWarning("ballastd.conversion_note", {{"what", notes_.back()}});
     } else if (!source_.paths.empty()) {
       notes_.push_back(absl::StrCat("MinIO's files in ", absl::StrJoin(source_.paths, ", "),

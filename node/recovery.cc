@@ -54,7 +54,8 @@ absl::StatusOr<RecoveryPlan> PlanRecoveryOfBoth(const RecoveryFacts& facts) {
   if (!needed) {
     return absl::FailedPreconditionError(
         "--recover: a majority of the voters responds, so the cluster needs no recovery; start "
-        "without it");
+        "without it. A node that still waits has missed a rotation of the keys, and needs --join "
+        "with a new token");
   }
   plan.evict.erase(own_id);
   return plan;

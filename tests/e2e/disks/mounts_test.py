@@ -54,6 +54,8 @@ class MountsTest(DiskCase):
         if self.scratch.stat().st_dev == os.stat("/").st_dev:
             self.assertIn("root file system", self.call("ballast", "disk", "add", "unmounted", status=1))
         self.assertFalse(inner.exists())
+        (self.scratch / "file").touch()
+        self.assertIn("not a directory", self.call("ballast", "disk", "add", self.scratch / "file", status=1).lower())
         run("umount", "--lazy", self.second)
         self.assertIn("nothing is mounted", self.call("ballast", "disk", "add", self.second, status=1))
         self.mount(self.second)

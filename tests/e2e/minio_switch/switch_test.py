@@ -146,7 +146,7 @@ class SwitchTest(MinioCase):
         self.assertEqual(versions(self.client()), stored)
         self.client().put_object(Bucket="site", Key="meanwhile", Body=b"late")
         self.stop()
-        self.assertIn("is NOT in this store", self.run_ballastd(*command))
+        self.assertRegex(self.run_ballastd(*command), r"is NOT in this store.*import --from-disks \S+.*brings back")
 
 
 @needs("minio")
