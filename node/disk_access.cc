@@ -84,6 +84,9 @@ absl::Status CheckMayWrite(const std::string& disk) {
   std::string path = disk;
   while (access(path.c_str(), W_OK | X_OK) != 0) {
     if (errno == EACCES) {
+      if (struct stat found = {}; stat(path.c_str(), &found) == 0 && !S_ISDIR(found.st_mode)) {
+        return absl::FailedPreconditionError(absl::StrCat(path, " is not a directory"));
+      }
       return absl::FailedPreconditionError(absl::StrCat(
           "permission denied: ballastd runs as user ", geteuid(), ", who cannot write to ", path,
           "; run as root: install -d -o ", geteuid(), " ", ShellWord(disk)));
