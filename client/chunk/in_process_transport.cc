@@ -21,6 +21,8 @@ constexpr absl::Duration kOwnDiskTimeout = absl::Minutes(1);
 // Of a read that is not in the page cache, so much is loaded at a time.
 constexpr uint64_t kLoadBytesMax = MiB(4);
 
+}  // namespace
+
 // A call that runs on a disk's thread, and may outlast its caller.
 class DiskCall {
  public:
@@ -52,6 +54,8 @@ class DiskCall {
   };
   const std::shared_ptr<State> state_ = std::make_shared<State>();
 };
+
+namespace {
 
 void ReadAhead(const OwnChunkServers& servers, const ChunkReadRequest& request) {
   for (UpcomingRead& read : request.upcoming()) {

@@ -35,7 +35,7 @@ class TrustAgent {
     std::string name;               // of this process, for `ballast credentials list`
     bool hosts_controller = false;  // it then keeps the sealing key and a local administrator
     // Called once, on the agent's thread, when this process's certificate has been revoked.
-    std::function<void(const absl::Status&)> on_locked_out;
+    std::function<void(const absl::Status&)> on_locked_out = nullptr;
     // Of a controller: shardctl::Server::LogIsBehind. Called on the agent's thread.
     std::function<bool(const v1::GetTrustResponse&)> log_is_behind = nullptr;
   };
