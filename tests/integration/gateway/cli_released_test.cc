@@ -66,8 +66,9 @@ TEST_F(ReleasedCliTest, PurgeNeedsOnlyAClient) {
 }
 
 TEST_F(ReleasedCliTest, AnOpenClusterIssuesNoCredentials) {
-  const absl::StatusOr<v1::Principal> issued =
-      WriteCredentials(command_, {.out = scratch_->path() + "/credentials"});
+  CredentialsOptions options;
+  options.out = scratch_->path() + "/credentials";
+  const absl::StatusOr<v1::Principal> issued = WriteCredentials(command_, options);
   EXPECT_THAT(issued, StatusIs(absl::StatusCode::kFailedPrecondition));
 }
 

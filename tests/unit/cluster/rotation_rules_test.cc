@@ -75,7 +75,9 @@ class RotationRulesTest : public ::testing::Test {
   }
 
   void GoTo(v1::RotationPhase phase) {
-    if (!IsRotating(record_)) ASSERT_OK(BeginRotation(record_, "first"));
+    if (!IsRotating(record_)) {
+      ASSERT_OK(BeginRotation(record_, "first"));
+    }
     while (PhaseOf(record_) != phase) {
       if (PhaseOf(record_) == v1::ROTATION_PHASE_PREPARING) AddKeys();
       EndPhase(record_, kNowMs);

@@ -24,7 +24,8 @@ bool Accepts(const std::vector<Json>& keys, const std::string& text) {
 
 // The error code for GoodClaims with `changes`, in which null removes a claim.
 std::string ClaimsError(const Json& changes, const std::string& nonce = "") {
-  Token token{.claims = GoodClaims()};
+  Token token;
+  token.claims = GoodClaims();
   token.claims.merge_patch(changes);
   const absl::Status status =
       CheckClaims(token, {"https://id.test", "store", nonce}, absl::FromUnixSeconds(1000));

@@ -12,7 +12,7 @@
 namespace ballast::s3 {
 namespace {
 
-constexpr absl::Duration Days(int days) { return absl::Hours(24) * days; }
+constexpr absl::Duration Days(int days) { return absl::Hours(24 * days); }
 
 // One endpoint, its machine's clock, and the stored history.
 class ExpiryClockTest : public ::testing::Test {

@@ -157,7 +157,9 @@ TEST(StoredIndexTest, SavesBesideWritesAndDeletesMissNothing) {
     threads.emplace_back([&, first] {
       for (uint64_t n = first; n < first + 60; ++n) {
         EXPECT_OK(WriteChunk(*disk.store, disk.Handle(n), RandomBytes(kIndexedLengths[n % 3], n)));
-        if (n % 4 == 1) EXPECT_OK(disk.store->Delete(disk.Handle(n - 1), 0));
+        if (n % 4 == 1) {
+          EXPECT_OK(disk.store->Delete(disk.Handle(n - 1), 0));
+        }
       }
       --writers;
     });
