@@ -54,8 +54,7 @@ absl::StatusOr<RecoveryPlan> PlanRecoveryOfBoth(const RecoveryFacts& facts) {
   if (!needed) {
     return absl::FailedPreconditionError(
         "--recover: a majority of the voters responds, so the cluster needs no recovery; start "
-        "without it. A node that still waits has missed a rotation of the keys, and needs --join "
-        "with a new token");
+        "without it. A node that has missed a rotation of the keys needs --join with a new token");
   }
   plan.evict.erase(own_id);
   return plan;

@@ -115,8 +115,7 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
   if (report.has_other_machines && !options.dry_run) {
     text +=
         "keep the other machines stopped, or they may continue as a second cluster; start this one "
-        "with "
-        "--degraded, and then each other one with --join and a token from 'ballast invite'\n";
+        "with --degraded, and then each other one with --join and a token from 'ballast invite'\n";
   }
   if (report.old_keys) {
     text +=
