@@ -277,6 +277,7 @@ class ScaleTest(MachinesCase):
         self.settle(1)
         self.features.check(self.members[0])
         self.load.verify(self.members[0])
+        self.members[0].output("ballast", "free")  # stripes beyond their undo window are not converted
         self.wait_for_clean_fsck(self.members[0])
 
     def test_9_each_kind_of_step_was_interrupted_and_no_group_was_formed_in_vain(self):
