@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "protos/common.pb.h"
 #include "services/master/metadata/master_machine.h"
 #include "tests/support/mem_file_system.h"
 

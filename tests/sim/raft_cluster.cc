@@ -263,6 +263,11 @@ void RaftCluster::HealNetwork() {
   }
 }
 
+void RaftCluster::Arrive(size_t from, size_t to, const std::string& bytes) {
+  Member& m = members_[to];
+  m.owner->Post([transport = m.transport.get(), from, bytes] { transport->Receive(from, bytes); });
+}
+
 void RaftCluster::Deliver(size_t from, size_t to, const std::string& bytes) {
   if (faults_ && IsVote(bytes) && rng().OneIn(4)) {
     CrashAfterItsVote(from, to, bytes);
@@ -282,9 +287,7 @@ void RaftCluster::Deliver(size_t from, size_t to, const std::string& bytes) {
         return;
       }
       Trace(absl::StrCat(from, ">", to, " ", ComputeCrc32c(bytes).value));
-      Member& m = members_[to];
-      m.owner->Post(
-          [transport = m.transport.get(), from, bytes] { transport->Receive(from, bytes); });
+      Arrive(from, to, bytes);
     });
   }
 }

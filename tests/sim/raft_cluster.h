@@ -144,6 +144,7 @@ class RaftCluster {
 
   RaftLogOptions OptionsOf(size_t member);
   void Deliver(size_t from, size_t to, const std::string& bytes);
+  void Arrive(size_t from, size_t to, const std::string& bytes);  // requires: `to` runs
   void OnApplied(uint64_t index, absl::string_view command);
   void OnRole(size_t member, const ReplicatedLog::State& state);
   void CheckLeaders();

@@ -33,11 +33,7 @@ void RaftCluster::DeposeLeaderAndCrashIt(size_t leader) {
 void RaftCluster::CrashAfterItsVote(size_t voter, size_t candidate, const std::string& vote) {
   Isolate(candidate);
   sim_.At(absl::ZeroDuration(), [this, voter, candidate, vote] {
-    if (Running(candidate)) {
-      Member& m = members_[candidate];
-      m.owner->Post(
-          [transport = m.transport.get(), voter, vote] { transport->Receive(voter, vote); });
-    }
+    if (Running(candidate)) Arrive(voter, candidate, vote);
     if (Running(voter)) {
       Crash(voter);
     }

@@ -6,6 +6,7 @@
 #include "common/types/error.h"
 #include "common/types/feature_level.h"
 #include "gtest/gtest.h"
+#include "protos/cluster_service.pb.h"
 #include "services/shardctl/core/command.h"
 #include "services/shardctl/core/config_machine.h"
 #include "tests/support/status_matchers.h"
