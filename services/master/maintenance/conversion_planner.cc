@@ -125,7 +125,7 @@ Findings ConversionPlanner::Step(const World& world, size_t visits_max) {
     const bool begins = !scan_.has_value();
     if (begins) {
       const auto next = queued_.lower_bound(next_);
-      scan_ = {queued_.extract(next == queued_.end() ? queued_.begin() : next).value(), false, {}};
+      scan_ = Position{queued_.extract(next == queued_.end() ? queued_.begin() : next).value()};
       next_ = scan_->shard.Next();
     }
     const Shard* const shard = ShardToExamine(world, scan_->shard);
@@ -137,14 +137,15 @@ Findings ConversionPlanner::Step(const World& world, size_t visits_max) {
 
 bool ConversionPlanner::ContinueScan(const World& world, const Shard& shard, size_t& visits_left,
                                      Findings& found) {
-  if (scan_->next_doomed.has_value()) {
-    return shard.doomed().WalkRestorable(*scan_->next_doomed, visits_left,
+  if (scan_->table == Table::kDeleted) {
+    return shard.doomed().WalkRestorable(scan_->next_deleted, visits_left,
                                          [&](const DoomedEntry& entry) {
                                            ExamineDeleted(world, shard, entry, found);
                                            return CountOf(entry.chunks);
                                          });
   }
-  const ObjectTable& table = scan_->in_versions ? shard.versions().records() : shard.objects();
+  const bool in_versions = scan_->table == Table::kVersions;
+  const ObjectTable& table = in_versions ? shard.versions().records() : shard.objects();
   const auto visit = [&](const ObjectRecord& object) {
     ExamineObject(world, shard, object, found);
     visits_left -= std::min<size_t>(visits_left, 1 + object.chunk_count());
@@ -155,7 +156,7 @@ bool ConversionPlanner::ContinueScan(const World& world, const Shard& shard, siz
   if (!table.all_inline()) table.TryScan("", std::string(scan_->after), visit).IgnoreError();
   if (visits_left == 0) return true;
   scan_->after.clear();
-  if (std::exchange(scan_->in_versions, true)) scan_->next_doomed.emplace();
+  scan_->table = in_versions ? Table::kDeleted : Table::kVersions;
   return true;
 }
 

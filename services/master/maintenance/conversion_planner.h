@@ -52,12 +52,12 @@ class ConversionPlanner {
     std::string key;
     Generation generation;
   };
+  enum class Table { kObjects, kVersions, kDeleted };
   struct Position {
     ShardId shard;
-    bool in_versions = false;
-    std::string after;
-    // Present once all objects were read.
-    std::optional<DoomedList::Position> next_doomed = {};
+    Table table = Table::kObjects;
+    std::string after = {};
+    DoomedList::Position next_deleted = {};
   };
 
   // False when the shard has been read to its end.

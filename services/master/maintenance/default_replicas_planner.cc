@@ -9,25 +9,37 @@ std::optional<mlog::Command> DefaultReplicasPlanner::Plan(const MasterMachine& m
                                                           const v1::Registry& registry,
                                                           size_t visits_max) {
   const uint32_t shard_count = machine.shard_count();
-  for (uint32_t seen = 0; seen <= 3 * shard_count; ++seen, NextTable(shard_count)) {
-    const Shard* const shard = machine.FindShard(shard_);
-    if (shard == nullptr || !shard->owned()) continue;
-    const DefaultReplicas setting =
-        shard->DefaultOf(registry.settings().default_replicas(), registry.version());
+  for (uint32_t seen = 0; seen <= shard_count; ++seen) {
+    if (const Shard* const shard = machine.FindShard(shard_); shard != nullptr && shard->owned()) {
+      if (auto command = PlanShard(*shard, registry, visits_max)) return command;
+    }
+    shard_ = ShardId((shard_.value() + 1) % shard_count);
+    Begin(Table::kObjects);
+  }
+  return std::nullopt;
+}
+
+std::optional<mlog::Command> DefaultReplicasPlanner::PlanShard(const Shard& shard,
+                                                               const v1::Registry& registry,
+                                                               size_t visits_max) {
+  const DefaultReplicas setting =
+      shard.DefaultOf(registry.settings().default_replicas(), registry.version());
+  const auto next = [this] { Begin(static_cast<Table>(static_cast<int>(table_) + 1)); };
+  for (; table_ != Table::kDone; next()) {
     const bool deleted = table_ == Table::kDeleted;
     const ObjectTable& table =
-        table_ == Table::kVersions ? shard->versions().records() : shard->objects();
-    if (deleted ? !shard->doomed().IsChangedBy(setting) : table.CountChangedBy(setting) == 0)
+        table_ == Table::kVersions ? shard.versions().records() : shard.objects();
+    if (deleted ? !shard.doomed().IsChangedBy(setting) : table.CountChangedBy(setting) == 0) {
       continue;
-
+    }
     mlog::Command command;
     command.set_shard(shard_.value());
     mlog::Command::FollowDefaultReplicas& op = *command.mutable_follow_default_replicas();
     op.set_default_replicas(setting.count);
     op.set_registry_version(registry.version());
-    const bool stopped = deleted ? ScanDeleted(shard->doomed(), setting, visits_max, op)
+    const bool stopped = deleted ? ScanDeleted(shard.doomed(), setting, visits_max, op)
                                  : Scan(table, setting, visits_max, op);
-    if (!stopped) NextTable(shard_count);
+    if (!stopped) next();
     return command;
   }
   return std::nullopt;
@@ -64,13 +76,8 @@ bool DefaultReplicasPlanner::ScanDeleted(const DoomedList& doomed, const Default
   });
 }
 
-void DefaultReplicasPlanner::NextTable(uint32_t shard_count) {
-  if (table_ == Table::kDeleted) {
-    shard_ = ShardId((shard_.value() + 1) % shard_count);
-    table_ = Table::kObjects;
-  } else {
-    table_ = table_ == Table::kObjects ? Table::kVersions : Table::kDeleted;
-  }
+void DefaultReplicasPlanner::Begin(Table table) {
+  table_ = table;
   after_.clear();
   next_deleted_ = {};
 }

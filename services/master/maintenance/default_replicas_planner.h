@@ -21,14 +21,17 @@ class DefaultReplicasPlanner {
 
  private:
   // A shard's tables, in the order in which objects pass through them.
-  enum class Table { kObjects, kVersions, kDeleted };
+  enum class Table { kObjects, kVersions, kDeleted, kDone };
 
+  // Continues in `shard` until it has a command or is done.
+  std::optional<mlog::Command> PlanShard(const Shard& shard, const v1::Registry& registry,
+                                         size_t visits_max);
   // These add to `op`, and return true if they stopped before the end.
   bool Scan(const ObjectTable& table, const DefaultReplicas& setting, size_t visits_max,
             mlog::Command::FollowDefaultReplicas& op);
   bool ScanDeleted(const DoomedList& doomed, const DefaultReplicas& setting, size_t visits_max,
                    mlog::Command::FollowDefaultReplicas& op);
-  void NextTable(uint32_t shard_count);
+  void Begin(Table table);
 
   ShardId shard_;
   Table table_ = Table::kObjects;

@@ -78,21 +78,19 @@ size_t RemovalCheck::LookAtKept(const Scene& scene, const Runs& chunks) {
   return CountOf(chunks);
 }
 
-bool RemovalCheck::LookAtParts(const Scene& scene, size_t& visits_left) {
+RemovalCheck::Outcome RemovalCheck::LookAtParts(const Scene& scene, size_t& visits_left) {
   while (const Draft* const draft = scene.shard.drafts().After(at_.after_draft)) {
-    if (visits_left == 0) {
-      return true;
-    }
+    if (visits_left == 0) return Outcome::kPaused;
     at_.after_draft = draft->id;
     // An unfinished write cannot be committed if its chunks have too few copies.
     const size_t chunks = draft->finished() ? LookAtKept(scene, draft->PrefixRuns()) : 0;
     visits_left -= std::clamp<size_t>(chunks, 1, visits_left);
   }
-  return false;
+  return Outcome::kFinished;
 }
 
-bool RemovalCheck::LookAtObjects(const Scene& scene, const ObjectTable& table,
-                                 size_t& visits_left) {
+RemovalCheck::Outcome RemovalCheck::LookAtObjects(const Scene& scene, const ObjectTable& table,
+                                                  size_t& visits_left) {
   bool paused = false;
   const auto visit = [&](const ObjectRecord& object) {
     if (object.generation() != at_.generation) {
@@ -117,14 +115,12 @@ bool RemovalCheck::LookAtObjects(const Scene& scene, const ObjectTable& table,
     }
     return !paused;
   };
-  if (!table.all_inline() && !table.TryScan("", std::string(at_.after), visit).ok() && !paused) {
-    result_.set_shards_unsettled(result_.shards_unsettled() + 1);
-    at_.phase = Phase::kDone;
-  }
-  return paused;
+  const bool intact = table.all_inline() || table.TryScan("", std::string(at_.after), visit).ok();
+  if (paused) return Outcome::kPaused;
+  return intact ? Outcome::kFinished : Outcome::kDamaged;
 }
 
-bool RemovalCheck::Continue(const Scene& scene, size_t& visits_left) {
+RemovalCheck::Outcome RemovalCheck::Continue(const Scene& scene, size_t& visits_left) {
   switch (at_.phase) {
     case Phase::kParts:
       return LookAtParts(scene, visits_left);
@@ -133,13 +129,16 @@ bool RemovalCheck::Continue(const Scene& scene, size_t& visits_left) {
     case Phase::kVersions:
       return LookAtObjects(scene, scene.shard.versions().records(), visits_left);
     case Phase::kDeleted:
-      return scene.shard.doomed().WalkRestorable(
-          at_.next_deleted, visits_left,
-          [&](const DoomedEntry& entry) { return LookAtKept(scene, entry.chunks); });
+      if (scene.shard.doomed().WalkRestorable(
+              at_.next_deleted, visits_left,
+              [&](const DoomedEntry& entry) { return LookAtKept(scene, entry.chunks); })) {
+        return Outcome::kPaused;
+      }
+      break;
     case Phase::kDone:
       break;
   }
-  return false;
+  return Outcome::kFinished;
 }
 
 bool RemovalCheck::Step(const MasterMachine& machine, const ClusterView& view,
@@ -162,8 +161,11 @@ bool RemovalCheck::Step(const MasterMachine& machine, const ClusterView& view,
     }
     for (; at_.phase < Phase::kDone;
          at_.phase = static_cast<Phase>(static_cast<int>(at_.phase) + 1)) {
-      if (Continue({*shard, view, *known, staying}, visits_max)) {
-        return true;
+      const Outcome outcome = Continue({*shard, view, *known, staying}, visits_max);
+      if (outcome == Outcome::kPaused) return true;
+      if (outcome == Outcome::kDamaged) {
+        result_.set_shards_unsettled(result_.shards_unsettled() + 1);
+        break;
       }
       at_.after.clear();
     }

@@ -36,6 +36,7 @@ class RemovalCheck {
  private:
   // In the order in which chunks change their owners, so that none escapes.
   enum class Phase { kParts, kObjects, kVersions, kDeleted, kDone };
+  enum class Outcome { kFinished, kPaused, kDamaged };
   // What a step sees of one shard.
   struct Scene {
     const Shard& shard;
@@ -55,10 +56,10 @@ class RemovalCheck {
     DoomedList::Position next_deleted;
   };
 
-  // These three continue the phase, and return true if they paused before its end.
-  bool Continue(const Scene& scene, size_t& visits_left);
-  bool LookAtParts(const Scene& scene, size_t& visits_left);
-  bool LookAtObjects(const Scene& scene, const ObjectTable& table, size_t& visits_left);
+  // These three continue the phase.
+  Outcome Continue(const Scene& scene, size_t& visits_left);
+  Outcome LookAtParts(const Scene& scene, size_t& visits_left);
+  Outcome LookAtObjects(const Scene& scene, const ObjectTable& table, size_t& visits_left);
   void Look(const ChunkStatus& chunk, const ObjectRecord& object);
   // Returns the number of chunks.
   size_t LookAtKept(const Scene& scene, const Runs& chunks);
