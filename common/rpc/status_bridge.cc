@@ -79,6 +79,12 @@ absl::Status FromGrpc(const grpc::Status& status) {
   if (IsOutOfBuffers(status)) {
     return absl::UnavailableError("the server has too many bytes in flight; retry later");
   }
+  if (status.error_code() == grpc::StatusCode::UNAVAILABLE &&
+      status.error_message().ends_with("certificate verify failed")) {
+    return absl::UnavailableError(
+        status.error_message() +
+        " (the credentials may be another cluster's, or from before a rotation of the keys)");
+  }
   return absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message());
 }
 

@@ -342,11 +342,11 @@ void ConversionLoop::End(ChunkHandle chunk, const absl::Status& status) {
     return;
   }
   totals_.set_conversions_failed(totals_.conversions_failed() + 1);
-  last_error_ = absl::StrCat("a conversion failed: ", status.message());
+  last_error_ = absl::StrCat("a conversion failed and will be repeated; the chunk is unchanged (",
+                             status.message(), ")");
   to_retry_.insert(chunk.shard());
   blocked_ = true;
-  LogWarning("master.conversion_failed",
-             {{"chunk", chunk.ToString()}, {"error", status.message()}});
+  LogWarning("master.conversion_failed", {{"chunk", chunk.ToString()}, {"error", last_error_}});
 }
 
 void ConversionLoop::ReleaseAbandoned() {
