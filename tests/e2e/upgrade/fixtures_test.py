@@ -172,6 +172,9 @@ class FixturesTest(unittest.TestCase):
         for name in level9_records.NAMES:
             level9_records.check(self, store, name)
 
+    def test_level9_copies(self) -> None:
+        level9_records.check_copies(self, self.check("level9-copies"))
+
     def test_level10_rotation(self) -> None:
         store = self.check("level10-rotation")
         self.assertIn("step 2 of 5", store.ballast("status").stdout)

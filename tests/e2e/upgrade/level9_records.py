@@ -3,6 +3,7 @@
 
 import contextlib
 
+from chunk_replicas import replicas
 from cluster_case import poll_until
 from fixture_store import ADMIN_KEY, HOST, S3_PORT, content_of
 
@@ -72,3 +73,32 @@ def check(case, store, name):
     set_rule(s3, versioned, "Enabled")
     poll_until(lambda: status(store, versioned)["state"] == "complete", 60, "the backlog stays")
     case.assertEqual(history(s3, f"{name}-copy"), [b"delivered", b"pending", None])
+
+
+def delete_with_one_copy(store, name):
+    store.ballast("settings", "--min-replicas", 1, "--default-replicas", 1)
+    s3 = store.s3()
+    s3.create_bucket(Bucket=name)
+    store.ballast("bucket", "undo", name, "366d")
+    s3.put_object(Bucket=name, Key="deleted", Body=content_of(name, SIZES["chunked"]))
+    s3.delete_object(Bucket=name, Key="deleted")
+
+
+def copies_of_deleted(store, name):
+    content = content_of(name, SIZES["chunked"])
+    return sum(replica.path.read_bytes().startswith(content, replica.offset)
+               for disk in store.folder.glob("disk?") for replica in replicas(disk / "chunkserver").values())
+
+
+def raise_copies(store):
+    """Only a logged command gives the deleted objects a second copy."""
+    store.ballast("settings", "--default-replicas", 2)
+    poll_until(lambda: all(copies_of_deleted(store, name) == 2 for name in NAMES), 60, "they keep one copy")
+
+
+def check_copies(case, store):
+    s3 = case.enterContext(contextlib.closing(store.s3()))
+    for name in NAMES:
+        case.assertEqual(copies_of_deleted(store, name), 2)
+        store.ballast("undelete", name)
+        case.assertTrue(s3.get_object(Bucket=name, Key="deleted")["Body"].read() == content_of(name, SIZES["chunked"]))

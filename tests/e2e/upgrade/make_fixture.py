@@ -206,6 +206,16 @@ def write_history(store: FixtureStore, writer: Writer) -> None:
     level9_records.write(store, level9_records.NAMES[1])
 
 
+def write_copies(store: FixtureStore, writer: Writer) -> None:
+    """The snapshot has a deleted object that follows default-replicas, and the log a change of that setting."""
+    start_ballastd(store, writer)
+    writer.s3_records()
+    level9_records.delete_with_one_copy(store, level9_records.NAMES[0])
+    writer.force_master_snapshot()
+    level9_records.delete_with_one_copy(store, level9_records.NAMES[1])
+    level9_records.raise_copies(store)
+
+
 def write_rotation(store: FixtureStore, writer: Writer) -> None:
     """One finished rotation of the keys with a backup from before it, and another one after its second step."""
     start_ballastd(store, writer)
@@ -228,7 +238,7 @@ def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
              "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata,
-             "history": write_history, "rotation": write_rotation}
+             "history": write_history, "copies": write_copies, "rotation": write_rotation}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)
