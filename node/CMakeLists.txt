@@ -6,7 +6,8 @@ ballast_library(node_restart SOURCES restart.cc)
 ballast_library(node_minio_variables SOURCES minio_variables.cc DEPS common_cli)
 
 if(BALLAST_GRPC)
-  ballast_library(node_cluster SOURCES enrollment.cc group_driver.cc join.cc node_keeper.cc recovery.cc start_wait.cc supervisor.cc
+  ballast_library(node_cluster SOURCES enrollment.cc group_driver.cc join.cc node_keeper.cc recovery.cc second_cluster.cc
+    start_wait.cc supervisor.cc
     DEPS chunkserver_server client common_cli common_mirror master_server node_plan shardctl_server)
   ballast_binary(ballastd SOURCES backup_keeper.cc disk_access.cc disk_entries.cc disk_keeper.cc disk_keeper_add.cc
     disk_prefetch.cc disk_service.cc disk_survey.cc main.cc metadata_format.cc options.cc provisioning.cc start_settings.cc store.cc store_settling.cc

@@ -3,9 +3,6 @@
 
 #include <sys/stat.h>
 
-#include <filesystem>
-
-#include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
@@ -13,6 +10,7 @@
 #include "common/security/security_directory.h"
 #include "node/backup_keeper.h"
 #include "tools/backup/added_disks.h"
+#include "tools/backup/install.h"
 
 namespace ballast::standalone {
 namespace {
@@ -55,22 +53,27 @@ std::vector<std::string> SecurityDirectories(const std::vector<std::string>& dis
   return directories;
 }
 
-absl::Status DiscardMembership(FileSystem& fs, const std::vector<std::string>& disks) {
-  for (const char* name :
-       {"mirror", "shardctl", "master", mirror::kNextMasterName, mirror::kFormerMasterName,
-        "security/cert.pem", "security/key.pem", "security/next-key.pem", "security/state"}) {
-    for (const std::string& disk : disks) {
-      if (!HasEntry(disk, name)) continue;
-      std::error_code error;
-      std::filesystem::remove_all(JoinPath(disk, name), error);
-      if (error) {
-        return absl::FailedPreconditionError(
-            absl::StrCat("cannot remove ", JoinPath(disk, name), ": ", error.message()));
-      }
-      RETURN_IF_ERROR(fs.SyncDir(ParentPath(JoinPath(disk, name))));
+absl::StatusOr<std::vector<std::string>> DiscardMembership(FileSystem& fs,
+                                                           const std::vector<std::string>& disks) {
+  std::vector<std::string> kept;
+  for (const std::string& disk : disks) {
+    std::vector<std::string> names;
+    for (const char* name :
+         {"mirror", "shardctl", "master", mirror::kNextMasterName, mirror::kFormerMasterName}) {
+      if (HasEntry(disk, name)) names.emplace_back(name);
+    }
+    if (names.empty()) continue;
+    ASSIGN_OR_RETURN(kept.emplace_back(),
+                     backup::MoveAside(fs, disk, names, "metadata.before-join-", /*resumes=*/true));
+  }
+  for (const char* name : {"cert.pem", "key.pem", "next-key.pem", "state"}) {
+    for (const std::string& directory : SecurityDirectories(disks)) {
+      if (!HasEntry(directory, name)) continue;
+      RETURN_IF_ERROR(fs.Remove(JoinPath(directory, name)));
+      RETURN_IF_ERROR(fs.SyncDir(directory));
     }
   }
-  return absl::OkStatus();
+  return kept;
 }
 
 void MakeDiskPrivate(const std::string& directory) {

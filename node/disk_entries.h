@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "common/env/file_system.h"
 #include "tools/backup/store_directory.h"
 
@@ -24,9 +24,10 @@ bool HasMetadata(const std::string& directory);
 
 std::vector<std::string> SecurityDirectories(const std::vector<std::string>& disks);
 
-// Removes the metadata and the credentials of a node from its disks, and keeps the chunks. The
-// credentials go last, so that an interrupted call is repeated at the next start.
-absl::Status DiscardMembership(FileSystem& fs, const std::vector<std::string>& disks);
+// Moves the metadata of a node to DISK/metadata.before-join-N, removes its credentials, and keeps the chunks. The
+// credentials go last, so that an interrupted call is repeated at the next start. Returns the new directories.
+absl::StatusOr<std::vector<std::string>> DiscardMembership(FileSystem& fs,
+                                                           const std::vector<std::string>& disks);
 
 // True if MinIO has used the directory.
 using backup::HasMinioData;

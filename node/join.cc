@@ -21,6 +21,7 @@
 #include "node/disk_entries.h"
 #include "node/enrollment.h"
 #include "node/metadata_directories.h"
+#include "node/second_cluster.h"
 #include "node/start_wait.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "services/shardctl/core/cluster_rules.h"
@@ -96,8 +97,8 @@ class Joiner {
     RETURN_IF_ERROR(ReadDisks());
     // After a restore, the same cluster can have another authority. Attempt compares the cluster ids.
     if (stored_.has_certificate() && !HasLostMetadata() && !IsOwnAuthority(token)) {
-      ASSIGN_OR_RETURN(const bool removed, WasRemovedUnaware(token));
-      if (!removed) {
+      ASSIGN_OR_RETURN(const bool excluded, IsExcludedByTokensCluster(token));
+      if (!excluded) {
         // After a rotation, the token of its first join may still be in its configuration.
         return stored_.named_sealing_keys.empty() ? OtherCluster(Disks().front())
                                                   : absl::OkStatus();
@@ -107,9 +108,15 @@ class Joiner {
       stored_ = security_->Get();
     }
     if (IsCurrentNode() && !HasExpired()) {
-      // It may have been removed while it was down.
+      // While it was down, it may have been removed, or the cluster restored from before its join.
       ASSIGN_OR_RETURN(const auto trust, TrustAgent::Open(fs_, Directories(), /*local_only=*/true));
-      if (trust->AskWhetherRevoked().ok()) return absl::OkStatus();
+      if (trust->AskWhetherRevoked().ok()) {
+        const KnownNodes inviters{
+            .cluster_id = stored_.cluster_id,
+            .addresses = {token.addresses().begin(), token.addresses().end()}};
+        CheckForSecondCluster(inviters, *trust, /*listening=*/false).IgnoreError();
+      }
+      if (!trust->store().Get().locked_out) return absl::OkStatus();
       RETURN_IF_ERROR(ReadDisks());
     }
     if (!stored_.has_certificate()) {
@@ -180,16 +187,8 @@ class Joiner {
            token.authority_sha256();
   }
 
-  // During a rotation, a node trusts two authorities.
-  bool Trusts(const v1::JoinToken& token) const {
-    const auto trusted = security::ReadAuthorities(stored_.credentials.authority);
-    return !trusted.ok() || absl::c_any_of(*trusted, [&](const security::Authority& one) {
-      return one.fingerprint == token.authority_sha256();
-    });
-  }
-
   // A node that has missed a rotation or a restore cannot connect, so only a token's authority can tell it that.
-  absl::StatusOr<bool> WasRemovedUnaware(const v1::JoinToken& token) const {
+  absl::StatusOr<bool> IsExcludedByTokensCluster(const v1::JoinToken& token) const {
     const absl::StatusOr<Enrollment> enrollment = Enrollment::Begin(token);
     if (!enrollment.ok()) return false;
     if (enrollment->cluster_id() != stored_.cluster_id) return OtherCluster(Disks().front());
@@ -197,7 +196,8 @@ class Joiner {
     request.set_name(NodeNameOf(options_));
     request.set_address(stored_.address);
     const absl::Status status = enrollment->Check(request, stored_.credentials.key);
-    const bool is_restored = status.ok() && !Trusts(token);
+    const bool is_restored =
+        status.ok() && !TrustsAuthority(stored_.credentials, token.authority_sha256());
     if (is_restored || stored_.locked_out ||
         absl::StrContains(status.message(), shardctl::kNodeRemovedText)) {
       return true;
@@ -305,7 +305,7 @@ class Joiner {
     RETURN_IF_ERROR(
         SurveyDisks(fs_, options_.disks, options_.metadata, /*degraded=*/true, "").status());
     if (starts_over) {
-      RETURN_IF_ERROR(DiscardMembership(fs_, Disks()));
+      ASSIGN_OR_RETURN(options_.moved_aside, DiscardMembership(fs_, Disks()));
       RETURN_IF_ERROR(ReadDisks());
     }
     RETURN_IF_ERROR(

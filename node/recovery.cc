@@ -54,7 +54,7 @@ absl::StatusOr<RecoveryPlan> PlanRecoveryOfBoth(const RecoveryFacts& facts) {
   if (!needed) {
     return absl::FailedPreconditionError(
         "--recover: a majority of the voters responds, so the cluster needs no recovery; start "
-        "without it. A node that has missed a rotation of the keys needs --join with a new token");
+        "without it");
   }
   plan.evict.erase(own_id);
   return plan;

@@ -142,6 +142,10 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   }
   formatted_as_spare_ = stored.formats_pending;
   if (formatted_as_spare_) notes_.push_back(absl::StrCat("joined the cluster as ", stored.name));
+  for (const std::string& directory : options.moved_aside) {
+    notes_.push_back(absl::StrCat("its earlier metadata is in ", directory,
+                                  "; delete that when you no longer need it"));
+  }
   auto opened = OpenMirror(fs, survey);
   if (!opened.ok()) RETURN_IF_ERROR(ExplainMissingMetadata(survey, opened.status()));
   RETURN_IF_ERROR(repair_->OnStartFailure(nullptr, opened.status()));
@@ -151,6 +155,9 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
     mirror_->Maintain(
         {.replicas = options.replicas == 0 ? at_first : options.replicas, .intents = {}});
   }
+  known_nodes_ =
+      ReadKnownNodes(mirror_->file_system(), JoinPath(mirror_->root(), "shardctl"), stored);
+  RETURN_IF_ERROR(CheckForSecondCluster(known_nodes_, *trust_, /*listening=*/false));
   if (options.recover.empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const Recovery recovery,
                    RecoverNode(mirror_->file_system(), mirror_->root(), trust_->store()));
@@ -169,6 +176,9 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
   };
   RETURN_IF_ERROR(run([&] { return Connect(); }));
   CrashIfTested("connected");
+  // Again, now that this side has a leader: of two that start together, at least one finds the other.
+  known_nodes_.own_addresses.insert(address_);
+  RETURN_IF_ERROR(CheckForSecondCluster(known_nodes_, *trust_, /*listening=*/true));
   if (formatted_as_spare_) {  // or its previous entry, if that is still leaving, drains them
     v1::UpdateNodeRequest request;
     request.set_node_id(stored.node_id);

@@ -22,6 +22,7 @@
 #include "node/metadata_repair.h"
 #include "node/node_keeper.h"
 #include "node/peer_monitor.h"
+#include "node/second_cluster.h"
 #include "node/start_wait.h"
 #include "services/chunkserver/server.h"
 #include "services/master/server.h"
@@ -52,6 +53,7 @@ struct StoreOptions {
   // Set by PrepareJoin.
   std::vector<std::string> controllers;  // tried in addition to the remembered ones
   std::string standing_secret;           // with it, the node secures its cluster and admits peers
+  std::vector<std::string> moved_aside = {};  // directories with the metadata from before the join
   uint64_t pack_bytes = chunkserver::kPackBytesDefault;  // as in chunkserver::Options
   std::vector<grpc::Service*> services =
       {};  // also served on the controller's port; they outlive the store
@@ -135,6 +137,7 @@ class Store {
 
   std::string address_;  // of the shard controller here
   std::vector<std::string> controllers_;
+  KnownNodes known_nodes_;  // as stored before this start
   std::vector<std::string> notes_;
   uint32_t replicas_ = 0;
   bool recovered_alone_ = false;  // this start made the node the only one of its cluster that votes

@@ -44,24 +44,6 @@ absl::Status MoveEntries(FileSystem& fs, const std::vector<std::string>& names,
   return absl::OkStatus();
 }
 
-// A new directory, or the one that an interrupted restore began to fill.
-absl::StatusOr<std::string> ChooseAsideDirectory(FileSystem& fs, const Disk& disk) {
-  const auto numbered = [&disk](int n) {
-    return JoinPath(disk.path, absl::StrCat("metadata.before-restore-", n));
-  };
-  int latest = 0;
-  for (;; ++latest) {
-    ASSIGN_OR_RETURN(const bool exists, fs.Exists(numbered(latest + 1)));
-    if (!exists) break;
-  }
-  bool resume = disk.interrupted && latest > 0;
-  for (const std::string& name : disk.replaced) {
-    ASSIGN_OR_RETURN(const bool taken, fs.Exists(JoinPath(numbered(latest), name)));
-    resume = resume && !taken;
-  }
-  return numbered(resume ? latest : latest + 1);
-}
-
 absl::Status SetMarker(FileSystem& fs, const std::string& disk, bool present) {
   const std::string path = JoinPath(disk, kRestoreMarker);
   RETURN_IF_ERROR(present ? fs.Open(path, OpenMode::kCreate).status() : fs.Remove(path));
@@ -78,11 +60,8 @@ absl::StatusOr<std::vector<std::string>> SwitchOver(FileSystem& fs, const std::v
   std::vector<std::string> kept;
   for (const Disk& disk : disks) {
     if (disk.replaced.empty()) continue;
-    ASSIGN_OR_RETURN(const std::string aside, ChooseAsideDirectory(fs, disk));
-    RETURN_IF_ERROR(fs.CreateDir(aside));
-    RETURN_IF_ERROR(fs.SyncDir(disk.path));
-    RETURN_IF_ERROR(MoveEntries(fs, disk.replaced, disk.path, aside));
-    kept.push_back(aside);
+    ASSIGN_OR_RETURN(kept.emplace_back(), MoveAside(fs, disk.path, disk.replaced,
+                                                    "metadata.before-restore-", disk.interrupted));
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> staged, ListStaged(fs, staging));
   RETURN_IF_ERROR(MoveEntries(fs, staged, staging, home));
@@ -114,6 +93,27 @@ absl::StatusOr<std::vector<std::string>> InstallMetadata(
       kept.status().code(),
       absl::StrCat(kept.status().message(),
                    "; the restore is incomplete: fix or omit that disk and run it again"));
+}
+
+absl::StatusOr<std::string> MoveAside(FileSystem& fs, const std::string& disk,
+                                      const std::vector<std::string>& names,
+                                      const std::string& prefix, bool resumes) {
+  const auto numbered = [&](int n) { return JoinPath(disk, absl::StrCat(prefix, n)); };
+  int latest = 0;
+  for (;; ++latest) {
+    ASSIGN_OR_RETURN(const bool exists, fs.Exists(numbered(latest + 1)));
+    if (!exists) break;
+  }
+  bool resume = resumes && latest > 0;
+  for (const std::string& name : names) {
+    ASSIGN_OR_RETURN(const bool taken, fs.Exists(JoinPath(numbered(latest), name)));
+    resume = resume && !taken;
+  }
+  std::string aside = numbered(resume ? latest : latest + 1);
+  RETURN_IF_ERROR(fs.CreateDir(aside));
+  RETURN_IF_ERROR(fs.SyncDir(disk));
+  RETURN_IF_ERROR(MoveEntries(fs, names, disk, aside));
+  return aside;
 }
 
 }  // namespace ballast::backup

@@ -20,4 +20,10 @@ absl::StatusOr<std::vector<std::string>> InstallMetadata(
     FileSystem& fs, const std::vector<Disk>& disks, const std::string& home,
     absl::FunctionRef<absl::Status(const std::string& staging)> build);
 
+// Moves the entries `names` of `disk` into a new directory there, whose name is `prefix` and a number, and returns
+// its path. With `resumes`, it continues to fill the latest such directory if that has none of the names.
+absl::StatusOr<std::string> MoveAside(FileSystem& fs, const std::string& disk,
+                                      const std::vector<std::string>& names,
+                                      const std::string& prefix, bool resumes);
+
 }  // namespace ballast::backup

@@ -99,6 +99,16 @@ void ReportAbsentServers(const BackupContents& contents, const std::vector<Disk>
   }
 }
 
+// At the backup, or since.
+bool HasOtherMachines(FileSystem& fs, const BackupContents& contents,
+                      const std::vector<std::string>& disks) {
+  return contents.nodes.size() > 1 || absl::c_any_of(disks, [&](const std::string& disk) {
+           const auto found = security::SecurityStore::Open(
+               fs, {JoinPath(disk, security::kSecurityDirectoryName)});
+           return found.ok() && (*found)->Get().controllers.size() > 1;
+         });
+}
+
 absl::Status CheckRestorable(const BackupContents& contents, const std::vector<Disk>& disks,
                              const RestoreOptions& options) {
   const absl::Time created =
@@ -141,16 +151,17 @@ absl::Status CheckNodeIsKnown(const BackupContents& contents,
   const auto same =
       contents.nodes.find(node.node_id);  // an earlier restore may have changed its principal
   if (contents.nodes.empty() || !certificate.ok() ||
-      contents.principals.contains(certificate->holder.id) ||
+      (contents.principals.contains(certificate->holder.id) &&
+       !contents.revoked.contains(certificate->holder.id)) ||
       (same != contents.nodes.end() && same->second == node.name)) {
     return absl::OkStatus();
   }
   const auto name = [](std::string* text, const auto& entry) { text->append(entry.second); };
-  return absl::FailedPreconditionError(
-      absl::StrCat("this machine joined after the backup was taken. Restore it on ",
-                   absl::StrJoin(contents.nodes, " or ", name),
-                   ", or to an empty directory with a copy of security/sealing.key; this machine "
-                   "can then join with its data"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "this machine joined after the backup was taken, or was removed before. Restore it on ",
+      absl::StrJoin(contents.nodes, " or ", name),
+      ", or to an empty directory with a copy of security/sealing.key; this machine "
+      "can then join with its data"));
 }
 
 // Has InstallMetadata move aside the certificates and private keys, and with `with_state` what the node knows of its cluster. The
@@ -324,12 +335,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   report.header = contents.header;
   report.groups = contents.groups;
   if (compare) ReportAbsentServers(contents, survey.disks, report);
-  for (const std::string& disk : options.disks) {
-    const auto found =
-        security::SecurityStore::Open(fs, {JoinPath(disk, security::kSecurityDirectoryName)});
-    report.has_other_machines |= compare && found.ok() && (*found)->Get().controllers.size() > 1;
-  }
-  report.has_other_machines |= compare && contents.nodes.size() > 1;
+  report.has_other_machines = compare && HasOtherMachines(fs, contents, options.disks);
   report.missing_sealing_keys = MissingSealingKeys(fs, options.disks, contents.header);
   if (options.dry_run) return report;
 
@@ -370,6 +376,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   };
   ASSIGN_OR_RETURN(report.moved_aside, InstallMetadata(fs, survey.disks, report.home, build));
   RETURN_IF_ERROR(UseSealingKeyOf(fs, options.disks, contents, sample));
+  RETURN_IF_ERROR(LiftLockOut(fs, options.disks));
   return report;
 }
 

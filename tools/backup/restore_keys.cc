@@ -101,12 +101,22 @@ absl::Status UseSealingKeyOf(FileSystem& fs, const std::vector<std::string>& dis
   return store->Update([&](security::StoredSecurity& stored) { stored.sealing_key = key->second; });
 }
 
+absl::Status LiftLockOut(FileSystem& fs, const std::vector<std::string>& disks) {
+  const auto store = security::SecurityStore::Open(fs, ReadKeysOnDisks(fs, disks).directories);
+  if (!store.ok() || !(*store)->Get().locked_out) return absl::OkStatus();
+  return (*store)->Update([](security::StoredSecurity& stored) {
+    stored.locked_out = false;
+    const auto own = security::ReadCertificate(stored.credentials.certificate);
+    if (own.ok()) stored.revoked.erase(own->holder.id);
+  });
+}
+
 bool HasOtherCredentials(const BackupContents& contents, const security::StoredSecurity& node) {
   const auto certificate = security::ReadCertificate(node.credentials.certificate);
   if (!certificate.ok()) return false;
   const auto principal = contents.principals.find(certificate->holder.id);
   return node.credentials.authority != contents.authority ||
-         principal == contents.principals.end() ||
+         principal == contents.principals.end() || contents.revoked.contains(principal->first) ||
          principal->second != security::PublicKeyOf(node.credentials.key).value_or("");
 }
 

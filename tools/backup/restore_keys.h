@@ -38,6 +38,9 @@ absl::Status UseSealingKeyOf(FileSystem& fs, const std::vector<std::string>& dis
                              const BackupContents& contents,
                              const std::optional<client::SealedSecret>& sample);
 
+// Lets a node start again that was locked out after the backup.
+absl::Status LiftLockOut(FileSystem& fs, const std::vector<std::string>& disks);
+
 // Whether the node's certificate is not the one that the backup knows.
 bool HasOtherCredentials(const BackupContents& contents, const security::StoredSecurity& node);
 

@@ -31,6 +31,7 @@ absl::Status VerifyController(BackupReader& reader, BackupContents& contents) {
   contents.rotating = shardctl::IsRotating(machine.cluster());
   for (const auto& principal : machine.cluster().principals()) {
     contents.principals[principal.id()] = principal.public_key();
+    if (principal.revoked()) contents.revoked.insert(principal.id());
   }
   for (const auto& node : machine.cluster().nodes()) {
     if (node.state() == v1::NODE_STATE_ACTIVE) contents.nodes[node.node_id()] = node.name();

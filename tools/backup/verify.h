@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,7 @@ struct BackupContents {
   std::string authority;
   std::string sealed_authority_key;
   std::map<std::string, std::string> principals;  // their public keys, by id
+  std::set<std::string> revoked;                  // of those
   std::map<uint32_t, std::string> nodes;          // the names of the active ones, by id
   std::map<std::string, std::string> machines;    // the names of nodes, by chunk server id
   bool rotating = false;                          // it was taken during a rotation of the keys

@@ -1,17 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Backups from before machines were added still find the data that has moved to them."""
+"""The restore of a cluster of ballastd, and what becomes of its other machines."""
 
 import random
 import shutil
 
 import machines_case
-from machines_case import MachinesCase
+from cluster_case import full_only
+from machines_case import MachinesCase, contents
 from s3_load import BUCKET, s3_client
 
 LARGE = random.Random(1).randbytes(5 << 20)
 
 
 class JoinedTest(MachinesCase):
+    """Backups from before machines were added still find the data that has moved to them."""
 
     def test_a_backup_of_the_single_machine_restores_the_cluster(self):
         a = self.found("a", disk_count=2)
@@ -44,26 +46,102 @@ class JoinedTest(MachinesCase):
         self.assertTrue(s3_client(b).get_object(Bucket=BUCKET, Key="large")["Body"].read() == LARGE)
 
 
-class OtherMachinesTest(MachinesCase):
+class OtherMachinesCase(MachinesCase):
+    """Every machine keeps its metadata, as when a cluster is rolled back."""
 
-    def test_after_a_restore_they_do_not_start_until_they_join_again(self):
+    def restore(self, machine, name="backup"):
+        return machine.output("ballast", "restore", "--force", self.scratch / name, *machine.disks)
+
+    def assert_exits(self, machines, status, text):
+        for machine in machines:
+            machine.launch("--degraded")
+        for machine in machines:
+            self.assertEqual(machine.wait_exit(), status)
+            self.assertIn(text, machine.log().splitlines()[-1])
+
+
+class OtherMachinesTest(OtherMachinesCase):
+
+    def test_1_the_restored_node_does_not_start_beside_the_others(self):
         a = self.found("a")
         b, c = self.join("b", a), self.join("c", a)
         self.wait_for_voters([a, b, c])
+        d = self.join("d", a)
         self.load.finish()
+        self.wait_for_redundancy(a)
         a.output("ballast", "backup", self.scratch / "backup")
+        self.kill(d)
+        self.assertIn("keep the other machines stopped", self.restore(d))
+        self.assert_exits([d], 1, "leads a second cluster")
+
+    def test_2_the_voters_find_a_restored_node_that_was_none_of_them(self):
+        a, b, c, d = self.named("abcd")
         self.kill(a, b, c)
-        self.assertIn("keep the other machines stopped",
-                      b.output("ballast", "restore", "--force", self.scratch / "backup", *b.disks))
-        b.start("--degraded")
-        self.wait_for("the status says how they return", lambda: b.run("ballast", "status").stdout,
+        d.start("--degraded")
+        self.wait_for("the status says how they return", lambda: d.run("ballast", "status").stdout,
                       lambda text: "after the restore, start it only with --join" in text)
-        for machine in (a, c):
-            machine.launch()
-            self.assertEqual(machine.wait_exit(), 2)
-            self.assertIn("start this one with --join", machine.log())
-        for machine in (a, c):
-            machine.start("--join", b.invite())
+        self.assert_exits([a, b, c], 2, "start this one with --join")
+        d.output("ballast", "backup", self.scratch / "locked-out.backup")
+
+    def test_3_a_node_that_was_locked_out_can_be_restored(self):
+        a, b, d = self.named("abd")
+        self.kill(d)
+        self.restore(b, "locked-out.backup")
+        b.start("--degraded")
+        self.wait_for("it is a node", lambda: b.run("ballast", "invite").returncode == 0)
+        self.kill(b)
+        self.restore(a)
+        a.start("--degraded")
+
+    def test_4_the_others_join_again_and_keep_their_earlier_metadata(self):
+        a, b, c, d = self.named("abcd")
+        earlier = contents(c.disks[0] / "shardctl")
+        for machine in (b, c, d):
+            machine.start("--join", a.invite())
+        kept = c.disks[0] / "metadata.before-join-1"
+        self.assertIn(f"its earlier metadata is in {kept}", c.greeting())
+        self.assertEqual(sorted(filter(None, contents(kept / "shardctl").values())),
+                         sorted(filter(None, earlier.values())))
+        self.wait_for_voters([a, b, c, d])
+        self.load.verify(c)
+
+
+@full_only
+class LaterMachinesTest(OtherMachinesCase):
+
+    def test_1_machines_that_joined_after_the_backup_are_locked_out(self):
+        a = self.found("a")
+        self.load.finish()
+        a.invite()
+        a.output("ballast", "backup", self.scratch / "backup")
+        b, c = self.machine("b"), self.machine("c")
+        for machine in (b, c):
+            machine.start("--join", a.invite())
+        self.wait_for_voters([a, b, c])
+        self.kill(a, b, c)
+        self.restore(a)
+        a.start("--degraded")
+        self.assert_exits([b], 2, "start this one with --join")
+        for machine in (b, c):
+            machine.start("--join", a.invite())
+        self.wait_for_voters([a, b, c])
+        self.load.verify(c)
+
+    def test_2_a_backup_from_before_a_rotation_keeps_the_others_from_starting(self):
+        a, b, c = self.named("abc")
+        a.output("ballast", "backup", self.scratch / "backup")
+        a.output("ballast", "credentials", "--out", "old")
+        a.output("ballast", "secure", "--rotate", "--force")
+        done = a.run("ballast", "--credentials", "old", "--timeout=3s", "ls")
+        self.assertIn("from before a rotation of the keys", done.stderr.splitlines()[-1])
+        self.kill(a, b, c)
+        self.restore(a)
+        a.start("--degraded")
+        credentials = contents(b.disks[0] / "security")
+        self.assert_exits([b, c], 2, "has other keys than this node")
+        self.assertEqual(contents(b.disks[0] / "security"), credentials)
+        for machine in (b, c):
+            machine.start("--join", a.invite())
         self.wait_for_voters([a, b, c])
         self.load.verify(c)
 

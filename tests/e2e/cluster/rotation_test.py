@@ -164,7 +164,7 @@ class JoinedTest(RotationCase):
         self.assertEqual([read(c, "before"), read(c, "after")], ["before", "after"])
         s3_client(c, "later", "the-secret-of-later").list_buckets()
         d = self.machine("d")
-        self.assert_one_line(d.run("ballastd", "--join", self.unused_token, *d.disks), "token")
+        self.assert_one_line(d.run("ballastd", "--join", self.unused_token, *d.disks), "before a rotation")
         self.load.verify(c)
 
     @full_only
