@@ -10,14 +10,12 @@
 #include "absl/strings/str_join.h"
 #include "client/admin/cluster_nodes.h"
 #include "client/admin/protection.h"
-#include "client/public/cancellation.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/raft/member_folder.h"
 #include "common/raft/membership.h"
 #include "common/rpc/own_address.h"
 #include "common/rpc/patience.h"
-#include "common/rpc/retry_policy.h"
 #include "common/security/crypto.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
@@ -41,7 +39,6 @@ constexpr char kFirstAddress[] = "127.0.0.1:7400";
 constexpr uint32_t kReplicasAtFirstMax = 3;
 // Those of a group of three may start one after another.
 constexpr absl::Duration kAwaitControllers = absl::Minutes(1);
-constexpr absl::Duration kAwaitMajorityStep = absl::Seconds(5);
 
 uint32_t ReplicasAtFirst(size_t disks) {
   return static_cast<uint32_t>(std::min<size_t>(disks, kReplicasAtFirstMax));
@@ -219,40 +216,6 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
   if (stored.has_certificate()) RETURN_IF_ERROR(AwaitMasters(options));
   AwaitDisks();
   return absl::OkStatus();
-}
-
-absl::Status Store::RunStartStep(const WaitObserver& observer,
-                                 absl::FunctionRef<absl::Status()> step) {
-  if (!trust_->store().Get().has_certificate()) return step();
-  return AwaitCluster(observer, [&] { return trust_->NoteFailure(step()); });
-}
-
-// They can take longer than the controllers, for example while their new addresses are being recorded.
-absl::Status Store::AwaitMasters(const StoreOptions& options) {
-  const client::CallControl control{nullptr, client::RetryLimits{.total = kAwaitMajorityStep}};
-  return AwaitCluster(options.on_waiting, [&] {
-    const absl::Status status =
-        client_->metadata()
-            .AskAnyGroup<v1::ListServersResponse>(v1::ListServersRequest(), control)
-            .status();
-    if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return absl::OkStatus();
-    return absl::UnavailableError(
-        absl::StrCat("the masters have no leader (", status.message(), ")"));
-  });
-}
-
-absl::Status Store::AwaitMajority(const StoreOptions& options) {
-  ShardctlClient controller(
-      {.addresses = controllers_, .cluster_id = shardctl_->identity().cluster_id});
-  return AwaitCluster(options.on_waiting, [&] {
-    absl::Status status =
-        trust_->NoteFailure(controller.Query(v1::QueryRequest(), kAwaitMajorityStep).status());
-    if (!IsRetryable(status)) return status;
-    const std::string why = absl::StrCat("no majority of the voters responds among ",
-                                         absl::StrJoin(controllers_, ", "));
-    return absl::UnavailableError(absl::StrCat(
-        why, "; start them, or use --recover if they are lost for good (", status.message(), ")"));
-  });
 }
 
 std::string Store::ClientAddresses() const {

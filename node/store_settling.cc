@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-// What a starting Store waits for, so that its greeting describes a settled state.
+// What a starting Store waits for: its cluster, and a settled state for its greeting to describe.
 #include <algorithm>
 #include <set>
 #include <string>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/public/cancellation.h"
+#include "common/rpc/retry_policy.h"
 #include "node/store.h"
 
 namespace ballast::standalone {
 namespace {
 
+constexpr absl::Duration kAwaitMajorityStep = absl::Seconds(5);
 // A chunk server that takes longer continues in the background.
 constexpr absl::Duration kAwaitDisks = absl::Seconds(10);
 // Within that time a node has usually caught up, and the others have found its ports open.
@@ -18,6 +22,40 @@ constexpr absl::Duration kAwaitPeers = absl::Seconds(1);
 constexpr absl::Duration kLookAgainAfter = absl::Milliseconds(5);
 
 }  // namespace
+
+absl::Status Store::RunStartStep(const WaitObserver& observer,
+                                 absl::FunctionRef<absl::Status()> step) {
+  if (!trust_->store().Get().has_certificate()) return step();
+  return AwaitCluster(observer, [&] { return trust_->NoteFailure(step()); });
+}
+
+// They can take longer than the controllers, for example while their new addresses are being recorded.
+absl::Status Store::AwaitMasters(const StoreOptions& options) {
+  const client::CallControl control{nullptr, client::RetryLimits{.total = kAwaitMajorityStep}};
+  return AwaitCluster(options.on_waiting, [&] {
+    const absl::Status status =
+        client_->metadata()
+            .AskAnyGroup<v1::ListServersResponse>(v1::ListServersRequest(), control)
+            .status();
+    if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return absl::OkStatus();
+    return absl::UnavailableError(
+        absl::StrCat("the masters have no leader (", status.message(), ")"));
+  });
+}
+
+absl::Status Store::AwaitMajority(const StoreOptions& options) {
+  ShardctlClient controller(
+      {.addresses = controllers_, .cluster_id = shardctl_->identity().cluster_id});
+  return AwaitCluster(options.on_waiting, [&] {
+    absl::Status status =
+        trust_->NoteFailure(controller.Query(v1::QueryRequest(), kAwaitMajorityStep).status());
+    if (!IsRetryable(status)) return status;
+    const std::string why = absl::StrCat("no majority of the voters responds among ",
+                                         absl::StrJoin(controllers_, ", "));
+    return absl::UnavailableError(absl::StrCat(
+        why, "; start them, or use --recover if they are lost for good (", status.message(), ")"));
+  });
+}
 
 client::Redundancy Store::AwaitRedundancy() const {
   client::Pacer& pacer = client::RealPacer();
