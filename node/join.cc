@@ -103,20 +103,21 @@ class Joiner {
         return stored_.named_sealing_keys.empty() ? OtherCluster(Disks().front())
                                                   : absl::OkStatus();
       }
-      RETURN_IF_ERROR(
-          security_->Update([](security::StoredSecurity& next) { next.locked_out = true; }));
+      RETURN_IF_ERROR(NoteLockedOut());
       stored_ = security_->Get();
     }
     if (IsCurrentNode() && !HasExpired()) {
       // While it was down, it may have been removed, or the cluster restored from before its join.
       ASSIGN_OR_RETURN(const auto trust, TrustAgent::Open(fs_, Directories(), /*local_only=*/true));
       if (trust->AskWhetherRevoked().ok()) {
-        const KnownNodes inviters{
-            .cluster_id = stored_.cluster_id,
-            .addresses = {token.addresses().begin(), token.addresses().end()}};
-        CheckForSecondCluster(inviters, *trust, /*listening=*/false).IgnoreError();
+        if (!IsExcludedAt({token.addresses().begin(), token.addresses().end()}, stored_))
+          return absl::OkStatus();
+        if (!IsUnspent(token)) {  // it leads to the machines that a restore has left behind
+          options_.controllers.clear();
+          return absl::OkStatus();
+        }
+        RETURN_IF_ERROR(NoteLockedOut());
       }
-      if (!trust->store().Get().locked_out) return absl::OkStatus();
       RETURN_IF_ERROR(ReadDisks());
     }
     if (!stored_.has_certificate()) {
@@ -187,15 +188,28 @@ class Joiner {
            token.authority_sha256();
   }
 
+  absl::Status NoteLockedOut() {
+    return security_->Update([](security::StoredSecurity& next) { next.locked_out = true; });
+  }
+
+  absl::Status CheckEnrollment(const Enrollment& enrollment, const std::string& key) const {
+    v1::EnrollRequest request;
+    request.set_name(NodeNameOf(options_));
+    request.set_address(stored_.address);
+    return enrollment.Check(request, key);
+  }
+
+  bool IsUnspent(const v1::JoinToken& token) const {
+    const absl::StatusOr<Enrollment> enrollment = Enrollment::Begin(token);
+    return enrollment.ok() && CheckEnrollment(*enrollment, security::GenerateKey()).ok();
+  }
+
   // A node that has missed a rotation or a restore cannot connect, so only a token's authority can tell it that.
   absl::StatusOr<bool> IsExcludedByTokensCluster(const v1::JoinToken& token) const {
     const absl::StatusOr<Enrollment> enrollment = Enrollment::Begin(token);
     if (!enrollment.ok()) return false;
     if (enrollment->cluster_id() != stored_.cluster_id) return OtherCluster(Disks().front());
-    v1::EnrollRequest request;
-    request.set_name(NodeNameOf(options_));
-    request.set_address(stored_.address);
-    const absl::Status status = enrollment->Check(request, stored_.credentials.key);
+    const absl::Status status = CheckEnrollment(*enrollment, stored_.credentials.key);
     const bool is_restored =
         status.ok() && !TrustsAuthority(stored_.credentials, token.authority_sha256());
     if (is_restored || stored_.locked_out ||
@@ -305,7 +319,12 @@ class Joiner {
     RETURN_IF_ERROR(
         SurveyDisks(fs_, options_.disks, options_.metadata, /*degraded=*/true, "").status());
     if (starts_over) {
-      ASSIGN_OR_RETURN(options_.moved_aside, DiscardMembership(fs_, Disks()));
+      // Without its metadata, a metadata directory is not among the used ones, but may still have credentials.
+      std::vector<std::string> directories = WithMetadata({}, options_.metadata);
+      for (const std::string& disk : Disks()) {
+        if (!absl::c_linear_search(directories, disk)) directories.push_back(disk);
+      }
+      ASSIGN_OR_RETURN(options_.moved_aside, DiscardMembership(fs_, directories));
       RETURN_IF_ERROR(ReadDisks());
     }
     RETURN_IF_ERROR(

@@ -7,7 +7,6 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "common/base/status_macros.h"
 #include "common/env/optional_thread.h"
 #include "common/raft/member_folder.h"
 #include "common/raft/stored_members.h"
@@ -54,24 +53,18 @@ bool IsAliasOfOwnAddress(const KnownNodes& known, const std::string& address) {
 }
 
 // A restored cluster cannot revoke the machines that joined after its backup.
-absl::Status CheckLeaderKnowsThisNode(const std::string& leader, TrustAgent& trust) {
-  const security::StoredSecurity stored = trust.store().Get();
-  const auto own = security::ReadCertificate(stored.credentials.certificate);
+bool LeaderExcludes(const std::string& leader, const security::StoredSecurity& node) {
+  const auto own = security::ReadCertificate(node.credentials.certificate);
   const auto cluster = CallServer<v1::ListNodesResponse>(
-      *MakeChannel(leader), stored.cluster_id, v1::ListNodesRequest(), kLeaderProbeTimeout);
-  if (IsRevokedError(cluster.status())) return trust.NoteFailure(cluster.status());
-  if (!cluster.ok() || !own.ok()) return absl::OkStatus();
+      *MakeChannel(leader), node.cluster_id, v1::ListNodesRequest(), kLeaderProbeTimeout);
+  if (!cluster.ok() || !own.ok()) return IsRevokedError(cluster.status());
   // A node that has not joined with a token enters itself when it runs.
-  bool must_be_listed = stored.shard_count != 0;
-  for (const v1::Node& node : cluster->nodes()) {
-    if (node.principal_id() == own->holder.id) return absl::OkStatus();
-    must_be_listed |= node.node_id() == stored.node_id;
+  bool must_be_listed = node.shard_count != 0;
+  for (const v1::Node& listed : cluster->nodes()) {
+    if (listed.principal_id() == own->holder.id) return false;
+    must_be_listed |= listed.node_id() == node.node_id;
   }
-  if (!must_be_listed) return absl::OkStatus();
-  trust.store()
-      .UpdateAnyway([](security::StoredSecurity& next) { next.locked_out = true; })
-      .IgnoreError();
-  return InvalidArgument(kLockedOutText);
+  return must_be_listed;
 }
 
 }  // namespace
@@ -92,10 +85,10 @@ KnownNodes ReadKnownNodes(FileSystem& fs, const std::string& directory,
   const auto group = ReadStoredMembers(fs, directory);
   if (!identity.ok() || !group.ok()) return known;
   known.cluster_id = identity->cluster_id;
-  known.only_voter =
-      !group->members().empty() && absl::c_all_of(group->members(), [&](const auto& member) {
-        return member.voter() == (member.node_id() == group->node_id());
-      });
+  // A spare that is catching up may have an old membership in which an earlier directory was the only voter.
+  known.only_voter = !identity->joined && absl::c_all_of(group->members(), [&](const auto& member) {
+    return member.voter() == (member.node_id() == group->node_id());
+  });
   for (const v1::Node& node : cluster.nodes()) {
     if (node.node_id() == group->node_id()) known.own_addresses.insert(node.address());
     // A machine that is locked out has no say over a cluster that has grown again.
@@ -128,9 +121,19 @@ absl::Status CheckForSecondCluster(const KnownNodes& known, TrustAgent& trust, b
           " has other keys than this node, after a restore or a rotation; run 'ballast invite' "
           "there and start this one with --join"));
     }
-    RETURN_IF_ERROR(CheckLeaderKnowsThisNode(leader, trust));
+    if (LeaderExcludes(leader, stored)) {
+      trust.store()
+          .UpdateAnyway([](security::StoredSecurity& next) { next.locked_out = true; })
+          .IgnoreError();
+      return InvalidArgument(kLockedOutText);
+    }
   }
   return absl::OkStatus();
+}
+
+bool IsExcludedAt(const std::set<std::string>& addresses, const security::StoredSecurity& node) {
+  return absl::c_any_of(FindLeaders(node.cluster_id, addresses),
+                        [&](const auto& leader) { return LeaderExcludes(leader.first, node); });
 }
 
 bool TrustsAuthority(const security::Credentials& credentials, const std::string& fingerprint) {

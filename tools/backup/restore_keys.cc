@@ -106,6 +106,7 @@ absl::Status LiftLockOut(FileSystem& fs, const std::vector<std::string>& disks) 
   if (!store.ok() || !(*store)->Get().locked_out) return absl::OkStatus();
   return (*store)->Update([](security::StoredSecurity& stored) {
     stored.locked_out = false;
+    stored.controllers.clear();  // one that still runs would lock it out again
     const auto own = security::ReadCertificate(stored.credentials.certificate);
     if (own.ok()) stored.revoked.erase(own->holder.id);
   });

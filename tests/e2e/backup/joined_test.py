@@ -145,6 +145,26 @@ class LaterMachinesTest(OtherMachinesCase):
         self.wait_for_voters([a, b, c])
         self.load.verify(c)
 
+    def test_3_a_spent_token_does_not_lead_a_node_to_the_former_cluster(self):
+        a, b, c = self.named("abc")
+        d, spent = self.machine("d"), a.invite()
+        d.start("--join", spent)
+        self.wait_for_voters([a, b, c, d])
+        a.output("ballast", "backup", self.scratch / "backup")
+        self.kill(a, b, c, d)
+        self.restore(a)
+        a.start("--degraded")
+        d.start("--join", a.invite())
+        self.kill(a, d)
+        for machine in (b, c):
+            machine.launch()
+        self.wait_for("the former cluster has a leader", lambda: b.run("ballast", "node", "list").returncode == 0)
+        d.launch("--join", spent)
+        self.wait_for("d waits for its own cluster", lambda: "no majority of the voters" in d.log())
+        self.kill(b, c)
+        a.start("--degraded")
+        d.wait_serving()
+
 
 if __name__ == "__main__":
     machines_case.main()
