@@ -116,7 +116,7 @@ absl::StatusOr<api::ProtectionReport> SetProtection(Call& call,
 
 absl::Status WatchProtection(Call& call, const api::WatchProtectionRequest&,
                              Stream<api::ProtectionReport> stream) {
-  // Objects whose number of replicas is still changing show up as work a moment later.
+  // Masters of release 0.3 report objects whose number of replicas is changing only a moment later.
   constexpr int kIdlePollsNeeded = 3;
   for (int idle = 0;;) {
     ASSIGN_OR_RETURN(const api::ProtectionReport report, ReadProtection(call));

@@ -11,6 +11,7 @@
 #include "services/master/fleet/stripe_placement.h"
 #include "services/master/leader/leader.h"
 #include "services/master/leader/stripe_info.h"
+#include "services/master/maintenance/default_replicas_planner.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {
@@ -400,6 +401,13 @@ v1::ProtectionState ConversionLoop::State() const {
   std::set<ShardId> unfinished = to_retry_;
   for (const MisstoredChunk& chunk : queue_) unfinished.insert(chunk.handle.shard());
   for (const auto& [chunk, attempt] : attempts_) unfinished.insert(chunk.shard());
+  for (const ShardId shard : leader_.catalog().owned_shards()) {
+    // The profile of such objects is decided once they have their new number of replicas.
+    if (policy().enabled() && AwaitsDefaultReplicas(*leader_.machine().FindShard(shard),
+                                                    leader_.fleet.directory().registry())) {
+      unfinished.insert(shard);
+    }
+  }
   const size_t total = leader_.catalog().owned_shards().size();
   state.set_shards_total(static_cast<uint32_t>(total));
   state.set_shards_left(

@@ -5,6 +5,14 @@
 
 namespace ballast::master {
 
+bool AwaitsDefaultReplicas(const Shard& shard, const v1::Registry& registry) {
+  const DefaultReplicas setting =
+      shard.DefaultOf(registry.settings().default_replicas(), registry.version());
+  return shard.objects().CountChangedBy(setting) > 0 ||
+         shard.versions().records().CountChangedBy(setting) > 0 ||
+         shard.doomed().IsChangedBy(setting);
+}
+
 std::optional<mlog::Command> DefaultReplicasPlanner::Plan(const MasterMachine& machine,
                                                           const v1::Registry& registry,
                                                           size_t visits_max) {

@@ -10,6 +10,9 @@
 
 namespace ballast::master {
 
+// Whether DefaultReplicasPlanner has work in `shard`. Constant time.
+bool AwaitsDefaultReplicas(const Shard& shard, const v1::Registry& registry);
+
 // Finds the objects, also deleted ones that can be restored, whose wanted replicas differ from what default_replicas
 // means for them, going round the owned shards. A shard without such objects costs constant time. Concurrency: none.
 class DefaultReplicasPlanner {

@@ -291,6 +291,7 @@ mlog::Result Shard::FollowDefaultReplicas(const mlog::Command::FollowDefaultRepl
     if (entry == nullptr || !entry->restorable()) continue;
     const uint32_t wanted = setting.For(entry->replica_source, entry->wanted_replicas);
     for (const Run& run : entry->chunks) chunks_.SetWanted(run.first, run.end(), wanted);
+    if (observer_ != nullptr) observer_->OnObjectChanged(id_, entry->key, entry->generation);
     doomed_.SetWanted(Generation(generation), wanted);
   }
   return {};

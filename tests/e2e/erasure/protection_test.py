@@ -47,7 +47,9 @@ class ProtectionTest(ErasureCase):
         self.assertEqual(self.stored_layouts(), {REPLICAS})
         for flags, layout, disk_per_byte in ((["--erasure", "auto"], "4+2", 1.5), (["--erasure", "3+3"], "3+3", 2),
                                              (["--survive", "1"], "4+1", 1.25), (["--erasure", "off"], REPLICAS, 2)):
-            layouts = self.query("protection", *flags, "--wait")["layouts"]
+            first = self.query("protection", *flags)
+            self.assertTrue(first["converting"] or set(first["layouts"]) == {layout}, first)
+            layouts = self.query("protection", "--wait")["layouts"]
             self.assertEqual({name: usage["chunks"] for name, usage in layouts.items()}, {layout: len(versions)})
             self.assert_converted(versions, identities, disk_per_byte)
         self.await_clean_fsck()

@@ -37,6 +37,16 @@ TEST_F(DefaultReplicasTest, OnlyObjectsKnownToFollowTheSettingAreLowered) {
   EXPECT_EQ(ObjectAt(follows).generation(), generation);
 }
 
+TEST_F(DefaultReplicasTest, AShardAwaitsTheSettingUntilItsObjectsHaveIt) {
+  PutObject(2, kDefault);
+  v1::Registry registry = member_.directory().registry();
+  registry.mutable_settings()->set_default_replicas(3);
+  const Shard& shard = *machine_.FindShard(ShardId(0));
+  EXPECT_TRUE(AwaitsDefaultReplicas(shard, registry));
+  SetDefault(3);
+  EXPECT_FALSE(AwaitsDefaultReplicas(shard, registry));
+}
+
 TEST_F(DefaultReplicasTest, AWriteThatSpansAChangeFollowsIt) {
   const std::string key = NewKey();
   const mlog::Command commit = Prepare(key, 2, kDefault);
