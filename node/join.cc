@@ -110,10 +110,10 @@ class Joiner {
       // While it was down, it may have been removed, or the cluster restored from before its join.
       ASSIGN_OR_RETURN(const auto trust, TrustAgent::Open(fs_, Directories(), /*local_only=*/true));
       if (trust->AskWhetherRevoked().ok()) {
-        if (!IsExcludedAt({token.addresses().begin(), token.addresses().end()}, stored_))
-          return absl::OkStatus();
-        if (!IsUnspent(token)) {  // it leads to the machines that a restore has left behind
-          options_.controllers.clear();
+        // A spent token may lead to the machines that a restore has left behind.
+        if (!IsExcludedAt({token.addresses().begin(), token.addresses().end()},
+                          stored_.cluster_id) ||
+            !IsUnspent(token)) {
           return absl::OkStatus();
         }
         RETURN_IF_ERROR(NoteLockedOut());

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/env/optional_thread.h"
 #include "common/raft/member_folder.h"
@@ -16,6 +17,7 @@
 #include "common/security/certificates.h"
 #include "common/types/error.h"
 #include "protos/cluster_service.pb.h"
+#include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/server.h"
 
 namespace ballast::standalone {
@@ -52,19 +54,12 @@ bool IsAliasOfOwnAddress(const KnownNodes& known, const std::string& address) {
          IsOwnHost(address);
 }
 
-// A restored cluster cannot revoke the machines that joined after its backup.
-bool LeaderExcludes(const std::string& leader, const security::StoredSecurity& node) {
-  const auto own = security::ReadCertificate(node.credentials.certificate);
-  const auto cluster = CallServer<v1::ListNodesResponse>(
-      *MakeChannel(leader), node.cluster_id, v1::ListNodesRequest(), kLeaderProbeTimeout);
-  if (!cluster.ok() || !own.ok()) return IsRevokedError(cluster.status());
-  // A node that has not joined with a token enters itself when it runs.
-  bool must_be_listed = node.shard_count != 0;
-  for (const v1::Node& listed : cluster->nodes()) {
-    if (listed.principal_id() == own->holder.id) return false;
-    must_be_listed |= listed.node_id() == node.node_id;
-  }
-  return must_be_listed;
+bool LeaderExcludes(const std::string& leader, const std::string& cluster_id) {
+  const absl::Status status =
+      CallServer<v1::ListNodesResponse>(*MakeChannel(leader), cluster_id, v1::ListNodesRequest(),
+                                        kLeaderProbeTimeout)
+          .status();
+  return IsRevokedError(status) || absl::StrContains(status.message(), shardctl::kNodeUnknownText);
 }
 
 }  // namespace
@@ -121,7 +116,7 @@ absl::Status CheckForSecondCluster(const KnownNodes& known, TrustAgent& trust, b
           " has other keys than this node, after a restore or a rotation; run 'ballast invite' "
           "there and start this one with --join"));
     }
-    if (LeaderExcludes(leader, stored)) {
+    if (LeaderExcludes(leader, stored.cluster_id)) {
       trust.store()
           .UpdateAnyway([](security::StoredSecurity& next) { next.locked_out = true; })
           .IgnoreError();
@@ -131,9 +126,10 @@ absl::Status CheckForSecondCluster(const KnownNodes& known, TrustAgent& trust, b
   return absl::OkStatus();
 }
 
-bool IsExcludedAt(const std::set<std::string>& addresses, const security::StoredSecurity& node) {
-  return absl::c_any_of(FindLeaders(node.cluster_id, addresses),
-                        [&](const auto& leader) { return LeaderExcludes(leader.first, node); });
+bool IsExcludedAt(const std::set<std::string>& addresses, const std::string& cluster_id) {
+  return absl::c_any_of(FindLeaders(cluster_id, addresses), [&](const auto& leader) {
+    return LeaderExcludes(leader.first, cluster_id);
+  });
 }
 
 bool TrustsAuthority(const security::Credentials& credentials, const std::string& fingerprint) {

@@ -34,9 +34,8 @@ KnownNodes ReadKnownNodes(FileSystem& fs, const std::string& directory,
 //                         trusted leader has locked it out or does not know it, which `trust` stores
 absl::Status CheckForSecondCluster(const KnownNodes& known, TrustAgent& trust, bool listening);
 
-// Whether a trusted leader at one of the addresses has locked the node out or does not know it. Requires: the process
-// uses the node's credentials.
-bool IsExcludedAt(const std::set<std::string>& addresses, const security::StoredSecurity& node);
+// Whether a trusted leader at one of the addresses has locked out this process's credentials, or does not know them.
+bool IsExcludedAt(const std::set<std::string>& addresses, const std::string& cluster_id);
 
 // During a rotation, a node trusts two authorities.
 bool TrustsAuthority(const security::Credentials& credentials, const std::string& fingerprint);

@@ -176,12 +176,6 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
   // Again, now that this side has a leader: of two that start together, at least one finds the other.
   known_nodes_.own_addresses.insert(address_);
   RETURN_IF_ERROR(CheckForSecondCluster(known_nodes_, *trust_, /*listening=*/true));
-  if (stored.has_certificate() && !known_nodes_.only_voter &&
-      IsExcludedAt({options.controllers.begin(), options.controllers.end()}, stored)) {
-    return absl::FailedPreconditionError(
-        "--join or --peers leads to a second cluster, which does not know this node; stop the "
-        "machines that have not joined since the restore");
-  }
   if (formatted_as_spare_) {  // or its previous entry, if that is still leaving, drains them
     v1::UpdateNodeRequest request;
     request.set_node_id(stored.node_id);

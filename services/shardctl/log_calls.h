@@ -16,6 +16,7 @@
 #include "common/raft/log_rpcs.h"
 #include "common/raft/replicated_log.h"
 #include "common/rpc/grpc_server.h"
+#include "common/rpc/process_security.h"
 #include "common/rpc/unary_answer.h"
 #include "common/types/error.h"
 #include "common/types/ids.h"
@@ -52,6 +53,11 @@ class LogCalls {
     controllers_ = std::move(controllers);
   }
 
+  // While this node leads, `check` can refuse a call that needs the leader. Set before the first call.
+  void SetCallerCheck(std::function<absl::Status(const Caller&)> check) {
+    check_caller_ = std::move(check);
+  }
+
   template <typename Response>
   void AddControllers(Response& response) const {
     if constexpr (requires { response.add_controllers(""); }) {
@@ -80,35 +86,36 @@ class LogCalls {
   grpc::ServerUnaryReactor* Mutate(grpc::CallbackServerContext* context, const Request& request,
                                    Fill fill) {
     const auto command = CommandOf(request);
-    return rpcs_.Start(
-        context, command.status(), MakeError(v1::REASON_OUTCOME_UNKNOWN, "shardctl is stopping"),
-        [this, bytes = command.ok() ? command->SerializeAsString() : std::string(),
-         grows = command.ok() && Grows(*command),
-         fill = std::move(fill)](UnaryAnswer answer) mutable {
-          if (log_ == nullptr) {
-            answer.Finish(rpcs_.NotServing());
-            return;
-          }
-          // A follower names the leader instead, whose disk may have space.
-          const bool leads = log_->state().role == ReplicatedLog::Role::kLeader;
-          if (const absl::Status room = log_->room().growth; leads && grows && !room.ok()) {
-            answer.Finish(room);
-            return;
-          }
-          Submit(std::move(answer), std::move(bytes), std::move(fill));
-        });
+    return rpcs_.Start(context, command.status(),
+                       MakeError(v1::REASON_OUTCOME_UNKNOWN, "shardctl is stopping"),
+                       [this, caller = CallerOf(*context),
+                        bytes = command.ok() ? command->SerializeAsString() : std::string(),
+                        grows = command.ok() && Grows(*command),
+                        fill = std::move(fill)](UnaryAnswer answer) mutable {
+                         if (log_ == nullptr) {
+                           answer.Finish(rpcs_.NotServing());
+                           return;
+                         }
+                         // A follower names the leader instead, whose disk may have space.
+                         if (log_->state().role == ReplicatedLog::Role::kLeader) {
+                           absl::Status refusal = check_caller_(caller);
+                           if (grows) refusal.Update(log_->room().growth);
+                           if (!refusal.ok()) return answer.Finish(refusal);
+                         }
+                         Submit(std::move(answer), std::move(bytes), std::move(fill));
+                       });
   }
 
   // `fill()` makes the response, or says why there is none.
   template <typename Fill>
   grpc::ServerUnaryReactor* Read(grpc::CallbackServerContext* context, Fill fill) {
-    return rpcs_.Start(context, absl::OkStatus(), rpcs_.NotServing(),
-                       [this, fill = std::move(fill)](UnaryAnswer answer) mutable {
-                         rpcs_.BehindBarrier(std::move(answer),
-                                             [fill = std::move(fill)](UnaryAnswer behind) mutable {
-                                               behind.Finish(fill());
-                                             });
-                       });
+    return rpcs_.Start(
+        context, absl::OkStatus(), rpcs_.NotServing(),
+        [this, caller = CallerOf(*context), fill = std::move(fill)](UnaryAnswer answer) mutable {
+          BehindBarrier(
+              caller, std::move(answer),
+              [fill = std::move(fill)](UnaryAnswer behind) mutable { behind.Finish(fill()); });
+        });
   }
 
   // Read, from the state as it is here: without a barrier, and so also without a leader.
@@ -140,9 +147,8 @@ class LogCalls {
                                    std::function<void(const log::Result&)> fill = nullptr) {
     return rpcs_.Start(
         context, absl::OkStatus(), rpcs_.NotServing(),
-        [this, decide = std::move(decide), fill = std::move(fill)](UnaryAnswer answer) {
-          DecideBehindBarrier(std::move(answer), decide, fill);
-        });
+        [this, caller = CallerOf(*context), decide = std::move(decide), fill = std::move(fill)](
+            UnaryAnswer answer) { DecideBehindBarrier(caller, std::move(answer), decide, fill); });
   }
 
   // Decide, for frequent polls. While this node leads and `unchanged()` holds, the caller learns nothing
@@ -150,15 +156,16 @@ class LogCalls {
   // return no command.
   grpc::ServerUnaryReactor* DecidePoll(grpc::CallbackServerContext* context,
                                        std::function<bool()> unchanged, Decision decide) {
-    return rpcs_.Start(
-        context, absl::OkStatus(), rpcs_.NotServing(),
-        [this, unchanged = std::move(unchanged), decide = std::move(decide)](UnaryAnswer answer) {
-          if (log_ != nullptr && log_->state().role == ReplicatedLog::Role::kLeader &&
-              unchanged()) {
-            return answer.Finish(decide().status());
-          }
-          DecideBehindBarrier(std::move(answer), decide, nullptr);
-        });
+    return rpcs_.Start(context, absl::OkStatus(), rpcs_.NotServing(),
+                       [this, caller = CallerOf(*context), unchanged = std::move(unchanged),
+                        decide = std::move(decide)](UnaryAnswer answer) {
+                         if (log_ != nullptr &&
+                             log_->state().role == ReplicatedLog::Role::kLeader && unchanged() &&
+                             check_caller_(caller).ok()) {
+                           return answer.Finish(decide().status());
+                         }
+                         DecideBehindBarrier(caller, std::move(answer), decide, nullptr);
+                       });
   }
 
   // Requires: called by a Decision.
@@ -188,41 +195,54 @@ class LogCalls {
     }
     const uint64_t id = next_poll_.fetch_add(1);
     auto* const reactor = new PollReactor<Polls>(rpcs_.executor(), polls, id);
-    rpcs_.executor().Post([this, id, context, &polls, request = *request, response,
+    rpcs_.executor().Post([this, id, context, caller = CallerOf(*context), &polls,
+                           request = *request, response,
                            answer = UnaryAnswer(reactor, rpcs_.NotServing())]() mutable {
-      rpcs_.BehindBarrier(std::move(answer), [this, id, context, &polls,
-                                              request = std::move(request),
-                                              response](UnaryAnswer behind) mutable {
-        if (context->IsCancelled()) {  // OnCancel may have come before there was a call to remove
-          behind.Finish(absl::CancelledError("the caller disconnected"));
-          return;
-        }
-        polls.Add(id, request, [this, answer = std::move(behind), response](auto news) mutable {
-          const absl::Status status = news.status();
-          if (status.ok()) {
-            *response = *std::move(news);
-            AddControllers(*response);
-          }
-          answer.Finish(status);
-        });
-      });
+      BehindBarrier(
+          caller, std::move(answer),
+          [this, id, context, &polls, request = std::move(request),
+           response](UnaryAnswer behind) mutable {
+            if (context
+                    ->IsCancelled()) {  // OnCancel may have come before there was a call to remove
+              behind.Finish(absl::CancelledError("the caller disconnected"));
+              return;
+            }
+            polls.Add(id, request, [this, answer = std::move(behind), response](auto news) mutable {
+              const absl::Status status = news.status();
+              if (status.ok()) {
+                *response = *std::move(news);
+                AddControllers(*response);
+              }
+              answer.Finish(status);
+            });
+          });
     });
     return reactor;
   }
 
  private:
-  void DecideBehindBarrier(UnaryAnswer answer, Decision decide,
+  template <typename Then>
+  void BehindBarrier(const Caller& caller, UnaryAnswer answer, Then then) {
+    rpcs_.BehindBarrier(std::move(answer),
+                        [this, caller, then = std::move(then)](UnaryAnswer behind) mutable {
+                          if (const absl::Status known = check_caller_(caller); !known.ok())
+                            return behind.Finish(known);
+                          then(std::move(behind));
+                        });
+  }
+
+  void DecideBehindBarrier(const Caller& caller, UnaryAnswer answer, Decision decide,
                            std::function<void(const log::Result&)> fill) {
     if (fill == nullptr) fill = [](const log::Result&) {};
-    rpcs_.BehindBarrier(std::move(answer), [this, decide = std::move(decide),
-                                            fill = std::move(fill)](UnaryAnswer behind) {
-      const absl::StatusOr<std::optional<log::Command>> command = decide();
-      if (command.ok() && command->has_value()) {
-        Submit(std::move(behind), (*command)->SerializeAsString(), fill);
-      } else {
-        behind.Finish(command.status());
-      }
-    });
+    BehindBarrier(caller, std::move(answer),
+                  [this, decide = std::move(decide), fill = std::move(fill)](UnaryAnswer behind) {
+                    const absl::StatusOr<std::optional<log::Command>> command = decide();
+                    if (command.ok() && command->has_value()) {
+                      Submit(std::move(behind), (*command)->SerializeAsString(), fill);
+                    } else {
+                      behind.Finish(command.status());
+                    }
+                  });
   }
 
   template <typename Fill>
@@ -264,6 +284,9 @@ class LogCalls {
   std::function<void(const absl::Status&)> fail_polls_ = [](const absl::Status&) {};
   std::function<std::vector<std::string>()> controllers_ = [] {
     return std::vector<std::string>();
+  };
+  std::function<absl::Status(const Caller&)> check_caller_ = [](const Caller&) {
+    return absl::OkStatus();
   };
   std::atomic<uint64_t> next_poll_{1};
   ReplicatedLog* log_ = nullptr;  // owned by the executor

@@ -148,6 +148,10 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
       cluster_(calls_, machine_, options.security, [this] { return membership_.members(); }),
       transport_(std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {
   calls_.SetControllers([this] { return Controllers(); });
+  calls_.SetCallerCheck([this](const Caller& caller) {
+    return caller.role == Role::kNode ? CheckNodeIsKnown(machine_.cluster(), caller.principal_id)
+                                      : absl::OkStatus();
+  });
   calls_.SetPolls([this](const absl::Status& status) {
     watches_.FailAll(status);
     pool_watches_.FailAll(status);

@@ -237,6 +237,14 @@ ClusterRecord::Principal* FindPrincipal(ClusterRecord& record, const std::string
                   [&](const auto& principal) { return principal.id() == id; });
 }
 
+absl::Status CheckNodeIsKnown(const ClusterRecord& record, const std::string& principal_id) {
+  const bool known =
+      record.nodes().empty() || absl::c_any_of(record.principals(), [&](const auto& principal) {
+        return principal.id() == principal_id;
+      });
+  return known ? absl::OkStatus() : absl::UnavailableError(kNodeUnknownText);
+}
+
 absl::Status RevokePrincipal(ClusterRecord& record, const std::string& id) {
   ClusterRecord::Principal* const principal = FindPrincipal(record, id);
   if (principal == nullptr) {

@@ -26,6 +26,10 @@ inline constexpr uint64_t kCertificateLifetimeDefaultMs = kMsPerDay * 365 * 3;
 
 // Part of the protocol: why EnrollNode refuses a key.
 inline constexpr char kNodeRemovedText[] = "this node was removed from the cluster";
+// Part of the protocol: why CheckNodeIsKnown fails.
+inline constexpr char kNodeUnknownText[] =
+    "the leader does not know this node: it leads a second cluster, or was restored from before "
+    "the node joined";
 
 // Drops the invitations that are useless, and one expired principal if there is no room for another.
 // Principals stay that long because `now_ms` may be wrong, and one that is dropped can no longer be
@@ -46,6 +50,9 @@ absl::StatusOr<ClusterRecord::Principal*> AddPrincipal(ClusterRecord& record,
                                                        const v1::IssueCertificateRequest& request,
                                                        const std::string& new_id);
 ClusterRecord::Principal* FindPrincipal(ClusterRecord& record, const std::string& id);
+// After a restore, two clusters of ballastd can have one id and one authority; neither serves a node that joined only
+// the other. UNAVAILABLE, so that the caller goes on looking for its own.
+absl::Status CheckNodeIsKnown(const ClusterRecord& record, const std::string& principal_id);
 absl::Status RevokePrincipal(ClusterRecord& record, const std::string& id);
 
 struct EnrollContext {

@@ -145,7 +145,7 @@ class LaterMachinesTest(OtherMachinesCase):
         self.wait_for_voters([a, b, c])
         self.load.verify(c)
 
-    def test_3_a_spent_token_does_not_lead_a_node_to_the_former_cluster(self):
+    def test_3_no_address_leads_a_rejoined_node_to_the_former_cluster(self):
         a, b, c = self.named("abc")
         d, spent = self.machine("d"), a.invite()
         d.start("--join", spent)
@@ -156,11 +156,18 @@ class LaterMachinesTest(OtherMachinesCase):
         a.start("--degraded")
         d.start("--join", a.invite())
         self.kill(a, d)
+        d.launch("--join", spent)
+        self.wait_for("d waits for its own cluster", lambda: "no majority of the voters" in d.log())
         for machine in (b, c):
             machine.launch()
         self.wait_for("the former cluster has a leader", lambda: b.run("ballast", "node", "list").returncode == 0)
-        d.launch("--join", spent)
-        self.wait_for("d waits for its own cluster", lambda: "no majority of the voters" in d.log())
+        for flags in (), ("--join", spent), ("--peers", ",".join(f"{one.ip}:7400" for one in (a, b, c, d))):
+            if flags:
+                self.kill(d)
+                d.launch(*flags)
+            waits = d.log().count("no majority of the voters")
+            self.wait_for("d still waits", lambda n=waits: d.log().count("no majority of the voters") > n)
+            self.assertNotIn("ballast status", d.greeting())
         self.kill(b, c)
         a.start("--degraded")
         d.wait_serving()

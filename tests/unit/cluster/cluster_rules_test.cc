@@ -54,6 +54,14 @@ TEST_F(ClusterRulesTest, AnInvitationAdmitsOneMachineWhichMayRepeatItsJoin) {
   EXPECT_EQ(record_.nodes_size(), 1);
 }
 
+TEST_F(ClusterRulesTest, AClusterWithNodesServesOnlyThoseThatItKnows) {
+  EXPECT_OK(CheckNodeIsKnown(record_, "id-b"));  // a server of the separate programs
+  ASSERT_OK(AddInvitation(record_, "s", 0, now_ms_));
+  ASSERT_OK(Enroll("a", "s"));
+  EXPECT_OK(CheckNodeIsKnown(record_, "id-a"));
+  EXPECT_THAT(CheckNodeIsKnown(record_, "id-b"), StatusIs(absl::StatusCode::kUnavailable));
+}
+
 TEST_F(ClusterRulesTest, AnInvitationExpires) {
   ASSERT_OK(AddInvitation(record_, "s", 60'000, now_ms_));
   now_ms_ += 60'000;
