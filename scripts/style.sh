@@ -39,12 +39,10 @@ lint_files() {
   "$PYTHON" -B tests/lint/lint.py "$@"
 }
 
-lint_older_files() {
+# Files of release 0.2 are exempt from the linters, but not from the format.
+check_older_files() {
   run_fmt --check
   shellcheck -x --exclude=SC2034,SC2119,SC2120 dev .ci/run scripts/*.sh docker/entrypoint.sh
-  local files
-  mapfile -t files < <(git ls-files -- '*.cc' '*.h' | grep -xF -f tests/lint/exempt.txt)
-  lint_files "${files[@]}"
 }
 
 # Files that differ from the upstream branch, or without one from the last commit.
@@ -74,7 +72,7 @@ run_lint() {
       lint_console
       . scripts/node_package.sh
       lint_node_package
-      [ $# = 0 ] || lint_older_files
+      [ $# = 0 ] || check_older_files
       ;;
     -*) die "lint takes file names or --all, not '$*'" ;;
     *)

@@ -95,7 +95,7 @@ run_all_tests() {
   full_stage "long simulations" watched simulations 7200 ./dev sim 1000..3000
   full_stage "simulations, asan-ubsan" run_sanitized_simulations
   full_stage "benches" build release benches
-  full_stage "lint of older files" lint_older_files
+  full_stage "format of older files" check_older_files
   full_stage "sources alone" build tidy
   full_stage "headers alone" check_headers
   full_stage "tests, gcc" run_gcc_tests

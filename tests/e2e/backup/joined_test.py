@@ -161,7 +161,7 @@ class LaterMachinesTest(OtherMachinesCase):
         for machine in (b, c):
             machine.launch()
         self.wait_for("the former cluster has a leader", lambda: b.run("ballast", "node", "list").returncode == 0)
-        for flags in (), ("--join", spent), ("--peers", ",".join(f"{one.ip}:7400" for one in (a, b, c, d))):
+        for flags in (), ("--join", spent), ("--peers", ",".join(one.address for one in (a, b, c, d))):
             if flags:
                 self.kill(d)
                 d.launch(*flags)
