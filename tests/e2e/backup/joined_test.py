@@ -85,8 +85,9 @@ class OtherMachinesTest(OtherMachinesCase):
 
     def test_3_a_node_that_was_locked_out_can_be_restored(self):
         a, b, d = self.named("abd")
-        self.kill(d)
         self.restore(b, "locked-out.backup")
+        self.assert_exits([b], 1, "leads a second cluster")  # which must not lock it out again
+        self.kill(d)
         b.start("--degraded")
         self.wait_for("it is a node", lambda: b.run("ballast", "invite").returncode == 0)
         self.kill(b)
@@ -171,6 +172,21 @@ class LaterMachinesTest(OtherMachinesCase):
         self.kill(b, c)
         a.start("--degraded")
         d.wait_serving()
+
+    def test_4_a_join_continues_when_only_the_credentials_are_left_in_a_metadata_directory(self):
+        a, e = self.machines["a"], self.machine("e")
+        ssd = e.new_directory("ssd", self.DISK_SIZE)
+        e.start("--metadata", ssd, "--join", a.invite())
+        self.kill(e)
+        for directory in (ssd, *e.disks):
+            for name in ("shardctl", "master"):
+                shutil.rmtree(directory / name, ignore_errors=True)
+            (directory / "mirror").unlink(missing_ok=True)
+        earlier = (ssd / "security/cert.pem").read_text()
+        e.start("--metadata", ssd, "--join", a.invite())
+        certificates = {(directory / "security/cert.pem").read_text() for directory in (ssd, *e.disks)}
+        self.assertEqual(len(certificates), 1)
+        self.assertNotIn(earlier, certificates)
 
 
 if __name__ == "__main__":
