@@ -157,17 +157,15 @@ class LaterMachinesTest(OtherMachinesCase):
         a.start("--degraded")
         d.start("--join", a.invite())
         self.kill(a, d)
-        d.launch("--join", spent)
-        self.wait_for("d waits for its own cluster", lambda: "no majority of the voters" in d.log())
         for machine in (b, c):
             machine.launch()
         self.wait_for("the former cluster has a leader", lambda: b.run("ballast", "node", "list").returncode == 0)
-        for flags in (), ("--join", spent), ("--peers", ",".join(one.address for one in (a, b, c, d))):
-            if flags:
-                self.kill(d)
-                d.launch(*flags)
+        for flags in ("--join", spent), ("--peers", ",".join(one.address for one in (a, b, c, d))):
+            self.kill(d)
             waits = d.log().count("no majority of the voters")
-            self.wait_for("d still waits", lambda n=waits: d.log().count("no majority of the voters") > n)
+            d.launch(*flags)
+            self.wait_for("d waits for its own cluster", lambda n=waits: d.log().count("no majority of the voters") > n)
+            self.assertIn("d", b.output("ballast", "node", "list").split())
             self.assertNotIn("ballast status", d.greeting())
         self.kill(b, c)
         a.start("--degraded")
