@@ -17,27 +17,33 @@ constexpr size_t kParts = 5;
 
 class MemoryCursor final : public store::Cursor {
  public:
-  MemoryCursor(std::shared_ptr<const Entries> entries, std::string end)
-      : entries_(std::move(entries)), end_(std::move(end)), at_(entries_->end()) {}
+  MemoryCursor(std::shared_ptr<const Entries> entries, std::string end, bool damaged)
+      : entries_(std::move(entries)),
+        end_(std::move(end)),
+        damaged_(damaged),
+        at_(entries_->end()) {}
 
   void Seek(absl::string_view key) override { at_ = entries_->lower_bound(key); }
   void Next() override { ++at_; }
   absl::string_view key() const override { return at_->first; }
   absl::string_view value() const override { return at_->second; }
-  bool valid() const override { return at_ != entries_->end() && at_->first < end_; }
-  absl::Status status() const override { return absl::OkStatus(); }
+  bool valid() const override { return !damaged_ && at_ != entries_->end() && at_->first < end_; }
+  absl::Status status() const override {
+    return damaged_ ? absl::DataLossError("damaged") : absl::OkStatus();
+  }
 
  private:
   const std::shared_ptr<const Entries> entries_;
   const std::string end_;
+  const bool damaged_;
   Entries::const_iterator at_;
 };
 
 class MemoryStore final : public store::OrderedStore,
                           public std::enable_shared_from_this<MemoryStore> {
  public:
-  explicit MemoryStore(std::shared_ptr<store::TableDirectory> directory)
-      : directory_(std::move(directory)) {}
+  MemoryStore(std::shared_ptr<store::TableDirectory> directory, const bool* damaged)
+      : directory_(std::move(directory)), damaged_(damaged) {}
 
   absl::Status Restore(absl::string_view catalog) {
     VarintReader in(catalog);
@@ -64,7 +70,8 @@ class MemoryStore final : public store::OrderedStore,
     return found == entries_->end() ? std::nullopt : std::optional(found->second);
   }
   std::unique_ptr<store::Cursor> NewCursor(std::string end, Access) override {
-    return std::make_unique<MemoryCursor>(entries_, std::move(end));
+    return std::make_unique<MemoryCursor>(entries_, std::move(end),
+                                          damaged_ != nullptr && *damaged_);
   }
   void Put(absl::string_view key, absl::string_view value) override {
     Mutable()[std::string(key)] = std::string(value);
@@ -113,19 +120,21 @@ class MemoryStore final : public store::OrderedStore,
   }
 
   const std::shared_ptr<store::TableDirectory> directory_;
+  const bool* const damaged_;
   std::shared_ptr<Entries> entries_ = std::make_shared<Entries>();
   std::array<Part, kParts> parts_;
 };
 
 }  // namespace
 
-store::StoreOpener MemoryOpener() {
-  return [](const std::shared_ptr<store::TableDirectory>& directory,
-            absl::string_view catalog) -> absl::StatusOr<std::shared_ptr<store::OrderedStore>> {
-    auto store = std::make_shared<MemoryStore>(directory);
-    if (!catalog.empty()) RETURN_IF_ERROR(store->Restore(catalog));
-    return store;
-  };
+store::StoreOpener MemoryOpener(const bool* damaged) {
+  return
+      [damaged](const std::shared_ptr<store::TableDirectory>& directory,
+                absl::string_view catalog) -> absl::StatusOr<std::shared_ptr<store::OrderedStore>> {
+        auto store = std::make_shared<MemoryStore>(directory, damaged);
+        if (!catalog.empty()) RETURN_IF_ERROR(store->Restore(catalog));
+        return store;
+      };
 }
 
 }  // namespace ballast::testing

@@ -11,7 +11,6 @@
 #include "services/master/fleet/stripe_placement.h"
 #include "services/master/leader/leader.h"
 #include "services/master/leader/stripe_info.h"
-#include "services/master/maintenance/default_replicas_planner.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {
@@ -403,8 +402,9 @@ v1::ProtectionState ConversionLoop::State() const {
   for (const auto& [chunk, attempt] : attempts_) unfinished.insert(chunk.shard());
   for (const ShardId shard : leader_.catalog().owned_shards()) {
     // The profile of such objects is decided once they have their new number of replicas.
-    if (policy().enabled() && AwaitsDefaultReplicas(*leader_.machine().FindShard(shard),
-                                                    leader_.fleet.directory().registry())) {
+    if (policy().enabled() &&
+        leader_.default_replicas.planner().HasWork(*leader_.machine().FindShard(shard),
+                                                   leader_.fleet.directory().registry())) {
       unfinished.insert(shard);
     }
   }

@@ -10,6 +10,7 @@ namespace ballast::master {
 namespace {
 
 constexpr size_t kFollowVisitsMax = 4096;
+constexpr absl::Duration kDamageRetryInterval = absl::Minutes(1);
 
 }  // namespace
 
@@ -22,6 +23,10 @@ void DefaultReplicasLoop::Tick() {
   std::optional<mlog::Command> command =
       planner_.Plan(leader_.machine(), directory.registry(), kFollowVisitsMax);
   if (!command.has_value()) {
+    if (leader_.Now() >= retry_damaged_at_) {
+      retry_damaged_at_ = leader_.Now() + kDamageRetryInterval;
+      planner_.RetryDamaged();
+    }
     if (changed_ > 0) {
       LogWarning("master.default_replicas_applied",
                  {{"objects", std::exchange(changed_, 0)},

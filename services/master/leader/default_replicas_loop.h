@@ -3,6 +3,7 @@
 
 #include <cstdint>
 
+#include "common/env/clock.h"
 #include "common/env/later.h"
 #include "services/master/maintenance/default_replicas_planner.h"
 
@@ -19,12 +20,14 @@ class DefaultReplicasLoop {
   explicit DefaultReplicasLoop(Leader& leader) : leader_(leader) {}
 
   void Tick();
+  const DefaultReplicasPlanner& planner() const { return planner_; }
 
  private:
   Leader& leader_;
   DefaultReplicasPlanner planner_;
   bool busy_ = false;     // a command or the next slice is pending
   uint64_t changed_ = 0;  // objects since the last log message
+  SteadyTime retry_damaged_at_;
   Lifetime life_;
 };
 

@@ -5,12 +5,19 @@
 
 namespace ballast::master {
 
-bool AwaitsDefaultReplicas(const Shard& shard, const v1::Registry& registry) {
+bool DefaultReplicasPlanner::HasWork(const Shard& shard, const v1::Registry& registry) const {
   const DefaultReplicas setting =
       shard.DefaultOf(registry.settings().default_replicas(), registry.version());
-  return shard.objects().CountChangedBy(setting) > 0 ||
-         shard.versions().records().CountChangedBy(setting) > 0 ||
-         shard.doomed().IsChangedBy(setting);
+  return HasWorkIn(shard, Table::kObjects, setting) ||
+         HasWorkIn(shard, Table::kVersions, setting) || HasWorkIn(shard, Table::kDeleted, setting);
+}
+
+bool DefaultReplicasPlanner::HasWorkIn(const Shard& shard, Table table,
+                                       const DefaultReplicas& setting) const {
+  if (table == Table::kDeleted) return shard.doomed().IsChangedBy(setting);
+  const ObjectTable& records =
+      table == Table::kVersions ? shard.versions().records() : shard.objects();
+  return records.CountChangedBy(setting) > 0 && !damaged_.contains({shard.id(), table});
 }
 
 std::optional<mlog::Command> DefaultReplicasPlanner::Plan(const MasterMachine& machine,
@@ -34,19 +41,17 @@ std::optional<mlog::Command> DefaultReplicasPlanner::PlanShard(const Shard& shar
       shard.DefaultOf(registry.settings().default_replicas(), registry.version());
   const auto next = [this] { Begin(static_cast<Table>(static_cast<int>(table_) + 1)); };
   for (; table_ != Table::kDone; next()) {
-    const bool deleted = table_ == Table::kDeleted;
+    if (!HasWorkIn(shard, table_, setting)) continue;
     const ObjectTable& table =
         table_ == Table::kVersions ? shard.versions().records() : shard.objects();
-    if (deleted ? !shard.doomed().IsChangedBy(setting) : table.CountChangedBy(setting) == 0) {
-      continue;
-    }
     mlog::Command command;
     command.set_shard(shard_.value());
     mlog::Command::FollowDefaultReplicas& op = *command.mutable_follow_default_replicas();
     op.set_default_replicas(setting.count);
     op.set_registry_version(registry.version());
-    const bool stopped = deleted ? ScanDeleted(shard.doomed(), setting, visits_max, op)
-                                 : Scan(table, setting, visits_max, op);
+    const bool stopped = table_ == Table::kDeleted
+                             ? ScanDeleted(shard.doomed(), setting, visits_max, op)
+                             : Scan(table, setting, visits_max, op);
     if (!stopped) next();
     return command;
   }
@@ -69,7 +74,7 @@ bool DefaultReplicasPlanner::Scan(const ObjectTable& table, const DefaultReplica
     return !stopped;
   };
   // What is behind damage keeps its number of replicas.
-  table.TryScan("", std::string(after_), visit).IgnoreError();
+  if (!table.TryScan("", std::string(after_), visit).ok()) damaged_.emplace(shard_, table_);
   return stopped;
 }
 

@@ -3,15 +3,14 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "protos/shardctl_service.pb.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {
-
-// Whether DefaultReplicasPlanner has work in `shard`. Constant time.
-bool AwaitsDefaultReplicas(const Shard& shard, const v1::Registry& registry);
 
 // Finds the objects, also deleted ones that can be restored, whose wanted replicas differ from what default_replicas
 // means for them, going round the owned shards. A shard without such objects costs constant time. Concurrency: none.
@@ -22,10 +21,16 @@ class DefaultReplicasPlanner {
   std::optional<mlog::Command> Plan(const MasterMachine& machine, const v1::Registry& registry,
                                     size_t visits_max);
 
+  // Constant time.
+  bool HasWork(const Shard& shard, const v1::Registry& registry) const;
+  // A table with damage in the database is left out after one scan, until this is called.
+  void RetryDamaged() { damaged_.clear(); }
+
  private:
   // A shard's tables, in the order in which objects pass through them.
   enum class Table { kObjects, kVersions, kDeleted, kDone };
 
+  bool HasWorkIn(const Shard& shard, Table table, const DefaultReplicas& setting) const;
   // Continues in `shard` until it has a command or is done.
   std::optional<mlog::Command> PlanShard(const Shard& shard, const v1::Registry& registry,
                                          size_t visits_max);
@@ -40,6 +45,7 @@ class DefaultReplicasPlanner {
   Table table_ = Table::kObjects;
   std::string after_;
   DoomedList::Position next_deleted_;
+  std::set<std::pair<ShardId, Table>> damaged_;
 };
 
 }  // namespace ballast::master

@@ -49,8 +49,9 @@ class TestMachine {
   static constexpr uint64_t kExpiryMs = 3'600'000;
 
   // With `owned`, configuration 1 gives every shard to group 1.
-  explicit TestMachine(uint32_t shard_count = 1, bool owned = true, uint32_t group = 1)
-      : machine(GroupId(group), shard_count) {
+  explicit TestMachine(uint32_t shard_count = 1, bool owned = true, uint32_t group = 1,
+                       store::StoreOpener opener = nullptr)
+      : machine(GroupId(group), shard_count, std::move(opener)) {
     if (owned) {
       CHECK_EQ(Apply(Configuration(1, std::vector<uint32_t>(shard_count, 1))).code(), 0u);
     }

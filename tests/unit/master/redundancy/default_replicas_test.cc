@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "common/store/table_directory.h"
 #include "services/master/metadata/commands.h"
+#include "tests/support/mem_file_system.h"
+#include "tests/support/memory_store.h"
 #include "tests/unit/master/redundancy/object_world.h"
 
 namespace ballast::master {
@@ -42,9 +45,32 @@ TEST_F(DefaultReplicasTest, AShardAwaitsTheSettingUntilItsObjectsHaveIt) {
   v1::Registry registry = member_.directory().registry();
   registry.mutable_settings()->set_default_replicas(3);
   const Shard& shard = *machine_.FindShard(ShardId(0));
-  EXPECT_TRUE(AwaitsDefaultReplicas(shard, registry));
+  EXPECT_TRUE(DefaultReplicasPlanner().HasWork(shard, registry));
   SetDefault(3);
-  EXPECT_FALSE(AwaitsDefaultReplicas(shard, registry));
+  EXPECT_FALSE(DefaultReplicasPlanner().HasWork(shard, registry));
+}
+
+TEST(DefaultReplicasPlannerTest, ADamagedTableIsNoWorkUntilItIsRetried) {
+  bool damaged = false;
+  testing::MemFileSystem fs;
+  TestMachine stored(1, /*owned=*/false, 1, testing::MemoryOpener(&damaged));
+  stored.machine.UseTables(
+      std::make_shared<store::TableDirectory>(fs, store::TableDirectory::Options{.path = "/"}));
+  ASSERT_THAT(stored.Configure({1}), Succeeded());
+  ASSERT_THAT(stored.PutChunks("key", {1000}), Succeeded());
+  v1::Registry registry;
+  registry.set_version(1);
+  registry.mutable_settings()->set_default_replicas(4);
+  DefaultReplicasPlanner planner;
+  const auto plan = [&] { return planner.Plan(stored.machine, registry, 100); };
+
+  damaged = true;
+  EXPECT_EQ(plan().value().follow_default_replicas().keys_size(), 0);
+  EXPECT_FALSE(plan().has_value());
+  EXPECT_FALSE(planner.HasWork(stored.shard(), registry));
+  damaged = false;
+  planner.RetryDamaged();
+  EXPECT_EQ(plan().value().follow_default_replicas().keys_size(), 1);
 }
 
 TEST_F(DefaultReplicasTest, AWriteThatSpansAChangeFollowsIt) {
