@@ -195,27 +195,22 @@ class LogCalls {
     }
     const uint64_t id = next_poll_.fetch_add(1);
     auto* const reactor = new PollReactor<Polls>(rpcs_.executor(), polls, id);
-    rpcs_.executor().Post([this, id, context, caller = CallerOf(*context), &polls,
-                           request = *request, response,
+    auto wait = [this, id, context, &polls, request = *request, response](UnaryAnswer answer) {
+      // OnCancel may have come before there was a call to remove.
+      if (context->IsCancelled())
+        return answer.Finish(absl::CancelledError("the caller disconnected"));
+      polls.Add(id, request, [this, answer = std::move(answer), response](auto news) mutable {
+        const absl::Status status = news.status();
+        if (status.ok()) {
+          *response = *std::move(news);
+          AddControllers(*response);
+        }
+        answer.Finish(status);
+      });
+    };
+    rpcs_.executor().Post([this, caller = CallerOf(*context), wait = std::move(wait),
                            answer = UnaryAnswer(reactor, rpcs_.NotServing())]() mutable {
-      BehindBarrier(
-          caller, std::move(answer),
-          [this, id, context, &polls, request = std::move(request),
-           response](UnaryAnswer behind) mutable {
-            if (context
-                    ->IsCancelled()) {  // OnCancel may have come before there was a call to remove
-              behind.Finish(absl::CancelledError("the caller disconnected"));
-              return;
-            }
-            polls.Add(id, request, [this, answer = std::move(behind), response](auto news) mutable {
-              const absl::Status status = news.status();
-              if (status.ok()) {
-                *response = *std::move(news);
-                AddControllers(*response);
-              }
-              answer.Finish(status);
-            });
-          });
+      BehindBarrier(caller, std::move(answer), std::move(wait));
     });
     return reactor;
   }
