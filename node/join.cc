@@ -120,10 +120,10 @@ class Joiner {
       }
       RETURN_IF_ERROR(ReadDisks());
     }
+    if (IsRestored()) return absl::OkStatus();
     if (!stored_.has_certificate()) {
       for (const std::string& disk : used_) {
-        // A restore may have taken a node's certificates, and it gets new ones when it runs.
-        if (HasMetadata(disk)) return stored_.node_id != 0 ? absl::OkStatus() : OtherCluster(disk);
+        if (HasMetadata(disk)) return OtherCluster(disk);
       }
     }
     const auto attempt = [&] { return Attempt(token); };
@@ -144,7 +144,7 @@ class Joiner {
     RETURN_IF_ERROR(ReadDisks());
     if (!join.cluster_secret.empty()) {
       options_.standing_secret = security::StretchSecret(join.cluster_secret);
-    } else if (!IsCurrentNode() && !stored_.locked_out) {
+    } else if (!IsCurrentNode() && !stored_.locked_out && !IsRestored()) {
       return InvalidArgument(kClusterSecretNeededText);
     }
     // A node that has moved finds its new address in the list, where its old IP address may now be
@@ -241,6 +241,11 @@ class Joiner {
   // Its certificate may have expired: it renews that when it runs.
   bool IsCurrentNode() const {
     return stored_.has_certificate() && !stored_.locked_out && !HasLostMetadata();
+  }
+
+  // A restore has taken its certificates, and it gets new ones when it runs.
+  bool IsRestored() const {
+    return !stored_.has_certificate() && stored_.node_id != 0 && absl::c_any_of(used_, HasMetadata);
   }
 
   bool HasExpired() const {

@@ -453,12 +453,13 @@ absl::Status Store::JoinMasters() {
                    client_->controller().Query(v1::QueryRequest()));
   bool wanted = cluster.configuration().groups().empty();  // else an operator may have had it leave
   for (const v1::GroupInfo& group : cluster.configuration().groups()) {
-    wanted |= group.group_id() == own.group_id() &&
-              !std::equal(group.masters().begin(), group.masters().end(), own.masters().begin(),
-                          own.masters().end(),
-                          [](const v1::MasterAddress& known, const v1::MasterAddress& now) {
-                            return known.address() == now.address();
-                          });
+    wanted |=
+        group.group_id() == own.group_id() &&
+        !std::equal(group.masters().begin(), group.masters().end(), own.masters().begin(),
+                    own.masters().end(),
+                    [](const v1::MasterAddress& known, const v1::MasterAddress& now) {
+                      return known.node_id() == now.node_id() && known.address() == now.address();
+                    });
   }
   // A node of a secured cluster may have been down while the members changed.
   wanted &= members.members_size() == 1 || !trust_->store().Get().has_certificate();

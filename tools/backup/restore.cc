@@ -144,17 +144,27 @@ absl::StatusOr<std::string> ChooseHome(const std::vector<Disk>& disks,
       "--force to restore without them (--separate for a cluster of the separate programs)");
 }
 
-// A node that the restored cluster does not know could neither register nor renew its certificate.
-absl::Status CheckNodeIsKnown(const BackupContents& contents,
-                              const security::StoredSecurity& node) {
-  const auto certificate = security::ReadCertificate(node.credentials.certificate);
-  const auto same =
-      contents.nodes.find(node.node_id);  // an earlier restore may have changed its principal
-  if (contents.nodes.empty() || !certificate.ok() ||
-      (contents.principals.contains(certificate->holder.id) &&
-       !contents.revoked.contains(certificate->holder.id)) ||
-      (same != contents.nodes.end() && same->second == node.name)) {
-    return absl::OkStatus();
+// The disks' node among those of the backup. Disks without one take the place of the node that led. A node that the
+// restored cluster does not know could neither register nor renew its certificate.
+absl::StatusOr<RestoredNode> FindRestoredNode(const BackupContents& contents,
+                                              const security::StoredSecurity& node,
+                                              absl::Time now) {
+  if (contents.nodes.empty() && node.node_id == 0) return RestoredNode();
+  uint32_t highest = node.node_id;
+  for (const auto& [principal, id] : contents.node_ids) highest = std::max(highest, id);
+  const auto found = [&](uint32_t id_in_backup) {
+    return RestoredNode{.id_in_backup = id_in_backup, .id = IdAfterRestore(highest, now)};
+  };
+  if (contents.nodes.empty() || node.node_id == 0) return found(contents.groups[0].node_id());
+  if (const auto certificate = security::ReadCertificate(node.credentials.certificate);
+      certificate.ok()) {
+    const auto own = contents.node_ids.find(certificate->holder.id);
+    if (own != contents.node_ids.end() && !contents.revoked.contains(own->first))
+      return found(own->second);
+  }
+  // An earlier restore may have changed its id and its principal.
+  for (const auto& [id, name] : contents.nodes) {
+    if (name == node.name) return found(id);
   }
   const auto name = [](std::string* text, const auto& entry) { text->append(entry.second); };
   return absl::FailedPreconditionError(absl::StrCat(
@@ -181,19 +191,22 @@ bool ReplaceCredentials(FileSystem& fs, std::vector<Disk>& disks, bool with_stat
   return found;
 }
 
-// `node`: the ballastd that the disks belong to, which need not be the one that led at the backup.
-format::Group GroupOnNode(const format::Header& header, format::Group group,
-                          const security::StoredSecurity& node) {
-  if (node.node_id != 0 && node.cluster_id == header.cluster_id() && group.group_id() <= 1) {
-    group.set_node_id(node.node_id);
-    group.set_address(WithPortOffset(node.address, group.group_id() == 0 ? 0 : kMasterPortOffset));
+// The ballastd that the disks belong to, which need not be the one that led at the backup.
+struct Host {
+  RestoredNode node;    // `id` is 0 if the groups keep the ids of the backup
+  std::string address;  // empty if they keep its addresses
+};
+
+format::Group GroupOnHost(format::Group group, const Host& host) {
+  if (group.group_id() > 1) return group;
+  if (host.node.id != 0) group.set_node_id(host.node.id);
+  if (!host.address.empty()) {
+    group.set_address(WithPortOffset(host.address, group.group_id() == 0 ? 0 : kMasterPortOffset));
   }
   return group;
 }
 
-MemberIdentity IdentityOf(const format::Header& header, const format::Group& saved,
-                          const security::StoredSecurity& node) {
-  const format::Group group = GroupOnNode(header, saved, node);
+MemberIdentity IdentityOf(const format::Header& header, const format::Group& group) {
   MemberIdentity identity;
   identity.service = group.group_id() == 0 ? "shardctl" : "master";
   identity.cluster_id = header.cluster_id();
@@ -209,11 +222,11 @@ using Rebase = absl::FunctionRef<absl::StatusOr<std::string>(ShardId, absl::stri
 // What the restore changes in the images.
 struct ImageChanges {
   Rebase rebase;
-  uint32_t restored_node = 0;  // see RestoredController
+  Host host;
 };
 
 absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<GroupId>& owners,
-                        ImageChanges changes, ImageSink sink) {
+                        const ImageChanges& changes, ImageSink sink) {
   std::map<std::string, ShardId> owned;
   for (uint32_t shard = 0; shard < owners.size(); ++shard) {
     if (owners[shard] == group) owned[master::ShardImageName(ShardId(shard))] = ShardId(shard);
@@ -221,7 +234,7 @@ absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<G
   return reader.ReadImages([&](const std::string& name, absl::string_view image) -> absl::Status {
     if (group.value() == 0) {
       ASSIGN_OR_RETURN(const std::string settled,
-                       RestoredController(image, reader.header(), changes.restored_node));
+                       RestoredController(image, reader.header(), changes.host.node));
       return sink(name, settled);
     }
     const auto shard = owned.find(name);
@@ -234,11 +247,12 @@ absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<G
 }
 
 absl::Status BuildGroup(FileSystem& fs, const std::string& staging, const format::Header& header,
-                        const format::Group& group, const security::StoredSecurity& node,
+                        const format::Group& group, const Host& host,
                         absl::FunctionRef<absl::Status(ImageSink)> write_images) {
   return FormatMemberFromImages(
-      fs, JoinPath(staging, GroupDirectoryName(group.group_id())), IdentityOf(header, group, node),
-      SnapshotId{group.applied_index(), group.term()}, [&](ImageSink sink) -> absl::Status {
+      fs, JoinPath(staging, GroupDirectoryName(group.group_id())),
+      IdentityOf(header, GroupOnHost(group, host)), SnapshotId{group.applied_index(), group.term()},
+      [&](ImageSink sink) -> absl::Status {
         RETURN_IF_ERROR(sink(kLevelImageName,
                              EncodeLevelRecord(std::max(group.feature_level(), kRebasedLevel))));
         return write_images(sink);
@@ -246,14 +260,14 @@ absl::Status BuildGroup(FileSystem& fs, const std::string& staging, const format
 }
 
 absl::Status BuildGroups(FileSystem& fs, const std::string& staging, BackupReader& reader,
-                         const std::vector<GroupId>& owners, ImageChanges changes,
-                         const security::StoredSecurity& node) {
+                         const std::vector<GroupId>& owners, const ImageChanges& changes) {
   while (true) {
     ASSIGN_OR_RETURN(const std::optional<format::Group> group, reader.NextGroup());
     if (!group.has_value()) return absl::OkStatus();
-    RETURN_IF_ERROR(BuildGroup(fs, staging, reader.header(), *group, node, [&](ImageSink sink) {
-      return CopyImages(reader, GroupId(group->group_id()), owners, changes, sink);
-    }));
+    RETURN_IF_ERROR(
+        BuildGroup(fs, staging, reader.header(), *group, changes.host, [&](ImageSink sink) {
+          return CopyImages(reader, GroupId(group->group_id()), owners, changes, sink);
+        }));
   }
 }
 
@@ -270,8 +284,7 @@ std::vector<format::Group> MergedGroups(const std::vector<format::Group>& groups
 
 // As BuildGroups, for the two groups of MergedGroups.
 absl::Status BuildMergedGroups(FileSystem& fs, const std::string& staging, BackupReader& reader,
-                               const BackupContents& contents, ImageChanges changes,
-                               const security::StoredSecurity& node) {
+                               const BackupContents& contents, const ImageChanges& changes) {
   GroupMerger merger;
   const auto copy_next_group = [&](ImageSink sink) -> absl::Status {
     ASSIGN_OR_RETURN(const std::optional<format::Group> group, reader.NextGroup());
@@ -292,16 +305,17 @@ absl::Status BuildMergedGroups(FileSystem& fs, const std::string& staging, Backu
                        id == 0 ? merger.MergeController(image) : merger.MergeGroup(image));
       return sink(name, merged);
     };
-    return CopyImages(reader, GroupId(id), contents.owners, {merge_shard, changes.restored_node},
+    return CopyImages(reader, GroupId(id), contents.owners, {merge_shard, changes.host},
                       merge_rest);
   };
   for (const format::Group& group : MergedGroups(contents.groups)) {
-    RETURN_IF_ERROR(BuildGroup(fs, staging, reader.header(), group, node, [&](ImageSink sink) {
-      for (size_t i = 0; i < (group.group_id() == 0 ? 1 : contents.groups.size() - 1); ++i) {
-        RETURN_IF_ERROR(copy_next_group(sink));
-      }
-      return absl::OkStatus();
-    }));
+    RETURN_IF_ERROR(
+        BuildGroup(fs, staging, reader.header(), group, changes.host, [&](ImageSink sink) {
+          for (size_t i = 0; i < (group.group_id() == 0 ? 1 : contents.groups.size() - 1); ++i) {
+            RETURN_IF_ERROR(copy_next_group(sink));
+          }
+          return absl::OkStatus();
+        }));
   }
   return absl::OkStatus();
 }
@@ -357,18 +371,26 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
                      ReplaceCredentials(fs, survey.disks, /*with_state=*/true);
   const security::StoredSecurity node =
       credentials.ok() && !report.unsecured ? (*credentials)->Get() : security::StoredSecurity();
-  if (!options.separate) RETURN_IF_ERROR(CheckNodeIsKnown(contents, node));
-  for (format::Group& group : report.groups) group = GroupOnNode(contents.header, group, node);
+  Host host;
+  if (!options.separate) {
+    ASSIGN_OR_RETURN(host.node, FindRestoredNode(contents, node, options.now));
+  }
+  if (node.node_id != 0 && node.cluster_id == contents.header.cluster_id())
+    host.address = node.address;
+  for (format::Group& group : report.groups) group = GroupOnHost(group, host);
   // The node then enrolls with the restored authority. A repeated restore finds a node without a certificate.
   const bool outdated =
       node.has_certificate() ? HasOtherCredentials(contents, node) : node.node_id != 0;
+  // The former cluster would accept its present credentials. New ones need the sealing key.
+  const bool known_elsewhere = report.has_other_machines && !node.sealing_key.empty();
+  const bool replaced = !options.separate && (outdated || known_elsewhere) &&
+                        ReplaceCredentials(fs, survey.disks, /*with_state=*/false);
   report.old_keys =
-      !options.separate && outdated && ReplaceCredentials(fs, survey.disks, /*with_state=*/false);
-  report.old_keys |= contents.rotating;
-  const ImageChanges changes{rebase, options.separate ? 0 : report.groups.front().node_id()};
+      contents.rotating || (replaced && node.credentials.authority != contents.authority);
+  const ImageChanges changes{rebase, host};
   const auto build = [&](const std::string& staging) -> absl::Status {
-    RETURN_IF_ERROR(merges ? BuildMergedGroups(fs, staging, reader, contents, changes, node)
-                           : BuildGroups(fs, staging, reader, contents.owners, changes, node));
+    RETURN_IF_ERROR(merges ? BuildMergedGroups(fs, staging, reader, contents, changes)
+                           : BuildGroups(fs, staging, reader, contents.owners, changes));
     if (options.separate) return absl::OkStatus();
     // ballastd checks its disks against this file. The master replaces it once shardctl responds.
     return master::WriteRegistryFile(fs, JoinPath(staging, "master/registry"),

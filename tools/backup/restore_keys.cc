@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/backup/restore_keys.h"
 
+#include <algorithm>
 #include <map>
 
 #include "absl/algorithm/container.h"
@@ -17,6 +18,10 @@
 
 namespace ballast::backup {
 namespace {
+
+constexpr int64_t kNodeIdEpochUnixSeconds = 1'767'225'600;  // 2026-01-01
+constexpr int64_t kTimedNodeIdMax = 2'000'000'000;
+constexpr uint32_t kSkippedNodeIds = 1000;  // for a clock that is behind
 
 struct KeysOnDisks {
   std::map<std::string, std::string> by_id;
@@ -121,9 +126,15 @@ bool HasOtherCredentials(const BackupContents& contents, const security::StoredS
          principal->second != security::PublicKeyOf(node.credentials.key).value_or("");
 }
 
+// Counts seconds, since a cluster gains less than one node a second on average.
+uint32_t IdAfterRestore(uint32_t highest_known, absl::Time now) {
+  const int64_t seconds = absl::ToUnixSeconds(now) - kNodeIdEpochUnixSeconds;
+  return std::max(highest_known + kSkippedNodeIds,
+                  static_cast<uint32_t>(std::clamp<int64_t>(seconds, 0, kTimedNodeIdMax)));
+}
+
 absl::StatusOr<std::string> RestoredController(absl::string_view image,
-                                               const format::Header& header,
-                                               uint32_t restored_node) {
+                                               const format::Header& header, RestoredNode node) {
   v1::shardctl_log::Image parsed;
   if (!parsed.ParseFromString(std::string(image))) {
     return absl::DataLossError("the controller's image is damaged");
@@ -131,15 +142,19 @@ absl::StatusOr<std::string> RestoredController(absl::string_view image,
   const std::vector<std::string> ids(header.sealing_key_ids().begin(),
                                      header.sealing_key_ids().end());
   const bool rotates = shardctl::IsRotating(parsed.cluster()) || ids.size() > 1;
-  const bool has_others = restored_node != 0 && parsed.cluster().nodes_size() > 1;
-  if (!rotates && !has_others) return std::string(image);
+  if (!rotates && node.id == 0) return std::string(image);
   auto& record = *parsed.mutable_cluster();
   if (rotates) shardctl::AbandonRotation(record, ids);
-  for (const auto& node : record.nodes()) {
-    auto* const principal = shardctl::FindPrincipal(record, node.principal_id());
-    if (has_others && node.node_id() != restored_node && principal != nullptr)
+  if (node.id == 0) return parsed.SerializeAsString();
+  for (auto& entry : *record.mutable_nodes()) {
+    if (entry.node_id() == node.id_in_backup) {
+      entry.set_node_id(node.id);
+    } else if (auto* const principal = shardctl::FindPrincipal(record, entry.principal_id())) {
       principal->set_revoked(true);
+    }
   }
+  absl::c_sort(*record.mutable_nodes(),
+               [](const auto& a, const auto& b) { return a.node_id() < b.node_id(); });
   return parsed.SerializeAsString();
 }
 

@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "client/admin/key_findings.h"
 #include "client/backup/backup_file.h"
 #include "common/env/file_system.h"
@@ -44,10 +45,19 @@ absl::Status LiftLockOut(FileSystem& fs, const std::vector<std::string>& disks);
 // Whether the node's certificate is not the one that the backup knows.
 bool HasOtherCredentials(const BackupContents& contents, const security::StoredSecurity& node);
 
+// The node of a secured ballastd that a backup is restored on. With both ids 0, there is none.
+struct RestoredNode {
+  uint32_t id_in_backup = 0;
+  uint32_t id = 0;
+};
+
+// An id above all that the cluster has given out, also after the backup or after an earlier restore. Those of
+// later nodes follow it, so no Raft message of the former cluster is addressed to a node of the restored one.
+uint32_t IdAfterRestore(uint32_t highest_known, absl::Time now);
+
 // The controller's image without a rotation in progress, which only the servers of that time could continue.
-// Unless `restored_node` is 0, all other nodes are locked out: with their metadata they would be a second cluster.
+// `node` gets its new id, and all other nodes are locked out: with their metadata they would be a second cluster.
 absl::StatusOr<std::string> RestoredController(absl::string_view image,
-                                               const format::Header& header,
-                                               uint32_t restored_node);
+                                               const format::Header& header, RestoredNode node);
 
 }  // namespace ballast::backup

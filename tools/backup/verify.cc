@@ -35,6 +35,7 @@ absl::Status VerifyController(BackupReader& reader, BackupContents& contents) {
   }
   for (const auto& node : machine.cluster().nodes()) {
     if (node.state() == v1::NODE_STATE_ACTIVE) contents.nodes[node.node_id()] = node.name();
+    contents.node_ids[node.principal_id()] = node.node_id();
     for (const std::string& id : node.server_ids()) contents.machines[id] = node.name();
   }
   return absl::OkStatus();

@@ -27,6 +27,7 @@ struct BackupContents {
   std::map<std::string, std::string> principals;  // their public keys, by id
   std::set<std::string> revoked;                  // of those
   std::map<uint32_t, std::string> nodes;          // the names of the active ones, by id
+  std::map<std::string, uint32_t> node_ids;       // of all nodes, by principal id
   std::map<std::string, std::string> machines;    // the names of nodes, by chunk server id
   bool rotating = false;                          // it was taken during a rotation of the keys
 };

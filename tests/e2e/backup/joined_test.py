@@ -187,5 +187,45 @@ class LaterMachinesTest(OtherMachinesCase):
         self.assertNotIn(earlier, certificates)
 
 
+@full_only
+class FormerMajorityTest(OtherMachinesCase):
+
+    def test_machines_from_after_the_backup_do_not_take_over_the_restored_node(self):
+        a = self.found("a")
+        self.load.finish()
+        a.invite()
+        a.output("ballast", "backup", self.scratch / "backup")
+        b, c, d, e = (self.machine(name) for name in "bcde")
+        peers = "--peers", ",".join(one.address for one in (a, b, c, d, e))
+        for machine in (b, c):
+            machine.start("--join", a.invite())
+        self.wait_for_voters([a, b, c])
+        self.kill(a, b, c)
+        self.restore(a)
+        a.start("--degraded", *peers)
+        for machine in (d, e):
+            machine.start("--join", a.invite())
+        self.wait_for_voters([a, d, e])
+        s3_client(a).put_object(Bucket=BUCKET, Key="after", Body=LARGE)
+        self.kill(a, d, e)
+
+        for _ in range(3):  # each election raises the former cluster's term
+            self.kill(b, c)
+            for machine in (b, c):
+                machine.launch()
+            self.wait_for("the former cluster leads", lambda: b.run("ballast", "node", "list").returncode == 0)
+        waits = a.log().count("no majority of the voters")
+        a.launch(*peers)
+        self.wait_for("a waits for its own cluster",
+                      lambda: a.log().count("no majority of the voters") > waits or a.greeting())
+        self.assertEqual(a.greeting(), "")
+        for machine in (d, e):
+            machine.launch(*peers)
+        for machine in (a, d, e):
+            machine.wait_serving()
+            self.assertEqual(set(machine.nodes()), set("ade"))
+            self.assertTrue(s3_client(machine).get_object(Bucket=BUCKET, Key="after")["Body"].read() == LARGE)
+
+
 if __name__ == "__main__":
     machines_case.main()

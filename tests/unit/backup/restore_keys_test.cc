@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/security/crypto.h"
 #include "gtest/gtest.h"
+#include "protos/shardctl_log.pb.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/status_matchers.h"
 
@@ -36,6 +37,36 @@ class RestoreKeysTest : public ::testing::Test {
   testing::MemFileSystem fs_;
   BackupContents contents_;
 };
+
+TEST(RestoredNodeTest, ItsIdIsAboveThoseOfEarlierRestoresAndOfNodesThatJoinedThem) {
+  const absl::Time now = absl::FromUnixSeconds(1'800'000'000);
+  const uint32_t first = IdAfterRestore(3, now);
+  EXPECT_GT(first, 3u + 1000);
+  EXPECT_GT(IdAfterRestore(3, now + absl::Minutes(1)), first + 24)
+      << "on a machine that knows nothing of it";
+  EXPECT_GT(IdAfterRestore(first, now), first + 24);
+  EXPECT_GT(IdAfterRestore(first, absl::UnixEpoch()), first + 24);
+}
+
+TEST(RestoredNodeTest, ItGetsTheNewIdAndTheOthersAreLockedOut) {
+  v1::shardctl_log::Image image;
+  for (const uint32_t id : {1, 2, 3}) {
+    image.mutable_cluster()->add_principals()->set_id(absl::StrCat(id));
+    auto& node = *image.mutable_cluster()->add_nodes();
+    node.set_node_id(id);
+    node.set_principal_id(absl::StrCat(id));
+  }
+  const auto restored =
+      RestoredController(image.SerializeAsString(), {}, {.id_in_backup = 2, .id = 5000});
+  ASSERT_OK(restored);
+  ASSERT_TRUE(image.ParseFromString(*restored));
+  EXPECT_EQ(image.cluster().nodes(1).node_id(), 3u);
+  EXPECT_EQ(image.cluster().nodes(2).node_id(), 5000u);
+  EXPECT_EQ(image.cluster().nodes(2).principal_id(), "2");
+  for (const auto& principal : image.cluster().principals()) {
+    EXPECT_EQ(principal.revoked(), principal.id() != "2");
+  }
+}
 
 TEST_F(RestoreKeysTest, TheNewestNamedKeyBecomesCurrent) {
   contents_.header.add_sealing_key_ids(security::SealingKeyId(first_));
