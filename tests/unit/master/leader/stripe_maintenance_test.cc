@@ -115,6 +115,19 @@ TEST_F(StripeMaintenanceTest, TheStripeOfAnObjectThatCanBeRestoredIsConvertedFor
   EXPECT_TRUE(leader().report.Drains().at(0).done());
 }
 
+TEST_F(StripeMaintenanceTest, ADeletedObjectIsConvertedWhenItsReplicasChangeToo) {
+  Start(6);
+  key_ = KeyInBucket();
+  const ChunkHandle chunk = ChunkOf(StoreStripe());
+  DeleteIntoUndoWindow(key_);
+  settings_.mutable_protections(0)->set_mode(v1::ERASURE_MODE_UNSPECIFIED);
+  settings_.set_default_replicas(2);
+  SetRegistry();
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_FALSE(LayoutOf(chunk).profile.coded());
+  EXPECT_EQ(Holders(chunk).size(), 2u);
+}
+
 TEST_F(StripeMaintenanceTest, AnObjectThatIsDeletedBeforeItsConversionIsStillConverted) {
   Start(6);
   key_ = KeyInBucket();
