@@ -27,7 +27,7 @@ upgrade_from() {
   shift 3
   if [ -z "$previous" ]; then
     build_release "$commit" ballast ballastd chunkserver gateway master s3gateway shardctl
-    previous="build/releases/$commit/build/release/bin"
+    previous="$BALLAST_TOP/build/releases/$commit/build/release/bin"
   fi
   BALLAST_PREVIOUS_BIN="$previous" released_clients "$clients"
   BALLAST_PREVIOUS_BIN="$previous" watched rolling_upgrade 300 "$PYTHON" -B tests/e2e/upgrade/rolling_upgrade.py "$@"
