@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/chunk/chunk_io.h"
@@ -165,7 +166,10 @@ absl::StatusOr<KnownCluster> FindCluster(ShardctlClient& controller, const Clien
       if (auto facts = AskRemembered(known->facts, options); facts.ok()) {
         return KnownCluster{.facts = *std::move(facts), .configuration = {}};
       }
-      if (AnyMasterListens(known->configuration)) {
+      // The masters would be no more acceptable, and would look like an outage.
+      const bool untrusted =
+          absl::StrContains(cluster.status().message(), "certificate verify failed");
+      if (!untrusted && AnyMasterListens(known->configuration)) {
         say("; continuing with the last known masters");
         return *known;
       }

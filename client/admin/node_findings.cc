@@ -72,8 +72,10 @@ void AssessVotes(const ClusterStatus& status, const Machines& machines, Findings
         {Finding::Subject::KIND_MACHINE, node->name(), "", node->address()},
         absl::StrCat("machine ", node->name(), " does not vote yet, so the cluster has ", voters,
                      " of ", wanted, " voters"),
-        {"that is normal for some seconds after a join; if it lasts, check that the other "
-         "machines can reach its ports"}));
+        {status.locked_out_nodes.contains(node->node_id())
+             ? "after the restore, it has to join again"
+             : "that is normal for some seconds after a join; if it lasts, check that the other "
+               "machines can reach its ports"}));
   }
 }
 

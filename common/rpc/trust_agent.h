@@ -105,8 +105,7 @@ class TrustAgent {
 
 // Programs exit with status 2 when they are locked out, so that they are not restarted.
 inline constexpr char kLockedOutText[] =
-    "this node was removed from its cluster and is locked out; to add it again, run 'ballast "
-    "invite' "
-    "on another node and start this one with --join";
+    "this node is locked out: it was removed from its cluster, or the cluster was restored; to add "
+    "it again, run 'ballast invite' on another node and start this one with --join";
 
 }  // namespace ballast

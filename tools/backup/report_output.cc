@@ -115,18 +115,31 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
   if (report.has_other_machines && !options.dry_run) {
     text +=
         "keep the other machines stopped, or they may continue as a second cluster; start this one "
-        "with --degraded, and then each other one with --join and a token from 'ballast invite'\n";
+        "with --degraded, and then each other one, also those added after the backup, with --join "
+        "and a token from 'ballast invite'\n";
+  }
+  if (!report.takes_place_of.empty()) {
+    absl::StrAppend(&text, "this machine takes the place of ", PrintableKey(report.takes_place_of),
+                    "; if its address is not ", report.groups.front().address(),
+                    ", start it with --cluster-address\n");
   }
   if (report.old_keys) {
     text +=
-        "the store is back at the authority and the sealing key of the backup; when all its "
-        "machines "
-        "have joined again, run 'ballast secure --rotate'\n";
+        "the store is back at the authority and the sealing key of the backup, and refuses "
+        "credentials "
+        "of a later authority; when all its machines have joined again, run 'ballast secure "
+        "--rotate'\n";
+  } else if (report.secured) {
+    text +=
+        "credentials of clients and administrators that were issued after the backup still work, "
+        "but "
+        "are not listed; only 'ballast secure --rotate' locks them out\n";
   }
   for (const std::string& server : report.absent_places) {
-    absl::StrAppend(&text, "the disk that was ", PrintableKey(server),
-                    " is not among these disks; if it is gone for good, run 'ballast servers "
-                    "remove' after the start\n");
+    absl::StrAppend(
+        &text, "the disk that was ", PrintableKey(server),
+        " is not among these disks; if it is gone for good, remove it after the start as "
+        "'ballast status' says\n");
   }
   if (report.newer_chunks > 0) {
     absl::StrAppend(

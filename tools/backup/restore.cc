@@ -89,13 +89,21 @@ v1::Registry WithoutAbsentServers(const v1::Registry& registry, const std::vecto
 
 void ReportAbsentServers(const BackupContents& contents, const std::vector<Disk>& disks,
                          RestoreReport& report) {
+  const auto machine_of = [&](const std::string& server_id) {
+    const auto machine = contents.machines.find(server_id);
+    return machine == contents.machines.end() ? "" : machine->second;
+  };
   for (const v1::RegisteredServer& server : contents.registry.servers()) {
     if (!IsAbsent(server, disks)) continue;
     const std::string name = server.name().empty() ? server.address() : server.name();
-    const auto machine = contents.machines.find(server.server_id());
     report.absent_servers.push_back(name);
-    report.absent_places.push_back(
-        machine == contents.machines.end() ? name : absl::StrCat(name, " on ", machine->second));
+    const std::string machine = machine_of(server.server_id());
+    const auto is_here = [&](const Disk& disk) { return machine_of(disk.server_id) == machine; };
+    if (machine.empty()) {
+      report.absent_places.push_back(name);
+    } else if (contents.nodes.size() <= 1 || absl::c_any_of(disks, is_here)) {
+      report.absent_places.push_back(absl::StrCat(name, " on ", machine));
+    }
   }
 }
 
@@ -223,6 +231,7 @@ using Rebase = absl::FunctionRef<absl::StatusOr<std::string>(ShardId, absl::stri
 struct ImageChanges {
   Rebase rebase;
   Host host;
+  Revocations revocations;
 };
 
 absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<GroupId>& owners,
@@ -233,8 +242,9 @@ absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<G
   }
   return reader.ReadImages([&](const std::string& name, absl::string_view image) -> absl::Status {
     if (group.value() == 0) {
-      ASSIGN_OR_RETURN(const std::string settled,
-                       RestoredController(image, reader.header(), changes.host.node));
+      ASSIGN_OR_RETURN(
+          const std::string settled,
+          RestoredController(image, reader.header(), changes.host.node, changes.revocations));
       return sink(name, settled);
     }
     const auto shard = owned.find(name);
@@ -305,8 +315,8 @@ absl::Status BuildMergedGroups(FileSystem& fs, const std::string& staging, Backu
                        id == 0 ? merger.MergeController(image) : merger.MergeGroup(image));
       return sink(name, merged);
     };
-    return CopyImages(reader, GroupId(id), contents.owners, {merge_shard, changes.host},
-                      merge_rest);
+    return CopyImages(reader, GroupId(id), contents.owners,
+                      {merge_shard, changes.host, changes.revocations}, merge_rest);
   };
   for (const format::Group& group : MergedGroups(contents.groups)) {
     RETURN_IF_ERROR(
@@ -377,6 +387,11 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   }
   if (node.node_id != 0 && node.cluster_id == contents.header.cluster_id())
     host.address = node.address;
+  if (const auto entry = contents.nodes.find(host.node.id_in_backup);
+      node.node_id == 0 && entry != contents.nodes.end()) {
+    report.takes_place_of = entry->second;
+  }
+  report.secured = contents.secured;
   for (format::Group& group : report.groups) group = GroupOnHost(group, host);
   // The node then enrolls with the restored authority. A repeated restore finds a node without a certificate.
   const bool outdated =
@@ -387,7 +402,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
                         ReplaceCredentials(fs, survey.disks, /*with_state=*/false);
   report.old_keys =
       contents.rotating || (replaced && node.credentials.authority != contents.authority);
-  const ImageChanges changes{rebase, host};
+  const ImageChanges changes{rebase, host, RevocationsOf(node, options.now)};
   const auto build = [&](const std::string& staging) -> absl::Status {
     RETURN_IF_ERROR(merges ? BuildMergedGroups(fs, staging, reader, contents, changes)
                            : BuildGroups(fs, staging, reader, contents.owners, changes));

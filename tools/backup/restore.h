@@ -31,13 +31,15 @@ struct RestoreReport {
   // The rest compares the backup with the disks, and is empty if there are none or with `separate`.
   std::set<std::string> missing_objects;    // keys with a chunk that none of the disks holds
   std::vector<std::string> absent_servers;  // registered in the backup, but not among the disks
-  std::vector<std::string> absent_places;   // the same, each with its machine if that is known
+  std::vector<std::string> absent_places;   // those that no other machine brings back
   uint64_t newer_chunks = 0;
   bool has_other_machines = false;  // according to the disks, whatever the backup says
+  // The node of the backup whose name and address disks without a node get.
+  std::string takes_place_of;
+  bool secured = false;  // at the backup
   bool unsecured =
-      false;  // the backup is older than the disks' credentials, which were moved aside
-  bool old_keys =
-      false;  // the backup is from before the end of a rotation, or otherwise has other credentials
+      false;              // the backup is older than the disks' credentials, which were moved aside
+  bool old_keys = false;  // the backup is from before the end of a rotation
   std::vector<std::string> missing_sealing_keys;  // ids that the backup names and no disk has
 };
 

@@ -23,6 +23,8 @@ constexpr int64_t kNodeIdEpochUnixSeconds = 1'767'225'600;  // 2026-01-01
 constexpr int64_t kTimedNodeIdMax = 2'000'000'000;
 constexpr uint32_t kSkippedNodeIds = 1000;  // for a clock that is behind
 
+constexpr absl::Duration kLongestCredentials = absl::Hours(24 * 3653);
+
 struct KeysOnDisks {
   std::map<std::string, std::string> by_id;
   std::string current_id;                // of any disk
@@ -48,7 +50,30 @@ KeysOnDisks ReadKeysOnDisks(FileSystem& fs, const std::vector<std::string>& disk
   return found;
 }
 
+void KeepRevoked(v1::shardctl_log::ClusterRecord& record, const Revocations& revocations) {
+  for (const std::string& id : revocations.principal_ids) {
+    auto* principal = shardctl::FindPrincipal(record, id);
+    // The disks also remember credentials that expired long ago, which must not fill the record.
+    if (principal == nullptr && record.principals_size() < shardctl::kPrincipalsMax / 2) {
+      principal = record.add_principals();
+      principal->set_id(id);
+      principal->set_name("not in the restored backup");
+      principal->set_role("unknown");
+      principal->set_expires_unix_ms(
+          static_cast<uint64_t>(absl::ToUnixMillis(revocations.known_at + kLongestCredentials)));
+    }
+    if (principal != nullptr) principal->set_revoked(true);
+  }
+}
+
 }  // namespace
+
+Revocations RevocationsOf(const security::StoredSecurity& node, absl::Time now) {
+  Revocations revocations{.principal_ids = node.revoked, .known_at = now};
+  const auto own = security::ReadCertificate(node.credentials.certificate);
+  if (own.ok()) revocations.principal_ids.erase(own->holder.id);  // see LiftLockOut
+  return revocations;
+}
 
 std::vector<std::string> MissingSealingKeys(FileSystem& fs, const std::vector<std::string>& disks,
                                             const format::Header& header) {
@@ -134,7 +159,8 @@ uint32_t IdAfterRestore(uint32_t highest_known, absl::Time now) {
 }
 
 absl::StatusOr<std::string> RestoredController(absl::string_view image,
-                                               const format::Header& header, RestoredNode node) {
+                                               const format::Header& header, RestoredNode node,
+                                               const Revocations& revocations) {
   v1::shardctl_log::Image parsed;
   if (!parsed.ParseFromString(std::string(image))) {
     return absl::DataLossError("the controller's image is damaged");
@@ -153,6 +179,7 @@ absl::StatusOr<std::string> RestoredController(absl::string_view image,
       principal->set_revoked(true);
     }
   }
+  KeepRevoked(record, revocations);
   absl::c_sort(*record.mutable_nodes(),
                [](const auto& a, const auto& b) { return a.node_id() < b.node_id(); });
   return parsed.SerializeAsString();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -51,6 +52,13 @@ struct RestoredNode {
   uint32_t id = 0;
 };
 
+// The credentials that the disks know to be revoked, also after the backup.
+struct Revocations {
+  std::set<std::string> principal_ids;
+  absl::Time known_at;
+};
+Revocations RevocationsOf(const security::StoredSecurity& node, absl::Time now);
+
 // An id above all that the cluster has given out, also after the backup or after an earlier restore. Those of
 // later nodes follow it, so no Raft message of the former cluster is addressed to a node of the restored one.
 uint32_t IdAfterRestore(uint32_t highest_known, absl::Time now);
@@ -58,6 +66,7 @@ uint32_t IdAfterRestore(uint32_t highest_known, absl::Time now);
 // The controller's image without a rotation in progress, which only the servers of that time could continue.
 // `node` gets its new id, and all other nodes are locked out: with their metadata they would be a second cluster.
 absl::StatusOr<std::string> RestoredController(absl::string_view image,
-                                               const format::Header& header, RestoredNode node);
+                                               const format::Header& header, RestoredNode node,
+                                               const Revocations& revocations);
 
 }  // namespace ballast::backup

@@ -162,7 +162,7 @@ void AddBackupVerbs(client::Verbs& verbs) {
   };
   verbs.Add("backup", "Save the metadata of the running store to a file", RunBackup, check_backup)
       .Positional("FILE", &cli.file,
-                  "Backup file; contains secret keys, but not the data of large objects")
+                  "Backup file: all names and small objects, but not the data of large objects")
       .Footer("Example: ballast backup /var/backups/ballast.backup");
 
   const auto options = std::make_shared<RestoreOptions>();

@@ -248,7 +248,9 @@ absl::Status CheckNodeIsKnown(const ClusterRecord& record, const std::string& pr
 absl::Status RevokePrincipal(ClusterRecord& record, const std::string& id) {
   ClusterRecord::Principal* const principal = FindPrincipal(record, id);
   if (principal == nullptr) {
-    return absl::NotFoundError("no credentials have this id; see 'ballast credentials list'");
+    return absl::NotFoundError(
+        "no credentials have this id; see 'ballast credentials list' (after a restore, "
+        "'ballast secure --rotate' locks out those that the backup lacks)");
   }
   const ClusterRecord::Node* const node = NodeOfPrincipal(record, id);
   if (node != nullptr && node->state() == v1::NODE_STATE_ACTIVE) {

@@ -132,9 +132,12 @@ class LaterMachinesTest(OtherMachinesCase):
         a, b, c = self.named("abc")
         a.output("ballast", "backup", self.scratch / "backup")
         a.output("ballast", "credentials", "--out", "old")
+        a.output("ballast", "--credentials", "old", "ls")  # which remembers the masters
         a.output("ballast", "secure", "--rotate", "--force")
-        done = a.run("ballast", "--credentials", "old", "--timeout=3s", "ls")
-        self.assertIn("from before a rotation of the keys", done.stderr.splitlines()[-1])
+        for verb in "ls", "status":
+            done = a.run("ballast", "--credentials", "old", "--timeout=3s", verb)
+            self.assertEqual(done.stdout, "")
+            self.assertIn("from before a rotation of the keys", done.stderr.splitlines()[-1])
         self.kill(a, b, c)
         self.restore(a)
         a.start("--degraded")
@@ -185,6 +188,50 @@ class LaterMachinesTest(OtherMachinesCase):
         certificates = {(directory / "security/cert.pem").read_text() for directory in (ssd, *e.disks)}
         self.assertEqual(len(certificates), 1)
         self.assertNotIn(earlier, certificates)
+
+
+@full_only
+class ReplacementTest(OtherMachinesCase):
+
+    def test_1_revocations_outlive_a_restore(self):
+        a = self.found("a", disk_count=2)
+        self.load.finish()
+        b = self.machine("b")
+        b.start("--join", a.invite())
+        ids = [a.query("credentials", "--out", "before")["id"]]
+        a.output("ballast", "backup", self.scratch / "backup")
+        ids.append(a.query("credentials", "--out", "after")["id"])
+        a.output("ballast", "credentials", "--out", "unlisted")
+        for name in ids:
+            a.output("ballast", "credentials", "revoke", name)
+        self.wait_for("a refuses them", lambda: a.run("ballast", "--credentials", "after", "ls").returncode)
+        self.kill(a, b)
+        report = self.restore(a)
+        self.assertIn("only 'ballast secure --rotate' locks them out", report)
+        self.assertNotIn("gone for good", report)
+        a.start("--degraded")
+        b.start("--join", a.invite())
+        states = {line.split()[0]: line.split()[2] for line in b.output("ballast", "credentials", "list").splitlines()}
+        self.assertEqual([states[name] for name in ids], ["revoked"] * 2)
+        for name in "before", "after":
+            self.assert_refused(a.run("ballast", "--credentials", name, "--cluster", b.address, "ls"))
+        a.output("ballast", "--credentials", "unlisted", "ls")
+        a.output("ballast", "secure", "--rotate")
+        self.assertEqual(a.run("ballast", "--credentials", "unlisted", "--timeout=3s", "ls").returncode, 1)
+
+    def test_2_an_empty_machine_at_another_address_takes_the_place_of_a_lost_one(self):
+        a, b = self.named("ab")
+        self.wait_for_redundancy(a)
+        a.output("ballast", "backup", self.scratch / "backup")
+        self.kill(a, b)
+        c = self.machine("c")
+        (c.disks[0] / "security").mkdir()
+        shutil.copy(b.disks[0] / "security/sealing.key", c.disks[0] / "security")
+        self.assertIn(f"takes the place of a; if its address is not {a.address}, start it with --cluster-address",
+                      self.restore(c))
+        c.start("--degraded", "--cluster-address", c.address)
+        b.start("--join", c.invite())
+        self.load.verify(b)
 
 
 @full_only

@@ -9,6 +9,7 @@
 #include "common/security/crypto.h"
 #include "gtest/gtest.h"
 #include "protos/shardctl_log.pb.h"
+#include "services/shardctl/core/cluster_rules.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/status_matchers.h"
 
@@ -57,7 +58,7 @@ TEST(RestoredNodeTest, ItGetsTheNewIdAndTheOthersAreLockedOut) {
     node.set_principal_id(absl::StrCat(id));
   }
   const auto restored =
-      RestoredController(image.SerializeAsString(), {}, {.id_in_backup = 2, .id = 5000});
+      RestoredController(image.SerializeAsString(), {}, {.id_in_backup = 2, .id = 5000}, {});
   ASSERT_OK(restored);
   ASSERT_TRUE(image.ParseFromString(*restored));
   EXPECT_EQ(image.cluster().nodes(1).node_id(), 3u);
@@ -66,6 +67,18 @@ TEST(RestoredNodeTest, ItGetsTheNewIdAndTheOthersAreLockedOut) {
   for (const auto& principal : image.cluster().principals()) {
     EXPECT_EQ(principal.revoked(), principal.id() != "2");
   }
+}
+
+TEST(RestoredNodeTest, CredentialsThatWereRevokedAfterTheBackupStayRevoked) {
+  v1::shardctl_log::Image image;
+  for (const char* id : {"kept", "revoked"}) image.mutable_cluster()->add_principals()->set_id(id);
+  const auto restored =
+      RestoredController(image.SerializeAsString(), {}, {.id_in_backup = 1, .id = 5000},
+                         {.principal_ids = {"later", "revoked"}, .known_at = absl::UnixEpoch()});
+  ASSERT_OK(restored);
+  ASSERT_TRUE(image.ParseFromString(*restored));
+  EXPECT_THAT(shardctl::TrustOf(image.cluster()).revoked(),
+              ::testing::ElementsAre("revoked", "later"));
 }
 
 TEST_F(RestoreKeysTest, TheNewestNamedKeyBecomesCurrent) {

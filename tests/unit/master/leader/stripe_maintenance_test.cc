@@ -125,7 +125,7 @@ TEST_F(StripeMaintenanceTest, ADeletedObjectIsConvertedWhenItsReplicasChangeToo)
   SetRegistry();
   sim_.RunFor(absl::Minutes(2));
   EXPECT_FALSE(LayoutOf(chunk).profile.coded());
-  EXPECT_EQ(Holders(chunk).size(), 2u);
+  EXPECT_EQ(Holders(TestMachine::Handle(LayoutOf(chunk).first)).size(), 2u);
 }
 
 TEST_F(StripeMaintenanceTest, AnObjectThatIsDeletedBeforeItsConversionIsStillConverted) {
