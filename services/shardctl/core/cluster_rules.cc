@@ -2,6 +2,7 @@
 #include "services/shardctl/core/cluster_rules.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -76,7 +77,10 @@ absl::StatusOr<ClusterRecord::Node*> AddNode(ClusterRecord& record, uint32_t id,
   const auto taken = [&](const auto& node) {
     return node.state() != v1::NODE_STATE_REMOVED && node.name() == name;
   };
-  while (absl::c_any_of(record.nodes(), taken)) absl::StrAppend(&name, "-", id);
+  // After a restore, ids have eight digits.
+  const auto suffix =
+      std::cmp_less_equal(id, kNodesMax) ? static_cast<int>(id) : record.nodes_size() + 1;
+  while (absl::c_any_of(record.nodes(), taken)) absl::StrAppend(&name, "-", suffix);
   RETURN_IF_ERROR(ValidateZone(name));
   ClusterRecord::Node& node = *record.add_nodes();
   node.set_node_id(id);

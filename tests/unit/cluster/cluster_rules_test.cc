@@ -116,6 +116,13 @@ TEST_F(ClusterRulesTest, MachinesWithOneHostNameGetDifferentNamesAndZones) {
   EXPECT_EQ(Enroll("b", "s")->zone(), "host-3");
 }
 
+TEST_F(ClusterRulesTest, TheSuffixOfANameStaysShortAfterARestore) {
+  ASSERT_OK(AddInvitation(record_, "s", 0, now_ms_));
+  ASSERT_OK(Enroll("a", "s"));
+  record_.mutable_nodes(0)->set_node_id(31'450'306);
+  EXPECT_EQ(Enroll("b", "s")->name(), "host-2");
+}
+
 TEST_F(ClusterRulesTest, ANewStandingSecretReplacesTheOldOne) {
   ASSERT_OK(AddInvitation(record_, "old", 0, now_ms_));
   ASSERT_OK(AddInvitation(record_, "new", 0, now_ms_));
