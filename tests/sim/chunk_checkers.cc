@@ -344,11 +344,18 @@ int ChunkChecker::OthersThatCount(DiskId disk, ChunkHandle handle, const Chunk& 
       others.insert(server);
     }
   }
+  const auto is_logged = [&](DiskId on) {
+    return trims_since_.contains({handle, disks_[on]->server});
+  };
   return static_cast<int>(std::count_if(others.begin(), others.end(), [&](DiskId other) {
     // One that was trimmed later is deleted only once enough are checked without this one.
     const std::optional<Trim> theirs = TrimOf(handle, disks_[other]->server);
-    return other != disk && !disks_[other]->given_up.contains(handle) &&
-           (!theirs.has_value() || (trim.has_value() && theirs->since > trim->since));
+    if (other == disk || disks_[other]->given_up.contains(handle)) return false;
+    if (!theirs.has_value()) return true;
+    // The leader cannot know a trim in the log of an old copy. If that is carried out after all, it is checked then.
+    return trim.has_value() &&
+           (theirs->since > trim->since || (is_logged(disk) && !is_logged(other) &&
+                                            TakenNow(other, handle, {}).read_order >= trim->since));
   }));
 }
 

@@ -166,6 +166,8 @@ TEST_F(ChunkSimTest, SeedsWithRareEvents) {
   LiveAll(761, 761, /*real_logs=*/true);
   // A full disk cannot store its list of damaged chunks, one of which is then replaced.
   LiveAll(1258, 1258, /*real_logs=*/false, /*groups=*/3);
+  // The leader relies on a replica that a master on an old copy has trimmed, and whose server refuses that master.
+  LiveAll(1808, 1808, /*real_logs=*/false);
   // A shard leaves during a trim and returns, and the same replica is trimmed again.
   LiveAll(1485, 1485, /*real_logs=*/true, /*groups=*/2);
   // A member restarts from a snapshot of the whole log.
