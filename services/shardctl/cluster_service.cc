@@ -209,7 +209,10 @@ grpc::ServerUnaryReactor* ClusterService::RenewCertificate(
 grpc::ServerUnaryReactor* ClusterService::RevokePrincipal(
     grpc::CallbackServerContext* context, const v1::RevokePrincipalRequest* request,
     v1::RevokePrincipalResponse* /*response*/) {
-  return Amend(context, [request](ClusterRecord& record, uint64_t /*now_ms*/) {
+  return Amend(context, [request](ClusterRecord& record, uint64_t now_ms) {
+    if (request->force() && FindPrincipal(record, request->id()) == nullptr) {
+      return RevokeUnlisted(record, request->id(), now_ms);
+    }
     return shardctl::RevokePrincipal(record, request->id());
   });
 }

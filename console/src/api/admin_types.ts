@@ -2646,6 +2646,8 @@ export type RetentionMode =
 
 export interface RevokeCredentialsRequest {
   id?: string;
+  /** also if the id is not listed: after a restore, credentials issued after the backup */
+  force?: boolean;
 }
 
 export interface RevokeCredentialsResponse {

@@ -201,6 +201,7 @@ absl::StatusOr<api::RevokeCredentialsResponse> RevokeCredentials(
     Call& call, const api::RevokeCredentialsRequest& wanted) {
   v1::RevokePrincipalRequest request;
   request.set_id(wanted.id());
+  request.set_force(wanted.force());
   RETURN_IF_ERROR(call.AskController<v1::RevokePrincipalResponse>(request).status());
   api::RevokeCredentialsResponse response;
   response.set_revoked(wanted.id());

@@ -24,6 +24,7 @@ constexpr uint64_t kInvitationValidityMaxMs = kMsPerDay * 7;
 constexpr uint64_t kExpiredKeptMs = kMsPerDay * 2;
 constexpr uint64_t kClockSkewMaxMs = 3'600'000;
 constexpr size_t kPrincipalNameBytesMax = 256;
+constexpr char kUnlistedRole[] = "unknown";
 
 template <typename Items, typename Predicate>
 auto FindItem(Items& items, Predicate predicate) -> decltype(&*items.begin()) {
@@ -254,7 +255,7 @@ absl::Status RevokePrincipal(ClusterRecord& record, const std::string& id) {
   if (principal == nullptr) {
     return absl::NotFoundError(
         "no credentials have this id; see 'ballast credentials list' (after a restore, "
-        "'ballast secure --rotate' locks out those that the backup lacks)");
+        "--force revokes those that were issued after the backup)");
   }
   const ClusterRecord::Node* const node = NodeOfPrincipal(record, id);
   if (node != nullptr && node->state() == v1::NODE_STATE_ACTIVE) {
@@ -262,6 +263,26 @@ absl::Status RevokePrincipal(ClusterRecord& record, const std::string& id) {
         "these are the credentials of a node; run 'ballast node remove ", node->name(), "'"));
   }
   principal->set_revoked(true);
+  return absl::OkStatus();
+}
+
+absl::Status RevokeUnlisted(ClusterRecord& record, const std::string& id, uint64_t now_ms) {
+  RETURN_IF_ERROR(RequireMode(record, v1::SECURITY_MODE_ENROLLING));
+  if (!IsUuid(id)) return InvalidArgument("the id of credentials is a UUID in lower case");
+  PruneExpired(record, now_ms);
+  const auto unlisted = absl::c_count_if(
+      record.principals(), [](const auto& principal) { return principal.role() == kUnlistedRole; });
+  if (unlisted >= kUnlistedRevocationsMax || record.principals_size() >= kPrincipalsMax) {
+    return absl::FailedPreconditionError(
+        "the cluster has no room to record this id; 'ballast secure --rotate' locks out all "
+        "credentials that are not listed");
+  }
+  ClusterRecord::Principal& principal = *record.add_principals();
+  principal.set_id(id);
+  principal.set_name("revoked while not listed");
+  principal.set_role(kUnlistedRole);
+  principal.set_expires_unix_ms(now_ms + kLifetimeMaxMs);
+  principal.set_revoked(true);
   return absl::OkStatus();
 }
 

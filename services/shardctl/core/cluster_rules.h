@@ -17,6 +17,8 @@ using ClusterRecord = v1::shardctl_log::ClusterRecord;
 
 // The record must fit into one log entry.
 inline constexpr int kPrincipalsMax = 1500;
+inline constexpr int kUnlistedRevocationsMax =
+    kPrincipalsMax / 2;  // leaves room for new credentials
 inline constexpr int kNodesMax = 1000;
 inline constexpr int kInvitationsMax = 500;
 inline constexpr size_t kClusterRecordBytesMax = 1000 << 10;
@@ -54,6 +56,9 @@ ClusterRecord::Principal* FindPrincipal(ClusterRecord& record, const std::string
 // the other. UNAVAILABLE, so that the caller goes on looking for its own.
 absl::Status CheckNodeIsKnown(const ClusterRecord& record, const std::string& principal_id);
 absl::Status RevokePrincipal(ClusterRecord& record, const std::string& id);
+// Adds a revoked principal for an id that the record lacks, because it was issued after the backup that was restored.
+// It stays as long as any certificate can be valid. FAILED_PRECONDITION if there is no room.
+absl::Status RevokeUnlisted(ClusterRecord& record, const std::string& id, uint64_t now_ms);
 
 struct EnrollContext {
   std::string secret_sha256;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/shardctl/core/cluster_rules.h"
 
+#include "common/base/uuid.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "services/shardctl/core/command.h"
@@ -99,6 +100,22 @@ TEST_F(ClusterRulesTest, OnlyAFullRecordDropsAnExpiredPrincipalAndNeverANodes) {
   PruneExpired(record_, ahead_ms);
   PruneExpired(record_, ahead_ms);
   EXPECT_THAT(TrustOf(record_).revoked(), ElementsAre("node", "later"));
+}
+
+TEST_F(ClusterRulesTest, AnUnlistedIdStaysRevokedForAsLongAsACertificateCanBeValid) {
+  const std::string id = MakeUuid();
+  EXPECT_THAT(RevokePrincipal(record_, id), StatusIs(absl::StatusCode::kNotFound));
+  EXPECT_THAT(RevokeUnlisted(record_, "billing", now_ms_),
+              StatusIs(absl::StatusCode::kInvalidArgument));
+  ASSERT_OK(RevokeUnlisted(record_, id, now_ms_));
+  EXPECT_OK(RevokePrincipal(record_, id));
+  while (record_.principals_size() < kPrincipalsMax) record_.add_principals()->set_role("node");
+  PruneExpired(record_, now_ms_ + 3653 * kMsPerDay);
+  EXPECT_THAT(TrustOf(record_).revoked(), ElementsAre(id));
+  EXPECT_THAT(RevokeUnlisted(record_, MakeUuid(), now_ms_).message(), HasSubstr("secure --rotate"));
+
+  ClusterRecord open;
+  EXPECT_THAT(RevokeUnlisted(open, id, now_ms_).message(), HasSubstr("not secured"));
 }
 
 TEST_F(ClusterRulesTest, ARemovedNodeWhosePrincipalWasDroppedStaysRevoked) {

@@ -34,6 +34,7 @@ struct SecureFlags : SecureOptions {
 struct CredentialsFlags {
   std::string action;
   std::string id;
+  bool force = false;
   std::string role = "client";
   CredentialsOptions issue;
 };
@@ -95,6 +96,7 @@ absl::Status RunCredentials(Command& command, const CredentialsFlags& flags) {
   if (flags.action == "revoke") {
     api::RevokeCredentialsRequest request;
     request.set_id(flags.id);
+    request.set_force(flags.force);
     ASSIGN_OR_RETURN(const auto response, command.Call<api::RevokeCredentialsResponse>(request));
     return PrintEither(command, response,
                        "revoked; servers refuse these credentials within a few seconds\n");
@@ -107,6 +109,8 @@ absl::Status RunCredentials(Command& command, const CredentialsFlags& flags) {
 }
 
 absl::Status CheckCredentialsFlags(CredentialsFlags& flags, const std::set<std::string>& given) {
+  if (flags.force && flags.action != "revoke")
+    return Misuse("--force needs 'credentials revoke ID'");
   if (flags.action == "list" || flags.action == "revoke") {
     if (flags.id.empty() != (flags.action == "list") || !flags.issue.out.empty()) {
       return Misuse("expected 'credentials list' or 'credentials revoke ID'");
@@ -171,6 +175,9 @@ void AddSecurityVerbs(Verbs& verbs) {
           })
       .Positional("ACTION", &flags->action, "list or revoke (default: issue)", false)
       .Positional("ID", &flags->id, "Credentials to revoke, as shown by 'credentials list'", false)
+      .Bool("--force", &flags->force,
+            "With revoke: accept an id that is not listed, as after a restore")
+      .Environment("")
       .String("--out", &flags->issue.out,
               "Directory for ca.pem, cert.pem and key.pem; existing credentials are renewed")
       .Environment("")

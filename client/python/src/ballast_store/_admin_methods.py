@@ -235,10 +235,11 @@ class AdminMethods(AdminCalls):
         """The holders of certificates, and the cluster's authority."""
         return self._call("ListCredentials", "EFFECT_READ", m.ListCredentialsRequest, m.ListCredentialsResponse)
 
-    def revoke_credentials(self, *, id: str | None = None) -> m.RevokeCredentialsResponse:
-        """Makes every server refuse a holder's certificates within seconds, for good."""
+    def revoke_credentials(self, *, id: str | None = None, force: bool | None = None) -> m.RevokeCredentialsResponse:
+        """Makes every server refuse a holder's certificates within seconds, for good. `force`: also if the id is not
+        listed: after a restore, credentials issued after the backup."""
         return self._call("RevokeCredentials", "EFFECT_IDEMPOTENT", m.RevokeCredentialsRequest,
-                          m.RevokeCredentialsResponse, id=id)
+                          m.RevokeCredentialsResponse, id=id, force=force)
 
     def get_shard_map(self, *, shards: Sequence[int] | None = None) -> m.ShardMap:
         """The master groups, and the owner of each shard. `shards`: to list; empty: all."""

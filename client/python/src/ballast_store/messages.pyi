@@ -1986,7 +1986,8 @@ class ReplicationTarget(_Message):
 
 class RevokeCredentialsRequest(_Message):
     id: str
-    def __init__(self, *, id: str | None = ...) -> None: ...
+    force: bool
+    def __init__(self, *, id: str | None = ..., force: bool | None = ...) -> None: ...
 
 class RevokeCredentialsResponse(_Message):
     revoked: str
