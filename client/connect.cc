@@ -167,8 +167,7 @@ absl::StatusOr<KnownCluster> FindCluster(ShardctlClient& controller, const Clien
         return KnownCluster{.facts = *std::move(facts), .configuration = {}};
       }
       // The masters would be no more acceptable, and would look like an outage.
-      const bool untrusted =
-          absl::StrContains(cluster.status().message(), "certificate verify failed");
+      const bool untrusted = absl::StrContains(cluster.status().message(), kUntrustedServerText);
       if (!untrusted && AnyMasterListens(known->configuration)) {
         say("; continuing with the last known masters");
         return *known;

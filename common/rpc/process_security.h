@@ -53,6 +53,9 @@ absl::Status RecheckCaller(const grpc::ServerContextBase& context);
 // In PEM form; empty without one.
 std::string CertificateOfCaller(const grpc::ServerContextBase& context);
 
+// How gRPC ends the message of a call to a server whose certificate is not of a trusted authority.
+inline constexpr char kUntrustedServerText[] = "certificate verify failed";
+
 // True if a server refused the call because the caller's certificate is revoked.
 bool IsRevokedError(const absl::Status& status);
 

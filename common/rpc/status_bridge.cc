@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "common/base/printable.h"
+#include "common/rpc/process_security.h"
 #include "common/types/error.h"
 #include "protos/errors.pb.h"
 
@@ -80,7 +81,7 @@ absl::Status FromGrpc(const grpc::Status& status) {
     return absl::UnavailableError("the server has too many bytes in flight; retry later");
   }
   if (status.error_code() == grpc::StatusCode::UNAVAILABLE &&
-      status.error_message().ends_with("certificate verify failed")) {
+      status.error_message().ends_with(kUntrustedServerText)) {
     return absl::UnavailableError(
         status.error_message() +
         " (the credentials may be another cluster's, or from before a rotation of the keys)");
