@@ -74,6 +74,30 @@ std::string MissingText(const std::set<std::string>& keys, absl::string_view adv
   return absl::StrCat(text, advice, "\n");
 }
 
+std::string CredentialsText(const RestoreReport& report) {
+  if (report.old_keys) {
+    return "the store is back at the authority and the sealing key of the backup, and refuses "
+           "credentials of a later authority; when all its machines have joined again, run "
+           "'ballast secure --rotate'\n";
+  }
+  if (!report.secured) return "";
+  return "credentials of clients and administrators that were issued after the backup still work, "
+         "but are not listed; 'ballast credentials revoke --force ID' locks out one of them, and "
+         "'ballast secure --rotate' all\n";
+}
+
+std::string RevocationsText(const RestoreReport& report) {
+  if (report.unrecorded_revocations > 0) {
+    return absl::StrCat("the restored store has no room to record ",
+                        Counted(report.unrecorded_revocations, "revocation"),
+                        " that these disks know of; run 'ballast secure --rotate' to lock those "
+                        "credentials out on all machines\n");
+  }
+  if (!report.secured || report.knows_revocations) return "";
+  return "these disks know of no revocations; revoke again the credentials that were revoked "
+         "after the backup\n";
+}
+
 }  // namespace
 
 std::string SavedText(const SavedBackup& saved, const std::string& path) {
@@ -123,18 +147,7 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
                     "; if its address is not ", report.groups.front().address(),
                     ", start it with --cluster-address\n");
   }
-  if (report.old_keys) {
-    text +=
-        "the store is back at the authority and the sealing key of the backup, and refuses "
-        "credentials "
-        "of a later authority; when all its machines have joined again, run 'ballast secure "
-        "--rotate'\n";
-  } else if (report.secured) {
-    text +=
-        "credentials of clients and administrators that were issued after the backup still work, "
-        "but "
-        "are not listed; only 'ballast secure --rotate' locks them out\n";
-  }
+  if (!options.dry_run) text += CredentialsText(report) + RevocationsText(report);
   for (const std::string& server : report.absent_places) {
     absl::StrAppend(
         &text, "the disk that was ", PrintableKey(server),
@@ -157,6 +170,7 @@ std::string RestoreJson(const RestoreReport& report) {
   json["absent_servers"] = report.absent_servers;
   json["newer_chunk_count"] = report.newer_chunks;
   json["missing_sealing_keys"] = report.missing_sealing_keys;
+  json["unrecorded_revocation_count"] = report.unrecorded_revocations;
   json["missing_objects"] = report.missing_objects;
   return Dump(json);
 }

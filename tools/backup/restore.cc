@@ -5,11 +5,11 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "common/base/status_macros.h"
 #include "common/raft/level_rules.h"
 #include "common/raft/log_import.h"
@@ -22,6 +22,7 @@
 #include "tools/backup/disk_survey.h"
 #include "tools/backup/install.h"
 #include "tools/backup/merged_groups.h"
+#include "tools/backup/restore_host.h"
 #include "tools/backup/restore_keys.h"
 #include "tools/backup/shard_rebase.h"
 #include "tools/backup/verify.h"
@@ -152,68 +153,6 @@ absl::StatusOr<std::string> ChooseHome(const std::vector<Disk>& disks,
       "--force to restore without them (--separate for a cluster of the separate programs)");
 }
 
-// The disks' node among those of the backup. Disks without one take the place of the node that led. A node that the
-// restored cluster does not know could neither register nor renew its certificate.
-absl::StatusOr<RestoredNode> FindRestoredNode(const BackupContents& contents,
-                                              const security::StoredSecurity& node,
-                                              absl::Time now) {
-  if (contents.nodes.empty() && node.node_id == 0) return RestoredNode();
-  uint32_t highest = node.node_id;
-  for (const auto& [principal, id] : contents.node_ids) highest = std::max(highest, id);
-  const auto found = [&](uint32_t id_in_backup) {
-    return RestoredNode{.id_in_backup = id_in_backup, .id = IdAfterRestore(highest, now)};
-  };
-  if (contents.nodes.empty() || node.node_id == 0) return found(contents.groups[0].node_id());
-  if (const auto certificate = security::ReadCertificate(node.credentials.certificate);
-      certificate.ok()) {
-    const auto own = contents.node_ids.find(certificate->holder.id);
-    if (own != contents.node_ids.end() && !contents.revoked.contains(own->first))
-      return found(own->second);
-  }
-  // An earlier restore may have changed its id and its principal.
-  for (const auto& [id, name] : contents.nodes) {
-    if (name == node.name) return found(id);
-  }
-  const auto name = [](std::string* text, const auto& entry) { text->append(entry.second); };
-  return absl::FailedPreconditionError(absl::StrCat(
-      "this machine joined after the backup was taken, or was removed before. Restore it on ",
-      absl::StrJoin(contents.nodes, " or ", name),
-      ", or to an empty directory with a copy of security/sealing.key; this machine "
-      "can then join with its data"));
-}
-
-// Has InstallMetadata move aside the certificates and private keys, and with `with_state` what the node knows of its cluster. The
-// authority goes last, so that a repeated restore finds the rest. Returns whether there was any.
-bool ReplaceCredentials(FileSystem& fs, std::vector<Disk>& disks, bool with_state) {
-  bool found = false;
-  for (Disk& disk : disks) {
-    if (!fs.Exists(JoinPath(disk.path, "security/ca.pem")).value_or(false)) continue;
-    found = true;
-    for (const char* name :
-         {"cert.pem", "administrator.pem", "key.pem", "next-key.pem", "state", "ca.pem"}) {
-      if (!with_state && name == absl::string_view("state")) continue;
-      const std::string entry = JoinPath(security::kSecurityDirectoryName, name);
-      if (fs.Exists(JoinPath(disk.path, entry)).value_or(false)) disk.replaced.push_back(entry);
-    }
-  }
-  return found;
-}
-
-// The ballastd that the disks belong to, which need not be the one that led at the backup.
-struct Host {
-  RestoredNode node;    // `id` is 0 if the groups keep the ids of the backup
-  std::string address;  // empty if they keep its addresses
-};
-
-format::Group GroupOnHost(format::Group group, const Host& host) {
-  if (group.group_id() > 1) return group;
-  if (host.node.id != 0) group.set_node_id(host.node.id);
-  if (!host.address.empty()) {
-    group.set_address(WithPortOffset(host.address, group.group_id() == 0 ? 0 : kMasterPortOffset));
-  }
-  return group;
-}
-
 MemberIdentity IdentityOf(const format::Header& header, const format::Group& group) {
   MemberIdentity identity;
   identity.service = group.group_id() == 0 ? "shardctl" : "master";
@@ -230,8 +169,8 @@ using Rebase = absl::FunctionRef<absl::StatusOr<std::string>(ShardId, absl::stri
 // What the restore changes in the images.
 struct ImageChanges {
   Rebase rebase;
+  absl::FunctionRef<absl::StatusOr<std::string>(absl::string_view image)> controller;
   Host host;
-  Revocations revocations;
 };
 
 absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<GroupId>& owners,
@@ -242,9 +181,7 @@ absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<G
   }
   return reader.ReadImages([&](const std::string& name, absl::string_view image) -> absl::Status {
     if (group.value() == 0) {
-      ASSIGN_OR_RETURN(
-          const std::string settled,
-          RestoredController(image, reader.header(), changes.host.node, changes.revocations));
+      ASSIGN_OR_RETURN(const std::string settled, changes.controller(image));
       return sink(name, settled);
     }
     const auto shard = owned.find(name);
@@ -316,7 +253,7 @@ absl::Status BuildMergedGroups(FileSystem& fs, const std::string& staging, Backu
       return sink(name, merged);
     };
     return CopyImages(reader, GroupId(id), contents.owners,
-                      {merge_shard, changes.host, changes.revocations}, merge_rest);
+                      {merge_shard, changes.controller, changes.host}, merge_rest);
   };
   for (const format::Group& group : MergedGroups(contents.groups)) {
     RETURN_IF_ERROR(
@@ -358,6 +295,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   ASSIGN_OR_RETURN(const BackupContents contents, VerifyBackup(backup, visit));
   report.header = contents.header;
   report.groups = contents.groups;
+  report.secured = contents.secured;
   if (compare) ReportAbsentServers(contents, survey.disks, report);
   report.has_other_machines = compare && HasOtherMachines(fs, contents, options.disks);
   report.missing_sealing_keys = MissingSealingKeys(fs, options.disks, contents.header);
@@ -375,34 +313,15 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
     return RebaseShard(
         image, {options.now, survey.chunks.HighestSequence(shard), survey.highest_fence}, drop);
   };
-  const auto credentials =
-      security::SecurityStore::Open(fs, {JoinPath(report.home, security::kSecurityDirectoryName)});
-  report.unsecured = !options.separate && !contents.secured &&
-                     ReplaceCredentials(fs, survey.disks, /*with_state=*/true);
-  const security::StoredSecurity node =
-      credentials.ok() && !report.unsecured ? (*credentials)->Get() : security::StoredSecurity();
-  Host host;
-  if (!options.separate) {
-    ASSIGN_OR_RETURN(host.node, FindRestoredNode(contents, node, options.now));
-  }
-  if (node.node_id != 0 && node.cluster_id == contents.header.cluster_id())
-    host.address = node.address;
-  if (const auto entry = contents.nodes.find(host.node.id_in_backup);
-      node.node_id == 0 && entry != contents.nodes.end()) {
-    report.takes_place_of = entry->second;
-  }
-  report.secured = contents.secured;
+  ASSIGN_OR_RETURN(const Host host, PrepareHost(fs, contents, options, survey.disks, report));
   for (format::Group& group : report.groups) group = GroupOnHost(group, host);
-  // The node then enrolls with the restored authority. A repeated restore finds a node without a certificate.
-  const bool outdated =
-      node.has_certificate() ? HasOtherCredentials(contents, node) : node.node_id != 0;
-  // The former cluster would accept its present credentials. New ones need the sealing key.
-  const bool known_elsewhere = report.has_other_machines && !node.sealing_key.empty();
-  const bool replaced = !options.separate && (outdated || known_elsewhere) &&
-                        ReplaceCredentials(fs, survey.disks, /*with_state=*/false);
-  report.old_keys =
-      contents.rotating || (replaced && node.credentials.authority != contents.authority);
-  const ImageChanges changes{rebase, host, RevocationsOf(node, options.now)};
+  const auto controller = [&](absl::string_view image) -> absl::StatusOr<std::string> {
+    ASSIGN_OR_RETURN(ControllerImage restored,
+                     RestoredController(image, contents.header, host.node, host.revocations));
+    report.unrecorded_revocations = restored.unrecorded_revocations;
+    return std::move(restored.image);
+  };
+  const ImageChanges changes{rebase, controller, host};
   const auto build = [&](const std::string& staging) -> absl::Status {
     RETURN_IF_ERROR(merges ? BuildMergedGroups(fs, staging, reader, contents, changes)
                            : BuildGroups(fs, staging, reader, contents.owners, changes));

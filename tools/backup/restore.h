@@ -37,8 +37,11 @@ struct RestoreReport {
   // The node of the backup whose name and address disks without a node get.
   std::string takes_place_of;
   bool secured = false;  // at the backup
-  bool unsecured =
-      false;              // the backup is older than the disks' credentials, which were moved aside
+  // The backup is older than the disks' credentials, which were moved aside.
+  bool unsecured = false;
+  bool knows_revocations = false;  // the disks remember those from after the backup
+  uint64_t unrecorded_revocations =
+      0;                  // of those, the ones that the restored store has no room for
   bool old_keys = false;  // the backup is from before the end of a rotation
   std::vector<std::string> missing_sealing_keys;  // ids that the backup names and no disk has
 };

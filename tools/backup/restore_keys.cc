@@ -23,8 +23,6 @@ constexpr int64_t kNodeIdEpochUnixSeconds = 1'767'225'600;  // 2026-01-01
 constexpr int64_t kTimedNodeIdMax = 2'000'000'000;
 constexpr uint32_t kSkippedNodeIds = 1000;  // for a clock that is behind
 
-constexpr absl::Duration kLongestCredentials = absl::Hours(24 * 3653);
-
 struct KeysOnDisks {
   std::map<std::string, std::string> by_id;
   std::string current_id;                // of any disk
@@ -50,20 +48,34 @@ KeysOnDisks ReadKeysOnDisks(FileSystem& fs, const std::vector<std::string>& disk
   return found;
 }
 
-void KeepRevoked(v1::shardctl_log::ClusterRecord& record, const Revocations& revocations) {
+// Returns how many found no room.
+uint64_t KeepRevoked(shardctl::ClusterRecord& record, const Revocations& revocations) {
+  std::vector<std::string> unlisted;
   for (const std::string& id : revocations.principal_ids) {
-    auto* principal = shardctl::FindPrincipal(record, id);
-    // The disks also remember credentials that expired long ago, which must not fill the record.
-    if (principal == nullptr && record.principals_size() < shardctl::kPrincipalsMax / 2) {
-      principal = record.add_principals();
-      principal->set_id(id);
-      principal->set_name("not in the restored backup");
-      principal->set_role("unknown");
-      principal->set_expires_unix_ms(
-          static_cast<uint64_t>(absl::ToUnixMillis(revocations.known_at + kLongestCredentials)));
+    if (auto* const principal = shardctl::FindPrincipal(record, id)) {
+      principal->set_revoked(true);
+    } else {
+      unlisted.push_back(id);
     }
-    if (principal != nullptr) principal->set_revoked(true);
   }
+  const auto now_ms = static_cast<uint64_t>(absl::ToUnixMillis(revocations.known_at));
+  uint64_t unrecorded = 0;
+  for (const std::string& id : unlisted) {
+    if (!shardctl::RevokeUnlisted(record, id, now_ms).ok()) ++unrecorded;
+  }
+  return unrecorded;
+}
+
+void LeaveOnly(shardctl::ClusterRecord& record, RestoredNode node) {
+  for (auto& entry : *record.mutable_nodes()) {
+    if (entry.node_id() == node.id_in_backup) {
+      entry.set_node_id(node.id);
+    } else if (auto* const principal = shardctl::FindPrincipal(record, entry.principal_id())) {
+      principal->set_revoked(true);
+    }
+  }
+  absl::c_sort(*record.mutable_nodes(),
+               [](const auto& a, const auto& b) { return a.node_id() < b.node_id(); });
 }
 
 }  // namespace
@@ -158,31 +170,25 @@ uint32_t IdAfterRestore(uint32_t highest_known, absl::Time now) {
                   static_cast<uint32_t>(std::clamp<int64_t>(seconds, 0, kTimedNodeIdMax)));
 }
 
-absl::StatusOr<std::string> RestoredController(absl::string_view image,
-                                               const format::Header& header, RestoredNode node,
-                                               const Revocations& revocations) {
+absl::StatusOr<ControllerImage> RestoredController(absl::string_view image,
+                                                   const format::Header& header, RestoredNode node,
+                                                   const Revocations& revocations) {
   v1::shardctl_log::Image parsed;
   if (!parsed.ParseFromString(std::string(image))) {
     return absl::DataLossError("the controller's image is damaged");
   }
   const std::vector<std::string> ids(header.sealing_key_ids().begin(),
                                      header.sealing_key_ids().end());
-  const bool rotates = shardctl::IsRotating(parsed.cluster()) || ids.size() > 1;
-  if (!rotates && node.id == 0) return std::string(image);
-  auto& record = *parsed.mutable_cluster();
-  if (rotates) shardctl::AbandonRotation(record, ids);
-  if (node.id == 0) return parsed.SerializeAsString();
-  for (auto& entry : *record.mutable_nodes()) {
-    if (entry.node_id() == node.id_in_backup) {
-      entry.set_node_id(node.id);
-    } else if (auto* const principal = shardctl::FindPrincipal(record, entry.principal_id())) {
-      principal->set_revoked(true);
-    }
+  if (shardctl::IsRotating(parsed.cluster()) || ids.size() > 1) {
+    shardctl::AbandonRotation(*parsed.mutable_cluster(), ids);
   }
-  KeepRevoked(record, revocations);
-  absl::c_sort(*record.mutable_nodes(),
-               [](const auto& a, const auto& b) { return a.node_id() < b.node_id(); });
-  return parsed.SerializeAsString();
+  ControllerImage restored;
+  if (parsed.has_cluster()) {
+    if (node.id != 0) LeaveOnly(*parsed.mutable_cluster(), node);
+    restored.unrecorded_revocations = KeepRevoked(*parsed.mutable_cluster(), revocations);
+  }
+  restored.image = parsed.SerializeAsString();
+  return restored;
 }
 
 }  // namespace ballast::backup

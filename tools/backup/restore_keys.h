@@ -63,10 +63,15 @@ Revocations RevocationsOf(const security::StoredSecurity& node, absl::Time now);
 // later nodes follow it, so no Raft message of the former cluster is addressed to a node of the restored one.
 uint32_t IdAfterRestore(uint32_t highest_known, absl::Time now);
 
+struct ControllerImage {
+  std::string image;
+  uint64_t unrecorded_revocations = 0;  // see shardctl::RevokeUnlisted
+};
+
 // The controller's image without a rotation in progress, which only the servers of that time could continue.
 // `node` gets its new id, and all other nodes are locked out: with their metadata they would be a second cluster.
-absl::StatusOr<std::string> RestoredController(absl::string_view image,
-                                               const format::Header& header, RestoredNode node,
-                                               const Revocations& revocations);
+absl::StatusOr<ControllerImage> RestoredController(absl::string_view image,
+                                                   const format::Header& header, RestoredNode node,
+                                                   const Revocations& revocations);
 
 }  // namespace ballast::backup

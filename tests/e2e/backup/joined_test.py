@@ -202,12 +202,14 @@ class ReplacementTest(OtherMachinesCase):
         a.output("ballast", "backup", self.scratch / "backup")
         ids.append(a.query("credentials", "--out", "after")["id"])
         a.output("ballast", "credentials", "--out", "unlisted")
+        stolen = a.query("credentials", "--out", "stolen", "--role", "administrator")["id"]
         for name in ids:
             a.output("ballast", "credentials", "revoke", name)
         self.wait_for("a refuses them", lambda: a.run("ballast", "--credentials", "after", "ls").returncode)
         self.kill(a, b)
         report = self.restore(a)
-        self.assertIn("only 'ballast secure --rotate' locks them out", report)
+        self.assertIn("'ballast credentials revoke --force ID' locks out one of them", report)
+        self.assertNotIn("revoke again", report)
         self.assertNotIn("gone for good", report)
         a.start("--degraded")
         b.start("--join", a.invite())
@@ -215,6 +217,13 @@ class ReplacementTest(OtherMachinesCase):
         self.assertEqual([states[name] for name in ids], ["revoked"] * 2)
         for name in "before", "after":
             self.assert_refused(a.run("ballast", "--credentials", name, "--cluster", b.address, "ls"))
+        a.output("ballast", "--credentials", "stolen", "ls")
+        self.assert_one_line(a.run("ballast", "credentials", "revoke", stolen), "--force revokes")
+        a.output("ballast", "credentials", "revoke", "--force", stolen)
+        for machine in (a, b):
+            listing = "ballast", "--credentials", "stolen", "--cluster", machine.address, "ls"
+            self.assert_refused(self.wait_for("they are refused", lambda command=listing: a.run(*command),
+                                              lambda done: done.returncode != 0))
         a.output("ballast", "--credentials", "unlisted", "ls")
         a.output("ballast", "secure", "--rotate")
         self.assertEqual(a.run("ballast", "--credentials", "unlisted", "--timeout=3s", "ls").returncode, 1)
@@ -227,8 +236,10 @@ class ReplacementTest(OtherMachinesCase):
         c = self.machine("c")
         (c.disks[0] / "security").mkdir()
         shutil.copy(b.disks[0] / "security/sealing.key", c.disks[0] / "security")
+        report = self.restore(c)
         self.assertIn(f"takes the place of a; if its address is not {a.address}, start it with --cluster-address",
-                      self.restore(c))
+                      report)
+        self.assertIn("revoke again the credentials that were revoked after the backup", report)
         c.start("--degraded", "--cluster-address", c.address)
         b.start("--join", c.invite())
         self.load.verify(b)

@@ -2,10 +2,12 @@
 #include "tools/backup/restore_keys.h"
 
 #include <optional>
+#include <set>
 #include <string>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/uuid.h"
 #include "common/security/crypto.h"
 #include "gtest/gtest.h"
 #include "protos/shardctl_log.pb.h"
@@ -60,7 +62,7 @@ TEST(RestoredNodeTest, ItGetsTheNewIdAndTheOthersAreLockedOut) {
   const auto restored =
       RestoredController(image.SerializeAsString(), {}, {.id_in_backup = 2, .id = 5000}, {});
   ASSERT_OK(restored);
-  ASSERT_TRUE(image.ParseFromString(*restored));
+  ASSERT_TRUE(image.ParseFromString(restored->image));
   EXPECT_EQ(image.cluster().nodes(1).node_id(), 3u);
   EXPECT_EQ(image.cluster().nodes(2).node_id(), 5000u);
   EXPECT_EQ(image.cluster().nodes(2).principal_id(), "2");
@@ -69,16 +71,42 @@ TEST(RestoredNodeTest, ItGetsTheNewIdAndTheOthersAreLockedOut) {
   }
 }
 
-TEST(RestoredNodeTest, CredentialsThatWereRevokedAfterTheBackupStayRevoked) {
+// A backup with `listed` expired credentials, restored on disks that know of `revoked`.
+struct RestoredRevocations {
+  RestoredRevocations(int listed, const std::set<std::string>& revoked) {
+    image.mutable_cluster()->set_mode(v1::SECURITY_MODE_ENFORCED);
+    for (int i = 0; i < listed; ++i)
+      image.mutable_cluster()->add_principals()->set_id(absl::StrCat(i));
+    const ControllerImage restored =
+        RestoredController(
+            image.SerializeAsString(), {}, {},
+            {.principal_ids = revoked, .known_at = absl::FromUnixSeconds(1'800'000'000)})
+            .value();
+    EXPECT_TRUE(image.ParseFromString(restored.image));
+    unrecorded = restored.unrecorded_revocations;
+    trust = shardctl::TrustOf(image.cluster());
+  }
+
   v1::shardctl_log::Image image;
-  for (const char* id : {"kept", "revoked"}) image.mutable_cluster()->add_principals()->set_id(id);
-  const auto restored =
-      RestoredController(image.SerializeAsString(), {}, {.id_in_backup = 1, .id = 5000},
-                         {.principal_ids = {"later", "revoked"}, .known_at = absl::UnixEpoch()});
-  ASSERT_OK(restored);
-  ASSERT_TRUE(image.ParseFromString(*restored));
-  EXPECT_THAT(shardctl::TrustOf(image.cluster()).revoked(),
-              ::testing::ElementsAre("revoked", "later"));
+  v1::GetTrustResponse trust;
+  uint64_t unrecorded = 0;
+};
+
+TEST(RestoredNodeTest, CredentialsThatWereRevokedAfterTheBackupStayRevoked) {
+  const std::string later = MakeUuid();
+  for (const int listed : {2, shardctl::kPrincipalsMax}) {
+    const RestoredRevocations restored(listed, {"1", later});
+    EXPECT_THAT(restored.trust.revoked(), ::testing::ElementsAre("1", later)) << listed;
+    EXPECT_EQ(restored.unrecorded, 0u);
+  }
+}
+
+TEST(RestoredNodeTest, RevocationsWithoutRoomAreCounted) {
+  std::set<std::string> revoked = {"1"};
+  for (int i = 0; i < shardctl::kUnlistedRevocationsMax + 3; ++i) revoked.insert(MakeUuid());
+  const RestoredRevocations restored(2, revoked);
+  EXPECT_EQ(restored.trust.revoked_size(), shardctl::kUnlistedRevocationsMax + 1);
+  EXPECT_EQ(restored.unrecorded, 3u);
 }
 
 TEST_F(RestoreKeysTest, TheNewestNamedKeyBecomesCurrent) {

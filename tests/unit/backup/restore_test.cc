@@ -8,6 +8,7 @@
 #include "common/raft/loopback_transport.h"
 #include "common/raft/member_folder.h"
 #include "common/raft/raft_log.h"
+#include "common/security/security_directory.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "tests/support/sim_scheduler.h"
@@ -135,6 +136,21 @@ TEST_F(RestoreTest, RestoresAndReportsWhatChangedSinceTheBackup) {
   EXPECT_THAT(fs.List("/d1").value(), ElementsAre("chunkserver", "master", "shardctl"));
   fs.Crash(nullptr);
   ExpectRestored();
+}
+
+TEST_F(RestoreTest, WithSeparateTheDirectoryOfANodeKeepsItsIdAndAddress) {
+  ASSERT_OK(security::SecurityStore::Open(fs, {"/d1/security"})
+                .value()
+                ->Update([](security::StoredSecurity& stored) {
+                  stored.cluster_id = kCluster;
+                  stored.node_id = 7;
+                  stored.address = "host:7400";
+                }));
+  options.disks = {"/d1"};
+  options.separate = true;
+  ASSERT_OK_AND_ASSIGN(const RestoreReport report, Run());
+  EXPECT_EQ(report.groups[0].node_id(), 7u);
+  EXPECT_EQ(report.groups[0].address(), "host:7400");
 }
 
 TEST_F(RestoreTest, DropsMissingObjectsOnRequest) {

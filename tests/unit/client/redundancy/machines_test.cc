@@ -10,6 +10,8 @@
 namespace ballast::client {
 namespace {
 
+using ::testing::Contains;
+using ::testing::ContainsRegex;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
@@ -234,6 +236,14 @@ TEST_F(MachinesStatusTest, AThirdMachineThatDoesNotVoteIsDegradedAndItsClosedPor
   EXPECT_EQ(finding.code(), v1::Finding::CODE_PORT_UNREACHABLE);
   EXPECT_EQ(finding.subject().name(), "n3");
   EXPECT_EQ(finding.text(), "port 7401 of machine n3 (host3:7401) cannot be reached from n1");
+}
+
+TEST_F(MachinesStatusTest, AMachineThatARestoreLockedOutIsToldToJoinAgain) {
+  Start("vls", 2);
+  status_.nodes[2].set_node_id(3);
+  status_.locked_out_nodes = {3};
+  EXPECT_THAT(Assess().warnings, Contains(ContainsRegex("n2 does not vote.*that is normal")));
+  EXPECT_THAT(Assess().warnings, Contains(ContainsRegex("n3 does not vote.*it has to join again")));
 }
 
 TEST_F(MachinesStatusTest, ThePortsOfARemovedMachineAreNoFinding) {
