@@ -75,14 +75,17 @@ std::string MissingText(const std::set<std::string>& keys, absl::string_view adv
 }
 
 std::string CredentialsText(const RestoreReport& report) {
+  std::string text;
   if (report.old_keys) {
-    return "the store is back at the authority and the sealing key of the backup, and refuses "
-           "credentials of a later authority; when all its machines have joined again, run "
-           "'ballast secure --rotate'\n";
+    text =
+        "the store is back at the authority and the sealing key of the backup, and refuses "
+        "credentials of a later authority; when all its machines have joined again, run "
+        "'ballast secure --rotate'\n";
   }
-  if (!report.secured) return "";
-  return "credentials of clients and administrators that were issued after the backup still work, "
-         "but are not listed; 'ballast credentials revoke --force ID' locks out one of them, and "
+  if (!report.secured) return text;
+  return text +
+         "credentials of any role that the backup's authority issued after the backup work, but "
+         "are not listed; 'ballast credentials revoke --force ID' locks out one of them, and "
          "'ballast secure --rotate' all\n";
 }
 

@@ -8,6 +8,7 @@
 #include <memory>
 #include <utility>
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
@@ -21,6 +22,7 @@
 #include "common/base/steady_time.h"
 #include "common/cli/descriptors.h"
 #include "common/env/clock.h"
+#include "common/rpc/process_security.h"
 #include "common/rpc/server_call.h"
 #include "common/rpc/shardctl_client.h"
 #include "gateway/transfer/http_client.h"
@@ -152,7 +154,8 @@ int RunCommand(const CliParse& parse, Cancellation& cancel) {
   Command command{options, cancel, nullptr, CheckHealth, LacksRoom};
   absl::Status status = Run(parse, options, command);
   if (!options.offline && options.address.empty() && command.client == nullptr &&
-      command.endpoint == nullptr && status.code() == absl::StatusCode::kUnavailable) {
+      command.endpoint == nullptr && status.code() == absl::StatusCode::kUnavailable &&
+      !absl::StrContains(status.message(), kUntrustedServerText)) {
     status = absl::UnavailableError(
         absl::StrCat(status.message(),
                      "; is the store running? Start it with ballastd, or select "

@@ -254,8 +254,10 @@ absl::Status RevokePrincipal(ClusterRecord& record, const std::string& id) {
   ClusterRecord::Principal* const principal = FindPrincipal(record, id);
   if (principal == nullptr) {
     return absl::NotFoundError(
-        "no credentials have this id; see 'ballast credentials list' (after a restore, "
-        "--force revokes those that were issued after the backup)");
+        record.mode() == v1::SECURITY_MODE_OPEN
+            ? "no credentials have this id, since the cluster is not secured"
+            : "no credentials have this id; see 'ballast credentials list' (after a restore, "
+              "--force revokes those that were issued after the backup)");
   }
   const ClusterRecord::Node* const node = NodeOfPrincipal(record, id);
   if (node != nullptr && node->state() == v1::NODE_STATE_ACTIVE) {

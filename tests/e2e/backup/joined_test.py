@@ -138,8 +138,9 @@ class LaterMachinesTest(OtherMachinesCase):
             done = a.run("ballast", "--credentials", "old", "--timeout=3s", verb)
             self.assertEqual(done.stdout, "")
             self.assertIn("from before a rotation of the keys", done.stderr.splitlines()[-1])
+            self.assertNotIn("is the store running", done.stderr)
         self.kill(a, b, c)
-        self.restore(a)
+        self.assertRegex(self.restore(a), "back at the authority.*\n.*work, but are not listed")
         a.start("--degraded")
         credentials = contents(b.disks[0] / "security")
         self.assert_exits([b, c], 2, "has other keys than this node")
@@ -202,6 +203,7 @@ class ReplacementTest(OtherMachinesCase):
         a.output("ballast", "backup", self.scratch / "backup")
         ids.append(a.query("credentials", "--out", "after")["id"])
         a.output("ballast", "credentials", "--out", "unlisted")
+        renewed = a.query("credentials", "--out", "renewed")["id"]
         stolen = a.query("credentials", "--out", "stolen", "--role", "administrator")["id"]
         for name in ids:
             a.output("ballast", "credentials", "revoke", name)
@@ -224,6 +226,11 @@ class ReplacementTest(OtherMachinesCase):
             listing = "ballast", "--credentials", "stolen", "--cluster", machine.address, "ls"
             self.assert_refused(self.wait_for("they are refused", lambda command=listing: a.run(*command),
                                               lambda done: done.returncode != 0))
+        self.assert_one_line(a.run("ballast", "credentials", "--out", "stolen", "--role", "administrator"), "revoked")
+        self.assertIn(f"revoke --force {renewed}", a.run("ballast", "credentials", "--out", "renewed").stderr)
+        again = a.run("ballast", "credentials", "--out", "renewed")
+        self.assertEqual((again.returncode, again.stderr), (0, ""))
+        a.output("ballast", "credentials", "revoke", a.query("credentials", "--out", "renewed")["id"])
         a.output("ballast", "--credentials", "unlisted", "ls")
         a.output("ballast", "secure", "--rotate")
         self.assertEqual(a.run("ballast", "--credentials", "unlisted", "--timeout=3s", "ls").returncode, 1)

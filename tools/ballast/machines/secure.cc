@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/ballast/machines/secure.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/credentials.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
 #include "common/env/file_system.h"
 #include "common/rpc/process_security.h"
 #include "common/security/certificates.h"
@@ -73,6 +75,11 @@ absl::StatusOr<api::Credential> IssueCredentialsInto(Command& command,
     return absl::FailedPreconditionError(
         absl::StrCat(options.out, " holds the credentials of another cluster"));
   }
+  const auto earlier = security::ReadCertificate(store->Get().credentials.certificate);
+  // The cluster does not know the key of credentials that it does not list.
+  if (earlier.ok() && absl::c_linear_search(trust.revoked(), earlier->holder.id)) {
+    return absl::FailedPreconditionError("the existing key was revoked; use a new directory");
+  }
   api::IssueCredentialsRequest request;
   ASSIGN_OR_RETURN(*request.mutable_public_key(), store->EnsureKey());
   request.set_role(RoleName(options.role));
@@ -88,6 +95,14 @@ absl::StatusOr<api::Credential> IssueCredentialsInto(Command& command,
     stored.mode = trust.mode();
     stored.revoked.insert(trust.revoked().begin(), trust.revoked().end());
   }));
+  if (earlier.ok() && earlier->holder.id != issued.credential().id() &&
+      earlier->expires > RealClock().WallNow()) {
+    Note(
+        absl::StrCat("the cluster did not list these credentials, so they have a new id; copies "
+                     "of the earlier certificate work until you run 'ballast credentials revoke "
+                     "--force ",
+                     earlier->holder.id, "'"));
+  }
   return issued.credential();
 }
 

@@ -98,8 +98,9 @@ absl::Status RunCredentials(Command& command, const CredentialsFlags& flags) {
     request.set_id(flags.id);
     request.set_force(flags.force);
     ASSIGN_OR_RETURN(const auto response, command.Call<api::RevokeCredentialsResponse>(request));
-    return PrintEither(command, response,
-                       "revoked; servers refuse these credentials within a few seconds\n");
+    std::string text = "revoked; servers refuse these credentials within a few seconds\n";
+    if (flags.force) text += "--force also accepts a mistyped id, so test that they are refused\n";
+    return PrintEither(command, response, text);
   }
   ASSIGN_OR_RETURN(const api::Credential principal, IssueCredentialsInto(command, flags.issue));
   return PrintEither(command, principal,
