@@ -6,7 +6,8 @@ ballast_library(client_upload SOURCES chunk/chunk_upload.cc DEPS common_types)
 # The client over the seams MasterApi, ChunkTransport and ClusterSource: no gRPC.
 ballast_library(client_logic
   SOURCES cancellation.cc object/chunk_buffer.cc object/chunk_pages.cc object/chunk_reader.cc chunk/chunk_transport.cc client.cc master/cluster_memory.cc
-          object/draft_writer.cc object/draft_writer_jobs.cc object/draft_writer_stripes.cc
+          object/draft_writer.cc object/draft_writer_jobs.cc object/draft_writer_placement.cc
+          object/draft_writer_stripes.cc
           object/chunk_reader_stripes.cc object/read_ahead.cc object/read_shape.cc object/stripe_writer.cc file_sink.cc master/gathering_master_api.cc
           admin/maintenance_client.cc admin/member_status.cc master/metadata_batch.cc master/metadata_client.cc master/metadata_moves.cc master/metadata_sessions.cc object/object_copier.cc object/object_lister.cc object/object_reader.cc object/object_source.cc object/object_writer.cc pool/pool_ring.cc
           admin/disk_states.cc admin/machine_losses.cc admin/machines.cc admin/redundancy.cc admin/redundancy_rules.cc object/replica_counts.cc object/space_wait.cc object/write_guard.cc

@@ -12,13 +12,14 @@ namespace {
 
 // By then the masters have missed the machine's heartbeats.
 constexpr absl::Duration kSilentMachineMemory = absl::Seconds(10);
-constexpr absl::Duration kOtherHostRetry = absl::Seconds(3);
+// For a server that failed without a wait, so that trying it again is cheap.
+constexpr absl::Duration kNeededServerRetry = absl::Seconds(1);
 
 }  // namespace
 
 void ServerHealth::Failed(const std::string& server_id, SteadyTime now) { Note(server_id, {now}); }
 
-void ServerHealth::Unreachable(const v1::ReplicaLocation& server, SteadyTime now) {
+void ServerHealth::Failed(const v1::ReplicaLocation& server, SteadyTime now) {
   Note(server.server_id(), {now, server.address()});
 }
 
@@ -78,12 +79,22 @@ std::vector<std::string> ServerHealth::ToAvoid(SteadyTime now) const {
   return ids;
 }
 
-void ServerHealth::OnStoredOnOneHost(const std::string& address, SteadyTime now) {
+void ServerHealth::ForgetFailuresThatWeaken(const std::vector<v1::ReplicaLocation>& chain,
+                                            size_t wanted, SteadyTime now) {
+  const auto is_on_other_host = [&](const std::string& address) {
+    return !address.empty() && !OnSameHost(address, chain.front().address());
+  };
+  const bool is_short = chain.size() < wanted;
+  if (!is_short && std::any_of(chain.begin(), chain.end(), [&](const v1::ReplicaLocation& server) {
+        return is_on_other_host(server.address());
+      })) {
+    return;
+  }
   absl::MutexLock lock(&mu_);
   std::erase_if(failed_, [&](const auto& entry) {
     const Failure& failure = entry.second;
-    return !failure.address.empty() && !OnSameHost(failure.address, address) &&
-           now - failure.when > kOtherHostRetry && !IsStillSilent(failure, now);
+    return (is_short || is_on_other_host(failure.address)) &&
+           now - failure.when > kNeededServerRetry && !IsStillSilent(failure, now);
   });
 }
 

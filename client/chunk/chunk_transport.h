@@ -40,7 +40,7 @@ class ServerHealth {
   explicit ServerHealth(absl::Duration memory) : memory_(memory) {}
 
   void Failed(const std::string& server_id, SteadyTime now);
-  void Unreachable(const v1::ReplicaLocation& server, SteadyTime now);
+  void Failed(const v1::ReplicaLocation& server, SteadyTime now);
   // As Failed, and the other servers of its machine are avoided too for a few seconds.
   void FellSilent(const v1::ReplicaLocation& server, SteadyTime now);
   void Works(const std::string& server_id);
@@ -50,16 +50,17 @@ class ServerHealth {
   // For avoid_server_ids: AllFailedLately, and the machines of the servers that fell silent.
   std::vector<std::string> ToAvoid(SteadyTime now) const;
 
-  // A chunk had to be stored on one host alone. Servers elsewhere that were unreachable some seconds
-  // ago get another chance, since they may have been restarted.
-  void OnStoredOnOneHost(const std::string& address, SteadyTime now);
+  // If `chain` has fewer than `wanted` servers, or only one host, forgets the failures that may be the cause,
+  // except for the latest: a server that works again must not be left out at the cost of redundancy.
+  void ForgetFailuresThatWeaken(const std::vector<v1::ReplicaLocation>& chain, size_t wanted,
+                                SteadyTime now);
 
   VerifiedDecodes& decodes() { return decodes_; }
 
  private:
   struct Failure {
     SteadyTime when;
-    std::string address = {};  // only if it was unreachable or silent
+    std::string address = {};  // empty if it is unknown
     bool silent = false;
   };
   void Note(const std::string& server_id, Failure failure);

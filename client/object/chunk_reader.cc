@@ -166,7 +166,7 @@ void ChunkReader::TryReplica(const Piece& piece, const v1::ReplicaLocation& repl
   if (IsSilence(status)) {
     health_.FellSilent(replica, RealClock().SteadyNow());
   } else if (absl::IsUnavailable(status)) {
-    health_.Unreachable(replica, RealClock().SteadyNow());
+    health_.Failed(replica, RealClock().SteadyNow());
   }
 }
 

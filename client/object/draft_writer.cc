@@ -14,7 +14,6 @@
 #include "common/env/optional_thread.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "common/types/server_place.h"
 
 namespace ballast::client {
 namespace {
@@ -28,18 +27,6 @@ constexpr int kImpatientTries = 4;
 // Cleaning up must not keep anyone waiting: what is not aborted expires.
 constexpr RetryLimits kAbortLimits = {
     .total = absl::Seconds(5), .first_wait = absl::Milliseconds(50), .wait_max = absl::Seconds(1)};
-
-bool Contains(const std::vector<std::string>& ids, const std::string& id) {
-  return std::find(ids.begin(), ids.end(), id) != ids.end();
-}
-
-bool NamesAny(const v1::ChunkPlacement& placement, const std::vector<std::string>& ids) {
-  const auto named = [&](const v1::ReplicaLocation& s) { return Contains(ids, s.server_id()); };
-  return absl::c_any_of(placement.servers(), named) ||
-         absl::c_any_of(placement.stripe().fragments(), [&](const v1::Stripe::Fragment& fragment) {
-           return absl::c_any_of(fragment.replicas(), named);
-         });
-}
 
 // Faults of ours, or of the whole set-up: another server would say the same.
 bool IsHopeless(const absl::Status& status) {
@@ -112,9 +99,8 @@ absl::Status DraftWriter::Begin() {
                                   : chunk_bytes_;
   request.set_chunk_bytes(static_cast<uint32_t>(std::clamp<uint64_t>(mean_bytes, 1, chunk_bytes_)));
   request.set_with_stripes(request.chunk_bytes() >= kCodedChunkBytesMin);
-  for (std::string& id : health_.ToAvoid(RealClock().SteadyNow())) {
-    request.add_avoid_server_ids(std::move(id));
-  }
+  const std::vector<std::string> avoid = health_.ToAvoid(RealClock().SteadyNow());
+  request.mutable_avoid_server_ids()->Assign(avoid.begin(), avoid.end());
   ASSIGN_OR_RETURN(const auto response,
                    MutateWaitingForSpace<v1::BeginWriteResponse>(metadata_, request, Control()));
   draft_id_ = response.draft_id();
@@ -123,6 +109,7 @@ absl::Status DraftWriter::Begin() {
   renew_every_ = absl::Milliseconds(std::max(response.expiry_ms(), 3u)) / 3;
   absl::MutexLock lock(&mu_);
   placements_.assign(response.chunks().begin(), response.chunks().end());
+  placed_without_ = avoid;
   draft_touched_ = RealClock().SteadyNow();
   return absl::OkStatus();
 }
@@ -283,6 +270,7 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
       if (chain.empty()) {
         placement->clear_stripe();
         chain = ChainOf(*placement, avoid, failed_here);
+        if (MayUseMoreServers(chain, avoid, failed_here)) continue;
       }
       const auto roomy = std::count_if(
           chain.begin(), chain.end(),
@@ -343,28 +331,6 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
   }
 }
 
-std::string DraftWriter::Blame(const std::vector<v1::ReplicaLocation>& chain,
-                               const absl::Status& status) {
-  const auto detail = DetailOf(status);
-  std::string culprit = detail.has_value() && !detail->server_id().empty()
-                            ? detail->server_id()
-                            : chain.front().server_id();
-  const auto server = std::find_if(chain.begin(), chain.end(), [&](const v1::ReplicaLocation& s) {
-    return s.server_id() == culprit;
-  });
-  const SteadyTime now = RealClock().SteadyNow();
-  if (server != chain.end() && IsSilence(status)) {
-    health_.FellSilent(*server, now);
-    absl::MutexLock lock(&mu_);
-    placements_.clear();  // they may name other servers of its machine
-  } else if (server != chain.end() && absl::IsUnavailable(status)) {
-    health_.Unreachable(*server, now);
-  } else {
-    health_.Failed(culprit, now);
-  }
-  return culprit;
-}
-
 absl::StatusOr<ChunkWriteResult> DraftWriter::TryChunk(
     const Job& job, const v1::ChunkPlacement& placement,
     const std::vector<v1::ReplicaLocation>& chain, bool leave_if_silent,
@@ -418,11 +384,6 @@ absl::Status DraftWriter::Seal(const Job& job, const v1::ChunkPlacement& placeme
     health_.Works(server.server_id());
   }
   if (placement.has_stripe()) *sealed.mutable_stripe() = placement.stripe();
-  const std::string& first = chain.front().address();
-  if (std::all_of(chain.begin(), chain.end(),
-                  [&](const v1::ReplicaLocation& s) { return OnSameHost(s.address(), first); })) {
-    health_.OnStoredOnOneHost(first, RealClock().SteadyNow());
-  }
   RETURN_IF_ERROR(
       job.is_all && part_.upload_id == 0
           ? SealAndCommit(std::move(request), result)
@@ -470,66 +431,6 @@ absl::Status DraftWriter::SealAndCommit(v1::SealChunksRequest seal,
   }
   committed_ = commit;
   return absl::OkStatus();
-}
-
-// --- handles ---------------------------------------------------------------------------------
-
-absl::StatusOr<v1::ChunkPlacement> DraftWriter::TakePlacement(
-    uint64_t length_bytes, const std::vector<std::string>& avoid) {
-  uint32_t count = 1;
-  {
-    absl::MutexLock lock(&mu_);
-    while (!placements_.empty()) {
-      v1::ChunkPlacement placement = std::move(placements_.front());
-      placements_.pop_front();
-      if (!NamesAny(placement, avoid)) {
-        return placement;
-      }
-      // Handles are cheap: one that was placed before a server failed is let go.
-    }
-    if (avoid.empty()) {
-      count += static_cast<uint32_t>(std::min(ChunksLeftAtMost(), ChunksAhead() - 1));
-    }
-  }
-  ASSIGN_OR_RETURN(auto fresh, Allocate(count, count == 1 ? length_bytes : chunk_bytes_, avoid));
-  if (fresh.empty()) {
-    return absl::InternalError("the master allocated no chunk");
-  }
-  v1::ChunkPlacement first = std::move(fresh.front());
-  absl::MutexLock lock(&mu_);
-  placements_.insert(placements_.end(), std::make_move_iterator(fresh.begin() + 1),
-                     std::make_move_iterator(fresh.end()));
-  return first;
-}
-
-absl::StatusOr<std::vector<v1::ChunkPlacement>> DraftWriter::Allocate(
-    uint32_t count, uint64_t length_bytes, const std::vector<std::string>& avoid) {
-  v1::AllocateChunksRequest request;
-  request.set_draft_id(draft_id_);
-  request.set_chunk_count(count);
-  request.set_chunk_bytes(static_cast<uint32_t>(length_bytes));
-  request.set_with_stripes(count > 0);
-  for (const std::string& id : avoid) {
-    request.add_avoid_server_ids(id);
-  }
-  ASSIGN_OR_RETURN(const auto response,
-                   metadata_.Mutate<v1::AllocateChunksResponse>(std::move(request), Control()));
-  TouchDraft();
-  return std::vector<v1::ChunkPlacement>(response.chunks().begin(), response.chunks().end());
-}
-
-std::vector<v1::ReplicaLocation> DraftWriter::ChainOf(
-    const v1::ChunkPlacement& placement, const std::vector<std::string>& avoid,
-    const std::vector<std::string>& failed_here) const {
-  for (const auto* without : {&avoid, &failed_here}) {
-    std::vector<v1::ReplicaLocation> chain;
-    std::copy_if(placement.servers().begin(), placement.servers().end(), std::back_inserter(chain),
-                 [&](const v1::ReplicaLocation& s) { return !Contains(*without, s.server_id()); });
-    if (chain.size() >= required_replicas_) {
-      return chain;
-    }
-  }
-  return {placement.servers().begin(), placement.servers().end()};
 }
 
 // --- the end ---------------------------------------------------------------------------------

@@ -119,14 +119,15 @@ class DraftWriter {
   absl::StatusOr<ChunkWriteResult> TryStripe(const Job& job, v1::Stripe& stripe,
                                              bool leave_if_silent, absl::Status* source_status);
 
-  // Remembers the failure of a write to `chain`; returns the id of the server that caused it.
-  std::string Blame(const std::vector<v1::ReplicaLocation>& chain, const absl::Status& status);
   // CHUNK_UNAVAILABLE: write it again.
   absl::Status Seal(const Job& job, const v1::ChunkPlacement& placement,
                     const std::vector<v1::ReplicaLocation>& chain, const ChunkWriteResult& result);
   // The same of the only chunk, and in the same call the commit, whose outcome is kept for Commit.
   absl::Status SealAndCommit(v1::SealChunksRequest seal, const ChunkWriteResult& result);
 
+  // --- draft_writer_placement.cc ---
+  static bool Contains(const std::vector<std::string>& ids, const std::string& id);
+  static bool NamesAny(const v1::ChunkPlacement& placement, const std::vector<std::string>& ids);
   // A handle nobody used, on servers other than `avoid` as far as there are others.
   absl::StatusOr<v1::ChunkPlacement> TakePlacement(uint64_t length_bytes,
                                                    const std::vector<std::string>& avoid);
@@ -137,6 +138,12 @@ class DraftWriter {
   std::vector<v1::ReplicaLocation> ChainOf(const v1::ChunkPlacement& placement,
                                            const std::vector<std::string>& avoid,
                                            const std::vector<std::string>& failed_here) const;
+  // Whether a server that `chain` was chosen without is to be tried again.
+  bool MayUseMoreServers(const std::vector<v1::ReplicaLocation>& chain,
+                         const std::vector<std::string>& avoid,
+                         const std::vector<std::string>& failed_here);
+  // Remembers the failure of a write to `chain`; returns the id of the server that caused it.
+  std::string Blame(const std::vector<v1::ReplicaLocation>& chain, const absl::Status& status);
 
   void Fail(const absl::Status& status);
   void TouchDraft();
@@ -173,7 +180,8 @@ class DraftWriter {
   int workers_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t next_position_ ABSL_GUARDED_BY(mu_) = 0;
   std::deque<v1::ChunkPlacement> placements_ ABSL_GUARDED_BY(mu_);
-  std::vector<Done> done_ ABSL_GUARDED_BY(mu_);  // by position
+  std::vector<std::string> placed_without_ ABSL_GUARDED_BY(mu_);  // avoided by the first placements
+  std::vector<Done> done_ ABSL_GUARDED_BY(mu_);                   // by position
   uint32_t least_replicas_ ABSL_GUARDED_BY(mu_) = 0;
   SteadyTime draft_touched_ ABSL_GUARDED_BY(mu_);
 };
