@@ -63,10 +63,10 @@ run_chaos() {
   setup
   [ "$which" = cluster ] || install_packages scripts/packages/test.txt
   build release shardctl master chunkserver ballast ballastd
-  if [[ "$which" =~ all|cluster ]]; then "$PYTHON" -B tests/chaos/chaos.py "$@" || exit; fi
-  if [[ "$which" =~ all|ballastd ]]; then "$PYTHON" -B tests/e2e/disks/store_chaos.py "$@" || exit; fi
-  if [[ "$which" =~ all|erasure ]]; then "$PYTHON" -B tests/e2e/erasure/erasure_chaos.py "$@" || exit; fi
-  if [[ "$which" =~ all|joined ]]; then "$PYTHON" -B tests/chaos/joined.py "$@" || exit; fi
+  if [[ "$which" =~ ^(all|cluster)$ ]]; then "$PYTHON" -B tests/chaos/chaos.py "$@" || exit; fi
+  if [[ "$which" =~ ^(all|ballastd)$ ]]; then "$PYTHON" -B tests/e2e/disks/store_chaos.py "$@" || exit; fi
+  if [[ "$which" =~ ^(all|erasure)$ ]]; then "$PYTHON" -B tests/e2e/erasure/erasure_chaos.py "$@" || exit; fi
+  if [[ "$which" =~ ^(all|joined)$ ]]; then "$PYTHON" -B tests/chaos/joined.py "$@" || exit; fi
 }
 
 # fuzz [SECONDS]: for each target; what it finds new stays in build/fuzz/corpus; a crash is kept as build/fuzz/crash-*.
