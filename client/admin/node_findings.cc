@@ -172,17 +172,26 @@ void AssessClocks(const ClusterStatus& status, const Machines& machines, Finding
   }
 }
 
-void AssessBackups(const ClusterStatus& status, const Machines& machines, Findings& findings) {
+void AssessReports(const ClusterStatus& status, const Machines& machines, Findings& findings) {
+  const bool alone = status.nodes.empty() && status.members.size() == 1;
   for (const MemberStatus& member : status.members) {
-    if (!member.status.ok() || member.status->node_storage().backup_problem().empty()) continue;
-    const bool alone = status.nodes.empty() && status.members.size() == 1;
+    if (!member.status.ok()) continue;
+    const v1::NodeStorageStatus& node = member.status->node_storage();
     const Subject subject = alone ? Subject() : SubjectOfMember(machines, "master", member.address);
-    findings.push_back(
-        MakeFinding(Finding::CODE_BACKUP_FAILED, Finding::SEVERITY_WARNING, subject,
-                    absl::StrCat("the automatic backup of the metadata failed",
-                                 alone ? "" : " on " + Describe(subject), " (",
-                                 member.status->node_storage().backup_problem(), ")"),
-                    {"correct the cause, and it is tried again"}));
+    if (!node.backup_problem().empty()) {
+      findings.push_back(MakeFinding(
+          Finding::CODE_BACKUP_FAILED, Finding::SEVERITY_WARNING, subject,
+          absl::StrCat("the automatic backup of the metadata failed",
+                       alone ? "" : " on " + Describe(subject), " (", node.backup_problem(), ")"),
+          {"correct the cause, and it is tried again"}));
+    }
+    for (const v1::NodeStorageStatus::Report& report : node.reports()) {
+      findings.push_back(MakeFinding(
+          static_cast<Finding::Code>(report.code()),
+          static_cast<Finding::Severity>(report.severity()), subject,
+          absl::StrCat(status.members.size() == 1 ? "" : Describe(subject) + ": ", report.text()),
+          {report.remedy(), report.command()}));
+    }
   }
 }
 
@@ -209,7 +218,7 @@ Findings AssessNodes(const ClusterStatus& status, const Machines& machines,
   AssessTroubles(machines, status.members, "master", troubled, findings);
   AssessTroubles(machines, status.controllers, "shardctl", troubled, findings);
   AssessClocks(status, machines, findings);
-  AssessBackups(status, machines, findings);
+  AssessReports(status, machines, findings);
   return findings;
 }
 

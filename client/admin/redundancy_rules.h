@@ -50,6 +50,13 @@ inline constexpr v1::Finding::Code kAssessedCodes[] = {
     v1::Finding::CODE_SPACE_SAVINGS,
     v1::Finding::CODE_FEW_METADATA_DIRECTORIES,
     v1::Finding::CODE_SEALING_KEY_MISSING,  // from AssessSealingKeys
+    v1::Finding::CODE_DISK_INCOMPLETE,
+    v1::Finding::CODE_BACKUPS_ON_DATA_DISKS,
+    v1::Finding::CODE_SEALING_KEY_NOT_COPIED,
+    v1::Finding::CODE_CONVERSION_INCOMPLETE,
+    v1::Finding::CODE_FILES_HELD,
+    v1::Finding::CODE_COPY_INCOMPLETE,
+    v1::Finding::CODE_DUPLICATE_MACHINE,
 };
 
 // Decides what a store survives: the least of what its objects, each group of masters and the

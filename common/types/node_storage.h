@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "protos/findings.pb.h"
+
 namespace ballast {
 
 // One directory that ballastd was given, or that its store had before.
@@ -21,6 +23,16 @@ struct NodeDisk {
   uint64_t device = 0;    // equal for directories on one device; 0: unknown
   Metadata metadata = Metadata::kNone;
   std::string problem;  // why the disk is failed or missing, for people; empty: healthy
+  std::vector<std::string> lacks = {};  // what a survivor needs besides the metadata, for people
+};
+
+// A finding of `ballast status` about something that only the node knows.
+struct NodeReport {
+  v1::Finding::Code code = v1::Finding::CODE_UNSPECIFIED;
+  v1::Finding::Severity severity = v1::Finding::SEVERITY_WARNING;
+  std::string text;
+  std::string remedy = {};
+  std::string command = {};  // that the remedy leads up to
 };
 
 // The disks of a ballastd process, and where its metadata is stored now.
@@ -30,6 +42,7 @@ struct NodeStorage {
   std::string backup_problem = {};  // why the last automatic backup failed
   std::vector<std::string> unreachable =
       {};  // host:port of servers that the node cannot connect to
+  std::vector<NodeReport> reports = {};
 };
 
 // Thread-safe; never waits for a disk.

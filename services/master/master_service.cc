@@ -286,10 +286,19 @@ v1::NodeStorageStatus MasterService::DescribeNodeStorage() const {
   status.set_metadata_copies_wanted(storage.metadata_copies_wanted);
   status.set_backup_problem(PrintableText(storage.backup_problem));
   status.mutable_unreachable()->Assign(storage.unreachable.begin(), storage.unreachable.end());
+  for (const NodeReport& report : storage.reports) {
+    v1::NodeStorageStatus::Report& out = *status.add_reports();
+    out.set_code(report.code);
+    out.set_severity(report.severity);
+    out.set_text(PrintableText(report.text));
+    out.set_remedy(PrintableText(report.remedy));
+    out.set_command(PrintableText(report.command));
+  }
   for (const NodeDisk& disk : storage.disks) {
     Disk& out = *status.add_disks();
     out.set_path(IsValidUtf8(disk.path) ? disk.path : PrintableText(disk.path));
     out.set_server_id(disk.server_id);
+    for (const std::string& lack : disk.lacks) out.add_lacks(PrintableText(lack));
     out.set_device_id(DeviceId(disk.device));
     out.set_metadata(disk.metadata == NodeDisk::Metadata::kCurrent   ? Disk::METADATA_CURRENT
                      : disk.metadata == NodeDisk::Metadata::kSyncing ? Disk::METADATA_SYNCING

@@ -984,7 +984,14 @@ export type FindingCode =
   | "CODE_REPLICATION_BEHIND"
   | "CODE_REPLICATION_FAILING"
   | "CODE_KEY_ROTATION"
-  | "CODE_SEALING_KEY_MISSING";
+  | "CODE_SEALING_KEY_MISSING"
+  | "CODE_DISK_INCOMPLETE"
+  | "CODE_BACKUPS_ON_DATA_DISKS"
+  | "CODE_SEALING_KEY_NOT_COPIED"
+  | "CODE_CONVERSION_INCOMPLETE"
+  | "CODE_FILES_HELD"
+  | "CODE_COPY_INCOMPLETE"
+  | "CODE_DUPLICATE_MACHINE";
 
 export interface FindingRemedy {
   /** what to do; it leads up to the command, if there is one */
@@ -1953,6 +1960,7 @@ export interface NodeStorageStatus {
   backup_problem: string;
   /** host:port of the cluster's servers that it cannot connect to */
   unreachable: string[];
+  reports: NodeStorageStatusReport[];
 }
 
 export interface NodeStorageStatusDisk {
@@ -1965,6 +1973,8 @@ export interface NodeStorageStatusDisk {
   metadata: NodeStorageStatusDiskMetadata;
   /** why it is failed or missing; empty: healthy */
   problem: string;
+  /** What it needs besides the metadata to start the store alone, and does not have; for people. */
+  lacks: string[];
 }
 
 export type NodeStorageStatusDiskMetadata =
@@ -1974,6 +1984,19 @@ export type NodeStorageStatusDiskMetadata =
   | "METADATA_SYNCING"
   /** holds every acknowledged change of the master and the controller */
   | "METADATA_CURRENT";
+
+/** A Finding (findings.proto) about something that only this process knows. */
+export interface NodeStorageStatusReport {
+  /** Finding.Code */
+  code: number;
+  /** Finding.Severity */
+  severity: number;
+  text: string;
+  /** empty: none */
+  remedy: string;
+  /** that the remedy leads up to; empty: none */
+  command: string;
+}
 
 export interface ObjectInfo {
   key: string;
@@ -2833,6 +2856,8 @@ export interface ServerStatus {
   device_id: number;
   /** as in Heartbeat */
   available_bytes?: number;
+  /** a write has just failed on it, so new chunks may do without it */
+  fails_writes: boolean;
 }
 
 export interface ServerUtilization {
