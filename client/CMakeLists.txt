@@ -14,7 +14,7 @@ ballast_library(client_logic
           master/request_identity.cc master/retry_loop.cc master/retry_policy.cc master/routing_cache.cc admin/shard_arrival.cc master/shardctl_source.cc sink.cc source.cc object/uploads.cc
           admin/capacity.cc admin/findings.cc admin/maintenance_findings.cc admin/metadata_findings.cc
           admin/key_findings.cc admin/node_findings.cc
-          admin/protection.cc admin/savings.cc admin/server_names.cc admin/status_words.cc object/versions.cc
+          admin/protection.cc admin/new_objects.cc admin/savings.cc admin/server_names.cc admin/status_words.cc object/versions.cc
           object/history.cc
   DEPS client_upload common_cli common_env common_retry common_routing common_security common_types)
 

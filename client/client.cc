@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "client/admin/disk_states.h"
 #include "client/admin/member_status.h"
 #include "client/client_state.h"
 #include "client/object/object_copier.h"
@@ -274,13 +275,15 @@ absl::StatusOr<ClusterStatus> Client::Status(Cancellation* cancel) {
   if (!status.controller.ok()) AskNodesWithoutLeader(*state_->api, status, cancel);
   status.servers = absl::UnavailableError("no master group answers");
   for (const absl::Span<const MemberStatus> group : ByGroup(status.members)) {
-    if (LeaderOf(group) != nullptr && !status.servers.ok()) {
+    if (LeaderOf(group) != nullptr) {
       // The group may have joined after the configuration that calls go by.
       state_->routing.Refresh(ConfigVersion(status.config_version - 1)).IgnoreError();
       const RetryLimits limits = {.total = kStatusWait};
       auto servers = state_->metadata.Ask<v1::ListServersResponse>(
           GroupId(group.front().group), v1::ListServersRequest(), CallControl{cancel, limits});
-      if (servers.ok()) {
+      if (status.servers.ok()) {
+        if (servers.ok()) AddWriteFailures(*servers, *status.servers);
+      } else if (servers.ok()) {
         status.servers =
             std::vector<v1::ServerStatus>(servers->servers().begin(), servers->servers().end());
       } else {

@@ -26,6 +26,7 @@ void ApplyLeaderView(const v1::ServerStatus& server, bool draining, DiskState& d
   using Kind = DiskState::Kind;
   disk.device_id = server.device_id();
   disk.used_pct = server.utilization_pct();
+  disk.fails_writes = server.fails_writes();
   const bool complains = !server.health().empty() && server.health() != "ok" && !server.loading();
   if (server.liveness() == v1::LIVENESS_DEAD) {
     disk.kind = Kind::kFailed;
@@ -123,6 +124,20 @@ std::string StartingText(const std::vector<DiskState>& disks) {
   }
   if (count == 0) return "";
   return "starting: waiting for " + (count == 1 ? name : std::to_string(count) + " disks");
+}
+
+void AddWriteFailures(const v1::ListServersResponse& other,
+                      std::vector<v1::ServerStatus>& servers) {
+  std::set<std::string> reliable;
+  for (const v1::ServerStatus& server : other.servers()) {
+    DiskState disk;
+    ApplyLeaderView(server, /*draining=*/false, disk);
+    if (disk.kind == DiskState::Kind::kWritable && !disk.fails_writes)
+      reliable.insert(server.server_id());
+  }
+  for (v1::ServerStatus& server : servers) {
+    if (!reliable.contains(server.server_id())) server.set_fails_writes(true);
+  }
 }
 
 uint64_t AvailableBytes(const v1::ServerStatus& server) {

@@ -33,6 +33,7 @@ struct DiskState {
   std::string problem;  // kUnhealthy and kFailed
   std::string zone = {};
   double used_pct = 0;
+  bool fails_writes = false;  // some group's new chunks may do without it
 
   bool lost() const {
     return kind == Kind::kFailed || kind == Kind::kReplaced || kind == Kind::kRetired;
@@ -50,6 +51,9 @@ std::vector<DiskState> DiskStates(const ClusterStatus& status);
 
 // "starting: waiting for 6 disks"; empty if all have reported.
 std::string StartingText(const std::vector<DiskState>& disks);
+
+// Sets fails_writes of the `servers` that the leader of another group places no chunks on.
+void AddWriteFailures(const v1::ListServersResponse& other, std::vector<v1::ServerStatus>& servers);
 
 // The free space that the server would use.
 uint64_t AvailableBytes(const v1::ServerStatus& server);

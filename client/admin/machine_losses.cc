@@ -71,7 +71,8 @@ std::optional<size_t> CountObjects(const GroupCopies& copies, MachineLosses& res
 }  // namespace
 
 MachineLosses AssessMachineLosses(const ClusterStatus& status, const Machines& machines,
-                                  const std::vector<DiskState>& disks, const GroupCopies& copies) {
+                                  const std::vector<DiskState>& disks, const GroupCopies& copies,
+                                  const NewObjects& new_objects) {
   MachineLosses result;
   if (machines.zones().size() < 2) return result;
   std::map<std::string, size_t> writable;  // disks by zone
@@ -91,8 +92,12 @@ MachineLosses AssessMachineLosses(const ClusterStatus& status, const Machines& m
   if (!data.has_value() || !voters.known) return result;
 
   const v1::Settings& settings = status.registry.settings();
-  if (*data == kNeverFatal && !writable.empty()) {
-    data = std::min<size_t>(writable.size(), settings.default_replicas());
+  if (new_objects.fatal.has_value()) data = std::min(*data, new_objects.fatal->zones);
+  if (new_objects.copies > 1 && new_objects.zones == 1 && result.has_room_to_spread) {
+    result.findings.push_back(
+        MakeFinding(v1::Finding::CODE_NEW_OBJECTS_LACK_COPIES, v1::Finding::SEVERITY_DEGRADED, {},
+                    absl::StrCat("writes have just failed on all but one ", machines.noun()),
+                    {"if that lasts, check the network"}));
   }
   const size_t fatal = std::min(*data, voters.fatal);
   result.losses = std::max<size_t>(fatal, 1) - 1;

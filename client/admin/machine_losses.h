@@ -9,6 +9,7 @@
 #include "client/admin/disk_states.h"
 #include "client/admin/findings.h"
 #include "client/admin/machines.h"
+#include "client/admin/new_objects.h"
 #include "client/admin/redundancy_rules.h"
 
 namespace ballast::client {
@@ -26,6 +27,13 @@ struct MachineLosses {
 
 // The least of what the objects and each group's voters survive. Pure.
 MachineLosses AssessMachineLosses(const ClusterStatus& status, const Machines& machines,
-                                  const std::vector<DiskState>& disks, const GroupCopies& copies);
+                                  const std::vector<DiskState>& disks, const GroupCopies& copies,
+                                  const NewObjects& new_objects);
+// The same if new objects are not erasure-coded.
+inline MachineLosses AssessMachineLosses(const ClusterStatus& status, const Machines& machines,
+                                         const std::vector<DiskState>& disks,
+                                         const GroupCopies& copies) {
+  return AssessMachineLosses(status, machines, disks, copies, PredictNewObjects(status, disks, {}));
+}
 
 }  // namespace ballast::client

@@ -2,7 +2,6 @@
 #include "client/admin/redundancy_rules.h"
 
 #include <algorithm>
-#include <functional>
 #include <limits>
 #include <set>
 #include <utility>
@@ -19,6 +18,7 @@
 #include "client/admin/maintenance_findings.h"
 #include "client/admin/member_status.h"
 #include "client/admin/metadata_findings.h"
+#include "client/admin/new_objects.h"
 #include "client/admin/node_findings.h"
 #include "client/admin/savings.h"
 #include "common/base/printable.h"
@@ -112,7 +112,8 @@ class Assessment {
         groups, [](const auto& group) { return group.maintenance.doomed_bytes() > 0; });
     AssessSilentNodes();
     AssessObjects(copies);
-    AssessNewObjects();
+    const NewObjects new_objects = PredictNewObjects(status_, disks_, groups);
+    AssessNewObjects(new_objects);
     AssessMetadata();
     for (const Finding& finding : AssessNodes(status_, machines_, silent_nodes_)) {
       if (finding.severity() >= Finding::SEVERITY_DEGRADED) details_.push_back(finding.text());
@@ -120,7 +121,7 @@ class Assessment {
     }
     AssessDisks();
     NoteSharedDevices();
-    const MachineLosses machine_losses = AssessMachines(copies);
+    const MachineLosses machine_losses = AssessMachines(copies, new_objects);
     for (const Finding& finding : AssessMaintenance(status_, disks_, groups, all_readable_)) {
       Add(finding);
     }
@@ -235,8 +236,8 @@ class Assessment {
         "if it is permanently lost", "ballast node remove " + ShellWord(node.name()));
   }
 
-  MachineLosses AssessMachines(const GroupCopies& copies) {
-    MachineLosses losses = AssessMachineLosses(status_, machines_, disks_, copies);
+  MachineLosses AssessMachines(const GroupCopies& copies, const NewObjects& new_objects) {
+    MachineLosses losses = AssessMachineLosses(status_, machines_, disks_, copies, new_objects);
     result_.objects_on_one_machine = losses.objects_in_one_zone;
     if (losses.objects_in_one_zone > result_.objects_with_one_copy) {
       const uint64_t count = losses.objects_in_one_zone - result_.objects_with_one_copy;
@@ -328,7 +329,7 @@ class Assessment {
   }
 
   // Requires: fatal_ covers the objects only.
-  void AssessNewObjects() {
+  void AssessNewObjects(const NewObjects& new_objects) {
     if (!status_.controller.ok()) {
       Add(MakeFinding(Finding::CODE_NO_LEADER, Finding::SEVERITY_CRITICAL,
                       {Finding::Subject::KIND_GROUP, "shard controllers"},
@@ -338,14 +339,8 @@ class Assessment {
     if (!status_.servers.ok()) return Unknown("no master has listed the disks");
     if (!status_.controller.ok()) return Unknown("the shard controllers are unavailable");
     const v1::Settings& settings = status_.registry.settings();
-    std::map<uint64_t, size_t> writable;  // directories by device
-    size_t copies = 0;
-    for (const DiskState& disk : disks_) {
-      if (disk.kind == Kind::kStarting) return Unknown(WaitingText());
-      if (disk.kind != Kind::kWritable) continue;
-      ++writable[disk.device_id];
-      copies = std::min<size_t>(copies + 1, settings.default_replicas());
-    }
+    if (const std::string waiting = WaitingText(); !waiting.empty()) return Unknown(waiting);
+    const size_t copies = new_objects.copies;
     if (copies < settings.min_replicas()) {
       Degraded(Finding::CODE_NEW_OBJECTS_LACK_COPIES, "too few disks can take new objects");
     } else if (copies < settings.default_replicas()) {
@@ -353,15 +348,13 @@ class Assessment {
           Finding::CODE_NEW_OBJECTS_LACK_COPIES,
           absl::StrCat("new objects get ", copies, " of ", settings.default_replicas(), " copies"));
     }
-    if (fatal_.directories != kNoLimit || copies == 0) return;
-    if (settings.default_replicas() == 1) details_.push_back("new objects get one copy");
-    // Placement ignores devices, so the copies may land on the most crowded ones.
-    std::multiset<size_t, std::greater<>> crowded;
-    for (const auto& [device, directories] : writable) crowded.insert(directories);
-    size_t devices = 0;
-    size_t placed = 0;
-    for (auto it = crowded.begin(); placed < copies; ++it, ++devices) placed += *it;
-    fatal_ = {copies, devices};
+    if (!new_objects.fatal.has_value()) return;
+    if (fatal_.directories > 1 && new_objects.fatal->directories == 1 &&
+        copies == settings.default_replicas()) {
+      details_.push_back(copies == 1 ? "new objects get one copy"
+                                     : "new objects of some buckets get one copy");
+    }
+    fatal_.LimitTo({new_objects.fatal->directories, new_objects.fatal->devices});
   }
 
   // Requires: fatal_ covers the objects only.

@@ -61,7 +61,7 @@ inline constexpr v1::Finding::Code kAssessedCodes[] = {
 
 // Decides what a store survives: the least of what its objects, each group of masters and the
 // shard controllers survive. A group needs a majority of its voters, and a voter one current copy
-// of its log. While no object has chunks, the copies that the next one would get stand in. Pure.
+// of its log. The objects include those that would be written next. Pure.
 Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies);
 // The same with the findings about background work, and the usable space of an erasure-coded store.
 Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies,

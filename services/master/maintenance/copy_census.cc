@@ -29,17 +29,32 @@ int FatalLosses(Places places, size_t needed) {
   return losses;
 }
 
+// A changed setting counts at once, before it has been logged for an object.
+uint32_t WantedNow(const Shard& shard, const ServerDirectory& directory, ReplicaSource source,
+                   uint32_t logged) {
+  return shard.DefaultOf(directory.settings().default_replicas(), directory.registry().version())
+      .For(source, logged);
+}
+
 }  // namespace
 
 bool CopyCensus::Step(const MasterMachine& machine, Fleet& fleet, size_t visits_max,
                       const ProtectionPolicy& policy) {
   size_t visits = 0;
   for (; shard_.value() < machine.shard_count();
-       shard_ = shard_.Next(), after_.clear(), in_versions_ = false) {
+       shard_ = shard_.Next(), after_.clear(), in_versions_ = false, after_draft_ = DraftId()) {
     const Shard* const shard = machine.FindShard(shard_);
     if (shard == nullptr || !shard->owned() || !IsReported(fleet)) continue;
     const ShardReports reports{&fleet.replicas.KnownServers(shard_), &shard->trims(),
                                &shard->chunks()};
+    // Before the objects, so that a draft that is committed meanwhile is not missed.
+    while (const Draft* draft = after_draft_ ? shard->drafts().After(*after_draft_) : nullptr) {
+      CountDraft(*shard, reports, *draft, fleet);
+      after_draft_ = draft->id;
+      visits += 1 + draft->sealed_count();
+      if (visits >= visits_max) return true;
+    }
+    after_draft_.reset();
     const auto visit = [&](const ObjectRecord& object) {
       if (!object.chunks().empty()) Count(*shard, reports, object, fleet, policy);
       visits += 1 + object.chunk_count();
@@ -77,53 +92,75 @@ bool CopyCensus::IsReported(Fleet& fleet) const {
 
 void CopyCensus::Count(const Shard& shard, const ShardReports& reports, const ObjectRecord& object,
                        Fleet& fleet, const ProtectionPolicy& policy) {
-  // A changed setting counts at once, before it has been logged for this object.
-  const ServerDirectory& directory = fleet.directory();
   const uint32_t wanted =
-      shard.DefaultOf(directory.settings().default_replicas(), directory.registry().version())
-          .For(object.replica_source(), object.wanted_replicas());
+      WantedNow(shard, fleet.directory(), object.replica_source(), object.wanted_replicas());
   const ErasureProfile profile = policy.ProfileFor(object.key(), {object.replica_source(), wanted});
-  bool below_wanted = false;
-  const ClusterView& view = fleet.Servers();
-  int copies_min = ChunkRecord::kSlots;
-  int devices_min = ChunkRecord::kSlots;
-  int zones_min = ChunkRecord::kSlots;
+  Weakest weakest;
   ForEachInRuns(object.chunks(), 0, object.chunk_count(), [&](uint64_t, uint64_t own) {
-    const uint64_t sequence = FirstStored(shard.chunks(), own);
-    const ChunkStatus chunk = DiscountMissing(StatusOfChunk(
-        view, reports, ChunkHandle(shard_, sequence), *shard.chunks().Find(sequence)));
-    Places servers;
-    Places devices;
-    Places zones;
-    const auto add = [&](const ReplicaStatus& replica) {
-      if (!replica.at_hand() || failed_.contains(replica.server)) return false;
-      const ServerReport* const report = fleet.FindReport(replica.server);
-      servers.push_back(replica.server.value());
-      devices.push_back(report == nullptr ? 0 : report->device_id);
-      zones.push_back(view.ZoneAt(static_cast<size_t>(replica.position)));
-      return true;
-    };
-    if (chunk.stripe.has_value()) {
-      uint32_t next = 0;  // each fragment counts once
-      for (const StripeStatus::Holder& holder : chunk.stripe->holders) {
-        if (holder.index >= next && add(holder.replica)) next = holder.index + 1;
-      }
-    } else {
-      for (const ReplicaStatus& replica : chunk.replicas) add(replica);
-    }
-    const size_t needed = chunk.stripe.has_value() ? chunk.stripe->layout.profile.data : 1;
-    const int copies = FatalLosses(servers, needed);
-    const uint32_t enough =
-        chunk.stripe.has_value() && profile.coded() ? std::min(wanted, profile.parity + 1) : wanted;
-    below_wanted |= copies < static_cast<int>(enough);
-    copies_min = std::min(copies_min, copies);
-    devices_min = std::min(devices_min, FatalLosses(devices, needed));
-    zones_min = std::min(zones_min, FatalLosses(zones, needed));
+    Examine(reports, own, wanted, profile, fleet, weakest);
   });
-  AddToHistogram(*result_.mutable_objects_by_copies(), copies_min);
-  AddToHistogram(*result_.mutable_objects_by_devices(), devices_min);
-  AddToHistogram(*result_.mutable_objects_by_zones(), zones_min);
-  if (below_wanted) result_.set_objects_below_wanted(result_.objects_below_wanted() + 1);
+  Add(weakest);
+}
+
+void CopyCensus::CountDraft(const Shard& shard, const ShardReports& reports, const Draft& draft,
+                            Fleet& fleet) {
+  // A write keeps the number of replicas that it began with, also for the chunks that are yet to come.
+  const uint32_t wanted = draft.wanted_replicas;
+  const bool outdated = wanted < WantedNow(shard, fleet.directory(), draft.replica_source, wanted);
+  Weakest weakest;
+  if (outdated) weakest.copies = weakest.devices = weakest.zones = static_cast<int>(wanted);
+  draft.ForEachSealedRun([&](const Draft::PositionedRun& part) {
+    shard.chunks().ForEachChunk(part.run.first, part.run.end(),
+                                [&](uint64_t own, const ChunkRecord&) {
+                                  Examine(reports, own, wanted, std::nullopt, fleet, weakest);
+                                });
+  });
+  // One that has lost a chunk cannot be committed.
+  if ((outdated || draft.sealed_count() > 0) && weakest.copies > 0) Add(weakest);
+}
+
+void CopyCensus::Examine(const ShardReports& reports, uint64_t own, uint32_t wanted,
+                         std::optional<ErasureProfile> profile, Fleet& fleet,
+                         Weakest& weakest) const {
+  const ClusterView& view = fleet.Servers();
+  const uint64_t sequence = FirstStored(*reports.chunks, own);
+  const ChunkStatus chunk = DiscountMissing(
+      StatusOfChunk(view, reports, ChunkHandle(shard_, sequence), *reports.chunks->Find(sequence)));
+  Places servers;
+  Places devices;
+  Places zones;
+  const auto add = [&](const ReplicaStatus& replica) {
+    if (!replica.at_hand() || failed_.contains(replica.server)) return false;
+    const ServerReport* const report = fleet.FindReport(replica.server);
+    servers.push_back(replica.server.value());
+    devices.push_back(report == nullptr ? 0 : report->device_id);
+    zones.push_back(view.ZoneAt(static_cast<size_t>(replica.position)));
+    return true;
+  };
+  if (chunk.stripe.has_value()) {
+    uint32_t next = 0;  // each fragment counts once
+    for (const StripeStatus::Holder& holder : chunk.stripe->holders) {
+      if (holder.index >= next && add(holder.replica)) next = holder.index + 1;
+    }
+  } else {
+    for (const ReplicaStatus& replica : chunk.replicas) add(replica);
+  }
+  const size_t needed = chunk.stripe.has_value() ? chunk.stripe->layout.profile.data : 1;
+  const int copies = FatalLosses(servers, needed);
+  const ErasureProfile goal =
+      chunk.stripe.has_value() ? profile.value_or(chunk.stripe->layout.profile) : ErasureProfile();
+  const uint32_t enough = goal.coded() ? std::min(wanted, goal.parity + 1) : wanted;
+  weakest.below_wanted |= copies < static_cast<int>(enough);
+  weakest.copies = std::min(weakest.copies, copies);
+  weakest.devices = std::min(weakest.devices, FatalLosses(devices, needed));
+  weakest.zones = std::min(weakest.zones, FatalLosses(zones, needed));
+}
+
+void CopyCensus::Add(const Weakest& weakest) {
+  AddToHistogram(*result_.mutable_objects_by_copies(), weakest.copies);
+  AddToHistogram(*result_.mutable_objects_by_devices(), weakest.devices);
+  AddToHistogram(*result_.mutable_objects_by_zones(), weakest.zones);
+  if (weakest.below_wanted) result_.set_objects_below_wanted(result_.objects_below_wanted() + 1);
 }
 
 }  // namespace ballast::master

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -14,7 +15,8 @@
 namespace ballast::master {
 
 // Counts the copies of a group's objects for CountCopies, a bounded number of objects per step.
-// Objects that change meanwhile are counted at most once. Concurrency: none.
+// Objects that change meanwhile are counted at most once. The sealed chunks of an unfinished write or
+// part count as an object too, since they can be committed at any time. Concurrency: none.
 class CopyCensus {
  public:
   // Replicas on `failed` servers do not count, and their reports are not needed.
@@ -31,16 +33,31 @@ class CopyCensus {
   const absl::Status& damage() const { return damage_; }
 
  private:
+  // The fewest losses that destroy one of some chunks.
+  struct Weakest {
+    int copies = ChunkRecord::kSlots;
+    int devices = ChunkRecord::kSlots;
+    int zones = ChunkRecord::kSlots;
+    bool below_wanted = false;
+  };
+
   bool IsReported(Fleet& fleet) const;
   void Count(const Shard& shard, const ShardReports& reports, const ObjectRecord& object,
              Fleet& fleet, const ProtectionPolicy& policy);
+  void CountDraft(const Shard& shard, const ShardReports& reports, const Draft& draft,
+                  Fleet& fleet);
+  // `profile`: that the chunk should have; none: the one that it has.
+  void Examine(const ShardReports& reports, uint64_t own, uint32_t wanted,
+               std::optional<ErasureProfile> profile, Fleet& fleet, Weakest& weakest) const;
+  void Add(const Weakest& weakest);
 
   std::set<ServerIndex> failed_;
   v1::CountCopiesResponse result_;
   absl::Status damage_;
   ShardId shard_;
-  bool in_versions_ = false;  // noncurrent versions count as objects
-  std::string after_;         // the last key of shard_ that was examined
+  std::optional<DraftId> after_draft_ = DraftId();  // none: those of shard_ are counted
+  bool in_versions_ = false;                        // noncurrent versions count as objects
+  std::string after_;                               // the last key of shard_ that was examined
 };
 
 }  // namespace ballast::master

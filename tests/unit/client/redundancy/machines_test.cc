@@ -2,6 +2,7 @@
 #include "client/admin/machines.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/disk_states.h"
 #include "client/admin/findings.h"
 #include "client/admin/redundancy_rules.h"
 #include "gateway/admin/methods/server_lookup.h"
@@ -126,6 +127,34 @@ TEST_F(MachinesStatusTest, SavingsAreNamedUnlessTheOperatorChoseTheLayout) {
   EXPECT_THAT(advice(), HasSubstr("ballast protection --erasure compact"));
   SetObjects(3, 1);
   EXPECT_EQ(advice(), "") << "degraded";
+}
+
+TEST_F(MachinesStatusTest, TheClaimCoversWhatWouldBeWrittenNext) {
+  Start("vvvvv", 3);
+  for (const size_t i : {0, 1}) (*status_.servers)[i].set_fails_writes(true);
+  EXPECT_EQ(Assess().machine_losses, 2u);
+  EXPECT_FALSE(Assess().degraded);
+
+  v1::ListServersResponse other_group;
+  other_group.mutable_servers()->Assign(status_.servers->begin(), status_.servers->end());
+  other_group.mutable_servers(2)->set_liveness(v1::LIVENESS_SUSPECT);
+  AddWriteFailures(other_group, *status_.servers);
+  EXPECT_EQ(Assess().machine_losses, 1u);
+  EXPECT_EQ(Assess().disk_losses, 1u);
+  EXPECT_THAT(Assess().text, HasSubstr("new objects get 2 of 3 copies"));
+}
+
+TEST_F(MachinesStatusTest, TheClaimCoversLayoutsThatNoObjectHasYet) {
+  Start("vvvvv", 3);
+  std::vector<MaintenanceClient::OfGroup> groups(1);
+  v1::ProtectionState::Profile& coded = *groups[0].maintenance.mutable_protection()->add_profiles();
+  coded.set_data_fragments(4);
+  coded.set_parity_fragments(1);
+  EXPECT_EQ(AssessRedundancy(status_, {{1, counts_}}, groups).machine_losses, 1u);
+
+  status_.registry.mutable_settings()->add_protections()->set_bucket("scratch");
+  EXPECT_EQ(Assess().disk_losses, 0u);
+  EXPECT_THAT(Assess().text, HasSubstr("new objects of some buckets get one copy"));
 }
 
 TEST_F(MachinesStatusTest, FiveVotersSurviveWhatTheCopiesSurvive) {

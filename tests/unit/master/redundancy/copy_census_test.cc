@@ -27,10 +27,16 @@ TEST_F(CopyCensusTest, AnObjectHasTheCopiesOfItsWeakestChunk) {
   PutObject(2, kDefault, {{1, 2}, {2, 3}});
   PutObject(1, kExplicit);
   DeleteObject(PutObject(2, kDefault));
-  Prepare(NewKey(), 2, kDefault);
   EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 2, 1));
   EXPECT_EQ(Census().objects_below_wanted(), 1u);
   EXPECT_EQ(Census().shards_counted(), kShards);
+}
+
+TEST_F(CopyCensusTest, AnUnfinishedWriteCountsUnlessItHasLostAChunk) {
+  Prepare(NewKey(), 2, kDefault, {{1, 2}, {3}});
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 1));
+  EXPECT_EQ(Census().objects_below_wanted(), 1u);
+  EXPECT_THAT(Census({ServerIndex(3)}).objects_by_copies(), ElementsAre());
 }
 
 TEST_F(CopyCensusTest, NoncurrentVersionsCountAndAreNotForgottenByARemoval) {
