@@ -55,6 +55,14 @@ class ServerHealth {
   void ForgetFailuresThatWeaken(const std::vector<v1::ReplicaLocation>& chain, size_t wanted,
                                 SteadyTime now);
 
+  // The names of 0.3.
+  void Unreachable(const v1::ReplicaLocation& server, SteadyTime now) { Failed(server, now); }
+  void OnStoredOnOneHost(const std::string& address, SteadyTime now) {
+    std::vector<v1::ReplicaLocation> chain(1);
+    chain.front().set_address(address);
+    ForgetFailuresThatWeaken(chain, 1, now);
+  }
+
   VerifiedDecodes& decodes() { return decodes_; }
 
  private:
