@@ -106,6 +106,7 @@ absl::Status DraftWriter::Begin() {
   draft_id_ = response.draft_id();
   required_replicas_ = std::max(response.required_replicas(), 1u);
   wanted_replicas_ = response.wanted_replicas();
+  master_checks_safety_ = response.checks_safety();
   renew_every_ = absl::Milliseconds(std::max(response.expiry_ms(), 3u)) / 3;
   absl::MutexLock lock(&mu_);
   placements_.assign(response.chunks().begin(), response.chunks().end());
@@ -248,6 +249,7 @@ void DraftWriter::TouchDraft() {
 absl::Status DraftWriter::StoreChunk(Job& job) {
   std::optional<RetryLoop> loop;  // from the first failure on, however long that try took
   std::vector<std::string> failed_here;
+  std::string culprit;  // of the previous try
   std::set<std::string> full;
   while (true) {
     std::vector<std::string> avoid = failed_here;
@@ -261,7 +263,7 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
         sources.pointer_begin(), sources.pointer_end(),
         [&](const v1::ReplicaLocation* s) { return !Contains(avoid, s->server_id()); });
     absl::Status failed;
-    auto placement = TakePlacement(job.length_bytes, avoid);
+    auto placement = TakePlacement(job.length_bytes, avoid, std::exchange(culprit, ""));
     if (placement.ok() && placement->servers().empty()) {
       return absl::InternalError("the master placed a chunk on no server");
     }
@@ -269,8 +271,12 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
       std::vector<v1::ReplicaLocation> chain = StripeServers(job, *placement);
       if (chain.empty()) {
         placement->clear_stripe();
-        chain = ChainOf(*placement, avoid, failed_here);
-        if (MayUseMoreServers(chain, avoid, failed_here)) continue;
+        if (master_checks_safety_) {
+          chain.assign(placement->servers().begin(), placement->servers().end());
+        } else {
+          chain = ChainOf(*placement, avoid, failed_here);
+          if (MayUseMoreServers(chain, avoid, failed_here)) continue;
+        }
       }
       const auto roomy = std::count_if(
           chain.begin(), chain.end(),
@@ -279,9 +285,10 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
         return MakeError(v1::REASON_NO_SPACE, "the disks are full; add disks or delete objects");
       }
       absl::Status source_status;
-      // A server that is chosen again although it failed has no substitute, and is waited for.
+      // A server that is chosen again although it failed has no substitute, and is waited for. Of several
+      // that failed, another one may be back.
       const bool leave_if_silent = (!loop.has_value() || loop->tries() < kImpatientTries) &&
-                                   !NamesAny(*placement, failed_here);
+                                   (failed_here.size() > 1 || !NamesAny(*placement, failed_here));
       const auto result =
           placement->has_stripe()
               ? TryStripe(job, *placement->mutable_stripe(), leave_if_silent, &source_status)
@@ -296,6 +303,9 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
         if (put_.progress != nullptr) {
           put_.progress->bytes_done -= job.length_bytes;
         }
+        failed_here.clear();
+        absl::MutexLock lock(&mu_);
+        placements_.clear();  // they are as outdated as this one
       } else if (ReasonOf(status) == v1::REASON_COPY_FAILED && !job.copy.sources().empty()) {
         job.copy
             .clear_sources();  // a reader finds other replicas, reports bad ones, and knows why not
@@ -303,7 +313,7 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
       } else if (IsHopeless(status)) {
         return status;
       } else {
-        const std::string culprit = Blame(chain, status);
+        culprit = Blame(chain, status);
         if (ReasonOf(status) == v1::REASON_NO_SPACE) {
           full.insert(culprit);
         }

@@ -129,10 +129,14 @@ class DraftWriter {
   static bool Contains(const std::vector<std::string>& ids, const std::string& id);
   static bool NamesAny(const v1::ChunkPlacement& placement, const std::vector<std::string>& ids);
   // A handle nobody used, on servers other than `avoid` as far as there are others.
+  // `culprit`: the server on which the chunk has just failed, if any.
   absl::StatusOr<v1::ChunkPlacement> TakePlacement(uint64_t length_bytes,
-                                                   const std::vector<std::string>& avoid);
+                                                   const std::vector<std::string>& avoid,
+                                                   const std::string& culprit);
   absl::StatusOr<std::vector<v1::ChunkPlacement>> Allocate(uint32_t count, uint64_t length_bytes,
-                                                           const std::vector<std::string>& avoid);
+                                                           const std::vector<std::string>& avoid,
+                                                           const std::string& culprit = "");
+  // The next two are for masters up to 1.0, which leave the safety of a write to the client.
   // The chain of a placement: without servers to avoid, if enough others are left; else without
   // those that failed this very chunk; else all of it.
   std::vector<v1::ReplicaLocation> ChainOf(const v1::ChunkPlacement& placement,
@@ -166,6 +170,7 @@ class DraftWriter {
   uint64_t draft_id_ = 0;
   uint32_t required_replicas_ = 1;
   uint32_t wanted_replicas_ = 0;
+  bool master_checks_safety_ = false;
   absl::Duration renew_every_;
   std::optional<absl::StatusOr<v1::CommitObjectResponse>> committed_;
 

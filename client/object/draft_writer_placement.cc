@@ -8,6 +8,7 @@
 #include "client/object/draft_writer.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "common/types/server_place.h"
 
 namespace ballast::client {
 
@@ -24,8 +25,9 @@ bool DraftWriter::NamesAny(const v1::ChunkPlacement& placement,
          });
 }
 
-absl::StatusOr<v1::ChunkPlacement> DraftWriter::TakePlacement(
-    uint64_t length_bytes, const std::vector<std::string>& avoid) {
+absl::StatusOr<v1::ChunkPlacement> DraftWriter::TakePlacement(uint64_t length_bytes,
+                                                              const std::vector<std::string>& avoid,
+                                                              const std::string& culprit) {
   uint32_t count = 1;
   {
     absl::MutexLock lock(&mu_);
@@ -44,7 +46,8 @@ absl::StatusOr<v1::ChunkPlacement> DraftWriter::TakePlacement(
       count += static_cast<uint32_t>(std::min(ChunksLeftAtMost(), ChunksAhead() - 1));
     }
   }
-  ASSIGN_OR_RETURN(auto fresh, Allocate(count, count == 1 ? length_bytes : chunk_bytes_, avoid));
+  ASSIGN_OR_RETURN(auto fresh,
+                   Allocate(count, count == 1 ? length_bytes : chunk_bytes_, avoid, culprit));
   if (fresh.empty()) {
     return absl::InternalError("the master allocated no chunk");
   }
@@ -56,7 +59,8 @@ absl::StatusOr<v1::ChunkPlacement> DraftWriter::TakePlacement(
 }
 
 absl::StatusOr<std::vector<v1::ChunkPlacement>> DraftWriter::Allocate(
-    uint32_t count, uint64_t length_bytes, const std::vector<std::string>& avoid) {
+    uint32_t count, uint64_t length_bytes, const std::vector<std::string>& avoid,
+    const std::string& culprit) {
   v1::AllocateChunksRequest request;
   request.set_draft_id(draft_id_);
   request.set_chunk_count(count);
@@ -64,6 +68,9 @@ absl::StatusOr<std::vector<v1::ChunkPlacement>> DraftWriter::Allocate(
   request.set_with_stripes(count > 0);
   for (const std::string& id : avoid) {
     request.add_avoid_server_ids(id);
+    if (master_checks_safety_ && id != culprit && id != MachineOfServer(culprit)) {
+      request.add_remembered_server_ids(id);
+    }
   }
   ASSIGN_OR_RETURN(const auto response,
                    metadata_.Mutate<v1::AllocateChunksResponse>(std::move(request), Control()));

@@ -10,4 +10,5 @@ ballast_library(master_fleet
     server_directory.cc
     protection_policy.cc
     stripe_placement.cc
+    write_safety.cc
   DEPS master_metadata common_routing common_env)

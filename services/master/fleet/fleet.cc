@@ -31,12 +31,12 @@ ServerIndex IndexOf(const v1::RegisteredServer& server) {
   return ServerIndex(server.server_index());
 }
 
+}  // namespace
+
 std::string DomainOf(const v1::RegisteredServer& server) {
   return server.zone().empty() ? absl::StrCat("host ", HostOfAddress(server.address()))
                                : server.zone();
 }
-
-}  // namespace
 
 bool MayTakeReplicas(const v1::RegisteredServer& server) {
   return server.state() == v1::SERVER_STATE_ACTIVE && !server.no_placement();

@@ -25,6 +25,8 @@ namespace ballast::master {
 
 // False for servers that get no new replicas, whatever their state.
 bool MayTakeReplicas(const v1::RegisteredServer& server);
+// ServerView::domain.
+std::string DomainOf(const v1::RegisteredServer& server);
 
 // What a server's latest heartbeat said of the server itself.
 struct ServerReport {

@@ -240,6 +240,7 @@ absl::StatusOr<ConversionTask> ConversionLoop::Plan(const MisstoredChunk& chunk,
   }
   const uint64_t bytes = task.geometry().piece_bytes();
   const uint32_t count = task.profile.coded() ? task.profile.fragments() : replicas;
+  leader_.safety.UseDomainsAsZones(candidates);
   const Chains placed =
       task.profile.coded()
           ? PlaceStripes(candidates, {1, count, policy().FragmentsPerDomain(task.profile), bytes},
@@ -252,6 +253,10 @@ absl::StatusOr<ConversionTask> ConversionLoop::Plan(const MisstoredChunk& chunk,
                      absl::StrCat("it takes ", count, " working disks with free space"));
   }
   task.servers = placed.front();
+  if (!task.profile.coded() &&
+      !leader_.safety.MaySeal({DraftId(), count, count, bytes}, task.servers, leader_.Now())) {
+    return absl::UnavailableError("the copies would be on too few machines");
+  }
   for (const ServerIndex server : task.servers) fleet.Promise(server, bytes, leader_.Now());
   return task;
 }

@@ -84,6 +84,7 @@ std::vector<v1::ServerStatus> MaintenanceReport::Servers() {
     status.set_name(server.name());
     status.set_no_placement(server.no_placement());
     status.set_liveness(ToProto(state));
+    status.set_fails_writes(leader_.safety.FailsWrites(index, leader_.Now()));
     status.set_admin_state(server.state());
     const auto holder = fleet.liveness.holder(index);
     status.set_boot_epoch(holder.has_value() ? holder->boot_epoch : server.boot_epoch());

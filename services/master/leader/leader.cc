@@ -12,6 +12,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/log.h"
+#include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "services/master/fleet/read_order.h"
 #include "services/master/fleet/stripe_placement.h"
@@ -56,6 +57,7 @@ Leader::Leader(const LeaderContext& context, RaftTerm term)
       catalog_(context_.machine),
       rng_(context_.seed + term.value()),
       fleet(catalog_, context_.directory, Now()),
+      safety(fleet),
       commands(*this),
       heartbeats(*this, context_.cluster_id),
       copies(*this),
@@ -100,6 +102,7 @@ void Leader::OnRegistryChanged() {
   for (const ServerIndex server : fleet.OnRegistryChanged(Now())) {
     heartbeats.DropServer(server);
   }
+  safety.OnRegistryChanged();
   CopyLimits limits = copies.scheduler.limits();
   limits.start_timeout = fleet.liveness.limits().window() * 2;
   limits.absence_timeout = fleet.liveness.limits().interval * 2;
@@ -133,6 +136,13 @@ void Leader::Tick() {
   SeeLiveness();
   commands.ledger.Tick(Now());
   fleet.ExpirePromises(Now());
+  safety.Expire(
+      [this](DraftId id) {
+        const Shard* const shard = machine().FindShard(ChunkHandle(id.value()).shard());
+        const Draft* const draft = shard == nullptr ? nullptr : shard->drafts().Find(id);
+        return draft != nullptr && !draft->finished();
+      },
+      Now());
   SkipHandles();
   DeleteGarbage();
   for (const Complaint& complaint : std::exchange(complaints_, {})) {
@@ -254,6 +264,7 @@ void Leader::CorrectLocations() {
 // --- events --------------------------------------------------------------------------------------
 
 void Leader::OnSessionEnded(ServerIndex server) {
+  safety.OnSessionEnded(server);
   commands.OnSessionEnded(server);
   copies.trims.OnSessionEnded(server);
   conversions.OnSessionEnded(server);
@@ -276,6 +287,10 @@ void Leader::CountReads(ChunkHandle handle, uint64_t reads) {
 
 void Leader::OnChunkAdded(ChunkHandle handle, ChunkRecord& record) {
   fleet.replicas.OnChunkSealed(handle, record);
+  if (record.stripe().has_value()) return;
+  const ServerList servers = record.LoggedServers();
+  safety.OnSealed(servers);
+  if (!safety.IsComplete(servers, record.wanted_replicas())) repair.OnShortWrite(handle);
 }
 
 void Leader::OnLocationsChanged(ChunkHandle handle, ChunkRecord& record) {
@@ -320,7 +335,11 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
   }
   const ChunksToPlace wish{request.chunk_count, request.wanted_replicas, request.required_replicas,
                            request.chunk_bytes};
-  const std::vector<PlacementCandidate> candidates = fleet.Candidates(request.avoid_server_ids);
+  safety.OnFailures(request.draft, request.failed_ids, Now());
+  const ChunkWrite write{request.draft, request.wanted_replicas, request.required_replicas,
+                         request.chunk_bytes};
+  ASSIGN_OR_RETURN(const std::vector<PlacementCandidate> candidates,
+                   safety.Candidates(write, request.avoid_server_ids, Now(), rng_));
   space.OnPlacement(candidates, wish);
   const absl::StatusOr<Chains> chains =
       ballast::master::PlaceChunks(candidates, fleet.Census(), wish, rng_);

@@ -11,6 +11,7 @@
 #include "common/env/executor.h"
 #include "common/env/later.h"
 #include "services/master/fleet/fleet.h"
+#include "services/master/fleet/write_safety.h"
 #include "services/master/leader/census_queue.h"
 #include "services/master/leader/change_feed.h"
 #include "services/master/leader/command_sender.h"
@@ -129,6 +130,7 @@ class Leader final : public ChunkObserver {
  public:
   // The parts, each with a contract of its own.
   Fleet fleet;
+  WriteSafety safety;
   GarbagePlanner garbage;
   LocationPlanner locations;
   CommandSender commands;

@@ -164,6 +164,14 @@ bool Member::AwaitsFirstHeartbeats() const {
   return leader_ == nullptr || leader_->AwaitsFirstHeartbeats();
 }
 
+bool Member::MaySeal(const ChunkWrite& write, absl::Span<const ServerIndex> servers) const {
+  return leader_ != nullptr && leader_->safety.MaySeal(write, servers, leader_->Now());
+}
+
+bool Member::MaySealStripe(absl::Span<const ServerIndex> servers) const {
+  return leader_ != nullptr && leader_->safety.MaySealStripe(servers, policy());
+}
+
 PlacementView::Standing Member::StandingOf(ServerIndex server) const {
   return leader_ == nullptr ? Standing::kUnheard : leader_->StandingOf(server);
 }

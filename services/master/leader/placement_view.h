@@ -12,6 +12,7 @@
 #include "protos/common.pb.h"
 #include "protos/master_service.pb.h"
 #include "services/master/fleet/protection_policy.h"
+#include "services/master/fleet/write_safety.h"
 #include "services/master/metadata/chunk_table.h"
 
 namespace ballast::master {
@@ -22,8 +23,10 @@ struct PlacementRequest {
   uint32_t wanted_replicas = 0;               // 1..5
   uint32_t required_replicas = 0;             // 1..wanted; with fewer servers the call fails
   uint32_t chunk_bytes = 0;                   // expected length of each chunk, 1..64 MiB
-  std::vector<std::string> avoid_server_ids;  // not used, if that leaves enough
+  std::vector<std::string> avoid_server_ids;  // not used, if that is safe (WriteSafety)
   bool is_fallback = false;                   // the chunks have stripes, so no space is set aside
+  DraftId draft = DraftId();                  // 0: the write is only beginning
+  std::vector<std::string> failed_ids = {};   // those to avoid on which this write has just failed
 };
 
 // A chain: where the replicas of one new chunk go, first server first.
@@ -68,6 +71,14 @@ class PlacementView {
   virtual Standing StandingOf(ServerIndex server) const = 0;
   // False once servers that are running have had the time to find this leader.
   virtual bool AwaitsFirstHeartbeats() const { return true; }
+
+  // Whether a new chunk is safe enough with its replicas on these servers, none of which is gone.
+  virtual bool MaySeal(const ChunkWrite& /*write*/,
+                       absl::Span<const ServerIndex> /*servers*/) const {
+    return true;
+  }
+  // The same with a fragment on each.
+  virtual bool MaySealStripe(absl::Span<const ServerIndex> /*servers*/) const { return true; }
 
   // A write that began with no_placement: its caller alone knows where the chunks lie, so nobody asks
   // how their servers stand. Forgotten with the process; then they are asked after like any other.

@@ -18,12 +18,19 @@ constexpr uint64_t kBytesPerMb = 1'000'000;
 // Looked at when copies have ended: their chunks, and a little of the walk.
 constexpr size_t kNotedStep = 64;
 constexpr size_t kOffersMin = 16;
+constexpr size_t kShortWritesMax = 65536;
+constexpr size_t kShortWritesPerTick = 256;
 constexpr FeatureLevel kLostServersLevel = 1;
 
 // Servers without a zone are not grouped: nobody has said that they fail together.
 std::string MachineName(const v1::RegisteredServer& server) {
   return server.zone().empty() ? ""
                                : absl::StrCat(server.zone(), " ", HostOfAddress(server.address()));
+}
+
+size_t CountReceivers(const ClusterView& view) {
+  return static_cast<size_t>(std::count_if(view.servers().begin(), view.servers().end(),
+                                           [](const ServerView& s) { return s.accepts; }));
 }
 
 CopyPurpose PurposeOf(ChunkNeed need) {
@@ -148,6 +155,32 @@ void RepairLoop::OnRegistryChanged() {
   BeginRound();
 }
 
+void RepairLoop::OnShortWrite(ChunkHandle handle) {
+  if (short_writes_.size() == kShortWritesMax) short_writes_.pop_back();
+  short_writes_.push_front(handle);
+  if (!receivers_.has_value()) receivers_ = CountReceivers(leader_.fleet.Servers());
+}
+
+void RepairLoop::QueueShortWrites(size_t receivers) {
+  if (!receivers_.has_value()) return;
+  // A further server may be the one that earlier short writes had to do without.
+  if (std::exchange(*receivers_, receivers) < receivers) BeginRound();
+  for (size_t left = std::min(short_writes_.size(), kShortWritesPerTick); left > 0; --left) {
+    const ChunkHandle handle = short_writes_.front();
+    short_writes_.pop_front();
+    const std::optional<ChunkStatus> chunk = leader_.fleet.FindSettledChunk(handle);
+    if (!chunk.has_value()) {
+      if (leader_.machine().FindChunk(handle) != nullptr) short_writes_.push_back(handle);
+      continue;
+    }
+    const ChunkNeed need = Assess(leader_.fleet.Servers(), *chunk).need;
+    const bool can_copy = (need == ChunkNeed::kCopy || need == ChunkNeed::kSpread) &&
+                          receivers > static_cast<size_t>(chunk->present());
+    if (can_copy) queue_.Note({handle});
+    if (can_copy || chunk->counting() < chunk->present()) short_writes_.push_back(handle);
+  }
+}
+
 void RepairLoop::ReleaseBreaker() {
   released_ = true;
   awaited_until_.clear();
@@ -183,15 +216,14 @@ void RepairLoop::Tick() {
   }
   LogLostServers();
   SeeAway();
-  const std::vector<ServerView>& servers = leader_.fleet.Servers().servers();
-  const auto receivers = static_cast<size_t>(std::count_if(
-      servers.begin(), servers.end(), [](const ServerView& server) { return server.accepts; }));
+  const size_t receivers = CountReceivers(leader_.fleet.Servers());
   const v1::Settings& settings = leader_.fleet.directory().settings();
   CopyScheduler& copies = leader_.copies.scheduler;
   copies.SetRate(CopyBudget::kRepair, settings.repair_total_mbps() * kBytesPerMb, receivers,
                  leader_.Now());
   copies.SetRate(CopyBudget::kRebalance, settings.rebalance_total_mbps() * kBytesPerMb, receivers,
                  leader_.Now());
+  QueueShortWrites(receivers);
   Walk(limits_.examined_max);
   SeeReported();
   Repair();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -69,6 +70,8 @@ class RepairLoop {
   void OnTransition(const Liveness::Transition& change);
   // Servers began or ended to drain, came or went.
   void OnRegistryChanged();
+  // A chunk was sealed with less than its full protection. It does not wait for the walk.
+  void OnShortWrite(ChunkHandle handle);
   // An operator's word that silent servers will not come back.
   void ReleaseBreaker();
 
@@ -111,6 +114,8 @@ class RepairLoop {
   // `pause`: for how long it makes no sense to try again.
   RepairQueue::Verdict Block(ChunkHandle handle, const absl::Status& why, absl::Duration pause);
   void SeeRound();
+  // `receivers`: the servers that take replicas now.
+  void QueueShortWrites(size_t receivers);
   // Sees when all shards are settled and what servers hold was compared with the metadata once.
   void SeeReported();
   // Sees who is away now.
@@ -136,6 +141,8 @@ class RepairLoop {
   std::map<ServerIndex, DrainProgress> drains_;
   std::map<ServerIndex, SteadyTime> awaited_until_;  // dead servers that may only be rebooting
   size_t trims_proposed_ = 0;
+  std::deque<ChunkHandle> short_writes_;  // until they need no copy that could be made now
+  std::optional<size_t> receivers_;       // at the last tick; none before the first short write
   // Rounds of the garbage planner after which what it has counted is true of all servers; none:
   // not all have reported.
   std::optional<uint64_t> counted_from_;

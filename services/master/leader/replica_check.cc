@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -24,6 +25,13 @@ bool IsOverdue(const PlacementView& view, Standing standing) {
   return standing == Standing::kUnheard && !view.AwaitsFirstHeartbeats();
 }
 
+template <typename Indexes>
+absl::InlinedVector<ServerIndex, kFragmentsMax> ToServers(const Indexes& indexes) {
+  absl::InlinedVector<ServerIndex, kFragmentsMax> servers;
+  for (const uint32_t index : indexes) servers.emplace_back(index);
+  return servers;
+}
+
 // A stripe is sealed whole or not at all.
 absl::Status CheckStripeServers(const PlacementView& view, mlog::SealedStripe& stripe) {
   bool unheard = false;
@@ -35,7 +43,9 @@ absl::Status CheckStripeServers(const PlacementView& view, mlog::SealedStripe& s
     }
     unheard |= standing == Standing::kUnheard;
   }
-  return unheard ? Unheard() : absl::OkStatus();
+  if (unheard) return Unheard();
+  if (!view.MaySealStripe(ToServers(stripe.server_indexes()))) stripe.clear_server_indexes();
+  return absl::OkStatus();
 }
 
 absl::Status CheckSeal(const Shard& shard, const PlacementView& view,
@@ -65,6 +75,9 @@ absl::Status CheckSeal(const Shard& shard, const PlacementView& view,
       if (view.AwaitsFirstHeartbeats()) return Unheard();
       left.clear();
     }
+    const ChunkWrite write{draft->id, draft->wanted_replicas, draft->required_replicas,
+                           chunk.length_bytes()};
+    if (!view.MaySeal(write, ToServers(left))) left.clear();
     chunk.mutable_server_indexes()->Assign(left.begin(), left.end());
   }
   return absl::OkStatus();

@@ -14,7 +14,8 @@ namespace ballast::master {
 //
 // SealChunks: servers that are gone are taken out of chunks that are not sealed yet. The machine
 // refuses a chunk that is left with too few, and that is the kept answer to the request, so that a
-// retry cannot be told otherwise; the client writes the chunk again.
+// retry cannot be told otherwise; the client writes the chunk again. A chunk that is not safe enough
+// (WriteSafety) is refused in the same way.
 // CommitObject, FinishPart: every chunk must have the required replicas now. Nothing is logged otherwise, and
 // the draft lives: repair or the return of a server may mend it.
 //

@@ -88,6 +88,7 @@ void FillBegun(ShardId shard, const v1::master_log::Result& result, uint32_t exp
   response.set_wanted_replicas(result.wanted_replicas());
   response.set_required_replicas(result.required_replicas());
   response.set_expiry_ms(expiry_ms);
+  response.set_checks_safety(true);
   AddPlacements(shard, result.allocated(), std::move(placements), response);
 }
 

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -27,6 +29,14 @@ PlacementRequest ToPlacement(const Request& request, uint32_t wanted, uint32_t r
   placement.chunk_bytes = request.chunk_bytes();
   placement.avoid_server_ids.assign(request.avoid_server_ids().begin(),
                                     request.avoid_server_ids().end());
+  if constexpr (requires { request.remembered_server_ids(); }) {
+    placement.draft = DraftId(request.draft_id());
+    const std::set<absl::string_view> remembered(request.remembered_server_ids().begin(),
+                                                 request.remembered_server_ids().end());
+    for (const std::string& id : request.avoid_server_ids()) {
+      if (!remembered.contains(id)) placement.failed_ids.push_back(id);
+    }
+  }
   return placement;
 }
 

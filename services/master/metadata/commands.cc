@@ -200,6 +200,7 @@ mlog::Command ToCommand(ShardId shard, const v1::AllocateChunksRequest& request)
   v1::AllocateChunksRequest operation = WithoutIdentity(request);
   operation.clear_chunk_bytes();
   operation.clear_avoid_server_ids();
+  operation.clear_remembered_server_ids();
   operation.clear_with_stripes();
   mlog::Command command =
       Begin(shard, request.request(), mlog::Command::kAllocateChunks, operation);

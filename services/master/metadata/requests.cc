@@ -329,6 +329,9 @@ absl::Status Check(const v1::BeginWriteRequest& request, uint32_t shard_count) {
 absl::Status Check(const v1::AllocateChunksRequest& request) {
   RETURN_IF_ERROR(CheckDraft(request.draft_id()));
   RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfId(request.draft_id())));
+  if (request.remembered_server_ids_size() > request.avoid_server_ids_size()) {
+    return InvalidArgument("remembered_server_ids must be among avoid_server_ids");
+  }
   return CheckPlacement(request.chunk_count(), request.chunk_bytes(), request.avoid_server_ids());
 }
 

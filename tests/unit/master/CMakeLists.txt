@@ -42,7 +42,7 @@ ballast_test(master_leader_test LABEL unit FAST_HEAP
     leader/healing_rules_test.cc leader/healing_test.cc leader/leader_test.cc
     leader/lost_servers_test.cc leader/machines_test.cc
     leader/proposer_test.cc leader/registry_file_test.cc
-    leader/relayed_heartbeat_test.cc
+    leader/relayed_heartbeat_test.cc leader/write_safety_test.cc
   DEPS master_leader test_support)
 ballast_test(master_updates_test LABEL unit SOURCES metadata/shard_updates_test.cc DEPS master_leader test_support)
 ballast_test(master_database_test LABEL unit TIMEOUT 600

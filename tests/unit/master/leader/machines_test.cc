@@ -34,8 +34,8 @@ class MachinesTest : public HealingTest {
     return layouts;
   }
   // The machines of a new chunk, or "wait".
-  std::string Place(std::vector<std::string> avoid = {}) {
-    const auto placed = leader().PlaceChunks({1, 3, 2, 1000, std::move(avoid)});
+  std::string Place(const std::vector<std::string>& failed = {}) {
+    const auto placed = leader().PlaceChunks({1, 3, 2, 1000, failed, false, DraftId(1), failed});
     if (ReasonOf(placed.status()) == v1::REASON_NOT_READY) return "wait";
     std::set<std::string> machines;
     for (const auto& location : placed.value()[0]) machines.insert(zones_[location.server_index()]);

@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/fleet/write_safety.h"
+
+#include <algorithm>
+#include <set>
+#include <tuple>
+
+#include "absl/algorithm/container.h"
+#include "absl/container/inlined_vector.h"
+#include "absl/strings/str_cat.h"
+#include "common/types/error.h"
+#include "common/types/node_addresses.h"
+
+namespace ballast::master {
+namespace {
+
+// After one write has failed on a server, others may be placed without it, and then have time to seal.
+constexpr absl::Duration kSharedExcuseToPlace = absl::Seconds(2);
+constexpr absl::Duration kSharedExcuseToSeal = absl::Seconds(4);
+// For the write that failed. It grows when that write fails there again, so that a slow one ends too.
+constexpr absl::Duration kOwnExcuseMin = absl::Seconds(10);
+constexpr absl::Duration kOwnExcuseMax = absl::Minutes(10);
+constexpr size_t kOwnExcusesMax = 16384;  // for each server
+// Longer than a pause or a restart of a machine, and shorter than the retries of a client.
+constexpr absl::Duration kSecondDomainWait = absl::Seconds(5);
+
+}  // namespace
+
+void WriteSafety::OnRegistryChanged() {
+  const auto& servers = fleet_.directory().registry().servers();
+  const auto number_by = [&](const auto& name_of) {
+    std::map<absl::string_view, uint32_t> numbers;
+    std::set<uint32_t> in_use;
+    for (const v1::RegisteredServer& server : servers) {
+      const uint32_t number = numbers.try_emplace(name_of(server), numbers.size()).first->second;
+      domains_.resize(std::max<size_t>(domains_.size(), server.server_index() + 1));
+      domains_[server.server_index()] = number;
+      if (MayTakeReplicas(server)) in_use.insert(number);
+    }
+    domain_count_ = in_use.size();
+    return domain_count_ > 1;
+  };
+  has_machines_ = number_by([](const auto& server) { return absl::string_view(server.zone()); }) ||
+                  number_by([](const auto& server) { return HostOfAddress(server.address()); });
+  if (!has_machines_) {
+    number_by([](const auto& server) { return absl::string_view(server.server_id()); });
+  }
+}
+
+void WriteSafety::OnFailures(DraftId draft, const std::vector<std::string>& ids, SteadyTime now) {
+  if (ids.empty()) return;
+  for (const PlacementCandidate& candidate : fleet_.Candidates(ids)) {
+    // In a store of one machine, a silent disk says nothing about the others.
+    if (!candidate.avoid && !(candidate.avoid_machine && has_machines_)) continue;
+    Failure& failure = failures_[candidate.server];
+    failure.latest = now;
+    if (failure.drafts.size() >= kOwnExcusesMax) failure.drafts.erase(failure.drafts.begin());
+    Period& excuse = failure.drafts.try_emplace(draft, Period{now, now}).first->second;
+    excuse.until = now + std::min(kOwnExcuseMin + (now - excuse.since) * 2, kOwnExcuseMax);
+  }
+}
+
+void WriteSafety::OnSealed(absl::Span<const ServerIndex> servers) {
+  if (confined_.has_value() && SpreadOf(servers).domains > 1) confined_.reset();
+}
+
+void WriteSafety::Expire(absl::FunctionRef<bool(DraftId)> is_being_written, SteadyTime now) {
+  for (auto& [server, failure] : failures_) {
+    std::erase_if(failure.drafts, [&](const auto& own) { return !is_being_written(own.first); });
+  }
+  std::erase_if(failures_, [&](const auto& entry) {
+    return entry.second.drafts.empty() && now - entry.second.latest >= kSharedExcuseToSeal;
+  });
+  if (confined_.has_value() && now >= confined_->until) confined_.reset();
+}
+
+bool WriteSafety::FailsWrites(ServerIndex server, SteadyTime now) const {
+  const auto failure = failures_.find(server);
+  return failure != failures_.end() &&
+         (now - failure->second.latest < kSharedExcuseToSeal ||
+          absl::c_any_of(failure->second.drafts,
+                         [&](const auto& own) { return now < own.second.until; }));
+}
+
+bool WriteSafety::IsExcused(ServerIndex server, DraftId draft, absl::Duration shared_excuse,
+                            SteadyTime now) const {
+  const auto failure = failures_.find(server);
+  if (failure == failures_.end()) return false;
+  const auto own = failure->second.drafts.find(draft);
+  return now - failure->second.latest < shared_excuse ||
+         (own != failure->second.drafts.end() && now < own->second.until);
+}
+
+uint32_t WriteSafety::DomainNumber(ServerIndex server) const {
+  return server.value() < domains_.size() ? domains_[server.value()] : 0;
+}
+
+WriteSafety::Spread WriteSafety::SpreadOf(absl::Span<const ServerIndex> servers) const {
+  absl::InlinedVector<uint32_t, kReplicasMax> domains;  // no chunk needs more
+  for (const ServerIndex server : servers) {
+    const uint32_t domain = DomainNumber(server);
+    if (domains.size() < kReplicasMax && !absl::c_linear_search(domains, domain)) {
+      domains.push_back(domain);
+    }
+  }
+  return {servers.size(), domains.size()};
+}
+
+bool WriteSafety::HasSpace(ServerIndex server, uint64_t bytes) const {
+  return fleet_.FreeBytes(server) >= bytes &&
+         fleet_.FindReport(server)->available_bytes.value_or(bytes) >= bytes;
+}
+
+WriteSafety::Choice WriteSafety::ChoiceOf(const ChunkWrite& write, absl::Duration shared_excuse,
+                                          SteadyTime now) const {
+  absl::InlinedVector<ServerIndex, kFragmentsMax> possible;
+  absl::InlinedVector<ServerIndex, kFragmentsMax> untried;
+  absl::InlinedVector<ServerIndex, kFragmentsMax> usable;
+  for (const v1::RegisteredServer& entry : fleet_.directory().registry().servers()) {
+    const ServerIndex server(entry.server_index());
+    const LivenessState state = fleet_.liveness.state(server);
+    if (!MayTakeReplicas(entry) || state == LivenessState::kDead) continue;
+    const ServerReport* const report = fleet_.FindReport(server);
+    if (state != LivenessState::kAlive || report == nullptr ||
+        report->health == v1::SERVER_HEALTH_LOADING) {
+      possible.push_back(server);
+    } else if (report->health == v1::SERVER_HEALTH_OK && HasSpace(server, write.bytes)) {
+      possible.push_back(server);
+      if (!IsExcused(server, write.draft, absl::ZeroDuration(), now)) untried.push_back(server);
+      if (!IsExcused(server, write.draft, shared_excuse, now)) usable.push_back(server);
+    }
+  }
+  return {SpreadOf(possible), SpreadOf(untried), SpreadOf(usable)};
+}
+
+// Of two domains one may fail without delaying writes, but each write must find that out itself. Of
+// more, all but one fail only by several faults, which are most likely passing.
+bool WriteSafety::MayBeConfined(const Choice& choice, SteadyTime now) const {
+  const size_t domains = has_machines_ ? domain_count_ : choice.possible.domains;
+  return choice.possible.domains < 2 || (domains == 2 && choice.untried.domains == 1) ||
+         (confined_.has_value() && now - confined_->since >= kSecondDomainWait);
+}
+
+WriteSafety::Spread WriteSafety::Needed(const ChunkWrite& write, const Choice& choice,
+                                        SteadyTime now) const {
+  const size_t least = MayBeConfined(choice, now) ? 1 : 2;
+  const size_t wanted = write.wanted_replicas;
+  return {
+      std::min(wanted, std::max<size_t>({choice.usable.replicas, write.required_replicas, least})),
+      std::min(wanted, std::max(choice.usable.domains, least))};
+}
+
+bool WriteSafety::IsComplete(absl::Span<const ServerIndex> servers,
+                             uint32_t wanted_replicas) const {
+  return servers.size() >= wanted_replicas &&
+         SpreadOf(servers).domains >= std::min<size_t>(wanted_replicas, domain_count_);
+}
+
+bool WriteSafety::MaySeal(const ChunkWrite& write, absl::Span<const ServerIndex> servers,
+                          SteadyTime now) const {
+  if (IsComplete(servers, write.wanted_replicas)) return true;
+  const Spread needed = Needed(write, ChoiceOf(write, kSharedExcuseToSeal, now), now);
+  const Spread spread = SpreadOf(servers);
+  return spread.replicas >= needed.replicas && spread.domains >= needed.domains;
+}
+
+bool WriteSafety::MaySealStripe(absl::Span<const ServerIndex> servers,
+                                const ProtectionPolicy& policy) const {
+  if (servers.size() > std::min<size_t>(policy.disks(), kFragmentsMax))
+    return true;  // no limit applies
+  const uint32_t most = policy.FragmentsPerDomain({static_cast<uint32_t>(servers.size()), 0});
+  std::map<std::string, uint32_t> fragments;
+  return absl::c_all_of(servers, [&](ServerIndex server) {
+    const v1::RegisteredServer* const entry = fleet_.directory().Find(server);
+    return entry != nullptr && ++fragments[DomainOf(*entry)] <= most;
+  });
+}
+
+void WriteSafety::UseDomainsAsZones(std::vector<PlacementCandidate>& candidates) const {
+  if (!has_machines_) return;
+  for (PlacementCandidate& candidate : candidates) {
+    candidate.zone = absl::StrCat(DomainNumber(candidate.server));
+  }
+}
+
+absl::StatusOr<std::vector<PlacementCandidate>> WriteSafety::Candidates(
+    const ChunkWrite& write, const std::vector<std::string>& avoid_ids, SteadyTime now, Rng& rng) {
+  std::vector<PlacementCandidate> candidates = fleet_.Candidates(avoid_ids);
+  UseDomainsAsZones(candidates);
+  absl::InlinedVector<ServerIndex, kFragmentsMax> used;
+  // The most promising first: not excused, failed longest ago, avoided only for its machine.
+  std::vector<std::tuple<bool, absl::Duration, bool, uint64_t, PlacementCandidate*>> avoided;
+  for (PlacementCandidate& candidate : candidates) {
+    const ServerIndex server = candidate.server;
+    if (!candidate.avoid && !candidate.avoid_machine) {
+      if (candidate.free_bytes >= write.bytes) used.push_back(server);
+    } else if (HasSpace(server, write.bytes)) {
+      const auto failure = failures_.find(server);
+      avoided.emplace_back(
+          IsExcused(server, write.draft, kSharedExcuseToPlace, now),
+          failure == failures_.end() ? -absl::InfiniteDuration() : failure->second.latest - now,
+          candidate.avoid, rng.Next(), &candidate);
+    }
+  }
+  if (IsComplete(used, write.wanted_replicas)) return candidates;
+
+  const Choice choice = ChoiceOf(write, kSharedExcuseToPlace, now);
+  if (write.wanted_replicas > 1 && choice.usable.domains < 2 && choice.possible.domains > 1) {
+    confined_ = {confined_.has_value() ? confined_->since : now, now + kOwnExcuseMax};
+  }
+  const Spread needed = Needed(write, choice, now);
+  absl::c_sort(avoided);
+  for (const auto measure : {&Spread::domains, &Spread::replicas}) {
+    for (const auto& entry : avoided) {
+      PlacementCandidate& candidate = *std::get<PlacementCandidate*>(entry);
+      const size_t before = SpreadOf(used).*measure;
+      if (before >= needed.*measure) break;
+      if (!candidate.avoid && !candidate.avoid_machine) continue;
+      used.push_back(candidate.server);
+      if (SpreadOf(used).*measure > before) {
+        candidate.avoid = candidate.avoid_machine = false;
+      } else {
+        used.pop_back();
+      }
+    }
+  }
+  // With fewer than the required servers, PlaceChunks has the better explanation.
+  if (used.size() >= write.required_replicas && SpreadOf(used).domains < needed.domains) {
+    return NotReadyError(absl::StrCat("waiting for a second ", has_machines_ ? "machine" : "disk",
+                                      " to take writes"),
+                         kHeartbeatsRetry);
+  }
+  return candidates;
+}
+
+}  // namespace ballast::master
