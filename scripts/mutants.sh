@@ -53,6 +53,7 @@ mutant_program() {
     history_*) echo history_sim_test ;;
     shard_*) echo shard_sim_test ;;
     stripe_*) echo chunk_sim_test:StripeSimTest.KeepsItsPromises ;;
+    claim_*) echo chunk_sim_test:ClaimSimTest ;;
     migrated_*) echo chunk_sim_test:ChunkSimTest.KeepsItsPromisesWhileShardsMigrate ;;
     *) echo chunk_sim_test:ChunkSimTest.KeepsItsPromises ;;
   esac

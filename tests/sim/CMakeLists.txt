@@ -11,8 +11,8 @@ ballast_test(chunk_sim_test LABEL sim
     chunk_container_checker.cc container_view.cc sim_chunk_server.cc sim_chunk_sources.cc sim_process.cc
     chunk_liveness_checker.cc chunk_stripe_checker.cc chunk_stripe_faults.cc chunk_stripe_workload.cc
     reference_code.cc stripe_sim_test.cc
-  ALONE sim_master.cc
-  DEPS sim_groups chunkserver_control common_raft_driver raft_shim_for_tests common_retry
+  ALONE claim_sim_test.cc sim_master.cc
+  DEPS client_logic sim_groups chunkserver_control common_raft_driver raft_shim_for_tests common_retry
        test_support)
 ballast_test(shard_sim_test LABEL sim SOURCES shard_cluster.cc shard_sim_test.cc DEPS sim_groups)
 ballast_test(group_sim_test LABEL sim SOURCES group_sim_test.cc group_world.cc DEPS node_plan shardctl_core test_support)

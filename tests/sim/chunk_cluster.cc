@@ -38,8 +38,8 @@ std::vector<GroupMembers> ChunkCluster::PlaceMasters() {
 
 v1::Settings ChunkCluster::MakeSettings() const {
   v1::Settings settings;
-  settings.set_default_replicas(3);
-  settings.set_min_replicas(2);
+  settings.set_default_replicas(profile_.replicas);
+  settings.set_min_replicas(profile_.replicas - 1);
   settings.set_inline_bytes(0);
   settings.set_heartbeat_interval_ms(profile_.heartbeat_ms);
   settings.set_draft_expiry_ms(profile_.draft_expiry_ms);

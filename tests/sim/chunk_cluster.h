@@ -45,9 +45,10 @@ class ChunkCluster {
     uint32_t grace_ms = 6'000;
     uint32_t session_idle_ms = 60'000;
     int surplus_hold_intervals = 60;
-    bool packs = false;    // small chunks, in most starts of a server
-    size_t zones = 3;      // servers are dealt to them in turn
-    bool stripes = false;  // clients also write chunks that are long enough to be coded
+    bool packs = false;     // small chunks, in most starts of a server
+    size_t zones = 3;       // servers are dealt to them in turn
+    bool stripes = false;   // clients also write chunks that are long enough to be coded
+    uint32_t replicas = 3;  // a write requires one fewer
   };
 
   ChunkCluster(uint64_t seed, const Profile& profile);

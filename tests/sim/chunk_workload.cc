@@ -102,6 +102,7 @@ std::function<void(MasterAnswer)> SimClient::Guard(
 // --- calls --------------------------------------------------------------------------------------
 
 void SimClient::Call(MasterRequest request, Done done) {
+  if (amend_) amend_(request);
   Try(std::make_shared<MasterRequest>(std::move(request)), 1, std::move(done));
 }
 

@@ -30,6 +30,8 @@ class SimClient {
   void Stop() { working_ = false; }
   // From now on no object requests its own number of replicas.
   void FollowPolicyOnly() { follows_policy_ = true; }
+  // `amend` may change each request before it is first sent.
+  void SetAmend(std::function<void(MasterRequest&)> amend) { amend_ = std::move(amend); }
   bool idle() const { return !busy_; }
 
   // Reads each of its own keys once. `done` gets what could not be read; empty if all could.
@@ -92,6 +94,7 @@ class SimClient {
   const std::shared_ptr<SimClient*> alive_;
   std::vector<LeaderRoute> routes_;  // of groups 1, 2, ...
   std::vector<GroupId> owners_;      // of shards, as last heard
+  std::function<void(MasterRequest&)> amend_;
   bool working_ = false;
   bool busy_ = false;
   bool follows_policy_ = false;
