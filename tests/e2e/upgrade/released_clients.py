@@ -15,7 +15,7 @@ from pathlib import Path
 
 from cluster_case import BINARIES, CALL_SECONDS, TOP, ClusterCase
 
-COMMITS = {"0.1": "fae2140", "0.2": "a0fa220", "0.3": "bc812f6"}
+COMMITS = {"0.1": "fae2140", "0.2": "a0fa220", "0.3": "bc812f6", "1.0": "66f5f9d6"}
 SIZES = (0, 100, 5000, 200_000, (17 << 20) + 5)  # inline, packed, and more than one chunk of some clients
 
 
@@ -116,6 +116,10 @@ class ClientsOf02Test(AllClients, ReleasedCase):
 
 class ClientsOf03Test(AllClients, ReleasedCase):
     RELEASE = "0.3"
+
+
+class ClientsOf10Test(AllClients, ReleasedCase):
+    RELEASE = "1.0"
 
 
 class CppExamplesTest(ReleasedCase):

@@ -170,6 +170,15 @@ class From03Test(RollingUpgradeCase):
         self.check_result()
 
 
+class From10Test(RollingUpgradeCase):
+    def test_no_request_fails_and_nothing_is_lost(self):
+        """Each release writes through leaders of the other while chunk servers restart."""
+        first, *others = self.cluster.names("chunkserver")
+        for name in [*self.controllers, *self.first, first, "s3gateway", *others, *self.second]:
+            self.switch(name, BINARIES)
+        self.check_result()
+
+
 class BallastdBackTo02Test(unittest.TestCase):
     def test_the_old_release_refuses_upgraded_disks_and_changes_nothing(self):
         self.enterContext(fixture_addresses())
