@@ -4,8 +4,13 @@ ballast_library(node_plan SOURCES cluster_plan.cc group_plan.cc recovery_plan.cc
 ballast_library(node_port_rotation SOURCES port_rotation.cc DEPS common_types)
 ballast_library(node_restart SOURCES restart.cc)
 ballast_library(node_minio_variables SOURCES minio_variables.cc DEPS common_cli)
+ballast_library(node_hold
+  SOURCES hold/capture.cc hold/change_record.cc hold/copied_store.cc hold/hold_files.cc hold/holding_file_system.cc
+          hold/manifest.cc hold/rollback.cc
+  DEPS chunkserver_store)
 
 if(BALLAST_GRPC)
+  ballast_library(node_hold_keeper SOURCES hold/hold_keeper.cc DEPS common_rpc node_hold)
   ballast_library(node_cluster SOURCES enrollment.cc group_driver.cc join.cc node_keeper.cc recovery.cc second_cluster.cc
     start_wait.cc supervisor.cc
     DEPS chunkserver_server client common_cli common_mirror master_server node_plan shardctl_server)
@@ -16,5 +21,5 @@ if(BALLAST_GRPC)
     minio_activity.cc minio_conversion.cc minio_settings.cc root_key.cc start_record.cc
     DEPS apply_provision disk_conversion node_minio_variables node_port_rotation s3_openid_settings
          backup_core chunkserver_server client common_disk_arguments common_mirror gateway_rpc master_server node_cluster node_restart s3_console s3_endpoint_flags shardctl_server
-         common_metrics_exporter grpc_lookups ballast_allocator)
+         node_hold_keeper common_metrics_exporter grpc_lookups ballast_allocator)
 endif()

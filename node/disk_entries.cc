@@ -9,6 +9,8 @@
 #include "common/mirror/layout.h"
 #include "common/security/security_directory.h"
 #include "node/backup_keeper.h"
+#include "node/hold/hold_files.h"
+#include "node/hold/rollback.h"
 #include "tools/backup/added_disks.h"
 #include "tools/backup/install.h"
 
@@ -85,6 +87,7 @@ void MakeDiskPrivate(const std::string& directory) {
   for (const std::string& name : *names) {
     if (name == "chunkserver" || name == "shardctl" || name == "master" || name == "mirror" ||
         name == backup::kAddedDisksName || name == kBackupDirectoryName ||
+        name == hold::kHoldsName || name == hold::kAfterHoldName ||
         name == security::kSecurityDirectoryName) {
       MakeTreePrivate(JoinPath(directory, name));
     } else if (name != "lost+found") {

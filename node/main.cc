@@ -27,6 +27,8 @@
 #include "node/disk_survey.h"
 #include "node/enrollment.h"
 #include "node/health_metrics.h"
+#include "node/hold/copied_store.h"
+#include "node/hold/hold_keeper.h"
 #include "node/metadata_directories.h"
 #include "node/minio_conversion.h"
 #include "node/options.h"
@@ -282,6 +284,14 @@ std::string FailureText(const absl::Status& failure, const Options& options) {
   return std::string(failure.message());
 }
 
+void NoteCopy(const hold::CopiedStore& copy, const Store& store, Options& options) {
+  if (!copy.rolled_back.empty()) options.notes.push_back(copy.rolled_back);
+  if (copy.defect.empty()) return;
+  const client::Redundancy found = store.AwaitRedundancy();
+  options.notes.push_back(
+      copy.DefectNote(found.known ? std::optional(found.objects_unavailable) : std::nullopt));
+}
+
 absl::StatusOr<int> Run(Options options) {
   ASSIGN_OR_RETURN(options.store.metadata,
                    ResolveMetadataDirectories(PosixFileSystem(), options.store.disks,
@@ -290,6 +300,7 @@ absl::StatusOr<int> Run(Options options) {
   for (const std::string& directory : directories) RETURN_IF_ERROR(CheckNotForeign(directory));
   ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(directories));
   if (!ownership.empty()) options.notes.push_back(ownership);
+  ASSIGN_OR_RETURN(const hold::CopiedStore copy, hold::PrepareCopiedStore(directories));
   auto stop_guard = std::make_unique<StartStopGuard>();
   // Early, so that its address is logged at any level.
   RETURN_IF_ERROR(metrics::StartExporter("ballastd", options.metrics_address));
@@ -311,11 +322,19 @@ absl::StatusOr<int> Run(Options options) {
   };
   gateway_rpc::Services services;
   options.store.services = services.grpc_services();
-  ASSIGN_OR_RETURN(const std::unique_ptr<Store> store,
-                   Store::Start(PosixFileSystem(), options.store, [](const absl::Status& status) {
-                     LogError("ballastd.failed", {{"error", status.message()}});
-                     RequestStop(absl::IsInvalidArgument(status) ? 2 : 1);
-                   }));
+  static auto* const fs = new hold::HoldingFileSystem();  // calls on a hung disk outlive the store
+  hold::HoldKeeper holds(*fs);
+  options.store.services.push_back(&holds);
+  options.store.reports = [&holds] { return holds.Reports(); };
+  auto started = Store::Start(*fs, options.store, [](const absl::Status& status) {
+    LogError("ballastd.failed", {{"error", status.message()}});
+    RequestStop(absl::IsInvalidArgument(status) ? 2 : 1);
+  });
+  if (!started.ok()) return copy.Explain(started.status());
+  const std::unique_ptr<Store> store = *std::move(started);
+  holds.Start(store->cluster_id(), [&store] { return store->Directories(); });
+  const absl::Cleanup stop_holds = [&holds] { holds.Stop(); };
+  NoteCopy(copy, *store, options);
   const absl::StatusOr<int> exit_code = Serve(*store, services, options, s3, conversion, starting);
   if (!exit_code.ok()) return store->NoteFailure(exit_code.status());
   return exit_code;

@@ -328,7 +328,11 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   shardctl.node_services.push_back(disk_service_.get());
   master::Options master;
   master.folder = JoinPath(mirror_->root(), "master");
-  master.node_storage = [this] { return DescribeStorage(); };
+  master.node_storage = [this, reports = options.reports] {
+    NodeStorage storage = DescribeStorage();
+    if (reports) absl::c_move(reports(), std::back_inserter(storage.reports));
+    return storage;
+  };
   master.cache_bytes = options.cache_bytes;
   master.election_timeout = shardctl.election_timeout = options.election_timeout;
   AdaptPatience(options.election_timeout);

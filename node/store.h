@@ -57,6 +57,7 @@ struct StoreOptions {
   uint64_t pack_bytes = chunkserver::kPackBytesDefault;  // as in chunkserver::Options
   std::vector<grpc::Service*> services =
       {};  // also served on the controller's port; they outlive the store
+  std::function<std::vector<NodeReport>()> reports = {};  // of those services
 };
 
 // A whole cluster in one process: a shard controller, a master, a chunk server for each disk, and a client
@@ -101,6 +102,8 @@ class Store {
   // while its failure is transient, and tells `observer`. CANCELLED: a stop signal is pending.
   absl::Status RunStartStep(const WaitObserver& observer, absl::FunctionRef<absl::Status()> step);
   size_t disks() const { return WorkingServers().size(); }
+  std::vector<NodeDisk> Directories() const { return keeper_->DescribeAll().disks; }
+  std::string cluster_id() const { return keeper_->cluster_id(); }
   // For the directories that the next start is given: adds those that are new or were replaced, in the
   // background, and logs what fails.
   void ReloadDisks(const std::vector<std::string>& directories);

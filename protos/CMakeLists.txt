@@ -9,6 +9,7 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     cluster_service.proto
     membership_service.proto
     node_service.proto
+    hold_service.proto
     maintenance.proto
     master_status.proto
     uploads.proto

@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/env/held_files.h"
 
 namespace ballast {
 
@@ -27,7 +28,7 @@ absl::Status RemoveInSteps(FileSystem& fs, const std::string& path) {
   const absl::StatusOr<uint64_t> size = fs.FileSize(path);
   if (size.ok() && *size > kStepBytes) {
     ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(path, OpenMode::kReadWrite));
-    for (uint64_t left = *size; left > kStepBytes;) {
+    for (uint64_t left = *size; left > kStepBytes && !files_are_held;) {
       left -= kStepBytes;
       RETURN_IF_ERROR(file->Truncate(left));
       RETURN_IF_ERROR(file->Sync());

@@ -114,6 +114,8 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.Migration/ReleaseShard", kNodes},
 
     {"/ballast.v1.NodeDisks/AddDisk", kLocalUser},
+    {"/ballast.v1.FileHolds/BeginHold", kLocalUser},
+    {"/ballast.v1.FileHolds/RenewHold", kLocalUser},
 
     {"/ballast.v1.NodeGroups/EnterGroup", kNodes},
     {"/ballast.v1.NodeGroups/SetGroupShards", kNodes},

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/env/held_files.h"
 
 namespace ballast::chunkserver {
 
@@ -20,6 +21,7 @@ Compactor::Compactor(Executor& executor, Clock& clock, std::shared_ptr<PostGate>
       store_(store) {}
 
 void Compactor::Start() {
+  if (files_are_held) return OnStep(0, absl::ZeroDuration());  // it would only take space
   post_blocking_([this, gate = gate_, compaction = compaction_, &clock = clock_] {
     const SteadyTime begin = clock.SteadyNow();
     const absl::StatusOr<uint64_t> cost_bytes = compaction->Step(begin);

@@ -69,7 +69,9 @@ const std::string kAdministrator = kNodeAndAdministrator + R"(
   ShardControl: CancelMove Move SetGroupWeight
 )";
 const std::string kAnyPlainText = kNode + kAdministrator;
-const std::string kLocalUser = kAnyPlainText + "Cluster: GetLocalCredentials NodeDisks: AddDisk";
+const std::string kLocalUser =
+    kAnyPlainText +
+    "Cluster: GetLocalCredentials NodeDisks: AddDisk FileHolds: BeginHold RenewHold";
 
 constexpr char kReflection[] = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo";
 constexpr char kUnlisted[] = "/ballast.v1.Master/NotInTheTable";

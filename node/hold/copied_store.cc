@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/hold/copied_store.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "common/base/status_macros.h"
+#include "common/env/file_system.h"
+#include "common/mirror/restore_advice.h"
+#include "node/hold/hold_files.h"
+#include "node/hold/rollback.h"
+#include "services/chunkserver/store/change_markers.h"
+
+namespace ballast::hold {
+namespace {
+
+constexpr char kHoldAdvice[] =
+    "To copy a running store, copy all its directories under one 'ballast hold -- PROGRAM'";
+
+bool Has(const std::string& directory, const std::string& path) {
+  return PosixFileSystem().Exists(JoinPath(directory, path)).value_or(false);
+}
+
+bool IsActiveIn(const std::string& directory, const std::string& name) {
+  return absl::c_linear_search(ReadActiveHolds(directory), name);
+}
+
+// By a release without holds, by the separate programs or by `ballast restore`.
+bool WasUsedSince(FileSystem& fs, const std::string& directory, const std::string& hold) {
+  const auto then = ReadFile(fs, JoinPath(hold, kBootEpochPath));
+  const auto now = ReadFile(fs, JoinPath(directory, kBootEpochPath));
+  return (then.ok() && now.ok() && *then != *now) ||
+         (Has(directory, "master/identity") && !Has(directory, mirror::kRecordName));
+}
+
+void Examine(FileSystem& fs, const std::string& directory, FoundHold& found) {
+  const std::string hold = HoldPath(directory, found.id);
+  found.chosen |= Has(hold, kChosenName);
+  const auto manifest = DecodeManifest(ReadFile(fs, JoinPath(hold, kManifestName)).value_or(""));
+  const auto identity = IdentityOf(JoinPath(hold, kOriginName));
+  if (!manifest.ok() || !identity.ok()) return;
+  const Origin origin = JudgeOrigin(manifest->origin, *identity);
+  found.directories = manifest->directories;
+  found.doubtful |= origin == Origin::kUnknown;
+  found.continued |= origin == Origin::kOriginal || WasUsedSince(fs, directory, hold);
+  if (found.continued) return;
+  const auto is_saved = [&](const auto& file) {
+    const auto bytes = fs.FileSize(JoinPath(hold, file.first));
+    return bytes.ok() && *bytes >= file.second;
+  };
+  if (absl::c_all_of(manifest->saved, is_saved)) ++found.copied;
+  for (const auto& [path, wanted] : manifest->kept) {
+    const auto bytes = fs.FileSize(JoinPath(directory, path));
+    if (!bytes.ok() || (wanted != 0 && *bytes != wanted)) ++found.missing_files;
+  }
+}
+
+std::vector<FoundHold> FindHolds(FileSystem& fs, const std::vector<std::string>& directories) {
+  std::vector<FoundHold> holds;
+  for (const std::string& directory : directories) {
+    for (const std::string& name : ReadActiveHolds(directory)) {
+      auto it = absl::c_find_if(holds, [&](const FoundHold& hold) { return hold.id == name; });
+      if (it == holds.end()) it = holds.insert(it, {.id = name});
+      Examine(fs, directory, *it);
+    }
+  }
+  return holds;
+}
+
+absl::StatusOr<CopiedStore> RollBackAll(FileSystem& fs, std::vector<std::string> directories,
+                                        const FoundHold& hold) {
+  std::erase_if(directories, [&](const std::string& one) { return !IsActiveIn(one, hold.id); });
+  for (const std::string& directory : directories) {
+    const std::string chosen = JoinPath(HoldPath(directory, hold.id), kChosenName);
+    if (hold.doubtful && !hold.chosen) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "the file system does not show whether this is a copy or the original. For a copy, "
+          "create the file ",
+          chosen, "; for the original, remove '", kHoldsName, "' from each disk"));
+    }
+    RETURN_IF_ERROR(WriteFileAtomically(fs, chosen, ""));
+  }
+  for (const std::string& directory : directories) {
+    MarkRunning(directory, /*running=*/false);
+    RETURN_IF_ERROR(RollBack(directory, hold.id));
+  }
+  CopiedStore copy;
+  copy.rolled_back = absl::StrCat(
+      "this copy was made under 'ballast hold', and has the state of the start of that hold; newer "
+      "files are in '",
+      kAfterHoldName, "' on each disk, which you can delete");
+  if (hold.missing_files > 0) {
+    copy.defect = absl::StrCat("this copy lacks ", hold.missing_files,
+                               " of its data files, because copying or the hold ended early");
+  }
+  return copy;
+}
+
+}  // namespace
+
+std::string CopiedStore::DefectNote(std::optional<uint64_t> unreadable_objects) const {
+  std::string loss = "objects may be unreadable, and 'ballast fsck' lists them";
+  if (unreadable_objects == 0u) {
+    loss = "no listed object lacks data, but recent changes may be missing";
+  } else if (unreadable_objects == 1u) {
+    loss = "1 object is unreadable, and 'ballast fsck' lists it";
+  } else if (unreadable_objects.has_value()) {
+    loss =
+        absl::StrCat(*unreadable_objects, " objects are unreadable, and 'ballast fsck' lists them");
+  }
+  return absl::StrCat(defect, ": ", loss, ". ", kHoldAdvice);
+}
+
+absl::Status CopiedStore::Explain(const absl::Status& failure) const {
+  const bool torn =
+      absl::IsDataLoss(failure) || absl::IsNotFound(failure) || mirror::LossOf(failure).has_value();
+  if (defect.empty() || !torn) return failure;
+  return absl::Status(failure.code(), absl::StrCat(defect, ", and the metadata is inconsistent: ",
+                                                   failure.message(), ". ", kHoldAdvice));
+}
+
+absl::StatusOr<CopiedStore> PrepareCopiedStore(const std::vector<std::string>& directories) {
+  FileSystem& fs = PosixFileSystem();
+  std::vector<std::string> copied;
+  for (const std::string& directory : directories) {
+    if (ReadRunMark(directory) == RunMark::kCopied) copied.push_back(directory);
+  }
+  const std::vector<FoundHold> holds = FindHolds(fs, directories);
+  if (copied.empty() && holds.empty()) return CopiedStore();
+
+  std::vector<std::unique_ptr<FileLock>> locks;
+  uint64_t given = 0;
+  for (const std::string& directory : directories) {
+    if (Has(directory, mirror::kRecordName)) ++given;
+    auto lock = fs.Lock(JoinPath(directory, "chunkserver/lock"));
+    if (absl::IsFailedPrecondition(lock.status())) return CopiedStore();  // the survey says so
+    if (lock.ok()) locks.push_back(*std::move(lock));
+  }
+  if (const FoundHold* const hold = ChooseHold(holds, given)) {
+    absl::StatusOr<CopiedStore> copy = RollBackAll(fs, directories, *hold);
+    if (copy.ok()) return copy;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "these files are from the time of a 'ballast hold': ", copy.status().message()));
+  }
+  CopiedStore copy;
+  if (copied.empty()) return copy;
+  for (const std::string& directory : directories) {
+    if (ReadRunMark(directory) == RunMark::kOwn) continue;
+    chunkserver::RemoveIndexFile(fs, JoinPath(directory, "chunkserver")).IgnoreError();
+  }
+  copy.defect = absl::StrCat(absl::StrJoin(copied, ", "), copied.size() == 1 ? " was" : " were",
+                             " copied from a store that had not been stopped, without ",
+                             holds.empty() ? "a hold" : "a complete hold");
+  return copy;
+}
+
+}  // namespace ballast::hold

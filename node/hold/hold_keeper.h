@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <list>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "common/env/executor.h"
+#include "common/types/node_storage.h"
+#include "node/hold/holding_file_system.h"
+#include "protos/hold_service.grpc.pb.h"
+
+namespace ballast::hold {
+
+// The FileHolds service: keeps the leases, and breaks the holds when a copy could not be trusted or the
+// store needs the space. What any hold has kept stays until the last one ends.
+//
+// Thread-safe, except for Start and Stop. `fs` outlives it. It has no threads until the first hold.
+class HoldKeeper final : public v1::FileHolds::CallbackService {
+ public:
+  using Disks = std::function<std::vector<NodeDisk>()>;
+
+  explicit HoldKeeper(HoldingFileSystem& fs) : fs_(fs) {}
+
+  // Discards the holds of an earlier process, and marks the disks as in use. `disks` gives the data
+  // disks and metadata directories without blocking, until Stop has returned.
+  void Start(const std::string& cluster_id, const Disks& disks);
+  // Breaks all holds. Required after Start.
+  void Stop();
+
+  std::vector<NodeReport> Reports() const;
+
+  grpc::ServerUnaryReactor* BeginHold(grpc::CallbackServerContext* context,
+                                      const v1::BeginHoldRequest* request,
+                                      v1::BeginHoldResponse* response) override;
+  grpc::ServerUnaryReactor* RenewHold(grpc::CallbackServerContext* context,
+                                      const v1::RenewHoldRequest* request,
+                                      v1::RenewHoldResponse* response) override;
+
+ private:
+  struct Hold {
+    uint64_t id = 0;
+    std::string holder;
+    absl::Duration lease;
+    SteadyTime begun;
+    SteadyTime renewed;
+    std::vector<std::string> directories;  // empty until they are captured
+    v1::RenewHoldResponse response;
+    std::string broken;  // the reason
+  };
+  using Holds = std::list<Hold>;  // oldest first
+
+  static Holds::iterator Find(Holds& holds, uint64_t id);
+  absl::Status Begin(grpc::CallbackServerContext& context, const v1::BeginHoldRequest& request,
+                     v1::BeginHoldResponse& response);
+  absl::Status Renew(const v1::RenewHoldRequest& request, v1::RenewHoldResponse& response);
+  void End(Holds::iterator hold, const std::string& broken) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Does nothing if `reason` is empty.
+  void BreakAll(const std::string& reason) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  std::vector<std::string> WorkingDirectories() const;
+  // These run on `watcher_`, so that leases end while a capture waits for a disk.
+  void Watch();
+  void BreakIfDiskIsGone();
+  // These run on `worker_`.
+  void Prepare(uint64_t id, int attempts_left);
+  absl::Status Publish();
+
+  HoldingFileSystem& fs_;
+  Disks disks_;
+  mutable absl::Mutex mu_;
+  std::string cluster_id_ ABSL_GUARDED_BY(mu_);  // empty unless it runs
+  Holds holds_ ABSL_GUARDED_BY(mu_);
+  Holds ended_ ABSL_GUARDED_BY(mu_);  // the latest
+  bool watching_ ABSL_GUARDED_BY(mu_) = false;
+  std::unique_ptr<Executor> worker_;
+  std::unique_ptr<Executor> watcher_;
+};
+
+}  // namespace ballast::hold
