@@ -49,6 +49,7 @@ nav:
       - operations/host.md
       - operations/undo.md
       - operations/backup.md
+      - operations/file_backups.md
       - operations/replication.md
       - operations/standby.md
       - operations/switch_over.md
@@ -116,6 +117,7 @@ nav:
           - internals/protocols/console_api.md
       - Formats:
           - internals/formats/backup_file.md
+          - internals/formats/file_holds.md
           - internals/formats/chunk_file.md
           - internals/formats/chunk_server_folder.md
           - internals/formats/container_file.md

@@ -170,6 +170,7 @@ int RunCommand(const CliParse& parse, Cancellation& cancel) {
         options.json ? ErrorJson(status) + "\n" : ErrorText(Subject(options), status);
     Complain(text);
   }
+  if (command.exit_code.has_value()) return *command.exit_code;
   if (cancel.cancelled() && (command.failed || !status.ok())) {
     return kInterrupted;
   }

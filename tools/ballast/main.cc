@@ -48,6 +48,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddImportVerb(verbs);
   ballast::s3::AddTraceVerb(verbs);
   ballast::client::AddDiskVerbs(verbs);
+  ballast::client::AddHoldVerb(verbs);
   ballast::client::AddNodeVerbs(verbs);
   ballast::client::AddMemberVerbs(verbs);
   ballast::client::AddSecurityVerbs(verbs);
@@ -59,7 +60,8 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   verbs.Section("objects", {"put", "get", "ls", "stat", "cp", "rm", "replicas"});
   verbs.Section("access",
                 {"user", "policy", "apply", "openid", "encryption", "credentials", "secure"});
-  verbs.Section("moving and recovering data", {"import", "rewind", "backup", "restore", "webhook"});
+  verbs.Section("moving and recovering data",
+                {"import", "rewind", "backup", "restore", "hold", "webhook"});
   verbs.Section("earlier states of a bucket", {"deleted", "undelete", "snapshot", "view"});
   verbs.Section("replication to another store", {"destination", "replicate"});
   verbs.Section("diagnosis", {"explain", "trace", "fsck", "copies", "health"});

@@ -10,6 +10,7 @@ namespace ballast::client {
 
 void AddNodeVerbs(Verbs& verbs);      // machine, invite, node
 void AddDiskVerbs(Verbs& verbs);      // disk
+void AddHoldVerb(Verbs& verbs);       // hold
 void AddMemberVerbs(Verbs& verbs);    // member
 void AddSecurityVerbs(Verbs& verbs);  // secure, credentials
 
