@@ -4,22 +4,12 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/env/directory_replacement.h"
 
 namespace ballast::backup {
 namespace {
 
 constexpr char kStagingLock[] = "lock";
-
-// Tries the path itself first, so that a symbolic link is removed and not followed.
-absl::Status RemoveRecursively(FileSystem& fs, const std::string& path) {
-  if (fs.Remove(path).ok()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(path));
-  for (const std::string& name : names) {
-    RETURN_IF_ERROR(RemoveRecursively(fs, JoinPath(path, name)));
-  }
-  RETURN_IF_ERROR(fs.SyncDir(path));
-  return fs.Remove(path);
-}
 
 // In name order, which puts "shardctl" last.
 absl::StatusOr<std::vector<std::string>> ListStaged(FileSystem& fs, const std::string& staging) {
@@ -81,10 +71,10 @@ absl::StatusOr<std::vector<std::string>> InstallMetadata(
   RETURN_IF_ERROR(fs.CreateDir(staging));
   RETURN_IF_ERROR(fs.SyncDir(home));
   ASSIGN_OR_RETURN(const auto lock, fs.Lock(JoinPath(staging, kStagingLock)));
-  const absl::Cleanup remove = [&] { RemoveRecursively(fs, staging).IgnoreError(); };
+  const absl::Cleanup remove = [&] { RemoveTree(fs, staging).IgnoreError(); };
   ASSIGN_OR_RETURN(const std::vector<std::string> leftovers, ListStaged(fs, staging));
   for (const std::string& name : leftovers) {
-    RETURN_IF_ERROR(RemoveRecursively(fs, JoinPath(staging, name)));
+    RETURN_IF_ERROR(RemoveTree(fs, JoinPath(staging, name)));
   }
   RETURN_IF_ERROR(build(staging));
   auto kept = SwitchOver(fs, disks, home, staging);
