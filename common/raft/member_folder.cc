@@ -14,6 +14,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
+#include "common/env/directory_replacement.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 
@@ -137,19 +138,14 @@ absl::Status CheckFormattable(FileSystem& fs, const std::string& folder) {
           absl::StrCat(folder, " is not empty: it contains ", name));
     }
   }
-  return absl::OkStatus();
-}
-
-// A folder with all that is in it; no such folder is OK.
-absl::Status RemoveTree(FileSystem& fs, const std::string& path) {
-  const auto names = fs.List(path);
-  if (names.ok()) {
-    for (const std::string& name : *names) {
-      RETURN_IF_ERROR(RemoveTree(fs, JoinPath(path, name)));
-    }
+  // Only a log that has run has a reserve.
+  ASSIGN_OR_RETURN(const bool used, fs.Exists(JoinPath(folder, "log/reserve")));
+  if (used) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        folder, " has lost its identity file but still has a log, which formatting would delete; "
+                "restore that file, or move the directory aside"));
   }
-  const absl::Status status = fs.Remove(path);
-  return absl::IsNotFound(status) ? absl::OkStatus() : status;
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::unique_ptr<FileLock>> LockFolder(FileSystem& fs, const std::string& folder) {
