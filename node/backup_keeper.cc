@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
+#include "client/backup/backup_file.h"
 #include "client/backup/save.h"
 #include "client/master/grpc_master_api.h"
 #include "common/base/log.h"
@@ -45,6 +46,13 @@ std::multimap<uint64_t, std::string> FindBackups(FileSystem& fs,
     }
   }
   return found;
+}
+
+bool IsOfAnotherStore(FileSystem& fs, const std::string& path, const std::string& cluster_id) {
+  const auto file = fs.Open(path, OpenMode::kRead);
+  if (!file.ok()) return false;
+  const auto reader = backup::BackupReader::Open(**file);
+  return reader.ok() && reader->header().cluster_id() != cluster_id;
 }
 
 // A time in the future counts as an age too.
@@ -133,6 +141,10 @@ absl::Status BackupKeeper::TakeIfDue() {
   RETURN_IF_ERROR(backup::SaveBackup(fs_, *api, save).status());
   next_backup_ = RealClock().SteadyNow() + options_.interval;
   LogInfo("ballastd.backup_taken", {{"path", save.path}});
+  // They may be all that is left of the store that this machine had before.
+  std::erase_if(backups, [this](const auto& old) {
+    return IsOfAnotherStore(fs_, old.second, source_.cluster_id);
+  });
   for (; backups.size() >= options_.keep; backups.erase(backups.begin())) {
     RETURN_IF_ERROR(RemoveInSteps(fs_, backups.begin()->second));
   }
