@@ -3,7 +3,6 @@
 
 #include <cerrno>
 #include <cstring>
-#include <filesystem>
 #include <optional>
 #include <utility>
 
@@ -15,6 +14,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/cli/stop_signal.h"
+#include "common/env/directory_replacement.h"
 #include "common/env/stop_executor.h"
 #include "common/mirror/copy_check.h"
 #include "common/mirror/layout.h"
@@ -38,13 +38,6 @@ constexpr absl::Duration kRepairRetryInterval = absl::Seconds(10);
 constexpr absl::Duration kRepairCallTimeout = absl::Seconds(2);
 
 std::atomic<MetadataRepair*> running_repair{nullptr};
-
-absl::Status RemoveWhole(const std::string& path) {
-  std::error_code error;
-  std::filesystem::remove_all(path, error);
-  if (!error) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat("cannot remove ", path, ": ", error.message()));
-}
 
 [[noreturn]] void RestartToRepair(const absl::Status& damage) {
   LogError("ballastd.metadata_damaged",
@@ -177,10 +170,12 @@ absl::Status MetadataRepair::SetAside(const std::string& disk) {
   RETURN_IF_ERROR(mirror::EnsureDirectory(fs_, aside));
   for (const char* name : {mirror::kRecordName, "shardctl", "master"}) {
     if (!fs_.Exists(JoinPath(disk, name)).value_or(true)) continue;
-    // What is there already is from before an earlier attempt, and more complete.
-    ASSIGN_OR_RETURN(const bool kept, fs_.Exists(JoinPath(aside, name)));
-    RETURN_IF_ERROR(kept ? RemoveWhole(JoinPath(disk, name))
-                         : fs_.Rename(JoinPath(disk, name), JoinPath(aside, name)));
+    // After an earlier attempt, either version may be the more complete one.
+    std::string target = JoinPath(aside, name);
+    for (int attempt = 2; fs_.Exists(target).value_or(false); ++attempt) {
+      target = JoinPath(aside, absl::StrCat(name, ".", attempt));
+    }
+    RETURN_IF_ERROR(fs_.Rename(JoinPath(disk, name), target));
   }
   RETURN_IF_ERROR(fs_.SyncDir(aside));
   return fs_.SyncDir(disk);
@@ -309,7 +304,7 @@ void MetadataRepair::Tick() {
   if (keeps_old_files_ && CheckOthers(/*caught_up=*/true).ok()) {
     keeps_old_files_ = false;
     for (const std::string& disk : disks_) {
-      status.Update(RemoveWhole(JoinPath(disk, kDamagedMetadataName)));
+      status.Update(RemoveTree(fs_, JoinPath(disk, kDamagedMetadataName)));
     }
   }
   if (!status.ok()) LogWarning("ballastd.metadata_not_repaired", {{"error", status.message()}});

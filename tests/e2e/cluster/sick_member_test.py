@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three machines, of which one is firewalled, damaged, full, rolled back or emptied; then all of them move."""
 
+import os
 import shutil
 import sys
 
@@ -47,6 +48,9 @@ class SickMemberTest(MachinesCase):
         a, b, c = self.named("abc")
         self.kill(a, b, c)
         self.assertGreater(damage_files(a, "master/log/wal/*", 20), 0)
+        (a.disks[0] / "damaged-metadata/shardctl").mkdir(parents=True)  # of an earlier attempt
+        controller = os.open(a.disks[0] / "shardctl", os.O_RDONLY)
+        self.addCleanup(os.close, controller)
         a.launch()
         b.launch()
         self.wait_for("a waits", a.log, lambda log: "once the other voters have a majority" in log)
@@ -58,6 +62,7 @@ class SickMemberTest(MachinesCase):
         self.serve(a, b, c)
         self.wait_for("the old files are gone", lambda: not (a.disks[0] / "damaged-metadata").exists())
         self.wait_for_voters([a, b, c])
+        self.assertIn("damaged-metadata/shardctl.2", os.readlink(f"/proc/self/fd/{controller}"))
         self.assertIn("ballastd.metadata_reset", a.log())
         self.assertNotIn("restore", a.log())
 
