@@ -3,15 +3,17 @@
 
 #include <unistd.h>
 
-#include <filesystem>
 #include <optional>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/cli/disk_arguments.h"
+#include "common/env/directory_replacement.h"
+#include "common/mirror/layout.h"
 #include "common/mirror/restore_advice.h"
 #include "common/security/security_directory.h"
 #include "common/types/error.h"
@@ -87,9 +89,8 @@ absl::StatusOr<std::vector<std::string>> ArrangeSecurityDirectories(
   for (const std::string& path : staying) copied |= keys->AddDirectory(path).ok();
   if (!copied) return all;
   for (const std::string& path : leaving) {
-    std::error_code error;
-    std::filesystem::remove_all(path, error);
     // The mirror reports a directory that cannot be written.
+    RemoveTree(fs, path).IgnoreError();
     fs.SyncDir(ParentPath(path)).IgnoreError();
   }
   return staying;
@@ -110,6 +111,11 @@ absl::Status ExplainMissingMetadata(const Survey& survey, const absl::Status& fa
 
 void NoteMetadataDirectories(const Survey& survey, const mirror::Mirror& mirror,
                              std::vector<std::string>& notes) {
+  if (!mirror.stale_source().empty()) {
+    notes.push_back(
+        absl::StrCat("started from the stale metadata on ", mirror.stale_source(),
+                     ": changes since that disk was out of use may be lost; run 'ballast fsck'"));
+  }
   if (survey.metadata.empty()) return;
   for (const mirror::MetadataDirectory& directory : survey.metadata) {
     if (directory.problem.ok()) continue;
@@ -122,6 +128,18 @@ void NoteMetadataDirectories(const Survey& survey, const mirror::Mirror& mirror,
   }
   absl::c_sort(holders);
   notes.push_back("the metadata is on " + absl::StrJoin(holders, ", "));
+}
+
+void ReportStaleCopies(const mirror::Mirror& mirror, NodeStorage& storage) {
+  for (const auto& [disk, bytes] : mirror.missing_space()) {
+    storage.reports.push_back(
+        {.code = v1::Finding::CODE_DISK_INCOMPLETE,
+         .text = absl::StrCat(disk,
+                              " has no space for a new copy of the metadata beside its stale one"),
+         .remedy =
+             absl::StrCat("free ", FormatBytes(bytes), " there, or delete ",
+                          JoinPath(disk, mirror::kKeptMarker), " to give up the stale copy")});
+  }
 }
 
 }  // namespace ballast::standalone

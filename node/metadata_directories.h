@@ -7,6 +7,7 @@
 #include "absl/status/statusor.h"
 #include "common/env/file_system.h"
 #include "common/mirror/mirror.h"
+#include "common/types/node_storage.h"
 #include "node/disk_survey.h"
 
 // What a start does for the directories of --metadata (docs/operations/metadata.md).
@@ -34,8 +35,12 @@ absl::StatusOr<std::vector<std::string>> ArrangeSecurityDirectories(
 // which case it must not be given up for another node's copy.
 absl::Status ExplainMissingMetadata(const Survey& survey, const absl::Status& failure);
 
-// Tells the operator where the metadata is, if the store has or had metadata directories.
+// Tells the operator where the metadata is, if the store has or had metadata directories, and
+// whether the start had only a stale copy.
 void NoteMetadataDirectories(const Survey& survey, const mirror::Mirror& mirror,
                              std::vector<std::string>& notes);
+
+// Adds a report for each stale copy that cannot be replaced for lack of space.
+void ReportStaleCopies(const mirror::Mirror& mirror, NodeStorage& storage);
 
 }  // namespace ballast::standalone

@@ -46,7 +46,13 @@ absl::Status FormatMetadata(FileSystem& fs, const std::string& home, const std::
 }
 
 absl::StatusOr<std::unique_ptr<mirror::Mirror>> OpenMirror(FileSystem& fs, const Survey& survey) {
+  return OpenMirror(fs, survey, /*accept_stale=*/false);
+}
+
+absl::StatusOr<std::unique_ptr<mirror::Mirror>> OpenMirror(FileSystem& fs, const Survey& survey,
+                                                           bool accept_stale) {
   mirror::MirrorOptions options;
+  options.accept_stale = accept_stale;
   options.seed = MakeSeed();
   options.metadata = survey.metadata;
   for (const SurveyedDisk& disk : survey.disks) {

@@ -20,6 +20,9 @@ absl::Status FormatMetadata(FileSystem& fs, const std::string& home, const std::
                             const security::StoredSecurity& joined);
 
 absl::StatusOr<std::unique_ptr<mirror::Mirror>> OpenMirror(FileSystem& fs, const Survey& survey);
+// `accept_stale` is that of MirrorOptions.
+absl::StatusOr<std::unique_ptr<mirror::Mirror>> OpenMirror(FileSystem& fs, const Survey& survey,
+                                                           bool accept_stale);
 
 // Gives the only member of a group this address; a group of three keeps its own. Returns its address.
 absl::StatusOr<std::string> MoveLoneMember(FileSystem& fs, const std::string& folder,

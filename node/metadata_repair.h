@@ -47,6 +47,7 @@ class MetadataRepair {
   void OnMasterReplaced() { table_damaged_ = false; }
   // Restarts the process if a leader has found that this node lacks entries that it acknowledged.
   void OnLogFailure(const absl::Status& status);
+  bool has_peers() const { return !Peers("shardctl").empty(); }
   bool damaged() const { return table_damaged_ && !Peers("master").empty(); }
 
  private:

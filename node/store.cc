@@ -143,7 +143,9 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
     notes_.push_back(absl::StrCat("its earlier metadata is in ", directory,
                                   "; delete that when you no longer need it"));
   }
-  auto opened = OpenMirror(fs, survey);
+  // A node of a cluster takes the other nodes' metadata instead of a stale copy.
+  const bool alone = !repair_->has_peers() || !options.recover.empty();
+  auto opened = OpenMirror(fs, survey, /*accept_stale=*/options.degraded && alone);
   if (!opened.ok()) RETURN_IF_ERROR(ExplainMissingMetadata(survey, opened.status()));
   RETURN_IF_ERROR(repair_->OnStartFailure(nullptr, opened.status()));
   mirror_ = *std::move(opened);
@@ -407,6 +409,7 @@ void Store::StartBackups(FileSystem& fs, const BackupOptions& options) {
 
 NodeStorage Store::DescribeStorage() {
   NodeStorage storage = keeper_->DescribeAll();
+  ReportStaleCopies(*mirror_, storage);
   for (NodeDisk& disk : storage.disks) {
     if (disk.metadata == NodeDisk::Metadata::kCurrent && repair_->damaged()) {
       disk.metadata = NodeDisk::Metadata::kSyncing;

@@ -7,11 +7,12 @@
 #include "absl/algorithm/container.h"
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
-#include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/env/directory_replacement.h"
 #include "common/mirror/copy_check.h"
 #include "common/mirror/copy_repair.h"
+#include "common/mirror/copy_replacement.h"
 #include "common/mirror/layout.h"
 #include "common/mirror/timed_file_system.h"
 #include "common/raft/member_folder.h"
@@ -20,31 +21,23 @@ namespace ballast::mirror {
 namespace {
 
 constexpr uint32_t kBackoffDoublingsMax = 9;
-// Writers pause for the last pass of a copy once a pass is this short, or after this many.
-constexpr uint64_t kShortPassBytes = MiB(4);
-constexpr int kPassesMax = 8;
 // For what is too expensive to do in every round.
 constexpr uint64_t kRoundsPerRefresh = 60;
 
-absl::Status CheckReplaceable(const Record& current, const Finding& found) {
-  if (!found.record.has_value() || Covers(current, found)) return absl::OkStatus();
+absl::Status HasDiverged() {
   return absl::FailedPreconditionError(
       "its metadata has diverged from the store's and was left unchanged; empty the disk to use "
       "it again");
+}
+
+absl::Status CheckReplaceable(const Record& current, const Finding& found) {
+  return !found.record.has_value() || Covers(current, found) ? absl::OkStatus() : HasDiverged();
 }
 
 absl::Status UnknownAge() {
   return absl::DataLossError(
       "it holds metadata of unknown age, because its file 'mirror' is missing or damaged; move "
       "'master' and 'shardctl' out of it");
-}
-
-// Whether `path` is a data disk, and a metadata directory has the metadata, as was asked for.
-bool HasMovedOff(const DiskSet& disks, const std::string& path) {
-  const Record record = disks.record();
-  return record.UseOf(path) == Use::kData && absl::c_any_of(disks.members(), [&](size_t member) {
-           return record.UseOf(disks.path(member)) == Use::kMetadata;
-         });
 }
 
 }  // namespace
@@ -91,9 +84,7 @@ void Mirror::Maintain(const Goal& goal) {
   if (damaged) Verify();  // a snapshot replaces the damaged files
   AdmitDisks();
   Probe();
-  if (refresh || NextStep(goal).has_value()) {
-    copy_bytes_ = MeasureCopy(*timed_, disks_.path(disks_.members().front()));
-  }
+  if (refresh || !StaleWitnesses().empty() || NextStep(goal).has_value()) MeasureCopies();
   // The bound ends a round in which free space keeps changing the plan.
   for (size_t steps = 0; steps < 2 * disks_.size() && !stop_ && disks_.Commit().ok(); ++steps) {
     const std::optional<Step> step = NextStep(goal);
@@ -101,17 +92,13 @@ void Mirror::Maintain(const Goal& goal) {
     // Damage must neither be copied nor be left as the only version.
     if (!Verify()) break;
     if (NextStep(goal) != step) continue;
-    const absl::Status done = step->add ? AddCopy(step->disk) : GiveUpCopy(step->disk);
+    const absl::Status done = step->add ? AddCopy(step->disk) : GiveUpCopy(step->disk, goal);
     if (done.ok() && step->add) LogInfo("mirror.copy_added", {{"disk", disks_.path(step->disk)}});
     if (!done.ok() && !stop_) disks_.Drop(step->disk, done);
     Probe();
   }
+  ReviewStaleCopies(goal);
   ForgetVacated();
-}
-
-absl::Status Mirror::GiveUpCopy(size_t disk) {
-  RETURN_IF_ERROR(disks_.Retire(disk));
-  return Admit(disk);
 }
 
 void Mirror::ForgetVacated() {
@@ -119,6 +106,7 @@ void Mirror::ForgetVacated() {
   const std::vector<DiskState> states = disks_.states();
   for (size_t i = 0; i < states.size() && !stop_; ++i) {
     if (states[i].role != Role::kWitness || record.UseOf(states[i].path) != Use::kLeaving) continue;
+    if (care_[i].keeps_stale) continue;
     if (!disks_.Commit().ok()) return;
     // A crash can leave a witness with the empty directories of a copy.
     absl::Status emptied = RemoveCopy(*timed_, states[i].path);
@@ -234,62 +222,17 @@ absl::Status Mirror::Admit(size_t disk) {
   if (found.has_metadata && !Verify()) {
     return absl::UnavailableError("its stale metadata is kept until the current copy is verified");
   }
+  RETURN_IF_ERROR(SettleCopy(*timed_, path));
+  RETURN_IF_ERROR(KeepCopyIfAny(*timed_, found));
+  ASSIGN_OR_RETURN(const std::optional<uint64_t> kept, KeptEpoch(*timed_, path));
+  if (kept.has_value() && found.detached) return HasDiverged();
   RETURN_IF_ERROR(disks_.MakeWitness(disk, found.record.has_value() ? found.record->epoch : 0));
   care.unrecorded = false;
-  if (found.has_metadata) {
-    Log(HasMovedOff(disks_, path) ? LogLevel::kInfo : LogLevel::kWarning, "mirror.copy_discarded",
-        {{"disk", path}});
-  }
+  care.keeps_stale = kept.has_value();
+  care.reusable_bytes = 0;
+  if (care.keeps_stale) return absl::OkStatus();
+  if (found.has_metadata) LogDiscarded(disk);
   return RemoveCopy(*timed_, path);
-}
-
-std::optional<Step> Mirror::NextStep(const Goal& goal) {
-  const std::vector<DiskState> states = disks_.states();
-  const Record record = disks_.record();
-  std::vector<Candidate> candidates;
-  for (size_t i = 0; i < states.size(); ++i) {
-    if (states[i].role == Role::kMember && !states[i].problem.ok()) return std::nullopt;
-    const Use use = record.UseOf(states[i].path);
-    const Intent otherwise = use == Use::kLeaving ? Intent::kVacate : Intent::kUse;
-    const auto intent = goal.intents.find(states[i].path);
-    candidates.push_back({.member = states[i].role == Role::kMember,
-                          .usable = states[i].role != Role::kOut,
-                          .intent = intent == goal.intents.end() ? otherwise : intent->second,
-                          .space = care_[i].space,
-                          .dedicated = use == Use::kMetadata});
-  }
-  const auto dedicated =
-      absl::c_count_if(record.places, [](const Place& one) { return one.use == Use::kMetadata; });
-  return PlanStep(candidates, goal.replicas, copy_bytes_, static_cast<size_t>(dedicated));
-}
-
-absl::Status Mirror::AddCopy(size_t disk) {
-  const size_t source = disks_.members().front();
-  CopyPass pass{.from = disks_.path(source), .to = disks_.path(disk), .changes = {}};
-  disks_.SetRole(disk, Role::kSyncing);
-  const absl::Cleanup untrack = [this] { files_.TakeChanges(/*keep_tracking=*/false); };
-  RETURN_IF_ERROR(RemoveCopy(*timed_, pass.to));
-  RETURN_IF_ERROR(ClaimCopy(*timed_, pass.to, care_[disk].locks));
-  for (int passes = 0; passes < kPassesMax; ++passes) {
-    pass.changes = files_.TakeChanges(/*keep_tracking=*/true);
-    ASSIGN_OR_RETURN(const uint64_t bytes, RunCopyPass(*timed_, pass, stop_));
-    if (bytes <= kShortPassBytes) break;
-  }
-  absl::MutexLock pause(&files_.gate());
-  pass.changes = files_.TakeChanges(/*keep_tracking=*/false);
-  pass.last = true;
-  RETURN_IF_ERROR(RunCopyPass(*timed_, pass, stop_).status());
-  // A source that was dropped, or is being emptied, has not delivered everything.
-  const std::vector<size_t> members = disks_.members();
-  const auto is_copied = [&](size_t member) {
-    return CheckHasFilesOf(*timed_, pass.to, disks_.path(member)).ok();
-  };
-  if (!absl::c_linear_search(members, source) || !absl::c_all_of(members, is_copied)) {
-    return absl::UnavailableError(absl::StrCat(pass.from, " failed while it was being copied"));
-  }
-  files_.CloseFiles(disk);
-  disks_.SetRole(disk, Role::kMember);
-  return disks_.Commit();
 }
 
 void Mirror::RepairMembers(const char* service) {
@@ -324,7 +267,9 @@ absl::Status Mirror::ReplaceMaster(
   RETURN_IF_ERROR(timed_->Open(JoinPath(next, kMirroredMarker), OpenMode::kCreate).status());
   RETURN_IF_ERROR(timed_->SyncDir(next));
   for (const size_t member : disks_.members()) {
-    if (member != home) RETURN_IF_ERROR(disks_.Retire(member));
+    if (member == home) continue;
+    RETURN_IF_ERROR(KeepCopy(*timed_, disks_.path(member), disks_.record().epoch));
+    RETURN_IF_ERROR(disks_.Retire(member));
   }
   if (disks_.members() != std::vector<size_t>{home}) {
     return absl::UnavailableError(absl::StrCat(disk, " has failed"));
@@ -333,9 +278,8 @@ absl::Status Mirror::ReplaceMaster(
   // Positions in the new log say nothing about the copies of earlier epochs.
   disks_.RequestEpoch();
   RETURN_IF_ERROR(disks_.Commit());
-  RETURN_IF_ERROR(timed_->Rename(master, JoinPath(disk, kFormerMasterName)));
+  RETURN_IF_ERROR(ReplaceDirectory(*timed_, next, master, JoinPath(disk, kFormerMasterName)));
   care_[home].locks.erase(master);
-  RETURN_IF_ERROR(timed_->SyncDir(disk));
   RETURN_IF_ERROR(SettleMaster(*timed_, disk));
   verified_.reset();
   Verify();  // ends a report of damage in the former directory

@@ -25,6 +25,8 @@ struct MirrorOptions {
   std::optional<absl::Duration> timeout = absl::Seconds(30);
   // From ChooseMetadataDirectories; those without a problem exist. They replace the recorded ones.
   std::vector<MetadataDirectory> metadata = {};
+  // Without a current copy, continue from a stale one that a disk has kept, and lose the later writes.
+  bool accept_stale = false;
 };
 
 struct Goal {
@@ -36,14 +38,15 @@ struct Goal {
 // (docs/internals/decisions/0017-mirrored-metadata.md).
 //
 // Guarantees: any one member holds everything that was synced through file_system(). A copy is
-// overwritten only if the current ones provably contain all its acknowledged writes.
+// overwritten only if the current ones provably contain all its acknowledged writes, and is
+// deleted only after its replacement is complete.
 // Concurrency: Maintain, AddDisk, ReplaceMaster, Scrub and Seal block, and are called by one thread at
 // a time while the file system is in use; the other methods are thread-safe and never wait for a disk.
 class Mirror {
  public:
   // Finds the current copies, repairs them from each other and begins an epoch. Other disks are left
   // alone until Maintain.
-  //   FAILED_PRECONDITION   as RankCopies, or another process uses a copy
+  //   FAILED_PRECONDITION   as RankCopies, unless `accept_stale` helps; or another process uses a copy
   //   DATA_LOSS             the current copies are damaged beyond repair
   static absl::StatusOr<std::unique_ptr<Mirror>> Open(FileSystem& fs, const MirrorOptions& options);
 
@@ -51,6 +54,13 @@ class Mirror {
   // Paths of file_system() begin with this.
   const std::string& root() const { return files_.root(); }
   std::vector<DiskState> states() const;
+  // The disk whose stale copy Open has continued from; empty if there was a current one.
+  const std::string& stale_source() const { return stale_source_; }
+  // The bytes that disks lack for a new copy beside their stale one, by path.
+  std::map<std::string, uint64_t> missing_space() const {
+    absl::MutexLock lock(&mu_);
+    return missing_space_;
+  }
   // True while an operation that this disk did not finish in time is still running.
   bool Hangs(const std::string& path) const;
   // What the last verification found wrong with every copy.
@@ -77,8 +87,8 @@ class Mirror {
   }
   // Discards the master's directory for a new one, which `format` creates at the path that it is
   // given. `stop` is called once that has succeeded, and must close all files of the master. After
-  // an error or a crash, the directory is wholly the old one or the new one. Only one disk keeps its
-  // copy, until the next Maintain.
+  // an error or a crash, the directory is wholly the old one or the new one. Only one disk has a
+  // current copy, until the next Maintain.
   absl::Status ReplaceMaster(
       absl::FunctionRef<absl::Status(FileSystem&, const std::string& directory)> format,
       absl::FunctionRef<void()> stop);
@@ -101,8 +111,13 @@ class Mirror {
     uint32_t failures = 0;
     uint32_t retry_in = 0;  // calls of Maintain
     SpaceInfo space;
+    bool keeps_stale = false;     // only meaningful for a witness
+    uint64_t reusable_bytes = 0;  // of the stale copy
   };
   class Opener;
+
+  // Of a copy or a check, before writers are paused for the last one.
+  static constexpr int kPassesMax = 8;
 
   Mirror(FileSystem& fs, const MirrorOptions& options, std::vector<DiskState> states, Record record,
          std::vector<Care> care);
@@ -115,9 +130,18 @@ class Mirror {
   void Probe();
   void AdmitDisks();
   absl::Status Admit(size_t disk);
+  // Empty while a member has a problem.
+  std::vector<Candidate> Candidates(const Goal& goal) const;
+  std::vector<size_t> StaleWitnesses() const;
+  void MeasureCopies();
   std::optional<Step> NextStep(const Goal& goal);
   absl::Status AddCopy(size_t disk);
-  absl::Status GiveUpCopy(size_t disk);
+  // The last pass and the epoch, for which writers pause.
+  absl::Status CompleteCopy(size_t source, size_t disk, CopyPass pass);
+  absl::Status GiveUpCopy(size_t disk, const Goal& goal);
+  // Deletes the stale copies that others have replaced, and notes what the rest are waiting for.
+  void ReviewStaleCopies(const Goal& goal);
+  void LogDiscarded(size_t disk) const;
   void ForgetVacated();
   void RepairMembers(const char* service);
   absl::Status CheckCopy(size_t disk, const char* service);
@@ -129,7 +153,9 @@ class Mirror {
   uint64_t rounds_ = 0;
   uint64_t copy_bytes_ = 0;
   std::optional<bool> verified_;
+  std::string stale_source_;
   mutable absl::Mutex mu_;
+  std::map<std::string, uint64_t> missing_space_ ABSL_GUARDED_BY(mu_);
   absl::Status damage_ ABSL_GUARDED_BY(mu_);  // that all members have
   DiskSet disks_;
   const std::unique_ptr<FileSystem> timed_;

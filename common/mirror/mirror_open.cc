@@ -4,12 +4,17 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/mirror/copy_check.h"
 #include "common/mirror/copy_repair.h"
+#include "common/mirror/copy_replacement.h"
 #include "common/mirror/layout.h"
 #include "common/mirror/mirror.h"
+#include "common/mirror/restore_advice.h"
 #include "common/mirror/segment_merge.h"
+#include "common/mirror/stale_start.h"
 #include "common/mirror/tree_copy.h"
 
 namespace ballast::mirror {
@@ -44,9 +49,11 @@ class Mirror::Opener {
     }
     std::unique_ptr<Mirror> mirror(
         new Mirror(fs_, options_, states_, std::move(record), std::move(care_)));
+    mirror->stale_source_ = stale_source_;
     RETURN_IF_ERROR(mirror->disks_.Commit());
     for (const size_t disk : mirror->disks_.members()) {
-      const absl::Status claimed = ClaimCopy(fs_, path(disk), mirror->care_[disk].locks);
+      absl::Status claimed = ClaimCopy(fs_, path(disk), mirror->care_[disk].locks);
+      if (claimed.ok()) claimed = ReleaseCopy(fs_, path(disk));
       if (claimed.ok()) continue;
       if (mirror->disks_.members().size() == 1) return claimed;
       mirror->disks_.Drop(disk, claimed);
@@ -63,10 +70,12 @@ class Mirror::Opener {
       states_[i].problem = LockCopy(fs_, path(i), care_[i].locks);
       if (absl::IsFailedPrecondition(states_[i].problem)) return states_[i].problem;
       if (states_[i].problem.ok()) states_[i].problem = SettleMaster(fs_, path(i));
+      if (states_[i].problem.ok()) states_[i].problem = SettleCopy(fs_, path(i));
       ASSIGN_OR_RETURN(Finding finding, InspectDisk(fs_, path(i)));
       if (finding.record.has_value()) states_[i].epoch = finding.record->epoch;
       findings_.push_back(std::move(finding));
     }
+    if (!RankCopies(findings_).ok()) RETURN_IF_ERROR(FallBackToStaleCopy());
     ASSIGN_OR_RETURN(const std::vector<Standing> standings, RankCopies(findings_));
     for (size_t i = 0; i < standings.size(); ++i) {
       const Finding& found = findings_[i];
@@ -80,6 +89,40 @@ class Mirror::Opener {
     absl::c_stable_sort(current_, [&](size_t a, size_t b) {
       return findings_[a].end.next_lsn > findings_[b].end.next_lsn;
     });
+    return absl::OkStatus();
+  }
+
+  // Makes the newest intact stale copy current. OK, and no change, if there is none.
+  absl::Status FallBackToStaleCopy() {
+    std::map<size_t, uint64_t> kept;
+    for (size_t i = 0; i < findings_.size(); ++i) {
+      const std::optional<Record>& record = findings_[i].record;
+      if (!record.has_value() || record->holds_copy) continue;
+      const std::optional<uint64_t> epoch = KeptEpoch(fs_, path(i)).value_or(std::nullopt);
+      if (epoch.has_value()) kept[i] = *epoch;
+    }
+    const uint64_t new_epoch = Rng(~options_.seed).Next() | 1;
+    for (const StaleStart& start : PlanStaleStarts(findings_, kept, new_epoch)) {
+      const std::string& disk = path(start.disk);
+      const auto intact = [&](const char* service) {
+        return CheckMember(fs_, JoinPath(disk, service)).ok();
+      };
+      RETURN_IF_ERROR(states_[start.disk].problem);
+      if (!absl::c_all_of(kServices, intact)) continue;
+      if (!options_.accept_stale) {
+        return MetadataLost(
+            absl::StatusCode::kFailedPrecondition,
+            absl::StrCat("the metadata on ", disk, " is stale, and no disk has a current copy"),
+            ". Mount and specify a disk that has one. If all of those are lost, use --degraded to "
+            "continue without the writes since this disk was out of use");
+      }
+      RETURN_IF_ERROR(WriteRecord(fs_, disk, start.record));
+      LogError("mirror.stale_copy_used", {{"disk", disk}});
+      findings_[start.disk].record = start.record;
+      states_[start.disk].epoch = new_epoch;
+      stale_source_ = disk;
+      break;
+    }
     return absl::OkStatus();
   }
 
@@ -151,11 +194,13 @@ class Mirror::Opener {
     witness.holds_copy = false;
     const std::atomic<bool> stop{false};
     const auto copy_to = [&](size_t disk) -> absl::Status {
+      RETURN_IF_ERROR(KeepCopyIfAny(fs_, findings_[disk]));
       if (witness.epoch != 0) RETURN_IF_ERROR(WriteRecord(fs_, path(disk), witness));
       care_[disk].locks.clear();
-      RETURN_IF_ERROR(RemoveCopy(fs_, path(disk)));
-      const CopyPass pass{.from = path(source), .to = path(disk), .changes = {}, .last = true};
-      return RunCopyPass(fs_, pass, stop).status();
+      ASSIGN_OR_RETURN(CopyPass pass, BeginCopy(fs_, path(source), path(disk)));
+      pass.last = true;
+      RETURN_IF_ERROR(RunCopyPass(fs_, pass, stop).status());
+      return FinishCopy(fs_, pass);
     };
     for (size_t disk = 0; disk < states_.size(); ++disk) {
       if (!states_[disk].problem.ok() || (states_[disk].epoch == 0 && !care_[disk].unrecorded)) {
@@ -177,6 +222,7 @@ class Mirror::Opener {
   std::vector<Care> care_;
   std::vector<Finding> findings_;
   std::vector<size_t> current_;  // best first
+  std::string stale_source_;
 };
 
 absl::StatusOr<std::unique_ptr<Mirror>> Mirror::Open(FileSystem& fs, const MirrorOptions& options) {

@@ -219,6 +219,18 @@ Changes MirroredFileSystem::TakeChanges(bool keep_tracking) {
   return changes;
 }
 
+std::vector<std::string> MirroredFileSystem::OpenSegments() {
+  std::vector<std::string> names;
+  absl::MutexLock lock(&mu_);
+  for (const auto& handles : open_) {
+    std::string name = handles->Name();
+    if (absl::StrContains(name, "/log/wal/") && !absl::EndsWith(name, ".tmp")) {
+      names.push_back(std::move(name));
+    }
+  }
+  return names;
+}
+
 void MirroredFileSystem::CloseFiles(size_t disk) {
   std::vector<std::shared_ptr<File>> closed;  // after the locks are released
   absl::MutexLock lock(&mu_);

@@ -43,6 +43,8 @@ class MirroredFileSystem final : public FileSystem {
   absl::Mutex& gate() ABSL_LOCK_RETURNED(gate_) { return gate_; }
   // Returns the changes since the previous call, and records further ones if `keep_tracking`.
   Changes TakeChanges(bool keep_tracking);
+  // The paths, relative to the root, of the log segments that are open.
+  std::vector<std::string> OpenSegments();
   // Closes the open files of a disk that is not a member.
   void CloseFiles(size_t disk);
 

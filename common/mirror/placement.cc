@@ -17,7 +17,13 @@ uint64_t LowWater(const SpaceInfo& space, uint64_t copy_bytes) {
 
 bool CanTakeCopy(const Candidate& disk, uint64_t copy_bytes) {
   return disk.usable && disk.intent == Intent::kUse &&
-         disk.space.free_bytes >= copy_bytes + 2 * LowWater(disk.space, copy_bytes);
+         disk.space.free_bytes >= SpaceForCopy(disk.space, copy_bytes);
+}
+
+// A disk with this intent is needed while better ones have fewer copies.
+uint32_t CopiesWanted(Intent intent, uint32_t replicas) {
+  if (intent == Intent::kVacate) return 1;
+  return std::max(replicas, intent == Intent::kUse ? 2U : 1U);
 }
 
 std::vector<size_t> ChooseDisks(const std::vector<Candidate>& disks, uint32_t replicas,
@@ -39,11 +45,7 @@ std::vector<size_t> ChooseDisks(const std::vector<Candidate>& disks, uint32_t re
   while (!left.empty()) {
     const auto best =
         absl::c_min_element(left, [&](size_t a, size_t b) { return rank(a) < rank(b); });
-    const Intent intent = disks[*best].intent;
-    const uint32_t limit = intent == Intent::kUse     ? std::max(replicas, 2U)
-                           : intent == Intent::kAvoid ? std::max(replicas, 1U)
-                                                      : 1;
-    if (chosen.size() >= limit) break;
+    if (chosen.size() >= CopiesWanted(disks[*best].intent, replicas)) break;
     chosen.push_back(*best);
     left.erase(best);
     if (chosen.size() == dedicated_count &&
@@ -61,6 +63,24 @@ std::vector<size_t> ChooseDisks(const std::vector<Candidate>& disks, uint32_t re
 }  // namespace
 
 bool HasAmpleSpace(const SpaceInfo& space) { return space.free_bytes >= 8 * LowWater(space, 0); }
+
+uint64_t SpaceForCopy(const SpaceInfo& space, uint64_t copy_bytes) {
+  return copy_bytes + 2 * LowWater(space, copy_bytes);
+}
+
+bool IsReplaced(const std::vector<Candidate>& disks, size_t disk, uint32_t replicas,
+                size_t dedicated_count) {
+  size_t copies = 0;
+  size_t dedicated = 0;
+  for (size_t i = 0; i < disks.size(); ++i) {
+    if (i == disk || !disks[i].member) continue;
+    ++copies;
+    if (disks[i].dedicated) ++dedicated;
+  }
+  if (copies == 0) return false;
+  return copies >= CopiesWanted(disks[disk].intent, replicas) ||
+         (dedicated > 0 && dedicated == dedicated_count);
+}
 
 std::optional<Step> PlanStep(const std::vector<Candidate>& disks, uint32_t replicas,
                              uint64_t copy_bytes, size_t dedicated_count) {

@@ -8,8 +8,10 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "common/env/directory_replacement.h"
 #include "common/mirror/layout.h"
 #include "common/raft/member_folder.h"
+#include "common/store/table_directory.h"
 
 namespace ballast::mirror {
 namespace {
@@ -17,17 +19,6 @@ namespace {
 constexpr uint64_t kCopyPieceBytes = KiB(256);
 // One large sync would delay every other sync on the disk.
 constexpr uint64_t kSyncEveryBytes = MiB(8);
-
-absl::Status RemoveRecursively(FileSystem& fs, const std::string& path) {
-  if (const auto names = fs.List(path); names.ok()) {
-    for (const std::string& name : *names) {
-      RETURN_IF_ERROR(RemoveRecursively(fs, JoinPath(path, name)));
-    }
-    RETURN_IF_ERROR(fs.SyncDir(path));
-  }
-  const absl::Status removed = fs.Remove(path);
-  return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
-}
 
 uint64_t MeasureTree(FileSystem& fs, const std::string& path) {
   const auto names = fs.List(path);
@@ -48,7 +39,7 @@ class TreeCopier {
       if (!pass_.last) continue;
       const std::string identity = JoinPath(service, "identity");
       ASSIGN_OR_RETURN(const std::string text, ReadFile(fs_, JoinPath(pass_.from, identity)));
-      RETURN_IF_ERROR(WriteFileAtomically(fs_, JoinPath(pass_.to, identity), text));
+      RETURN_IF_ERROR(WriteFileAtomically(fs_, pass_.Target(identity), text));
     }
     return bytes_;
   }
@@ -56,17 +47,18 @@ class TreeCopier {
  private:
   static bool IsSkipped(const std::string& name) {
     return name == "lock" || name == "identity" || name == kMirroredMarker ||
-           name == kDetachedMarker;
+           name == kDetachedMarker || name == kStagingName ||
+           JoinPath("master", name) == kKeptMarker;
   }
 
   absl::Status CopyDirectory(const std::string& directory) {
-    const std::string target = JoinPath(pass_.to, directory);
+    const std::string target = pass_.Target(directory);
     RETURN_IF_ERROR(EnsureDirectory(fs_, target));
     ASSIGN_OR_RETURN(const auto wanted, fs_.List(JoinPath(pass_.from, directory)));
     ASSIGN_OR_RETURN(const auto present, fs_.List(target));
     for (const std::string& name : present) {
       if (!IsSkipped(name) && !absl::c_binary_search(wanted, name)) {
-        RETURN_IF_ERROR(RemoveRecursively(fs_, JoinPath(target, name)));
+        RETURN_IF_ERROR(RemoveTree(fs_, JoinPath(target, name)));
       }
     }
     for (const std::string& name : wanted) {
@@ -78,7 +70,10 @@ class TreeCopier {
       } else if (!absl::IsInternal(listed) && !absl::IsNotFound(listed)) {
         return listed;  // it may be a directory
       } else if (!absl::c_binary_search(present, name)) {
-        RETURN_IF_ERROR(CopyRange(path, ByteRange()));
+        const bool shared = pass_.staged && store::IsTableName(name) &&
+                            absl::EndsWith(directory, "/snapshot") && IsKept(path).value_or(false);
+        RETURN_IF_ERROR(shared ? fs_.Open(pass_.Target(path), OpenMode::kCreate).status()
+                               : CopyRange(path, ByteRange()));
       } else if (const auto changed = pass_.changes.find(path); changed != pass_.changes.end()) {
         RETURN_IF_ERROR(CopyRange(path, changed->second));
       }
@@ -86,13 +81,32 @@ class TreeCopier {
     return fs_.SyncDir(target);
   }
 
+  // Whether the stale copy has the same content, on its device: it may have failed a sync.
+  absl::StatusOr<bool> IsKept(const std::string& path) {
+    ASSIGN_OR_RETURN(const auto kept, fs_.Open(JoinPath(pass_.to, path), OpenMode::kReadWrite));
+    ASSIGN_OR_RETURN(const auto source, fs_.Open(JoinPath(pass_.from, path), OpenMode::kRead));
+    RETURN_IF_ERROR(kept->Sync());
+    kept->DropCached();
+    std::string wanted(kCopyPieceBytes, '\0');
+    std::string found = wanted;
+    for (uint64_t at = 0; !stop_; at += kCopyPieceBytes) {
+      ASSIGN_OR_RETURN(const size_t read, source->ReadAt(at, wanted.size(), wanted.data()));
+      ASSIGN_OR_RETURN(const size_t kept_read, kept->ReadAt(at, found.size(), found.data()));
+      bytes_ += read;
+      if (kept_read != read || found != wanted) return false;
+      if (read < kCopyPieceBytes) return true;
+    }
+    return false;
+  }
+
   absl::Status CopyRange(const std::string& path, ByteRange range) {
     const auto source = fs_.Open(JoinPath(pass_.from, path), OpenMode::kRead);
     if (absl::IsNotFound(source.status()) && !pass_.last) return absl::OkStatus();
     RETURN_IF_ERROR(source.status());
-    ASSIGN_OR_RETURN(const auto target, fs_.Open(JoinPath(pass_.to, path), OpenMode::kCreate));
+    ASSIGN_OR_RETURN(const auto target, fs_.Open(pass_.Target(path), OpenMode::kCreate));
     ASSIGN_OR_RETURN(const uint64_t size, (*source)->Size());
     ASSIGN_OR_RETURN(const uint64_t old_size, target->Size());
+    if (old_size == 0) range = ByteRange();  // it may have stood for a table of the stale copy
     if (size != old_size) {
       RETURN_IF_ERROR(size < old_size ? target->Truncate(size) : target->Allocate(size));
     }
@@ -124,6 +138,10 @@ class TreeCopier {
 
 }  // namespace
 
+std::string CopyPass::Target(const std::string& path) const {
+  return JoinPath(to, staged ? StagedPath(path) : path);
+}
+
 absl::StatusOr<uint64_t> RunCopyPass(FileSystem& fs, const CopyPass& pass,
                                      const std::atomic<bool>& stop) {
   return TreeCopier(fs, pass, stop).Run();
@@ -145,13 +163,15 @@ absl::Status CheckHasFilesOf(FileSystem& fs, const std::string& disk, const std:
 }
 
 absl::Status RemoveCopy(FileSystem& fs, const std::string& disk) {
+  ASSIGN_OR_RETURN(const bool kept, fs.Exists(JoinPath(disk, kKeptMarker)));
+  if (kept) return absl::FailedPreconditionError("its stale metadata has no replacement yet");
   for (const char* service : kServices) {
     const std::string directory = JoinPath(disk, service);
     ASSIGN_OR_RETURN(const bool exists, fs.Exists(directory));
     if (!exists) continue;
-    RETURN_IF_ERROR(RemoveRecursively(fs, JoinPath(directory, "identity")));
+    RETURN_IF_ERROR(RemoveTree(fs, JoinPath(directory, "identity")));
     RETURN_IF_ERROR(fs.SyncDir(directory));
-    RETURN_IF_ERROR(RemoveRecursively(fs, directory));
+    RETURN_IF_ERROR(RemoveTree(fs, directory));
     RETURN_IF_ERROR(fs.SyncDir(disk));
   }
   return absl::OkStatus();
@@ -166,10 +186,10 @@ absl::Status SettleMaster(FileSystem& fs, const std::string& disk) {
   const bool has_former = fs.Exists(former).value_or(false);
   if (!has_next && !has_former) return absl::OkStatus();
   ASSIGN_OR_RETURN(const bool has_master, fs.Exists(master));
-  if (has_next && has_former && !has_master) RETURN_IF_ERROR(fs.Rename(next, master));
+  if (has_former && !has_master) RETURN_IF_ERROR(ReplaceDirectory(fs, next, master, former));
   RETURN_IF_ERROR(fs.SyncDir(disk));
-  RETURN_IF_ERROR(RemoveRecursively(fs, next));
-  RETURN_IF_ERROR(RemoveRecursively(fs, former));
+  RETURN_IF_ERROR(RemoveTree(fs, next));
+  RETURN_IF_ERROR(RemoveTree(fs, former));
   return fs.SyncDir(disk);
 }
 

@@ -26,6 +26,12 @@ struct CopyPass {
   Changes changes;
   // Writers are paused. Only this pass copies the identities, without which no program opens a copy.
   bool last = false;
+  // `to` keeps a stale copy, so the files go to their StagedPath. There, an empty file stands for a
+  // table that is identical in the stale copy.
+  bool staged = false;
+
+  // Where the file with this path, relative to the disk, is copied to.
+  std::string Target(const std::string& path) const;
 };
 
 // Copies new files and changed ranges, and removes files that the source no longer has. Durable on
@@ -36,7 +42,8 @@ absl::StatusOr<uint64_t> RunCopyPass(FileSystem& fs, const CopyPass& pass,
 // NOT_FOUND if `disk` lacks a log segment or snapshot file that `other` has.
 absl::Status CheckHasFilesOf(FileSystem& fs, const std::string& disk, const std::string& other);
 
-// Removes the mirrored directories, identities first.
+// Removes the mirrored directories, identities first. FAILED_PRECONDITION, and no change, while the
+// copy is kept (copy_replacement.h).
 absl::Status RemoveCopy(FileSystem& fs, const std::string& disk);
 
 // Completes or undoes an interrupted Mirror::ReplaceMaster on this disk, and removes what it left.

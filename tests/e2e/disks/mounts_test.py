@@ -111,6 +111,8 @@ class MountsTest(DiskCase):
                 filler.write(bytes(1 << 20))
         self.await_status(lambda status: "the metadata has 1 of 2 copies" in status["summary"])
         self.put("late")
+        self.await_status(lambda _: f"{self.first} has no space for a new copy" in self.ask("status"))
+        self.assertTrue((self.first / "master/identity").exists())
         (self.first / "filler").unlink()
         self.await_healthy()
         self.assertEqual(self.log.read_text().count("mirror.copy_discarded"), 1)

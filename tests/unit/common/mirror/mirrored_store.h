@@ -47,6 +47,16 @@ class MirroredStore {
     return OpenLog(mirror->file_system(), mirror->root());
   }
 
+  // As ballastd --degraded does.
+  absl::Status StartEvenIfStale(const Paths& disks) {
+    Kill();
+    ASSIGN_OR_RETURN(
+        mirror,
+        Mirror::Open(
+            fs, {.disks = disks, .seed = ++seed_, .timeout = std::nullopt, .accept_stale = true}));
+    return OpenLog(mirror->file_system(), mirror->root());
+  }
+
   // As ballastd does, with or without --metadata.
   absl::Status StartWithMetadata(const Paths& disks, const std::optional<Paths>& named,
                                  bool degraded = false) {
