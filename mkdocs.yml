@@ -97,6 +97,7 @@ nav:
       - ARCHITECTURE.md
       - internals/fault_model.md
       - internals/invariants.md
+      - internals/removals.md
       - Protocols:
           - internals/protocols/configuration.md
           - internals/protocols/heartbeat.md

@@ -16,6 +16,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.dont_write_bytecode = True
 
 import layers  # noqa: E402
+import removals  # noqa: E402
 import rules  # noqa: E402
 import together  # noqa: E402
 from source_tree import CODE, TOP, WEB, code_only, includes, list_files, read  # noqa: E402
@@ -77,6 +78,9 @@ class TidyTest(unittest.TestCase):
 
     def test_no_banned_calls(self):
         self.check(rules.banned_calls, self.code())
+
+    def test_removals_are_audited(self):
+        self.check(lambda path, text: removals.unaudited(path, text, read(removals.AUDIT)), self.code())
 
     def test_python_does_not_wait_by_the_wall_clock(self):
         self.check(rules.wall_clock_in_python, [f for f in FILES if not f.startswith(SELF)])
@@ -216,6 +220,14 @@ class PlantedViolationsTest(unittest.TestCase):
                      "operand(x);", "clock.SteadyNow();", "x.sleep(1);", "static_assert(true);"):
             self.assertEqual(rules.banned_calls("services/x/core/a.cc", good + "\n"), [], good)
         self.assertEqual(rules.banned_calls("services/x/main.cc", "std::cerr << 1;\n"), [])
+
+    def test_removals(self):
+        for bad in ("fs_.Remove(p);", "disks.fs().Remove(p);", "RemoveTree(fs, p);", "file->Truncate(0);",
+                    "::unlink(p);", "std::filesystem::remove(p, e);", "std::remove(p.c_str());", "fs.Rename(a, b);"):
+            self.assertTrue(removals.unaudited("node/a.cc", bad, "[b](../../node/b.cc)"), bad)
+            self.assertEqual(removals.unaudited("node/a.cc", bad, "[a](../../node/a.cc)"), [])
+        for good in ("users.Remove(name);", "// fs.Remove(p)", "std::remove(a.begin(), a.end(), b);"):
+            self.assertEqual(removals.unaudited("node/a.cc", good, ""), [], good)
 
     def test_literals_and_comments_are_not_code(self):
         self.assertEqual(code_only('a("//x"); // b').rstrip(), 'a("   ");')
