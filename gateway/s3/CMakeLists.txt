@@ -59,7 +59,7 @@ if(BALLAST_GRPC)
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc model/missing_keys.cc
             model/bucket_record.cc model/deleted_buckets.cc model/undelete_planner.cc model/undo_window.cc
 
-            model/snapshots.cc model/view_name.cc model/views.cc
+            model/auto_encryption.cc model/snapshots.cc model/view_name.cc model/views.cc
     DEPS common_replica_origin s3_crypto s3_documents s3_metrics s3_replication_rules
          s3_request_log s3_traffic client s3_curl s3_oidc)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)

@@ -15,6 +15,7 @@
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
+#include "gateway/s3/model/auto_encryption.h"
 #include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/bucket_record.h"
 #include "gateway/s3/model/deleted_buckets.h"
@@ -90,6 +91,7 @@ absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
 }
 
 absl::StatusOr<bool> Buckets::Store(Bucket& bucket) {
+  RETURN_IF_ERROR(ApplyAutoEncryption(client_, bucket));
   const std::string text = EncodeBucket(bucket);
   if (text.size() > kRecordBytesMax) {
     return MakeError(kEntityTooLarge, "the settings of a bucket are over 1 MiB");

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "client/client_parts.h"
+#include "gateway/s3/model/buckets.h"
+
+// The store's rule that every bucket has default encryption (docs/s3/encryption.md#all-buckets). It
+// acts through the buckets' records, so endpoints of every release obey it. Failure: the client's.
+
+namespace ballast::s3 {
+
+// For a record that is about to be stored: adds the default if the rule is on.
+absl::Status ApplyAutoEncryption(client::Client& client, Bucket& bucket);
+
+// On return, no endpoint stores an unencrypted object. Idempotent, and finishes an interrupted call.
+// Fails as KeyRingStore, and changes nothing, if the rule is off and there is no master key.
+absl::Status EnableAutoEncryption(client::Client& client, const std::string& key_file);
+// Buckets keep their defaults. Idempotent.
+absl::Status DisableAutoEncryption(client::Client& client);
+
+}  // namespace ballast::s3
