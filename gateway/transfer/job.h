@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "client/public/cancellation.h"
 #include "gateway/transfer/key_plan.h"
 #include "gateway/transfer/remote_store.h"
@@ -44,6 +45,11 @@ struct BucketJob {
   bool is_first_pass = true;
   // Deletes a key of the source, given its history. Null unless ImportOptions::consume.
   std::function<absl::Status(const History&)> consume = nullptr;
+  // Blocks until a key with these histories may be copied; `drain` waits for the keys in flight. An
+  // error ends the pass. May be null.
+  std::function<absl::Status(const BucketJob& job, const History& source,
+                             const History& destination, absl::FunctionRef<void()> drain)>
+      admit = nullptr;
 
   StoreRequest Request(const std::string& key = "") const {
     StoreRequest request;

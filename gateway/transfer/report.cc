@@ -61,6 +61,14 @@ uint64_t Report::failure_count() const {
   return failures_.size() + unlisted_failures_;
 }
 
+std::vector<Report::Item> Report::FailedVersions() const {
+  const absl::MutexLock lock(&mu_);
+  std::vector<Item> items;
+  items.reserve(failures_.size());
+  for (const auto& [item, failure] : failures_) items.push_back(item);
+  return items;
+}
+
 std::vector<std::string> Report::FailureLines() const {
   const absl::MutexLock lock(&mu_);
   std::vector<std::string> lines;

@@ -65,6 +65,8 @@ class Report {
   uint64_t failure_count() const;
   bool complete() const { return failure_count() == 0; }
 
+  // The bucket, key and version id of each that is listed.
+  std::vector<std::tuple<std::string, std::string, std::string>> FailedVersions() const;
   // One printable line for each that is listed.
   std::vector<std::string> FailureLines() const;
   std::vector<std::string> NoteLines() const;

@@ -2,11 +2,13 @@
 
 ballast_library(s3_import_logic SOURCES selection.cc DEPS s3_transfer_logic)
 
+ballast_library(space_forecast SOURCES space_forecast.cc DEPS common_types)
+
 # The reader of MinIO's disks.
 ballast_library(minio_disks
   SOURCES minio/deployment.cc minio/directory.cc minio/identity_files.cc minio/key_removal.cc minio/key_walker.cc
           minio/packed.cc minio/quorum.cc minio/shards.cc minio/stored_key.cc minio/system_files.cc
-          minio/version_headers.cc minio/version_reader.cc minio/xl_meta.cc
+          minio/server_config.cc minio/version_headers.cc minio/version_reader.cc minio/xl_meta.cc
   DEPS common_env absl::inlined_vector ballast_highwayhash nlohmann_json::nlohmann_json PkgConfig::ISAL PkgConfig::XXHASH)
 target_compile_definitions(minio_disks PUBLIC MSGPACK_NO_BOOST)
 
@@ -18,8 +20,8 @@ if(BALLAST_GRPC)
   # MinIO's disks as a source; identities and quotas.
   ballast_library(disk_conversion
     SOURCES disk_conversion.cc disk_identities.cc disk_import.cc disk_store.cc disk_versions.cc identity_import.cc
-            store_import.cc
-    DEPS admin_methods minio_disks minio_encrypted_body minio_iam_archive s3_import_core s3_local_store)
+            destination_space.cc disk_space.cc sealed_file.cc skipped_data.cc store_import.cc
+    DEPS admin_methods minio_disks minio_encrypted_body minio_iam_archive s3_import_core s3_local_store space_forecast)
   ballast_library(s3_import
     ALONE import_verb.cc temporary_key.cc
     DEPS client_cli common_disk_arguments disk_conversion)

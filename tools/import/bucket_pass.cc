@@ -67,7 +67,7 @@ class KeyWorkers {
     for (uint32_t i = 0; i < job.options.parallel; ++i) threads_.emplace_back([this] { Run(); });
   }
 
-  // Blocks while the queue is full. Fails once a store is unreachable.
+  // Blocks while the queue is full. Fails once a store is unreachable or stays full.
   absl::Status Submit(KeyWork work) {
     const absl::MutexLock lock(&mu_);
     // A key that is listed twice must not be in two workers.
@@ -79,6 +79,11 @@ class KeyWorkers {
     queue_.push_back(std::move(work));
     work_.Signal();
     return absl::OkStatus();
+  }
+
+  void Drain() {
+    const absl::MutexLock lock(&mu_);
+    while (queue_.size() + busy_ != 0) room_.Wait(&mu_);
   }
 
   // Must be called, once.
@@ -124,7 +129,8 @@ class KeyWorkers {
       total_.deferred_keys += deferred ? 1 : 0;
       total_.failed_keys +=
           outcome.status.ok() && !outcome.is_held_back && !(deferred && is_last_) ? 0 : 1;
-      if (IsUnreachable(outcome.status)) {
+      if (IsUnreachable(outcome.status) ||
+          (job_.source.is_on_disks() && IsStorageFull(outcome.status))) {
         fatal_.Update(outcome.status);
         queue_.clear();
       }
@@ -156,6 +162,9 @@ absl::Status SubmitKeys(const BucketJob& job, const std::string& prefix, KeyWork
       break;
     }
     matched |= !work->source.empty();
+    if (job.admit != nullptr) {
+      RETURN_IF_ERROR(job.admit(job, work->source, work->destination, [&] { workers.Drain(); }));
+    }
     RETURN_IF_ERROR(workers.Submit(*std::move(work)));
   }
   return absl::OkStatus();

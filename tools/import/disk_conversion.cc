@@ -7,11 +7,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
+#include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/transfer/local_store.h"
+#include "tools/import/disk_identities.h"
 #include "tools/import/disk_import.h"
+#include "tools/import/skipped_data.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -79,7 +82,46 @@ absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Ca
   survey.unconvertible = report.FailureLines();
   survey.unconvertible_count = report.failure_count();
   survey.notes = report.NoteLines();
+  ASSIGN_OR_RETURN(survey.skipped, ListSkippedData(disks, report));
   return survey;
+}
+
+std::string SpaceNeeds::ExplainShortage() const {
+  return absl::StrCat(
+      "it takes ", FormatBytes(written_bytes), " in this store",
+      copies > 1 ? absl::StrCat(", which keeps ", copies, " copies of objects below 1 MiB") : "",
+      "; deleting MinIO's objects frees ", FormatBytes(freed_bytes),
+      " on the store's disks, and at the fullest point they would lack ",
+      FormatBytes(missing_to_consume_bytes));
+}
+
+absl::StatusOr<SpaceNeeds> ForecastConversion(client::Client& client, const MinioDisks& disks,
+                                              const ConversionOptions& options,
+                                              bool resumes_consuming, client::Cancellation& cancel,
+                                              const OnDiskProgress& progress) {
+  Report report(/*dry_run=*/true);
+  const ProgressTicker ticker(report, progress);
+  DiskImport import{disks, {}, cancel};
+  import.options.ignore_etags = options.ignore_etags;
+  std::optional<LocalStore> destination;
+  if (options.router != nullptr) {
+    destination.emplace(*options.router, options.key_id, import.options.retries, cancel);
+  }
+  return import.Forecast(destination.has_value() ? &*destination : nullptr, AdminOf(client, cancel),
+                         !resumes_consuming, report);
+}
+
+absl::StatusOr<StoredRootAccess> ReadRootAccess(const MinioDisks& disks) {
+  ASSIGN_OR_RETURN(const minio::Deployment deployment, minio::OpenDeployment(disks.paths));
+  const absl::StatusOr<minio::ServerConfig> config = ReadServerConfig(deployment, disks);
+  if (config.ok() && config->root_access) return StoredRootAccess{true};
+  StoredRootAccess access{false};
+  if (!config.ok()) access.allowed = config.status();
+  ASSIGN_OR_RETURN(const auto files, ListIdentityFiles(deployment));
+  for (const IdentityFile& file : files) {
+    if (file.kind == "key") access.service_accounts.push_back(file.name);
+  }
+  return access;
 }
 
 absl::StatusOr<ConversionResult> ConvertDisks(client::Client& client, const MinioDisks& disks,
@@ -107,13 +149,15 @@ absl::StatusOr<ConversionResult> ConvertDisks(client::Client& client, const Mini
   const bool is_final = report.failures_of(Report::Failure::kTemporary) == 0;
   const bool found_damage = report.failures_of(Report::Failure::kFinal) != 0 ||
                             (!options.accept_unconvertible && !report.complete());
+  ASSIGN_OR_RETURN(SkippedData skipped, ListSkippedData(disks, report));
   return ConversionResult{.complete = is_final && !found_damage,
                           .only_damage_remains = is_final && found_damage,
                           .versions = report.counts.versions,
                           .bytes = report.counts.bytes,
                           .failures = report.FailureLines(),
                           .failure_count = report.failure_count(),
-                          .notes = report.NoteLines()};
+                          .notes = report.NoteLines(),
+                          .skipped = std::move(skipped)};
 }
 
 }  // namespace ballast::s3::importer

@@ -3,13 +3,14 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "client/public/cancellation.h"
 
-// Converts the disks of a stopped MinIO (docs/internals/formats/minio_disk.md). Both functions block.
+// Converts the disks of a stopped MinIO (docs/internals/formats/minio_disk.md). The functions block.
 // Texts in their results are single printable lines without secrets.
 // The CMake library is disk_conversion.
 
@@ -30,6 +31,9 @@ struct MinioDisks {
   // Needed only if MinIO encrypted its identity files with them.
   std::string root_user;
   std::string root_password;
+  std::string kms_secret_key = {};  // MINIO_KMS_SECRET_KEY, for the stored configuration
+  // Whether the root user's service accounts work. Absent: as in the stored configuration.
+  std::optional<bool> root_access = std::nullopt;
 };
 
 // Sizes are those of the objects, without parity.
@@ -40,6 +44,19 @@ struct DiskProgress {
 };
 // Called about once a second, on another thread, never concurrently or after the return. May be null.
 using OnDiskProgress = std::function<void(const DiskProgress&)>;
+
+// What only MinIO's disks may have, in terms that show when the store has it too.
+struct SkippedData {
+  static constexpr int64_t kAnyTime = 0;
+  static constexpr int64_t kUnknownTime = -1;  // no copy can be recognized
+
+  struct Item {
+    std::string key;  // in the store: BUCKET/KEY, or that of an identity's record
+    int64_t modified_unix_ms = kAnyTime;
+  };
+  std::vector<Item> items;
+  uint64_t unlisted = 0;
+};
 
 struct DiskSurvey {
   std::string deployment_id;
@@ -56,6 +73,7 @@ struct DiskSurvey {
   uint64_t unconvertible_count = 0;
   // Other things that users should know, such as a lost disk or an identity that is left out.
   std::vector<std::string> notes;
+  SkippedData skipped = {};
 };
 
 // Reads all metadata, but not the objects' bytes, and changes nothing.
@@ -92,7 +110,37 @@ struct ConversionResult {
   std::vector<std::string> failures;  // as DiskSurvey::unconvertible, and including those
   uint64_t failure_count = 0;
   std::vector<std::string> notes;  // settings and identities that were left out or changed
+  SkippedData skipped = {};
 };
+
+// For what remains to be converted. Bytes are those of all disks together.
+struct SpaceNeeds {
+  uint64_t written_bytes = 0;
+  uint64_t freed_bytes = 0;  // on the store's file systems, by consuming
+  // At the fullest step; 0: it fits.
+  uint64_t missing_to_copy_bytes = 0;
+  uint64_t missing_to_consume_bytes = 0;
+  uint32_t copies = 1;                 // of small objects
+  bool fits_with_a_copy_less = false;  // when consuming, and with at least two
+
+  // Why consuming does not fit, for people.
+  std::string ExplainShortage() const;
+};
+
+// Changes nothing. `options.router` may be null if the store has no objects. `resumes_consuming`: the
+// store's reserves were allowed for when that began. UNAVAILABLE, and the errors of SurveyDisks.
+absl::StatusOr<SpaceNeeds> ForecastConversion(client::Client& client, const MinioDisks& disks,
+                                              const ConversionOptions& options,
+                                              bool resumes_consuming, client::Cancellation& cancel,
+                                              const OnDiskProgress& progress);
+
+struct StoredRootAccess {
+  absl::StatusOr<bool> allowed;                    // an error if the configuration is unreadable
+  std::vector<std::string> service_accounts = {};  // of all users, unless access is allowed
+};
+
+// What `mc admin config set ALIAS api root_access` has stored. Errors: as SurveyDisks.
+absl::StatusOr<StoredRootAccess> ReadRootAccess(const MinioDisks& disks);
 
 // Copies buckets, versions, settings, quotas and identities. `survey` is that of `disks`. Keeps no state
 // outside the two stores: it can be cancelled or killed at any step, and a later call continues. A call

@@ -6,14 +6,17 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "common/base/status_macros.h"
 #include "common/types/key.h"
 #include "gateway/admin/minio/encrypted_body.h"
+#include "gateway/s3/policy/grants.h"
 #include "tools/import/identity_import.h"
 #include "tools/import/minio/directory.h"
 #include "tools/import/minio/identity_files.h"
 #include "tools/import/minio/key_walker.h"
 #include "tools/import/minio/version_reader.h"
+#include "tools/import/sealed_file.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -80,6 +83,39 @@ absl::StatusOr<api::Identities> ReadDiskIdentities(const minio::Deployment& depl
   fail(minio::kIdentityPrefix,
        absl::StrCat("no user or key is converted: ", identities.status().message()));
   return api::Identities();
+}
+
+absl::StatusOr<minio::ServerConfig> ReadServerConfig(const minio::Deployment& deployment,
+                                                     const MinioDisks& disks) {
+  ASSIGN_OR_RETURN(const auto stored,
+                   minio::LoadKey(deployment, minio::kSystemBucket, minio::kServerConfigKey));
+  if (stored->directories.empty()) return minio::ServerConfig();
+  ASSIGN_OR_RETURN(std::string file, minio::ReadSystemObject(deployment, minio::kServerConfigKey));
+  if (minio::IsSealedByKeyService(file)) {
+    ASSIGN_OR_RETURN(file, OpenSealedFile(disks.kms_secret_key, minio::kServerConfigKey, file));
+  } else if (!IsValidUtf8(file)) {
+    ASSIGN_OR_RETURN(file,
+                     admin::minio::DecryptBody(disks.root_user + ":" + disks.root_password, file));
+  }
+  return minio::ParseServerConfig(file);
+}
+
+void ApplyServerConfig(const minio::Deployment& deployment, const MinioDisks& disks,
+                       api::Identities& identities, Report& report) {
+  const absl::StatusOr<minio::ServerConfig> config = ReadServerConfig(deployment, disks);
+  if (!config.ok() || !config->other_settings.empty()) {
+    report.AddNote("", "MinIO's stored configuration",
+                   config.ok() ? "not applied: " + absl::StrJoin(config->other_settings, ", ")
+                               : absl::StrCat("unreadable: ", config.status().message()));
+  }
+  if (disks.root_access.value_or(config.ok() && config->root_access)) return;
+  for (api::Identities::Key& key : *identities.mutable_keys()) {
+    if (key.user() != iam::kStoreAccount || key.disabled()) continue;
+    key.set_disabled(true);
+    report.AddNote(
+        "", "service account " + key.id(),
+        "it is disabled, because MinIO's root access is off or unknown; see 'ballast key enable'");
+  }
 }
 
 }  // namespace ballast::s3::importer

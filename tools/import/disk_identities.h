@@ -7,6 +7,7 @@
 #include "gateway/transfer/report.h"
 #include "tools/import/disk_conversion.h"
 #include "tools/import/minio/deployment.h"
+#include "tools/import/minio/server_config.h"
 
 namespace ballast::s3::importer {
 
@@ -17,5 +18,14 @@ namespace ballast::s3::importer {
 absl::StatusOr<api::Identities> ReadDiskIdentities(const minio::Deployment& deployment,
                                                    const MinioDisks& disks, Report& report,
                                                    const client::Cancellation& cancel);
+
+// The defaults if MinIO has stored none. Any error means that it is unreadable.
+absl::StatusOr<minio::ServerConfig> ReadServerConfig(const minio::Deployment& deployment,
+                                                     const MinioDisks& disks);
+
+// Notes the stored settings that are not carried over, and disables the root user's service accounts
+// unless MinIO is known to have accepted them.
+void ApplyServerConfig(const minio::Deployment& deployment, const MinioDisks& disks,
+                       api::Identities& identities, Report& report);
 
 }  // namespace ballast::s3::importer

@@ -6,9 +6,11 @@
 #include <set>
 #include <utility>
 
+#include "absl/functional/bind_front.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "tools/import/disk_identities.h"
+#include "tools/import/disk_space.h"
 #include "tools/import/disk_store.h"
 #include "tools/import/identity_import.h"
 
@@ -63,10 +65,14 @@ absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destina
   StoreJob job{import.options, source, destination, report, import.cancel, admin};
   job.import_bucket = import.import_bucket;
   if (import.options.consume && !import.options.dry_run) job.consume = DiskStore::Consume;
+  SpaceGate gate(admin, import.disks.paths);
+  if (job.consume != nullptr && admin != nullptr)
+    job.admit = absl::bind_front(&SpaceGate::Admit, &gate);
   DiskOutcome outcome;
   if (import.copies_identities) {
     ASSIGN_OR_RETURN(api::Identities identities,
                      ReadDiskIdentities(deployment, import.disks, report, import.cancel));
+    ApplyServerConfig(deployment, import.disks, identities, report);
     outcome.survey.users = identities.users_size();
     outcome.survey.service_accounts = identities.keys_size();
     ImportIdentities(job, std::move(identities));
@@ -93,6 +99,18 @@ absl::StatusOr<DiskSurvey> DiskImport::Survey(Report& report) const {
   survey.markers = report.counts.markers;
   survey.bytes = report.counts.bytes;
   return std::move(survey);
+}
+
+absl::StatusOr<SpaceNeeds> DiskImport::Forecast(Store* destination, const AdminCall& admin,
+                                                bool with_reserves, Report& report) const {
+  ASSIGN_OR_RETURN(const minio::Deployment deployment, minio::OpenDeployment(disks.paths));
+  DiskStore source(deployment, options, report, cancel);
+  ASSIGN_OR_RETURN(const Selection buckets, SelectBuckets(selection, deployment, source));
+  ASSIGN_OR_RETURN(const DestinationSpace space, MeasureDestination(admin, disks.paths, cancel));
+  EmptyStore nothing(cancel);
+  const StoreJob job{options, source, destination == nullptr ? nothing : *destination, report,
+                     cancel};
+  return ForecastSpace(job, deployment, buckets, space, with_reserves);
 }
 
 absl::Status DiskImport::Run(Store& destination, const AdminCall& admin, Report& report) const {

@@ -26,6 +26,11 @@ struct DiskImport {
   // converted. The result's lists are empty. Errors: as SurveyDisks.
   absl::StatusOr<DiskSurvey> Survey(Report& report) const;
 
+  // Changes nothing but the counts of `report`. A null `destination` has no objects. `with_reserves`:
+  // as in SpaceLeft.
+  absl::StatusOr<SpaceNeeds> Forecast(Store* destination, const AdminCall& admin,
+                                      bool with_reserves, Report& report) const;
+
   // An error means that nothing was copied; later failures go to `report`. `admin` may be null.
   absl::Status Run(Store& destination, const AdminCall& admin, Report& report) const;
 };

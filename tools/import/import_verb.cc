@@ -47,6 +47,7 @@ struct ImportArguments {
   bool from_disks = false;
   std::vector<std::string> buckets;
   MinioDisks disks;
+  std::string root_access;
 
   bool copies_identities() const { return identities || (selection.empty() && !no_identities); }
 };
@@ -78,6 +79,12 @@ absl::Status CheckDisks(ImportArguments& arguments) {
     return client::Misuse(
         "--prune cannot be used with --from-disks: it would delete the copies of keys that are "
         "damaged or consumed");
+  }
+  if (!arguments.root_access.empty()) {
+    if (arguments.root_access != "on" && arguments.root_access != "off") {
+      return client::Misuse("--minio-root-access must be on or off");
+    }
+    arguments.disks.root_access = arguments.root_access == "on";
   }
   std::vector<std::string> paths = std::exchange(arguments.names, {});
   paths.insert(paths.begin(), arguments.source.url);
@@ -200,6 +207,32 @@ DiskImport DiskImportOf(const client::Command& command, const ImportArguments& a
           ImporterWithProgress(command)};
 }
 
+absl::Status CheckRoomToConsume(const DiskImport& import, Store& destination,
+                                const AdminCall& admin) {
+  if (admin == nullptr) {
+    for (const std::string& disk : import.disks.paths) {
+      if (!PosixFileSystem().Exists(JoinPath(disk, ".ballast")).value_or(false)) continue;
+      return absl::FailedPreconditionError(
+          absl::StrCat("a store shares ", disk,
+                       " with MinIO, and --destination-key cannot check that the data fits; use "
+                       "--cluster or --endpoint instead"));
+    }
+    client::Note(
+        "warning: --destination-key cannot check that the data fits; --cluster and --endpoint do");
+    return absl::OkStatus();
+  }
+  Report unused(/*dry_run=*/true);
+  ASSIGN_OR_RETURN(const SpaceNeeds needs,
+                   import.Forecast(&destination, admin, /*with_reserves=*/true, unused));
+  if (needs.missing_to_consume_bytes == 0) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("MinIO's data does not fit: ", needs.ExplainShortage(),
+                   ". This run has deleted nothing. Free that much, or run 'ballast disk add'",
+                   needs.fits_with_a_copy_less
+                       ? "; it also fits if 'ballast protection' is set to survive one failure less"
+                       : ""));
+}
+
 absl::Status ImportFromDisks(client::Command& command, const ImportArguments& arguments,
                              Store& destination) {
   const DiskImport import = DiskImportOf(command, arguments);
@@ -208,8 +241,11 @@ absl::Status ImportFromDisks(client::Command& command, const ImportArguments& ar
   if (!command.options.quiet) {
     for (const std::string& line : survey.FailureLines()) client::Note("cannot convert " + line);
   }
+  if (arguments.options.consume)
+    RETURN_IF_ERROR(CheckRoomToConsume(import, destination, AdminOf(command)));
   Report report(/*dry_run=*/false);
   RETURN_IF_ERROR(import.Run(destination, AdminOf(command), report));
+  if (!report.complete()) client::Note("keep MinIO's files: they hold data that was not copied");
   return PrintReport(command, report);
 }
 
@@ -342,7 +378,11 @@ void AddImportVerb(client::Verbs& verbs) {
       .Environment("MINIO_ROOT_USER")
       .Secret("--minio-root-password", &arguments->disks.root_password,
               "Its password, if MinIO encrypted its users with it")
-      .Environment("MINIO_ROOT_PASSWORD");
+      .Environment("MINIO_ROOT_PASSWORD")
+      .String("--minio-root-access", &arguments->root_access,
+              "With --from-disks: on, or off to import the root user's service accounts disabled "
+              "(default: as MinIO has stored it)")
+      .Environment("MINIO_API_ROOT_ACCESS");
   flags.Uint("--parallel", &options.parallel, "Keys to copy at a time")
       .Environment("")
       .Uint("--retries", &options.retries, "Retries after a temporary error, with growing delays")

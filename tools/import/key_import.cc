@@ -62,7 +62,8 @@ class KeyImport {
  private:
   using Failure = Report::Failure;
 
-  static bool IsWorthRetrying(const absl::Status& status, uint32_t attempt) {
+  bool IsWorthRetrying(const absl::Status& status, uint32_t attempt) const {
+    if (IsStorageFull(status)) return job_.options.consume;  // other keys free space
     return absl::IsUnavailable(status) || absl::IsAborted(status) || absl::IsNotFound(status) ||
            (absl::IsDataLoss(status) && attempt < kDataLossRetries);
   }

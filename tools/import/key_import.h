@@ -9,6 +9,11 @@
 
 namespace ballast::s3::importer {
 
+inline constexpr char kStorageFullCode[] = "InsufficientStorage";
+inline bool IsStorageFull(const absl::Status& status) {
+  return ErrorCodeOf(status) == kStorageFullCode;
+}
+
 // A key as the two listings showed it.
 struct KeyWork {
   std::string key;

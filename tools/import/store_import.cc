@@ -10,6 +10,7 @@
 #include "gateway/admin/contract.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/admin_undo.pb.h"
+#include "tools/import/key_import.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -101,6 +102,7 @@ absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
                              const std::vector<std::string>& prefixes) {
   BucketJob bucket_job{job.options, job.source, job.destination, job.report, job.cancel, bucket};
   bucket_job.consume = job.consume;
+  bucket_job.admit = job.admit;
   const auto unfinished = [&job] {
     return job.report.failures_of(Report::Failure::kTemporary) +
            (job.options.skip_damaged ? 0 : job.report.failures_of(Report::Failure::kFinal));
@@ -134,6 +136,14 @@ absl::Status ImportBuckets(const StoreJob& job, const Selection& selection) {
       status = absl::CancelledError("interrupted; run it again to continue");
     }
     if (status.ok()) continue;
+    if (IsStorageFull(status)) {
+      job.report.AddFailure(
+          "", "", "",
+          absl::StrCat("the store's disks are full (", status.message(), "), so the rest of '",
+                       bucket, "' and all later buckets were not copied"));
+      first.Update(status);
+      break;
+    }
     const bool is_known = IsUnconvertible(status) || absl::IsDataLoss(status);
     job.report.AddFailure(bucket, "", "", status.message(),
                           is_known ? Report::Failure::kUnconvertible : Report::Failure::kTemporary);

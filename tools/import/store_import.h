@@ -30,6 +30,7 @@ struct StoreJob {
   AdminCall admin = nullptr;  // null: the destination is reached only through S3
   BucketImporter import_bucket = ImportBucket;
   decltype(BucketJob::consume) consume = nullptr;
+  decltype(BucketJob::admit) admit = nullptr;
 };
 
 // Imports the buckets and their quotas. Every failure goes to the report. Returns the first that left a

@@ -44,9 +44,12 @@ class FragmentCipher {
   // Must precede the fragments.
   absl::Status SetPassword(absl::string_view password) {
     RETURN_IF_ERROR(DeriveKey(password));
-    Begin(true, "");
-    stream_tag_ = FinishTag();
+    BeginStream();
     return absl::OkStatus();
+  }
+  void SetKey(absl::string_view key) {
+    key.copy(reinterpret_cast<char*>(key_.data()), key_.size());
+    BeginStream();
   }
 
   std::string Seal(absl::string_view plain, bool last) {
@@ -70,7 +73,23 @@ class FragmentCipher {
     return plain;
   }
 
+  absl::StatusOr<std::string> OpenAll(absl::string_view body) {
+    std::string plain;
+    do {
+      const absl::string_view fragment = body.substr(0, kFragmentBytes + kTagBytes);
+      body.remove_prefix(fragment.size());
+      ASSIGN_OR_RETURN(const std::string piece, Open(fragment, body.empty()));
+      plain += piece;
+    } while (!body.empty());
+    return plain;
+  }
+
  private:
+  void BeginStream() {
+    Begin(true, "");
+    stream_tag_ = FinishTag();
+  }
+
   absl::Status DeriveKey(absl::string_view password) {
     static absl::Mutex one_at_a_time(absl::kConstInit);
     const absl::MutexLock lock(&one_at_a_time);
@@ -165,15 +184,18 @@ absl::StatusOr<std::string> DecryptBody(absl::string_view password, absl::string
   }
   FragmentCipher fragments(body.substr(0, kHeaderBytes));
   RETURN_IF_ERROR(fragments.SetPassword(password));
-  body.remove_prefix(kHeaderBytes);
-  std::string plain;
-  while (!body.empty()) {
-    const absl::string_view fragment = body.substr(0, kFragmentBytes + kTagBytes);
-    body.remove_prefix(fragment.size());
-    ASSIGN_OR_RETURN(const std::string piece, fragments.Open(fragment, body.empty()));
-    plain += piece;
-  }
-  return plain;
+  return fragments.OpenAll(body.substr(kHeaderBytes));
+}
+
+absl::StatusOr<std::string> DecryptFragments(absl::string_view key, absl::string_view nonce,
+                                             BodyCipher cipher, absl::string_view body) {
+  if (nonce.size() != kNoncePrefixBytes)
+    return absl::InvalidArgumentError("the nonce is malformed");
+  const std::string header =
+      std::string(kSaltBytes, '\0') + static_cast<char>(cipher) + std::string(nonce);
+  FragmentCipher fragments(header);
+  fragments.SetKey(key);
+  return fragments.OpenAll(body);
 }
 
 }  // namespace ballast::admin::minio

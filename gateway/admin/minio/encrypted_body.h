@@ -30,4 +30,8 @@ absl::StatusOr<std::string> EncryptBody(absl::string_view password, absl::string
 // damaged, truncated or not encrypted; RESOURCE_EXHAUSTED as above.
 absl::StatusOr<std::string> DecryptBody(absl::string_view password, absl::string_view body);
 
+// The same for fragments without a header, under a key of 32 bytes and a nonce of 8.
+absl::StatusOr<std::string> DecryptFragments(absl::string_view key, absl::string_view nonce,
+                                             BodyCipher cipher, absl::string_view body);
+
 }  // namespace ballast::admin::minio

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "tools/import/space_forecast.h"
+#include "tools/import/store_import.h"
+
+namespace ballast::s3::importer {
+
+// The file systems and the redundancy of the store that an import writes to.
+struct DestinationSpace {
+  std::vector<Volume> volumes;
+  // The same, with no more room than the masters know of. They learn of freed space by heartbeats.
+  std::vector<Volume> reported_volumes;
+  absl::Duration heartbeat_interval;
+  std::map<uint64_t, size_t> volume_of_device;  // by st_dev, for those of this machine
+  std::map<std::string, BucketLayout> layouts;  // by bucket; "" is the store's
+
+  const BucketLayout& LayoutOf(const std::string& bucket) const {
+    return layouts.at(layouts.contains(bucket) ? bucket : "");
+  }
+};
+
+// `source_disks` identify file systems that the store has under other paths, as in a container.
+// Waits for disks that are starting. UNAVAILABLE, CANCELLED, and the errors of `admin`.
+absl::StatusOr<DestinationSpace> MeasureDestination(const AdminCall& admin,
+                                                    const std::vector<std::string>& source_disks,
+                                                    const client::Cancellation& cancel);
+
+}  // namespace ballast::s3::importer

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "gateway/transfer/report.h"
+#include "tools/import/disk_conversion.h"
+#include "tools/import/minio/deployment.h"
+
+namespace ballast::s3::importer {
+
+struct IdentityFile {
+  std::string kind;  // "user", "key", "group" or "policy"; empty: a directory that cannot be listed
+  std::string name;
+  std::string record;  // its key in the store
+};
+
+// By the names of the files, which need not be readable. PERMISSION_DENIED, UNAVAILABLE.
+absl::StatusOr<std::vector<IdentityFile>> ListIdentityFiles(const minio::Deployment& deployment);
+
+// The versions and identities that a conversion with this report leaves out. If any identity file is
+// unreadable, it lists all identities. Errors: as SurveyDisks.
+absl::StatusOr<SkippedData> ListSkippedData(const MinioDisks& disks, const Report& report);
+
+}  // namespace ballast::s3::importer

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <string>
+#include <vector>
+
+#include "absl/types/span.h"
+#include "common/types/erasure_profile.h"
+
+// Whether an import fits at each of its steps (docs/start/import.md#space). Pure.
+
+namespace ballast::s3::importer {
+
+// A file system of the destination.
+struct Volume {
+  double room_bytes = 0;  // free, less what chunk servers leave free; may be negative
+  double capacity_bytes = 0;
+  uint32_t metadata_copies = 0;
+  std::vector<std::string> domains = {};  // the failure domain of each disk on it
+};
+
+// How a bucket stores new objects.
+struct BucketLayout {
+  uint32_t copies = 1;
+  ErasureProfile profile = {};
+  uint64_t inline_bytes = kInlineBytesDefault;
+};
+
+struct SpaceUse {
+  double chunk_bytes = 0;     // on all disks together
+  double row_bytes = 0;       // of those, the most that one disk can hold
+  double metadata_bytes = 0;  // of one copy
+
+  SpaceUse& operator+=(const SpaceUse& more);
+};
+
+// Of a version that is written through S3, encrypted or not. `attribute_bytes`: its key and headers.
+SpaceUse SpaceOfVersion(const BucketLayout& layout, absl::Span<const uint64_t> part_bytes,
+                        bool is_multipart, uint64_t attribute_bytes);
+
+// The bytes on all disks that stay usable after `use`; negative if it does not fit. `with_reserves`
+// allows for logs and reserves that have yet to reach their working size.
+double SpaceLeft(absl::Span<const Volume> volumes, const SpaceUse& use, bool with_reserves);
+
+// Follows the keys in the order of the import, which makes up to three passes over each bucket.
+class SpaceForecast {
+ public:
+  static constexpr size_t kPasses = 3;
+
+  SpaceForecast(std::vector<Volume> volumes, bool with_reserves);
+
+  void Write(size_t pass, const SpaceUse& use);
+  void Free(size_t pass, size_t volume, double bytes);
+  void EndBucket();
+
+  // These are of the buckets that have ended. The first is what the fullest step lacks; 0: it fits.
+  uint64_t missing_bytes() const;
+  uint64_t written_bytes() const;
+
+ private:
+  // As if it were the only pass over its bucket.
+  struct Pass {
+    std::vector<Volume> volumes;
+    SpaceUse use = {};
+    double least_left = std::numeric_limits<double>::infinity();
+  };
+
+  const bool with_reserves_;
+  std::vector<Volume> volumes_;
+  SpaceUse use_;
+  double least_left_ = 0;
+  std::array<Pass, kPasses> passes_;
+};
+
+}  // namespace ballast::s3::importer
