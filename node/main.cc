@@ -208,6 +208,8 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
     return store.RunStartStep(nullptr, step);
   };
   RETURN_IF_ERROR(run([&] { return conversion.Run(store, s3); }));
+  RETURN_IF_ERROR(run([&] { return conversion.RestrictRoot(store.client(), options.first_key); }));
+  const std::unique_ptr<SkippedDataWatch> skipped = conversion.WatchSkippedData(store);
   options.notes.insert(options.notes.end(), conversion.notes().begin(), conversion.notes().end());
   options.converted = conversion.awaits_first_key();
   // Buckets and a supplied key exist before the first health check passes. A secret is generated

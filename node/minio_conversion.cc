@@ -15,6 +15,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/admin/access_keys.h"
+#include "client/admin/maintenance_client.h"
+#include "client/object/uploads.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
@@ -22,6 +24,7 @@
 #include "common/cli/stop_signal.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
+#include "gateway/s3/model/auto_encryption.h"
 #include "gateway/s3/model/buckets.h"
 #include "node/disk_access.h"
 #include "node/disk_entries.h"
@@ -48,6 +51,9 @@ constexpr char kConversionKeyId[] = "ballastd-minio-conversion";
 constexpr absl::Duration kProgressLogInterval = absl::Seconds(10);
 constexpr absl::Duration kLongerThanAConversion = absl::Hours(24 * 365);
 constexpr size_t kConversionNotesShown = 10;
+// A bound for each version, with which a copy onto roomy disks needs no forecast.
+constexpr uint64_t kAmpleOverheadBytes = KiB(64);
+constexpr absl::Duration kDeletionWait = absl::Seconds(10);
 
 absl::Status RemoveConversionKey(client::Client& client) {
   const absl::Status removed = client::AccessKeys(client).Remove(kConversionKeyId);
@@ -81,11 +87,51 @@ std::string ImportAdvice(const std::vector<std::string>& disks) {
   return text + "'";
 }
 
+absl::Status RefuseForSpace(const s3::importer::SpaceNeeds& needs) {
+  if (needs.missing_to_consume_bytes == 0) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "a copy of MinIO's data does not fit: the disks lack ",
+        FormatBytes(needs.missing_to_copy_bytes),
+        ". Free that much or name further disks, or start with --minio-data consume, which deletes "
+        "each of MinIO's objects once its copy is verified, and cannot be undone"));
+  }
+  return absl::FailedPreconditionError(absl::StrCat(
+      "MinIO's data does not fit, even in place of the original: ", needs.ExplainShortage(),
+      ". This start has deleted nothing. Free that much or name further disks",
+      needs.fits_with_a_copy_less
+          ? absl::StrCat(", or start with --replicas ", needs.copies - 1,
+                         ", with which the store survives one lost disk less")
+          : ""));
+}
+
+// The parts that a killed conversion has left would keep their space for a week.
+absl::Status DiscardUploads(client::Client& client) {
+  for (bool found = false;; found = true) {
+    ASSIGN_OR_RETURN(const client::UploadPage page, client.uploads().List("", "", 0, kListPageMax));
+    if (page.uploads.empty() && !found) return absl::OkStatus();
+    if (page.uploads.empty()) break;
+    for (const v1::UploadInfo& upload : page.uploads)
+      RETURN_IF_ERROR(client.uploads().Abort(upload.upload_id()));
+  }
+  RETURN_IF_ERROR(client.maintenance().FreeDoomed({}).status());
+  client::RealPacer().Wait(kDeletionWait, nullptr);
+  return absl::OkStatus();
+}
+
+absl::Status SetAutoEncryption(client::Client& client, bool on, const std::string& key_file) {
+  absl::Status status =
+      on ? s3::EnableAutoEncryption(client, key_file) : s3::DisableAutoEncryption(client);
+  if (!absl::IsUnimplemented(status) && !absl::IsFailedPrecondition(status)) return status;
+  return absl::FailedPreconditionError(
+      absl::StrCat("MINIO_KMS_AUTO_ENCRYPTION: ", status.message()));
+}
+
 }  // namespace
 
 absl::Status ConversionFlags::Validate() const {
-  if (mode == "convert" || mode == "consume" || mode == "ignore") return absl::OkStatus();
-  return InvalidArgument("--minio-data must be convert, consume or ignore");
+  if (mode == "convert" || mode == "consume" || mode == "ignore" || mode == "abandon")
+    return absl::OkStatus();
+  return InvalidArgument("--minio-data must be convert, consume, ignore or abandon");
 }
 
 MinioConversion::MinioConversion(ConversionFlags flags, std::vector<std::string> directories,
@@ -93,6 +139,8 @@ MinioConversion::MinioConversion(ConversionFlags flags, std::vector<std::string>
     : flags_(std::move(flags)), directories_(std::move(directories)), show_(std::move(show)) {
   source_.root_user = flags_.root_user;
   source_.root_password = flags_.root_password;
+  source_.kms_secret_key = flags_.kms_secret_key;
+  source_.root_access = true;  // RestrictRoot disables the keys, in a way that can be undone
   for (const std::string& directory : directories_) {
     const std::string disk = backup::EnclosingDisk(directory);
     if (!disk.empty() && HasMinioData(disk)) source_.paths.push_back(disk);
@@ -130,6 +178,10 @@ absl::Status MinioConversion::Prepare(bool peers, bool joins) {
 
 absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpoint) {
   client::Client& client = store.client();
+  if (flags_.auto_encryption.has_value()) {
+    RETURN_IF_ERROR(
+        SetAutoEncryption(client, *flags_.auto_encryption, endpoint.encryption_key_file));
+  }
   // The disks of a store that was converted keep their nested directories.
   const auto is_nested = [](const std::string& path) {
     return !backup::EnclosingDisk(path).empty();
@@ -142,30 +194,17 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
   ASSIGN_OR_RETURN(record_, ReadStartRecord(client, kConversionRecord));
   const std::string state = record_.Field(kConversionState);
   if (state.empty()) {
-    ASSIGN_OR_RETURN(const bool unused, IsUnused(client));
-    if (source_.paths.empty() || !unused || flags_.mode == "ignore") {
+    ASSIGN_OR_RETURN(is_new_store_, IsUnused(client));
+    if (source_.paths.empty() || !is_new_store_ || flags_.mode == "ignore") {
       NoteUnusedData("was not converted");
       return absl::OkStatus();
     }
   } else if (state != kStateCopying) {
-    int64_t converted = 0;
-    if (absl::SimpleAtoi(record_.Field(kLastWriteField), &converted) &&
-        LastMinioWrite(source_.paths) > converted) {
-      notes_.push_back(
-          absl::StrCat("MinIO has run on ", absl::StrJoin(source_.paths, ", "),
-                       " since the conversion, and what it stored then is NOT in this "
-                       "store; ",
-                       ImportAdvice(source_.paths),
-                       ", which also brings back the objects that you have deleted here"));
-      LogWarning("ballastd.conversion_note", {{"what", notes_.back()}});
-    } else if (!source_.paths.empty()) {
-      notes_.push_back(absl::StrCat("MinIO's files in ", absl::StrJoin(source_.paths, ", "),
-                                    " are no longer read; Ballast needs only ",
-                                    backup::kNestedStoreName, " there"));
-    }
-    return absl::OkStatus();
+    return flags_.mode == "abandon" ? RecordSkippedData(client, SkipOrigin::kAbandoned)
+                                    : absl::OkStatus();
   } else if (flags_.mode == "ignore") {
     notes_.emplace_back("the conversion of MinIO's data was given up; buckets may be incomplete");
+    RETURN_IF_ERROR(RecordSkippedData(client, SkipOrigin::kInterrupted));
     RETURN_IF_ERROR(RemoveConversionKey(client));
     return SetState(client, kStateCopied);
   } else if (source_.paths.empty()) {
@@ -174,15 +213,20 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
         "start "
         "with --minio-data ignore to serve what was converted");
   }
+  return Convert(store, endpoint);
+}
 
+absl::Status MinioConversion::Convert(Store& store, const s3::EndpointOptions& endpoint) {
+  client::Client& client = store.client();
   const bool resumes_consuming = !record_.Field(kConsumedField).empty();
   if (!survey_.has_value()) RETURN_IF_ERROR(Survey());
   RETURN_IF_ERROR(Begin(store));
   CrashIfTested("conversion_begun");
-  ASSIGN_OR_RETURN(const s3::importer::ConversionResult result, Copy(client, endpoint));
+  ASSIGN_OR_RETURN(const s3::importer::ConversionResult result, Copy(store, endpoint));
   CrashIfTested("conversion_copied");
   RETURN_IF_ERROR(CheckMinioWasIdle(last_write_));
   RETURN_IF_ERROR(Judge(result));
+  RETURN_IF_ERROR(RecordSkippedData(client, SkipOrigin::kConversion, result.skipped));
   RETURN_IF_ERROR(RemoveConversionKey(client));
   RETURN_IF_ERROR(SetState(client, kStateCopied));
   CrashIfTested("conversion_recorded");
@@ -203,6 +247,56 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
   return absl::OkStatus();
 }
 
+absl::Status MinioConversion::RestrictRoot(client::Client& client, client::AccessKey& first_key) {
+  const RootAccessSources sources = {flags_.root_user, first_key.id, flags_.root_access,
+                                     [this] { return ReadRootRestriction(); }};
+  ASSIGN_OR_RETURN(const std::string note, ApplyRootAccess(client, sources));
+  if (!note.empty()) notes_.push_back(note);
+  first_key.disabled = !note.empty() && first_key.id == flags_.root_user;
+  return absl::OkStatus();
+}
+
+std::optional<RootRestriction> MinioConversion::ReadRootRestriction() {
+  const bool converted = record_.generation != 0;
+  if (source_.paths.empty() || !(converted || is_new_store_)) return std::nullopt;
+  const auto stored = s3::importer::ReadRootAccess(source_);
+  const absl::Status problem = stored.ok() ? stored->allowed.status() : stored.status();
+  // Neither an empty store nor the remains of disks that were cleaned up justify a lockout.
+  if (!problem.ok() && (!converted || (!stored.ok() && !awaits_first_key()))) return std::nullopt;
+  RootRestriction restriction;
+  if (stored.ok()) restriction.keys = stored->service_accounts;
+  if (!problem.ok()) {
+    restriction.reason = absl::StrCat(
+        "MinIO's configuration, which may disable them, is unreadable (", problem.message(), ")");
+  } else if (!*stored->allowed) {
+    restriction.reason = "MinIO had root_access=off";
+  }
+  return restriction;
+}
+
+std::unique_ptr<SkippedDataWatch> MinioConversion::WatchSkippedData(Store& store) {
+  if (record_.generation == 0) return nullptr;
+  auto watch = std::make_unique<SkippedDataWatch>(
+      store.client(), source_, [&store](const auto& report) { store.SetConversionReport(report); });
+  const std::string caution = watch->Caution();
+  if (!caution.empty()) notes_.push_back(caution);
+  const std::string disks = absl::StrJoin(source_.paths, ", ");
+  if (int64_t converted = 0; absl::SimpleAtoi(record_.Field(kLastWriteField), &converted) &&
+                             LastMinioWrite(source_.paths) > converted) {
+    notes_.push_back(
+        absl::StrCat("MinIO has run on ", disks,
+                     " since the conversion, and what it stored then is NOT in this store; ",
+                     ImportAdvice(source_.paths),
+                     ", which also brings back the objects that you have deleted here"));
+    LogWarning("ballastd.conversion_note", {{"what", notes_.back()}});
+  } else if (caution.empty() && !disks.empty()) {
+    notes_.push_back(absl::StrCat("MinIO's files in ", disks,
+                                  " are no longer read; Ballast needs only ",
+                                  backup::kNestedStoreName, " there"));
+  }
+  return watch;
+}
+
 bool MinioConversion::awaits_first_key() const {
   return record_.Field(kConversionState) == kStateCopied;
 }
@@ -212,6 +306,10 @@ absl::Status MinioConversion::OnFirstKey(client::Client& client) {
 }
 
 absl::Status MinioConversion::Survey() {
+  if (flags_.mode == "abandon") {
+    return InvalidArgument(
+        "--minio-data abandon gives up what a conversion has skipped, and none has ended here");
+  }
   if (flags_.mode == "consume" && flags_.random_etags) {
     return InvalidArgument(
         "--minio-data consume needs MinIO's ETags to verify the copies, and with --no-compat they "
@@ -244,7 +342,7 @@ absl::Status MinioConversion::Survey() {
 
 absl::Status MinioConversion::Begin(Store& store) {
   if (record_.generation == 0) {
-    RETURN_IF_ERROR(CheckSpace(store));
+    RETURN_IF_ERROR(CheckSpace(store, {.key_id = "", .ignore_etags = flags_.random_etags}));
     RETURN_IF_ERROR(BeginRootKeyRecord(store.client()));
     record_.fields[kDeploymentField] = survey_->deployment_id;
   } else if (record_.Field(kDeploymentField) != survey_->deployment_id) {
@@ -261,23 +359,25 @@ absl::Status MinioConversion::Begin(Store& store) {
     }
   }
   record_.fields[kLastWriteField] = absl::StrCat(last_write_);
-  if (flags_.mode == "consume") record_.fields[kConsumedField] = "true";
   return SetState(store.client(), kStateCopying);
 }
 
-absl::Status MinioConversion::CheckSpace(Store& store) const {
-  const v1::Capacity capacity = store.AwaitRedundancy().capacity;
+absl::Status MinioConversion::CheckSpace(Store& store,
+                                         const s3::importer::ConversionOptions& options) {
   const bool consume = flags_.mode == "consume";
-  const uint64_t needed = consume ? survey_->largest_key_bytes : survey_->bytes;
-  if (!capacity.has_usable_bytes() || needed <= capacity.usable_bytes()) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      consume ? "MinIO's largest key (" : "a copy of MinIO's data (", FormatBytes(needed),
-      ") does not fit: the disks have room for ", FormatBytes(capacity.usable_bytes()),
-      ". Free some space or name further disks",
-      consume
-          ? ""
-          : ", or start with --minio-data consume, which deletes each of MinIO's objects once its "
-            "copy is verified, and cannot be undone"));
+  const uint64_t ample =
+      GiB(1) + kReplicasMax *
+                   (survey_->bytes + kAmpleOverheadBytes * (survey_->versions + survey_->markers));
+  if (store.AwaitRedundancy().capacity.usable_bytes() > ample && !consume) return absl::OkStatus();
+  const auto progress = [this](const s3::importer::DiskProgress& seen) {
+    OnProgress("ballastd.surveying",
+               absl::StrCat("computed the space for ", seen.versions, " versions"));
+  };
+  const auto needs = s3::importer::ForecastConversion(
+      store.client(), source_, options, !record_.Field(kConsumedField).empty(), cancel_, progress);
+  RETURN_IF_ERROR(Explain(needs.status()));
+  const uint64_t missing = consume ? needs->missing_to_consume_bytes : needs->missing_to_copy_bytes;
+  return missing == 0 ? absl::OkStatus() : RefuseForSpace(*needs);
 }
 
 // The converter adds and replaces, but cannot tell what MinIO has deleted since it was copied.
@@ -293,8 +393,9 @@ absl::Status MinioConversion::CheckMinioWasIdle(int64_t since) const {
 }
 
 // The converter calls the router of an endpoint of its own; the public one does not exist yet.
-absl::StatusOr<s3::importer::ConversionResult> MinioConversion::Copy(client::Client& client,
+absl::StatusOr<s3::importer::ConversionResult> MinioConversion::Copy(Store& store,
                                                                      s3::EndpointOptions endpoint) {
+  client::Client& client = store.client();
   endpoint.http = {.address = "127.0.0.1"};
   endpoint.website_http.reset();
   endpoint.domains = endpoint.website_domains = {};
@@ -312,6 +413,14 @@ absl::StatusOr<s3::importer::ConversionResult> MinioConversion::Copy(client::Cli
       .accept_unconvertible = flags_.skip_unconvertible,
       .consume = flags_.mode == "consume",
       .ignore_etags = flags_.random_etags};
+  if (!is_new_store_) {
+    RETURN_IF_ERROR(DiscardUploads(client));
+    RETURN_IF_ERROR(CheckSpace(store, options));
+  }
+  if (options.consume) {
+    record_.fields[kConsumedField] = "true";
+    RETURN_IF_ERROR(WriteStartRecord(client, record_));
+  }
   const auto progress = [this](const s3::importer::DiskProgress& done) {
     OnProgress("ballastd.converting",
                absl::StrCat(done.versions, " of ", survey_->versions, " versions, ",
@@ -340,8 +449,8 @@ absl::Status MinioConversion::Judge(const s3::importer::ConversionResult& result
       absl::StrCat("the conversion of MinIO's data is incomplete (", result.failure_count,
                    " failures; see the log)",
                    result.failures.empty() ? "" : ", such as " + result.failures.back(),
-                   ". The next start continues it; if the disks are full, free some space or add "
-                   "--minio-data consume"));
+                   ". The next start continues it; if the disks are full, free some space or name "
+                   "further disks"));
 }
 
 void MinioConversion::OnProgress(const char* event, const std::string& text) {

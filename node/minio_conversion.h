@@ -3,14 +3,18 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "client/admin/access_keys.h"
 #include "client/public/cancellation.h"
 #include "gateway/s3/endpoint.h"
+#include "node/minio_skipped.h"
+#include "node/root_access.h"
 #include "node/start_record.h"
 #include "node/store.h"
 #include "tools/import/disk_conversion.h"
@@ -18,11 +22,15 @@
 namespace ballast::standalone {
 
 struct ConversionFlags {
-  std::string mode = "convert";  // or "consume", or "ignore"
+  std::string mode = "convert";  // or "consume", "ignore" or "abandon"
   bool skip_unconvertible = false;
   bool random_etags = false;  // MinIO ran with --no-compat
   std::string root_user;      // MinIO's, with which it may have encrypted its identities
   std::string root_password;
+  std::string kms_secret_key = {};
+  // Absent: as before.
+  std::optional<bool> root_access = std::nullopt;
+  std::optional<bool> auto_encryption = std::nullopt;
 
   // INVALID_ARGUMENT with one line that names the flag.
   absl::Status Validate() const;
@@ -49,6 +57,12 @@ class MinioConversion {
   // Converts, continues to, or does nothing. The store must not serve unless this has returned OK.
   absl::Status Run(Store& store, const s3::EndpointOptions& endpoint);
 
+  // After Run, and before `first_key` is stored: applies MinIO's root access, also to that key.
+  absl::Status RestrictRoot(client::Client& client, client::AccessKey& first_key);
+  // After Run: notes whether MinIO's files are needed, and reports it to `store` while the result
+  // lives. Null if the store was not converted.
+  std::unique_ptr<SkippedDataWatch> WatchSkippedData(Store& store);
+
   // After Run: the store has been converted, and has yet to get its first key.
   bool awaits_first_key() const;
   absl::Status OnFirstKey(client::Client& client);
@@ -57,12 +71,13 @@ class MinioConversion {
   const std::vector<std::string>& notes() const { return notes_; }
 
  private:
+  absl::Status Convert(Store& store, const s3::EndpointOptions& endpoint);
+  std::optional<RootRestriction> ReadRootRestriction();
   absl::Status Survey();
   absl::Status Begin(Store& store);
-  absl::Status CheckSpace(Store& store) const;
+  absl::Status CheckSpace(Store& store, const s3::importer::ConversionOptions& options);
   absl::Status CheckMinioWasIdle(int64_t since) const;
-  absl::StatusOr<s3::importer::ConversionResult> Copy(client::Client& client,
-                                                      s3::EndpointOptions endpoint);
+  absl::StatusOr<s3::importer::ConversionResult> Copy(Store& store, s3::EndpointOptions endpoint);
   absl::Status Judge(const s3::importer::ConversionResult& result) const;
   // Logs it now and then, and cancels the work if it should not continue.
   void OnProgress(const char* event, const std::string& text);
@@ -78,6 +93,7 @@ class MinioConversion {
   std::optional<s3::importer::DiskSurvey> survey_;
   int64_t last_write_ = 0;  // of MinIO, before the survey
   StartRecord record_;
+  bool is_new_store_ = false;
   client::Cancellation cancel_;
   std::optional<SteadyTime> next_log_;
   std::vector<std::string> notes_;

@@ -6,6 +6,7 @@
 #include <array>
 #include <cerrno>
 #include <cstdlib>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -59,6 +60,16 @@ std::vector<std::string> WordsOf(absl::string_view text) {
   return absl::StrSplit(text, absl::ByAnyChar(" \t\n"), absl::SkipEmpty());
 }
 
+// Absent if it is not set.
+absl::StatusOr<std::optional<bool>> TakeSwitch(MinioVariables& variables, const std::string& name) {
+  const std::string value = absl::AsciiStrToLower(variables.Take(name));
+  if (value.empty()) return std::nullopt;
+  const bool is_on = absl::c_linear_search(WordsOf("on true t 1 enabled"), value);
+  if (is_on || absl::c_linear_search(WordsOf("off false f 0 disabled"), value))
+    return std::optional(is_on);
+  return InvalidArgument(name + " must be on or off");
+}
+
 bool HoldsStore(const std::string& disk) { return IsExistingDisk(backup::StoreDirectory(disk)); }
 
 // Has the OpenID providers trust the certificates in `directory`. False if nothing uses them.
@@ -102,12 +113,10 @@ absl::Status ResolveBrowser(const CommandLine::Outcome& parsed, MinioVariables& 
       !parsed.on_command_line.contains("--console-address")) {
     return absl::OkStatus();
   }
-  const std::string browser = absl::AsciiStrToLower(variables.Take("MINIO_BROWSER"));
-  if (absl::c_linear_search(WordsOf("off false f 0 disabled"), browser)) {
+  ASSIGN_OR_RETURN(const std::optional<bool> browser, TakeSwitch(variables, "MINIO_BROWSER"));
+  if (!browser.value_or(true)) {
     options.console.address = "off";
     if (options.s3.admin_api.empty()) options.s3.admin_api = "on";  // MinIO's does not depend on it
-  } else if (!browser.empty() && !absl::c_linear_search(WordsOf("on true t 1 enabled"), browser)) {
-    return InvalidArgument("MINIO_BROWSER must be on or off");
   }
   if (options.console.address.empty()) {
     options.console.address = variables.Take("MINIO_CONSOLE_ADDRESS");
@@ -182,6 +191,20 @@ absl::Status ResolveMinioKey(bool minio_form, const CommandLine::Outcome& parsed
     options.notes.emplace_back(
         "MinIO's default credentials (minioadmin) are not created, because everybody knows them; "
         "set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD to choose the root key");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ResolveMinioProtections(MinioVariables& variables, Options& options) {
+  ConversionFlags& flags = options.conversion;
+  ASSIGN_OR_RETURN(flags.root_access, TakeSwitch(variables, "MINIO_API_ROOT_ACCESS"));
+  ASSIGN_OR_RETURN(flags.auto_encryption, TakeSwitch(variables, "MINIO_KMS_AUTO_ENCRYPTION"));
+  flags.kms_secret_key = variables.TakeSecret("MINIO_KMS_SECRET_KEY").value_or("");
+  variables.Ignore("MINIO_KMS_SECRET_KEY");  // it protects nothing in this store
+  if (flags.auto_encryption.value_or(false) && options.s3.encryption_key_file.empty()) {
+    options.notes.emplace_back(
+        "new objects are encrypted with SSE-S3 under this store's sealing key, not under MinIO's "
+        "key. The sealing key is on the disks; to protect stolen disks, use --encryption-key-file");
   }
   return absl::OkStatus();
 }

@@ -108,6 +108,7 @@ absl::Status Resolve(const CommandLine::Outcome& parsed, const MinioFlags& minio
   RETURN_IF_ERROR(FillFromVariable("BALLASTD_ACCESS_KEY", options.first_key.id));
   RETURN_IF_ERROR(FillFromVariable("BALLASTD_SECRET_KEY", options.first_key.secret));
   RETURN_IF_ERROR(ResolveMinioKey(minio_form, parsed, variables, options));
+  RETURN_IF_ERROR(ResolveMinioProtections(variables, options));
   RETURN_IF_ERROR(ResolveMinioDisks(minio_form, variables, options));
   RETURN_IF_ERROR(ResolveCluster(options));
   if (options.store.pack_bytes > chunkserver::kLargeChunkBytesMax) {
@@ -228,7 +229,8 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
               "start, as 'ballast apply' does")
       .String("--minio-data", &options.conversion.mode,
               "What a first start does with MinIO's data on the disks: convert it, consume it "
-              "(which deletes each converted object, and cannot be undone), or ignore it")
+              "(which deletes each converted object, and cannot be undone), or ignore it. "
+              "Later, abandon gives up what the conversion skipped")
       .Bool("--skip-unconvertible", &options.conversion.skip_unconvertible,
             "Convert MinIO's data although some of it is encrypted, damaged or otherwise not "
             "convertible")

@@ -233,7 +233,7 @@ class RootKeyAttempt {
     bool replaced = false;
     const auto update = [&](client::AccessKey& key) {
       replaced = std::exchange(key.secret, root_.secret) != root_.secret;
-      key.disabled = false;
+      key.disabled = root_.disabled;
       return absl::OkStatus();
     };
     RETURN_IF_ERROR(keys_.Change(root_.id, update).status());
@@ -292,6 +292,11 @@ absl::StatusOr<ProvisionedKey> ProvisionRootKey(client::Client& client,
     absl::StatusOr<ProvisionedKey> key = RootKeyAttempt(client, root, node).Run(disks);
     if (!IsConflict(key.status()) || attempt == kRootKeyAttemptsMax) return key;
   }
+}
+
+absl::StatusOr<std::string> RecordedRootKeyId(client::Client& client) {
+  ASSIGN_OR_RETURN(const StartRecord record, ReadStartRecord(client, kRootKeyRecord));
+  return record.Field(kRootId);
 }
 
 absl::Status BeginRootKeyRecord(client::Client& client) {

@@ -24,10 +24,13 @@ std::string StartRecord::Field(const std::string& field) const {
   return found == fields.end() ? "" : found->second;
 }
 
-absl::StatusOr<StartRecord> ReadStartRecord(client::Client& client, const std::string& name) {
+absl::StatusOr<StartRecord> ReadStartRecord(client::Client& client, const std::string& name,
+                                            client::Cancellation* cancel) {
   StartRecord record = {.name = name, .fields = {}};
   std::string text;
-  const auto read = client.Get(StartRecordKey(name), *client::MakeStringSink(&text, MiB(1)), {});
+  client::GetOptions get;
+  get.cancel = cancel;
+  const auto read = client.Get(StartRecordKey(name), *client::MakeStringSink(&text, MiB(1)), get);
   if (absl::IsNotFound(read.status())) return record;
   RETURN_IF_ERROR(read.status());
   const nlohmann::json json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
@@ -50,6 +53,13 @@ absl::Status WriteStartRecord(client::Client& client, StartRecord& record) {
       client.Put(StartRecordKey(record.name), *client::MakeStringSource(text), options));
   record.generation = written.generation;
   return absl::OkStatus();
+}
+
+absl::Status ReplaceStartRecord(client::Client& client, StartRecord& record) {
+  const auto stored = client.Stat(StartRecordKey(record.name));
+  if (!absl::IsNotFound(stored.status())) RETURN_IF_ERROR(stored.status());
+  record.generation = stored.ok() ? stored->generation() : 0;
+  return WriteStartRecord(client, record);
 }
 
 }  // namespace ballast::standalone

@@ -23,8 +23,11 @@ struct StartRecord {
 };
 
 // DATA_LOSS if it has another format.
-absl::StatusOr<StartRecord> ReadStartRecord(client::Client& client, const std::string& name);
+absl::StatusOr<StartRecord> ReadStartRecord(client::Client& client, const std::string& name,
+                                            client::Cancellation* cancel = nullptr);
 // Durable on return, and updates the generation. GENERATION_MISMATCH if it was changed meanwhile.
 absl::Status WriteStartRecord(client::Client& client, StartRecord& record);
+// The same in place of whatever is stored, even if that is unreadable.
+absl::Status ReplaceStartRecord(client::Client& client, StartRecord& record);
 
 }  // namespace ballast::standalone

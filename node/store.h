@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -114,6 +115,11 @@ class Store {
   const std::vector<std::string>& notes() const { return notes_; }
   // What the store survives now. Waits a few seconds at most for the disks to report.
   client::Redundancy AwaitRedundancy() const;
+  // For `ballast status`. Thread-safe.
+  void SetConversionReport(const std::optional<NodeReport>& report) {
+    absl::MutexLock lock(&monitor_mu_);
+    conversion_report_ = report;
+  }
 
  private:
   using OnFailure = std::function<void(const absl::Status&)>;
@@ -155,6 +161,7 @@ class Store {
   std::unique_ptr<client::Client> client_;
   std::unique_ptr<NodeKeeper> node_keeper_;
   absl::Mutex monitor_mu_;
+  std::optional<NodeReport> conversion_report_ ABSL_GUARDED_BY(monitor_mu_);
   std::unique_ptr<PeerMonitor> monitor_ ABSL_GUARDED_BY(monitor_mu_);
   std::unique_ptr<BackupKeeper> backups_ ABSL_GUARDED_BY(monitor_mu_);
 };

@@ -9,6 +9,7 @@ import stat
 import subprocess
 import urllib.error
 import urllib.request
+from pathlib import Path
 
 import boto3
 from botocore.config import Config
@@ -64,6 +65,10 @@ class SwitchCase(StoreCase):
 
     def server(self, *arguments):
         return ("server", "--address", self.address, *arguments)
+
+    def unpack(self, *disks):
+        """Of fixtures/make_disks.sh."""
+        self.call("tar", "--no-same-owner", "-xf", Path(__file__).parent / "fixtures/disks.tar.xz", *disks)
 
     def status(self, path, method="GET", **headers):
         """Of an anonymous request; 0 if nothing listens."""

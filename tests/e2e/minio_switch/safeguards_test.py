@@ -1,0 +1,188 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What MinIO protected stays protected: a disabled root user, encryption, and data that only MinIO has."""
+
+import base64
+import json
+import shutil
+import unittest
+
+import urllib3
+
+from conda_tools import find, needs
+from local_cluster import free_ports
+from store_case import BALLASTD
+from switch_case import ROOT, SwitchCase, root_variables
+
+ALICE, OF_ROOT, RETIRED, OWN = ((name, f"{name}-secret") for name in ("alice", "of-root", "retired", "own"))
+ALL = (ROOT, ALICE, OF_ROOT, RETIRED, OWN)
+KMS = {"MINIO_KMS_SECRET_KEY": "key:" + base64.b64encode(bytes(32)).decode()}
+INVITATION = "Ballast needs only"
+# Frozen: later releases must read these.
+SKIPPED_RECORD = '{"item 1":"1700000000123 files/a b","item 2":"0 .ballast/s3/users/alice",' \
+                 '"origin":"conversion","unlisted":"0"}'
+ROOT_RECORD = '{"keys":"of-root storage-admin","reason":"MinIO had root_access=off","state":"disabling"}'
+
+
+class SafeguardCase(SwitchCase):
+
+    def use(self, disk):
+        self.unpack(disk)
+        self.environment.update(root_variables())
+        self.command = self.server(disk)
+
+    def restart(self, *flags, **variables):
+        self.stop()
+        return self.run_ballastd(*self.command, *flags, **variables)
+
+    def put_record(self, name, text):
+        (self.scratch / "record").write_text(text)
+        self.call("ballast", "put", "record", f".ballast/start/{name}")
+
+
+class RootAccessTest(SafeguardCase):
+
+    def test_a_disabled_root_stays_disabled_until_it_is_enabled(self):
+        self.use("closed")
+        greeting = self.run_ballastd(*self.command)
+        self.assertEqual(self.working(*ALL), [ALICE])
+        self.assertIn("not applied: api cors_allow_origin\n", greeting)
+        self.call("ballast", "key", "create", "--id", OWN[0], "--secret", OWN[1])
+        shutil.rmtree(self.scratch / "closed/.minio.sys")
+        changed = (ROOT[0], "another password")
+        self.assertIn("MINIO_API_ROOT_ACCESS=on", self.restart(**root_variables(changed)))
+        self.assertEqual(self.working(*ALL, changed), [ALICE, OWN])
+        self.restart(MINIO_API_ROOT_ACCESS="on")
+        self.assertEqual(self.working(*ALL), [ROOT, ALICE, OF_ROOT, OWN])
+        self.put_record("root_access", ROOT_RECORD)
+        self.restart()
+        self.assertEqual(self.working(*ALL), [ALICE, OWN])
+
+    def test_the_variable_and_an_earlier_conversion_count_too(self):
+        self.use("closed")
+        self.run_ballastd(*self.command, MINIO_API_ROOT_ACCESS="on")
+        self.restart(MINIO_API_ROOT_ACCESS="off")
+        self.assertEqual(self.working(*ALL), [ALICE])
+        self.call("ballast", "key", "enable", ROOT[0])
+        self.assertNotIn("are disabled", self.restart())
+        self.assertEqual(self.working(*ALL), [ROOT, ALICE])
+        self.call("ballast", "key", "create", "--id", OWN[0], "--secret", OWN[1])
+        self.call("ballast", "rm", ".ballast/start/root_access")
+        self.stop()
+        self.assertIn("must be on or off", self.call(BALLASTD, *self.command, status=2, MINIO_API_ROOT_ACCESS="of"))
+        self.crash_at("root_disabling", *self.command)
+        self.run_ballastd(*self.command)
+        self.assertEqual(self.working(*ALL), [ALICE, OWN])
+
+    def test_an_unreadable_configuration_disables_root(self):
+        self.use("sealed")
+        greeting = self.run_ballastd(*self.command, "--skip-unconvertible", MINIO_KMS_SECRET_KEY="key:" + "B" * 44)
+        self.assertEqual(self.working(ROOT), [])
+        self.assertRegex(greeting, "are disabled.*unreadable.*MINIO_KMS_SECRET_KEY")
+
+    def test_an_import_disables_the_service_accounts(self):
+        self.use("closed")
+        self.run_ballastd(*self.server("other"))
+        self.call("ballast", "import", "--from-disks", "closed", "--destination", self.url)
+        self.assertEqual(self.working(*ALL), [ROOT, ALICE])
+
+
+class SkippedDataTest(SafeguardCase):
+
+    def warning(self):
+        findings = json.loads(self.call("ballast", "status", "--json"))["findings"]
+        return "".join(found["text"] for found in findings if "CONVERSION_INCOMPLETE" in found["code"].upper())
+
+    def assert_warns(self, greeting, pattern):
+        self.assertNotIn(INVITATION, greeting)
+        self.assertIn("keep MinIO's files", greeting)
+        self.wait_until(lambda: pattern in self.warning(), pattern)
+
+    def convert(self):
+        self.use("sealed")
+        self.run_ballastd(*self.command, "--skip-unconvertible", **KMS)
+
+    def test_it_warns_until_the_data_is_imported(self):
+        self.convert()
+        both = "skipped 2 of its versions and identities, including files/encrypted, users/alice"
+        self.assert_warns(self.restart(), both)
+        self.call("ballast", "rm", ".ballast/start/minio_skipped")  # as after version 1.0
+        self.assert_warns(self.restart(), both)
+
+        self.put_record("minio_skipped", SKIPPED_RECORD)
+        s3 = self.client()
+        s3.put_object(Bucket="files", Key="a b", Body=b"not the missing version")
+        self.call("ballast", "user", "create", "alice")
+        self.assert_warns(self.restart(), "skipped 1 of its versions and identities, including files/a b")
+        s3.meta.events.register("before-sign.s3", lambda request, **_: request.headers.add_header(
+            "x-amz-ballast-modified-ms", "1700000000123"))
+        s3.put_object(Bucket="files", Key="a b", Body=b"imported")
+        self.wait_until(lambda: not self.warning(), "the import is noticed")
+
+    def test_an_unfinished_conversion_warns_until_it_is_abandoned(self):
+        self.use("closed")
+        self.crash_at("conversion_begun", *self.command)
+        self.run_ballastd(*self.command, "--minio-data", "ignore")
+        self.assert_warns(self.restart(), "was not finished")
+        self.put_record("minio_skipped", "damaged")
+        self.assert_warns(self.restart(), "not known whether")
+        self.restart("--minio-data", "abandon")
+        self.assertIn(INVITATION, self.restart())
+        self.assertEqual(self.warning(), "")
+
+    @needs("minio")
+    def test_an_import_from_the_running_minio_ends_the_warning(self):
+        self.convert()
+        self.assertTrue(self.warning())
+        source = f"127.0.0.1:{free_ports(1)[0]}"
+        self.launch(find("minio"), "server", "--address", source, "sealed", **KMS)
+        self.wait_until(lambda: "API:" in self.output.read_text(), "MinIO's greeting")
+        self.call("ballast", "import", f"http://{source}", "--destination", self.url,
+                  BALLAST_SOURCE_KEY=ROOT[0], BALLAST_SOURCE_SECRET=ROOT[1])
+        self.wait_until(lambda: not self.warning(), "the import is noticed")
+
+
+class AutoEncryptionTest(SafeguardCase):
+
+    def assert_encrypted(self, bucket, key, body):
+        read = self.client().get_object(Bucket=bucket, Key=key)
+        self.assertEqual((read.get("ServerSideEncryption"), read["Body"].read()), ("AES256", body), key)
+        self.call("grep", "-rlF", body[:15], f"{self.command[-1]}/.ballast", status=1)
+
+    def test_converted_and_new_objects_are_encrypted(self):
+        self.use("sealed")
+        self.run_ballastd(*self.command, "--skip-unconvertible", "--minio-data", "consume", **KMS,
+                          MINIO_KMS_AUTO_ENCRYPTION="on")
+        self.assert_encrypted("files", "plain", b"converted plaintext\n" * 1000)
+        self.assertEqual([path.name for path in self.scratch.glob("sealed/files/*")], ["encrypted"])
+        self.restart()  # like a node that joined without the variable
+        s3, body = self.client(), b"uploaded plaintext" * 1000
+        s3.create_bucket(Bucket="new")
+        s3.delete_bucket_encryption(Bucket="new")
+        s3.put_object(Bucket="new", Key="put", Body=body)
+        s3.copy_object(Bucket="new", Key="copy", CopySource="new/put")
+        form = s3.generate_presigned_post("new", "post")
+        with urllib3.PoolManager() as http:
+            http.request("POST", form["url"], fields={**form["fields"], "file": ("name", body)})
+        upload = {"Bucket": "new", "Key": "parts"}
+        upload["UploadId"] = s3.create_multipart_upload(**upload)["UploadId"]
+        part = {"PartNumber": 1, "ETag": s3.upload_part(**upload, PartNumber=1, Body=body)["ETag"]}
+        s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [part]})
+        for key in ("put", "copy", "post", "parts"):
+            self.assert_encrypted("new", key, body)
+
+    def test_it_reaches_existing_buckets_and_needs_a_key(self):
+        self.use("closed")
+        self.run_ballastd(*self.command, MINIO_API_ROOT_ACCESS="on")
+        self.restart(MINIO_KMS_AUTO_ENCRYPTION="on")
+        self.client().put_object(Bucket="files", Key="inline", Body=b"short plaintext")
+        self.assert_encrypted("files", "inline", b"short plaintext")
+        self.restart(MINIO_KMS_AUTO_ENCRYPTION="off")
+        self.client().create_bucket(Bucket="new")
+        self.assertNotIn("ServerSideEncryption", self.client().put_object(Bucket="new", Key="key", Body=b"plain"))
+        self.stop()
+        self.assertIn("MINIO_KMS_AUTO_ENCRYPTION: cannot use", self.call(
+            BALLASTD, *self.server("other", "--encryption-key-file", "lost"), status=1, MINIO_KMS_AUTO_ENCRYPTION="on"))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Consuming MinIO's disks begins only if it fits, and then finishes."""
+
+import os
+import re
+import shutil
+import signal
+import subprocess
+import unittest
+from pathlib import Path
+
+from cluster_case import CALL_SECONDS
+from conda_tools import needs
+from store_case import BALLASTD
+from switch_case import SwitchCase, root_variables
+
+FOUR = [f"four{number}" for number in range(1, 5)]
+CONSUME = ("--minio-data", "consume")
+slow = unittest.skipUnless(os.environ.get("BALLAST_FULL"), "needs ./dev test --full")
+
+
+class SpaceTest(SwitchCase):
+
+    def mount(self, disks, megabytes, key, count):
+        """Puts each disk on a file system of its own, with `count` further copies of `key`."""
+        if subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False).returncode != 0:
+            self.skipTest("needs a mount namespace")
+        self.launch("unshare", "--mount", "sh", "-ec", f"""
+            for d; do mkdir -p m/$d; mount -t tmpfs -o size={megabytes}m none m/$d; cp -a $d/. m/$d; done
+            echo mounted; exec sleep infinity""", "sh", *disks)
+        self.wait_until(lambda: "mounted" in self.output.read_text(), "the mounts")
+        self.inside = ("nsenter", "--mount", "--wd", "--target", str(self.process.pid))
+        self.paths = [f"m/{disk}" for disk in disks]
+        self.disks = [Path(f"/proc/{self.process.pid}/cwd", path) for path in self.paths]
+        for disk in self.disks:
+            for number in range(count):
+                shutil.copytree(disk / "files" / key, disk / f"files/{key}{number}")
+        self.environment.update(root_variables())
+        self.command = (*self.inside, BALLASTD, *self.server(*self.paths))
+        self.keys = self.left()
+
+    def mount_four(self, megabytes, key, count):
+        self.unpack(*FOUR)
+        self.mount(FOUR, megabytes, key, count)
+
+    def left(self):
+        return sorted(path.parent.name for path in self.disks[0].glob("files/*/xl.meta"))
+
+    def refusal(self, *command):
+        text = self.call(*command, status=1)
+        self.assertEqual(self.left(), self.keys)
+        self.assertIn("does not fit", text)
+        return text
+
+    def assert_consumes(self, *flags):
+        self.serve(*self.command, *CONSUME, *flags)
+        listing = self.client().get_paginator("list_objects_v2").paginate(Bucket="files")
+        self.assertEqual((list(listing.search("Contents[].Key")), self.left()), (self.keys, []))
+
+    def test_small_objects_that_grow_are_refused(self):
+        self.mount_four(128, "small", 160)
+        self.assertNotIn("--minio-data consume", self.refusal(*self.command))
+        self.assertRegex(self.refusal(*self.command, *CONSUME), "3 copies.*deleted nothing.*--replicas 2")
+        self.serve(*self.command, "--minio-data", "ignore")
+        self.refusal(*self.inside, "ballast", "import", "--from-disks", *self.paths, "--consume",
+                     "--destination", self.url)
+
+    @slow
+    def test_the_advice_on_copies_works(self):
+        self.mount_four(600, "small", 1208)
+        self.assertIn("--replicas 2", self.refusal(*self.command, *CONSUME))
+        self.assert_consumes("--replicas", "2")
+
+    @slow
+    def test_the_missing_space_is_enough(self):
+        self.mount_four(256, "small", 500)
+        missing = float(re.search(r"would lack ([\d.]+) MiB", self.refusal(*self.command, *CONSUME)).group(1))
+        for path in self.paths:
+            self.call(*self.inside, "mount", "-o", f"remount,size={256 + int(missing / 4) + 2}m", path)
+        self.assert_consumes()
+
+    @slow
+    def test_files_with_another_link_free_nothing(self):
+        self.mount_four(200, "large", 50)
+        self.assertIn("--minio-data consume", self.refusal(*self.command))
+        for disk in self.disks:
+            self.call("cp", "-al", disk / "files", disk / ".saved")
+        self.refusal(*self.command, *CONSUME)
+
+    @slow
+    def test_disks_that_fill_up_stop_it_and_its_resumption(self):
+        self.mount_four(200, "large", 50)
+        self.launch(*self.command, *CONSUME, BALLAST_TEST_PAUSE_AT="conversion_begun")
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        for disk in self.disks:
+            self.call("fallocate", "-l", str(shutil.disk_usage(disk).free - (30 << 20)), disk / ".filler")
+        self.process.send_signal(signal.SIGCONT)
+        self.assertEqual(self.process.wait(CALL_SECONDS), 1)
+        self.assertIn("the store's disks are full", self.output.read_text())
+        self.refusal(*self.command, *CONSUME)
+        for disk in self.disks:
+            (disk / ".filler").unlink()
+        self.assert_consumes()
+
+    @needs("minio")
+    def test_large_objects_that_fit_only_in_turn_finish_after_a_kill(self):
+        self.run_minio(*self.server("one"), **root_variables())
+        self.client().create_bucket(Bucket="files")
+        (self.scratch / "film").write_bytes(os.urandom(40 << 20))
+        self.client().upload_file(str(self.scratch / "film"), "files", "film")
+        self.stop()
+        self.mount(["one"], 900, "film", 17)
+        self.launch(*self.command, *CONSUME, BALLAST_TEST_PAUSE_AT="conversion_copied")
+        self.wait_until(lambda: any(self.disks[0].glob(".ballast/chunkserver/chunks/*/*")), "a part is stored")
+        self.process.kill()
+        self.process.wait()
+        self.assert_consumes()
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
