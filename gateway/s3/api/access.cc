@@ -99,13 +99,10 @@ absl::Status PutObjectAcl(Call& call) {
     update.metadata = GrantEntries(bucket, owner, grants);
     std::erase_if(update.metadata,
                   [](const auto& entry) { return entry.second == kDefaultAccess; });
-    // In a private bucket, an object that is marked as private stays marked.
-    if (!update.metadata.empty() || !MetadataOf(object, kObjectGrantsName).empty()) {
-      update.remove_prefixes = {kObjectGrantsName};
-      update.version_id = call.version_id();
-      update.if_generation_match = object.generation();
-      RETURN_IF_ERROR(ExplainMissing(call, UpdateObject(call, update)));
-    }
+    update.remove_prefixes = {kObjectGrantsName};
+    update.version_id = call.version_id();
+    update.if_generation_match = object.generation();
+    RETURN_IF_ERROR(ExplainMissing(call, UpdateObject(call, update)));
     AddVersionId(call, object.version_id());
     return absl::OkStatus();
   }));

@@ -10,6 +10,7 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/request_context.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/stored_access.h"
@@ -102,8 +103,10 @@ absl::Status AddRequestedAcl(Call& call, const RequestedAcl& acl, client::Metada
   const bool full_control =
       acl.canned == "bucket-owner-full-control" ||
       (acl.entries.size() == 1 && acl.entries[0].grant == iam::DefaultGrants(bucket.owner)[0]);
-  if (bucket.ownership == iam::Ownership::kBucketOwnerEnforced && !full_control)
-    return AclsDisabled();
+  // A replica may have become private before its source's bucket disabled ACLs.
+  const bool private_replica = acl.canned == kPrivate && call.arguments.Has(param::kReplica);
+  if (bucket.ownership == iam::Ownership::kBucketOwnerEnforced && !private_replica)
+    return full_control ? absl::OkStatus() : AclsDisabled();
   const absl::string_view owner = iam::OwnerOfNewObject(call.principal, bucket, full_control);
   ASSIGN_OR_RETURN(const iam::Grants grants, call.rights.Resolve(acl, owner, bucket.owner));
   RETURN_IF_ERROR(CheckPublicGrants(bucket, grants));
@@ -122,6 +125,19 @@ absl::Status AddRequestedAcl(Call& call, const RequestedAcl& acl, client::Metada
                          absl::StrCat("metadata, tags and grants may have at most ",
                                       kMetadataWithAclBytesMax, " bytes in all"))
              : absl::OkStatus();
+}
+
+// Applications send ACLs that MinIO ignores, so these must neither grant anything nor fail. They only
+// decide whether a public bucket publishes the object.
+void AddAclWithoutGrants(const Call& call, const RequestedAcl& acl,
+                         client::MetadataPairs& metadata) {
+  const iam::BucketAccess& bucket = *call.bucket.access;
+  if (!RequestsPublicRead(acl)) {
+    SetEntry(metadata, kAclName, kPrivate);
+  } else if (bucket.publishes_objects && !bucket.block.block_acls &&
+             CheckNotDenied(call, "s3:PutObjectAcl", {call.bucket, RequestedKey(call)}).ok()) {
+    SetEntry(metadata, kAclName, kPublicRead);  // replaces what a copy inherits
+  }
 }
 
 }  // namespace
@@ -229,9 +245,10 @@ absl::Status AddObjectAccess(Call& call, client::MetadataPairs& metadata) {
     RETURN_IF_ERROR(CheckSetting(call, "s3:PutObjectTagging"));
   }
   ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));
-  // Applications send an ACL that MinIO ignores: it must neither publish their objects nor fail.
-  if (acl.has_value() && !call.principal.acts_as_in_minio())
-    return AddRequestedAcl(call, *acl, metadata);
+  if (acl.has_value()) {
+    if (!call.principal.acts_as_in_minio()) return AddRequestedAcl(call, *acl, metadata);
+    AddAclWithoutGrants(call, *acl, metadata);
+  }
   if (owner != bucket.owner) SetEntry(metadata, kObjectOwnerName, owner);
   return absl::OkStatus();
 }

@@ -137,6 +137,13 @@ iam::Grants CannedGrants(absl::string_view name, absl::string_view owner,
   return grants;
 }
 
+bool RequestsPublicRead(const RequestedAcl& acl) {
+  return absl::StartsWith(acl.canned, "public-read") ||
+         absl::c_any_of(acl.entries, [](const RequestedAcl::Entry& entry) {
+           return iam::AllowsPublicRead({entry.grant});
+         });
+}
+
 std::string AclDocument(absl::string_view owner, iam::Grants grants, const DisplayNames& names) {
   // S3 specifies no order. Users get Ceph's, and the store's own account keeps the released one.
   if (owner != iam::kStoreAccount) {

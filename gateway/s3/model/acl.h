@@ -34,6 +34,8 @@ absl::StatusOr<RequestedAcl> ParseAclDocument(pugi::xml_node root);
 // Requires: a name that ParseAclHeaders accepts.
 iam::Grants CannedGrants(absl::string_view name, absl::string_view owner,
                          absl::string_view bucket_owner);
+// Whether it lets everybody read.
+bool RequestsPublicRead(const RequestedAcl& acl);
 
 using DisplayNames = std::function<std::string(absl::string_view account)>;
 std::string AclDocument(absl::string_view owner, iam::Grants grants, const DisplayNames& names);

@@ -23,7 +23,7 @@
 //
 // Names of metadata are those of the headers that brought them ("content-type", "x-amz-meta-mtime",
 // "x-amz-tagging"), and "etag" for an MD5 of the bytes, "parts" for how many an upload had, "part-sizes" for their
-// lengths, "part-checksums" for their checksums, and "upload" for its id. "x-amz-acl" is the ACL that it was given in a public bucket.
+// lengths, "part-checksums" for their checksums, and "upload" for its id. "x-amz-acl" says whether its ACL lets everybody read.
 
 namespace ballast::s3 {
 

@@ -45,7 +45,7 @@ iam::BucketAccess ParseAccess(const Bucket& bucket) {
 
 void SetGrants(Bucket& bucket, const iam::Grants& grants) {
   // As released, for the store's own buckets. On Amazon a bucket's ACL never opens its objects.
-  // A bucket that allows only listing stays so: its private objects are not recorded as such.
+  // A bucket that allows only listing stays so: its objects were stored as unpublished.
   const bool begins_publishing = bucket.owner.empty() && !iam::AllowsPublicRead(GrantsOf(bucket));
   bucket.public_read = (begins_publishing || bucket.public_read) && iam::AllowsPublicRead(grants);
   const bool is_default =
@@ -101,12 +101,10 @@ client::MetadataPairs GrantEntries(const iam::BucketAccess& bucket, absl::string
   const bool is_public = iam::AllowsPublicRead(grants);
   const bool is_default =
       iam::SameGrants(grants, iam::DefaultGrants(owner, is_public && bucket.publishes_objects));
-  client::MetadataPairs entries = {
-      {kObjectGrantsName, is_default ? kDefaultAccess : iam::EncodeGrants(grants)}};
-  // Copies inherit this entry, and earlier releases read only it.
-  if (bucket.publishes_objects || !is_default)
-    entries.emplace_back(kAclName, is_public ? kPublicRead : kPrivate);
-  return entries;
+  // Copies inherit the second entry, and earlier releases read only it. A private bucket needs it
+  // too, because the bucket may become public.
+  return {{kObjectGrantsName, is_default ? kDefaultAccess : iam::EncodeGrants(grants)},
+          {kAclName, is_public ? kPublicRead : kPrivate}};
 }
 
 }  // namespace ballast::s3

@@ -78,6 +78,59 @@ class EffectsTest(AccessCase):
         self.root.copy_object(**at, CopySource=at, ACL="public-read")
         self.assertEqual(error_code(self.anonymous.get_object, **at), "ok")
 
+    def narrowed_key(self):
+        return self.connect(self.cli("key", "create", "--policy", "-", stdin=policy(EVERYTHING)))
+
+    def published(self, bucket):
+        return [entry["Key"] for entry in self.root.list_objects(Bucket=bucket)["Contents"]
+                if error_code(self.anonymous.get_object, Bucket=bucket, Key=entry["Key"]) != "AccessDenied"]
+
+    def write_in_every_way(self, s3, bucket, acl):
+        """The bucket needs the objects "plain", "itself" and "later"."""
+        s3.put_object(Bucket=bucket, Key="put", ACL=acl)
+        s3.copy_object(Bucket=bucket, Key="renamed", CopySource=f"{bucket}/put")
+        s3.copy_object(Bucket=bucket, Key="copy", CopySource=f"{bucket}/plain", ACL=acl)
+        s3.copy_object(Bucket=bucket, Key="itself", CopySource=f"{bucket}/itself", ACL=acl)
+        s3.put_object_acl(Bucket=bucket, Key="later", ACL=acl)
+        upload = {"Bucket": bucket, "Key": "parts"}
+        upload["UploadId"] = s3.create_multipart_upload(**upload, ACL=acl)["UploadId"]
+        etag = s3.upload_part(**upload, PartNumber=1, Body=b"x")["ETag"]
+        s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
+        fields = s3.generate_presigned_post(bucket, "form", {"acl": acl}, [{"acl": acl}])["fields"]
+        form = "".join(f'--B\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'
+                       for name, value in {**fields, "file": "x"}.items()) + "--B--\r\n"
+        headers = {"Content-Type": "multipart/form-data; boundary=B"}
+        self.assertEqual(RawClient(self.url).send("POST", f"/{bucket}", headers=headers, body=form).status, 204)
+
+    def test_an_acl_that_closes_is_obeyed_whenever_the_bucket_becomes_public(self):
+        callers = {"store": self.root, "user": self.new_user(EVERYTHING)[2], "key policy": self.narrowed_key()}
+        for caller, s3 in callers.items():
+            for at_first, acl in (("private", "private"), ("public-read", "private"),
+                                  ("public-read", "authenticated-read")):
+                with self.subTest(caller=caller, bucket=at_first, acl=acl):
+                    bucket = self.new_bucket("plain", "itself", "later", ACL=at_first)
+                    self.write_in_every_way(s3, bucket, acl)
+                    s3.put_bucket_acl(Bucket=bucket, ACL="public-read")
+                    self.assertEqual(self.published(bucket), ["plain"])
+                    s3.put_bucket_acl(Bucket=bucket, ACL="private")
+                    self.assertEqual(error_code(self.anonymous.get_object, Bucket=bucket, Key="plain"), "AccessDenied")
+
+    def test_the_acl_of_a_key_with_a_policy_opens_no_more_than_the_bucket(self):
+        s3 = self.narrowed_key()
+        name, _, grantee = self.new_user()
+        for acl, published in (("private", []), ("public-read", ["copy"])):
+            bucket = self.new_bucket(ACL=acl)
+            s3.put_object(Bucket=bucket, Key="k", GrantRead=f"id={name}")
+            s3.copy_object(Bucket=bucket, Key="copy", CopySource=f"{bucket}/k", ACL="public-read")
+            self.assertEqual(self.published(bucket), published)
+            self.assertEqual(error_code(grantee.get_object, Bucket=bucket, Key="k"), "AccessDenied")
+
+    def test_a_private_replica_is_accepted_where_acls_are_disabled(self):
+        path = f"/{self.new_bucket(ObjectOwnership='BucketOwnerEnforced')}/k"
+        replica = {"x-amz-ballast-modified-ms": "1000", "x-amz-ballast-replica": f"{'a' * 16}-1-1000"}
+        self.assertEqual([self.raw(self.root_key).send("PUT", path, headers={"x-amz-acl": "private", **more}).status
+                          for more in ({}, replica)], [400, 200])
+
     def test_a_deny_of_a_tag_holds_in_any_case_and_for_copies(self):
         bucket = self.new_bucket()
         self.root.put_object(Bucket=bucket, Key="secret", Tagging="classification=secret")

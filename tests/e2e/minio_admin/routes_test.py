@@ -198,6 +198,15 @@ class RoutesTest(AdminCase):
             self.assertEqual(user.send(*request).status, 200)
             self.assertEqual(http_status(user.url, "/files/upload"), 403)
 
+    def test_a_private_upload_of_a_minio_user_stays_private_in_a_public_bucket(self):
+        user = self.root.add_user("publisher")
+        self.root.call("POST", "idp/builtin/policy/attach", encrypted={"policies": ["readwrite"], "user": "publisher"})
+        self.assertEqual(user.send("PUT", "/site").status, 200)
+        self.assertEqual(user.send("PUT", "/site?acl", b"", {"x-amz-acl": "public-read"}).status, 200)
+        for acl, status in (("private", 403), ("public-read", 200)):
+            self.assertEqual(user.send("PUT", "/site/page", b"x", {"x-amz-acl": acl}).status, 200)
+            self.assertEqual(http_status(user.url, "/site/page"), status)
+
     def test_every_algorithm_is_accepted(self):
         for algorithm in range(3):
             body = encrypt(ROOT[1], {"secretKey": "a-secret", "padding": "x" * 40_000}, algorithm)
