@@ -138,6 +138,7 @@ nav:
           - internals/formats/standby_records.md
           - internals/formats/security_directory.md
           - internals/formats/start_records.md
+          - internals/formats/cloned_files.md
           - internals/formats/stripe.md
       - Decisions:
           - internals/decisions/README.md

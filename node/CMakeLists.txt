@@ -2,6 +2,7 @@
 ballast_library(node_plan SOURCES cluster_plan.cc group_plan.cc recovery_plan.cc seat_plan.cc
   DEPS client_group_count common_raft_interface common_types)
 ballast_library(node_port_rotation SOURCES port_rotation.cc DEPS common_types)
+ballast_library(node_clone SOURCES clone_plan.cc cloned_files.cc DEPS common_security node_plan)
 ballast_library(node_restart SOURCES restart.cc)
 ballast_library(node_minio_variables SOURCES minio_variables.cc DEPS common_cli)
 ballast_library(node_hold
@@ -12,8 +13,8 @@ ballast_library(node_hold
 if(BALLAST_GRPC)
   ballast_library(node_hold_keeper SOURCES hold/hold_keeper.cc DEPS common_rpc node_hold)
   ballast_library(node_cluster SOURCES enrollment.cc group_driver.cc join.cc node_keeper.cc recovery.cc second_cluster.cc
-    start_wait.cc supervisor.cc
-    DEPS chunkserver_server client common_cli common_mirror master_server node_plan shardctl_server)
+    start_wait.cc supervisor.cc address_proof.cc clone_check.cc
+    DEPS chunkserver_server client common_cli common_mirror master_server node_clone node_plan shardctl_server)
   ballast_binary(ballastd SOURCES backup_keeper.cc disk_access.cc disk_entries.cc disk_keeper.cc disk_keeper_add.cc
     disk_prefetch.cc disk_service.cc disk_survey.cc main.cc metadata_format.cc options.cc provisioning.cc start_settings.cc store.cc store_settling.cc
     disk_keeper_metadata.cc former_member.cc master_host.cc metadata_directories.cc metadata_repair.cc peer_monitor.cc

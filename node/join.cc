@@ -3,14 +3,18 @@
 
 #include <unistd.h>
 
+#include <optional>
+
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/raft/member_folder.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/health_check.h"
 #include "common/rpc/own_address.h"
+#include "common/rpc/retry_policy.h"
 #include "common/rpc/server_call.h"
 #include "common/rpc/trust_agent.h"
 #include "common/security/crypto.h"
@@ -18,6 +22,8 @@
 #include "common/types/error.h"
 #include "common/types/node_names.h"
 #include "node/addresses.h"
+#include "node/clone_check.h"
+#include "node/cloned_files.h"
 #include "node/disk_entries.h"
 #include "node/enrollment.h"
 #include "node/metadata_directories.h"
@@ -114,14 +120,21 @@ class Joiner {
         if (!IsExcludedAt({token.addresses().begin(), token.addresses().end()},
                           stored_.cluster_id) ||
             !IsUnspent(token)) {
-          return absl::OkStatus();
+          return JoinIfClone(token);
         }
         RETURN_IF_ERROR(NoteLockedOut());
       }
       RETURN_IF_ERROR(ReadDisks());
+    } else if (IsCurrentNode()) {
+      RETURN_IF_ERROR(ApplyCredentials());
+      RETURN_IF_ERROR(JoinIfClone(token));
+      if (!stored_.has_certificate()) return absl::OkStatus();  // it was a clone
     }
     if (IsRestored()) return absl::OkStatus();
     if (!stored_.has_certificate()) {
+      for (const std::string& disk : used_) {
+        if (IsCloneOfFounder(disk, token)) return JoinAsNewNode(token, "");
+      }
       for (const std::string& disk : used_) {
         if (HasMetadata(disk)) return OtherCluster(disk);
       }
@@ -154,8 +167,12 @@ class Joiner {
         (HasIpHost(stored_.address) || !absl::c_linear_search(join.peers, stored_.address)) &&
         !IsOwnHost(stored_.address) && absl::c_any_of(join.peers, IsOwnHost);
     if (options_.address.empty() && !moved) options_.address = stored_.address;
-    RETURN_IF_ERROR(RetryFor(absl::InfiniteDuration(),
-                             [&] { return FindOwnPeer(join.peers, options_.address); }));
+    if (IsCurrentNode()) RETURN_IF_ERROR(ApplyCredentials());
+    RETURN_IF_ERROR(RetryFor(absl::InfiniteDuration(), [&] {
+      absl::Status found = FindOwnPeer(join.peers, options_.address);
+      if (!found.ok() && IsCurrentNode()) RETURN_IF_ERROR(CheckOriginalIsAbsent(stored_, nullptr));
+      return found;
+    }));
     if (options_.name.empty()) options_.name = NameOfPeer(options_.address);
     // Starting over takes an operator's token: the node may have been removed on purpose, or its
     // metadata may be on a disk that is not mounted.
@@ -177,7 +194,73 @@ class Joiner {
     });
   }
 
+  // A clone that has lost its metadata or missed a rotation cannot ask for its original before it
+  // has enrolled. It must not take that node's chunk servers.
+  absl::Status ReleaseClonedDisks() {
+    port_.reset();
+    other_ports_.clear();
+    RETURN_IF_ERROR(ReadDisks());
+    if (!IsCurrentNode() || absl::c_any_of(used_, HasMetadata)) return absl::OkStatus();
+    RETURN_IF_ERROR(ApplyCredentials());
+    ASSIGN_OR_RETURN(const auto cloned, FindClonedDisks(fs_, used_, stored_));
+    for (const std::string& disk : cloned) RETURN_IF_ERROR(SetClonedChunksAside(fs_, disk));
+    return absl::OkStatus();
+  }
+
  private:
+  absl::Status ApplyCredentials() {
+    return TrustAgent::Open(fs_, Directories(), /*local_only=*/true).status();
+  }
+
+  // For a current node. OK without a change if this machine is that node.
+  absl::Status JoinIfClone(const v1::JoinToken& token) {
+    if (ChangesAddress(stored_, options_) && !IsOwnHost(stored_.address) && IsForNewNode(token)) {
+      absl::Status status = JoinAsNewNode(token, stored_.address);
+      if (status.ok() || !stored_.has_certificate()) return status;
+      return absl::Status(status.code(),
+                          absl::StrCat(status.message(), ". If this is no clone, and node ",
+                                       stored_.name, " has moved here, start it without --join"));
+    }
+    ASSIGN_OR_RETURN(const CloneVerdict verdict, AwaitCloneVerdict(stored_, options_));
+    const absl::Status refusal = ExplainClone(verdict, stored_.name);
+    if (refusal.ok()) return absl::OkStatus();
+    absl::Status status = JoinAsNewNode(token, verdict.address);
+    if (!absl::IsPermissionDenied(status)) return status;
+    return InvalidArgument(absl::StrCat(refusal.message(), " (", status.message(), ")"));
+  }
+
+  // False for the token of this node's own join, which may still be in its configuration.
+  bool IsForNewNode(const v1::JoinToken& token) const {
+    const absl::StatusOr<Enrollment> enrollment = Enrollment::Begin(token);
+    if (enrollment.ok()) {
+      v1::EnrollRequest request;
+      request.set_name(NodeNameOf(options_));
+      request.set_address(options_.address);
+      const absl::Status status = enrollment->Check(request, security::GenerateKey());
+      if (!IsRetryable(status)) {
+        return status.ok() || absl::StartsWith(status.message(), "the join token has expired");
+      }
+    }
+    // An election may need this node's vote, so it cannot wait. A token names the controllers of its time.
+    const auto is_named = [&token](const std::string& address) {
+      return absl::c_linear_search(token.addresses(), address);
+    };
+    return is_named(stored_.address) && absl::c_all_of(stored_.controllers, is_named);
+  }
+
+  // Whether the disk was copied from the token's cluster before its first invitation.
+  bool IsCloneOfFounder(const std::string& disk, const v1::JoinToken& token) const {
+    const auto identity = ReadMemberIdentity(fs_, JoinPath(disk, "shardctl"));
+    if (!identity.ok() || identity->joined || stored_.sealing_key.empty()) return false;
+    const absl::StatusOr<Enrollment> enrollment = Enrollment::Begin(token);
+    return enrollment.ok() && enrollment->cluster_id() == identity->cluster_id;
+  }
+
+  absl::Status JoinAsNewNode(const v1::JoinToken& token, const std::string& original) {
+    original_ = original;
+    return RetryWhileClusterResponds(kTokenJoinLimit, [&] { return Attempt(token); });
+  }
+
   static absl::Status OtherCluster(const std::string& disk) {
     return absl::FailedPreconditionError(
         absl::StrCat(disk, " belongs to another cluster; a machine joins with empty directories"));
@@ -303,17 +386,22 @@ class Joiner {
           chunkserver::ServerIdentity::Peek(fs_, JoinPath(disk, "chunkserver")).cluster_id;
       if (!cluster_id.empty() && cluster_id != enrollment.cluster_id()) return OtherCluster(disk);
     }
-    if (options_.address.empty()) options_.address = stored_.address;
+    if (options_.address.empty() && !original_.has_value()) options_.address = stored_.address;
     if (options_.address.empty()) {
       ASSIGN_OR_RETURN(const std::string host, HostTowards(enrollment.controller()));
       options_.address = host + kDefaultPort;
+    }
+    if (options_.address == original_) {  // enrolling there would remove the original
+      return InvalidArgument(absl::StrCat(
+          "this machine is a clone of node ", stored_.name, ", which is running at ",
+          options_.address, "; give it its own --cluster-address and a new token for --join"));
     }
     v1::EnrollRequest request;
     request.set_name(NodeNameOf(options_));
     request.set_address(options_.address);
     request.set_zone(options_.zone);
     // A node that has lost its votes, or its right to cast them, starts over under a new id.
-    const bool starts_over = stored_.locked_out || HasLostMetadata();
+    const bool starts_over = original_.has_value() || stored_.locked_out || HasLostMetadata();
     const bool has_key = !starts_over && !stored_.credentials.key.empty();
     const std::string key = has_key ? stored_.credentials.key : security::GenerateKey();
     RETURN_IF_ERROR(enrollment.Check(request, key));
@@ -323,7 +411,12 @@ class Joiner {
 
     RETURN_IF_ERROR(
         SurveyDisks(fs_, options_.disks, options_.metadata, /*degraded=*/true, "").status());
-    if (starts_over) {
+    if (original_.has_value()) {
+      RETURN_IF_ERROR(SetCloneAside(fs_, WithMetadata(options_.disks, options_.metadata)));
+      CrashIfTested("set_aside");
+      original_.reset();
+      RETURN_IF_ERROR(ReadDisks());
+    } else if (starts_over) {
       // Without its metadata, a metadata directory is not among the used ones, but may still have credentials.
       std::vector<std::string> directories = WithMetadata({}, options_.metadata);
       for (const std::string& disk : Disks()) {
@@ -347,6 +440,8 @@ class Joiner {
   std::vector<std::string> used_;  // disks that hold a part of a store
   std::unique_ptr<security::SecurityStore> security_;
   security::StoredSecurity stored_;
+  // While the disks hold a clone that is to join: its original's address, or empty if that is unknown.
+  std::optional<std::string> original_;
   std::unique_ptr<GrpcServer> port_;
   // Open between attempts too: a probe that one attempt has begun may be reported to the next.
   std::vector<std::unique_ptr<GrpcServer>> other_ports_;
@@ -356,8 +451,15 @@ class Joiner {
 
 absl::Status PrepareJoin(FileSystem& fs, const JoinOptions& join, StoreOptions& store) {
   if (!store.address.empty()) RETURN_IF_ERROR(ValidateAddress(store.address));
-  if (!join.token.empty()) return Joiner(fs, join, store).WithToken(join.token);
-  return join.peers.empty() ? absl::OkStatus() : Joiner(fs, join, store).WithPeers(join);
+  const std::vector<std::string> directories = WithMetadata(store.disks, store.metadata);
+  if (join.token.empty() && IsClonePending(fs, directories)) {
+    return InvalidArgument("the join of this clone was interrupted; start it with --join again");
+  }
+  if (join.token.empty() && join.peers.empty()) return absl::OkStatus();
+  RETURN_IF_ERROR(ResumeCloneAside(fs, directories));
+  Joiner joiner(fs, join, store);
+  RETURN_IF_ERROR(join.token.empty() ? joiner.WithPeers(join) : joiner.WithToken(join.token));
+  return joiner.ReleaseClonedDisks();
 }
 
 std::string NodeNameOf(const StoreOptions& options) {

@@ -25,7 +25,8 @@ struct JoinOptions {
 // What --join and --peers do before the store starts: enrolls this machine unless it is a node
 // already, or is the one to found the cluster, and completes `store`. A refused join changes
 // nothing. An interrupted one continues when it is repeated. It waits for a leader without
-// limit, and with peers also for a cluster that does not respond at all.
+// limit, and with peers also for a cluster that does not respond at all. With a new token, a clone
+// of a node sets its files aside and joins as a new node.
 //   CANCELLED   a stop signal is pending
 absl::Status PrepareJoin(FileSystem& fs, const JoinOptions& join, StoreOptions& store);
 

@@ -3,16 +3,19 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "client/admin/cluster_nodes.h"
 #include "client/admin/local_channel.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/cli/stop_signal.h"
 #include "common/env/stop_executor.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server_call.h"
 #include "common/types/error.h"
 #include "common/types/node_addresses.h"
+#include "node/restart.h"
 
 namespace ballast::standalone {
 namespace {
@@ -21,6 +24,10 @@ constexpr absl::Duration kKeeperInterval = absl::Milliseconds(500);
 constexpr absl::Duration kKeeperBusyInterval = absl::Milliseconds(50);
 constexpr absl::Duration kKeeperCallLimit = absl::Seconds(2);
 constexpr absl::Duration kSealingInterval = absl::Seconds(30);
+
+bool IsLocalMove(const std::string& from, const std::string& to) {
+  return IsLoopbackAddress(from) && WithHost(from, std::string(HostOfAddress(to))) == to;
+}
 
 }  // namespace
 
@@ -61,6 +68,7 @@ void NodeKeeper::Tick() {
 }
 
 absl::StatusOr<bool> NodeKeeper::Step() {
+  if (IsStopRequested()) return false;
   const security::StoredSecurity stored = trust_.store().Get();
   const bool leads = controller_.members().is_leader();
   if (leads && !self_.standing_secret.empty() && !open_to_peers_) return OpenToPeers();
@@ -117,7 +125,7 @@ absl::Status NodeKeeper::Announce() {
   v1::UpdateNodeRequest request;
   request.set_node_id(self_.node_id);
   request.set_name(self_.name);
-  request.set_address(self_.address);
+  if (!announced_) request.set_address(self_.address);  // only a start has ruled out a clone
   request.set_zone(self_.zone);
   request.set_principal_id(certificate.holder.id);
   std::set<std::string> servers = disks_.ServerIds();
@@ -132,6 +140,13 @@ absl::Status NodeKeeper::Announce() {
 
 // The port is opened and the address stored before anyone else is told of it.
 absl::Status NodeKeeper::Follow(const v1::Node& node) {
+  // Only `ballast invite` moves a running node, and only within its machine.
+  if (node.address() != self_.address && !IsLocalMove(self_.address, node.address())) {
+    RequestStop(kRestartExitCode);
+    return absl::FailedPreconditionError(
+        absl::StrCat("the cluster now has this node at ", node.address(),
+                     "; restarting to find out whether a clone runs there"));
+  }
   if (IsLoopbackAddress(self_.address) && !IsLoopbackAddress(node.address())) {
     RETURN_IF_ERROR(ListenOnAllInterfaces());
   }

@@ -22,6 +22,8 @@
 #include "common/types/shard_config.h"
 #include "gateway/s3/endpoint.h"
 #include "node/addresses.h"
+#include "node/clone_check.h"
+#include "node/cloned_files.h"
 #include "node/disk_entries.h"
 #include "node/enrollment.h"
 #include "node/former_member.h"
@@ -119,6 +121,8 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   RETURN_IF_ERROR(CheckCredentialsFit(stored, survey));
   RETURN_IF_ERROR(trust_->AskWhetherRevoked());
   if (!options.recover.empty()) RETURN_IF_ERROR(CheckRecoveryConfirmed(options.recover, survey));
+  RETURN_IF_ERROR(CheckNotClone(stored, options));
+  NoteClonedFiles(fs, usable, notes_);
 
   if (!survey.first_disk.empty() && !stored.has_certificate() && options.controllers.empty()) {
     RETURN_IF_ERROR(CheckNotFormerMember(usable, options.address));
@@ -178,6 +182,7 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
   // Again, now that this side has a leader: of two that start together, at least one finds the other.
   known_nodes_.own_addresses.insert(address_);
   RETURN_IF_ERROR(CheckForSecondCluster(known_nodes_, *trust_, /*listening=*/true));
+  RETURN_IF_ERROR(CheckOriginalIsAbsent(stored, shardctl_.get()));
   if (formatted_as_spare_) {  // or its previous entry, if that is still leaving, drains them
     v1::UpdateNodeRequest request;
     request.set_node_id(stored.node_id);

@@ -76,7 +76,14 @@ v1::GetMembersResponse RaftLog::DescribeMembers() const {
   response.set_is_leader(LeadsReady());
   response.set_leader_address(membership()->AddressOf(state().leader.value_or(NodeId())));
   response.set_change_in_flight(!WasRemoved() && ChangeInFlight());
-  if (!LeadsReady()) return response;
+  if (!LeadsReady()) {
+    for (v1::GroupMember& member : *response.mutable_members()) {
+      const auto peer = peers_.find(member.node_id());
+      if (peer == peers_.end() || state().leader != NodeId(member.node_id())) continue;
+      member.set_silent_ms(std::max<uint64_t>(1, NowMs() - peer->second.heard_ms));
+    }
+    return response;
+  }
   const MemberProgress progress = Progress();
   for (v1::GroupMember& member : *response.mutable_members()) {
     const NodeId node(member.node_id());

@@ -178,6 +178,7 @@ Server::Server(std::unique_ptr<State> state) : state_(std::move(state)) {}
 Server::~Server() = default;
 
 const std::string& Server::address() const { return state_->port_->address(); }
+const std::string& Server::token() const { return state_->port_->token(); }
 const MemberIdentity& Server::identity() const { return state_->identity(); }
 v1::GetMembersResponse Server::members() const { return state_->membership_.members(); }
 

@@ -56,6 +56,8 @@ class Server {
 
   // host:port with the real port.
   const std::string& address() const;
+  // The name of a health service that only this process has.
+  const std::string& token() const;
   const MemberIdentity& identity() const;
   // As GetMembers would respond, from memory. The progress is up to an election timeout old.
   v1::GetMembersResponse members() const;

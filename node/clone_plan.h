@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "protos/cluster_service.pb.h"
+#include "protos/membership_service.pb.h"
+#include "protos/shardctl_service.pb.h"
+
+// Decides whether a starting node is the only process with its identity. Nothing on a machine tells
+// a clone from its original, so the one that runs keeps the node, and the one that starts yields.
+// Pure; clone_check.h collects the evidence.
+
+namespace ballast::standalone {
+
+// What a starting node, which has sent no consensus message yet, has found out.
+struct CloneEvidence {
+  uint32_t node_id = 0;
+  std::string address;       // at which it is about to run
+  bool moves = false;        // its disks name another address
+  bool reachable = true;     // `address` is this machine's, or a connection to it has arrived
+  bool needs_peers = false;  // it has no majority alone
+  std::map<std::string, v1::GetMembersResponse> controllers;  // that responded, by address
+  std::string stalled;  // its previous address, if that accepts connections and does not respond
+  absl::Duration heard_for;  // for how long every earlier verdict was kHeard
+  absl::Duration election_timeout;
+};
+
+struct CloneVerdict {
+  // With all but the first two, the node waits and asks again.
+  enum class Kind {
+    kUnique,
+    kDuplicate,    // another process is this node
+    kHeard,        // a controller has just had a message from it, possibly from its previous run
+    kStalled,      // a paused process may be this node
+    kUnreachable,  // its address may be that of a stopped original
+  };
+  Kind kind = Kind::kUnique;
+  std::string address;  // of the other process
+};
+
+CloneVerdict JudgeClone(const CloneEvidence& evidence);
+
+// What to tell the operator of node `name`: OK, INVALID_ARGUMENT for a duplicate, or UNAVAILABLE.
+absl::Status ExplainClone(const CloneVerdict& verdict, const std::string& name);
+
+// For a joining node that has the directory of a chunk server: the address at which an active node
+// other than `node_id` would run that server. Absent if there is none, or if whatever listens there
+// may be another server.
+std::optional<std::string> AddressOnOtherNode(const v1::ListNodesResponse& cluster,
+                                              const v1::Registry& registry, uint32_t node_id,
+                                              const std::string& server_id);
+
+}  // namespace ballast::standalone

@@ -1,0 +1,206 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A clone of a machine never displaces the node that is running, and can join as a new one."""
+
+import contextlib
+import os
+import shutil
+import signal
+
+import machines_case
+from cluster_case import full_only
+from hosts import run
+from machines import publish
+from machines_case import MachinesCase, contents, wipe
+
+KEPT = "clone.before-join-1"
+
+
+@contextlib.contextmanager
+def paused(machine):
+    process = machine.processes["ballastd"]
+    process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, process.pid, os.WSTOPPED)
+    try:
+        yield
+    finally:
+        process.send_signal(signal.SIGCONT)
+
+
+def files(directory):
+    return {path.relative_to(directory): data for path, data in contents(directory).items()}
+
+
+class CloneCase(MachinesCase):
+
+    def clone(self, original, name):
+        """A machine with the host name of the running `original`, and a snapshot of its disks."""
+        clone = self.machines.get(name) or self.machine(name, disk_count=len(original.disks))
+        clone.kill()
+        wipe(clone)
+        clone.output("hostname", original.name)
+        with paused(original):
+            for source, target in zip(original.disks, clone.disks):
+                run("cp", "-a", f"{source}/.", target)
+        return clone
+
+    def places(self):
+        """The addresses of the nodes, by id, and of the chunk servers."""
+        a = self.machines["a"]
+        return {**{node["id"]: node["address"] for node in a.nodes().values()},
+                **{server["server_id"]: server["address"] for server in a.query("servers")}}
+
+    def assert_yields(self, machine, *flags, to):
+        machine.launch(*flags)
+        process = machine.processes["ballastd"]
+        self.wait_for("it exits or serves", lambda: process.poll() is not None or machine.greeting())
+        self.assertEqual(process.poll(), 2, flags)
+        self.assertRegex(machine.log().splitlines()[-1], f"running at {to}.*--join")
+
+    def assert_joined(self, clone, before):
+        """The cluster has what it had `before`, and a node and chunk servers on the clone."""
+        added = 1 + len(clone.disks)
+        after = self.wait_for("the clone is listed", self.places, lambda places: len(places) == len(before) + added)
+        self.assertEqual({key: place for key, place in after.items() if not place.startswith(f"{clone.host}:")}, before)
+        self.assertIn(str(clone.disks[0] / KEPT), clone.greeting())
+
+    def wait_for_address(self, name, machine):
+        self.wait_for(f"node {name} is on {machine}", self.machines["a"].nodes,
+                      lambda nodes: nodes[name]["address"] == machine.address and nodes[name]["alive"])
+
+
+class CloneTest(CloneCase):
+
+    def test_1_a_clone_from_before_the_first_invitation_joins(self):
+        a = self.found("a")
+        self.load.advance(5)
+        self.load.finish()
+        b = self.clone(a, "b")
+        token = a.invite()
+        before = self.places()
+        b.start("--join", token, "--node-name", "b")
+        self.assert_joined(b, before)
+
+    def test_2_a_clone_of_a_running_node_is_refused_and_changes_nothing(self):
+        a, b = self.named("ab")
+        c = self.machine("c", disk_count=2)
+        type(self).spent = a.invite()
+        c.start("--join", self.spent)
+        self.wait_for_voters([a, b, c])
+        d = self.clone(c, "d")
+        before = (self.places(), [files(disk) for disk in d.disks])
+        peers = f"{a.address},{b.address},{c.address}"
+        for flags in (("--cluster-address", d.address), (), ("--cluster-address", c.address), ("--join", self.spent),
+                      ("--join", self.spent, "--cluster-address", d.address), ("--peers", peers),
+                      ("--peers", f"{peers},{d.address}"), ("--join", a.invite(), "--cluster-address", c.address)):
+            self.assert_yields(d, *flags, to=c.address)
+        self.assertTrue((self.places(), [files(disk) for disk in d.disks]) == before)
+
+    def test_3_a_clone_waits_while_its_original_is_off_and_then_yields(self):
+        c, d = self.named("cd")
+        c.stop()
+        d.launch()
+        self.wait_for("it waits", d.log, lambda log: "does not lead to this machine" in log)
+        c.start()
+        self.assertEqual(d.wait_exit(), 2)
+
+    def test_4_with_a_new_token_it_joins_and_keeps_the_files(self):
+        a, d = self.named("ad")
+        before, copied, token = self.places(), [files(disk) for disk in d.disks], a.invite()
+        d.launch("--join", token, env={"BALLAST_TEST_CRASH_AT": "set_aside"})
+        self.assertEqual(d.wait_exit(), -signal.SIGKILL)
+        pending = (d.disks[1] / KEPT).rename(d.disks[1] / "clone.pending")
+        (pending / "security").rename(d.disks[1] / "security")
+        self.assert_one_line(d.run("ballastd", *d.disks), "interrupted", status=2)
+        d.start("--join", token)
+        self.assert_joined(d, before)
+        self.assertTrue([files(disk / KEPT) for disk in d.disks] == copied)
+        self.assertEqual(len({node["zone"] for node in a.nodes().values()}), 4)
+        self.load.verify(d)
+
+    @full_only
+    def test_5_a_clone_waits_for_a_paused_original(self):
+        c = self.machines["c"]
+        e = self.clone(c, "e")
+        with paused(c):
+            e.launch("--cluster-address", e.address)
+            self.wait_for("it waits", e.log, lambda log: "may still be running" in log)
+        self.assertEqual(e.wait_exit(), 2)
+
+    @full_only
+    def test_6_a_node_that_has_moved_keeps_its_place_until_it_is_stopped(self):
+        c = self.machines["c"]
+        e = self.clone(c, "e")
+        c.set_link(up=False)
+        e.start("--join", self.spent, "--cluster-address", e.address)
+        self.wait_for_address("c", e)
+        c.set_link(up=True)
+        self.assertEqual(c.wait_exit(), 2)
+        self.assert_yields(c, to=e.address)
+        self.wait_for_redundancy(e)
+        e.stop()
+        c.start()
+        self.wait_for_address("c", c)
+        self.wait_for_redundancy(c)
+
+    @full_only
+    def test_7_a_clone_joins_while_its_original_is_off(self):
+        a, c = self.named("ac")
+        e, before = self.clone(c, "e"), self.places()
+        c.stop()
+        e.start("--join", a.invite(), "--cluster-address", e.address)
+        c.start()
+        self.assert_joined(e, before)
+        self.load.verify(c)
+
+
+@full_only
+class UnusualCloneTest(CloneCase):
+
+    def test_1_a_host_name_that_resolves_to_the_clone_itself_hides_nothing(self):
+        a, b = self.found("a"), self.machine("b")
+        self.load.finish()
+        publish({"a": a.host, "b": b.host})
+        b.start("--join", a.invite("--address", "a"), "--cluster-address", "b:7400")
+        self.wait_for_voters([a, b])
+        for original, other in ((a, b), (b, a)):  # the leader, and its learner
+            clone = self.clone(original, "c")
+            (clone.home / "hosts").write_text(f"127.0.0.1 localhost\n{clone.host} {original}\n{other.host} {other}\n")
+            done = clone.run("unshare", "--mount", "sh", "-ec", 'mount --bind hosts /etc/hosts; exec ballastd "$0"',
+                             *clone.disks)
+            self.assertEqual(done.returncode, 2, done)
+            self.assertIn(f"already running at {original}:7400", done.stderr)
+
+    def test_2_a_clone_from_before_a_rotation_takes_no_chunk_server(self):
+        a, c = self.named("ac")
+        a.output("ballast", "secure", "--rotate")
+        before = self.places()
+        c.start("--join", a.invite(), "--cluster-address", c.address)
+        self.assert_joined(c, before)
+
+    def test_3_a_clone_with_a_metadata_directory_joins(self):
+        a, d = self.machines["a"], self.machine("d", disk_count=2)
+        d.spawn("ballastd", "ballastd", "--join", a.invite(), "--metadata", *d.disks)
+        d.wait_serving()
+        e, before = self.clone(d, "e"), self.places()
+        flags = ("--join", a.invite(), "--metadata", e.disks.pop(0))
+        e.start(*flags)
+        e.stop()
+        e.start(*flags)
+        self.assert_joined(e, before)
+
+    def test_4_a_node_behind_address_translation_starts(self):
+        if not shutil.which("nft"):
+            self.skipTest("nft is not installed")
+        a, b = self.named("ab")
+        b.stop()
+        outside = "10.77.0.200"
+        for machine in self.named("acde"):
+            machine.output("nft", "-f", "-", stdin="table ip t { chain out { type nat hook output priority 0; "
+                                                   f"ip daddr {b.host} dnat to {outside}; }}; }}")
+        b.move_to(outside)
+        b.start()
+        self.wait_for("it is back", a.nodes, lambda nodes: nodes["b"]["alive"])
+
+
+if __name__ == "__main__":
+    machines_case.main()
