@@ -2,4 +2,5 @@
 ballast_library(common_store SOURCES table_directory.cc DEPS common_env)
 
 ballast_library(common_store_rocks SOURCES empty_ranges.cc rocks_files.cc rocks_options.cc rocks_store.cc
-  DEPS common_store PkgConfig::ROCKSDB)
+  table_salvage.cc
+  DEPS common_store PkgConfig::ROCKSDB PkgConfig::XXHASH)

@@ -16,6 +16,7 @@
 
 namespace ballast::store {
 
+class OrderedStore;
 class TableDirectory;
 
 // An immutable file of a store. Its name identifies its content, on every member of a group.
@@ -55,6 +56,20 @@ class Cursor {
   virtual bool SetEnd(absl::string_view /*end*/) { return false; }
 };
 
+// A part of a table that cannot be read. It held values or erasures of keys in [first, last].
+struct Gap {
+  std::string first;
+  std::string last;
+  std::string bytes;  // as they are now
+};
+
+// What could be read of a damaged store.
+struct Salvaged {
+  // Null if nothing was damaged. Within the gaps, a key may be absent or have an older value.
+  std::shared_ptr<OrderedStore> store;
+  std::vector<Gap> gaps;
+};
+
 // An ordered map of byte strings that may be larger than memory. It has no write-ahead log: only
 // checkpoints are durable, and its owner repeats the later writes after a crash.
 //
@@ -68,6 +83,7 @@ class OrderedStore {
     kNormal,
     kCachedOnly,  // UNAVAILABLE instead of reading a file
     kBulk,        // does not displace cached data
+    kUnrepaired,  // for Get: DATA_LOSS instead of trying other copies
   };
 
   virtual ~OrderedStore() = default;
@@ -88,6 +104,16 @@ class OrderedStore {
   virtual bool Maintain() { return false; }
   // True if a checkpoint would allow much disk space to be freed.
   virtual bool WantsCheckpoint() const = 0;
+
+  // True if no other member has this state, so that giving up a part cannot make replicas differ.
+  virtual bool IsSoleCopy() const { return false; }
+  // True if damage that could not be repaired was met, or reported with SuspectDamage.
+  virtual bool IsDamaged() const { return false; }
+  virtual void SuspectDamage() {}
+  // Verifies all tables, and if one is damaged, copies all that is readable into a new store. Blocks.
+  // This store keeps its content, but a checkpoint in progress may fail. A file that is missing or
+  // has a wrong length is an error, because it may yet be put back.
+  virtual absl::StatusOr<Salvaged> Salvage() { return Salvaged(); }
 };
 
 // Gives the same number to keys that are put close to each other, so that the search for one can begin

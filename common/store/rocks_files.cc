@@ -157,6 +157,7 @@ absl::Status RocksFiles::Repair(const rocksdb::Status& error) {
   }
   for (const std::shared_ptr<Table>& table : named.empty() ? all : named) {
     if (const absl::Status status = table->Repair(); !status.ok()) {
+      damaged_ = true;
       return absl::DataLossError(absl::StrCat("the metadata database is damaged",
                                               named.empty() ? "" : " in " + table->file().name,
                                               " (", text, "; ", status.message(), ")"));

@@ -41,6 +41,13 @@ class RocksFiles final : public rocksdb::FileSystemWrapper {
 
   // Repairs the table that an error names, or all tables if it names none. OK: try again.
   absl::Status Repair(const rocksdb::Status& error);
+  // Set when that fails.
+  bool damaged() const { return damaged_; }
+  void set_damaged(bool damaged) { damaged_ = damaged; }
+
+  const std::shared_ptr<TableDirectory>& directory() const { return directory_; }
+  // Null unless the table is complete.
+  std::shared_ptr<Table> Find(absl::string_view path) const;
 
   // Of tables that only snapshots still need, since the last Capture.
   uint64_t obsolete_bytes() const { return obsolete_bytes_; }
@@ -71,14 +78,13 @@ class RocksFiles final : public rocksdb::FileSystemWrapper {
  private:
   class Writer;
 
-  // Null unless the table is complete.
-  std::shared_ptr<Table> Find(absl::string_view path) const;
   void Add(absl::string_view path, std::shared_ptr<Table> table);
 
   rocksdb::Env& memory_;
   const std::shared_ptr<TableDirectory> directory_;
   std::atomic<uint64_t> obsolete_bytes_{0};
   std::atomic<uint64_t> live_bytes_{0};
+  std::atomic<bool> damaged_{false};
   mutable absl::Mutex mu_;
   // By RocksDB's name, such as "000012.sst".
   std::map<std::string, std::shared_ptr<Table>> tables_ ABSL_GUARDED_BY(mu_);

@@ -3,6 +3,7 @@
 
 #include <rocksdb/env.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/flush_block_policy.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
@@ -11,6 +12,7 @@
 #include <cstdint>
 #include <memory>
 #include <numeric>
+#include <optional>
 #include <utility>
 
 #include "common/base/byte_units.h"
@@ -47,12 +49,41 @@ class RunNames final : public rocksdb::SliceTransform {
   std::array<uint16_t, 8191> names_{};
 };
 
+// Keys with different first bytes never share a block, so that one kind can be rebuilt from another.
+class BlocksByKind final : public rocksdb::FlushBlockPolicyFactory {
+ public:
+  const char* Name() const override { return "ballast.BlocksByKind"; }
+  rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(
+      const rocksdb::BlockBasedTableOptions& options,
+      const rocksdb::BlockBuilder& builder) const override {
+    return new Policy(by_size_.NewFlushBlockPolicy(options, builder));
+  }
+
+ private:
+  class Policy final : public rocksdb::FlushBlockPolicy {
+   public:
+    explicit Policy(rocksdb::FlushBlockPolicy* by_size) : by_size_(by_size) {}
+    bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
+      return std::exchange(kind_, key[0]).value_or(key[0]) != key[0] ||
+             by_size_->Update(key, value);
+    }
+
+   private:
+    const std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
+    std::optional<char> kind_;
+  };
+
+  rocksdb::FlushBlockBySizePolicyFactory by_size_;
+};
+
 // Indexes and filters are read in parts, so the cache also bounds them.
 rocksdb::BlockBasedTableOptions TableOptions(std::shared_ptr<rocksdb::Cache> cache) {
   rocksdb::BlockBasedTableOptions table;
+  // table_salvage.cc depends on the version, the checksum and the lack of compression.
   table.format_version = 5;
   table.checksum = rocksdb::kXXH3;
   table.block_size = KiB(8);
+  table.flush_block_policy_factory = std::make_shared<BlocksByKind>();
   table.block_cache = std::move(cache);
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   table.optimize_filters_for_memory = true;

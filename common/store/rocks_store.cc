@@ -21,6 +21,7 @@
 #include "common/store/empty_ranges.h"
 #include "common/store/rocks_files.h"
 #include "common/store/rocks_options.h"
+#include "common/store/table_salvage.h"
 
 namespace ballast::store {
 namespace {
@@ -256,14 +257,20 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   absl::Status Open(absl::string_view catalog, std::shared_ptr<rocksdb::Cache> cache,
                     RunOfKey run_of) {
     if (!catalog.empty()) RETURN_IF_ERROR(files_->Restore(catalog));
-    rocksdb::Options options = RocksOptions(std::move(cache));
+    files_->set_damaged(files_->directory()->TakeDamageReport());
+    cache_ = std::move(cache);
+    run_of_ = run_of;
+    rocksdb::Options options = RocksOptions(cache_);
     TuneWriteBuffers(buffer_bytes_, run_of, options);
     options.env = env_.get();
     options.create_if_missing = catalog.empty();
     options.listeners.push_back(listener_);
     rocksdb::Status status = OpenDatabase(options, db_);
     for (int repairs = 0; !status.ok() && repairs < kRepairsMax; ++repairs) {
-      RETURN_IF_ERROR(Recover(*files_, status));
+      if (absl::Status repaired = Recover(*files_, status); !repaired.ok()) {
+        if (!status.IsCorruption() || !IsSoleCopy() || !options.paranoid_checks) return repaired;
+        options.paranoid_checks = false;  // a table that cannot be opened only fails its reads
+      }
       status = OpenDatabase(options, db_);
     }
     return FromRocks(status);
@@ -278,7 +285,8 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
     if (access == Access::kCachedOnly && !status.IsNotFound() && (!status.ok() || value.empty())) {
       return absl::UnavailableError("");
     }
-    for (int repairs = 0; !status.ok() && !status.IsNotFound() && repairs < kRepairsMax;
+    const int repairs_max = access == Access::kUnrepaired ? 0 : kRepairsMax;
+    for (int repairs = 0; !status.ok() && !status.IsNotFound() && repairs < repairs_max;
          ++repairs) {
       RETURN_IF_ERROR(Recover(*files_, status));
       status = db_->Get(options, ToSlice(key), &value);
@@ -310,7 +318,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   }
 
   CheckpointWriter BeginCheckpoint() override {
-    ++capturing_;
+    if (capturing_++ == 0) flushed_early_ = false;
     StartFlush();
     std::shared_ptr<RocksStore> hold(
         this, [self = shared_from_this()](RocksStore*) { --self->capturing_; });
@@ -330,7 +338,51 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
     return files_->obsolete_bytes() > std::max(kObsoleteBytesMin, files_->live_bytes() / 4);
   }
 
+  bool IsSoleCopy() const override { return files_->directory()->sole_copy(); }
+  bool IsDamaged() const override { return files_->damaged(); }
+  void SuspectDamage() override { files_->set_damaged(true); }
+
+  absl::StatusOr<Salvaged> Salvage() override {
+    flushed_early_ = true;
+    StartFlush();
+    RETURN_IF_ERROR(AwaitFlushes());
+    ASSIGN_OR_RETURN(const std::vector<LiveTable> tables, TablesOldestFirst());
+    bool all_intact = true;
+    for (const LiveTable& live : tables) {
+      ASSIGN_OR_RETURN(const bool intact, IsIntactOrRepaired(*live.table));
+      if (!intact) LogError("database.table_damaged", {{"table", live.table->file().name}});
+      all_intact &= intact;
+    }
+    files_->set_damaged(!all_intact);
+    Salvaged salvaged;
+    if (all_intact) return salvaged;
+    const auto copy = std::make_shared<RocksStore>(files_->directory(), buffer_bytes_);
+    RETURN_IF_ERROR(copy->Open("", cache_, run_of_));
+    for (const LiveTable& live : tables) {
+      RETURN_IF_ERROR(CopyIntactBlocks(live, *copy, salvaged.gaps));
+      RETURN_IF_ERROR(copy->AwaitFlushes());
+    }
+    salvaged.store = copy;
+    return salvaged;
+  }
+
  private:
+  absl::StatusOr<std::vector<LiveTable>> TablesOldestFirst() {
+    RETURN_IF_ERROR(FromRocks(db_->DisableFileDeletions()));
+    const absl::Cleanup enable = [this] { EnableFileDeletions(*db_).PermitUncheckedError(); };
+    rocksdb::ColumnFamilyMetaData all;
+    db_->GetColumnFamilyMetaData(&all);
+    std::vector<LiveTable> tables;
+    for (const rocksdb::LevelMetaData& level : all.levels) {
+      for (const rocksdb::SstFileMetaData& file : level.files) {
+        tables.push_back({files_->Find(file.name), file.smallestkey, file.largestkey});
+        CHECK(tables.back().table != nullptr) << " " << file.name;
+      }
+    }
+    std::reverse(tables.begin(), tables.end());
+    return tables;
+  }
+
   uint64_t Property(const std::string& name) {
     uint64_t value = 0;
     CHECK(db_->GetIntProperty(name, &value)) << " " << name;
@@ -402,6 +454,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
     std::vector<std::string> names;
     uint64_t manifest_bytes = 0;
     RETURN_IF_ERROR(FromRocks(db_->GetLiveFiles(names, &manifest_bytes, /*flush_memtable=*/false)));
+    if (flushed_early_) return absl::AbortedError("the database is being salvaged");
     return files_->Capture(names, manifest_bytes);
   }
 
@@ -410,12 +463,15 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   const std::shared_ptr<RocksFiles> files_;
   const std::unique_ptr<rocksdb::Env> env_;
   const std::shared_ptr<ErrorListener> listener_;
+  std::shared_ptr<rocksdb::Cache> cache_;
+  RunOfKey run_of_ = nullptr;
   std::unique_ptr<rocksdb::DB> db_;
   rocksdb::WriteOptions write_options_;
   uint64_t buffered_bytes_ = 0;  // since the last flush began
   uint64_t buffered_erases_ = 0;
   Erases erases_;
   std::atomic<int> capturing_{0};
+  std::atomic<bool> flushed_early_{false};  // the tables have writes from after BeginCheckpoint
 };
 
 }  // namespace

@@ -50,11 +50,20 @@ class TableDirectory : public std::enable_shared_from_this<TableDirectory> {
   absl::StatusOr<std::shared_ptr<Table>> Adopt(TableFile file);
   bool IsInUse(const std::string& name) const;
 
+  // As OrderedStore::IsSoleCopy. The log keeps it up to date.
+  void SetSoleCopy(bool sole) { sole_copy_ = sole; }
+  bool sole_copy() const { return sole_copy_; }
+  // For the store that is opened next: a table of its checkpoint does not match its checksum.
+  void ReportDamage() { damage_reported_ = true; }
+  bool TakeDamageReport() { return damage_reported_.exchange(false); }
+
  private:
   friend class Table;
 
   FileSystem& fs_;
   const Options options_;
+  std::atomic<bool> sole_copy_{false};
+  std::atomic<bool> damage_reported_{false};
   mutable absl::Mutex mu_;
   uint32_t created_ ABSL_GUARDED_BY(mu_) = 0;
   std::multiset<std::string> in_use_ ABSL_GUARDED_BY(mu_);
