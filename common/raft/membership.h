@@ -54,6 +54,7 @@ struct Membership {
   bool IsVoter(NodeId node) const;
   size_t VoterCount() const;
   bool IsLoneVoter(NodeId node) const { return IsVoter(node) && VoterCount() == 1; }
+  bool IsOnlyMember(NodeId node) const { return members.size() == 1 && IsLoneVoter(node); }
   // Empty if the node is not a member.
   std::string AddressOf(NodeId node) const;
   std::map<NodeId, std::string> VoterAddresses() const;

@@ -280,6 +280,7 @@ void RaftLog::TookChanges(uint64_t first, bool follows) {
 }
 
 void RaftLog::MembersChanged(const std::string& own_address) {
+  disk_->tables->SetSoleCopy(members().IsOnlyMember(options_.self));
   const std::string address = members().AddressOf(options_.self);
   // A node that has moved stays where it is while the log passes through other addresses.
   const bool logged = advertise_ == own_address || advertise_ == address;

@@ -77,6 +77,18 @@ absl::StatusOr<Fit> FitLogTo(const SnapshotStore::Found& found, const LogCache& 
   return Fit::kKeepLog;
 }
 
+// The only member of a group has nowhere to get an intact snapshot, so it takes one with damaged tables.
+absl::StatusOr<SnapshotStore::Found> FindSnapshot(const RaftLogOptions& options,
+                                                  SnapshotStore& snapshots, const LogCache& log,
+                                                  const std::string& configuration) {
+  ASSIGN_OR_RETURN(SnapshotStore::Found intact, snapshots.FindNewest());
+  if (intact.unusable.empty() || FitLogTo(intact, log, configuration).ok()) return intact;
+  ASSIGN_OR_RETURN(SnapshotStore::Found damaged, snapshots.FindSalvageable());
+  if (FitLogTo(damaged, log, configuration).value_or(Fit::kDropLog) != Fit::kKeepLog) return intact;
+  const auto members = ReadMembershipHistory(options, snapshots, damaged.newest, log);
+  return members.ok() && members->latest().IsOnlyMember(options.self) ? damaged : intact;
+}
+
 }  // namespace
 
 absl::Status RaftLog::Validate(const RaftLogOptions& options) {
@@ -203,7 +215,8 @@ absl::StatusOr<StoredLog> RaftLog::ReadStored(FileSystem& fs, const RaftLogOptio
                            .configuration = configuration});
   WalReplay replay;
   RETURN_IF_ERROR(Wal::Read(fs, WalFolder(options), WalOptions(options, nullptr), &replay));
-  ASSIGN_OR_RETURN(const SnapshotStore::Found found, snapshots.FindNewest());
+  ASSIGN_OR_RETURN(const SnapshotStore::Found found,
+                   FindSnapshot(options, snapshots, replay.log(), configuration));
   ASSIGN_OR_RETURN(const Fit fit, FitLogTo(found, replay.log(), configuration));
   StoredLog stored;
   stored.snapshot = found.newest;
@@ -267,7 +280,8 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
   ASSIGN_OR_RETURN(recovered.disk->wal,
                    Wal::Open(fs, WalFolder(options), WalOptions(options, &recovered.disk->reserve),
                              &recovered.replay));
-  ASSIGN_OR_RETURN(const SnapshotStore::Found found, snapshots.FindNewest());
+  ASSIGN_OR_RETURN(const SnapshotStore::Found found,
+                   FindSnapshot(options, snapshots, recovered.replay.log(), configuration));
   for (const std::string& reason : found.unusable) {
     LogWarning("raft.snapshot_unusable", {{"reason", reason}});
   }
@@ -290,6 +304,8 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
   }
 
   GiveTables(options, *recovered.disk, machine_);
+  recovered.disk->tables->SetSoleCopy(recovered.members.latest().IsOnlyMember(options.self));
+  if (found.has_damaged_table) recovered.disk->tables->ReportDamage();
   std::vector<WalRecord> records;
   if (found.newest.has_value()) {
     recovered.snapshot = found.newest->id;

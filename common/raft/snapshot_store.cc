@@ -130,7 +130,7 @@ absl::StatusOr<SnapshotManifest> SnapshotStore::ReadManifest(SnapshotId id) {
   return DecodeManifest(bytes);
 }
 
-absl::StatusOr<SnapshotManifest> SnapshotStore::Verify(SnapshotId id) {
+absl::StatusOr<SnapshotManifest> SnapshotStore::Verify(SnapshotId id, bool* damaged_table) {
   ASSIGN_OR_RETURN(SnapshotManifest manifest, ReadManifest(id));
   if (manifest.id != id) {
     return absl::DataLossError("manifest under another snapshot's name");
@@ -145,7 +145,12 @@ absl::StatusOr<SnapshotManifest> SnapshotStore::Verify(SnapshotId id) {
         continue;
       }
     }
-    RETURN_IF_ERROR(CheckImage(id, file));
+    absl::Status checked = CheckImage(id, file);
+    if (checked.ok()) continue;
+    if (damaged_table == nullptr || !store::IsTableName(file.name)) return checked;
+    const auto table = fs_.Open(ImagePath(id, file.name), OpenMode::kRead);
+    if (!table.ok() || (*table)->Size().value_or(0) != file.bytes) return checked;
+    *damaged_table = true;
   }
   return manifest;
 }
@@ -184,6 +189,15 @@ absl::Status SnapshotStore::CheckOwner(const SnapshotManifest& manifest) const {
 }
 
 absl::StatusOr<SnapshotStore::Found> SnapshotStore::FindNewest() {
+  return Find(/*salvageable=*/false);
+}
+
+absl::StatusOr<SnapshotStore::Found> SnapshotStore::FindSalvageable() {
+  return Find(/*salvageable=*/true);
+}
+
+absl::StatusOr<SnapshotStore::Found> SnapshotStore::Find(bool salvageable) {
+  if (!fs_.Exists(folder_).value_or(true)) return Found();  // a copy may lack empty directories
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(folder_));
   std::vector<SnapshotId> ids;
   for (const std::string& name : names) {
@@ -195,7 +209,8 @@ absl::StatusOr<SnapshotStore::Found> SnapshotStore::FindNewest() {
   std::sort(ids.rbegin(), ids.rend());
   Found found;
   for (const SnapshotId& id : ids) {
-    absl::StatusOr<SnapshotManifest> manifest = Verify(id);
+    absl::StatusOr<SnapshotManifest> manifest =
+        Verify(id, salvageable ? &found.has_damaged_table : nullptr);
     if (manifest.ok()) {
       found.newest = *std::move(manifest);
       break;

@@ -75,10 +75,13 @@ class SnapshotStore {
     std::optional<SnapshotManifest> newest;  // whose images are all whole
     // Newer ones that cannot be used, each with its reason.
     std::vector<std::string> unusable;
+    bool has_damaged_table = false;  // `newest`; only from FindSalvageable
   };
   // Reads every image of the newest snapshot once, and the first of its tables; of the others it
   // checks the length. Errors only of the folder itself.
   absl::StatusOr<Found> FindNewest();
+  // The same, but a table only has to be there with its length.
+  absl::StatusOr<Found> FindSalvageable();
 
   // Writes a page of an image, behind the one before (the first at 0, and an empty image has that, too).
   // Durable on return, since what is written in one go at the end keeps the log waiting for its own
@@ -123,7 +126,9 @@ class SnapshotStore {
   std::string ManifestPath(SnapshotId id) const;
   std::string ImagePath(SnapshotId id, absl::string_view name) const;
   absl::StatusOr<SnapshotManifest> ReadManifest(SnapshotId id);
-  absl::StatusOr<SnapshotManifest> Verify(SnapshotId id);
+  absl::StatusOr<Found> Find(bool salvageable);
+  // Unless `damaged_table` is null, damage within a table sets it instead of being an error.
+  absl::StatusOr<SnapshotManifest> Verify(SnapshotId id, bool* damaged_table);
 
   FileSystem& fs_;
   const std::string folder_;

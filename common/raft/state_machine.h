@@ -54,6 +54,13 @@ struct MachineCheckpoint {
   std::vector<std::pair<std::string, std::unique_ptr<ImagePieces>>> images;  // of the rest, by name
 };
 
+// The objects whose content was lost with a damaged block of the database.
+struct LostObjects {
+  static constexpr size_t kNamesMax = 500;
+  uint64_t count = 0;
+  std::vector<std::string> names;  // of the first ones, for people
+};
+
 // What a replicated log drives. Its state is cut into *images*, each with an applied index of its
 // own: a snapshot writes one image at a time, piece by piece, so that nothing stops for long, and
 // afterwards replay skips, image by image, what the image already holds. A master's images are its shards and
@@ -105,6 +112,9 @@ class StateMachine {
 
   // True if a checkpoint is worthwhile however little was logged.
   virtual bool WantsCheckpoint() const { return false; }
+
+  // What images that are begun now lack.
+  virtual LostObjects FindLostObjects() const { return {}; }
 
   // Replaces one image. Every byte is treated as hostile: DATA_LOSS and unchanged state of that
   // image on anything malformed.
