@@ -16,6 +16,7 @@
 #include "common/env/file_system.h"
 #include "common/metrics/exporter.h"
 #include "common/rpc/bulk_channel.h"
+#include "common/types/lost_content.h"
 #include "gateway/rpc/services.h"
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/console/waiting_console.h"
@@ -204,8 +205,14 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
   for (const std::string& disk : WithMetadata(options.store.disks, options.store.metadata)) {
     MakeDiskPrivate(disk);
   }
-  const auto run = [&store](absl::FunctionRef<absl::Status()> step) {
-    return store.RunStartStep(nullptr, step);
+  // A record can only be replaced while the store runs.
+  const auto unless_lost = [&options](const absl::Status& status) {
+    if (!IsLostContent(status)) return status;
+    options.notes.emplace_back("some options were NOT applied: a record that they need is damaged");
+    return absl::OkStatus();
+  };
+  const auto run = [&](absl::FunctionRef<absl::Status()> step) {
+    return unless_lost(store.RunStartStep(nullptr, step));
   };
   RETURN_IF_ERROR(run([&] { return conversion.Run(store, s3); }));
   RETURN_IF_ERROR(run([&] { return conversion.RestrictRoot(store.client(), options.first_key); }));
@@ -243,7 +250,9 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
                  options.console.ServesAdminApi(options.s3));
   const absl::Cleanup stop_services = [&services] { services.Stop(absl::ZeroDuration()); };
   if (!secret_supplied) {
-    ASSIGN_OR_RETURN(key, ProvisionOwnKey(store, options, first));
+    const absl::StatusOr<ProvisionedKey> own = ProvisionOwnKey(store, options, first);
+    RETURN_IF_ERROR(unless_lost(own.status()));
+    key = own.value_or(key);
     conversion.OnFirstKey(store.client()).IgnoreError();  // the next start generates another key
   }
   const OptionalConsole console =

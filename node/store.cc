@@ -348,6 +348,8 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
     if (absl::IsDataLoss(repaired)) repair_->OnDamagedTable();
     return repaired;
   };
+  master.scrub_failed = [this] { return !mirror_->damage().ok(); };
+  master.on_salvaged = [this] { repair_->OnMasterReplaced(); };
   RETURN_IF_ERROR(ChooseAddress(options.address, shardctl, master));
   const bool local_only = IsLoopbackAddress(address_) || !options.standing_secret.empty();
   trust_->SetLocalOnly(local_only);

@@ -10,6 +10,7 @@
 #include "common/env/clock.h"
 #include "common/env/device_id.h"
 #include "common/types/key.h"
+#include "services/master/damage_report.h"
 #include "services/master/leader/batch_call.h"
 #include "services/master/leader/object_reads.h"
 #include "services/master/leader/propose_all.h"
@@ -281,7 +282,8 @@ grpc::ServerUnaryReactor* MasterService::ListServers(Context* context,
 
 v1::NodeStorageStatus MasterService::DescribeNodeStorage() const {
   using Disk = v1::NodeStorageStatus::Disk;
-  const NodeStorage storage = node_storage_();
+  NodeStorage storage = node_storage_();
+  if (const auto lost = ReportOf(machine_.FindLostObjects())) storage.reports.push_back(*lost);
   v1::NodeStorageStatus status;
   status.set_metadata_copies_wanted(storage.metadata_copies_wanted);
   status.set_backup_problem(PrintableText(storage.backup_problem));

@@ -5,6 +5,7 @@
 #include "common/types/error.h"
 #include "common/types/key.h"
 #include "common/types/metadata_disks.h"
+#include "services/master/damage_report.h"
 #include "services/master/leader/chunk_owners.h"
 #include "services/master/leader/move_call.h"
 #include "services/master/leader/object_reads.h"
@@ -223,7 +224,16 @@ MasterService::Reactor* MasterService::CountCopies(Context* context,
                                                    const v1::CountCopiesRequest* request,
                                                    v1::CountCopiesResponse* response) {
   return AsLeader(context, absl::OkStatus(), [this, request, response](UnaryAnswer answer) {
+    if (const absl::Status& salvage = machine_.salvage_status(); !salvage.ok()) {
+      return answer.Finish(absl::DataLossError(absl::StrCat(
+          "the metadata database is damaged and could not be rebuilt: ", salvage.message())));
+    }
+    if (machine_.IsSalvaged()) damage_ = absl::OkStatus();
     if (!damage_.ok()) return answer.Finish(damage_);
+    // Only ballastd has reports.
+    if (const auto lost = node_storage_ ? std::nullopt : ReportOf(machine_.FindLostObjects())) {
+      return answer.Finish(absl::DataLossError(absl::StrCat(lost->text, "; ", lost->remedy)));
+    }
     leader().census.Count(*request,
                           [response, answer = std::move(answer)](
                               const absl::StatusOr<v1::CountCopiesResponse>& counts) mutable {

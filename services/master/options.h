@@ -47,6 +47,9 @@ struct Options {
   NodeStorageSource node_storage;  // set by ballastd only; valid until the server is destroyed
   uint64_t cache_bytes = kCacheBytesDefault;
   store::TableRepairer repair_table;  // set by ballastd only, likewise
+  // Likewise: whether a scrub has found damage in every copy, and that the database is intact again.
+  std::function<bool()> scrub_failed;
+  std::function<void()> on_salvaged;
   std::string metrics_address;        // for the program's exporter; empty: none
   bool exports_metrics = true;        // false for all but one of the masters of a process
 };

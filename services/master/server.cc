@@ -101,6 +101,7 @@ struct Server::State {
 
   const MemberIdentity& identity() const { return folder_->identity(); }
   absl::Status OpenLog(const Options& options, std::function<void(const absl::Status&)> on_failure);
+  void EnableSalvage(const Options& options);
   // From the folder; without a readable file shardctl must be heard first.
   void RecallRegistry();
   void OnRegistry(const v1::Registry& registry);
@@ -118,6 +119,8 @@ struct Server::State {
   std::unique_ptr<Executor> snapshots_;
   std::unique_ptr<ThreadPool> readers_;    // of the database
   std::optional<SteadyTime> handed_over_;  // because of damage; on the executor
+  std::function<bool()> scrub_failed_;     // may be null
+  bool scrub_had_failed_ = false;
   MasterMachine machine_;
   std::unique_ptr<GrpcShardPeers> peers_;
   Member member_;
@@ -194,6 +197,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
                      : "correct --advertise",
        .controllers = options.shardctl}));
   server->RecallRegistry();
+  server->EnableSalvage(options);
   RETURN_IF_ERROR(server->OpenLog(options, std::move(on_failure)));
   server->Follow(options);
   return absl::WrapUnique(new Server(std::move(server)));
@@ -279,8 +283,30 @@ void Server::State::CollectMetrics(metrics::Samples& samples) {
   if (member_.leader() != nullptr) CollectLeaderMetrics(*member_.leader(), samples);
 }
 
+void Server::State::EnableSalvage(const Options& options) {
+  scrub_failed_ = options.scrub_failed;
+  MasterMachine::SalvageHooks hooks;
+  hooks.unix_ms = [] { return static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow())); };
+  hooks.on_end = [this, on_salvaged = options.on_salvaged](const absl::Status& status) {
+    if (!status.ok()) {
+      LogError("master.database_not_rebuilt", {{"error", status.message()}});
+      return;
+    }
+    if (on_salvaged) on_salvaged();
+    if (machine_.IsSalvaged()) {
+      LogError("master.database_rebuilt", {{"lost_objects", machine_.FindLostObjects().count}});
+    }
+  };
+  hooks.on_history_lost = [](ShardId shard) {
+    LogError("master.history_lost", {{"shard", shard.value()}});
+  };
+  machine_.EnableSalvage(std::move(hooks));
+}
+
 void Server::State::Sweep() {
   if (log_ != nullptr) {
+    const bool failed = scrub_failed_ && scrub_failed_();
+    if (!std::exchange(scrub_had_failed_, failed) && failed) machine_.SuspectDamage();
     executor_->RunAfter(machine_.Sweep() ? kSweepPause : kSweepCheck, [this] { Sweep(); });
   }
 }
@@ -288,7 +314,11 @@ void Server::State::Sweep() {
 // Another member probably has the block intact. If all are damaged, each tries once in a while.
 bool Server::State::OnDamage(const absl::Status& status) {
   LogError("master.database_damaged", {{"error", status.message()}});
-  if (log_ == nullptr || log_->membership()->VoterCount() == 1) return false;
+  if (log_ == nullptr) return false;
+  if (log_->membership()->VoterCount() == 1) {
+    machine_.Sweep();
+    return machine_.IsSalvaged();
+  }
   const SteadyTime now = RealClock().SteadyNow();
   if (!handed_over_.has_value() || now - *handed_over_ > kHandOverInterval) handed_over_ = now;
   if (now - *handed_over_ > kHandOverTime) return false;

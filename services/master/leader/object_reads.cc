@@ -12,6 +12,7 @@
 #include "common/types/limits.h"
 #include "common/types/shard_set.h"
 #include "services/master/leader/stripe_info.h"
+#include "common/types/lost_content.h"
 #include "services/master/metadata/as_of_reads.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/replication_calls.h"
@@ -170,6 +171,7 @@ absl::Status ReadInfo(const MasterMachine& machine, const v1::StatObjectRequest&
 absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
                         const v1::GetObjectRequest& request, v1::GetObjectResponse& response) {
   ASSIGN_OR_RETURN(const ObjectRecord* object, FindRequested(machine, request));
+  if (object->value_lost()) return LostContentError();
   Describe(machine, *object, *response.mutable_object());
   response.set_inline_data(std::string(object->inline_data()));
   if (object->is_inline()) return absl::OkStatus();

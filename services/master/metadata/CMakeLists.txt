@@ -6,6 +6,7 @@ ballast_library(master_metadata
     bucket_rules.cc
     chunk_table.cc
     commands.cc
+    database_salvage.cc
     deleted_entries.cc
     doomed_list.cc
     draft_table.cc

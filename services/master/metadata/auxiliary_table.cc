@@ -3,6 +3,7 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "protos/master_log.pb.h"
 
@@ -44,6 +45,26 @@ void AuxiliaryTable::Scan(absl::string_view prefix, absl::string_view after, Vis
   records_.Scan(prefix, after, [visit](const ObjectRecord& record) {
     return visit(record.position(), record.inline_data());
   });
+}
+
+void AuxiliaryTable::Rewrite(
+    absl::string_view prefix,
+    absl::FunctionRef<void(absl::string_view position, absl::string_view value)> visit) {
+  constexpr size_t kPageRecords = 256;
+  for (std::string after;;) {
+    std::vector<std::pair<std::string, std::string>> page;
+    Scan(prefix, after, [&page](absl::string_view position, absl::string_view value) {
+      page.emplace_back(position, value);
+      return page.size() < kPageRecords;
+    });
+    if (page.empty()) return;
+    for (const auto& [position, value] : page) visit(position, value);
+    after = page.back().first;
+  }
+}
+
+void AuxiliaryTable::EraseAll(absl::string_view prefix) {
+  Rewrite(prefix, [this](absl::string_view position, absl::string_view) { Erase(position); });
 }
 
 AuxiliaryTable::Reader::Reader(const AuxiliaryTable& table, std::string prefix)

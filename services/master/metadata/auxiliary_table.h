@@ -53,6 +53,10 @@ class AuxiliaryTable {
   // Put without a search. Requires: there is no record at the position.
   void Insert(absl::string_view position, absl::string_view value);
   bool Erase(absl::string_view position) { return records_.Erase(position); }
+  // Like Scan, but `visit` may change the table.
+  void Rewrite(absl::string_view prefix,
+               absl::FunctionRef<void(absl::string_view position, absl::string_view value)> visit);
+  void EraseAll(absl::string_view prefix);
 
   // As ObjectTable::Scan. `visit` must not change the table.
   void Scan(absl::string_view prefix, absl::string_view after, Visitor visit) const;

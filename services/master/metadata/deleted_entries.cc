@@ -290,6 +290,32 @@ void DeletedEntries::Expire(
   }
 }
 
+void DeletedEntries::Reconcile(AuxiliaryTable& table, RemovalTime time) {
+  const States before = states_;
+  stored_bytes_ = 0;
+  for (auto& [id, state] : states_) {
+    state.clear_records();
+    state.clear_stored_bytes();
+    state.clear_restorable();
+    state.clear_bytes();
+  }
+  table.EraseAll(kAgePrefix);
+  table.Rewrite(kRecordPrefix, [&](absl::string_view position, absl::string_view value) {
+    const absl::string_view key = KeyOfVersionPosition(position.substr(kRecordPrefix.size()));
+    const auto record = AuxiliaryTable::Parse<mlog::DeletedRecord>(value);
+    const auto object = AuxiliaryTable::Parse<mlog::Object>(record.object());
+    Count(key, record, object, 1);
+    table.Insert(AgePosition(key, record, Generation(object.generation())), key);
+    mlog::UndoState& state = StateOf(key, record);
+    state.set_oldest_clock_ms(std::min(state.oldest_clock_ms(), record.removed_clock_ms()));
+  });
+  for (auto& [id, state] : states_) {
+    if (state.records() == before.at(id).records()) continue;
+    NoteLost(state, time.unix_ms);
+    state.set_lost_clock_ms(std::max(state.lost_clock_ms(), time.clock_ms));
+  }
+}
+
 bool DeletedEntries::IsValidRecord(absl::string_view position, absl::string_view value) {
   if (absl::StartsWith(position, kAgePrefix)) {
     const size_t slash = position.find('/', 1);

@@ -96,6 +96,9 @@ class DeletedEntries {
   void Expire(AuxiliaryTable& table, const mlog::ExpireDeleted& op, uint64_t clock_ms,
               absl::FunctionRef<void(absl::string_view, Generation, uint64_t)> dropped);
 
+  // Rebuilds the counters and the order of expiry after the table has lost records at this time.
+  void Reconcile(AuxiliaryTable& table, RemovalTime time);
+
   // --- image ---
   static bool IsValidRecord(absl::string_view position, absl::string_view value);
   // False if it breaks a rule or comes out of order.

@@ -45,6 +45,7 @@ std::string MasterMachine::Apply(RaftIndex index, absl::string_view command) {
   if (database_ != nullptr) database_->TrimCache();
   mlog::EntryResult results;
   for (int i = 0; i < entry.commands_size(); ++i) {
+    SettleSalvage();
     const mlog::Command& one = entry.commands(i);
     // The log halts earlier, with RequiredLevel's message; this protects callers without a log.
     CHECK(one.op_case() != mlog::Command::OP_NOT_SET ||
@@ -228,6 +229,8 @@ void MasterMachine::Reset() {
   for (const auto& [id, slot] : shards_) dropped.push_back(id);
   shards_.clear();
   database_.reset();
+  salvage_status_ = absl::OkStatus();
+  next_salvage_unix_ms_ = 0;
   from_checkpoint_ = converted_ = false;
   applied_ = RaftIndex();
   stamp_max_ms_ = 0;

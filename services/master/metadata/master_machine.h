@@ -57,6 +57,7 @@ class MasterMachine : public StateMachine {
   void UseTables(std::shared_ptr<store::TableDirectory> directory) override;
   std::optional<MachineCheckpoint> BeginCheckpoint() override;
   bool WantsCheckpoint() const override;
+  LostObjects FindLostObjects() const override;
   absl::StatusOr<FeatureLevel> RequiredLevel(absl::string_view command) const override;
   // False while a shard migrates away: once frozen, it must remain acceptable to its receiver.
   bool AllowsLevelRaise() const override;
@@ -82,6 +83,24 @@ class MasterMachine : public StateMachine {
   void PlanPrefetch(absl::string_view key, uint64_t version_id, std::vector<Prefetch>& plan) const;
   // Likewise for what a change of the key reads about replication targets.
   void PlanPendingPrefetch(absl::string_view key, std::vector<Prefetch>& plan) const;
+
+  // --- damage ---
+  struct SalvageHooks {
+    std::function<uint64_t()> unix_ms;
+    // After each attempt, possibly within a command.
+    std::function<void(const absl::Status&)> on_end;
+    // For a shard that has lost deleted entries or pending keys.
+    std::function<void(ShardId)> on_history_lost;
+  };
+  // From now on, a damaged database that no other member has is rebuilt from what is readable, by the
+  // read that meets the damage or by Sweep. The machine must not move afterwards.
+  void EnableSalvage(SalvageHooks hooks) { salvage_hooks_ = std::move(hooks); }
+  // Has the next Sweep verify such a database.
+  void SuspectDamage();
+  // True if the database was rebuilt, and no damage has been met since.
+  bool IsSalvaged() const;
+  // Of the last attempt.
+  const absl::Status& salvage_status() const { return salvage_status_; }
 
   // --- the group ---
   GroupId group() const { return group_; }
@@ -208,6 +227,9 @@ class MasterMachine : public StateMachine {
   absl::Status RestoreDatabase(absl::string_view image);
   // Opens an empty one if needed. Null if the objects are in memory.
   const std::shared_ptr<ObjectDatabase>& EnsureDatabase();
+  void SalvageIfDamaged();
+  // Completes a salvage. Requires: no command is being applied.
+  void SettleSalvage();
   Shard::ImageStamp StampOf(const Slot& slot) const;
   static std::vector<ChunkView> ViewChunks(const Shard& shard, absl::Span<const Run> runs,
                                            ChunkPlace first, uint64_t count);
@@ -219,6 +241,9 @@ class MasterMachine : public StateMachine {
   const store::StoreOpener opener_;
   std::shared_ptr<store::TableDirectory> directory_;
   std::shared_ptr<ObjectDatabase> database_;
+  SalvageHooks salvage_hooks_;
+  absl::Status salvage_status_;
+  uint64_t next_salvage_unix_ms_ = 0;
   bool from_checkpoint_ = false;  // database_ was restored
   bool converted_ = false;        // it has objects from images, and no checkpoint was begun since
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <utility>
 
 #include "common/base/check.h"
@@ -6,6 +7,7 @@
 #include "common/types/buckets.h"
 #include "services/master/metadata/master_machine.h"
 #include "services/master/metadata/pending_keys.h"
+#include "services/master/metadata/shard_rebase.h"
 
 // The machine's use of its database.
 
@@ -13,6 +15,8 @@ namespace ballast::master {
 namespace {
 
 constexpr size_t kSweepRecords = 256;
+constexpr uint64_t kSalvageRetryMs = 60'000;
+constexpr uint64_t kSalvageRestFactor = 20;  // an attempt blocks all requests
 
 }  // namespace
 
@@ -25,6 +29,7 @@ const std::shared_ptr<ObjectDatabase>& MasterMachine::EnsureDatabase() {
     auto opened = ObjectDatabase::Open(opener_, directory_, std::nullopt);
     CHECK_OK(opened.status());  // an empty one does not touch the disk
     database_ = *std::move(opened);
+    database_->SetDamageHandler([this] { SalvageIfDamaged(); });
   }
   return database_;
 }
@@ -34,16 +39,69 @@ absl::Status MasterMachine::RestoreDatabase(absl::string_view image) {
     return absl::DataLossError("a checkpoint can only be restored into a new database");
   }
   ASSIGN_OR_RETURN(database_, ObjectDatabase::Open(opener_, directory_, image));
+  database_->SetDamageHandler([this] { SalvageIfDamaged(); });
   from_checkpoint_ = true;
   return absl::OkStatus();
 }
 
 bool MasterMachine::WantsCheckpoint() const {
-  return converted_ || (database_ != nullptr && database_->store()->WantsCheckpoint());
+  return converted_ || (database_ != nullptr && database_->WantsCheckpoint());
+}
+
+LostObjects MasterMachine::FindLostObjects() const {
+  LostObjects lost;
+  if (database_ == nullptr) return lost;
+  lost.count = database_->lost_values().size();
+  for (const auto& [key, version_id] : database_->lost_values()) {
+    if (lost.names.size() == LostObjects::kNamesMax) break;
+    const bool in_history = KindOf(ReadTableId(key.substr(1))) == TableKind::kVersions;
+    const absl::string_view position = PositionOfRecordKey(key);
+    const std::string name(in_history ? KeyOfVersionPosition(position) : position);
+    lost.names.push_back(in_history || version_id != 0 ? VersionLabel(name, version_id) : name);
+  }
+  return lost;
+}
+
+void MasterMachine::SuspectDamage() {
+  if (database_ != nullptr) database_->store()->SuspectDamage();
+}
+
+bool MasterMachine::IsSalvaged() const {
+  return database_ != nullptr && database_->salvages() > 0 && !database_->store()->IsDamaged();
+}
+
+void MasterMachine::SalvageIfDamaged() {
+  if (!salvage_hooks_.unix_ms || database_ == nullptr || !database_->store()->IsDamaged() ||
+      !database_->store()->IsSoleCopy() || absl::IsDataLoss(salvage_status_)) {
+    return;
+  }
+  const uint64_t begin_ms = salvage_hooks_.unix_ms();
+  if (begin_ms < next_salvage_unix_ms_) return;
+  std::vector<ObjectDatabase::OwnedTable> tables;
+  for (const auto& [id, slot] : shards_) slot->shard.ListTables(tables);
+  salvage_status_ = database_->Salvage(tables, begin_ms);
+  if (!salvage_status_.ok()) {
+    const uint64_t took_ms = std::max(salvage_hooks_.unix_ms(), begin_ms) - begin_ms;
+    next_salvage_unix_ms_ = begin_ms + kSalvageRetryMs + kSalvageRestFactor * took_ms;
+  }
+  salvage_hooks_.on_end(salvage_status_);
+}
+
+void MasterMachine::SettleSalvage() {
+  while (database_ != nullptr && database_->salvages() != database_->settled_salvages()) {
+    const std::set<TableId> incomplete = database_->Settle();
+    for (const auto& [id, slot] : shards_) {
+      if (!incomplete.contains(slot->shard.auxiliary().records().id())) continue;
+      slot->shard.ReconcileAuxiliary(salvage_hooks_.unix_ms(), StampOf(*slot).group_time_ms);
+      salvage_hooks_.on_history_lost(id);
+    }
+  }
 }
 
 bool MasterMachine::Sweep() {
   if (database_ == nullptr) return false;
+  SalvageIfDamaged();
+  SettleSalvage();
   database_->TrimCache();
   database_->store()->Maintain();
   return database_->Sweep(kSweepRecords);

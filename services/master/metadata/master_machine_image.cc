@@ -59,6 +59,7 @@ Shard::ImageStamp MasterMachine::StampOf(const Slot& slot) const {
 
 std::optional<MachineCheckpoint> MasterMachine::BeginCheckpoint() {
   if (database_ == nullptr) return std::nullopt;
+  SettleSalvage();
   MachineCheckpoint checkpoint;
   checkpoint.images.emplace_back(kGroupImage, StateMachine::BeginImage(kGroupImage));
   std::vector<ObjectDatabase::OwnedTable> tables;

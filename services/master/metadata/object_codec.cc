@@ -3,6 +3,7 @@
 
 #include "common/base/check.h"
 #include "common/base/varint_codec.h"
+#include "common/types/reserved_keys.h"
 #include "services/master/metadata/commands.h"
 
 namespace ballast::master {
@@ -37,12 +38,17 @@ void ExportObject(const ObjectRecord& record, mlog::Object& out) {
   }
 }
 
+bool LacksValue(const mlog::Object& object) {
+  return object.is_inline() && object.size_bytes() > 0 && object.inline_data().empty();
+}
+
 const ObjectCodec::Values& ObjectCodec::Encode(const ObjectRecord& record, bool with_listing) {
   ExportObject(record, proto_);
   proto_.clear_key();
   CHECK(proto_.SerializeToString(&values_.record));
   if (!with_listing) return values_;
-  proto_.clear_inline_data();
+  // Many objects depend on the record of a bucket or an access key, so it is stored twice.
+  if (!IsReservedKey(record.key())) proto_.clear_inline_data();
   CHECK(proto_.SerializeToString(&values_.listing));
   return values_;
 }
@@ -69,7 +75,8 @@ ObjectCodec::Origin ObjectCodec::OriginOf(absl::string_view value) {
 absl::StatusOr<ObjectRecord> ObjectCodec::Decode(absl::string_view position, bool in_history,
                                                  bool is_listing, absl::string_view value) {
   if (!proto_.ParseFromArray(value.data(), static_cast<int>(value.size())) ||
-      (proto_.is_inline() && !is_listing && proto_.inline_data().size() != proto_.size_bytes())) {
+      (proto_.is_inline() && !is_listing && !LacksValue(proto_) &&
+       proto_.inline_data().size() != proto_.size_bytes())) {
     return absl::DataLossError("the metadata database holds a malformed record");
   }
   const absl::string_view key = in_history ? KeyOfVersionPosition(position) : position;
@@ -79,8 +86,8 @@ absl::StatusOr<ObjectRecord> ObjectCodec::Decode(absl::string_view position, boo
   facts_.crc32c = Crc32c{proto_.crc32c()};
   facts_.modified_unix_ms = proto_.modified_unix_ms();
   facts_.is_inline = proto_.is_inline();
+  facts_.omits_value = is_listing || LacksValue(proto_);
   facts_.inline_data.swap(*proto_.mutable_inline_data());
-  facts_.omits_value = is_listing;
   facts_.wanted_replicas = proto_.wanted_replicas();
   facts_.replica_source = proto_.replica_source();
   facts_.has_version_id = proto_.has_version_id();

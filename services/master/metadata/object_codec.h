@@ -13,6 +13,8 @@ namespace ballast::master {
 
 // As in an image.
 void ExportObject(const ObjectRecord& record, mlog::Object& out);
+// As ObjectRecord::value_lost.
+bool LacksValue(const v1::master_log::Object& object);
 
 // Converts records to and from the values of the database (docs/internals/formats/metadata_database.md). Reuses
 // its buffers. Concurrency: none.

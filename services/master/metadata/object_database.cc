@@ -6,6 +6,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "services/master/metadata/database_salvage.h"
 
 namespace ballast::master {
 namespace {
@@ -75,6 +76,11 @@ absl::StatusOr<absl::string_view> ObjectDatabase::Restore(absl::string_view imag
   }
   for (uint64_t left = in.Number(); left > 0 && in.ok(); --left) dropped_.push_back(read_id());
   const absl::string_view catalog = in.Bytes();
+  while (in.ok() && !in.AtEnd()) {
+    const std::string key(in.Bytes());
+    valid &= key.size() > RecordKey(0, "").size();
+    lost_values_[key] = in.Number();
+  }
   if (!valid || !in.AtEnd() || catalog.empty()) {
     return absl::DataLossError("database image: malformed");
   }
@@ -93,12 +99,57 @@ store::CheckpointWriter ObjectDatabase::BeginCheckpoint(const std::vector<OwnedT
   }
   head.Number(others.size());
   for (const TableId table : others) head.Number(table);
-  return [head = std::move(head), write = store_->BeginCheckpoint()](
+  VarintWriter lost;
+  for (const auto& [key, version_id] : lost_values_) lost.Bytes(key).Number(version_id);
+  salvage_unsaved_ = false;
+  return [head = std::move(head), tail = lost.Take(), write = store_->BeginCheckpoint()](
              bool reclaim) mutable -> absl::StatusOr<store::Checkpoint> {
     ASSIGN_OR_RETURN(store::Checkpoint checkpoint, write(reclaim));
-    checkpoint.catalog = head.Bytes(checkpoint.catalog).Take();
+    checkpoint.catalog = head.Bytes(checkpoint.catalog).Take() + tail;
     return checkpoint;
   };
+}
+
+absl::Status ObjectDatabase::Salvage(const std::vector<OwnedTable>& owned, uint64_t unix_ms) {
+  std::set<TableId> in_use = tables_;
+  for (const OwnedTable& table : owned) in_use.erase(table.id);
+  for (const TableId table : dropped_) in_use.erase(table);
+  for (const TableId table : unswept_) in_use.erase(table);
+  if (!in_use.empty()) return absl::UnavailableError("a shard is being imported or exported");
+  ASSIGN_OR_RETURN(const store::Salvaged salvaged, store_->Salvage());
+  if (salvaged.store == nullptr) return absl::OkStatus();
+  ASSIGN_OR_RETURN(SalvageLosses losses, FillGaps(*store_, salvaged, owned));
+  EndSearches();
+  store_ = salvaged.store;
+  lost_values_.merge(losses.values);
+  for (const TableId table : losses.auxiliary_tables) loss_unix_ms_[table] = unix_ms;
+  unsettled_.merge(losses.auxiliary_tables);
+  ++salvages_;
+  salvage_unsaved_ = true;
+  return absl::OkStatus();
+}
+
+std::set<TableId> ObjectDatabase::Settle() {
+  cache_bytes_ = kRecordCacheBytes;
+  TrimCache();
+  settled_salvages_ = salvages_;
+  return std::exchange(unsettled_, {});
+}
+
+bool ObjectDatabase::PrecedesLoss(TableId auxiliary, uint64_t unix_ms) {
+  const auto loss = loss_unix_ms_.find(auxiliary);
+  const bool precedes =
+      loss != loss_unix_ms_.end() && unix_ms < loss->second && store_->IsSoleCopy();
+  salvage_unsaved_ |= precedes;
+  return precedes;
+}
+
+absl::Status ObjectDatabase::ReadStore(absl::FunctionRef<absl::Status(store::OrderedStore&)> read) {
+  const std::shared_ptr<store::OrderedStore> store = store_;
+  absl::Status status = read(*store);
+  if (!absl::IsDataLoss(status)) return status;
+  if (on_damage_) on_damage_();
+  return store == store_ ? status : read(*std::shared_ptr(store_));
 }
 
 TableId ObjectDatabase::CreateTable(TableKind kind) {
@@ -106,7 +157,12 @@ TableId ObjectDatabase::CreateTable(TableKind kind) {
   return *tables_.insert(MakeTableId(++tables_created_, kind)).first;
 }
 
-void ObjectDatabase::DropTable(TableId table) { dropped_.push_back(table); }
+void ObjectDatabase::DropTable(TableId table) {
+  dropped_.push_back(table);
+  const std::string prefix = RecordKey(table, "");
+  lost_values_.erase(lost_values_.lower_bound(prefix),
+                     lost_values_.lower_bound(EndOfPrefix(prefix)));
+}
 
 std::vector<StoredTable> ObjectDatabase::ClaimTables(ShardId shard) {
   auto node = unclaimed_.extract(shard);
@@ -134,6 +190,7 @@ bool ObjectDatabase::Sweep(size_t records) {
   }
   // After an error the table stays in checkpoints, and the next start sweeps it again.
   if (status.ok()) tables_.erase(table);
+  if (!status.ok()) unswept_.push_back(table);
   dropped_.pop_front();
   swept_.clear();
   return !dropped_.empty();
@@ -156,9 +213,12 @@ std::optional<ObjectRecord>& ObjectDatabase::Cache(TableId table, const std::str
 std::optional<ObjectRecord>& ObjectDatabase::Load(TableId table, absl::string_view position) {
   const std::string key = RecordKey(table, position);
   if (const auto cached = cache_.find(key); cached != cache_.end()) return cached->second;
-  const auto value = store_->Get(key, Access::kNormal);
-  CheckReadable(value.status());
-  return Cache(table, key, *value);
+  std::optional<std::string> value;
+  CheckReadable(ReadStore([&](store::OrderedStore& store) -> absl::Status {
+    ASSIGN_OR_RETURN(value, store.Get(key, Access::kNormal));
+    return absl::OkStatus();
+  }));
+  return Cache(table, key, value);
 }
 
 const ObjectRecord* ObjectDatabase::Find(TableId table, absl::string_view position) {
@@ -188,6 +248,8 @@ void ObjectDatabase::Write(TableId table, const ObjectRecord& record) {
   const ObjectCodec::Values& values = codec_.Encode(record, IsListed(KindOf(table)));
   store_->Put(key, values.record);
   if (IsListed(KindOf(table))) store_->Put(ListingKey(table, record.position()), values.listing);
+  lost_values_.erase(key);
+  if (record.value_lost()) lost_values_[key] = record.version_id();
   cache_.erase(key);
 }
 
@@ -195,6 +257,7 @@ void ObjectDatabase::Erase(TableId table, absl::string_view position) {
   EndSearches();
   const std::string key = RecordKey(table, position);
   store_->Erase(key);
+  lost_values_.erase(key);
   if (IsListed(KindOf(table))) store_->Erase(ListingKey(table, position));
   cache_.erase(key);
 }
@@ -223,9 +286,14 @@ bool ObjectDatabase::SearchCached(TableId table, absl::string_view key, const Mo
 const ObjectRecord* ObjectDatabase::FindAt(TableId table, absl::string_view key,
                                            const Moment& moment) {
   if (SearchCached(table, key, moment)) return found_.entry;
-  const auto cursor = store_->NewCursor(EndOfEntries(table, key), Access::kNormal);
-  CheckReadable(SeekEntryAt(*cursor, table, key, moment));
-  return CacheAt(table, *cursor);
+  const ObjectRecord* entry = nullptr;
+  CheckReadable(ReadStore([&](store::OrderedStore& store) -> absl::Status {
+    const auto cursor = store.NewCursor(EndOfEntries(table, key), Access::kNormal);
+    RETURN_IF_ERROR(SeekEntryAt(*cursor, table, key, moment));
+    entry = CacheAt(table, *cursor);
+    return absl::OkStatus();
+  }));
+  return entry;
 }
 
 Prefetch ObjectDatabase::PlanPrefetchAt(TableId table, absl::string_view key,
@@ -244,18 +312,21 @@ void ObjectDatabase::EndSearches() {
 
 absl::Status ObjectDatabase::Scan(TableId table, absl::string_view prefix, absl::string_view after,
                                   absl::FunctionRef<bool(const ObjectRecord&)> fn) {
-  const auto cursor = store_->NewCursor(EndOfPrefix(RecordKey(table, prefix)),
-                                        prefix.empty() ? Access::kBulk : Access::kNormal);
   const bool from_prefix = after.empty() || after < prefix;
-  cursor->Seek(from_prefix ? RecordKey(table, prefix) : RecordKey(table, after) + '\0');
-  for (; cursor->valid(); cursor->Next()) {
-    ASSIGN_OR_RETURN(
-        const ObjectRecord record,
-        codec_.Decode(PositionOfRecordKey(cursor->key()), KindOf(table) == TableKind::kVersions,
-                      /*is_listing=*/false, cursor->value()));
-    if (!fn(record)) return absl::OkStatus();
-  }
-  return cursor->status();
+  std::string from = from_prefix ? RecordKey(table, prefix) : RecordKey(table, after) + '\0';
+  return ReadStore([&](store::OrderedStore& store) -> absl::Status {
+    const auto cursor = store.NewCursor(EndOfPrefix(RecordKey(table, prefix)),
+                                        prefix.empty() ? Access::kBulk : Access::kNormal);
+    for (cursor->Seek(from); cursor->valid(); cursor->Next()) {
+      ASSIGN_OR_RETURN(
+          const ObjectRecord record,
+          codec_.Decode(PositionOfRecordKey(cursor->key()), KindOf(table) == TableKind::kVersions,
+                        /*is_listing=*/false, cursor->value()));
+      if (!fn(record)) return absl::OkStatus();
+      from.assign(cursor->key().data(), cursor->key().size()).push_back('\0');
+    }
+    return cursor->status();
+  });
 }
 
 void ObjectDatabase::TrimCache() {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -87,8 +88,29 @@ class ObjectDatabase {
   };
   // The catalog of the result is the image for Open. Tables other than `owned` are dropped there.
   store::CheckpointWriter BeginCheckpoint(const std::vector<OwnedTable>& owned);
+  bool WantsCheckpoint() const { return salvage_unsaved_ || store_->WantsCheckpoint(); }
+
+  // --- damage ---
+  // The records whose inline value is lost: the version id, by RecordKey.
+  using LostValues = std::map<std::string, uint64_t>;
+  const LostValues& lost_values() const { return lost_values_; }
+  // `handler` runs when a read meets damage, and may call Salvage. The read then continues.
+  void SetDamageHandler(std::function<void()> handler) { on_damage_ = std::move(handler); }
+  // Replaces the store, if it is damaged, by what can be read or rebuilt. Records stay valid, and an
+  // error changes nothing. DATA_LOSS: another attempt would fail too.
+  absl::Status Salvage(const std::vector<OwnedTable>& owned, uint64_t unix_ms);
+  // How often the store was replaced, and how often as of the last Settle.
+  uint64_t salvages() const { return salvages_; }
+  uint64_t settled_salvages() const { return settled_salvages_; }
+  // Ends the life of records, and returns the auxiliary tables that have lost some since the last call.
+  std::set<TableId> Settle();
+  // Whether a command of this time may have found a record in the table that has been lost since. If
+  // so, its outcome now does not follow from the log, and a checkpoint is wanted.
+  bool PrecedesLoss(TableId auxiliary, uint64_t unix_ms);
 
  private:
+  // Repeats `read` if it meets damage and the store is replaced.
+  absl::Status ReadStore(absl::FunctionRef<absl::Status(store::OrderedStore&)> read);
   ObjectDatabase() = default;
   // Returns the catalog of the store.
   absl::StatusOr<absl::string_view> Restore(absl::string_view image);
@@ -107,10 +129,19 @@ class ObjectDatabase {
   std::set<TableId> tables_;  // all that may have records
   std::map<ShardId, std::vector<StoredTable>> unclaimed_;
   std::deque<TableId> dropped_;
-  std::string swept_;  // of the first of them: no record is before this position
+  std::string swept_;             // of the first of them: no record is before this position
+  std::vector<TableId> unswept_;  // dropped, but damaged
   // By RecordKey; also what was found to be absent.
   absl::node_hash_map<std::string, std::optional<ObjectRecord>> cache_;
   size_t cache_bytes_ = 0;  // at most
+
+  LostValues lost_values_;
+  std::function<void()> on_damage_;
+  uint64_t salvages_ = 0;
+  uint64_t settled_salvages_ = 0;
+  bool salvage_unsaved_ = false;
+  std::set<TableId> unsettled_;
+  std::map<TableId, uint64_t> loss_unix_ms_;  // of auxiliary tables
 
   // Both are kept until the next change or sweep, since a new cursor costs as much as a search.
   struct Found {

@@ -36,7 +36,7 @@ struct ObjectFacts {
   bool is_delete_marker = false;      // in_history, inline and empty
   uint64_t noncurrent_unix_ms = 0;    // in_history: when its successor was created
   VersionLock lock = {};
-  bool omits_value = false;        // inline, from a listing: inline_data is empty whatever the size
+  bool omits_value = false;        // inline, listed or lost: inline_data is empty whatever the size
   bool has_imported_time = false;  // a client chose modified_unix_ms
   // Of a new entry, and not stored: when the previous one becomes noncurrent.
   uint64_t supersedes_unix_ms = 0;
@@ -76,6 +76,8 @@ class ObjectRecord {
     return static_cast<ReplicaSource>(header().replica_source);
   }
   absl::string_view inline_data() const;
+  // Of a record that is not from a listing: its inline value was in a damaged block.
+  bool value_lost() const { return InlineBytes() == 0 && is_inline() && size_bytes() > 0; }
   absl::Span<const Run> chunks() const;
   uint64_t chunk_count() const { return CountOf(chunks()); }
   MetadataList metadata() const;

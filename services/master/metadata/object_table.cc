@@ -22,6 +22,15 @@ void ObjectTable::Adopt(StoredTable table) {
   state_->counts = std::move(table.counts);
 }
 
+void ObjectTable::Recount() {
+  TableCounts counts;
+  Scan("", "", [&counts](const ObjectRecord& record) {
+    counts.Add(record, 1);
+    return true;
+  });
+  state_->counts = std::move(counts);
+}
+
 const ObjectRecord* ObjectTable::Find(absl::string_view key) const {
   if (size() == 0) return nullptr;
   if (database() != nullptr) return database()->Find(id(), key);
@@ -139,6 +148,11 @@ void ObjectTable::Keep(absl::string_view key) {
 
 ObjectCut::ObjectCut(const ObjectTable& table) : state_(table.state_) {
   state_->cuts.push_back(this);
+  if (state_->database != nullptr) salvages_ = state_->database->settled_salvages();
+}
+
+bool ObjectCut::outdated() const {
+  return state_->database != nullptr && state_->database->salvages() != salvages_;
 }
 
 ObjectCut::~ObjectCut() { std::erase(state_->cuts, this); }

@@ -78,6 +78,8 @@ class ObjectTable {
   const TableCounts& counts() const { return state_->counts; }
   // Becomes a table of a checkpoint. Requires: id() is 0.
   void Adopt(StoredTable table);
+  // After a salvage has lost records.
+  void Recount();
 
   // --- in memory ---
   struct KeyOrder {
@@ -137,12 +139,15 @@ class ObjectCut {
   }
   // The same for callers that can go on if the database is damaged.
   absl::StatusOr<bool> TryRead(ObjectTable::Visitor fn);
+  // True if a salvage may have taken something from the database that it had for this cut.
+  bool outdated() const;
 
  private:
   friend class ObjectTable;
   void Keep(absl::string_view key, const ObjectRecord* record);
 
   std::shared_ptr<ObjectTable::State> state_;
+  uint64_t salvages_ = 0;
   std::string read_;  // up to this key; no key is empty
   std::map<std::string, std::optional<ObjectRecord>, std::less<>>
       kept_;  // beyond it: what was there

@@ -183,6 +183,26 @@ bool PendingKeysWriter::EraseRemoval(absl::string_view key, Generation generatio
   return table_.Erase(RemovalPrefix(key) + OrderedBytes(generation.value()));
 }
 
+void PendingKeysWriter::Reconcile(uint64_t unix_ms) {
+  for (const Queue queue : kQueues) table_.EraseAll(QueuePrefix(queue));
+  dequeued_ = true;
+  state_.clear_keys();
+  state_.clear_bytes();
+  state_.clear_failing_keys();
+  state_.clear_first_copy_keys();
+  table_.Rewrite(RecordPosition(""), [this](absl::string_view position, absl::string_view value) {
+    auto record = AuxiliaryTable::Parse<mlog::PendingRecord>(value);
+    record.clear_removals();
+    table_.Erase(position);
+    Replace(position.substr(kKindPrefixBytes), std::nullopt, record);
+  });
+  table_.Rewrite(Prefix() + "x", [&](absl::string_view position, absl::string_view) {
+    const absl::string_view key = KeyOfVersionPosition(position.substr(kKindPrefixBytes));
+    Mark(key, unix_ms,
+         [](mlog::PendingRecord& record) { record.set_removals(record.removals() + 1); });
+  });
+}
+
 bool PendingKeysWriter::EraseSome(size_t count) {
   std::vector<std::string> positions;
   table_.Scan(Prefix(), state_.scanned(), [&](absl::string_view position, absl::string_view) {

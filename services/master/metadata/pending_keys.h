@@ -96,6 +96,8 @@ class PendingKeysWriter : public PendingKeys {
 
   // For a removed target: erases up to `count` records, whatever the counters say. True if none is left.
   bool EraseSome(size_t count);
+  // Rebuilds the queues and the counters after the table has lost records.
+  void Reconcile(uint64_t unix_ms);
 
  private:
   // The record's time in a queue; absent if it is not in it.

@@ -184,6 +184,9 @@ class Shard {
   // An image without the records that are in the database, whose tables it adds to `tables`.
   std::unique_ptr<ShardPieces> BeginCheckpoint(
       const ImageStamp& stamp, std::vector<ObjectDatabase::OwnedTable>& tables) const;
+  void ListTables(std::vector<ObjectDatabase::OwnedTable>& tables) const;
+  // Makes the shard consistent again after its auxiliary table has lost records at this time.
+  void ReconcileAuxiliary(uint64_t unix_ms, uint64_t now_ms);
 
   struct Imported;
   // DATA_LOSS on anything malformed or inconsistent. Re-exporting what was imported with its own

@@ -12,11 +12,15 @@ std::unique_ptr<ShardPieces> Shard::BeginImage(const ImageStamp& stamp) const {
   return BeginPieces(stamp, /*with_tables=*/true);
 }
 
-std::unique_ptr<ShardPieces> Shard::BeginCheckpoint(
-    const ImageStamp& stamp, std::vector<ObjectDatabase::OwnedTable>& tables) const {
+void Shard::ListTables(std::vector<ObjectDatabase::OwnedTable>& tables) const {
   for (const ObjectTable* table : TablesOf(*this)) {
     if (table->id() != 0) tables.push_back({id_, table->id(), &table->counts()});
   }
+}
+
+std::unique_ptr<ShardPieces> Shard::BeginCheckpoint(
+    const ImageStamp& stamp, std::vector<ObjectDatabase::OwnedTable>& tables) const {
+  ListTables(tables);
   return BeginPieces(stamp, /*with_tables=*/false);
 }
 

@@ -187,9 +187,9 @@ bool Shard::Importer::ImportObject(const mlog::Object& proto, bool in_history) {
   if (!metadata.ok()) return false;
   if (!mlog::ReplicaSource_IsValid(proto.replica_source())) return false;
   if (proto.is_inline()) {
-    if (proto.inline_data().size() > kInlineBytesMax ||
-        proto.inline_data().size() != proto.size_bytes() ||
-        ComputeCrc32c(proto.inline_data()).value != proto.crc32c() ||
+    if (proto.size_bytes() > kInlineBytesMax ||
+        (!LacksValue(proto) && (proto.inline_data().size() != proto.size_bytes() ||
+                                ComputeCrc32c(proto.inline_data()).value != proto.crc32c())) ||
         proto.wanted_replicas() != 0 || proto.chunks_size() != 0) {
       return false;
     }
@@ -206,6 +206,7 @@ bool Shard::Importer::ImportObject(const mlog::Object& proto, bool in_history) {
   facts.modified_unix_ms = proto.modified_unix_ms();
   facts.is_inline = proto.is_inline();
   facts.inline_data = proto.inline_data();
+  facts.omits_value = LacksValue(proto);
   facts.wanted_replicas = proto.wanted_replicas();
   facts.replica_source = proto.replica_source();
   uint64_t count = 0;

@@ -64,12 +64,18 @@ uint64_t ShardPieces::BytesLeft() const {
 }
 
 std::string ShardPieces::Next(size_t bytes) {
-  absl::StatusOr<std::string> piece = TryNext(bytes);
+  absl::StatusOr<std::string> piece = ReadPiece(bytes);
   CheckReadable(piece.status());
   return *std::move(piece);
 }
 
 absl::StatusOr<std::string> ShardPieces::TryNext(size_t bytes) {
+  absl::StatusOr<std::string> piece = ReadPiece(bytes);
+  if (!received_.outdated()) return piece;
+  return absl::UnavailableError("the metadata database was damaged and has been rebuilt");
+}
+
+absl::StatusOr<std::string> ShardPieces::ReadPiece(size_t bytes) {
   if (finished_) return std::string();
   mlog::ImageRecord record;
   const auto has_room = [&] { return writer_.size() < bytes; };

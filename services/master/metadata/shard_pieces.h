@@ -42,6 +42,7 @@ class ShardPieces : public ImagePieces {
   uint64_t BytesLeft() const override;
 
  private:
+  absl::StatusOr<std::string> ReadPiece(size_t bytes);
   void AppendChunk(uint64_t sequence, const ChunkRecord& chunk);
   void FlushPage();
 

@@ -197,6 +197,17 @@ void Shard::QueueRemoval(const ObjectRecord& entry) {
   });
 }
 
+void Shard::ReconcileAuxiliary(uint64_t unix_ms, uint64_t now_ms) {
+  auxiliary_.records_.Recount();
+  deleted_.Reconcile(auxiliary_, {unix_ms, now_ms + lock_clock_offset_ms_});
+  for (auto& [id, target] : targets_) {
+    if (target.removed()) continue;
+    PendingKeysWriter(auxiliary_, target).Reconcile(unix_ms);
+    target.set_scan(mlog::TargetState::SCAN_OBJECTS);  // finds the undelivered entries again
+    target.clear_scanned();
+  }
+}
+
 void Shard::ScanForTarget(const mlog::ScanForTarget& op) {
   const auto found = targets_.find(op.target());
   if (found == targets_.end()) return;

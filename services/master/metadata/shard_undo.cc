@@ -67,7 +67,19 @@ absl::StatusOr<Shard::Restorable> Shard::FindRestorable(const mlog::RestoreDelet
     if (i == kRestorationsMax) return NotKept();
     record = deleted_.Find(auxiliary_, op.key(), generation);
   }
-  if (!record.has_value()) return NotKept();
+  if (!record.has_value()) {
+    if (database_ == nullptr ||
+        !database_->PrecedesLoss(auxiliary_.records().id(), op.modified_unix_ms())) {
+      return NotKept();
+    }
+    // This may be the replay of an acknowledged command, so the key must not look as before.
+    ObjectFacts lost;
+    lost.key = op.key();
+    lost.modified_unix_ms = op.modified_unix_ms();
+    lost.size_bytes = 1;
+    lost.is_inline = lost.omits_value = true;
+    return Restorable{generation, std::move(lost)};
+  }
   const absl::StatusOr<ObjectRecord> entry = DeletedEntries::EntryOf(op.key(), *record);
   if (!entry.ok()) return NotKept();
   ObjectFacts facts;
@@ -77,6 +89,7 @@ absl::StatusOr<Shard::Restorable> Shard::FindRestorable(const mlog::RestoreDelet
   facts.modified_unix_ms = op.modified_unix_ms();
   facts.is_inline = entry->is_inline();
   facts.inline_data = std::string(entry->inline_data());
+  facts.omits_value = entry->value_lost();
   facts.wanted_replicas = entry->wanted_replicas();
   facts.replica_source = entry->replica_source();
   facts.metadata = entry->metadata();

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+
+namespace ballast {
+
+// The error for a read of an object whose inline value did not survive the salvage of a database.
+inline absl::Status LostContentError() {
+  return absl::DataLossError(
+      "the content of the object was lost with a damaged block of the metadata database; write it "
+      "again or delete it");
+}
+
+inline bool IsLostContent(const absl::Status& status) {
+  return absl::StrContains(status.message(), LostContentError().message());
+}
+
+}  // namespace ballast
