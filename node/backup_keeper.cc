@@ -145,6 +145,14 @@ absl::Status BackupKeeper::TakeIfDue() {
   std::erase_if(backups, [this](const auto& old) {
     return IsOfAnotherStore(fs_, old.second, source_.cluster_id);
   });
+  if (!backup::IsCompleteBackup(fs_, save.path)) {
+    LogWarning("ballastd.backup_incomplete", {{"path", save.path}});
+    // The newest complete one may be the only place that has the lost objects.
+    const auto complete = std::find_if(backups.rbegin(), backups.rend(), [this](const auto& one) {
+      return backup::IsCompleteBackup(fs_, one.second);
+    });
+    if (complete != backups.rend()) backups.erase(std::prev(complete.base()));
+  }
   for (; backups.size() >= options_.keep; backups.erase(backups.begin())) {
     RETURN_IF_ERROR(RemoveInSteps(fs_, backups.begin()->second));
   }

@@ -116,9 +116,23 @@ absl::Status ReplaceBackupFile(FileSystem& fs, const std::string& path,
   ASSIGN_OR_RETURN(const auto file, fs.Open(temporary, OpenMode::kCreateExclusive));
   absl::Cleanup remove = [&] { fs.Remove(temporary).IgnoreError(); };
   RETURN_IF_ERROR(write(*file));
+  if (IsCompleteBackup(fs, path) && !IsCompleteBackup(fs, temporary)) {
+    RETURN_IF_ERROR(fs.Rename(path, path + ".complete"));
+  }
   RETURN_IF_ERROR(fs.Rename(temporary, path));
   std::move(remove).Cancel();
   return fs.SyncDir(ParentPath(path));
+}
+
+absl::StatusOr<format::Header> ReadBackupHeader(FileSystem& fs, const std::string& path) {
+  ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kRead));
+  ASSIGN_OR_RETURN(const BackupReader reader, BackupReader::Open(*file));
+  return reader.header();
+}
+
+bool IsCompleteBackup(FileSystem& fs, const std::string& path) {
+  const absl::StatusOr<format::Header> header = ReadBackupHeader(fs, path);
+  return header.ok() && header->lost_object_count() == 0;
 }
 
 absl::StatusOr<BackupReader> BackupReader::Open(File& file) {

@@ -46,7 +46,8 @@ class BackupWriter {
 };
 
 // Atomically replaces `path` by a backup whose groups `fill` adds, and returns its size. Durable on
-// return. ALREADY_EXISTS if `path` holds something that is not a backup.
+// return. ALREADY_EXISTS if `path` holds something that is not a backup. If the new backup has lost
+// objects and the one at `path` has none, that one is kept as `path`.complete.
 absl::StatusOr<uint64_t> WriteBackupFile(FileSystem& fs, const std::string& path,
                                          const format::Header& header,
                                          absl::FunctionRef<absl::Status(BackupWriter&)> fill);
@@ -54,6 +55,11 @@ absl::StatusOr<uint64_t> WriteBackupFile(FileSystem& fs, const std::string& path
 // The same with a backup that `write` puts into the file as it is.
 absl::Status ReplaceBackupFile(FileSystem& fs, const std::string& path,
                                absl::FunctionRef<absl::Status(File&)> write);
+
+// Reads only the start of the file. Errors: as BackupReader.
+absl::StatusOr<format::Header> ReadBackupHeader(FileSystem& fs, const std::string& path);
+// Whether that header is readable and names no lost objects.
+bool IsCompleteBackup(FileSystem& fs, const std::string& path);
 
 // Reads a backup from start to end, one image in memory at a time. The file outlives the reader.
 //   INVALID_ARGUMENT      not a backup

@@ -23,6 +23,7 @@ namespace {
 constexpr absl::Duration kCallTimeout = absl::Seconds(20);
 constexpr absl::Duration kEndTimeout = absl::Seconds(2);
 constexpr absl::Duration kKeepAliveInterval = absl::Minutes(1);
+constexpr int kLostObjectsNamedMax = 500;  // the header has to fit into a record
 
 using Fill = absl::FunctionRef<absl::Status(BackupWriter&)>;
 // Writes one backup with the groups that Fill adds, and returns its size.
@@ -47,6 +48,7 @@ class SaveAttempt {
     RETURN_IF_ERROR(NameSealingKeys(saved.header));
     RETURN_IF_ERROR(BeginExports());
     RETURN_IF_ERROR(NameSealingKeys(saved.header));
+    NameLostObjects(saved.header);
     const auto fill = [this](BackupWriter& writer) -> absl::Status {
       for (; !exports_.empty(); EndFirstExport()) {
         RETURN_IF_ERROR(CopyExport(exports_.begin()->second, writer));
@@ -104,6 +106,15 @@ class SaveAttempt {
       if (!absl::c_linear_search(header.sealing_key_ids(), id)) header.add_sealing_key_ids(id);
     }
     return absl::OkStatus();
+  }
+
+  void NameLostObjects(format::Header& header) const {
+    for (const auto& [group, source] : exports_) {
+      header.set_lost_object_count(header.lost_object_count() + source.begun.lost_object_count());
+      for (const std::string& name : source.begun.lost_objects()) {
+        if (header.lost_objects_size() < kLostObjectsNamedMax) header.add_lost_objects(name);
+      }
+    }
   }
 
   absl::StatusOr<v1::Configuration> QuerySettled() {

@@ -67,6 +67,9 @@ absl::Status BackupService::Begin(v1::BeginExportResponse& response) {
   response.set_applied_index(state.applied.value());
   response.set_term(state.term.value());
   response.set_feature_level(state.feature_level);
+  const LostObjects lost = machine_.FindLostObjects();
+  response.set_lost_object_count(lost.count);
+  response.mutable_lost_objects()->Assign(lost.names.begin(), lost.names.end());
   if (const auto voters = rpcs_.VoterAddresses(); !voters.empty()) {
     response.set_first_node_id(voters.begin()->first.value());
     response.set_first_address(voters.begin()->second);

@@ -28,6 +28,9 @@ Json HeaderJson(const format::Header& header) {
   json["created_unix_ms"] = header.created_unix_ms();
   json["sealing_key_ids"] =
       std::vector<std::string>(header.sealing_key_ids().begin(), header.sealing_key_ids().end());
+  json["lost_object_count"] = header.lost_object_count();
+  json["lost_objects"] =
+      std::vector<std::string>(header.lost_objects().begin(), header.lost_objects().end());
   return json;
 }
 
@@ -35,6 +38,17 @@ std::string SealingKeyText(const format::Header& header) {
   if (header.sealing_key_ids().empty()) return "";
   return absl::StrCat("its secrets need the sealing key ",
                       PrintableKey(absl::StrJoin(header.sealing_key_ids(), " and ")), "\n");
+}
+
+std::string LostText(const format::Header& header) {
+  if (header.lost_object_count() == 0) return "";
+  std::string text =
+      absl::StrCat("it lacks the content of ", Counted(header.lost_object_count(), "object"),
+                   ", lost with a damaged block of the metadata database:\n");
+  for (const std::string& name : header.lost_objects()) {
+    absl::StrAppend(&text, "  ", PrintableKey(name), "\n");
+  }
+  return text;
 }
 
 std::string Dump(const Json& json) {
@@ -106,7 +120,7 @@ std::string RevocationsText(const RestoreReport& report) {
 std::string SavedText(const SavedBackup& saved, const std::string& path) {
   return absl::StrCat("saved the metadata of store ", saved.header.cluster_id(), " to ",
                       PrintableKey(path), " (", FormatBytes(saved.size_bytes), ")\n",
-                      SealingKeyText(saved.header));
+                      SealingKeyText(saved.header), LostText(saved.header));
 }
 
 std::string SavedJson(const SavedBackup& saved, const std::string& path) {
@@ -162,7 +176,8 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
         &text, Counted(report.newer_chunks, "chunk"),
         " written after the backup will stay in quarantine until 'ballast fsck --purge all'\n");
   }
-  return text + MissingText(report.missing_objects, MissingAdvice(report, options));
+  return text + LostText(report.header) +
+         MissingText(report.missing_objects, MissingAdvice(report, options));
 }
 
 std::string RestoreJson(const RestoreReport& report) {

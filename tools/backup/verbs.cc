@@ -61,6 +61,7 @@ absl::Status RunBackup(client::Command& command) {
     RETURN_IF_ERROR(file.Truncate(written));
     return file.Sync();
   }));
+  saved.header = ReadBackupHeader(PosixFileSystem(), path).value_or(saved.header);
   return PrintEither(command, SavedJson(saved, path), SavedText(saved, path));
 }
 

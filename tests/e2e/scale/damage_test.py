@@ -1,0 +1,123 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A store with one disk, and a damaged block in its database."""
+
+import json
+import os
+import re
+import tempfile
+import unittest
+import urllib.parse
+from pathlib import Path
+
+from cluster_case import poll_until
+from disk_case import DiskCase, flip_bit
+from store_case import http_status
+
+VALUES = {f"key{number}": os.urandom(1000) for number in range(100)}
+
+
+class DamageTest(DiskCase):
+    image = None  # of a disk whose objects are all in one table, with its addresses
+
+    def setUp(self):
+        super().setUp()
+        (self.disk,) = self.paths(1)
+        if self.image is None:
+            self.load()
+            directory = self.enterClassContext(tempfile.TemporaryDirectory(dir=self.scratch.parent))
+            self.call("cp", "-a", self.disk, "saved", directory)
+            type(self).image = Path(directory), self.addresses
+        else:
+            self.call("cp", "-a", *self.image[0].iterdir(), ".")
+            self.environment.update(self.image[1])
+        (self.table,) = self.disk.glob("master/log/snapshot/table-*")
+        self.values = dict(VALUES)
+
+    def load(self):
+        self.create([self.disk])
+        (self.scratch / "in").mkdir()
+        for name, value in VALUES.items():
+            (self.scratch / "in" / name).write_bytes(value)
+        self.call("ballast", "put", "-r", "in", "files/many/")
+        self.call("ballast", "backup", "saved")
+        self.restore("saved")
+        self.put("first")  # after a restore, this starts a checkpoint
+        (first,) = self.restored
+        poll_until(lambda: not first.exists(), 10, "a checkpoint")
+        self.stop()
+
+    def restore(self, backup, *flags):
+        self.stop()
+        output = self.call("ballast", "restore", "--force", backup, self.disk)
+        self.restored = list(self.disk.glob("master/log/snapshot/manifest-*"))
+        self.run_on(self.disk, *flags)
+        return output
+
+    def damage(self, name):
+        flip_bit(self.table, self.table.read_bytes().index(VALUES[name]))
+
+    def assert_lost(self, *lost):
+        """And that all others are intact."""
+        listed = self.client.list_objects_v2(Bucket="files", Prefix="many/")["Contents"]
+        self.assertEqual([entry["Key"] for entry in listed], [f"many/{name}" for name in sorted(self.values)])
+        for name, value in self.values.items():
+            if name in lost:
+                url = urllib.parse.urlsplit(self.client.generate_presigned_url(
+                    "get_object", {"Bucket": "files", "Key": f"many/{name}"}))
+                self.assertEqual(http_status(self.url, f"{url.path}?{url.query}"), 500)
+            else:
+                self.assertTrue(self.get(f"many/{name}") == value, name)
+        self.assert_files(self.client)
+        status = self.ask("status")
+        self.assertEqual(set(re.findall(r"files/many/(key\d+)", status)), set(lost), status)
+
+    def test_the_store_starts_and_replays_changes_of_the_damaged_block(self):
+        self.run_on(self.disk)
+        self.values["key1"] = b"newer"
+        self.put("many/key1", b"newer")
+        self.kill()
+        self.damage("key1")
+        self.damage("key2")
+        flip_bit(self.table, self.table.stat().st_size - 1)  # the footer
+        self.run_on(self.disk)
+        poll_until(lambda: not self.table.exists(), 10, "a checkpoint without the damaged table")
+        self.kill()
+        self.run_on(self.disk)
+        self.assert_lost("key2")
+        self.assertIn("write these objects again", self.call("ballast", "status", "--check", status=1))
+        self.put("many/key2", VALUES["key2"])
+        self.assert_lost()
+        self.await_healthy()
+
+    def test_a_backup_says_what_it_lacks_and_restores(self):
+        complete = (self.scratch / "saved").read_bytes()
+        self.damage("key3")
+        self.run_on(self.disk)
+        self.assertIn("files/many/key3", self.call("ballast", "backup", "saved"))
+        self.assertEqual(json.loads(self.ask("backup", "--json", self.scratch / "saved"))["lost_objects"],
+                         ["files/many/key3"])
+        self.assertTrue((self.scratch / "saved.complete").read_bytes() == complete)
+        self.assertIn("files/many/key3", self.restore("saved"))
+        self.assert_lost("key3")
+
+        # The documented way to get the object back.
+        self.disk = self.scratch / "earlier"
+        self.disk.mkdir()
+        self.restore("saved.complete", "--degraded")
+        self.call("ballast", "get", "files/many/key3", "found")
+        self.assertTrue((self.scratch / "found").read_bytes() == VALUES["key3"])
+
+    def test_automatic_backups_keep_the_last_complete_one(self):
+        backups = self.scratch / "backups"
+        backups.mkdir()
+        complete = (self.scratch / "saved").rename(backups / "ballast-000001.backup")
+        self.damage("key4")
+        self.run_on(self.disk, "--backup-dir", backups, "--backup-interval", "1s", "--backup-keep", "1")
+        poll_until(lambda: self.log.read_text().count("ballastd.backup_incomplete") >= 2, 10, "two backups")
+        self.assertTrue(complete.exists())
+        self.client.delete_object(Bucket="files", Key="many/key4")
+        poll_until(lambda: not complete.exists(), 10, "a complete backup")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2, warnings="ignore")
