@@ -289,6 +289,13 @@ absl::StatusOr<std::unique_ptr<MemberFolder>> MemberFolder::Open(FileSystem& fs,
     return absl::FailedPreconditionError(
         absl::StrCat(folder, " is the directory of a ", identity.service, ", not of a ", service));
   }
+  // Some copying tools omit empty directories. The log notices if it needs a snapshot.
+  const std::string snapshots = JoinPath(folder, "log/snapshot");
+  if (!fs.Exists(snapshots).value_or(true) &&
+      fs.Exists(JoinPath(folder, "log/wal")).value_or(false)) {
+    RETURN_IF_ERROR(fs.CreateDir(snapshots));
+    RETURN_IF_ERROR(fs.SyncDir(ParentPath(snapshots)));
+  }
   ASSIGN_OR_RETURN(const bool mirrored, fs.Exists(JoinPath(folder, kMirroredMarker)));
   if (mirrored) {
     RETURN_IF_ERROR(

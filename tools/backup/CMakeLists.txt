@@ -2,7 +2,7 @@
 ballast_library(backup_core
   SOURCES added_disks.cc converted_chunks.cc disk_survey.cc install.cc merged_groups.cc restore.cc restore_host.cc restore_keys.cc
           store_directory.cc verify.cc
-  DEPS client_backup chunkserver_store common_raft_backup common_security master_leader master_metadata shardctl_core)
+  DEPS client_backup chunkserver_store common_mirror common_raft_backup common_security master_leader master_metadata shardctl_core)
 
 if(BALLAST_GRPC)
   ballast_library(backup_cli SOURCES report_output.cc verbs.cc

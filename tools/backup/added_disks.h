@@ -23,6 +23,7 @@ AddedDisks ReadAddedDisks(FileSystem& fs, const std::vector<std::string>& disks)
 absl::Status WriteAddedDisks(FileSystem& fs, const std::string& disk, const AddedDisks& added);
 
 // The listed paths that still hold their chunk server, except those of the servers on `named`.
+// If `named` are copies, the disks of an original that still exists are left out too.
 std::vector<std::string> FindAddedDisks(FileSystem& fs, const std::vector<std::string>& named);
 
 }  // namespace ballast::backup

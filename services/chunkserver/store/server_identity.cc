@@ -84,6 +84,19 @@ absl::Status CheckFormattable(FileSystem& fs, const std::string& folder) {
   return absl::OkStatus();
 }
 
+// Some copying tools omit them. In case one was not empty, the index is rebuilt from the files.
+absl::Status RestoreEmptyDirectories(FileSystem& fs, const std::string& folder) {
+  const StoreLayout layout(folder);
+  for (const std::string& path :
+       {layout.ChunksFolder(), layout.StagingFolder(), layout.QuarantineFolder()}) {
+    if (fs.Exists(path).value_or(true)) continue;
+    RETURN_IF_ERROR(RemoveIndexFile(fs, folder));
+    RETURN_IF_ERROR(fs.CreateDir(path));
+    RETURN_IF_ERROR(fs.SyncDir(folder));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status FormatFolder(FileSystem& fs, const std::string& folder, absl::string_view cluster_id,
@@ -125,6 +138,7 @@ absl::StatusOr<std::unique_ptr<ServerIdentity>> ServerIdentity::Open(FileSystem&
   std::unique_ptr<ServerIdentity> identity(new ServerIdentity(fs, folder));
   ASSIGN_OR_RETURN(identity->lock_, fs.Lock(LockPath(folder)));
   RETURN_IF_ERROR(identity->Read());
+  RETURN_IF_ERROR(RestoreEmptyDirectories(fs, folder));
   if (!identity->index_kept_) RETURN_IF_ERROR(RemoveIndexFile(fs, folder));
   identity->reserve_ = std::make_unique<DiskReserve>(fs, JoinPath(folder, "reserve"));
   const uint64_t epoch = ++identity->boot_epoch_;
