@@ -39,8 +39,10 @@ DiskKeeper::DiskKeeper(FileSystem& fs, Survey survey, const std::vector<std::str
       mirror_(mirror),
       security_(security),
       neighbors_(std::make_shared<chunkserver::Neighbors>()),
+      survivors_(mirror, security),
       survey_(std::move(survey)),
-      running_(survey_.disks.size()) {
+      running_(survey_.disks.size()),
+      return_watch_(fs) {
   std::vector<std::string> named;
   for (size_t i = 0; i < running_.size(); ++i) {
     const std::string& path = survey_.disks[i].path;
@@ -54,6 +56,7 @@ DiskKeeper::DiskKeeper(FileSystem& fs, Survey survey, const std::vector<std::str
       metadata_devices_[path] = fs.Space(path).value_or(SpaceInfo()).device;
   }
   absent_ = backup::ReadAddedDisks(fs, named);
+  survivors_.SetWanted(ListSurvivors({}));
   metrics_.emplace(
       [this](metrics::Samples& samples) { CollectNodeMetrics(DescribeAll(), samples); });
 }
@@ -209,15 +212,18 @@ void DiskKeeper::Tick(client::Client& client) {
   RefreshRegistry(client.controller());
   each_round_();
   ReportChanges();
+  TakeBackReturnedDisks();
+  RefreshSurvivors(SurvivorState::Scope::kRoutine);
   mirror_.Maintain(MirrorGoal());
+  RefreshSurvivors(SurvivorState::Scope::kPending);
   ReportChanges();
   FailUnwritableDisk(client);
   StopServersIf(/*only_failed=*/true);
   RestartReturnedServers();
-  StoreAddedDisks().IgnoreError();  // repeated at the next tick
   if (++ticks_ >= scrubbed_at_ + kTicksPerScrub + scrub_rest_ticks_) {
     const SteadyTime begun = RealClock().SteadyNow();
     mirror_.Scrub();
+    survivors_.DropCaches();
     scrubbed_at_ = ticks_;
     scrub_rest_ticks_ = kScrubRestFactor * ((RealClock().SteadyNow() - begun) / kTickInterval);
   }
@@ -265,6 +271,7 @@ mirror::Goal DiskKeeper::MirrorGoal() const {
       goal.intents[disk.path] = mirror::Intent::kAvoid;
     }
   }
+  survivors_.Restrict(goal);
   return goal;
 }
 

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,8 @@
 #include "common/security/security_directory.h"
 #include "common/types/node_storage.h"
 #include "node/disk_survey.h"
+#include "node/return_watch.h"
+#include "node/survivor_state.h"
 #include "protos/node_service.pb.h"
 #include "services/chunkserver/server.h"
 #include "tools/backup/added_disks.h"
@@ -71,7 +74,7 @@ class DiskKeeper : public OwnChunkServers {
   // Also those of missing and replaced disks. None once the store is a node of a cluster.
   std::set<std::string> ServersOfLoneStore() const;
   NodeStorage Describe() const;     // the data disks
-  NodeStorage DescribeAll() const;  // and the metadata directories
+  NodeStorage DescribeAll() const;  // and the metadata directories, with what each lacks
 
   bool MayHost(const std::string& server_id) const override;
   std::optional<LocalChunk> FindOpen(const std::string& server_id,
@@ -99,7 +102,11 @@ class DiskKeeper : public OwnChunkServers {
   absl::Status StartAdded(size_t index, SurveyedDisk disk, bool named);
   backup::AddedDisks ListAddedDisks() const;
   absl::Status StoreAddedDisks();
+  SurvivorState::Wanted ListSurvivors(const backup::AddedDisks& added) const;
+  void RefreshSurvivors(SurvivorState::Scope scope);
   void RestartReturnedServers();
+  std::map<std::string, ReturnWatch::Recognize> ListAwaitedDisks() const;
+  void TakeBackReturnedDisks();
   // In disk_keeper_metadata.cc; runs on `maintenance_`.
   absl::StatusOr<v1::AddDiskResponse> ReplaceMetadataDirectory(const mirror::Place& place);
 
@@ -116,6 +123,7 @@ class DiskKeeper : public OwnChunkServers {
   mirror::Mirror& mirror_;
   security::SecurityStore& security_;
   const std::shared_ptr<chunkserver::Neighbors> neighbors_;
+  SurvivorState survivors_;
   mutable absl::Mutex mu_;
   Survey survey_ ABSL_GUARDED_BY(mu_);                 // kept up to date
   std::vector<Running> running_ ABSL_GUARDED_BY(mu_);  // parallel to survey_.disks
@@ -127,8 +135,10 @@ class DiskKeeper : public OwnChunkServers {
   // Used by Tick and Add only.
   backup::AddedDisks
       absent_;  // the list as it was at the start; only disks that were not found matter
-  std::map<std::string, backup::AddedDisks> stored_added_;  // by the disk that has this list
+  ReturnWatch return_watch_;
+  std::set<std::string> taken_back_;  // automatically, and not named in a request since
   std::map<std::string, std::string> logged_problems_;
+  std::map<std::string, std::string> logged_refusals_;
   std::function<void()> each_round_;
   uint64_t config_version_ = 0;
   uint64_t ticks_ = 0;

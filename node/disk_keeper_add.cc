@@ -33,6 +33,24 @@ bool IsRemoved(const v1::Registry& registry, const std::string& server_id) {
   });
 }
 
+// The cluster has refused the server, or another process has used its directory. A restart could displace a
+// server with the same identity.
+bool NeedsOperator(const absl::Status& problem) {
+  return ReasonOf(problem) != v1::REASON_UNSPECIFIED || absl::IsAborted(problem);
+}
+
+ReturnWatch::Recognize HoldsOneOfServers(std::set<std::string> server_ids) {
+  return [ids = std::move(server_ids)](FileSystem& fs, const std::string& path) {
+    return ids.contains(
+        chunkserver::ServerIdentity::Peek(fs, JoinPath(path, "chunkserver")).server_id);
+  };
+}
+
+bool HoldsRecordOfItsPath(FileSystem& fs, const std::string& path) {
+  const auto stored = mirror::ReadRecord(fs, path);
+  return stored.ok() && stored->record.UseOf(path) != mirror::Use::kData;
+}
+
 }  // namespace
 
 void DiskKeeper::AddDisk(v1::AddDiskRequest request, bool named, OnAdded done) {
@@ -42,7 +60,13 @@ void DiskKeeper::AddDisk(v1::AddDiskRequest request, bool named, OnAdded done) {
                         done = std::move(done)]() mutable {
       // The operator may just have removed the disk, or taken it back.
       RefreshRegistry(*controller);
-      done(Add(request, named));
+      absl::StatusOr<v1::AddDiskResponse> added = Add(request, named);
+      // The response does not depend on whether the operator or the keeper was faster.
+      if (added.ok() && taken_back_.erase(added->path()) > 0 &&
+          added->outcome() == v1::AddDiskResponse::OUTCOME_UNCHANGED) {
+        added->set_outcome(v1::AddDiskResponse::OUTCOME_RETURNED);
+      }
+      done(added);
     });
     return;
   }
@@ -75,8 +99,8 @@ absl::StatusOr<v1::AddDiskResponse> DiskKeeper::Add(const v1::AddDiskRequest& re
     RETURN_IF_ERROR(CheckDeviceIsNew(fs_, path, devices));
   }
   ASSIGN_OR_RETURN(const v1::AddDiskResponse::Outcome outcome, TakeIn(path, named));
-  RETURN_IF_ERROR(security_.AddDirectory(SecurityDirectories({path}).front()));
   RETURN_IF_ERROR(About(path, mirror_.AddDisk(path)));
+  RefreshSurvivors(SurvivorState::Scope::kAll);
   MakeDiskPrivate(path);
   if (outcome != v1::AddDiskResponse::OUTCOME_UNCHANGED) {
     LogWarning("ballastd.disk_added", {{"disk", path}});
@@ -134,25 +158,29 @@ absl::Status DiskKeeper::StartAdded(size_t index, SurveyedDisk disk, bool named)
     ASSIGN_OR_RETURN(disk.server_id, chunkserver::Format(fs_, options));
   }
   const uint64_t device = fs_.Space(disk.path).value_or(SpaceInfo()).device;
-  stored_added_.erase(disk.path);
   std::optional<SurveyedDisk> before;
+  absl::Status retrying;  // a failed disk stays failed until its server runs
   {
     absl::MutexLock lock(&mu_);
     if (index < running_.size()) before = survey_.disks[index];
     survey_.disks.resize(std::max(running_.size(), index + 1));
     running_.resize(survey_.disks.size());
     survey_.disks[index] = disk;
+    if (before.has_value() && !before->problem.ok()) {
+      survey_.disks[index].problem = retrying = absl::UnavailableError(before->problem.message());
+    }
     running_[index] = {.server = nullptr, .device = device, .named = named};
   }
   // A replacement may be the only disk that the next start is given.
   absl::Status status =
       named ? backup::WriteAddedDisks(fs_, disk.path, ListAddedDisks()) : StoreAddedDisks();
   if (status.ok()) status = StartServer(index, disk);
-  if (status.ok()) return status;
   absl::ReleasableMutexLock lock(&mu_);
+  if (survey_.disks[index].problem == retrying) survey_.disks[index].problem = absl::OkStatus();
+  if (status.ok()) return status;
   if (before.has_value()) {
     survey_.disks[index] = *before;
-    survey_.disks[index].problem.Update(status);
+    survey_.disks[index].problem = status;
   } else {
     survey_.disks.pop_back();
     running_.pop_back();
@@ -178,28 +206,34 @@ backup::AddedDisks DiskKeeper::ListAddedDisks() const {
   return added;
 }
 
+// Removed disks and former metadata directories are about to leave the machine, and get no new keys.
+SurvivorState::Wanted DiskKeeper::ListSurvivors(const backup::AddedDisks& added) const {
+  SurvivorState::Wanted wanted;
+  for (const NodeDisk& disk : Describe().disks) wanted[disk.path] = added;
+  absl::ReaderMutexLock lock(&mu_);
+  for (const mirror::MetadataDirectory& directory : survey_.metadata) {
+    if (directory.place.use == mirror::Use::kMetadata) wanted[directory.place.path] = {};
+  }
+  return wanted;
+}
+
+void DiskKeeper::RefreshSurvivors(SurvivorState::Scope scope) {
+  survivors_.SetWanted(ListSurvivors(ListAddedDisks()));
+  survivors_.Refresh(scope);
+}
+
 // OK if the list is on a disk that the next start is given.
 absl::Status DiskKeeper::StoreAddedDisks() {
+  RefreshSurvivors(SurvivorState::Scope::kAll);
   const backup::AddedDisks added = ListAddedDisks();
-  absl::Status failure = absl::FailedPreconditionError(
-      "none of the disks that ballastd was started with works; restart it with all its disks");
-  bool stored = false;
   for (const NodeDisk& disk : Describe().disks) {
-    if (!disk.problem.empty()) {
-      stored_added_.erase(disk.path);
-      continue;
-    }
-    if (const auto known = stored_added_.find(disk.path);
-        known == stored_added_.end() || known->second != added) {
-      if (absl::Status written = backup::WriteAddedDisks(fs_, disk.path, added); !written.ok()) {
-        failure = std::move(written);
-        continue;
-      }
-      stored_added_[disk.path] = added;
-    }
-    stored |= absl::c_none_of(added, [&](const auto& one) { return one.second == disk.path; });
+    const bool named =
+        absl::c_none_of(added, [&](const auto& one) { return one.second == disk.path; });
+    if (named && survivors_.HasAddedDisks(disk.path)) return absl::OkStatus();
   }
-  return stored ? absl::OkStatus() : failure;
+  return absl::FailedPreconditionError(
+      "none of the disks that ballastd was started with works and has free space; restart it with "
+      "all its disks");
 }
 
 // The server of a removed disk ends by itself. It is started again after `ballast undrain`.
@@ -219,6 +253,64 @@ void DiskKeeper::RestartReturnedServers() {
         chunkserver::ServerIdentity::Peek(fs_, directory).server_id == disk.server_id;
     const absl::Status started = is_there ? StartServer(index, disk) : mirror::DiskGone();
     if (!started.ok()) OnFailure(index, started);
+  }
+}
+
+// A disk that the operator left out of the command is not awaited, and an empty replacement is not recognized.
+std::map<std::string, ReturnWatch::Recognize> DiskKeeper::ListAwaitedDisks() const {
+  std::map<std::string, ReturnWatch::Recognize> awaited;
+  absl::ReaderMutexLock lock(&mu_);
+  if (stopping_) return awaited;
+  for (size_t i = 0; i < running_.size(); ++i) {
+    const SurveyedDisk& disk = survey_.disks[i];
+    if (running_[i].server != nullptr || disk.problem.ok() || NeedsOperator(disk.problem)) continue;
+    if (disk.server_id.empty() && (disk.content == SurveyedDisk::Content::kEmpty ||
+                                   disk.content == SurveyedDisk::Content::kReplacement)) {
+      // The start took it for a new disk, and failed to format it.
+      awaited[disk.path] = [device = running_[i].device](FileSystem& fs, const std::string& path) {
+        const absl::StatusOr<SpaceInfo> space = fs.Space(path);
+        return space.ok() && space->device == device;
+      };
+      continue;
+    }
+    std::set<std::string> ids = survey_.ServerIds();
+    for (const v1::RegisteredServer& server : survey_.registry.servers()) {
+      ids.insert(server.server_id());
+      if (server.state() == v1::SERVER_STATE_REMOVED) ids.erase(server.server_id());
+    }
+    awaited[disk.path] = HoldsOneOfServers(std::move(ids));
+  }
+  for (const auto& [id, path] : absent_) {
+    if (!survey_.Has(path) && !IsRemoved(survey_.registry, id))
+      awaited[path] = HoldsOneOfServers({id});
+  }
+  for (const mirror::MetadataDirectory& directory : survey_.metadata) {
+    if (!directory.problem.ok() && directory.place.use == mirror::Use::kMetadata) {
+      awaited[directory.place.path] = HoldsRecordOfItsPath;
+    }
+  }
+  return awaited;
+}
+
+// With the checks of `ballast disk add`.
+void DiskKeeper::TakeBackReturnedDisks() {
+  for (const std::string& path : return_watch_.Poll(ListAwaitedDisks())) {
+    v1::AddDiskRequest request;
+    request.set_path(path);
+    const absl::Status status = Add(request, /*named=*/false).status();
+    if (status.ok()) {
+      taken_back_.insert(path);
+      continue;
+    }
+    const std::string error(status.message());
+    if (std::exchange(logged_refusals_[path], error) != error) {
+      LogError("ballastd.disk_not_added", {{"disk", path}, {"error", error}});
+    }
+    absl::MutexLock lock(&mu_);
+    const size_t index = IndexOf(survey_, path);
+    if (index < running_.size() && running_[index].server == nullptr) {
+      survey_.disks[index].problem = absl::FailedPreconditionError(error);
+    }
   }
 }
 

@@ -38,6 +38,7 @@ NodeStorage DiskKeeper::DescribeAll() const {
   }
   if (staying > 0)
     storage.metadata_copies_wanted = std::min(storage.metadata_copies_wanted, staying);
+  for (NodeDisk& disk : storage.disks) survivors_.Describe(disk);
   return storage;
 }
 
@@ -73,7 +74,7 @@ absl::StatusOr<v1::AddDiskResponse> DiskKeeper::ReplaceMetadataDirectory(
       if (directory.place.path == path) directory.problem = absl::OkStatus();
     }
   }
-  if (place.use == mirror::Use::kMetadata) RETURN_IF_ERROR(security_.AddDirectory(keys));
+  RefreshSurvivors(SurvivorState::Scope::kAll);
   MakeDiskPrivate(path);
   if (response.outcome() != v1::AddDiskResponse::OUTCOME_UNCHANGED) {
     LogWarning("ballastd.disk_added", {{"disk", path}});

@@ -14,6 +14,7 @@
 #include "common/mirror/metadata_directories.h"
 #include "common/mirror/mirrored_file_system.h"
 #include "common/mirror/placement.h"
+#include "common/mirror/timed_file_system.h"
 #include "common/store/ordered_store.h"
 
 namespace ballast::mirror {
@@ -63,6 +64,8 @@ class Mirror {
   }
   // True while an operation that this disk did not finish in time is still running.
   bool Hangs(const std::string& path) const;
+  // See MakeTimedFileSystem. Only for paths on the disks of states().
+  std::unique_ptr<FileSystem> MakeTimedView() { return MakeTimedFileSystem(disks_); }
   // What the last verification found wrong with every copy.
   absl::Status damage() const {
     absl::MutexLock lock(&mu_);

@@ -254,6 +254,7 @@ absl::Status TrustAgent::FollowRotation(const v1::GetTrustResponse& trust) {
       Adopt([&](StoredSecurity& stored) { return security::AdoptAuthorities(order, stored); }));
   RETURN_IF_ERROR(
       Adopt([&](StoredSecurity& stored) { return security::AdoptSealingKey(order, stored); }));
+  RETURN_IF_ERROR(store_->CheckRequiredCopies());  // the next phase depends on what this one stored
 
   LogInfo("trust.rotation", {{"phase", v1::RotationPhase_Name(order.phase())}});
   return SetReport(order.rotation_id(), order.phase());

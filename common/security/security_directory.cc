@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/security/security_directory.h"
 
+#include <array>
 #include <optional>
 #include <utility>
 
@@ -36,6 +37,8 @@ constexpr char kSealingKeyTitle[] = "ballast sealing key, format 1\n";
 constexpr char kStateTitle[] = "ballast security state, format 1\n";
 constexpr uint64_t kSecurityFileBytesMax = MiB(1);
 constexpr uint32_t kModeEnforced = 3;
+constexpr std::array kSecurityParts = {SecurityPart::kSealingKeys, SecurityPart::kCredentials,
+                                       SecurityPart::kState};
 
 struct StoredCopy {
   StoredSecurity value;
@@ -53,11 +56,6 @@ std::optional<absl::string_view> VerifiedBody(absl::string_view text, absl::stri
     return std::nullopt;
   }
   return body;
-}
-
-std::string EncodeSealingKey(const std::string& key) {
-  if (key.empty()) return "";
-  return WithChecksum(absl::StrCat(kSealingKeyTitle, absl::BytesToHexString(key), "\n"));
 }
 
 bool DecodeSealingKey(absl::string_view text, std::string& key) {
@@ -179,26 +177,56 @@ absl::StatusOr<StoredCopy> ReadCopy(FileSystem& fs, const std::string& directory
   return copy;
 }
 
-// Each file is replaced atomically. Whoever finds a certificate finds the rest, with its key in one of
-// the two files for keys. A sealing key has its own file before sealing.key is replaced.
-absl::Status WriteCopy(FileSystem& fs, const std::string& directory, const StoredSecurity& value,
+struct SecurityFile {
+  SecurityPart part;
+  std::string name;
+  std::string text;
+
+  friend bool operator==(const SecurityFile&, const SecurityFile&) = default;
+};
+
+// In the order of writing. Whoever finds a certificate finds the rest, with its key in one of the two
+// files for keys. A sealing key has its own file before sealing.key is replaced.
+std::vector<SecurityFile> FilesOfCopy(const StoredSecurity& value, uint64_t sequence,
+                                      bool changes_key) {
+  std::vector<SecurityFile> files;
+  const auto add = [&files](SecurityPart part, const std::string& name, const std::string& text) {
+    if (!text.empty()) files.push_back({part, name, text});
+  };
+  for (const std::string& key : value.named_sealing_keys) {
+    add(SecurityPart::kSealingKeys, SealingKeyFileName(SealingKeyId(key)), EncodeSealingKey(key));
+  }
+  add(SecurityPart::kSealingKeys, kSealingKeyFile, EncodeSealingKey(value.sealing_key));
+  if (!changes_key) add(SecurityPart::kCredentials, kKeyFile, value.credentials.key);
+  add(SecurityPart::kCredentials, kNextKeyFile, value.next_key);
+  add(SecurityPart::kCredentials, kAuthorityFile, value.credentials.authority);
+  add(SecurityPart::kCredentials, kAdministratorFile, value.administrator);
+  add(SecurityPart::kState, kStateFile, EncodeState(value, sequence));
+  add(SecurityPart::kCredentials, kCertificateFile, value.credentials.certificate);
+  if (changes_key) add(SecurityPart::kCredentials, kKeyFile, value.credentials.key);
+  return files;
+}
+
+std::vector<SecurityFile> FilesOfPart(const StoredSecurity& value, uint64_t sequence,
+                                      SecurityPart part) {
+  std::vector<SecurityFile> files = FilesOfCopy(value, sequence, /*changes_key=*/false);
+  std::erase_if(files, [part](const SecurityFile& file) { return file.part != part; });
+  return files;
+}
+
+// Each file is replaced atomically.
+absl::Status WriteCopy(FileSystem& fs, const std::string& directory, StoredSecurity value,
                        uint64_t sequence) {
+  // An operator may have put the only copy of another key there.
+  if (std::string found;
+      DecodeSealingKey(ReadOptional(fs, directory, kSealingKeyFile).value_or(""), found) &&
+      !value.sealing_key.empty() && found != value.sealing_key) {
+    value.named_sealing_keys.insert(found);
+  }
   const std::string next_key = ReadOptional(fs, directory, kNextKeyFile).value_or("");
   const bool changes_key = next_key == value.credentials.key;
-  std::vector<std::pair<std::string, std::string>> files;
-  for (const std::string& key : value.named_sealing_keys) {
-    files.emplace_back(SealingKeyFileName(SealingKeyId(key)), EncodeSealingKey(key));
-  }
-  files.insert(files.end(), {{kSealingKeyFile, EncodeSealingKey(value.sealing_key)},
-                             {kKeyFile, changes_key ? "" : value.credentials.key},
-                             {kNextKeyFile, value.next_key},
-                             {kAuthorityFile, value.credentials.authority},
-                             {kAdministratorFile, value.administrator},
-                             {kStateFile, EncodeState(value, sequence)},
-                             {kCertificateFile, value.credentials.certificate},
-                             {kKeyFile, changes_key ? value.credentials.key : ""}});
-  for (const auto& [name, text] : files) {
-    if (text.empty() || ReadOptional(fs, directory, name).value_or("") == text) continue;
+  for (const auto& [part, name, text] : FilesOfCopy(value, sequence, changes_key)) {
+    if (ReadOptional(fs, directory, name).value_or("") == text) continue;
     RETURN_IF_ERROR(fs.CreateDir(directory));
     RETURN_IF_ERROR(fs.SyncDir(ParentPath(directory)));
     RETURN_IF_ERROR(WriteFileAtomically(fs, JoinPath(directory, name), text));
@@ -239,6 +267,11 @@ std::vector<std::string> StoredSecurity::OtherSealingKeys() const {
 
 std::string SealingKeyFileName(const std::string& key_id) {
   return absl::StrCat(kNamedKeyPrefix, key_id, kNamedKeySuffix);
+}
+
+std::string EncodeSealingKey(const std::string& key) {
+  if (key.empty()) return "";
+  return WithChecksum(absl::StrCat(kSealingKeyTitle, absl::BytesToHexString(key), "\n"));
 }
 
 absl::StatusOr<Credentials> ReadCredentials(FileSystem& fs, const std::string& directory) {
@@ -294,7 +327,7 @@ absl::StatusOr<std::unique_ptr<SecurityStore>> SecurityStore::Open(
   auto store = std::unique_ptr<SecurityStore>(new SecurityStore(fs, std::move(directories)));
   absl::MutexLock write_lock(&store->write_mu_);
   absl::MutexLock lock(&store->mu_);
-  store->sequence_ = newest.sequence;
+  store->last_sequence_ = store->sequence_ = newest.sequence;
   store->value_ = std::move(newest.value);
   return store;
 }
@@ -333,7 +366,89 @@ absl::Status SecurityStore::CheckDirectoryIsFree(const std::string& directory) c
 absl::Status SecurityStore::AddDirectory(const std::string& directory) {
   absl::MutexLock write_lock(&write_mu_);
   if (!absl::c_linear_search(directories_, directory)) directories_.push_back(directory);
-  return WriteCopy(fs_, directory, Get(), sequence_);
+  absl::ReleasableMutexLock lock(&mu_);
+  const uint64_t sequence = sequence_;
+  lock.Release();
+  return WriteIfPresent(directory, Get(), sequence);
+}
+
+void SecurityStore::SetDisks(std::optional<Disks> disks) {
+  absl::MutexLock write_lock(&write_mu_);
+  disks_ = std::move(disks);
+}
+
+bool SecurityStore::IsCurrent(const std::string& directory, SecurityPart part) const {
+  absl::MutexLock lock(&mu_);
+  const auto found = current_.find(directory);
+  return (found != current_.end() && found->second.contains(part)) ||
+         FilesOfPart(value_, sequence_, part).empty();
+}
+
+absl::Status SecurityStore::Compare(FileSystem& fs, const std::string& directory,
+                                    SecurityPart part) const {
+  absl::ReleasableMutexLock lock(&mu_);
+  const std::vector<SecurityFile> files = FilesOfPart(value_, sequence_, part);
+  lock.Release();
+  for (const SecurityFile& file : files) {
+    ASSIGN_OR_RETURN(const std::string text, ReadOptional(fs, directory, file.name));
+    if (text != file.text) {
+      return absl::DataLossError(
+          absl::StrCat(JoinPath(directory, file.name), text.empty() ? " is missing" : " differs"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SecurityStore::Refresh(FileSystem& fs, const std::string& directory,
+                                    SecurityPart part) {
+  const auto was_current = [&] {
+    absl::MutexLock lock(&mu_);
+    return current_[directory].contains(part);
+  };
+  // Without the lock, so that a slow disk delays no change.
+  if (Compare(fs, directory, part).ok() && was_current()) return absl::OkStatus();
+
+  absl::MutexLock write_lock(&write_mu_);
+  if (disks_.has_value()) RETURN_IF_ERROR(disks_->check_present(directory));
+  if (!absl::c_linear_search(directories_, directory)) directories_.push_back(directory);
+  absl::Status found = Compare(fs, directory, part);
+  if (absl::IsUnavailable(found))
+    return found;  // a lack of descriptors says nothing about the copy
+  if (!found.ok()) {
+    absl::ReleasableMutexLock lock(&mu_);
+    const bool damaged = current_[directory].erase(part) > 0;
+    const uint64_t sequence = sequence_;
+    lock.Release();
+    if (damaged) LogWarning("security.copy_damaged", {{"error", found.message()}});
+    RETURN_IF_ERROR(WriteCopy(fs, directory, Get(), sequence));
+  }
+  // An earlier attempt may have failed between its rename and its sync.
+  if (absl::Status synced = fs.SyncDir(directory); !absl::IsNotFound(synced))
+    RETURN_IF_ERROR(synced);
+  absl::MutexLock lock(&mu_);
+  current_[directory].insert(part);
+  return absl::OkStatus();
+}
+
+absl::Status SecurityStore::CheckRequiredCopies() {
+  absl::MutexLock write_lock(&write_mu_);
+  for (const std::string& directory : directories_) {
+    const auto is_current = [&](SecurityPart part) { return IsCurrent(directory, part); };
+    if (!absl::c_all_of(kSecurityParts, is_current) &&
+        (!disks_.has_value() || disks_->is_required(directory))) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the new keys cannot be written to ", directory,
+                       "; free space on that disk, repair it or unmount it"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SecurityStore::WriteIfPresent(const std::string& directory,
+                                           const StoredSecurity& value, uint64_t sequence) {
+  if (!disks_.has_value()) return WriteCopy(fs_, directory, value, sequence);
+  RETURN_IF_ERROR(disks_->check_present(directory));
+  return WriteCopy(*disks_->fs, directory, value, sequence);
 }
 
 absl::StatusOr<std::string> SecurityStore::EnsureKey() {
@@ -345,7 +460,10 @@ absl::StatusOr<std::string> SecurityStore::EnsureKey() {
 
 absl::Status SecurityStore::Write(const Change& change, bool anyway) {
   absl::MutexLock write_lock(&write_mu_);
-  const StoredSecurity before = Get();
+  absl::ReleasableMutexLock reading(&mu_);
+  const StoredSecurity before = value_;
+  const uint64_t sequence_before = sequence_;
+  reading.Release();
   StoredSecurity after = before;
   change(after);
   after.named_sealing_keys.insert(before.named_sealing_keys.begin(),
@@ -353,23 +471,31 @@ absl::Status SecurityStore::Write(const Change& change, bool anyway) {
   if (!before.sealing_key.empty() && after.sealing_key != before.sealing_key) {
     after.named_sealing_keys.insert(before.sealing_key);
   }
-  if (after == before && copies_current_) return absl::OkStatus();
-  if (after != before) ++sequence_;
+  if (after == before && durable_) return absl::OkStatus();
+  const uint64_t sequence = after == before ? sequence_before : ++last_sequence_;
   absl::Status failure;
-  copies_current_ = directories_.empty();
+  std::vector<std::string> written;
   for (const std::string& directory : directories_) {
-    const absl::Status written = WriteCopy(fs_, directory, after, sequence_);
-    copies_current_ |= written.ok();
-    failure.Update(written);
+    const absl::Status status = WriteIfPresent(directory, after, sequence);
+    if (status.ok()) written.push_back(directory);
+    failure.Update(status);
   }
-  if (copies_current_ && !failure.ok()) {
+  durable_ = directories_.empty() || !written.empty();
+  if (durable_ && !failure.ok() && !disks_.has_value()) {
     LogWarning("security.copy_not_written", {{"error", failure.message()}});
   }
-  if (copies_current_ || anyway) {
-    absl::MutexLock lock(&mu_);
-    value_ = std::move(after);
+  if (!durable_ && !anyway) return failure;
+  // In one step, so that no copy counts as current while a key that it lacks is in use.
+  absl::MutexLock lock(&mu_);
+  for (const SecurityPart part : kSecurityParts) {
+    if (FilesOfPart(before, sequence_before, part) != FilesOfPart(after, sequence, part)) {
+      for (auto& [directory, parts] : current_) parts.erase(part);
+    }
+    for (const std::string& directory : written) current_[directory].insert(part);
   }
-  return copies_current_ ? absl::OkStatus() : failure;
+  value_ = std::move(after);
+  sequence_ = sequence;
+  return durable_ ? absl::OkStatus() : failure;
 }
 
 }  // namespace ballast::security

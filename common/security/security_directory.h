@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -54,6 +56,11 @@ struct StoredSecurity {
 
 // Within a security directory.
 std::string SealingKeyFileName(const std::string& key_id);
+// The content of such a file; empty for an empty key.
+std::string EncodeSealingKey(const std::string& key);
+
+// The files of a security directory, by purpose.
+enum class SecurityPart { kSealingKeys, kCredentials, kState };
 
 // For a client: NOT_FOUND or INVALID_ARGUMENT, naming the file, unless the directory has a key with
 // its certificate.
@@ -63,6 +70,16 @@ absl::StatusOr<Credentials> ReadCredentials(FileSystem& fs, const std::string& d
 // created before the first change. Thread-safe.
 class SecurityStore {
  public:
+  // The disks below the directories, if they can come and go. The functions take a directory, and
+  // like `fs` are used by one thread at a time.
+  struct Disks {
+    FileSystem* fs = nullptr;  // returns an error instead of hanging
+    // Fails unless the expected disk is there. Nothing is written otherwise.
+    std::function<absl::Status(const std::string&)> check_present;
+    // Whether the store relies on that disk to survive the loss of the others.
+    std::function<bool(const std::string&)> is_required;
+  };
+
   // Takes the newest intact copy. Changes nothing.
   //   FAILED_PRECONDITION   the copies belong to different clusters or have unrelated sealing keys
   //   DATA_LOSS             there are copies, and all are damaged
@@ -83,6 +100,16 @@ class SecurityStore {
   // Keeps a copy in this directory too, from now on.
   absl::Status AddDirectory(const std::string& directory);
 
+  // Applies to later changes, and waits for one that is in flight.
+  void SetDisks(std::optional<Disks> disks);
+  // Whether the directory had this part of Get() when it was last written or read. No I/O.
+  bool IsCurrent(const std::string& directory, SecurityPart part) const;
+  // Reads the part through `fs`, and rewrites the copy if it is outdated, missing or damaged. The
+  // directory then gets later changes too. On success, IsCurrent holds.
+  absl::Status Refresh(FileSystem& fs, const std::string& directory, SecurityPart part);
+  // FAILED_PRECONDITION while a required disk lacks a part. Until then, nothing may depend on a new key.
+  absl::Status CheckRequiredCopies();
+
   // Stores a new key unless there is one, and returns its public key. Errors: as Update.
   absl::StatusOr<std::string> EnsureKey();
 
@@ -90,14 +117,21 @@ class SecurityStore {
   SecurityStore(FileSystem& fs, std::vector<std::string> directories)
       : fs_(fs), directories_(std::move(directories)) {}
   absl::Status Write(const Change& change, bool anyway);
+  absl::Status WriteIfPresent(const std::string& directory, const StoredSecurity& value,
+                              uint64_t sequence) ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mu_);
+  // DATA_LOSS if the files differ from Get().
+  absl::Status Compare(FileSystem& fs, const std::string& directory, SecurityPart part) const;
 
   FileSystem& fs_;
   absl::Mutex write_mu_;  // held during I/O, so that readers need not wait
   std::vector<std::string> directories_ ABSL_GUARDED_BY(write_mu_);
-  uint64_t sequence_ ABSL_GUARDED_BY(write_mu_) = 0;
-  bool copies_current_ ABSL_GUARDED_BY(write_mu_) = false;
+  std::optional<Disks> disks_ ABSL_GUARDED_BY(write_mu_);
+  uint64_t last_sequence_ ABSL_GUARDED_BY(write_mu_) = 0;  // also counts changes that failed
+  bool durable_ ABSL_GUARDED_BY(write_mu_) = false;        // the last write reached a directory
   mutable absl::Mutex mu_;
   StoredSecurity value_ ABSL_GUARDED_BY(mu_);
+  uint64_t sequence_ ABSL_GUARDED_BY(mu_) = 0;                                  // of value_
+  std::map<std::string, std::set<SecurityPart>> current_ ABSL_GUARDED_BY(mu_);  // by directory
 };
 
 }  // namespace ballast::security

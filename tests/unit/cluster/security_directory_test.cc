@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/security/security_directory.h"
 
+#include "common/security/crypto.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"
@@ -108,6 +109,44 @@ TEST(SecurityStoreTest, AKeyThatCouldNotBeStoredIsNotUsed) {
   ASSERT_OK_AND_ASSIGN(const auto store, SecurityStore::Open(fs, {"/missing/a"}));
   EXPECT_FALSE(store->Update([](StoredSecurity& s) { s.sealing_key.assign(32, 'k'); }).ok());
   EXPECT_EQ(store->Get().sealing_key, "");
+}
+
+TEST(SecurityStoreTest, ADiskThatMissesAKeyIsNotCurrentUntilItIsRefreshed) {
+  MemFileSystem fs;
+  ASSERT_OK_AND_ASSIGN(const auto store, SecurityStore::Open(fs, {"/a", "/b"}));
+  ASSERT_OK(store->Update([](StoredSecurity& s) { s = SampleSecurity(); }));
+  const StoredSecurity before = store->Get();
+  std::string away = "/b";
+  bool required = true;
+  const auto check_present = [&](const std::string& directory) {
+    return directory == away ? absl::NotFoundError("unmounted") : absl::OkStatus();
+  };
+  store->SetDisks(
+      SecurityStore::Disks{&fs, check_present, [&](const std::string&) { return required; }});
+  ASSERT_OK(store->Update([](StoredSecurity& s) { s.sealing_key.assign(32, 'n'); }));
+  EXPECT_TRUE(store->IsCurrent("/a", SecurityPart::kSealingKeys));
+  EXPECT_FALSE(store->IsCurrent("/b", SecurityPart::kSealingKeys));
+  EXPECT_TRUE(store->IsCurrent("/b", SecurityPart::kCredentials));
+  EXPECT_THAT(store->CheckRequiredCopies(), StatusIs(absl::StatusCode::kFailedPrecondition));
+  required = false;
+  EXPECT_TRUE(store->CheckRequiredCopies().ok());
+  EXPECT_FALSE(store->Refresh(fs, "/b", SecurityPart::kSealingKeys).ok());
+  EXPECT_EQ(*Load(fs, {"/b"}), before);
+  away.clear();
+  ASSERT_OK(store->Refresh(fs, "/b", SecurityPart::kSealingKeys));
+  EXPECT_TRUE(store->IsCurrent("/b", SecurityPart::kSealingKeys));
+  EXPECT_EQ(*Load(fs, {"/b"}), store->Get());
+}
+
+TEST(SecurityStoreTest, ARefreshKeepsAnUnknownSealingKeyUnderItsName) {
+  MemFileSystem fs;
+  ASSERT_OK_AND_ASSIGN(const auto store, SecurityStore::Open(fs, {"/a"}));
+  ASSERT_OK(store->Update([](StoredSecurity& s) { s = SampleSecurity(); }));
+  const std::string unknown(kSealingKeyBytes, 'u');
+  ASSERT_OK(WriteFileAtomically(fs, "/a/sealing.key", EncodeSealingKey(unknown)));
+  ASSERT_OK(store->Refresh(fs, "/a", SecurityPart::kSealingKeys));
+  EXPECT_EQ(Load(fs, {"/a"})->sealing_key, store->Get().sealing_key);
+  EXPECT_THAT(Load(fs, {"/a"})->OtherSealingKeys(), ::testing::ElementsAre(unknown));
 }
 
 }  // namespace
