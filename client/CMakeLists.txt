@@ -15,7 +15,7 @@ ballast_library(client_logic
           admin/capacity.cc admin/findings.cc admin/maintenance_findings.cc admin/metadata_findings.cc
           admin/key_findings.cc admin/node_findings.cc
           admin/protection.cc admin/new_objects.cc admin/savings.cc admin/server_names.cc admin/status_words.cc object/versions.cc
-          object/history.cc
+          object/history.cc admin/survivor_findings.cc
   DEPS client_upload common_cli common_env common_retry common_routing common_security common_types)
 
 # How many groups of masters a cluster should have.
@@ -24,7 +24,7 @@ ballast_library(client_group_count SOURCES admin/group_count.cc DEPS common_type
 # Access keys, users, groups and named policies.
 ballast_library(client_identities
   SOURCES admin/access_keys.cc admin/named_policies.cc admin/record_cache.cc admin/records.cc
-          admin/sealing_keys.cc admin/user_groups.cc admin/users.cc
+          admin/sealing_keys.cc admin/user_groups.cc admin/users.cc admin/sealing_key_copies.cc
   DEPS client_logic)
 
 # The backup file, and how a running cluster's metadata gets into one.

@@ -7,6 +7,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -68,6 +69,7 @@ BackupKeeper::BackupKeeper(FileSystem& fs, BackupOptions options, Source source)
     : fs_(fs), options_(std::move(options)), source_(std::move(source)) {
   if (options_.interval == absl::ZeroDuration()) return;
   executor_ = MakeThreadExecutor("backup");
+  executor_->Post([this] { FindDevice(); });
   executor_->RunAfter(std::min(options_.interval, kBackupCheckInterval), [this] { Tick(); });
 }
 
@@ -85,7 +87,34 @@ std::string BackupKeeper::problem() const {
   return problem_;
 }
 
+void BackupKeeper::AddAdvice(NodeStorage& storage) const {
+  if (options_.interval == absl::ZeroDuration()) return;
+  absl::MutexLock lock(&mu_);
+  const auto shares_device = [device = device_](const NodeDisk& disk) {
+    return device != 0 && disk.device == device;
+  };
+  if (!options_.directory.empty() && absl::c_none_of(storage.disks, shares_device)) return;
+  storage.reports.push_back(
+      {.code = v1::Finding::CODE_BACKUPS_ON_DATA_DISKS,
+       .severity = v1::Finding::SEVERITY_NOTICE,
+       .text = options_.directory.empty()
+                   ? "the automatic backups of the metadata are only on the data disks"
+                   : absl::StrCat("the automatic backups in ", options_.directory,
+                                  " share a device with the store"),
+       .remedy = "start ballastd with --backup-dir on other storage"});
+}
+
+// The directory is created with the first backup.
+void BackupKeeper::FindDevice() {
+  if (options_.directory.empty()) return;
+  absl::StatusOr<SpaceInfo> space = fs_.Space(options_.directory);
+  if (!space.ok()) space = fs_.Space(ParentPath(absl::StripSuffix(options_.directory, "/")));
+  absl::MutexLock lock(&mu_);
+  device_ = space.value_or(SpaceInfo()).device;
+}
+
 void BackupKeeper::Tick() {
+  FindDevice();
   const std::string problem(TakeIfDue().message());
   absl::MutexLock lock(&mu_);
   if (stopping_) return;

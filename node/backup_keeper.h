@@ -14,6 +14,7 @@
 #include "common/env/executor.h"
 #include "common/env/file_system.h"
 #include "common/security/security_directory.h"
+#include "common/types/node_storage.h"
 
 namespace ballast::standalone {
 
@@ -42,8 +43,11 @@ class BackupKeeper {
 
   // Why the last attempt failed; empty if it did not.
   std::string problem() const;
+  // Adds a report to `storage` if the backups would be lost with its disks. Never waits for a disk.
+  void AddAdvice(NodeStorage& storage) const;
 
  private:
+  void FindDevice();
   void Tick();
   absl::Status TakeIfDue();
 
@@ -54,6 +58,7 @@ class BackupKeeper {
   SteadyTime next_backup_;  // the earliest; used on the executor
   mutable absl::Mutex mu_;
   std::string problem_ ABSL_GUARDED_BY(mu_);
+  uint64_t device_ ABSL_GUARDED_BY(mu_) = 0;  // of options_.directory; 0: unknown
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   std::unique_ptr<Executor> executor_;
 };

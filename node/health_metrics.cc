@@ -10,6 +10,7 @@
 #include "absl/strings/strip.h"
 #include "client/admin/findings.h"
 #include "client/admin/redundancy_rules.h"
+#include "client/admin/sealing_key_copies.h"
 #include "common/env/stop_executor.h"
 #include "gateway/s3/model/missing_keys.h"
 
@@ -66,6 +67,9 @@ void HealthMetrics::Assess() {
   if (redundancy.known) {
     if (const auto finding = s3::FindMissingSealingKeys(client_, &cancel_)) {
       redundancy.findings.push_back(*finding);
+    }
+    if (const auto advice = client::FindUncopiedSealingKey(client_, &cancel_)) {
+      redundancy.findings.push_back(*advice);
     }
   }
   const SteadyTime end = RealClock().SteadyNow();

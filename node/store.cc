@@ -424,6 +424,7 @@ NodeStorage Store::DescribeStorage() {
   }
   absl::MutexLock lock(&monitor_mu_);
   if (backups_ != nullptr) storage.backup_problem = backups_->problem();
+  if (backups_ != nullptr) backups_->AddAdvice(storage);
   if (monitor_ != nullptr) storage.unreachable = monitor_->unreachable();
   if (conversion_report_.has_value()) storage.reports.push_back(*conversion_report_);
   return storage;

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/member_status.h"
+#include "client/admin/survivor_findings.h"
 
 namespace ballast::client {
 namespace {
@@ -18,21 +19,25 @@ constexpr size_t kNeverFatal = std::numeric_limits<size_t>::max();
 // Where the voters and learners of all groups are.
 struct VoterPlaces {
   bool known = true;
+  bool incomplete = false;     // a voter has no disk with everything that a survivor needs
   size_t fatal = kNeverFatal;  // the fewest zones whose loss costs some group its majority
   std::set<std::string> zones;
   bool every_group_has_learner = true;  // that is up to date, in a zone without its voters
 
   template <typename Member>
-  void Add(const Machines& machines, absl::Span<const Member> group) {
+  void Add(const ClusterStatus& status, const Machines& machines, absl::Span<const Member> group) {
     std::map<std::string, size_t> working;  // voters by zone
     std::set<std::string> learners;
     size_t voters = 0;
     for (const Member& member : group) {
       const std::optional<std::string> zone = machines.ZoneOfMember(member.address);
       known &= zone.has_value() || member.role != MemberRole::kVoter;
-      const bool works = zone.has_value() && FollowsItsGroup(group, member);
+      const bool lacks =
+          member.status.ok() && IsIncompleteNode(status, member.status->process_id());
+      const bool works = zone.has_value() && FollowsItsGroup(group, member) && !lacks;
       if (member.role == MemberRole::kVoter) {
         ++voters;
+        incomplete |= lacks;
         zones.insert(zone.value_or(""));
         working[zone.value_or("")] += works ? 1 : 0;
       } else if (member.role == MemberRole::kLearner && works) {
@@ -86,9 +91,9 @@ MachineLosses AssessMachineLosses(const ClusterStatus& status, const Machines& m
   std::optional<size_t> data = CountObjects(copies, result);
   VoterPlaces voters;
   for (const absl::Span<const MemberStatus> group : ByGroup(status.members)) {
-    voters.Add(machines, group);
+    voters.Add(status, machines, group);
   }
-  voters.Add(machines, absl::MakeConstSpan(status.controllers));
+  voters.Add(status, machines, absl::MakeConstSpan(status.controllers));
   if (!data.has_value() || !voters.known) return result;
 
   const v1::Settings& settings = status.registry.settings();
@@ -107,7 +112,7 @@ MachineLosses AssessMachineLosses(const ClusterStatus& status, const Machines& m
     result.headline = absl::StrCat("survives the loss of any ", fatal - 1, " ", machines.noun(),
                                    fatal > 2 ? "s" : "");
   } else if (machines.zones().size() == 2 && *data > 1 && voters.zones.size() == 1 &&
-             machines.zones().contains(*voters.zones.begin())) {
+             !voters.incomplete && machines.zones().contains(*voters.zones.begin())) {
     dispensable = machines.zones();
     dispensable.erase(*voters.zones.begin());
     const std::string first = machines.Describe(*voters.zones.begin());

@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "client/admin/cluster_nodes.h"
 #include "client/admin/member_status.h"
+#include "client/admin/survivor_findings.h"
 #include "common/types/server_place.h"
 
 namespace ballast::client {
@@ -186,6 +187,8 @@ void AssessReports(const ClusterStatus& status, const Machines& machines, Findin
           {"correct the cause, and it is tried again"}));
     }
     for (const v1::NodeStorageStatus::Report& report : node.reports()) {
+      if (report.code() == Finding::CODE_BACKUPS_ON_DATA_DISKS)
+        continue;  // concerns the whole store
       findings.push_back(MakeFinding(
           static_cast<Finding::Code>(report.code()),
           static_cast<Finding::Severity>(report.severity()), subject,
@@ -219,6 +222,8 @@ Findings AssessNodes(const ClusterStatus& status, const Machines& machines,
   AssessTroubles(machines, status.controllers, "shardctl", troubled, findings);
   AssessClocks(status, machines, findings);
   AssessReports(status, machines, findings);
+  const Findings incomplete = AssessIncompleteDisks(status, machines);
+  findings.insert(findings.end(), incomplete.begin(), incomplete.end());
   return findings;
 }
 

@@ -21,6 +21,7 @@
 #include "client/admin/new_objects.h"
 #include "client/admin/node_findings.h"
 #include "client/admin/savings.h"
+#include "client/admin/survivor_findings.h"
 #include "common/base/printable.h"
 #include "common/types/metadata_disks.h"
 
@@ -144,6 +145,7 @@ class Assessment {
       Add(MakeFinding(Finding::CODE_REDUNDANCY_UNKNOWN, Finding::SEVERITY_UNKNOWN, {},
                       Headline("")));
     }
+    if (const auto advice = AssessBackupLocations(status_)) Add(*advice);
     result_.capacity = MeasureCapacity(status_, groups);
     result_.failure_domain = machines_.noun();
     Render(Headline(machine_losses.headline));
@@ -396,7 +398,7 @@ class Assessment {
         copies.push_back(disk.device_id());
         AddDirectory(disk.device_id(), name);
         if (member.role != MemberRole::kSpare) result_.metadata_disks.push_back(name);
-      } else if (disk.problem().empty() &&
+      } else if (disk.problem().empty() && disk.lacks().empty() &&
                  disk.metadata() == v1::NodeStorageStatus::Disk::METADATA_SYNCING) {
         Add(MakeFinding(Finding::CODE_METADATA_SYNCING, Finding::SEVERITY_WARNING,
                         {Finding::Subject::KIND_DISK, name, disk.server_id()},
@@ -418,6 +420,7 @@ class Assessment {
                            absl::string_view group) {
     std::vector<LogCopies> voters;  // one that does not count has no copies left to lose
     size_t absent = 0;              // without those of silent nodes
+    size_t incomplete = 0;          // they serve, but do not count
     bool has_learner = false;
     for (const Member& member : members) {
       has_learner |= member.role == MemberRole::kLearner && member.status.ok();
@@ -441,6 +444,7 @@ class Assessment {
         ++absent;
       } else if (const auto it = mirrors_.find(member.status->process_id()); it != mirrors_.end()) {
         copies = it->second;
+        incomplete += IsIncompleteNode(status_, it->first) ? 1 : 0;
       } else {
         copies.push_back(member.status->device_id());
         AddDirectory(member.status->device_id(), name, group);
@@ -457,6 +461,7 @@ class Assessment {
     }
     single_metadata_copy_ |=
         voters.size() == 1 && voters.front().size() == 1 && !mirror_short_ && !has_learner;
+    if (working <= voters.size() / 2 && working + incomplete > voters.size() / 2) return {1, 1};
     return LossesOfVoters(voters, (voters.size() + 1) / 2, {});
   }
 

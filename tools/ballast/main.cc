@@ -52,6 +52,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::client::AddNodeVerbs(verbs);
   ballast::client::AddMemberVerbs(verbs);
   ballast::client::AddSecurityVerbs(verbs);
+  ballast::client::AddSealingKeyVerbs(verbs);
   ballast::backup::AddBackupVerbs(verbs);
   ballast::apply::AddApplyVerb(verbs);
   ballast::s3::AddOpenIdVerbs(verbs);
@@ -59,7 +60,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   verbs.Section("everyday use", {"status", "disk", "machine", "key", "bucket", "protection"});
   verbs.Section("objects", {"put", "get", "ls", "stat", "cp", "rm", "replicas"});
   verbs.Section("access",
-                {"user", "policy", "apply", "openid", "encryption", "credentials", "secure"});
+                {"user", "policy", "apply", "openid", "encryption", "credentials", "secure", "sealing-key"});
   verbs.Section("moving and recovering data",
                 {"import", "rewind", "backup", "restore", "hold", "webhook"});
   verbs.Section("earlier states of a bucket", {"deleted", "undelete", "snapshot", "view"});

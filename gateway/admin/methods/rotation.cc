@@ -10,6 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/admin/findings.h"
+#include "client/admin/sealing_key_copies.h"
+#include "client/admin/survivor_findings.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/role.h"
@@ -141,6 +143,11 @@ absl::StatusOr<api::KeyRotation> RotateKeys(Call& call, const api::RotateKeysReq
   RETURN_IF_ERROR(call.AskController<v1::AdvanceRotationResponse>(request).status());
   ASSIGN_OR_RETURN(api::KeyRotation after, GetKeyRotation(call, {}));
   if (!warning.empty()) after.add_warnings(warning);
+  if (after.phase() != v1::ROTATION_PHASE_UNSPECIFIED) return after;
+  if (const auto status = call.client.Status(&call.cancel); status.ok()) {
+    for (const std::string& line : client::DescribeIncompleteDisks(*status))
+      after.add_warnings(line);
+  }
   return after;
 }
 
@@ -176,6 +183,9 @@ void AddRotationStatus(Call& call, api::GetStatusResponse& status) {
 void AddSealingKeyStatus(Call& call, api::GetStatusResponse& status) {
   if (const auto finding = s3::FindMissingSealingKeys(call.client, &call.cancel)) {
     AddKeyFinding(*finding, status);
+  }
+  if (const auto advice = client::FindUncopiedSealingKey(call.client, &call.cancel)) {
+    *status.add_findings() = *advice;  // notices come last
   }
 }
 

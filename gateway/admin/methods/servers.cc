@@ -69,6 +69,13 @@ absl::Status CheckMetadataStays(const client::ClusterStatus& status,
     std::string leaving;
     bool stays = false;
     for (const v1::NodeStorageStatus::Disk& disk : member.status->node_storage().disks()) {
+      if (removing.contains(disk.server_id()) && disk.problem().empty() &&
+          HasOnlyIncompleteCopies(member.status->node_storage())) {
+        return absl::FailedPreconditionError(
+            absl::StrCat(client::Machines(status).NameOfDisk(member.address, disk),
+                         " is still needed, because no other disk has both the metadata and the "
+                         "keys; see 'ballast status'"));
+      }
       if (!HoldsCurrentMetadata(disk) || removed.contains(disk.server_id())) continue;
       if (removing.contains(disk.server_id())) {
         leaving = client::Machines(status).NameOfDisk(member.address, disk);

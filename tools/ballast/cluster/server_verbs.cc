@@ -133,6 +133,10 @@ std::string RedundancyText(const api::GetStatusResponse& status) {
                     "\n");
   }
   for (const v1::Finding& finding : status.findings()) {
+    if (finding.code() == v1::Finding::CODE_BACKUPS_ON_DATA_DISKS ||
+        finding.code() == v1::Finding::CODE_SEALING_KEY_NOT_COPIED) {
+      absl::StrAppend(&text, "advice    ", FindingLine(finding), "\n");
+    }
     if (finding.code() != v1::Finding::CODE_SPACE_SAVINGS) continue;
     absl::StrAppend(&text, "savings   ", FindingLine(finding), "\n");
   }

@@ -36,7 +36,7 @@ std::string FinishedText(const api::KeyRotation& rotation) {
   };
   std::string text = absl::StrCat(
       "the certificate authority, the servers' keys and the sealing key are replaced\n"
-      "copy the new sealing key to a safe place: ",
+      "copy the new sealing key to a safe place with 'ballast sealing-key export FILE': ",
       file(rotation.sealing_key_id()), "\nkeep the old one as long as you keep earlier backups: ",
       file(rotation.previous_sealing_key_id()),
       "\nan old disk still reveals the secrets that it held: replace those of access keys, "
@@ -123,6 +123,7 @@ class KeyRotator {
       const bool lasts = servers_done || waited >= kWaitingNoteDelay;
       if (waiting != noted && (expired || (lasts && !command_.options.quiet))) {
         absl::c_for_each(noted = waiting, Note);
+        if (!servers_done) NoteIncompleteDisks(command_);
       }
       if (expired) {
         return absl::UnavailableError(

@@ -3,6 +3,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/survivor_findings.h"
 #include "client/credentials.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -10,6 +11,7 @@
 #include "common/rpc/process_security.h"
 #include "common/security/certificates.h"
 #include "common/security/security_directory.h"
+#include "gateway/admin/views.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 #include "tools/ballast/connection/admin_clients.h"
@@ -60,6 +62,18 @@ absl::Status SecureCluster(Command& command, const SecureOptions& options) {
   return CallSecure(
       command, options,
       options.prepare ? api::SecureRequest::STOP_PREPARED : api::SecureRequest::STOP_UNSPECIFIED);
+}
+
+void NoteIncompleteDisks(Command& command) {
+  const auto get_status = [&command]() -> absl::StatusOr<ClusterStatus> {
+    if (command.client != nullptr) return command.client->Status(&command.cancel);
+    ASSIGN_OR_RETURN(const auto response,
+                     command.Call<api::GetStatusResponse>(api::GetStatusRequest()));
+    return admin::StatusOf(response);
+  };
+  if (const auto status = get_status(); status.ok()) {
+    for (const std::string& line : DescribeIncompleteDisks(*status)) Note(line);
+  }
 }
 
 absl::StatusOr<api::Credential> IssueCredentialsInto(Command& command,

@@ -25,6 +25,9 @@ struct SecureOptions {
 // Takes the cluster through the security modes while it serves. It can be interrupted and repeated.
 absl::Status SecureCluster(Command& command, const SecureOptions& options);
 
+// Names the disks that do not have the current keys, if the cluster responds.
+void NoteIncompleteDisks(Command& command);
+
 struct CredentialsOptions {
   std::string out;
   Role role = Role::kClient;

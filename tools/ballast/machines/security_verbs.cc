@@ -65,6 +65,7 @@ absl::Status RunSecure(Command& command, const SecureFlags& options) {
   if (options.rotate)
     return RunKeyRotation(command, {.force = options.force, .step = options.step});
   RETURN_IF_ERROR(SecureCluster(command, options));
+  NoteIncompleteDisks(command);
   const bool secured = !options.prepare || IsSecured(command);
   std::string text =
       secured ? "the cluster is secured: RPCs from other machines and users need a certificate\n"

@@ -14,4 +14,6 @@ void AddHoldVerb(Verbs& verbs);       // hold
 void AddMemberVerbs(Verbs& verbs);    // member
 void AddSecurityVerbs(Verbs& verbs);  // secure, credentials
 
+void AddSealingKeyVerbs(Verbs& verbs);
+
 }  // namespace ballast::client

@@ -104,6 +104,26 @@ TEST_F(MachinesStatusTest, ThreeVotersSurviveOneMachineAndLearnersAndSparesAreNo
   EXPECT_EQ(Assess().machine_losses, 1u) << "the role client cannot list nodes";
 }
 
+TEST_F(MachinesStatusTest, AMachineWithoutADurableKeyDoesNotCount) {
+  Start("vvv", 3);
+  status_.members[2].status->mutable_node_storage()->mutable_disks(0)->add_lacks(
+      "the sealing keys");
+  EXPECT_EQ(Assess().machine_losses, 0u);
+  EXPECT_EQ(Assess().disk_losses, 0u);
+  EXPECT_THAT(Assess().text, HasSubstr("n3:/d lacks the sealing keys"));
+}
+
+TEST_F(MachinesStatusTest, BackupsOnOtherStorageAreAdvisedOnceAndOnlyIfNoVoterHasThem) {
+  Start("vvv", 3);
+  for (MemberStatus& member : status_.members) {
+    EXPECT_THAT(Assess().findings, IsEmpty());
+    member.status->mutable_node_storage()->add_reports()->set_code(
+        v1::Finding::CODE_BACKUPS_ON_DATA_DISKS);
+  }
+  ASSERT_EQ(Assess().findings.size(), 1u);
+  EXPECT_EQ(Assess().findings[0].severity(), v1::Finding::SEVERITY_NOTICE);
+}
+
 TEST_F(MachinesStatusTest, SavingsAreNamedUnlessTheOperatorChoseTheLayout) {
   Start("vvv", 3);
   for (uint32_t i = 0; i < 3; ++i) (*status_.servers)[i].set_address(absl::StrCat("host", i, ":1"));

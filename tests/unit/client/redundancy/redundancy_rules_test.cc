@@ -109,6 +109,24 @@ TEST_F(RedundancyRulesTest, ThreeCopiesOfEverythingSurviveTwoLosses) {
             "DEGRADED: survives the loss of any 1 disk; the metadata has 2 of 3 copies");
 }
 
+TEST_F(RedundancyRulesTest, ADiskThatLacksAKeyDoesNotCount) {
+  Standalone({1, 2, 3}, 2);
+  node().mutable_disks(2)->add_lacks("the sealing keys");
+  EXPECT_EQ(Assess().text, "survives the loss of any 1 disk") << "it has no metadata";
+  EXPECT_THAT(Assess().warnings, ElementsAre(HasSubstr("/d3 lacks the sealing keys")));
+  node().mutable_disks(2)->clear_lacks();
+  for (const int disk : {1, 0}) {
+    node().mutable_disks(disk)->add_lacks("the sealing keys");
+    EXPECT_EQ(Assess().headline, "does not survive the loss of a disk");
+    EXPECT_TRUE(Assess().degraded);
+    v1::GetMaintenanceResponse state;
+    state.add_drains()->set_server_id(node().disks(2).server_id());
+    state.mutable_drains(0)->set_done(true);
+    HoldDrainsForMetadata(node(), state);
+    EXPECT_EQ(state.drains(0).done(), disk == 1) << "the last disk with the keys stays";
+  }
+}
+
 TEST_F(RedundancyRulesTest, MetadataDirectoriesCountInWhatTheStoreSurvives) {
   Standalone({1, 2, 3}, 3);
   const auto add_directory = [&](uint32_t count) -> Disk& {
