@@ -383,7 +383,8 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
                  .on_locked_out = on_failure,
                  .log_is_behind = [this](const v1::GetTrustResponse& trust) {
                    return shardctl_->LogIsBehind(trust);
-                 }});
+                 },
+                 .controller_node_id = identity.node.value()});
   master.shardctl = controllers_;
   master_ = std::make_unique<MasterHost>(*mirror_, *trust_, master, on_failure,
                                          [this] { repair_->OnMasterReplaced(); });

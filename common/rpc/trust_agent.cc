@@ -173,6 +173,14 @@ absl::Status TrustAgent::Poll() {
   v1::GetTrustRequest request;
   request.set_known_version(version_);
   if (!rotation_.rotation_id().empty()) *request.mutable_rotation() = rotation_;
+  if (const StoredSecurity stored = store_->Get();
+      cluster_.hosts_controller && !stored.has_certificate()) {
+    request.set_controller_node_id(cluster_.controller_node_id);
+    for (const std::string& key : stored.named_sealing_keys) {
+      if (store_->CheckRequiredCopies().ok())
+        request.add_stored_sealing_key_ids(security::SealingKeyId(key));
+    }
+  }
   const auto trust = controller_->Call<v1::GetTrustResponse>(request);
   if (IsRefusal(trust.status())) return OnRefused(trust.status());
   RETURN_IF_ERROR(trust.status());
@@ -181,6 +189,10 @@ absl::Status TrustAgent::Poll() {
   for (const std::string& address : controllers) RETURN_IF_ERROR(ValidateAddress(address));
   RememberControllers(cluster_.id, controllers);
 
+  if (!trust->offered_sealing_key().empty() || !trust->sealed_authority_key().empty()) {
+    RETURN_IF_ERROR(store_->Update(
+        [&](StoredSecurity& stored) { security::AdoptFirstSealingKey(*trust, stored); }));
+  }
   absl::Status status;
   const bool secured = trust->mode() != v1::SECURITY_MODE_OPEN;
   const auto lacks_key = [this] {

@@ -38,6 +38,7 @@ class TrustAgent {
     std::function<void(const absl::Status&)> on_locked_out = nullptr;
     // Of a controller: shardctl::Server::LogIsBehind. Called on the agent's thread.
     std::function<bool(const v1::GetTrustResponse&)> log_is_behind = nullptr;
+    uint32_t controller_node_id = 0;  // with hosts_controller
   };
 
   // Applies the stored state. With `local_only`, other users and machines need a certificate in

@@ -6,6 +6,7 @@
 #include "common/base/status_macros.h"
 #include "common/security/certificates.h"
 #include "common/security/crypto.h"
+#include "common/types/authority_key.h"
 
 namespace ballast::security {
 namespace {
@@ -81,6 +82,16 @@ absl::Status AdoptSealingKey(const v1::RotationOrder& order, StoredSecurity& sto
   stored.named_sealing_keys.insert(key);
   if (order.phase() == v1::ROTATION_PHASE_SEALING) stored.sealing_key = key;
   return absl::OkStatus();
+}
+
+void AdoptFirstSealingKey(const v1::GetTrustResponse& trust, StoredSecurity& stored) {
+  if (trust.offered_sealing_key().size() == kSealingKeyBytes) {
+    stored.named_sealing_keys.insert(trust.offered_sealing_key());
+  }
+  for (const std::string& key : stored.named_sealing_keys) {
+    if (Unseal(key, kAuthorityKeyContext, trust.sealed_authority_key()).ok())
+      stored.sealing_key = key;
+  }
 }
 
 }  // namespace ballast::security

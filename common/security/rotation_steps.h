@@ -39,4 +39,7 @@ absl::Status AdoptAuthorities(const v1::RotationOrder& order, StoredSecurity& st
 // controllers give the keys that they have stored to every caller with a node's certificate.
 absl::Status AdoptSealingKey(const v1::RotationOrder& order, StoredSecurity& stored);
 
+// Stores a first sealing key that is offered, and makes it current once the authority's key is encrypted with it.
+void AdoptFirstSealingKey(const v1::GetTrustResponse& trust, StoredSecurity& stored);
+
 }  // namespace ballast::security

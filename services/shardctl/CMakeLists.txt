@@ -11,7 +11,7 @@ ballast_library(shardctl_control
 
 if(BALLAST_GRPC)
   ballast_library(shardctl_service
-    SOURCES authority_keys.cc cluster_service.cc port_probe.cc pool_service.cc shardctl_service.cc
+    SOURCES authority_keys.cc first_sealing_key.cc cluster_service.cc port_probe.cc pool_service.cc shardctl_service.cc
     DEPS shardctl_control common_rpc)
   ballast_library(shardctl_server
     SOURCES options.cc server.cc

@@ -57,12 +57,11 @@ absl::Status ClusterService::CreateAuthority(ClusterRecord& record, uint64_t now
   if (security_ == nullptr) {
     return absl::FailedPreconditionError("this controller has no directory for credentials");
   }
-  RETURN_IF_ERROR(security_->Update([](security::StoredSecurity& stored) {
-    if (stored.sealing_key.empty()) {
-      stored.sealing_key = security::RandomBytes(security::kSealingKeyBytes);
-    }
-  }));
-  return AddFirstAuthority(record, Stored(), calls_.cluster_id(), now_ms);
+  security::StoredSecurity stored = Stored();
+  if (stored.sealing_key.empty()) {
+    ASSIGN_OR_RETURN(stored.sealing_key, first_key_.Prepare(*security_, members_()));
+  }
+  return AddFirstAuthority(record, stored, calls_.cluster_id(), now_ms);
 }
 
 std::optional<KeyClaim> ClusterService::NoteReport(const std::string& principal_id,
@@ -224,6 +223,7 @@ grpc::ServerUnaryReactor* ClusterService::GetTrust(grpc::CallbackServerContext* 
                        response]() -> absl::StatusOr<std::optional<log::Command>> {
     const ClusterRecord& record = machine_.cluster();
     *response = Trust(record);
+    first_key_.OnPoll(record, *request, *response);
     if (!IsRotating(record)) return std::nullopt;
     const Caller caller = CallerOf(*context);
     if (caller.role != Role::kNode) return std::nullopt;

@@ -12,6 +12,7 @@
 #include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/config_machine.h"
 #include "services/shardctl/core/rotation_rules.h"
+#include "services/shardctl/first_sealing_key.h"
 #include "services/shardctl/log_calls.h"
 #include "services/shardctl/port_probe.h"
 
@@ -97,7 +98,8 @@ class ClusterService final : public v1::Cluster::CallbackService {
   security::SecurityStore* const security_;
   const std::function<v1::GetMembersResponse()> members_;
   JoinProbes probes_;
-  RotationReports reports_;  // used on the executor
+  RotationReports reports_;    // used on the executor
+  FirstSealingKey first_key_;  // likewise
 };
 
 }  // namespace ballast::shardctl

@@ -52,7 +52,8 @@ absl::StatusOr<RunningServer> Start(Options options, TrustAgent& trust,
                         .log_is_behind =
                             [running = server.get()](const v1::GetTrustResponse& trust) {
                               return running->LogIsBehind(trust);
-                            }},
+                            },
+                        .controller_node_id = server->identity().node.value()},
                        log_serving};
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/types/authority_key.h"
 #include "protos/cluster_service.pb.h"
 #include "services/shardctl/core/cluster_rules.h"
 
@@ -17,7 +18,7 @@
 namespace ballast::shardctl {
 
 // The associated data of ClusterRecord.sealed_authority_key.
-inline constexpr char kAuthorityKeyContext[] = "authority key";
+using ::ballast::kAuthorityKeyContext;
 
 // The latest report of each server, by principal id. Only the leader's memory has them: servers repeat
 // their reports with every poll. The keys in them are logged.

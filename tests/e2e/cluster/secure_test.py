@@ -33,6 +33,18 @@ class SeparateProgramsTest(MachinesCase):
         self.assert_one_line(operator.run("ballast", "invite"), "ballast secure")
         self.assertIn("--out", operator.run("ballast", "secure").stderr)
 
+    def test_1b_no_key_is_used_before_a_majority_of_the_controllers_has_it(self):
+        a = self.machines["a"]
+        leader = self.wait_for("a controller leads", lambda: [
+            one["address"] for one in a.query("status")["controllers"] if one.get("is_leader")])
+        obstacles = [machine.disks[0] / "shardctl/security" for machine in self.named("abc")
+                     if machine.address != leader[0]]
+        for path in obstacles:
+            path.touch(exist_ok=False)
+            self.addCleanup(path.unlink)
+        self.assertNotEqual(a.run("ballast", "--timeout=3s", "secure").returncode, 0)
+        self.assertEqual(list(self.scratch.glob("**/sealing.key")), [])
+
     def test_2_it_is_secured_while_it_serves(self):
         operator = self.machines["operator"]
         administrator = operator.home / "administrator"
