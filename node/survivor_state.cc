@@ -151,8 +151,10 @@ void SurvivorState::Restrict(mirror::Goal& goal) const {
   // A copy that exists is given up only for one on a complete disk.
   const bool can_move = std::cmp_greater_equal(complete, std::max(goal.replicas, 2U));
   for (const mirror::DiskState& disk : disks) {
-    if (!Lacks(disk.path).empty() && (disk.role != mirror::Role::kMember || can_move)) {
-      goal.intents.emplace(disk.path, mirror::Intent::kAvoid);
+    if (Lacks(disk.path).empty() || (disk.role == mirror::Role::kMember && !can_move)) continue;
+    // Unlike a draining disk, it keeps a stale copy until two others are current.
+    if (goal.intents.emplace(disk.path, mirror::Intent::kAvoid).second) {
+      goal.replicas = std::max(goal.replicas, 2U);
     }
   }
 }
