@@ -259,8 +259,20 @@ bool DiskSet::IsCommitted() const {
 absl::Status DiskSet::Commit() {
   if (IsCommitted()) return absl::OkStatus();
   absl::MutexLock lock(&epoch_mu_);
-  while (!IsCommitted()) RETURN_IF_ERROR(BeginEpoch());
+  while (!IsCommitted()) RETURN_IF_ERROR(BeginEpoch(/*sealing=*/false));
   return absl::OkStatus();
+}
+
+absl::Status DiskSet::Seal() {
+  absl::MutexLock lock(&epoch_mu_);
+  RequestEpoch();
+  while (!IsCommitted()) RETURN_IF_ERROR(BeginEpoch(/*sealing=*/true));
+  return absl::OkStatus();
+}
+
+void DiskSet::SetWitness(EpochWitness witness) {
+  absl::MutexLock lock(&epoch_mu_);
+  witness_ = std::move(witness);
 }
 
 std::vector<Place> DiskSet::Places() const {
@@ -283,7 +295,7 @@ std::vector<Place> DiskSet::Places() const {
 // All members put the epoch into their history before any disk says that it has begun. A crash
 // between two records thus leaves copies that cover each other. Witnesses say so first: once a copy
 // is in the new epoch, they refuse a start from one that was left out, which would diverge from it.
-absl::Status DiskSet::BeginEpoch() {
+absl::Status DiskSet::BeginEpoch(bool sealing) {
   absl::ReleasableMutexLock lock(&mu_);
   const uint64_t changes = changes_;
   const std::vector<size_t> holders = With(Role::kMember);
@@ -291,10 +303,12 @@ absl::Status DiskSet::BeginEpoch() {
   for (const size_t disk : With(Role::kSyncing)) witnesses.push_back(disk);
   // A retry with the same members keeps its id, or a lasting fault would flush the history.
   if (std::exchange(prepared_changes_, changes) != changes) {
-    ExtendHistory(record_, {.id = rng_.Next() | 1}, EpochsOf(disks_));
+    const uint64_t id = rng_.Next() | 1;
+    ExtendHistory(record_, {.id = sealing ? id << 1 : id}, EpochsOf(disks_));
   }
   Record next = record_;
   std::vector<Place> places = Places();
+  std::vector<DiskState> roles = disks_;
   lock.Release();
 
   RETURN_IF_ERROR(RunAndJudge(holders, RecordWriter(next, Role::kMember), Agreement::kStrict));
@@ -302,6 +316,12 @@ absl::Status DiskSet::BeginEpoch() {
   next.epoch = next.history.back().id;
   next.places = std::move(places);
   const std::vector<absl::Status> results = Run(witnesses, RecordWriter(next, Role::kWitness));
+  if (witness_ != nullptr) {
+    for (size_t i = 0; i < witnesses.size(); ++i) {
+      if (!results[i].ok()) roles[witnesses[i]].role = Role::kOut;
+    }
+    RETURN_IF_ERROR(witness_(next, roles));
+  }
   RETURN_IF_ERROR(RunAndJudge(holders, RecordWriter(next, Role::kMember), Agreement::kStrict));
 
   absl::MutexLock publish(&mu_);

@@ -36,6 +36,10 @@ struct DiskState {
 // A history keeps these, or a disk that stays failed for long could no longer be ordered.
 std::vector<uint64_t> EpochsOf(const std::vector<DiskState>& disks);
 
+// Learns of an epoch before any copy is in it, with the disks' roles in that epoch. An error keeps the
+// epoch from beginning. May block; calls do not overlap.
+using EpochWitness = std::function<absl::Status(const Record&, const std::vector<DiskState>&)>;
+
 // The disks of a mirror: their roles, the epochs that record them, and the threads that do their I/O.
 //
 // Guarantee: when RunOnMembers returns OK, the operation has succeeded on every member of an epoch
@@ -87,6 +91,9 @@ class DiskSet {
   // Begins an epoch if the members have changed, or RequestEpoch was called.
   absl::Status Commit() ABSL_LOCKS_EXCLUDED(epoch_mu_);
   void RequestEpoch();
+  // Begins an epoch for which IsSealing holds. Nothing may be written afterwards.
+  absl::Status Seal() ABSL_LOCKS_EXCLUDED(epoch_mu_);
+  void SetWitness(EpochWitness witness) ABSL_LOCKS_EXCLUDED(epoch_mu_);
   // Gives a disk that is out the record of a witness, which invalidates any copy on it.
   absl::Status MakeWitness(size_t disk, uint64_t epoch_found) ABSL_LOCKS_EXCLUDED(epoch_mu_);
   Record record() const;
@@ -109,7 +116,7 @@ class DiskSet {
   std::vector<absl::Status> Dispatch(const std::vector<size_t>& disks, const Job& job,
                                      bool awaits_success);
   absl::Status RunAndJudge(const std::vector<size_t>& disks, const Job& job, Agreement agreement);
-  absl::Status BeginEpoch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(epoch_mu_);
+  absl::Status BeginEpoch(bool sealing) ABSL_EXCLUSIVE_LOCKS_REQUIRED(epoch_mu_);
   Job RecordWriter(Record record, Role role);
   std::vector<Place> Places() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   std::vector<size_t> With(Role role) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -119,6 +126,7 @@ class DiskSet {
   FileSystem& fs_;
   const std::optional<absl::Duration> timeout_;
   absl::Mutex epoch_mu_ ABSL_ACQUIRED_BEFORE(mu_);  // held while records are written
+  EpochWitness witness_ ABSL_GUARDED_BY(epoch_mu_);
   mutable absl::Mutex mu_;
   std::vector<DiskState> disks_ ABSL_GUARDED_BY(mu_);
   Record record_ ABSL_GUARDED_BY(mu_);

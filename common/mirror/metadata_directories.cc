@@ -141,7 +141,7 @@ absl::Status CheckMetadataDirectory(FileSystem& fs, const Place& place, const Re
 
 absl::StatusOr<std::vector<MetadataDirectory>> ChooseMetadataDirectories(
     FileSystem& fs, const std::vector<std::string>& disks,
-    const std::optional<std::vector<std::string>>& named, bool degraded) {
+    const std::optional<std::vector<std::string>>& named, bool degraded, bool allows_missing) {
   Record newest;
   Advance(fs, disks, newest);
   const std::string original = FindOriginal(fs, disks, newest);
@@ -176,7 +176,8 @@ absl::StatusOr<std::vector<MetadataDirectory>> ChooseMetadataDirectories(
     if (directory.is_new() && absl::IsNotFound(directory.problem)) {
       directory.problem = absl::OkStatus();  // the caller creates it
     }
-    if (!directory.problem.ok()) RETURN_IF_ERROR(CheckTolerable(directory, degraded));
+    const bool optional = degraded || (stays && allows_missing);
+    if (!directory.problem.ok()) RETURN_IF_ERROR(CheckTolerable(directory, optional));
     if (stays || directory.problem.ok()) chosen.push_back(std::move(directory));
   }
   return chosen;

@@ -30,9 +30,11 @@ struct MetadataDirectory {
 //   FAILED_PRECONDITION   one holds chunks or another store's metadata, or is new and unusable; or one
 //                         is missing and `degraded` is not set; or `disks` are a copy of a store that
 //                         is still at its paths, and there is no list
+// With `allows_missing`, the caller decides about a missing directory that the store keeps.
 absl::StatusOr<std::vector<MetadataDirectory>> ChooseMetadataDirectories(
     FileSystem& fs, const std::vector<std::string>& disks,
-    const std::optional<std::vector<std::string>>& named, bool degraded);
+    const std::optional<std::vector<std::string>>& named, bool degraded,
+    bool allows_missing = false);
 
 // Whether the directory that `record` lists at this place can be used now; an empty one can.
 //   NOT_FOUND             it does not exist, or its file system is not mounted

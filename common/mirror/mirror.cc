@@ -366,8 +366,7 @@ void Mirror::Scrub() {
 }
 
 void Mirror::Seal() {
-  disks_.RequestEpoch();
-  disks_.Commit().IgnoreError();  // the same as a crash
+  disks_.Seal().IgnoreError();  // the same as a crash
 }
 
 }  // namespace ballast::mirror

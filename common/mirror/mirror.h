@@ -28,6 +28,7 @@ struct MirrorOptions {
   std::vector<MetadataDirectory> metadata = {};
   // Without a current copy, continue from a stale one that a disk has kept, and lose the later writes.
   bool accept_stale = false;
+  EpochWitness witness = nullptr;
 };
 
 struct Goal {

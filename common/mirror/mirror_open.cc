@@ -50,6 +50,7 @@ class Mirror::Opener {
     std::unique_ptr<Mirror> mirror(
         new Mirror(fs_, options_, states_, std::move(record), std::move(care_)));
     mirror->stale_source_ = stale_source_;
+    mirror->disks_.SetWitness(options_.witness);
     RETURN_IF_ERROR(mirror->disks_.Commit());
     for (const size_t disk : mirror->disks_.members()) {
       absl::Status claimed = ClaimCopy(fs_, path(disk), mirror->care_[disk].locks);

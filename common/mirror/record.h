@@ -24,6 +24,9 @@ struct Epoch {
   friend bool operator==(const Epoch&, const Epoch&) = default;
 };
 
+// Whether a clean stop began this epoch, so that only a start can follow it.
+inline bool IsSealing(uint64_t epoch_id) { return epoch_id != 0 && epoch_id % 2 == 0; }
+
 // What a directory is for. The values are stored.
 enum class Use : uint8_t {
   kData = 0,

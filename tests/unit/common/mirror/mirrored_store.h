@@ -42,8 +42,9 @@ class MirroredStore {
   // Fails if an acknowledged write is missing.
   absl::Status Start(const Paths& disks, std::optional<absl::Duration> timeout = std::nullopt) {
     Kill();
-    ASSIGN_OR_RETURN(mirror,
-                     Mirror::Open(fs, {.disks = disks, .seed = ++seed_, .timeout = timeout}));
+    ASSIGN_OR_RETURN(
+        mirror, Mirror::Open(
+                    fs, {.disks = disks, .seed = ++seed_, .timeout = timeout, .witness = witness}));
     return OpenLog(mirror->file_system(), mirror->root());
   }
 
@@ -128,6 +129,7 @@ class MirroredStore {
   }
 
   testing::MemFileSystem fs;
+  EpochWitness witness;  // for Start
   std::unique_ptr<Mirror> mirror;
   std::vector<uint64_t> acknowledged;
 
