@@ -24,6 +24,7 @@ configure_root() {
   cp "$root/usr/share/libc-bin/nsswitch.conf" "$root/etc"
   awk 1 "$root"/usr/share/ca-certificates/mozilla/*.crt >"$root/etc/ssl/certs/ca-certificates.crt"
   mkdir -m 700 "$root/data"
+  install -d -m 1777 "$root/var/lib/ballast-host"
   chmod 1777 "$root/tmp" "$root/var/tmp"
   rm -rf "$root"/usr/share/{info,locale,man}
   find "$root/usr/share/doc" -type f ! -name copyright -delete

@@ -21,6 +21,11 @@ class UnitFileTest(unittest.TestCase):
     def test_the_service_waits_for_the_mount_of_the_default_disk(self):
         self.assertEqual(self.unit["Unit"].get("RequiresMountsFor", "").split(), self.disks)
 
+    def test_the_state_directory_is_off_the_default_disk_and_exists_without_systemd(self):
+        state = "/var/lib/" + self.unit["Service"]["StateDirectory"]
+        self.assertFalse(any(f"{state}/".startswith(f"{disk}/") for disk in self.disks))
+        self.assertRegex((DEBIAN / "postinst").read_text(), f"install -d -o ballast .* {state}\n")
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
