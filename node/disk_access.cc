@@ -97,6 +97,27 @@ absl::Status CheckMayWrite(const std::string& disk) {
   return absl::OkStatus();
 }
 
+absl::Status CheckDeviceIsNew(FileSystem& fs, const std::string& path,
+                              const std::map<uint64_t, std::string>& disks) {
+  std::string existing = path;
+  while (!fs.Exists(existing).value_or(true)) existing = ParentPath(existing);
+  if (!fs.List(existing).ok()) return absl::OkStatus();  // adding it says what is wrong
+  const auto device_of = [&fs](const std::string& directory) {
+    return fs.Space(directory).value_or(SpaceInfo()).device;
+  };
+  const uint64_t device = device_of(existing);
+  const auto same = disks.find(device);
+  std::string doubt;
+  if (same != disks.end() && disks.size() > 1) {
+    doubt = absl::StrCat("the same device as ", same->second, ", so one failure would lose both");
+  } else if (same == disks.end() && device == device_of("/")) {
+    doubt = "the root file system, unlike the other disks";
+  }
+  if (device == 0 || doubt.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      path, " is on ", doubt, "; check the path and the mount, or use --force to add it anyway"));
+}
+
 absl::StatusOr<std::string> AssumeOwnership(const std::vector<std::string>& disks) {
   constexpr int kDepth = 3;
   Owners owners;

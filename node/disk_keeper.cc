@@ -46,6 +46,7 @@ DiskKeeper::DiskKeeper(FileSystem& fs, Survey survey, const std::vector<std::str
   std::vector<std::string> named;
   for (size_t i = 0; i < running_.size(); ++i) {
     const std::string& path = survey_.disks[i].path;
+    if (absl::c_linear_search(survey_.host_view.hung, path)) continue;
     running_[i].device = fs.Space(path).value_or(SpaceInfo()).device;
     running_[i].named = !absl::c_linear_search(unnamed, path);
     if (running_[i].named) named.push_back(path);

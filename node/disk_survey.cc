@@ -11,7 +11,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
-#include "common/mirror/copy_check.h"
 #include "common/mirror/layout.h"
 #include "common/mirror/record.h"
 #include "common/mirror/tree_copy.h"
@@ -20,10 +19,12 @@
 #include "node/addresses.h"
 #include "node/backup_keeper.h"
 #include "node/cluster_plan.h"
-#include "node/disk_access.h"
+#include "node/degraded_start.h"
 #include "node/disk_entries.h"
+#include "node/masked_file_system.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "services/master/leader/registry_file.h"
+#include "tools/backup/added_disks.h"
 
 namespace ballast::standalone {
 namespace {
@@ -34,7 +35,9 @@ std::vector<std::string> AllPaths(const Survey& survey) {
   std::vector<std::string> paths;
   paths.reserve(survey.disks.size() + survey.metadata.size());
   for (const SurveyedDisk& disk : survey.disks) paths.push_back(disk.path);
-  for (const auto& directory : survey.metadata) paths.push_back(directory.place.path);
+  for (const auto& directory : survey.metadata) {
+    if (!absl::IsDeadlineExceeded(directory.problem)) paths.push_back(directory.place.path);
+  }
   return paths;
 }
 
@@ -61,13 +64,6 @@ absl::Status CheckNotNested(const std::string& path, const Survey& survey) {
     }
   }
   return absl::OkStatus();
-}
-
-absl::Status DiskMissing(const std::string& path) {
-  return absl::FailedPreconditionError(
-      absl::StrCat(path,
-                   " was a disk of this store and is missing: mount and specify it, or use "
-                   "--degraded to start without it"));
 }
 
 class Surveyor {
@@ -117,7 +113,9 @@ class Surveyor {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<Survey> Finish(bool degraded, const std::string& node_address) {
+  absl::StatusOr<Survey> Finish(bool degraded, const std::string& node_address,
+                                const HostView& host) {
+    survey_.host_view = host;
     survey_.cluster_id = cluster_id_;
     survey_.node_address = node_address;
     survey_.SetRegistry(survey_.registry);
@@ -128,14 +126,7 @@ class Surveyor {
     for (const mirror::MetadataDirectory& directory : survey_.metadata) {
       RETURN_IF_ERROR(CheckNotNested(directory.place.path, survey_));
     }
-    for (const std::string& path : MissingDisks(survey_, v1::SERVER_STATE_ACTIVE)) {
-      if (degraded) break;
-      // Opening the logs would make a missing copy stale, so that refusal cannot wait for them.
-      if (recorded_.empty() || holders_.contains(path) || survey_.Has(path))
-        return DiskMissing(path);
-      survey_.required.push_back(path);
-    }
-    if (!degraded) RETURN_IF_ERROR(CheckLoneSurvivor());
+    RETURN_IF_ERROR(CheckMissing(degraded));
     for (const mirror::MetadataDirectory& directory : survey_.metadata) {
       if (directory.is_new()) RETURN_IF_ERROR(CreateWritable(directory.place.path));
     }
@@ -151,9 +142,13 @@ class Surveyor {
       if (!(degraded && store_exists_) && is_new) RETURN_IF_ERROR(disk.problem);
     }
     for (const mirror::MetadataDirectory& directory : survey_.metadata) {
-      RETURN_IF_ERROR(CheckHasOnePath(directory.place.path, survey_));
+      if (directory.problem.ok()) RETURN_IF_ERROR(CheckHasOnePath(directory.place.path, survey_));
     }
     if (!store_exists_) survey_.first_disk = begun_on_.empty() ? survey_.disks[0].path : begun_on_;
+    for (const std::string& path : host.hung) {
+      if (unnamed_.contains(path)) continue;
+      survey_.disks.push_back({path, Content::kUsed, "", 0, DiskHangs()});
+    }
     return std::move(survey_);
   }
 
@@ -199,8 +194,8 @@ class Surveyor {
 
  private:
   bool IsToCreate(const SurveyedDisk& disk) const {
-    return disk.content == Content::kAbsent ||
-           (uncreated_.contains(disk.path) && disk.content != Content::kUnmounted);
+    return disk.problem.ok() &&
+           (disk.content == Content::kAbsent || uncreated_.contains(disk.path));
   }
 
   absl::Status CreateWithParents(const std::string& path) {
@@ -241,10 +236,13 @@ class Surveyor {
       RETURN_IF_ERROR(CheckCluster(disk, member->cluster_id));
       if (newest || survey_.host.empty()) survey_.host = HostOf(member->address());
     }
+    for (const auto& added : backup::ReadAddedDisks(fs_, {disk.path}))
+      unnamed_.insert(added.second);
     if (const auto stored = mirror::ReadRecord(fs_, disk.path); stored.ok()) {
       recorded_.insert(disk.path);
       for (const mirror::Place& place : stored->record.places) {
         if (place.holds_copy) holders_.insert(place.path);
+        if (place.use != mirror::Use::kData) unnamed_.insert(place.path);
         if (newest || !mounts_.contains(place.path)) mounts_[place.path] = place.mount;
       }
     }
@@ -261,21 +259,27 @@ class Surveyor {
         absl::StrCat(disk.path, " belongs to a different store than ", cluster_disk_));
   }
 
-  // A single readable disk cannot know whether an unreadable one has continued without it.
-  absl::Status CheckLoneSurvivor() {
-    for (const SurveyedDisk& disk : survey_.disks) {
-      if (recorded_.size() != 1 || recorded_.contains(disk.path) || !holders_.contains(disk.path)) {
-        continue;
-      }
-      const auto found = mirror::InspectDisk(fs_, disk.path);
-      if (found.ok() && found->has_metadata && found->end.next_lsn == 0) {
-        return absl::FailedPreconditionError(
-            absl::StrCat("the metadata on ", disk.path,
-                         " cannot be read and may be newer than that on ", *recorded_.begin(),
-                         ": repair or replace the disk, or use --degraded to start without it"));
+  absl::Status CheckMissing(bool degraded) {
+    std::set<std::string> missing(survey_.host_view.hung.begin(), survey_.host_view.hung.end());
+    for (const std::string& path : MissingDisks(survey_, v1::SERVER_STATE_ACTIVE)) {
+      if (survey_.Has(path) || unnamed_.contains(path)) missing.insert(path);
+      if (degraded || missing.contains(path)) continue;
+      // Opening the logs would make a missing copy stale, so that refusal cannot wait for them.
+      if (recorded_.empty() || holders_.contains(path)) return DiskMissing(path);
+      survey_.required.push_back(path);
+    }
+    for (SurveyedDisk& disk : survey_.disks) {
+      const bool absent = disk.content == Content::kAbsent;
+      if ((absent || !disk.problem.ok()) && holders_.contains(disk.path)) missing.insert(disk.path);
+      if (absent && !degraded && missing.contains(disk.path)) {
+        disk.problem = absl::NotFoundError("it does not exist");
       }
     }
-    return absl::OkStatus();
+    const bool whole = missing.empty() && absl::c_includes(recorded_, holders_) &&
+                       recorded_.size() == survey_.disks.size() + survey_.metadata.size();
+    if (degraded || whole) return absl::OkStatus();
+    if (recorded_.empty() && !missing.empty()) return DiskMissing(*missing.begin());
+    return CheckMetadataIsNewest(fs_, survey_, missing);
   }
 
   // An empty mount point looks like a new disk; using it would fill the file system below.
@@ -285,7 +289,7 @@ class Surveyor {
     const bool absent = disk.content == Content::kAbsent;
     const bool exists = !absent && !uncreated_.contains(disk.path);
     const std::string mount = mirror::MountPointOf(fs_, exists ? disk.path : ParentPath(disk.path));
-    if (mount.size() < before->second.size()) {
+    if (mount.size() < before->second.size() || survey_.host_view.unmounted.contains(disk.path)) {
       disk.content = Content::kUnmounted;
       disk.problem = absl::NotFoundError(absl::StrCat("nothing is mounted on ", before->second));
     } else if (!absent) {
@@ -302,6 +306,7 @@ class Surveyor {
   std::set<std::string> uncreated_;            // DISK/.ballast, of which only DISK exists
   std::set<std::string> recorded_;             // disks with a readable mirror record
   std::set<std::string> holders_;              // of metadata, according to those
+  std::set<std::string> unnamed_;              // added disks and metadata directories
   std::map<std::string, std::string> mounts_;  // by the disk's path, as recorded
 };
 
@@ -405,39 +410,19 @@ absl::Status CheckRequiredDisks(const Survey& survey) {
 
 absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string>& directories,
                                    const std::vector<mirror::MetadataDirectory>& metadata,
-                                   bool degraded, const std::string& node_address) {
+                                   bool degraded, const std::string& node_address,
+                                   const HostView& host) {
   if (directories.empty()) return InvalidArgument("specify at least one directory");
   Surveyor surveyor(fs);
   for (const std::string& directory : directories) RETURN_IF_ERROR(surveyor.Add(directory));
   for (const auto& directory : metadata) RETURN_IF_ERROR(surveyor.AddMetadata(directory));
-  return surveyor.Finish(degraded, node_address);
+  return surveyor.Finish(degraded, node_address, host);
 }
 
 absl::Status DiskRemoved(const std::string& path, const std::string& server_id) {
   return absl::FailedPreconditionError(
       absl::StrCat(path, " was removed; empty it, or run 'ballast undrain ", server_id,
                    "' to use it again with its data"));
-}
-
-absl::Status CheckDeviceIsNew(FileSystem& fs, const std::string& path,
-                              const std::map<uint64_t, std::string>& disks) {
-  std::string existing = path;
-  while (!fs.Exists(existing).value_or(true)) existing = ParentPath(existing);
-  if (!fs.List(existing).ok()) return absl::OkStatus();  // adding it says what is wrong
-  const auto device_of = [&fs](const std::string& directory) {
-    return fs.Space(directory).value_or(SpaceInfo()).device;
-  };
-  const uint64_t device = device_of(existing);
-  const auto same = disks.find(device);
-  std::string doubt;
-  if (same != disks.end() && disks.size() > 1) {
-    doubt = absl::StrCat("the same device as ", same->second, ", so one failure would lose both");
-  } else if (same == disks.end() && device == device_of("/")) {
-    doubt = "the root file system, unlike the other disks";
-  }
-  if (device == 0 || doubt.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      path, " is on ", doubt, "; check the path and the mount, or use --force to add it anyway"));
 }
 
 absl::StatusOr<SurveyedDisk> SurveyAddedDisk(FileSystem& fs, const Survey& store,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -9,9 +10,12 @@
 
 #include "absl/status/statusor.h"
 #include "common/env/file_system.h"
+#include "common/mirror/disk_set.h"
+#include "common/mirror/host_record.h"
 #include "common/mirror/metadata_directories.h"
 #include "common/mirror/record.h"
 #include "common/security/security_directory.h"
+#include "node/disk_access.h"
 #include "protos/shardctl_service.pb.h"
 
 // What ballastd finds in the directories that it is given, before it changes any of them.
@@ -36,6 +40,15 @@ struct SurveyedDisk {
   absl::Status problem;  // the disk is not used at all
 };
 
+// What this machine knows about the store, apart from the content of its disks.
+struct HostView {
+  mirror::HostRecord record;
+  std::set<std::string> unmounted;  // according to `record`
+  std::vector<std::string> hung;    // at the start; must not be touched while `still_hangs`
+  std::function<bool(const std::string&)> still_hangs = [](const std::string&) { return false; };
+  mirror::EpochWitness witness;  // keeps the record up to date; may be null
+};
+
 struct Survey {
   std::vector<SurveyedDisk> disks;
   std::vector<mirror::MetadataDirectory> metadata;
@@ -49,6 +62,7 @@ struct Survey {
   std::string cluster_id;  // empty if no disk names one
   // Missing according to that registry, which may not know yet that they were removed.
   std::vector<std::string> required;
+  HostView host_view;
 
   bool Has(const std::string& path) const;
   std::set<std::string> ServerIds() const;
@@ -57,11 +71,12 @@ struct Survey {
 
 // Creates new disks and metadata directories, unless the start is refused:
 //   INVALID_ARGUMENT      a directory is given twice
-//   FAILED_PRECONDITION   a disk belongs to another store, is in use or is being restored; or a disk
-//                         is missing and `degraded` is not set
+//   FAILED_PRECONDITION   a disk belongs to another store, is in use or is being restored; or, unless
+//                         `degraded`, one is not named, or is missing and may have newer metadata
 absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string>& directories,
                                    const std::vector<mirror::MetadataDirectory>& metadata,
-                                   bool degraded, const std::string& node_address = "");
+                                   bool degraded, const std::string& node_address = "",
+                                   const HostView& host = {});
 
 // INVALID_ARGUMENT if it is empty. Links are resolved.
 absl::StatusOr<std::string> AbsolutePath(const std::string& directory);
@@ -74,11 +89,6 @@ std::vector<std::string> StoreDirectories(FileSystem& fs, std::vector<std::strin
 
 // The refusal to add a disk whose server was removed.
 absl::Status DiskRemoved(const std::string& path, const std::string& server_id);
-
-// FAILED_PRECONDITION if the device of a new directory suggests a wrong path or a missing mount. `disks` has
-// a disk of the store for each of its devices.
-absl::Status CheckDeviceIsNew(FileSystem& fs, const std::string& path,
-                              const std::map<uint64_t, std::string>& disks);
 
 // Surveys one directory for a store that is running, and creates it if it is new. `places` are those of the
 // mirror. Errors as SurveyDisks; FAILED_PRECONDITION also for an unmounted disk, a disk of another

@@ -22,14 +22,16 @@
 #include "gateway/s3/console/waiting_console.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/waiting_endpoint.h"
+#include "node/degraded_start.h"
 #include "node/disk_access.h"
 #include "node/disk_entries.h"
-#include "node/disk_prefetch.h"
+#include "node/disk_probe.h"
 #include "node/disk_survey.h"
 #include "node/enrollment.h"
 #include "node/health_metrics.h"
 #include "node/hold/copied_store.h"
 #include "node/hold/hold_keeper.h"
+#include "node/masked_file_system.h"
 #include "node/metadata_directories.h"
 #include "node/minio_conversion.h"
 #include "node/options.h"
@@ -37,6 +39,7 @@
 #include "node/restart.h"
 #include "node/root_key.h"
 #include "node/start_wait.h"
+#include "node/stop_watchdog.h"
 #include "node/store.h"
 #include "tools/backup/added_disks.h"
 
@@ -171,9 +174,18 @@ absl::StatusOr<ProvisionedKey> ProvisionOwnKey(Store& store, const Options& opti
   return key.ok() ? key : ProvisionKey(store.client(), wanted);  // a peer was faster
 }
 
+void WatchStop(const Store& store, const Options& options, int exit_code) {
+  std::vector<std::string> directories;
+  for (const NodeDisk& disk : store.directories()) {
+    if (!options.store.host.still_hangs(disk.path)) directories.push_back(disk.path);
+  }
+  StartStopWatchdog(std::move(directories), exit_code);
+}
+
 void Reload(Store& store, const Options& options) {
-  const absl::StatusOr<std::vector<std::string>> disks = ReadDisksAgain(options);
+  absl::StatusOr<std::vector<std::string>> disks = ReadDisksAgain(options);
   if (disks.ok()) {
+    std::erase_if(*disks, options.store.host.still_hangs);
     store.ReloadDisks(*disks);
   } else {
     LogError("ballastd.reload_failed", {{"error", disks.status().message()}});
@@ -268,6 +280,7 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
   std::cout << greeting << std::flush;
   const HealthMetrics health_metrics(store.client());
   const int exit_code = WaitForStop([&] { Reload(store, options); });
+  WatchStop(store, options, exit_code);
   services.Stop(kStopGrace);
   if (console.ok() && *console != nullptr) (*console)->Stop(kStopGrace);
   endpoint->Stop(kStopGrace);
@@ -275,8 +288,8 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
 }
 
 // The operator did not name these, and cannot leave them out of the command.
-void IncludeAddedDisks(Options& options) {
-  options.store.unnamed = backup::FindAddedDisks(PosixFileSystem(), options.store.disks);
+void IncludeAddedDisks(FileSystem& fs, Options& options) {
+  options.store.unnamed = backup::FindAddedDisks(fs, options.store.disks);
   if (options.store.unnamed.empty()) return;
   options.store.disks.insert(options.store.disks.end(), options.store.unnamed.begin(),
                              options.store.unnamed.end());
@@ -303,9 +316,14 @@ void NoteCopy(const hold::CopiedStore& copy, const Store& store, Options& option
       copy.DefectNote(found.known ? std::optional(found.objects_unavailable) : std::nullopt));
 }
 
-absl::StatusOr<int> Run(Options options) {
+absl::StatusOr<int> Run(Options& options) {
+  DiskProbe probe;
+  RETURN_IF_ERROR(probe.Run(options.store.disks, options.metadata));
+  MaskedFileSystem responding(probe.hung());
+  options.store.disks = StoreDirectories(responding, options.store.disks);
+  IncludeAddedDisks(responding, options);
   ASSIGN_OR_RETURN(options.store.metadata,
-                   ResolveMetadataDirectories(PosixFileSystem(), options.store.disks,
+                   ResolveMetadataDirectories(responding, options.store.disks,
                                               options.metadata, options.store.degraded));
   const auto directories = WithMetadata(options.store.disks, options.store.metadata);
   for (const std::string& directory : directories) RETURN_IF_ERROR(CheckNotForeign(directory));
@@ -313,6 +331,7 @@ absl::StatusOr<int> Run(Options options) {
   if (!ownership.empty()) options.notes.push_back(ownership);
   ASSIGN_OR_RETURN(const hold::CopiedStore copy, hold::PrepareCopiedStore(directories));
   auto stop_guard = std::make_unique<StartStopGuard>();
+  ASSIGN_OR_RETURN(options.store.host, ConsultHost(directories, probe, options.store.degraded));
   // Early, so that its address is logged at any level.
   RETURN_IF_ERROR(metrics::StartExporter("ballastd", options.metrics_address));
   SetLogLevel(options.verbose ? LogLevel::kInfo : LogLevel::kWarning);
@@ -360,10 +379,6 @@ int main(int argc, char** argv) {
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
   ballast::TuneBulkMemory();
-  options.store.disks =
-      ballast::standalone::StoreDirectories(ballast::PosixFileSystem(), options.store.disks);
-  ballast::standalone::PrefetchDisks(options.store.disks);
-  ballast::standalone::IncludeAddedDisks(options);
   absl::StatusOr<int> ended = ballast::standalone::Run(options);
   if (absl::IsCancelled(ended.status())) {
     // Stopped while it waited for other nodes. If a failure did that, it has its own exit code.

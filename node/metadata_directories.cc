@@ -50,12 +50,16 @@ absl::StatusOr<MetadataDirectories> ResolveMetadataDirectories(
     named.emplace();
   } else if (!values.empty()) {
     ASSIGN_OR_RETURN(std::vector<std::string> expanded, ExpandDisks(values, IsExistingDisk));
-    for (std::string& directory : expanded) directory = backup::StoreDirectory(directory);
-    ASSIGN_OR_RETURN(named, AbsolutePaths(expanded));
+    for (std::string& directory : expanded) {
+      if (absl::IsDeadlineExceeded(fs.Exists(directory).status())) continue;  // see DiskProbe::Run
+      ASSIGN_OR_RETURN(directory, AbsolutePath(backup::StoreDirectory(directory)));
+    }
+    named = std::move(expanded);
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> paths, AbsolutePaths(disks));
-  ASSIGN_OR_RETURN(MetadataDirectories chosen,
-                   mirror::ChooseMetadataDirectories(fs, paths, named, degraded));
+  ASSIGN_OR_RETURN(
+      MetadataDirectories chosen,
+      mirror::ChooseMetadataDirectories(fs, paths, named, degraded, /*allows_missing=*/true));
   if (degraded) std::erase_if(chosen, CanBeGivenUp);
   return chosen;
 }

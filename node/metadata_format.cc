@@ -55,6 +55,7 @@ absl::StatusOr<std::unique_ptr<mirror::Mirror>> OpenMirror(FileSystem& fs, const
   options.accept_stale = accept_stale;
   options.seed = MakeSeed();
   options.metadata = survey.metadata;
+  options.witness = survey.host_view.witness;
   for (const SurveyedDisk& disk : survey.disks) {
     if (disk.problem.ok()) options.disks.push_back(disk.path);
   }

@@ -83,7 +83,7 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
       fs, SecurityDirectories(WithMetadata(options.disks, options.metadata)));
   ASSIGN_OR_RETURN(const Survey survey,
                    SurveyDisks(fs, options.disks, options.metadata, options.degraded,
-                               peeked.ok() ? (*peeked)->Get().address : ""));
+                               peeked.ok() ? (*peeked)->Get().address : "", options.host));
   auto store = std::unique_ptr<Store>(new Store());
   RETURN_IF_ERROR(store->OpenDisks(fs, options, survey));
   store->keeper_ = std::make_unique<DiskKeeper>(fs, survey, options.unnamed, *store->mirror_,

@@ -42,6 +42,7 @@ struct StoreOptions {
   // compact, auto, off or K+M. Empty: as it was; at first compact, unless `replicas` is given.
   std::string erasure;
   bool degraded = false;  // start without disks that were there before
+  HostView host = {};     // from ConsultHost
 
   std::string name;     // of the node; empty: the host name
   std::string zone;     // empty: as it was; in a secured cluster at first the node's name
@@ -108,6 +109,7 @@ class Store {
   // For the directories that the next start is given: adds those that are new or were replaced, in the
   // background, and logs what fails.
   void ReloadDisks(const std::vector<std::string>& directories);
+  std::vector<NodeDisk> directories() const { return keeper_->DescribeAll().disks; }
   uint32_t replicas() const { return replicas_; }  // of objects that name no number
   // Of large new objects; 1+0 if they are replicated, or if that is not known.
   ErasureProfile Profile() const;

@@ -78,7 +78,9 @@ absl::StatusOr<std::vector<std::string>> ExpandDisks(
     absl::FunctionRef<bool(const std::string&)> is_disk) {
   std::vector<std::string> disks;
   for (const std::string& argument : arguments) {
-    if (is_disk(argument)) {
+    // A plain path is not looked up, because its disk may hang.
+    const bool plain = !absl::StrContains(argument, '{') && !absl::StrContains(argument, "://");
+    if (!plain && is_disk(argument)) {
       disks.push_back(argument);
     } else if (absl::StrContains(argument, "://")) {
       return absl::InvalidArgumentError(

@@ -169,9 +169,8 @@ class StandaloneTest(unittest.TestCase):
                       self.refused("--cluster-address", self.address(), *self.disks))
         self.stop(process)
         self.disks[1].rename(self.scratch / "away")
-        for disks in (self.disks[:1], self.disks):  # not named, and a folder without its mount
-            self.assertIn(f"{self.disks[1]} was a disk of this store",
-                          self.refused("--cluster-address", self.address(), *disks))
+        self.assertIn(f"{self.disks[1]} was a disk of this store",
+                      self.refused("--cluster-address", self.address(), self.disks[0]))
         process, _ = self.start(self.disks[0], flags=["--degraded"])
         self.assertEqual(self.ballast("get", "key", "-"), data)
         self.stop(process)

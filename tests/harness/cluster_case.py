@@ -15,6 +15,7 @@ processes' logs. BALLAST_BIN names the folder of the binaries, BALLAST_SCRATCH t
 folders.
 """
 
+import atexit
 import os
 import random
 import shutil
@@ -33,6 +34,11 @@ LOG_LINES = 40
 BUSY_FACTOR = 10      # how much longer a machine may take that does other work beside the tests
 CALL_SECONDS = 900    # ends a command that hangs
 FULL = bool(os.environ.get("BALLAST_FULL"))
+
+# A ballastd that inherits this environment must not keep its host record in the user's home directory.
+os.environ.pop("STATE_DIRECTORY", None)
+os.environ["XDG_STATE_HOME"] = os.path.join(tempfile.gettempdir(), f"ballast-state-{os.urandom(8).hex()}")
+atexit.register(shutil.rmtree, os.environ["XDG_STATE_HOME"], ignore_errors=True)
 SANITIZED = bool(os.environ.get("BALLAST_SANITIZE"))  # the programs then need many times their usual memory
 
 full_only = unittest.skipUnless(FULL, "needs ./dev test --full")

@@ -142,6 +142,7 @@ class LossTest(DiskCase):
         self.stop()
         shutil.rmtree(disks[0])
         disks[0].touch()
+        shutil.rmtree(self.scratch / ".local/state")
         self.assertIn(f"{disks[0]} cannot be read", self.refusal(*disks))
         for flags in (["--degraded"], []):
             self.assertIn(f"{disks[0]} has failed", self.run_on(*flags, *disks))

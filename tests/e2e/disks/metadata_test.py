@@ -106,18 +106,17 @@ class MetadataTest(DiskCase):
         self.assertIn("name the disks first", self.call("ballastd", "--metadata", *self.ssds, *self.disks, status=2))
         self.assertFalse(any(directory.exists() for directory in self.ssds))
 
-    def test_a_missing_directory_needs_degraded_and_is_used_again_when_it_returns(self) -> None:
+    def test_a_missing_directory_is_done_without_and_used_again_when_it_returns(self) -> None:
         first, second, away = self.ssds
         self.create(self.disks, "--metadata", first, second)
         self.kill()
         first.rename(away)
-        for flags in ([], ["--metadata", first, second], ["--metadata", "none"]):
-            self.assertIn(f"{first} was a metadata directory", self.refusal(*self.disks, *flags))
-        self.assertIn(f"{first} has failed", self.run_on(*self.disks, "--degraded"))
+        self.assertIn(f"{first} was a metadata directory", self.refusal(*self.disks, "--metadata", "none"))
+        self.assertIn(f"{first} was a metadata directory", self.call(BALLASTD, *self.disks, status=1, HOME=""))
+        self.assertIn(f"{first} has failed", self.run_on(*self.disks))
         self.assertFalse(first.exists())
         self.put("late")
         away.rename(first)
-        self.assertIn("in use again", self.call("ballast", "disk", "add", first))
         self.assert_metadata_on(first, second)
         self.kill()
         shutil.rmtree(second)

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/disk_probe.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <climits>
+#include <csignal>
+#include <filesystem>
+#include <set>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_join.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/cli/descriptors.h"
+#include "common/cli/disk_arguments.h"
+#include "common/mirror/layout.h"
+#include "common/mirror/record.h"
+#include "node/disk_entries.h"
+#include "node/disk_prefetch.h"
+#include "node/start_wait.h"
+#include "tools/backup/added_disks.h"
+
+namespace ballast::standalone {
+namespace {
+
+// Waiting is counted in slices, so that a pause of the process does not count against a disk.
+constexpr int kProbeSliceMs = 100;
+// If most disks are late, they are more likely to be spinning up than broken.
+constexpr absl::Duration kMostDisksTimeout = absl::Minutes(1);
+constexpr int kLinksMax = 40;
+
+std::string NormalPath(const std::filesystem::path& path) {
+  std::error_code error;
+  std::string normal = std::filesystem::absolute(path, error).lexically_normal().string();
+  if (normal.size() > 1 && normal.back() == '/') normal.pop_back();
+  return normal;
+}
+
+// Replaces the first link in `path`, without looking at what follows it. False if there is none.
+bool ResolveFirstLink(std::string& path) {
+  std::filesystem::path prefix;
+  for (const std::filesystem::path& name : std::filesystem::path(path)) {
+    prefix /= name;
+    std::error_code error;
+    const std::filesystem::path target = std::filesystem::read_symlink(prefix, error);
+    if (error) continue;
+    path =
+        NormalPath((prefix.parent_path() / target).string() + path.substr(prefix.string().size()));
+    return true;
+  }
+  return false;
+}
+
+// Any step may hang, so each better version of the path is sent at once, in PIPE_BUF bytes.
+[[noreturn]] void RunProbeChild(const std::string& given, int pipe) {
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  prctl(PR_SET_NAME, "ballast-probe");
+  for (const int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) close(standard);
+  std::string path = NormalPath(given);
+  for (int links = 0; links < kLinksMax && ResolveFirstLink(path); ++links) {
+    std::string message = path;
+    message.resize(PIPE_BUF);
+    WriteAll(pipe, message);
+  }
+  const std::string directory = backup::StoreDirectory(given);
+  TouchDisk(directory);
+  PrefetchDisks({directory});
+  _exit(0);
+}
+
+}  // namespace
+
+void TouchDisk(const std::string& directory) {
+  FileSystem& fs = PosixFileSystem();
+  fs.Space(directory).IgnoreError();
+  fs.List(directory).IgnoreError();
+  mirror::ReadRecord(fs, directory).IgnoreError();
+  int file = open(directory.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+  if (file >= 0) {
+    WriteAll(file, "probe");
+  } else {
+    file = open(JoinPath(directory, mirror::kRecordName).c_str(), O_RDONLY | O_CLOEXEC);
+  }
+  if (file < 0) return;
+  (void)fdatasync(file);
+  close(file);
+}
+
+DiskProbe::~DiskProbe() {
+  for (const Child& child : children_) {
+    if (child.pipe >= 0) close(child.pipe);
+  }
+}
+
+// Without a process or a descriptor for it, the directory counts as responding.
+void DiskProbe::Start(const std::string& directory) {
+  Child& child = children_.emplace_back();
+  child.given = directory;
+  child.path = NormalPath(directory);
+  std::array<int, 2> ends = {};
+  if (pipe2(ends.data(), O_CLOEXEC) != 0) return;
+  child.pid = fork();
+  if (child.pid == 0) RunProbeChild(directory, ends[1]);
+  close(ends[1]);
+  if (child.pid < 0) {
+    close(ends[0]);
+  } else {
+    child.pipe = ends[0];
+  }
+}
+
+// The first `disks` children are the named disks.
+absl::Status DiskProbe::Await(size_t disks) {
+  const auto responded = [](const Child& child) { return child.pipe < 0; };
+  // A directory that has had its time is not waited for again.
+  const auto awaited = [](const Child& child) { return child.pipe >= 0 && !child.late; };
+  absl::Duration silence;
+  while (absl::c_any_of(children_, awaited)) {
+    if (StopIsPending()) return absl::CancelledError("stopped");
+    const bool any_disk = std::any_of(children_.begin(),
+                                      children_.begin() + static_cast<ptrdiff_t>(disks), responded);
+    const bool half = 2 * absl::c_count_if(children_, responded) >= std::ssize(children_);
+    if (any_disk && silence >= (half ? kDiskProbeTimeout : kMostDisksTimeout)) break;
+    if (silence == kDiskProbeTimeout) {
+      LogWarning("ballastd.waits", {{"why", "no response from " + absl::StrJoin(hung(), ", ")}});
+    }
+    silence = Receive() ? absl::ZeroDuration() : silence + absl::Milliseconds(kProbeSliceMs);
+  }
+  for (Child& child : children_) child.late = true;
+  return absl::OkStatus();
+}
+
+bool DiskProbe::Receive() {
+  std::vector<pollfd> pipes;
+  pipes.reserve(children_.size());
+  for (const Child& child : children_) pipes.push_back({child.pipe, POLLIN, 0});
+  if (poll(pipes.data(), pipes.size(), kProbeSliceMs) <= 0) return false;
+  for (size_t i = 0; i < pipes.size(); ++i) {
+    if (pipes[i].revents == 0) continue;
+    Child& child = children_[i];
+    std::array<char, PIPE_BUF + 1> message = {};
+    if (read(child.pipe, message.data(), PIPE_BUF) > 0) {
+      child.path = message.data();
+      continue;
+    }
+    close(child.pipe);
+    child.pipe = -1;
+    waitpid(child.pid, nullptr, 0);
+  }
+  return true;
+}
+
+absl::Status DiskProbe::Run(std::vector<std::string>& disks, std::vector<std::string>& metadata) {
+  if (auto expanded = ExpandDisks(metadata, IsExistingDisk); expanded.ok()) {
+    metadata = *std::move(expanded);
+  }
+  for (const std::string& disk : disks) Start(disk);
+  for (const std::string& directory : metadata) {
+    if (directory != "none") Start(directory);
+  }
+  RETURN_IF_ERROR(Await(disks.size()));
+
+  std::set<std::string> places;
+  std::set<std::string> listed;
+  for (const Child& child : children_) {
+    if (child.pipe >= 0) continue;
+    FileSystem& fs = PosixFileSystem();
+    const std::string directory = backup::StoreDirectory(child.given);
+    for (const auto& added : backup::ReadAddedDisks(fs, {directory})) listed.insert(added.second);
+    const auto stored = mirror::ReadRecord(fs, directory).value_or(mirror::StoredRecord());
+    for (const mirror::Place& place : stored.record.places) {
+      places.insert(place.path);
+      if (place.use != mirror::Use::kData) listed.insert(place.path);
+    }
+  }
+  for (Child& child : children_) {
+    const std::string nested = JoinPath(child.path, backup::kNestedStoreName);
+    if (places.contains(nested) && !places.contains(child.path)) child.path = nested;
+    listed.erase(child.path);
+  }
+  for (const std::string& directory : listed) Start(directory);
+  RETURN_IF_ERROR(Await(disks.size()));
+
+  std::erase_if(disks, [&](const std::string& disk) { return FindHung(disk) != nullptr; });
+  for (std::string& directory : metadata) {
+    if (const Child* const child = FindHung(directory)) directory = child->path;
+  }
+  return absl::OkStatus();
+}
+
+const DiskProbe::Child* DiskProbe::FindHung(const std::string& path) const {
+  for (const Child& child : children_) {
+    if (child.pipe >= 0 && (child.given == path || child.path == path)) return &child;
+  }
+  return nullptr;
+}
+
+std::vector<std::string> DiskProbe::hung() const {
+  std::vector<std::string> paths;
+  for (const Child& child : children_) {
+    if (child.pipe >= 0) paths.push_back(child.path);
+  }
+  return paths;
+}
+
+bool DiskProbe::StillHangs(const std::string& path) const {
+  const Child* const child = FindHung(path);
+  return child != nullptr && waitpid(child->pid, nullptr, WNOHANG) == 0;
+}
+
+}  // namespace ballast::standalone
