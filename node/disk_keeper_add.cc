@@ -289,6 +289,10 @@ std::map<std::string, ReturnWatch::Recognize> DiskKeeper::ListAwaitedDisks() con
       awaited[directory.place.path] = HoldsRecordOfItsPath;
     }
   }
+  // A probe's thread could wait uninterruptibly there, and keep the process from exiting.
+  for (const std::string& path : survey_.host_view.hung) {
+    if (survey_.host_view.still_hangs(path)) awaited.erase(path);
+  }
   return awaited;
 }
 
