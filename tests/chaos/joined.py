@@ -4,13 +4,11 @@ loses what was not synced. Fails if an acknowledged write is lost, a request to 
 does not heal by itself, or memory, threads or descriptors grow. Needs root."""
 
 import argparse
-import fcntl
 import os
 import random
 import re
 import shutil
 import signal
-import struct
 import sys
 import tempfile
 import threading
@@ -20,12 +18,12 @@ from pathlib import Path
 from cluster_case import BINARIES
 from hosts import enter_namespaces, run
 from local_cluster import poll_until
+from loop_disk import LoopDisk, without_loop_devices
 from machine_faults import damage_files, fill, unfill
 from machines import Machine, has_designed_voters
 from machines_case import FOUNDER
 from s3_load import SIZES_WITH_STRIPES, Load
 
-EXT4_IOC_SHUTDOWN, WITHOUT_LOG_FLUSH = 0x8004587D, 2
 HEAL_SECONDS = 180
 # What a process may use, as factor and addend of the most that any used before the first fault. Each disk keeps up to
 # 256 chunk files open, and each of a node's three pools up to 128 connections, which its peers accept.
@@ -33,30 +31,6 @@ LEVEL = {"memory_kib": (2, 256 << 10), "threads": (1.5, 20), "files": (2, 2 * 25
 # The faults that end no process, and those that end all.
 WITHOUT_RESTART = {"unplug", "hanging_disk", "full_disks", "disk_replaced_while_running"}
 EVERYWHERE = {"power_cut_everywhere", "new_addresses"}
-
-
-class LoopDisk:
-
-    def __init__(self, path, image):
-        self.path, self.image = path, image
-        self.format()
-
-    def format(self):
-        self.image.unlink(missing_ok=True)
-        run("truncate", "-s", "1G", self.image)
-        run("mkfs.ext4", "-q", "-m", "0", self.image)
-        self.mount()
-
-    def mount(self):
-        run("mount", "-o", "loop,discard,noinit_itable", self.image, self.path)
-
-    def unmount(self):
-        run("umount", self.path)
-
-    def cut_power(self):
-        descriptor = os.open(self.path, os.O_RDONLY)
-        fcntl.ioctl(descriptor, EXT4_IOC_SHUTDOWN, struct.pack("I", WITHOUT_LOG_FLUSH))
-        os.close(descriptor)
 
 
 def usage(machine):
@@ -149,12 +123,8 @@ class JoinedChaos:
         self.load.add(machine)
 
     def fault_hanging_disk(self, machine):
-        disk = self.rng.choice(machine.disks)
-        run("fsfreeze", "--freeze", disk)
-        try:
+        with self.rng.choice(self.disks[machine]).stalled():
             self.hold()
-        finally:
-            run("fsfreeze", "--unfreeze", disk)
 
     def fault_full_disks(self, machine):
         for _ in range(10):
@@ -181,8 +151,7 @@ class JoinedChaos:
 
     def fault_disk_replaced_while_running(self, machine):
         disk = self.rng.choice(self.disks[machine])
-        disk.cut_power()
-        run("umount", "--lazy", disk.path)
+        disk.destroy()
         self.hold()
         disk.format()
         machine.output("ballast", "disk", "add", disk.path)
@@ -234,7 +203,7 @@ def main():
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
     parser.add_argument("--faults", nargs="+", choices=faults, default=faults)
     arguments = parser.parse_args()
-    if reason := enter_namespaces() if os.geteuid() == 0 and Path("/dev/loop-control").exists() else "no loop devices":
+    if reason := without_loop_devices() or enter_namespaces():
         print(f"[  OMITTED ] chaos of joined machines: {reason}")
         return 0
     scratch = Path(tempfile.mkdtemp(prefix="ballast-chaos-"))

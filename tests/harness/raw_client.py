@@ -47,10 +47,11 @@ def _query_string(query):
 class RawClient:
     """Signs with SigV4, or is anonymous without a key. Each request has its own connection, so threads may share it."""
 
-    def __init__(self, endpoint_url, access_key=None, secret_key=None, region="us-east-1"):
+    def __init__(self, endpoint_url, access_key=None, secret_key=None, region="us-east-1", timeout=CALL_SECONDS):
         self.endpoint_url = endpoint_url
         self._credentials = Credentials(access_key, secret_key) if access_key else None
         self._region = region
+        self._timeout = timeout
 
     def send(self, method, path, query=None, headers=None, body=b"", presigned=False):
         """Returns the Response, whatever its status.
@@ -64,7 +65,7 @@ class RawClient:
         names = {name.lower() for name, _ in headers}
         if not names & {"content-length", "transfer-encoding"} and (body or method in ("PUT", "POST", "PATCH")):
             headers.append(("Content-Length", str(len(body))))
-        connection = http.client.HTTPConnection(urlsplit(self.endpoint_url).netloc, timeout=CALL_SECONDS)
+        connection = http.client.HTTPConnection(urlsplit(self.endpoint_url).netloc, timeout=self._timeout)
         try:
             connection.putrequest(method, target, skip_host="host" in names, skip_accept_encoding=True)
             for name, value in headers:
