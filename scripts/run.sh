@@ -53,10 +53,10 @@ run_sim() {
   fi
 }
 
-# chaos [cluster|ballastd|erasure|joined] ARGUMENTS: without a name all, unless an option is the cluster's alone.
+# chaos [cluster|ballastd|erasure|joined|claims] ARGUMENTS: without a name all, unless an option is the cluster's alone.
 run_chaos() {
   local which=all argument
-  case "${1:-}" in cluster | ballastd | erasure | joined) which="$1" && shift ;; esac
+  case "${1:-}" in cluster | ballastd | erasure | joined | claims) which="$1" && shift ;; esac
   for argument in "$@"; do
     [[ "$which" != all || "$argument" =~ ^([^-]|--seed|--help|-h) ]] || which=cluster
   done
@@ -67,6 +67,7 @@ run_chaos() {
   if [[ "$which" =~ ^(all|ballastd)$ ]]; then "$PYTHON" -B tests/e2e/disks/store_chaos.py "$@" || exit; fi
   if [[ "$which" =~ ^(all|erasure)$ ]]; then "$PYTHON" -B tests/e2e/erasure/erasure_chaos.py "$@" || exit; fi
   if [[ "$which" =~ ^(all|joined)$ ]]; then "$PYTHON" -B tests/chaos/joined.py "$@" || exit; fi
+  if [[ "$which" =~ ^(all|claims)$ ]]; then "$PYTHON" -B tests/chaos/claims.py "$@" || exit; fi
 }
 
 # fuzz [SECONDS]: for each target; what it finds new stays in build/fuzz/corpus; a crash is kept as build/fuzz/crash-*.

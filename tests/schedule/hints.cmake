@@ -11,7 +11,7 @@ set_tests_properties(
 set_tests_properties(
   backup_ballastd_e2e chaos_ballastd_e2e chunk_sim_test client_away_e2e client_e2e cluster_access_e2e cluster_join_e2e
   compose_replicated_e2e deletes_e2e disks_loss_e2e erasure_disks_e2e erasure_objects_e2e erasure_protection_e2e
-  groups_e2e scale_database_e2e
+  chaos_claims_e2e groups_e2e scale_database_e2e
   PROPERTIES COST 50)
 set_tests_properties(
   console_machines_e2e console_server_e2e disk_e2e erasure_cluster_e2e failover_machine_loss_e2e group_status_e2e
