@@ -19,6 +19,7 @@ namespace {
 constexpr absl::Duration kOwnCallTimeout = absl::Milliseconds(200);
 constexpr int kGreetingWaitMs = 50;
 constexpr int kProofBacklog = 64;
+constexpr char kTlsHandshakeByte = 0x16;
 
 bool IsLoopbackPeer(const sockaddr_storage& peer) {
   if (peer.ss_family == AF_INET) {
@@ -30,11 +31,13 @@ bool IsLoopbackPeer(const sockaddr_storage& peer) {
          (IN6_IS_ADDR_V4MAPPED(&ip) && ip.s6_addr[12] == IN_LOOPBACKNET);
 }
 
-bool SendsMemberCall(int connection) {
+// Nodes send TLS or kMemberCall, or test the port and close. Local commands send HTTP/2 in plain text.
+bool BehavesLikeNode(int connection) {
   pollfd state{.fd = connection, .events = POLLIN, .revents = 0};
-  std::string text(sizeof kMemberCall - 1, '\0');
-  return poll(&state, 1, kGreetingWaitMs) == 1 &&
-         recv(connection, text.data(), text.size(), MSG_DONTWAIT) > 0 && text == kMemberCall;
+  if (poll(&state, 1, kGreetingWaitMs) != 1) return false;
+  char first = 0;
+  return recv(connection, &first, 1, MSG_DONTWAIT) == 0 || first == kTlsHandshakeByte ||
+         first == kMemberCall[0];
 }
 
 }  // namespace
@@ -77,7 +80,7 @@ bool AddressProof::WasCalled() const {
     socklen_t size = sizeof peer;
     const int call = accept4(listener_, reinterpret_cast<sockaddr*>(&peer), &size, SOCK_CLOEXEC);
     if (call < 0) break;
-    const bool counts = !IsLoopbackPeer(peer) || SendsMemberCall(call);
+    const bool counts = !IsLoopbackPeer(peer) || BehavesLikeNode(call);
     close(call);
     if (counts) return true;
   }
