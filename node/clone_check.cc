@@ -7,10 +7,13 @@
 #include <thread>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "client/admin/cluster_nodes.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/optional_thread.h"
+#include "common/raft/member_folder.h"
+#include "common/raft/stored_members.h"
 #include "common/rpc/health_check.h"
 #include "common/rpc/own_address.h"
 #include "common/rpc/server_call.h"
@@ -101,6 +104,19 @@ void CollectCloneEvidence(const security::StoredSecurity& stored, const StoreOpt
   evidence.stalled = stalled ? stored.address : "";
 }
 
+// From the metadata that DiscardMembership has kept.
+std::set<uint32_t> ReadFormerNodeIds(FileSystem& fs, const std::vector<std::string>& disks) {
+  std::set<uint32_t> ids;
+  for (const std::string& disk : disks) {
+    for (const std::string& name : fs.List(disk).value_or(std::vector<std::string>())) {
+      if (!name.starts_with("metadata.before-join-")) continue;
+      const auto identity = ReadMemberIdentity(fs, JoinPath(disk, JoinPath(name, "shardctl")));
+      if (identity.ok()) ids.insert(identity->node.value());
+    }
+  }
+  return ids;
+}
+
 }  // namespace
 
 bool ChangesAddress(const security::StoredSecurity& stored, const StoreOptions& options) {
@@ -139,9 +155,26 @@ absl::StatusOr<CloneVerdict> AwaitCloneVerdict(const security::StoredSecurity& s
   return verdict;
 }
 
-absl::Status CheckNotClone(const security::StoredSecurity& stored, const StoreOptions& options) {
-  ASSIGN_OR_RETURN(const CloneVerdict verdict, AwaitCloneVerdict(stored, options));
-  return ExplainClone(verdict, stored.name);
+absl::Status AwaitOthersIfSuperseded(const CloneVerdict& verdict,
+                                     const security::StoredSecurity& stored,
+                                     const StoreOptions& options, mirror::Mirror& mirror,
+                                     absl::FunctionRef<bool()> others_have_majority) {
+  const v1::GroupMember* const listed = client::FindMember(verdict.group, stored.node_id);
+  if (listed == nullptr || listed->address() == stored.address) return absl::OkStatus();
+  const auto own = ReadStoredMembers(mirror.file_system(), JoinPath(mirror.root(), "shardctl"));
+  if (!own.ok()) return absl::OkStatus();  // the start repairs the log
+  const std::string successor =
+      FindSuccessor(*own, verdict.group, {stored.address, options.address});
+  if (successor.empty()) return absl::OkStatus();
+  return AwaitCluster(options.on_waiting, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const CloneVerdict now, AwaitCloneVerdict(stored, options));
+    RETURN_IF_ERROR(ExplainClone(now, stored.name));
+    if (others_have_majority()) return absl::OkStatus();
+    return absl::UnavailableError(absl::StrCat(
+        "a clone has run as node ", stored.name, " at ", successor,
+        ", and this machine lacks its writes. Start that machine instead, or enough other voters "
+        "for a majority; if they are lost for good, use --recover on another node"));
+  });
 }
 
 absl::Status CheckOriginalIsAbsent(const security::StoredSecurity& stored,
@@ -176,9 +209,11 @@ absl::StatusOr<std::vector<std::string>> FindClonedDisks(FileSystem& fs,
     ASSIGN_OR_RETURN(known, controller.Watch(v1::WatchRequest()));
     return absl::OkStatus();
   }));
+  const std::set<uint32_t> former_ids = ReadFormerNodeIds(fs, disks);
   for (const auto& [disk, id] : server_ids) {
     const auto address = AddressOnOtherNode(cluster, known.registry(), stored.node_id, id);
-    if (address.has_value() && shardctl::FindUnreachable({*address}, kOriginalTimeout).empty()) {
+    if (IsKeptByOriginal(cluster, former_ids, id) ||
+        (address.has_value() && shardctl::FindUnreachable({*address}, kOriginalTimeout).empty())) {
       cloned.push_back(disk);
     }
   }

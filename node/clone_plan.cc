@@ -45,7 +45,28 @@ CloneVerdict JudgeClone(const CloneEvidence& evidence) {
   if (!evidence.reachable && (evidence.needs_peers || !evidence.controllers.empty())) {
     return {Kind::kUnreachable, evidence.address};
   }
-  return {};
+  CloneVerdict unique;
+  for (const auto& [address, group] : evidence.controllers) {
+    if (group.version() > unique.group.version()) unique.group = group;
+  }
+  return unique;
+}
+
+std::string FindSuccessor(const v1::GetMembersResponse& own, const v1::GetMembersResponse& reported,
+                          std::set<std::string> addresses) {
+  if (reported.version() <= own.version()) return "";
+  for (const v1::GroupMember& member : own.members()) {
+    if (member.node_id() == own.node_id()) addresses.insert(member.address());
+  }
+  // When another node takes this one's address, this one is listed at the address that became free.
+  std::string successor;
+  for (const v1::GroupMember& member : reported.members()) {
+    const bool is_self = member.node_id() == own.node_id();
+    if (addresses.contains(member.address())) return "";
+    if (is_self && member.voter()) successor = member.address();
+  }
+  const auto was_there = [&](const v1::GroupMember& one) { return one.address() == successor; };
+  return absl::c_any_of(own.members(), was_there) ? "" : successor;
 }
 
 absl::Status ExplainClone(const CloneVerdict& verdict, const std::string& name) {
@@ -91,6 +112,19 @@ std::optional<std::string> AddressOnOtherNode(const v1::ListNodesResponse& clust
            other.state() != v1::SERVER_STATE_REMOVED;
   });
   return shared ? std::nullopt : std::optional(server->address());
+}
+
+bool IsKeptByOriginal(const v1::ListNodesResponse& cluster, const std::set<uint32_t>& former_ids,
+                      const std::string& server_id) {
+  return absl::c_any_of(cluster.nodes(), [&](const v1::Node& node) {
+    // A restore leaves the other nodes active, and revokes their credentials.
+    const auto is_valid = [&node](const v1::Principal& principal) {
+      return principal.id() == node.principal_id() && !principal.revoked();
+    };
+    return former_ids.contains(node.node_id()) && node.state() == v1::NODE_STATE_ACTIVE &&
+           absl::c_any_of(cluster.principals(), is_valid) &&
+           absl::c_linear_search(node.server_ids(), server_id);
+  });
 }
 
 }  // namespace ballast::standalone

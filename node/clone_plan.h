@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "absl/status/status.h"
@@ -41,10 +42,16 @@ struct CloneVerdict {
     kUnreachable,  // its address may be that of a stopped original
   };
   Kind kind = Kind::kUnique;
-  std::string address;  // of the other process
+  std::string address;                // of the other process
+  v1::GetMembersResponse group = {};  // with kUnique: the newest that a controller has reported
 };
 
 CloneVerdict JudgeClone(const CloneEvidence& evidence);
+
+// The address at which a copy of a node has run since its log was written, or empty. `own` is the
+// group in that log, `reported` another controller's, and `addresses` the node's stored and next one.
+std::string FindSuccessor(const v1::GetMembersResponse& own, const v1::GetMembersResponse& reported,
+                          std::set<std::string> addresses);
 
 // What to tell the operator of node `name`: OK, INVALID_ARGUMENT for a duplicate, or UNAVAILABLE.
 absl::Status ExplainClone(const CloneVerdict& verdict, const std::string& name);
@@ -55,5 +62,10 @@ absl::Status ExplainClone(const CloneVerdict& verdict, const std::string& name);
 std::optional<std::string> AddressOnOtherNode(const v1::ListNodesResponse& cluster,
                                               const v1::Registry& registry, uint32_t node_id,
                                               const std::string& server_id);
+
+// For a joining node that was locked out under the `former_ids`: whether one of these nodes is in good
+// standing and has that chunk server. It has then passed a rotation of the keys that this copy has missed.
+bool IsKeptByOriginal(const v1::ListNodesResponse& cluster, const std::set<uint32_t>& former_ids,
+                      const std::string& server_id);
 
 }  // namespace ballast::standalone

@@ -7,6 +7,8 @@
 #include "common/mirror/layout.h"
 #include "common/security/security_directory.h"
 #include "node/disk_entries.h"
+#include "node/hold/hold_files.h"
+#include "node/hold/rollback.h"
 #include "tools/backup/added_disks.h"
 
 namespace ballast::standalone {
@@ -21,6 +23,8 @@ constexpr const char* kClonedEntries[] = {"shardctl",
                                           mirror::kFormerMasterName,
                                           kDamagedMetadataName,
                                           "metadata-backups",
+                                          hold::kHoldsName,
+                                          hold::kAfterHoldName,
                                           security::kSecurityDirectoryName,
                                           "chunkserver",
                                           backup::kAddedDisksName,

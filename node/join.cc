@@ -202,7 +202,9 @@ class Joiner {
     RETURN_IF_ERROR(ReadDisks());
     if (!IsCurrentNode() || absl::c_any_of(used_, HasMetadata)) return absl::OkStatus();
     RETURN_IF_ERROR(ApplyCredentials());
-    ASSIGN_OR_RETURN(const auto cloned, FindClonedDisks(fs_, used_, stored_));
+    ASSIGN_OR_RETURN(
+        const auto cloned,
+        FindClonedDisks(fs_, WithMetadata(options_.disks, options_.metadata), stored_));
     for (const std::string& disk : cloned) RETURN_IF_ERROR(SetClonedChunksAside(fs_, disk));
     return absl::OkStatus();
   }

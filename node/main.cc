@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -329,7 +330,7 @@ absl::StatusOr<int> Run(Options& options) {
   for (const std::string& directory : directories) RETURN_IF_ERROR(CheckNotForeign(directory));
   ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(directories));
   if (!ownership.empty()) options.notes.push_back(ownership);
-  ASSIGN_OR_RETURN(const hold::CopiedStore copy, hold::PrepareCopiedStore(directories));
+  ASSIGN_OR_RETURN(hold::CopiedStore copy, hold::PrepareCopiedStore(directories));
   auto stop_guard = std::make_unique<StartStopGuard>();
   ASSIGN_OR_RETURN(options.store.host, ConsultHost(directories, probe, options.store.degraded));
   // Early, so that its address is logged at any level.
@@ -346,6 +347,7 @@ absl::StatusOr<int> Run(Options& options) {
       });
   RETURN_IF_ERROR(conversion.Prepare(!options.join.peers.empty(), !options.join.token.empty()));
   RETURN_IF_ERROR(PrepareJoin(PosixFileSystem(), options.join, options.store));
+  if (absl::c_none_of(directories, IsExistingDisk)) copy = {};  // a clone has set its files aside
   options.store.on_waiting = [&](absl::string_view reason) {
     starting->endpoint.Show();
     starting->console.Show(reason);

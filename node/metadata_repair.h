@@ -47,6 +47,8 @@ class MetadataRepair {
   void OnMasterReplaced() { table_damaged_ = false; }
   // Restarts the process if a leader has found that this node lacks entries that it acknowledged.
   void OnLogFailure(const absl::Status& status);
+  // Whether each of its groups has a leader and a majority without this node. Blocks.
+  bool OthersHaveMajority() const { return CheckOthers(/*caught_up=*/false).ok(); }
   bool has_peers() const { return !Peers("shardctl").empty(); }
   bool damaged() const { return table_damaged_ && !Peers("master").empty(); }
 

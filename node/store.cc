@@ -121,7 +121,8 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   RETURN_IF_ERROR(CheckCredentialsFit(stored, survey));
   RETURN_IF_ERROR(trust_->AskWhetherRevoked());
   if (!options.recover.empty()) RETURN_IF_ERROR(CheckRecoveryConfirmed(options.recover, survey));
-  RETURN_IF_ERROR(CheckNotClone(stored, options));
+  ASSIGN_OR_RETURN(const CloneVerdict clone, AwaitCloneVerdict(stored, options));
+  RETURN_IF_ERROR(ExplainClone(clone, stored.name));
   NoteClonedFiles(fs, usable, notes_);
 
   if (!survey.first_disk.empty() && !stored.has_certificate() && options.controllers.empty()) {
@@ -161,7 +162,10 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   known_nodes_ =
       ReadKnownNodes(mirror_->file_system(), JoinPath(mirror_->root(), "shardctl"), stored);
   RETURN_IF_ERROR(CheckForSecondCluster(known_nodes_, *trust_, /*listening=*/false));
-  if (options.recover.empty()) return absl::OkStatus();
+  if (options.recover.empty()) {
+    return AwaitOthersIfSuperseded(clone, stored, options, *mirror_,
+                                   [this] { return repair_->OthersHaveMajority(); });
+  }
   ASSIGN_OR_RETURN(const Recovery recovery,
                    RecoverNode(mirror_->file_system(), mirror_->root(), trust_->store()));
   recovered_alone_ = recovery.alone;

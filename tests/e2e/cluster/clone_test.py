@@ -3,16 +3,32 @@
 
 import contextlib
 import os
-import shutil
 import signal
+import sys
 
 import machines_case
 from cluster_case import full_only
 from hosts import run
-from machines import publish
+from machines import has_designed_voters, publish
 from machines_case import MachinesCase, contents, wipe
+from s3_load import BUCKET, s3_client
 
 KEPT = "clone.before-join-1"
+# Forwards a node's ports to the loopback interface of its machine, except for that machine's own connections.
+TUNNEL = """
+import contextlib, ctypes, os, select, socket, sys, threading
+
+def forward(outer):
+    with contextlib.suppress(OSError), outer, socket.create_connection(("127.0.0.1", outer.getsockname()[1])) as inner:
+        while data := (source := select.select([inner, outer], [], [])[0][0]).recv(65536):
+            (outer if source is inner else inner).sendall(data)
+
+ports = [socket.create_server(("", port)) for port in range(7400, 7403)]
+assert ctypes.CDLL(None).setns(os.open(sys.argv[1], os.O_RDONLY), 0) == 0
+while True:
+    connection, (host, _) = select.select(ports, [], [])[0][0].accept()
+    connection.close() if host == sys.argv[2] else threading.Thread(target=forward, args=[connection]).start()
+"""
 
 
 @contextlib.contextmanager
@@ -32,8 +48,9 @@ def files(directory):
 
 class CloneCase(MachinesCase):
 
-    def clone(self, original, name):
-        """A machine with the host name of the running `original`, and a snapshot of its disks."""
+    def clone(self, original, name, then=lambda: None):
+        """A machine with the host name of the running `original`, and a snapshot of its disks. `then` runs before
+        the original continues."""
         clone = self.machines.get(name) or self.machine(name, disk_count=len(original.disks))
         clone.kill()
         wipe(clone)
@@ -41,6 +58,7 @@ class CloneCase(MachinesCase):
         with paused(original):
             for source, target in zip(original.disks, clone.disks):
                 run("cp", "-a", f"{source}/.", target)
+            then()
         return clone
 
     def places(self):
@@ -171,11 +189,13 @@ class UnusualCloneTest(CloneCase):
             self.assertIn(f"already running at {original}:7400", done.stderr)
 
     def test_2_a_clone_from_before_a_rotation_takes_no_chunk_server(self):
-        a, c = self.named("ac")
+        a, b, c = self.named("abc")
         a.output("ballast", "secure", "--rotate")
         before = self.places()
+        b.stop()
         c.start("--join", a.invite(), "--cluster-address", c.address)
         self.assert_joined(c, before)
+        b.start()
 
     def test_3_a_clone_with_a_metadata_directory_joins(self):
         a, d = self.machines["a"], self.machine("d", disk_count=2)
@@ -188,18 +208,41 @@ class UnusualCloneTest(CloneCase):
         e.start(*flags)
         self.assert_joined(e, before)
 
-    def test_4_a_node_behind_address_translation_starts(self):
-        if not shutil.which("nft"):
-            self.skipTest("nft is not installed")
-        a, b = self.named("ab")
-        b.stop()
-        outside = "10.77.0.200"
-        for machine in self.named("acde"):
-            machine.output("nft", "-f", "-", stdin="table ip t { chain out { type nat hook output priority 0; "
-                                                   f"ip daddr {b.host} dnat to {outside}; }}; }}")
-        b.move_to(outside)
-        b.start()
-        self.wait_for("it is back", a.nodes, lambda nodes: nodes["b"]["alive"])
+
+@full_only
+class ReturnTest(CloneCase):
+
+    def test_1_an_original_does_not_replace_the_writes_of_its_clone(self):
+        a = self.found("a")
+        self.load.finish()
+        b = self.machine("b")
+        b.start("--join", a.invite())
+        self.wait_for_voters([a, b])
+        c = self.clone(a, "c", then=a.kill)
+        c.start("--cluster-address", c.address)
+        self.wait_for_redundancy(c)
+        s3_client(c).put_object(Bucket=BUCKET, Key="new", Body=b"x")
+        c.stop()
+        a.launch()
+        self.wait_for("it waits or serves", lambda: "lacks its writes" in a.log() or a.greeting())
+        self.assertEqual(a.greeting(), "")
+        c.start()
+        self.assertEqual(a.wait_exit(), 2)
+        self.assertEqual(s3_client(b).get_object(Bucket=BUCKET, Key="new")["Body"].read(), b"x")
+
+    def test_2_a_node_behind_a_tunnel_starts_when_the_majority_needs_it(self):
+        b, c = self.named("bc")
+        d, router = self.machine("d"), self.machine("router")
+        d.start("--join", c.invite())
+        self.wait_for("there are three voters", c.nodes, lambda nodes: len(nodes) == 3 and has_designed_voters(nodes))
+        self.kill(b, c, d)
+        b.move_to("10.77.0.200")
+        router.move_to(b.host)
+        c.output("ip", "neigh", "flush", "all")
+        router.spawn("tunnel", sys.executable, "-c", TUNNEL, f"/run/netns/{b.host}", "10.77.0.200")
+        b.launch()
+        c.start()
+        self.assertEqual(s3_client(c).get_object(Bucket=BUCKET, Key="new")["Body"].read(), b"x")
 
 
 if __name__ == "__main__":

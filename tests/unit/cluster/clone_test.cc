@@ -91,6 +91,38 @@ TEST_F(ClonePlanTest, AChunkServerIsLookedForOnlyAtItsOwnPortOfAnotherActiveNode
   EXPECT_EQ(AddressOnOtherNode(cluster, registry, 4, "disk"), std::nullopt);
 }
 
+TEST_F(ClonePlanTest, OnlyAFormerNodeInGoodStandingKeepsItsChunkServers) {
+  v1::ListNodesResponse cluster;
+  v1::Node& node = *cluster.add_nodes();
+  node.set_node_id(3);
+  node.set_state(v1::NODE_STATE_ACTIVE);
+  node.set_principal_id("key");
+  node.add_server_ids("disk");
+  cluster.add_principals()->set_id("key");
+  EXPECT_TRUE(IsKeptByOriginal(cluster, {3}, "disk"));
+  EXPECT_FALSE(IsKeptByOriginal(cluster, {3}, "other disk"));
+  EXPECT_FALSE(IsKeptByOriginal(cluster, {1}, "disk"));
+  cluster.mutable_principals(0)->set_revoked(true);
+  EXPECT_FALSE(IsKeptByOriginal(cluster, {3}, "disk"));
+}
+
+TEST_F(ClonePlanTest, OnlyANewerGroupWithAnUnknownAddressShowsASuccessor) {
+  member_.set_voter(true);
+  v1::GroupMember& other = *peer_.add_members();
+  other.set_node_id(1);
+  other.set_address("a:7400");
+  v1::GetMembersResponse own = peer_;
+  own.set_node_id(3);
+  member_.set_address("clone:7400");
+  EXPECT_EQ(FindSuccessor(own, peer_, {}), "");
+  peer_.set_version(1);
+  EXPECT_EQ(FindSuccessor(own, peer_, {}), "clone:7400");
+  EXPECT_EQ(FindSuccessor(own, peer_, {"clone:7400"}), "") << "its own move was interrupted";
+  member_.set_address("a:7400");
+  other.set_address("c:7400");
+  EXPECT_EQ(FindSuccessor(own, peer_, {}), "") << "another node has taken its address";
+}
+
 void WriteClonedDisks(FileSystem& fs) {
   for (const char* path : {"/a", "/b"}) ASSERT_TRUE(fs.CreateDir(path).ok());
   ASSERT_TRUE(fs.SyncDir("/").ok());
