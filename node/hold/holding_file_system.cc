@@ -33,7 +33,9 @@ Kind KindOf(absl::string_view path) {
 
 bool HasData(Kind kind) { return kind == Kind::kChunk || kind == Kind::kContainer; }
 
-std::string DiskOf(const std::string& path) { return path.substr(0, path.rfind(kServerDirectory)); }
+std::string DiskOf(const std::string& path) {
+  return path.substr(0, absl::string_view(path).rfind(kServerDirectory));
+}
 
 absl::Status WasRemoved(const std::string& path) {
   return absl::NotFoundError(path + ": No such file or directory");

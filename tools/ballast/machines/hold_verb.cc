@@ -119,7 +119,7 @@ class HoldClient {
 // The program gets SIGTERM if this process dies, because nobody could vouch for its copy.
 absl::StatusOr<pid_t> StartProgram(std::vector<std::string> words) {
   std::vector<char*> arguments(words.size() + 1);
-  absl::c_transform(words, arguments.begin(), [](std::string& word) { return word.data(); });
+  for (size_t i = 0; i < words.size(); ++i) arguments[i] = words[i].data();
   std::vector<char*> environment;
   for (char** entry = environ; *entry != nullptr; ++entry) {
     // Set by packaging/launcher.c, for the bundled OpenSSL only.
