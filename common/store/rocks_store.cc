@@ -34,6 +34,7 @@ constexpr uint64_t kFlushedErasesMin = 2048;
 constexpr uint64_t kEmptyRangeErasesMin = 256;
 constexpr uint64_t kEntryOverheadBytes = 40;  // in a write buffer
 constexpr int kRepairsMax = 16;               // for one read
+constexpr size_t kSpacerBytes = KiB(8);
 constexpr uint64_t kObsoleteBytesMin = MiB(64);
 constexpr uint64_t kFullCompactionBytesMax = MiB(256);
 constexpr absl::Duration kCompactionPause = absl::Seconds(30);
@@ -245,8 +246,10 @@ rocksdb::Status EnableFileDeletions(rocksdb::DB& db) {
 
 class RocksStore final : public OrderedStore, public std::enable_shared_from_this<RocksStore> {
  public:
-  RocksStore(const std::shared_ptr<TableDirectory>& directory, uint64_t buffer_bytes)
+  RocksStore(const std::shared_ptr<TableDirectory>& directory, uint64_t buffer_bytes,
+             std::string spacers)
       : buffer_bytes_(buffer_bytes),
+        spacers_(std::move(spacers)),
         memory_(rocksdb::NewMemEnv(rocksdb::Env::Default())),
         files_(std::make_shared<RocksFiles>(*memory_, directory)),
         env_(rocksdb::NewCompositeEnv(files_)),
@@ -272,6 +275,10 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
         options.paranoid_checks = false;  // a table that cannot be opened only fails its reads
       }
       status = OpenDatabase(options, db_);
+    }
+    if (status.ok() && !spacers_.empty() && IsSoleCopy() && files_->live_bytes() > 0) {
+      const auto spacer = Get(spacers_.substr(0, 1), Access::kUnrepaired);
+      lacks_spacers_ = spacer.ok() && !spacer->has_value();
     }
     return FromRocks(status);
   }
@@ -335,7 +342,8 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   }
 
   bool WantsCheckpoint() const override {
-    return files_->obsolete_bytes() > std::max(kObsoleteBytesMin, files_->live_bytes() / 4);
+    return lacks_spacers_ ||
+           files_->obsolete_bytes() > std::max(kObsoleteBytesMin, files_->live_bytes() / 4);
   }
 
   bool IsSoleCopy() const override { return files_->directory()->sole_copy(); }
@@ -356,7 +364,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
     files_->set_damaged(!all_intact);
     Salvaged salvaged;
     if (all_intact) return salvaged;
-    const auto copy = std::make_shared<RocksStore>(files_->directory(), buffer_bytes_);
+    const auto copy = std::make_shared<RocksStore>(files_->directory(), buffer_bytes_, spacers_);
     RETURN_IF_ERROR(copy->Open("", cache_, run_of_));
     for (const LiveTable& live : tables) {
       RETURN_IF_ERROR(CopyIntactBlocks(live, *copy, salvaged.gaps));
@@ -401,8 +409,17 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
     StartFlush();
   }
 
+  void PutSpacers() {
+    for (const char& key : spacers_) {
+      const rocksdb::Status status =
+          db_->Put(write_options_, {&key, 1}, std::string(kSpacerBytes, '.'));
+      CHECK(status.ok()) << " " << status.ToString();
+    }
+  }
+
   // Also repeats flushes that have failed.
   void StartFlush() {
+    if (buffered_bytes_ > 0 || lacks_spacers_) PutSpacers();
     buffered_bytes_ = buffered_erases_ = 0;
     erases_.skipped = 0;
     listener_->ClearFlushError();
@@ -447,8 +464,9 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   }
 
   absl::StatusOr<Checkpoint> Capture(bool reclaim) {
+    const bool rewrite = lacks_spacers_.exchange(false);
     RETURN_IF_ERROR(AwaitFlushes());
-    if (reclaim) Reclaim();
+    if (reclaim || rewrite) Reclaim();
     RETURN_IF_ERROR(FromRocks(db_->DisableFileDeletions()));
     const absl::Cleanup enable = [this] { EnableFileDeletions(*db_).PermitUncheckedError(); };
     std::vector<std::string> names;
@@ -459,6 +477,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   }
 
   const uint64_t buffer_bytes_;
+  const std::string spacers_;
   const std::unique_ptr<rocksdb::Env> memory_;
   const std::shared_ptr<RocksFiles> files_;
   const std::unique_ptr<rocksdb::Env> env_;
@@ -471,6 +490,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   uint64_t buffered_erases_ = 0;
   Erases erases_;
   std::atomic<int> capturing_{0};
+  std::atomic<bool> lacks_spacers_{false};
   std::atomic<bool> flushed_early_{false};  // the tables have writes from after BeginCheckpoint
 };
 
@@ -479,12 +499,17 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
 StoreOpener RocksOpener(uint64_t memory_bytes) { return RocksOpener(memory_bytes, nullptr); }
 
 StoreOpener RocksOpener(uint64_t memory_bytes, RunOfKey run_of) {
+  return RocksOpener(memory_bytes, run_of, "");
+}
+
+StoreOpener RocksOpener(uint64_t memory_bytes, RunOfKey run_of, absl::string_view spacers) {
   // One buffer fills while another is flushed.
   const uint64_t buffer_bytes = std::min(memory_bytes / 6, MiB(64));
-  return [buffer_bytes, run_of, cache = rocksdb::NewLRUCache(memory_bytes - 2 * buffer_bytes, 3)](
+  return [buffer_bytes, run_of, keys = std::string(spacers),
+          cache = rocksdb::NewLRUCache(memory_bytes - 2 * buffer_bytes, 3)](
              const std::shared_ptr<TableDirectory>& directory,
              absl::string_view catalog) -> absl::StatusOr<std::shared_ptr<OrderedStore>> {
-    auto store = std::make_shared<RocksStore>(directory, buffer_bytes);
+    auto store = std::make_shared<RocksStore>(directory, buffer_bytes, keys);
     RETURN_IF_ERROR(store->Open(catalog, cache, run_of));
     return store;
   };

@@ -18,6 +18,7 @@ constexpr size_t kSectorBytes = 4096;
 constexpr int kUnreadableSectorsMax = 64;  // more is a failure of the disk, which may pass
 constexpr size_t kKeySuffixBytes = 8;      // the type of the entry, and its sequence number
 constexpr size_t kRestartInterval = 16;
+constexpr size_t kCorrectedBlockBytesMax = 16384;
 
 struct DataBlock {
   // The value is absent for an erasure.
@@ -70,6 +71,27 @@ std::optional<DataBlock> ParseDataBlock(absl::string_view data) {
   return block;
 }
 
+// Corrects the block at `begin` if all damage of the table is within four adjacent bytes of it. For each
+// position, one change of four bytes restores the table's CRC; the block's own checksum selects among them.
+void CorrectBlock(std::string& content, size_t begin, Crc32c wanted) {
+  constexpr uint32_t kPolynomial = 0x82F63B78;
+  uint32_t change = ComputeCrc32c(content).value ^ wanted.value;
+  const auto toggle = [&](size_t at) {
+    for (size_t i = 0; i < 4; ++i) {
+      content[at + i] =
+          static_cast<char>(static_cast<uint8_t>(content[at + i]) ^ (change >> (8 * i)));
+    }
+  };
+  for (size_t at = content.size(); at-- > begin;) {
+    for (int bit = 0; bit < 8; ++bit)
+      change = (change << 1) ^ ((change >> 31) * (kPolynomial << 1 | 1));
+    if (at + 4 > std::min(content.size(), begin + kCorrectedBlockBytesMax)) continue;
+    toggle(at);
+    if (ParseDataBlock(absl::string_view(content).substr(begin)).has_value()) return;
+    toggle(at);
+  }
+}
+
 // Sectors that the disk cannot read are zeros.
 absl::StatusOr<std::string> ReadWholeTable(const Table& table) {
   const auto unusable = [&table](absl::string_view why) {
@@ -106,7 +128,7 @@ absl::StatusOr<bool> IsIntactOrRepaired(const Table& table) {
 
 absl::Status CopyIntactBlocks(const LiveTable& source, OrderedStore& target,
                               std::vector<Gap>& gaps) {
-  ASSIGN_OR_RETURN(const std::string content, ReadWholeTable(*source.table));
+  ASSIGN_OR_RETURN(std::string content, ReadWholeTable(*source.table));
   const auto unknown_layout = [&source] {
     return absl::DataLossError(source.table->file().name + " has an unknown layout");
   };
@@ -118,6 +140,10 @@ absl::Status CopyIntactBlocks(const LiveTable& source, OrderedStore& target,
   };
   for (size_t at = 0; at < content.size() && last != source.last_key;) {
     std::optional<DataBlock> block = ParseDataBlock(absl::string_view(content).substr(at));
+    if (!block.has_value() && at == end && gaps.size() == earlier_gaps) {
+      CorrectBlock(content, at, source.table->file().crc);
+      block = ParseDataBlock(absl::string_view(content).substr(at));
+    }
     if (!block.has_value()) {
       ++at;
       continue;

@@ -39,6 +39,7 @@
 #include "services/master/leader_metrics.h"
 #include "services/master/master_service.h"
 #include "services/master/metadata/database_keys.h"
+#include "services/master/metadata/database_salvage.h"
 #include "services/master/metadata/master_machine.h"
 #include "services/master/metadata/shard_rebase.h"
 #include "services/master/migration_service.h"
@@ -59,8 +60,9 @@ constexpr absl::Duration kSweepPause = absl::Milliseconds(5);
 constexpr absl::Duration kSweepCheck = absl::Seconds(1);
 
 std::unique_ptr<StateMachine> MakeOfflineMachine(const MemberIdentity& identity) {
-  return std::make_unique<MasterMachine>(identity.group, identity.shard_count,
-                                         store::RocksOpener(kCacheBytesDefault));
+  return std::make_unique<MasterMachine>(
+      identity.group, identity.shard_count,
+      store::RocksOpener(kCacheBytesDefault, nullptr, kSpacerKeys));
 }
 
 }  // namespace
@@ -147,7 +149,7 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
       snapshots_(MakeThreadExecutor("master-images")),
       readers_(std::make_unique<ThreadPool>("master-read", kReadThreads)),
       machine_(identity().group, identity().shard_count,
-               store::RocksOpener(options.cache_bytes, RunOfDatabaseKey)),
+               store::RocksOpener(options.cache_bytes, RunOfDatabaseKey, kSpacerKeys)),
       peers_(std::make_unique<GrpcShardPeers>(*executor_, identity().cluster_id, options.shardctl)),
       member_(*executor_, RealClock(), machine_,
               {.cluster_id = identity().cluster_id,

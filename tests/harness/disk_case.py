@@ -18,6 +18,12 @@ def flip_bit(path, offset):
         os.pwrite(file.fileno(), bytes([byte[0] ^ 16]), offset)
 
 
+def garble(path, offset, count=8):
+    """More damage than a checksum can correct."""
+    with open(path, "r+b") as file:
+        os.pwrite(file.fileno(), bytes(byte ^ 16 for byte in os.pread(file.fileno(), count, offset)), offset)
+
+
 def metadata_files(disk):
     """The files whose content matters."""
     paths = [disk / "mirror", *disk.glob("master/**/*"), *disk.glob("shardctl/**/*")]

@@ -7,7 +7,7 @@ import unittest
 from pathlib import Path
 
 from cluster_case import poll_until, scaled
-from disk_case import DiskCase, flip_bit
+from disk_case import DiskCase, flip_bit, garble
 from store_case import BALLASTD
 
 SMALL_CACHE = ("--cache-bytes", "8MiB")
@@ -115,7 +115,7 @@ class DatabaseTest(DiskCase):
         table = self.named_tables(disk)[-1]
         content = table.read_bytes()
         name = next(name for name, value in self.values.items() if value[:32] in content)
-        flip_bit(table, content.index(self.values.pop(name)[:32]))
+        garble(table, content.index(self.values.pop(name)[:32]))
         self.run_on(disk, *SMALL_CACHE)
         self.assertIn("damaged block", self.call("ballast", "get", f"files/many/{name}", "out", status=1))
         self.client.delete_object(Bucket="files", Key=f"many/{name}")
@@ -126,7 +126,7 @@ class DatabaseTest(DiskCase):
         self.stop()
         self.run_on(disk, *SMALL_CACHE)
         for table in self.named_tables(disk):
-            flip_bit(table, 100)  # the listing's entries come first in a table
+            garble(table, 100)  # the listing's entries come first in a table
         for flags in ([], ["--versions"]):
             self.assertEqual(self.call("ballast", "ls", *flags, "files/many/").count("files/many/"), VALUES)
 

@@ -18,6 +18,7 @@ import level7_records
 import level8_records
 import level9_records
 from cluster_case import FULL, poll_until
+from disk_case import garble
 from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, content_of, fixture_addresses
 from make_fixture import UPDATED_KEYS
 from releases import all_upgraded, directory_format
@@ -118,6 +119,21 @@ class FixturesTest(unittest.TestCase):
         store = self.check("level4-versions")
         for name in level3_records.NAMES:
             level3_records.check(self, store, name)
+
+    def test_old_tables_are_rewritten_so_that_damage_spares_the_buckets(self):
+        store = self.new_store()
+        store.unpack("level4-versions")
+        pattern = "disk?/master/log/snapshot/table-*"
+        old = list(store.folder.glob(pattern))
+        store.serve()
+        poll_until(lambda: not any(table.exists() for table in old), 20, "the old tables remain")
+        expected = store.describe()["s3"]
+        store.stop()
+        for table in store.folder.glob(pattern):
+            content = table.read_bytes()
+            garble(table, content.index(f"buckets/{BUCKET}".encode(), content.index(b"." * 8192)), 100)
+        store.serve()
+        self.assertEqual(store.describe()["s3"], expected)
 
     def test_level5_erasure(self):
         store = self.check("level5-erasure")

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "common/store/rocks_store.h"
 #include "common/store/table_directory.h"
 #include "gtest/gtest.h"
+#include "services/master/metadata/database_salvage.h"
 #include "services/master/metadata/version_reads.h"
+#include "tests/support/hex_example.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/metadata/random_entries.h"
@@ -82,7 +86,8 @@ class SalvageTest : public ::testing::Test {
   }
 
   void Start(const Images& images, bool sole = true) {
-    machine_ = std::make_unique<MasterMachine>(GroupId(1), 1, store::RocksOpener(MiB(8)));
+    machine_ = std::make_unique<MasterMachine>(GroupId(1), 1,
+                                               store::RocksOpener(MiB(8), nullptr, kSpacerKeys));
     const auto directory = std::make_shared<store::TableDirectory>(
         fs_, store::TableDirectory::Options{.path = "/", .seed = ++starts_});
     directory->SetSoleCopy(sole);
@@ -101,12 +106,16 @@ class SalvageTest : public ::testing::Test {
     machine_->SuspectDamage();
     machine_->Sweep();
   }
-  void DamageValue(absl::string_view value) {
+  // Doing it again undoes it.
+  void Garble(const std::string& path, size_t at, size_t bytes) {
+    for (size_t i = at; i < at + bytes; ++i) ASSERT_OK(fs_.FlipBit(path, i, 4));
+  }
+  void DamageValue(absl::string_view value, size_t bytes = 5) {
     machine_.reset();
     for (const std::string& path : fs_.Files()) {
       const size_t at = ReadFile(fs_, path, MiB(1))->rfind(std::string(value));
       if (at == std::string::npos) continue;
-      ASSERT_OK(fs_.FlipBit(path, at, 0));
+      Garble(path, at, bytes);
     }
   }
 
@@ -142,16 +151,16 @@ class SalvageTest : public ::testing::Test {
   int history_losses_ = 0;
 };
 
-TEST_F(SalvageTest, AFlippedBitAnywhereCostsAtMostOneValue) {
+TEST_F(SalvageTest, AFewDamagedBytesAnywhereCostAtMostOneValue) {
   uint64_t lost_in_all = 0;
   for (const auto& [path, content] : files_) {
     // The filter, the index and the footer are small, and at the end.
-    for (size_t back = 1; back <= content.size() && !HasFailure();
+    for (size_t back = 5; back <= content.size() && !HasFailure();
          back += back < 1600 ? 199 : 1999) {
       const size_t at = content.size() - back;
       SCOPED_TRACE(absl::StrCat(path, " at ", at));
       machine_.reset();
-      ASSERT_OK(fs_.FlipBit(path, at, 4));
+      Garble(path, at, 5);
       ASSERT_NO_FATAL_FAILURE(Start(images_));
       Replay();
       Scrub();
@@ -169,11 +178,73 @@ TEST_F(SalvageTest, AFlippedBitAnywhereCostsAtMostOneValue) {
       ASSERT_NO_FATAL_FAILURE(Start(backup));
       EXPECT_EQ(CompareWithModel(*machine_), lost);
       EXPECT_EQ(machine_->FindLostObjects().count, lost);
-      ASSERT_OK(fs_.FlipBit(path, at, 4));
+      Garble(path, at, 5);
     }
   }
   EXPECT_GT(lost_in_all, 0u);
   EXPECT_GT(history_losses_, 0);
+}
+
+TEST_F(SalvageTest, NoSectorHoldsBothEntriesOfAnObject) {
+  constexpr size_t kSector = 4096;
+  Replay();
+  TakeCheckpoint();
+  log_.clear();
+  Change(Key(0), /*erase=*/false);
+  Change(Key(1), /*erase=*/false);
+  Change(Key(2), /*erase=*/true);
+  Images whole;  // in one table, so that no compaction follows
+  for (const std::string& name : machine_->ImageNames()) whole[name] = machine_->TakeImage(name);
+  Start(whole);
+  TakeCheckpoint();
+  const std::vector<std::string> older = fs_.Files();
+  Replay();
+  images_ = TakeCheckpoint();
+  std::vector<std::string> small = fs_.Files();
+  for (const std::string& path : older) std::erase(small, path);
+  ASSERT_EQ(small.size(), 1u);
+  const size_t size = *fs_.FileSize(small[0]);
+  for (size_t at = 0; at < size; at += kSector / 2) {
+    SCOPED_TRACE(at);
+    machine_.reset();
+    Garble(small[0], at, std::min(kSector, size - at));
+    ASSERT_NO_FATAL_FAILURE(Start(images_));
+    Scrub();
+    ASSERT_OK(machine_->salvage_status());
+    EXPECT_TRUE(machine_->IsSalvaged());
+    EXPECT_LE(CompareWithModel(*machine_), 3u);  // two objects and a noncurrent version
+    Garble(small[0], at, std::min(kSector, size - at));
+  }
+}
+
+TEST_F(SalvageTest, FourAdjacentBytesAreCorrected) {
+  Change("b/new", /*erase=*/false);
+  Replay();
+  images_ = TakeCheckpoint();
+  DamageValue("b/new@", 4);
+  Start(images_);
+  Scrub();
+  EXPECT_TRUE(machine_->IsSalvaged());
+  EXPECT_EQ(CompareWithModel(*machine_), 0u);
+}
+
+TEST_F(SalvageTest, OpensTheDocumentedCatalogWithALostValue) {
+  const std::string image = absl::HexStringToBytes(
+      "0101010204010001016201000300"
+      "0101"
+      "087200000004622f6107");
+  EXPECT_EQ(testing::HexDump(image),
+            testing::HexExample("docs/internals/formats/metadata_database.md", "lost"));
+  const auto database = ObjectDatabase::Open(
+      [](const std::shared_ptr<store::TableDirectory>& directory, absl::string_view) {
+        return store::RocksOpener(MiB(8))(directory, "");
+      },
+      std::make_shared<store::TableDirectory>(
+          fs_, store::TableDirectory::Options{.path = "/", .seed = 99}),
+      image);
+  ASSERT_OK(database.status());
+  EXPECT_EQ((*database)->lost_values(), (ObjectDatabase::LostValues{{RecordKey(4, "b/a"), 7}}));
+  EXPECT_TRUE((*database)->BeginCheckpoint({})(false)->catalog.ends_with(image.substr(16)));
 }
 
 TEST_F(SalvageTest, TheRecordOfABucketSurvives) {
