@@ -74,6 +74,24 @@ absl::Status CheckMember(FileSystem& fs, const std::string& directory,
   return absl::DataLossError(absl::StrCat(snapshots, " has no intact snapshot"));
 }
 
+bool IsSalvageable(FileSystem& fs, const std::string& directory) {
+  const std::string snapshots = JoinPath(directory, "log/snapshot");
+  std::set<std::string> tables;
+  for (const std::string& name : fs.List(snapshots).value_or(std::vector<std::string>())) {
+    if (!absl::StartsWith(name, "manifest-")) continue;
+    const auto manifest =
+        DecodeManifest(ReadFile(fs, JoinPath(snapshots, name), kManifestBytesMax).value_or(""));
+    if (!manifest.ok()) continue;
+    for (const SnapshotFile& file : manifest->files) {
+      if (store::IsTableName(file.name) &&
+          fs.FileSize(JoinPath(snapshots, file.name)).value_or(0) == file.bytes) {
+        tables.insert(file.name);
+      }
+    }
+  }
+  return CheckMember(fs, directory, tables).ok();
+}
+
 bool LacksFiles(FileSystem& fs, const std::string& directory) {
   return !fs.Exists(JoinPath(directory, "identity")).value_or(true) ||
          ListSegments(fs, directory).empty();

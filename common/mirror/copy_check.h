@@ -21,6 +21,9 @@ absl::Status CheckMember(FileSystem& fs, const std::string& directory);
 absl::Status CheckMember(FileSystem& fs, const std::string& directory,
                          std::set<std::string>& verified);
 
+// As CheckMember, but a table only has to be there with its length.
+bool IsSalvageable(FileSystem& fs, const std::string& directory);
+
 // True if the member's identity or its whole log is absent. Much cheaper than CheckMember.
 bool LacksFiles(FileSystem& fs, const std::string& directory);
 

@@ -38,7 +38,7 @@ class Mirror::Opener {
     for (const char* service : kServices) {
       const std::string directory = JoinPath(path(best), service);
       if (some_absent || LacksFiles(fs_, directory)) {
-        RETURN_IF_ERROR(WithRemedy(CheckMember(fs_, directory)));
+        RETURN_IF_ERROR(CheckSurvivor(directory));
       }
     }
     SetUses(record.places);
@@ -64,6 +64,18 @@ class Mirror::Opener {
 
  private:
   const std::string& path(size_t disk) const { return options_.disks[disk]; }
+
+  // A rebuild of the database gives up what an absent disk may have intact, so the operator decides.
+  absl::Status CheckSurvivor(const std::string& directory) {
+    const absl::Status checked = CheckMember(fs_, directory);
+    if (!absl::IsDataLoss(checked) || !IsSalvageable(fs_, directory)) return WithRemedy(checked);
+    if (options_.accept_stale) return absl::OkStatus();
+    return MetadataLost(
+        absl::StatusCode::kDataLoss,
+        absl::StrCat("no disk has an intact copy of the metadata (", checked.message(), ")"),
+        "; add a disk with another copy, or use --degraded to lose only what the damaged blocks of "
+        "the database held");
+  }
 
   absl::Status FindCurrentCopies() {
     for (size_t i = 0; i < states_.size(); ++i) {
@@ -106,7 +118,7 @@ class Mirror::Opener {
     for (const StaleStart& start : PlanStaleStarts(findings_, kept, new_epoch)) {
       const std::string& disk = path(start.disk);
       const auto intact = [&](const char* service) {
-        return CheckMember(fs_, JoinPath(disk, service)).ok();
+        return IsSalvageable(fs_, JoinPath(disk, service));
       };
       RETURN_IF_ERROR(states_[start.disk].problem);
       if (!absl::c_all_of(kServices, intact)) continue;

@@ -10,7 +10,7 @@ import urllib.parse
 from pathlib import Path
 
 from cluster_case import poll_until
-from disk_case import DiskCase, flip_bit
+from disk_case import DiskCase, destroy, flip_bit, garble
 from store_case import http_status
 
 VALUES = {f"key{number}": os.urandom(1000) for number in range(100)}
@@ -54,7 +54,7 @@ class DamageTest(DiskCase):
         return output
 
     def damage(self, name):
-        flip_bit(self.table, self.table.read_bytes().index(VALUES[name]))
+        garble(self.table, self.table.read_bytes().index(VALUES[name]))
 
     def assert_lost(self, *lost):
         """And that all others are intact."""
@@ -106,6 +106,18 @@ class DamageTest(DiskCase):
         self.restore("saved.complete", "--degraded")
         self.call("ballast", "get", "files/many/key3", "found")
         self.assertTrue((self.scratch / "found").read_bytes() == VALUES["key3"])
+
+    def test_a_damaged_survivor_of_two_disks_starts_if_the_other_is_given_up(self):
+        other = self.scratch / "other"
+        self.run_on(self.disk, other, "--replicas", "2")
+        poll_until((other / self.table.relative_to(self.disk)).exists, 18, "a second copy")
+        self.await_healthy()
+        self.stop()
+        destroy(other)
+        self.damage("key5")
+        self.assertIn("--degraded", self.refusal(self.disk, other))
+        self.run_on("--degraded", self.disk)
+        self.assert_lost("key5")
 
     def test_automatic_backups_keep_the_last_complete_one(self):
         backups = self.scratch / "backups"
