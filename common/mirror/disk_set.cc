@@ -315,8 +315,10 @@ absl::Status DiskSet::BeginEpoch(bool sealing) {
   if (members() != holders) return absl::OkStatus();  // the caller begins another epoch
   next.epoch = next.history.back().id;
   next.places = std::move(places);
+  // First, or it could vouch for a dropped copy that a witness already knows to be stale.
+  if (witness_ != nullptr) RETURN_IF_ERROR(witness_(next, roles));
   const std::vector<absl::Status> results = Run(witnesses, RecordWriter(next, Role::kWitness));
-  if (witness_ != nullptr) {
+  if (witness_ != nullptr && !absl::c_all_of(results, [](const auto& one) { return one.ok(); })) {
     for (size_t i = 0; i < witnesses.size(); ++i) {
       if (!results[i].ok()) roles[witnesses[i]].role = Role::kOut;
     }

@@ -88,7 +88,10 @@ absl::Status ProveNewest(const std::vector<Finding>& findings, const HostRecord&
   for (const Finding& disk : findings) {
     if (disk.record.has_value() && is_recent(disk.record->epoch)) up_to_date.insert(disk.path);
   }
-  if (is_recent(host.epoch) && Vouches(host, up_to_date)) return absl::OkStatus();
+  // A start that was interrupted after it told the host has not yet ended the seal on the others.
+  const bool outvoted = host.epoch != record.epoch && IsSealing(record.epoch) &&
+                        2 * up_to_date.size() < record.places.size();
+  if (is_recent(host.epoch) && !outvoted && Vouches(host, up_to_date)) return absl::OkStatus();
 
   // An epoch that was only prepared here may have begun elsewhere, and with other copies.
   if (record.history.back().id == record.epoch) {

@@ -114,6 +114,17 @@ TEST(StartProofTest, TheRecordMayFailTogetherWithTheDiskThatItIsOn) {
   EXPECT_FALSE(hosted.Proves({"/b"}));
 }
 
+TEST(StartProofTest, NoWitnessLearnsOfAnEpochThatTheHostRefuses) {
+  HostedStore hosted(3, 2);
+  ASSERT_TRUE(hosted.store.Start({"/a", "/b"}).ok());
+  hosted.host_works = false;
+  ASSERT_FALSE(hosted.store.Start({"/a", "/c"}).ok());
+  hosted.host_works = true;
+  ASSERT_TRUE(hosted.Proves({"/b"}));
+  ASSERT_TRUE(hosted.store.Start({"/b"}).ok());
+  EXPECT_EQ(hosted.store.Start(hosted.all), absl::OkStatus());
+}
+
 TEST(StartProofTest, NoSequenceOfProvenStartsLosesAWrite) {
   int partial_starts = 0;
   for (uint64_t seed = 1; seed <= ballast::testing::Scaled(15, 600); ++seed) {
