@@ -71,7 +71,8 @@ absl::Status CheckMetadataIsNewest(FileSystem& fs, const Survey& survey,
   const absl::Status ranked = mirror::RankCopies(findings).status();
   if (!ranked.ok()) {
     if (what.empty()) return absl::OkStatus();
-    return absl::FailedPreconditionError(absl::StrCat(what, "; ", ranked.message()));
+    return absl::FailedPreconditionError(absl::StrCat(
+        what, "; ", ranked.message(), ". If it is lost for good, --degraded can use a stale copy"));
   }
   const absl::Status proof = mirror::ProveNewest(findings, survey.host_view.record);
   if (proof.ok()) return absl::OkStatus();
