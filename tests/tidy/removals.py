@@ -9,7 +9,7 @@ AUDIT = "docs/internals/removals.md"
 PRODUCT = ("client/", "common/", "gateway/", "node/", "services/", "tools/")
 
 _REMOVAL = re.compile(
-    r"\b(?:RemoveTree|RemoveInSteps|RemoveCopy|ReplaceDirectory|MoveAside|Truncate|Rename|"
+    r"\b(?:RemoveTree|RemoveRecursively|RemoveInSteps|RemoveCopy|ReplaceDirectory|MoveAside|Truncate|Rename|"
     r"unlink(?:at)?|rmdir|remove_all|f?truncate|resize_file|rename(?:at2?)?)\s*\(|"
     r"\bfilesystem::remove\b|(?<![\w.>])remove\s*\([^,;]*c_str|&File(?:System)?::(?:Remove|Rename|Truncate)\b|"
     r"\b(?:fs_?|files_?|timed_|file_system_?|PosixFileSystem)(?:\(\))?\s*(?:\.|->)\s*Remove\s*\(|"
