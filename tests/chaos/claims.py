@@ -94,7 +94,7 @@ class Campaign:
         self.verdicts, self.losses = collections.Counter(), collections.Counter()
         self.started = self.verified = 0
         self.short = [*(plan_round(options.seed, scenarios=[name]) for name in SCENARIOS),
-                      plan_round(options.seed, ["three-machines"], faults=["restart"], operations=["upload"]),
+                      plan_round(options.seed, ["three-machines"], faults=["cut"], operations=["upload"]),
                       plan_round(options.seed, ["six-disks"], faults=["stall"], operations=["protection"])]
 
     def exit_status(self):
