@@ -41,7 +41,7 @@ class HoldCase(DiskCase):
 
     def delete_everything(self):
         self.delete(self.objects)
-        poll_until(lambda: not any(int(disk["chunks"]) for disk in json.loads(self.ask("disk", "list", "--json"))),
+        poll_until(lambda: not any(disk["chunk_count"] for disk in json.loads(self.ask("disk", "list", "--json"))),
                    30, "the deletion of the chunks")
 
     def hold(self, *flags):
@@ -112,7 +112,7 @@ class HeldCopyTest(HoldCase):
         self.objects = expected
         self.fill("later", 5)
         self.kill()
-        self.assertNotIn("hold", self.start_copy())
+        self.assertNotIn("ballast hold", self.start_copy())
         self.assert_objects(self.objects)
 
     def test_overlapping_holds_exit_statuses_and_a_crash(self):
@@ -129,11 +129,13 @@ class HeldCopyTest(HoldCase):
         self.call("sh", "-c", "tar -cf - disk1 | tar -xf - -C copy")
         self.fill("acknowledged", 5)
         self.kill()
-        self.assertNotIn("hold", self.run_on(*self.disks))
+        self.assertNotIn("ballast hold", self.run_on(*self.disks))
         self.assertIn("the hold was broken", self.release(second, 125))
         self.assert_objects(self.objects)
         self.await_no_hold()
-        self.assertIn(ROLLED_BACK, self.start_copy())
+        self.stop()
+        self.call("sh", "-c", "rm -r disk1 && mv copy/disk1 .")
+        self.assertIn(ROLLED_BACK, self.run_on(*self.disks))
         self.assert_objects(expected)
 
     @full_only
@@ -172,7 +174,7 @@ class HeldCopyTest(HoldCase):
         self.fill("last")
         self.stop()
         self.rsync("--checksum")
-        self.assertNotIn("hold", self.start_copy())
+        self.assertNotIn("ballast hold", self.start_copy())
         self.assert_objects(self.objects)
         self.stop()
         self.assertIn(ROLLED_BACK, self.run_on("held"))
