@@ -160,7 +160,12 @@ bool WriteSafety::MaySeal(const ChunkWrite& write, absl::Span<const ServerIndex>
                           SteadyTime now) const {
   if (IsComplete(servers, write.wanted_replicas)) return true;
   const Spread needed = Needed(write, ChoiceOf(write, kSharedExcuseToSeal, now), now);
-  const Spread spread = SpreadOf(servers);
+  // A server that has fallen silent since is not needed, so it cannot stand in for one that is.
+  absl::InlinedVector<ServerIndex, kReplicasMax> alive;
+  for (const ServerIndex server : servers) {
+    if (fleet_.liveness.state(server) == LivenessState::kAlive) alive.push_back(server);
+  }
+  const Spread spread = SpreadOf(alive);
   return spread.replicas >= needed.replicas && spread.domains >= needed.domains;
 }
 

@@ -175,7 +175,8 @@ TEST_F(RedundancyRulesTest, ASharedDeviceIsStatedButNotDegraded) {
             "does not survive the loss of a disk, only of any 1 directory; /d2 and /d3 are on one "
             "device");
   SetObjects({0, 0, 7}, {0, 0, 7}, 0);
-  EXPECT_EQ(Assess().text, "survives the loss of any 1 disk; /d2 and /d3 are on one device");
+  EXPECT_EQ(Assess().disk_losses, 0u) << "the next object may be on /d2 and /d3";
+  EXPECT_FALSE(Assess().degraded);
 }
 
 TEST_F(RedundancyRulesTest, ADiskWithAProblemIsLostWhileItsServerStillLives) {
@@ -218,8 +219,8 @@ TEST_F(RedundancyRulesTest, AFullDiskIsDegradedWhenNewObjectsLoseACopy) {
   EXPECT_EQ(Assess().text, "survives the loss of any 1 disk; /d3 is full");
   status_.servers->at(1).set_available_bytes(0);
   EXPECT_EQ(Assess().text,
-            "DEGRADED: survives the loss of any 1 disk; new objects get 1 of 2 copies; /d2 and /d3 "
-            "are full");
+            "DEGRADED: does not survive the loss of a disk; new objects get 1 of 2 copies; /d2 "
+            "and /d3 are full");
 }
 
 TEST(IsDiskFullTest, ADiskIsFullBelowOneChunkOrATenthOfItsCapacity) {

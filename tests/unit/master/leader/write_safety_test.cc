@@ -141,6 +141,8 @@ TEST_F(WriteSafetyTest, AChunkThatWasPlacedBeforeAServerReturnedIsWrittenAgain) 
   EXPECT_TRUE(Seals(write, {1, 2}));
   Return(3);
   EXPECT_FALSE(Seals(write, {1, 2}));
+  Silence(1);
+  EXPECT_FALSE(Seals(write, {1, 2}));
 }
 
 TEST_F(WriteSafetyTest, AStripeMayNotCrowdAMachine) {
