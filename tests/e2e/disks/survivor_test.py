@@ -78,6 +78,7 @@ class SurvivorTest(DiskCase):
         self.call("ballast", "secure", "--rotate")
         self.rotate_without_second()
 
+    @full_only
     def test_a_disk_that_was_full_during_a_rotation_gets_the_keys(self):
         self.call("ballast", "secure")
 
