@@ -43,7 +43,9 @@ def paused(machine):
 
 
 def files(directory):
-    return {path.relative_to(directory): data for path, data in contents(directory).items()}
+    """Without the chunk index, which every start discards in a copy of a running store."""
+    return {(str(path.relative_to(directory)), hash(data)) for path, data in contents(directory).items()
+            if path.name != "index"}
 
 
 class CloneCase(MachinesCase):
@@ -80,6 +82,7 @@ class CloneCase(MachinesCase):
         after = self.wait_for("the clone is listed", self.places, lambda places: len(places) == len(before) + added)
         self.assertEqual({key: place for key, place in after.items() if not place.startswith(f"{clone.host}:")}, before)
         self.assertIn(str(clone.disks[0] / KEPT), clone.greeting())
+        self.assertNotIn("ballast hold", clone.greeting())
 
     def wait_for_address(self, name, machine):
         self.wait_for(f"node {name} is on {machine}", self.machines["a"].nodes,
@@ -105,13 +108,15 @@ class CloneTest(CloneCase):
         c.start("--join", self.spent)
         self.wait_for_voters([a, b, c])
         d = self.clone(c, "d")
-        before = (self.places(), [files(disk) for disk in d.disks])
+        before, copied = self.places(), [files(disk) for disk in d.disks]
         peers = f"{a.address},{b.address},{c.address}"
         for flags in (("--cluster-address", d.address), (), ("--cluster-address", c.address), ("--join", self.spent),
                       ("--join", self.spent, "--cluster-address", d.address), ("--peers", peers),
                       ("--peers", f"{peers},{d.address}"), ("--join", a.invite(), "--cluster-address", c.address)):
             self.assert_yields(d, *flags, to=c.address)
-        self.assertTrue((self.places(), [files(disk) for disk in d.disks]) == before)
+        self.assertEqual(self.places(), before)
+        for disk, expected in zip(d.disks, copied):
+            self.assertEqual(files(disk), expected)
 
     def test_3_a_clone_waits_while_its_original_is_off_and_then_yields(self):
         c, d = self.named("cd")
@@ -131,7 +136,8 @@ class CloneTest(CloneCase):
         self.assert_one_line(d.run("ballastd", *d.disks), "interrupted", status=2)
         d.start("--join", token)
         self.assert_joined(d, before)
-        self.assertTrue([files(disk / KEPT) for disk in d.disks] == copied)
+        for disk, expected in zip(d.disks, copied):
+            self.assertEqual(files(disk / KEPT), expected)
         self.assertEqual(len({node["zone"] for node in a.nodes().values()}), 4)
         self.load.verify(d)
 
@@ -199,10 +205,10 @@ class UnusualCloneTest(CloneCase):
 
     def test_3_a_clone_with_a_metadata_directory_joins(self):
         a, d = self.machines["a"], self.machine("d", disk_count=2)
-        d.spawn("ballastd", "ballastd", "--join", a.invite(), "--metadata", *d.disks)
+        d.spawn("ballastd", "ballastd", "--metadata", d.disks[0], "--join", a.invite(), d.disks[1])
         d.wait_serving()
         e, before = self.clone(d, "e"), self.places()
-        flags = ("--join", a.invite(), "--metadata", e.disks.pop(0))
+        flags = ("--metadata", e.disks.pop(0), "--join", a.invite())
         e.start(*flags)
         e.stop()
         e.start(*flags)
