@@ -118,6 +118,17 @@ class ChunkChecker {
   // Its writer stands still before it has it sealed, until then. Nobody else knows of the chunk, so all
   // servers that have it may be lost; but then it must not be sealed.
   void OnHeldBack(ChunkHandle handle, absl::Duration until);
+  // Before a loss that the status claims to survive. The claim does not cover deleted objects, nor chunks that
+  // are not sealed; those must not be sealed once they are lost.
+  void ExcuseUnclaimed() {
+    for (auto& [handle, chunk] : chunks_) {
+      if (IsDoomed(handle)) chunk.acked = false;
+      if (chunk.acked && !chunk.stripe && log_.FindChunk(handle) == nullptr) {
+        chunk.held_back = absl::ZeroDuration();
+        held_back_.insert(handle);
+      }
+    }
+  }
   void SetOnHeldBack(std::function<void(ChunkHandle)> on_held_back) {
     on_held_back_ = std::move(on_held_back);
   }

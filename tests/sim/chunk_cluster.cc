@@ -15,6 +15,8 @@ namespace {
 
 constexpr char kCluster[] = "c1d2e3f4-0000-4000-8000-000000000001";
 constexpr absl::Duration kReportsLimit = absl::Minutes(1);
+// A slow writer pauses for up to 35 s before each seal, and each of its three chunks may be refused twice.
+constexpr absl::Duration kQuietLimit = absl::Minutes(6);
 constexpr absl::Duration kConvergeLimit = absl::Minutes(15);
 
 }  // namespace
@@ -421,7 +423,7 @@ void ChunkCluster::Converge() {
   for (const auto& client : clients_) {
     client->Stop();
   }
-  if (!RunUntil([this] { return AllQuiet(); }, absl::Minutes(3)) && violation().empty()) {
+  if (!RunUntil([this] { return AllQuiet(); }, kQuietLimit) && violation().empty()) {
     checker_.Violate("I7: a client does not come to rest");
   }
   for (const auto& client : clients_) {

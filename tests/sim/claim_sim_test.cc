@@ -45,6 +45,7 @@ class ClaimRun {
     const bool machines = claim.machine_losses > 0u && rng().OneIn(2);
     const std::vector<size_t> victims =
         Draw(machines ? *claim.machine_losses : claim.directory_losses.value_or(0), machines);
+    cluster_.checker().ExcuseUnclaimed();
     for (const size_t server : victims) cluster_.LoseServer(server);
     for (const size_t server : victims) cluster_.AddServerIn(server % cluster_.profile().zones);
     cluster_.Converge();
