@@ -44,10 +44,9 @@ class Plan(NamedTuple):
 class Claim(NamedTuple):
     count: int
     domain: str
-    covers_new_objects: bool
 
     def __str__(self):
-        return f"{self.count} {self.domain}{'s' * (self.count > 1)}{' for stored data' * (not self.covers_new_objects)}"
+        return f"{self.count} {self.domain}{'s' * (self.count > 1)}"
 
 
 def plan_round(seed, layouts=None, scenarios=None, faults=None, operations=None):
@@ -84,5 +83,4 @@ def claimed_loss(status, plan, moment):
     if moment != "first" and counts[plan.domain] < designed[plan.domain]:
         return None
     domain = plan.domain if counts[plan.domain] else max(counts, key=counts.get)
-    warned = any(finding["code"] == "CODE_NEW_OBJECTS_LACK_COPIES" for finding in status.get("findings", []))
-    return Claim(counts[domain], domain, not warned) if counts[domain] else None
+    return Claim(counts[domain], domain) if counts[domain] else None

@@ -46,8 +46,11 @@ class Round:
         for kind in [*self.kinds, "large", "file", "file", "file"]:
             if not wait(lambda: self.ledger.write(self.spared, "before", kind), pause_seconds=1):
                 raise Failure(SLOW, f"the new store accepts no write of the kind '{kind}'")
-        covered = self.lose_during_copy() if self.plan.moment == "copy" else self.lose_what_is_claimed()
-        self.verify(covered)
+        if self.plan.moment == "copy":
+            self.verify(covered=self.lose_during_copy())
+        else:
+            self.lose_what_is_claimed()
+            self.verify()
 
     def write(self, stage, kind, machine=None):
         self.writes.append(self.pool.submit(self.ledger.write, machine or self.spared, stage, kind))
@@ -218,7 +221,6 @@ class Round:
             return {}
 
     def await_claim(self):
-        """Returns the claim, and the number of entries that were acknowledged before it."""
         begin, polls = time.monotonic(), itertools.count()
 
         def read_claim():
@@ -228,15 +230,13 @@ class Round:
                 self.start_operation(again=True)
             elif not claimed_loss(self.peek(), self.plan, moment):
                 return None
-            count = len(self.ledger.entries)
-            claim = claimed_loss(self.store.status(self.spared), self.plan, moment)
-            return claim and (claim, count)
+            return claimed_loss(self.store.status(self.spared), self.plan, moment)
         if not (found := wait(read_claim, pause_seconds=0.1)):
             status = self.store.status(self.spared)
             is_stuck = status and not claimed_loss(status, self.plan, "first")
             raise Failure(BROKEN if is_stuck else SLOW, f"no claim {WAIT_SECONDS} s after the faults: "
                           f"{status['redundancy']['summary'] if status else 'no status'}")
-        self.story.append(f"claims {found[0]} after {time.monotonic() - begin:.1f} s")
+        self.story.append(f"claims {found} after {time.monotonic() - begin:.1f} s")
         return found
 
     def choose_victims(self, claim):
@@ -259,23 +259,20 @@ class Round:
         self.story.append(f"destroyed {' '.join(map(str, victims))}")
 
     def lose_what_is_claimed(self):
-        """Returns how many entries must have survived; None for all."""
         with self.writing():
             if self.plan.timing == "before":
                 self.start_operation()
             for fault in self.plan.faults:
                 self.store.revive()
                 getattr(self, f"fault_{fault}")()
-        claim, count = self.await_claim()
+        claim = self.await_claim()
         victims = self.choose_victims(claim)
-        if claim.covers_new_objects:
-            # Chunks come last, so that repair has no time for them.
-            for kinds in (self.kinds, ["packed"] * 5) if self.plan.writes_all_kinds else (["packed"] * 5 + ["large"],):
-                writes = [self.write("after", kind) for kind in kinds]
-                if failed := sum(not write.result() for write in writes):
-                    self.story.append(f"{failed} of {len(writes)} writes failed")
+        # Chunks come last, so that repair has no time for them.
+        for kinds in (self.kinds, ["packed"] * 5) if self.plan.writes_all_kinds else (["packed"] * 5 + ["large"],):
+            writes = [self.write("after", kind) for kind in kinds]
+            if failed := sum(not write.result() for write in writes):
+                self.story.append(f"{failed} of {len(writes)} writes failed")
         self.destroy(victims)
-        return None if claim.covers_new_objects else count
 
     def lose_during_copy(self):
         """Destroys one of two disks while the other gets a new copy of the metadata. That moment is the creation of a
@@ -326,7 +323,8 @@ class Round:
                 return errors, bool(self.store.exited())
             time.sleep(min(0.3 * 2 ** attempt, 5))
 
-    def verify(self, covered):
+    def verify(self, covered=None):
+        """Reads the first `covered` entries; by default all."""
         def describe(errors):
             names = sorted(entry.name for entry in errors)
             return (f"{len(errors)} of {len(entries)} unreadable ({' '.join(names[:4])}{' ...' * (len(names) > 4)}): " +
