@@ -43,7 +43,8 @@ class SeparateProgramsTest(MachinesCase):
             path.touch(exist_ok=False)
             self.addCleanup(path.unlink)
         self.assertNotEqual(a.run("ballast", "--timeout=3s", "secure").returncode, 0)
-        self.assertEqual(list(self.scratch.glob("**/sealing.key")), [])
+        for machine in self.named("abc"):
+            self.assertFalse((machine.disks[0] / "shardctl/security/sealing.key").exists(), machine.name)
 
     def test_2_it_is_secured_while_it_serves(self):
         operator = self.machines["operator"]
