@@ -55,8 +55,6 @@ inline constexpr v1::Finding::Code kAssessedCodes[] = {
     v1::Finding::CODE_SEALING_KEY_NOT_COPIED,
     v1::Finding::CODE_CONVERSION_INCOMPLETE,
     v1::Finding::CODE_FILES_HELD,
-    v1::Finding::CODE_COPY_INCOMPLETE,
-    v1::Finding::CODE_DUPLICATE_MACHINE,
 };
 
 // Decides what a store survives: the least of what its objects, each group of masters and the

@@ -989,9 +989,7 @@ export type FindingCode =
   | "CODE_BACKUPS_ON_DATA_DISKS"
   | "CODE_SEALING_KEY_NOT_COPIED"
   | "CODE_CONVERSION_INCOMPLETE"
-  | "CODE_FILES_HELD"
-  | "CODE_COPY_INCOMPLETE"
-  | "CODE_DUPLICATE_MACHINE";
+  | "CODE_FILES_HELD";
 
 export interface FindingRemedy {
   /** what to do; it leads up to the command, if there is one */
@@ -1323,7 +1321,10 @@ export interface GroupMember {
   address: string;
   /** false: a learner, which receives the log and does not vote */
   voter: boolean;
-  /** From the leader only. within the last few election timeouts */
+  /**
+   * From the leader only, except that a follower sets silent_ms of its leader, to at least 1. within the last few
+   * election timeouts
+   */
   responds: boolean;
   /** close enough to the end of the log to be promoted */
   caught_up: boolean;

@@ -217,6 +217,11 @@ class Finding(_Message):
         CODE_REPLICATION_FAILING: int
         CODE_KEY_ROTATION: int
         CODE_SEALING_KEY_MISSING: int
+        CODE_DISK_INCOMPLETE: int
+        CODE_BACKUPS_ON_DATA_DISKS: int
+        CODE_SEALING_KEY_NOT_COPIED: int
+        CODE_CONVERSION_INCOMPLETE: int
+        CODE_FILES_HELD: int
     class Severity(_Enum):
         SEVERITY_UNSPECIFIED: int
         SEVERITY_NOTICE: int
@@ -287,6 +292,11 @@ class Finding(_Message):
     CODE_REPLICATION_FAILING: int
     CODE_KEY_ROTATION: int
     CODE_SEALING_KEY_MISSING: int
+    CODE_DISK_INCOMPLETE: int
+    CODE_BACKUPS_ON_DATA_DISKS: int
+    CODE_SEALING_KEY_NOT_COPIED: int
+    CODE_CONVERSION_INCOMPLETE: int
+    CODE_FILES_HELD: int
     SEVERITY_UNSPECIFIED: int
     SEVERITY_NOTICE: int
     SEVERITY_WARNING: int
@@ -506,12 +516,21 @@ class NodeStorageStatus(_Message):
         device_id: int
         metadata: int
         problem: str
-        def __init__(self, *, path: str | None = ..., server_id: str | None = ..., device_id: int | None = ..., metadata: int | str | None = ..., problem: str | None = ...) -> None: ...
+        lacks: Sequence[str]
+        def __init__(self, *, path: str | None = ..., server_id: str | None = ..., device_id: int | None = ..., metadata: int | str | None = ..., problem: str | None = ..., lacks: Sequence[str] | None = ...) -> None: ...
+    class Report(_Message):
+        code: int
+        severity: int
+        text: str
+        remedy: str
+        command: str
+        def __init__(self, *, code: int | None = ..., severity: int | None = ..., text: str | None = ..., remedy: str | None = ..., command: str | None = ...) -> None: ...
     disks: Sequence[NodeStorageStatus.Disk]
     metadata_copies_wanted: int
     backup_problem: str
     unreachable: Sequence[str]
-    def __init__(self, *, disks: Sequence[NodeStorageStatus.Disk | dict[str, Any]] | None = ..., metadata_copies_wanted: int | None = ..., backup_problem: str | None = ..., unreachable: Sequence[str] | None = ...) -> None: ...
+    reports: Sequence[NodeStorageStatus.Report]
+    def __init__(self, *, disks: Sequence[NodeStorageStatus.Disk | dict[str, Any]] | None = ..., metadata_copies_wanted: int | None = ..., backup_problem: str | None = ..., unreachable: Sequence[str] | None = ..., reports: Sequence[NodeStorageStatus.Report | dict[str, Any]] | None = ...) -> None: ...
 
 class ObjectInfo(_Message):
     key: str
@@ -784,7 +803,8 @@ class ServerStatus(_Message):
     no_placement: bool
     device_id: int
     available_bytes: int
-    def __init__(self, *, server_id: str | None = ..., server_index: int | None = ..., address: str | None = ..., zone: str | None = ..., liveness: int | str | None = ..., admin_state: int | None = ..., capacity_bytes: int | None = ..., used_bytes: int | None = ..., utilization_pct: float | None = ..., chunk_count: int | None = ..., last_heartbeat_ms_ago: int | None = ..., health: str | None = ..., boot_epoch: int | None = ..., loading: bool | None = ..., quarantined_count: int | None = ..., name: str | None = ..., no_placement: bool | None = ..., device_id: int | None = ..., available_bytes: int | None = ...) -> None: ...
+    fails_writes: bool
+    def __init__(self, *, server_id: str | None = ..., server_index: int | None = ..., address: str | None = ..., zone: str | None = ..., liveness: int | str | None = ..., admin_state: int | None = ..., capacity_bytes: int | None = ..., used_bytes: int | None = ..., utilization_pct: float | None = ..., chunk_count: int | None = ..., last_heartbeat_ms_ago: int | None = ..., health: str | None = ..., boot_epoch: int | None = ..., loading: bool | None = ..., quarantined_count: int | None = ..., name: str | None = ..., no_placement: bool | None = ..., device_id: int | None = ..., available_bytes: int | None = ..., fails_writes: bool | None = ...) -> None: ...
 
 class ServerUtilization(_Message):
     server_id: str
