@@ -75,9 +75,11 @@ class FileSink final : public Sink {
   absl::Status Finish() override {
     // A file that was there may have been longer.
     const bool cut = !partial_.empty() || ::ftruncate(fd_, static_cast<off_t>(end_)) == 0;
+    // A crash must not leave an empty file in the place of one that was there.
+    const bool synced = partial_.empty() || ::access(path_.c_str(), F_OK) != 0 || ::fsync(fd_) == 0;
     const bool closed =
         ::close(std::exchange(fd_, -1)) == 0;  // where some file systems say "disk full"
-    if (!cut || !closed ||
+    if (!cut || !synced || !closed ||
         (!partial_.empty() && std::rename(partial_.c_str(), path_.c_str()) != 0)) {
       const int error = errno;
       RemovePartial();
