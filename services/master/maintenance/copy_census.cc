@@ -115,8 +115,9 @@ void CopyCensus::CountDraft(const Shard& shard, const ShardReports& reports, con
                                   Examine(reports, own, wanted, std::nullopt, fleet, weakest);
                                 });
   });
-  // One that has lost a chunk cannot be committed.
-  if ((outdated || draft.sealed_count() > 0) && weakest.copies > 0) Add(weakest);
+  // Every crash leaves empty drafts behind, and one that has lost a chunk cannot be committed.
+  const bool counts = draft.sealed_count() > 0 || (outdated && draft.is_upload());
+  if (counts && weakest.copies > 0) Add(weakest);
 }
 
 void CopyCensus::Examine(const ShardReports& reports, uint64_t own, uint32_t wanted,

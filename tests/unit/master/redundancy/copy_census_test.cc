@@ -39,6 +39,24 @@ TEST_F(CopyCensusTest, AnUnfinishedWriteCountsUnlessItHasLostAChunk) {
   EXPECT_THAT(Census({ServerIndex(3)}).objects_by_copies(), ElementsAre());
 }
 
+TEST_F(CopyCensusTest, AnUploadFromBeforeMoreCopiesWereSetCountsAndAnEmptyDraftDoesNot) {
+  const auto begin = [&](auto& operation) {
+    operation.set_key(NewKey());
+    operation.set_wanted_replicas(2);
+    operation.set_required_replicas(1);
+    operation.set_replica_source(kDefault);
+    operation.set_expiry_ms(TestMachine::kExpiryMs);
+  };
+  mlog::Command command;
+  begin(*command.mutable_begin_write());
+  ASSERT_THAT(Apply(command), Succeeded());
+  begin(*command.mutable_begin_upload());
+  ASSERT_THAT(Apply(command), Succeeded());
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre());
+  SetDefault(3);
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 0, 1));
+}
+
 TEST_F(CopyCensusTest, NoncurrentVersionsCountAndAreNotForgottenByARemoval) {
   mlog::Command rules;
   rules.mutable_set_bucket_rules()->set_bucket("b");
