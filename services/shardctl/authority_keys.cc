@@ -33,7 +33,10 @@ absl::Status GenerateAuthority(const std::string& sealing_key, const std::string
 // The new sealing key of a rotation is only in the record until the old authority is retired.
 absl::StatusOr<std::string> OpenAuthorityKey(const ClusterRecord& record, const std::string& sealed,
                                              const security::StoredSecurity& stored) {
-  if (stored.sealing_key.empty()) return NoSealingKey();
+  // A first sealing key becomes current only with this controller's next poll.
+  if (stored.sealing_key.empty() && record.mode() != v1::SECURITY_MODE_ENROLLING) {
+    return NoSealingKey();
+  }
   std::vector<std::string> keys = stored.OtherSealingKeys();
   keys.push_back(stored.sealing_key);
   const auto own = security::ReadCertificate(stored.credentials.certificate);
@@ -48,6 +51,7 @@ absl::StatusOr<std::string> OpenAuthorityKey(const ClusterRecord& record, const 
       return opened;
     }
   }
+  if (stored.sealing_key.empty()) return NoSealingKey();
   return absl::FailedPreconditionError(
       "the leading controller's security/sealing.key is not this cluster's");
 }
