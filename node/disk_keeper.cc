@@ -14,6 +14,7 @@
 #include "node/addresses.h"
 #include "node/node_metrics.h"
 #include "services/chunkserver/control/neighbors.h"
+#include "services/shardctl/port_probe.h"
 
 namespace ballast::standalone {
 namespace {
@@ -29,6 +30,13 @@ constexpr uint64_t kTicksUntilDead = 240;
 v1::ServerState StateOf(const v1::Registry& registry, const SurveyedDisk& disk) {
   const v1::RegisteredServer* const server = FindServer(registry, disk);
   return server == nullptr ? v1::SERVER_STATE_ACTIVE : server->state();
+}
+
+// A clone that has run as this node may have had the disk at another path.
+bool HasStoppedElsewhere(const v1::RegisteredServer& server, const std::string& own_address) {
+  constexpr absl::Duration kTimeout = absl::Seconds(3);
+  return HostOf(server.address()) != HostOf(own_address) &&
+         !shardctl::FindUnreachable({server.address()}, kTimeout).empty();
 }
 
 }  // namespace
@@ -143,8 +151,8 @@ absl::Status DiskKeeper::StartServer(size_t index, const SurveyedDisk& disk) {
     LogWarning("ballastd.disk_removed",
                {{"disk", disk.path}, {"remedy", "omit the disk, or empty it to use it again"}});
     return absl::OkStatus();
-  } else if (known != nullptr && known->name() == disk.path &&
-             known->boot_epoch() > disk.boot_epoch) {
+  } else if (known != nullptr && known->boot_epoch() > disk.boot_epoch &&
+             (known->name() == disk.path || HasStoppedElsewhere(*known, options.advertise))) {
     // An older image of this disk. Its chunks are still valid, and the master repairs what it lacks.
     ASSIGN_OR_RETURN(const auto identity, chunkserver::ServerIdentity::Open(fs_, options.folder));
     RETURN_IF_ERROR(identity->RaiseBootEpoch(known->boot_epoch()));
