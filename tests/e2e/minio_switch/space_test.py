@@ -53,7 +53,8 @@ class SpaceTest(SwitchCase):
         return text
 
     def assert_consumes(self, *flags):
-        self.serve(*self.command, *CONSUME, *flags)
+        self.launch(*self.command, *CONSUME, *flags)  # the cluster's health check fails on full disks
+        self.wait_until(lambda: "shows the store's health" in self.output.read_text(), "the greeting")
         listing = self.client().get_paginator("list_objects_v2").paginate(Bucket="files")
         self.assertEqual((list(listing.search("Contents[].Key")), self.left()), (self.keys, []))
 
@@ -73,10 +74,12 @@ class SpaceTest(SwitchCase):
 
     @slow
     def test_the_missing_space_is_enough(self):
-        self.mount_four(256, "small", 500)
+        self.mount_four(256, "small", 300)
+        for disk in self.disks:
+            self.call("fallocate", "-l", "80M", disk / ".filler")
         missing = float(re.search(r"would lack ([\d.]+) MiB", self.refusal(*self.command, *CONSUME)).group(1))
-        for path in self.paths:
-            self.call(*self.inside, "mount", "-o", f"remount,size={256 + int(missing / 4) + 2}m", path)
+        for disk in self.disks:
+            os.truncate(disk / ".filler", (80 - int(missing / 4) - 1) << 20)
         self.assert_consumes()
 
     @slow
