@@ -62,6 +62,17 @@ class MountsTest(DiskCase):
         self.assertIn("added", self.call("ballast", "disk", "add", "--force", inner))
         self.assert_files(self.client)
 
+    def test_a_stopped_store_moves_off_its_mounts_and_onto_new_ones(self):
+        for change in (lambda disk: run("umount", disk), self.mount):
+            self.stop()
+            for disk in self.disks:
+                self.call("tar", "cSf", "archive", "-C", disk, ".")
+                change(disk)
+                self.call("tar", "xf", "archive", "-C", disk)
+            self.assertNotIn("ballast hold", self.run_on(*self.disks))
+            self.assert_files(self.client)
+            self.await_healthy()
+
     def test_a_read_only_disk_is_failed_and_named(self):
         self.stop()
         run("mount", "-o", "remount,ro", self.first)

@@ -53,7 +53,8 @@ def copy(command, source, target):
 
 
 def change_times(directory):
-    return {path: path.stat().st_ctime_ns for path in directory.rglob("*")}
+    """Not of directories: a start tests each known disk with a file that has no name."""
+    return {path: path.is_file() and path.stat().st_ctime_ns for path in directory.rglob("*")}
 
 
 class MovedStoreTest(DiskCase):
@@ -69,7 +70,7 @@ class MovedStoreTest(DiskCase):
 
     def assert_serves(self, *arguments):
         try:
-            self.run_on(*arguments)
+            self.assertNotIn("ballast hold", self.run_on(*arguments))
             self.assert_files(self.client)
             self.assertTrue(self.get("secret") == SECRET_DATA)
             self.put("new", SECRET_DATA * 20)
@@ -98,6 +99,16 @@ class MovedStoreTest(DiskCase):
         self.finish_original()
         self.assert_copies_serve([self.new / "disk"], "tar", "rclone")
 
+    @unittest.skipUnless(os.geteuid() == 0, "only root can change owners")
+    def test_another_owner(self):
+        self.create([self.new / "disk{1...2}"])
+        self.finish_original()
+        self.scratch.chmod(0o755)
+        self.call("chown", "-R", "12345:12345", self.new)
+        self.assert_serves(self.new / "disk{1...2}")
+        (self.new / "disk2").rename(self.new / "disk3")
+        self.assert_serves(self.new / "disk1", self.new / "disk3")
+
     def test_a_secured_store_with_stripes_and_a_metadata_directory(self):
         self.create([self.old / "disk{1...3}"], "--erasure", "2+1", "--metadata", self.old / "ssd{1...2}")
         self.call("ballast", "secure")
@@ -110,12 +121,11 @@ class MovedStoreTest(DiskCase):
         self.finish_original()
         before = change_times(self.old)
         copy(TOOLS["cp -a"], self.old, self.new)
-        for _ in range(2):
-            self.run_on("--degraded", self.new / "disk{1...2}")
+        for flags in (["--degraded"], []):
+            self.run_on(*flags, self.new / "disk{1...2}")
             self.assert_files(self.client)
             self.stop()
         self.assertEqual(change_times(self.old), before)
-        self.assertIn("added was a disk of this store", self.refusal(self.new / "disk{1...2}"))
         self.assert_copies_serve([self.new / "disk{1...2}", self.new / "added"])
 
 

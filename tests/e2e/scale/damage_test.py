@@ -109,7 +109,8 @@ class DamageTest(DiskCase):
 
     def test_a_damaged_survivor_of_two_disks_starts_if_the_other_is_given_up(self):
         other = self.scratch / "other"
-        self.run_on(self.disk, other, "--replicas", "2")
+        self.run_on(self.disk, other)
+        self.call("ballast", "settings", "--default-replicas", "2")
         poll_until((other / self.table.relative_to(self.disk)).exists, 18, "a second copy")
         self.await_healthy()
         self.stop()

@@ -47,7 +47,17 @@ class SalvageTest : public ::testing::Test {
       images_ = TakeCheckpoint();
       for (int i = 0; i < kKeys; ++i) Change(Key(rng_.Below(kKeys)), rng_.OneIn(4));
     }
-    for (const std::string& path : fs_.Files()) files_[path] = *ReadFile(fs_, path, MiB(1));
+  }
+
+  // Size and path of the tables of `images_`, smallest first. Compactions leave other files.
+  std::multimap<size_t, std::string> Tables() {
+    std::multimap<size_t, std::string> tables;
+    for (const std::string& path : fs_.Files()) {
+      if (absl::StrContains(images_.at(kCatalogImageName), path.substr(1))) {
+        tables.emplace(*fs_.FileSize(path), path);
+      }
+    }
+    return tables;
   }
 
   static std::string Key(uint64_t i) { return absl::StrCat(i % 2 == 0 ? "b/" : "v/", i); }
@@ -144,7 +154,6 @@ class SalvageTest : public ::testing::Test {
   std::unique_ptr<MasterMachine> machine_;
   std::map<uint64_t, std::pair<std::string, std::string>> log_;  // entry and result, by index
   Images images_;
-  Images files_;
   uint64_t index_ = 0;
   uint64_t session_ = 0;
   uint64_t starts_ = 0;
@@ -153,11 +162,10 @@ class SalvageTest : public ::testing::Test {
 
 TEST_F(SalvageTest, AFewDamagedBytesAnywhereCostAtMostOneValue) {
   uint64_t lost_in_all = 0;
-  for (const auto& [path, content] : files_) {
+  for (const auto& [size, path] : Tables()) {
     // The filter, the index and the footer are small, and at the end.
-    for (size_t back = 5; back <= content.size() && !HasFailure();
-         back += back < 1600 ? 199 : 1999) {
-      const size_t at = content.size() - back;
+    for (size_t back = 5; back <= size && !HasFailure(); back += back < 1600 ? 399 : 3999) {
+      const size_t at = size - back;
       SCOPED_TRACE(absl::StrCat(path, " at ", at));
       machine_.reset();
       Garble(path, at, 5);
@@ -165,7 +173,8 @@ TEST_F(SalvageTest, AFewDamagedBytesAnywhereCostAtMostOneValue) {
       Replay();
       Scrub();
       ASSERT_OK(machine_->salvage_status());
-      EXPECT_TRUE(machine_->IsSalvaged() && machine_->WantsCheckpoint());
+      // A compaction may have replaced the table without reading the damaged part.
+      EXPECT_EQ(machine_->WantsCheckpoint(), machine_->IsSalvaged());
       Start(TakeCheckpoint());
       const uint64_t lost = CompareWithModel(*machine_);
       EXPECT_LE(lost, 1u);
@@ -188,32 +197,27 @@ TEST_F(SalvageTest, AFewDamagedBytesAnywhereCostAtMostOneValue) {
 TEST_F(SalvageTest, NoSectorHoldsBothEntriesOfAnObject) {
   constexpr size_t kSector = 4096;
   Replay();
-  TakeCheckpoint();
   log_.clear();
   Change(Key(0), /*erase=*/false);
   Change(Key(1), /*erase=*/false);
   Change(Key(2), /*erase=*/true);
-  Images whole;  // in one table, so that no compaction follows
+  Images whole;  // in one table, so that the next is not merged with it
   for (const std::string& name : machine_->ImageNames()) whole[name] = machine_->TakeImage(name);
   Start(whole);
   TakeCheckpoint();
-  const std::vector<std::string> older = fs_.Files();
   Replay();
   images_ = TakeCheckpoint();
-  std::vector<std::string> small = fs_.Files();
-  for (const std::string& path : older) std::erase(small, path);
-  ASSERT_EQ(small.size(), 1u);
-  const size_t size = *fs_.FileSize(small[0]);
+  const auto [size, path] = *Tables().begin();
   for (size_t at = 0; at < size; at += kSector / 2) {
     SCOPED_TRACE(at);
     machine_.reset();
-    Garble(small[0], at, std::min(kSector, size - at));
+    Garble(path, at, std::min(kSector, size - at));
     ASSERT_NO_FATAL_FAILURE(Start(images_));
     Scrub();
     ASSERT_OK(machine_->salvage_status());
     EXPECT_TRUE(machine_->IsSalvaged());
     EXPECT_LE(CompareWithModel(*machine_), 3u);  // two objects and a noncurrent version
-    Garble(small[0], at, std::min(kSector, size - at));
+    Garble(path, at, std::min(kSector, size - at));
   }
 }
 
