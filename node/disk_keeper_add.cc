@@ -280,9 +280,17 @@ std::map<std::string, ReturnWatch::Recognize> DiskKeeper::ListAwaitedDisks() con
     }
     awaited[disk.path] = HoldsOneOfServers(std::move(ids));
   }
-  for (const auto& [id, path] : absent_) {
-    if (!survey_.Has(path) && !IsRemoved(survey_.registry, id))
-      awaited[path] = HoldsOneOfServers({id});
+  std::vector<std::string> working;
+  for (const SurveyedDisk& disk : survey_.disks) {
+    if (disk.problem.ok()) working.push_back(disk.path);
+  }
+  for (const auto& [id, added] : absent_) {
+    if (survey_.Has(added) || IsRemoved(survey_.registry, id)) continue;
+    // By the rule of the start, so that a copy of a store does not take a disk of its original.
+    awaited[added] = [working, holds = HoldsOneOfServers({id})](FileSystem& fs,
+                                                                const std::string& path) {
+      return holds(fs, path) && absl::c_linear_search(backup::FindAddedDisks(fs, working), path);
+    };
   }
   for (const mirror::MetadataDirectory& directory : survey_.metadata) {
     if (!directory.problem.ok() && directory.place.use == mirror::Use::kMetadata) {
