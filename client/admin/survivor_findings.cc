@@ -50,7 +50,8 @@ std::vector<std::string> DescribeIncompleteDisks(const ClusterStatus& status) {
 bool IsIncompleteNode(const ClusterStatus& status, uint64_t process_id) {
   return absl::c_any_of(status.members, [process_id](const MemberStatus& member) {
     return member.status.ok() && member.status->process_id() == process_id &&
-           HasOnlyIncompleteCopies(member.status->node_storage());
+           member.status->node_storage().disks_size() > 0 &&
+           absl::c_none_of(member.status->node_storage().disks(), HoldsCurrentMetadata);
   });
 }
 

@@ -177,6 +177,12 @@ TEST_F(MachinesStatusTest, TheClaimCoversLayoutsThatNoObjectHasYet) {
   EXPECT_THAT(Assess().text, HasSubstr("new objects of some buckets get one copy"));
 }
 
+TEST_F(MachinesStatusTest, AVoterWhoseDisksHaveAllFailedDoesNotCount) {
+  Start("vvv", 3);
+  status_.members[2].status->mutable_node_storage()->mutable_disks(0)->set_problem("read-only");
+  EXPECT_EQ(Assess().machine_losses, 0u);
+}
+
 TEST_F(MachinesStatusTest, FiveVotersSurviveWhatTheCopiesSurvive) {
   Start("vvvvv", 3);
   EXPECT_EQ(Assess().machine_losses, 2u);
