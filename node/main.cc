@@ -324,8 +324,8 @@ absl::StatusOr<int> Run(Options& options) {
   options.store.disks = StoreDirectories(responding, options.store.disks);
   IncludeAddedDisks(responding, options);
   ASSIGN_OR_RETURN(options.store.metadata,
-                   ResolveMetadataDirectories(responding, options.store.disks,
-                                              options.metadata, options.store.degraded));
+                   ResolveMetadataDirectories(responding, options.store.disks, options.metadata,
+                                              options.store.degraded));
   const auto directories = WithMetadata(options.store.disks, options.store.metadata);
   for (const std::string& directory : directories) RETURN_IF_ERROR(CheckNotForeign(directory));
   ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(directories));

@@ -182,7 +182,8 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
               "the previous "
               "value; initially compact, or off with --replicas)")
       .Bool("--degraded", &options.store.degraded,
-            "Start even if a missing disk is not named or may have newer metadata; its data is rebuilt from the remaining disks")
+            "Start even if a missing disk is not named or may have newer metadata; its data is "
+            "rebuilt from the remaining disks")
       .Texts("--metadata", &options.metadata,
              "Directories on SSDs, one per device, that hold the metadata instead of the disks: "
              "--metadata DIR...; none moves it back (default: the previous value, initially none)")

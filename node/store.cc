@@ -380,15 +380,15 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   }
   if (group.members_size() == 1) RETURN_IF_ERROR(AdoptNamedSealingKey(trust_->store()));
   EnsureSealingKey(local_only && group.members_size() == 1);
-  trust_->Start({.id = identity.cluster_id,
-                 .controllers = controllers_,
-                 .name = absl::StrCat("ballastd ", NodeNameOf(options)),
-                 .hosts_controller = true,
-                 .on_locked_out = on_failure,
-                 .log_is_behind = [this](const v1::GetTrustResponse& trust) {
-                   return shardctl_->LogIsBehind(trust);
-                 },
-                 .controller_node_id = identity.node.value()});
+  trust_->Start(
+      {.id = identity.cluster_id,
+       .controllers = controllers_,
+       .name = absl::StrCat("ballastd ", NodeNameOf(options)),
+       .hosts_controller = true,
+       .on_locked_out = on_failure,
+       .log_is_behind =
+           [this](const v1::GetTrustResponse& trust) { return shardctl_->LogIsBehind(trust); },
+       .controller_node_id = identity.node.value()});
   master.shardctl = controllers_;
   master_ = std::make_unique<MasterHost>(*mirror_, *trust_, master, on_failure,
                                          [this] { repair_->OnMasterReplaced(); });

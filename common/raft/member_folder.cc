@@ -142,8 +142,9 @@ absl::Status CheckFormattable(FileSystem& fs, const std::string& folder) {
   ASSIGN_OR_RETURN(const bool used, fs.Exists(JoinPath(folder, "log/reserve")));
   if (used) {
     return absl::FailedPreconditionError(absl::StrCat(
-        folder, " has lost its identity file but still has a log, which formatting would delete; "
-                "restore that file, or move the directory aside"));
+        folder,
+        " has lost its identity file but still has a log, which formatting would delete; "
+        "restore that file, or move the directory aside"));
   }
   return absl::OkStatus();
 }

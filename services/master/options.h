@@ -50,8 +50,8 @@ struct Options {
   // Likewise: whether a scrub has found damage in every copy, and that the database is intact again.
   std::function<bool()> scrub_failed;
   std::function<void()> on_salvaged;
-  std::string metrics_address;        // for the program's exporter; empty: none
-  bool exports_metrics = true;        // false for all but one of the masters of a process
+  std::string metrics_address;  // for the program's exporter; empty: none
+  bool exports_metrics = true;  // false for all but one of the masters of a process
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

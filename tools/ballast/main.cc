@@ -59,8 +59,8 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
 
   verbs.Section("everyday use", {"status", "disk", "machine", "key", "bucket", "protection"});
   verbs.Section("objects", {"put", "get", "ls", "stat", "cp", "rm", "replicas"});
-  verbs.Section("access",
-                {"user", "policy", "apply", "openid", "encryption", "credentials", "secure", "sealing-key"});
+  verbs.Section("access", {"user", "policy", "apply", "openid", "encryption", "credentials",
+                           "secure", "sealing-key"});
   verbs.Section("moving and recovering data",
                 {"import", "rewind", "backup", "restore", "hold", "webhook"});
   verbs.Section("earlier states of a bucket", {"deleted", "undelete", "snapshot", "view"});

@@ -23,9 +23,10 @@ std::string Base64Member(const nlohmann::json& object, const char* name) {
   return valid ? bytes : "";
 }
 
-absl::StatusOr<std::string> UnwrapDataKey(const std::string& master, std::string wrapped,
+absl::StatusOr<std::string> UnwrapDataKey(const std::string& master, const std::string& stored,
                                           const std::string& context) {
-  if (const auto older = nlohmann::json::parse(wrapped, nullptr, false); older.is_object()) {
+  std::string wrapped = stored;
+  if (const auto older = nlohmann::json::parse(stored, nullptr, false); older.is_object()) {
     wrapped =
         Base64Member(older, "bytes") + Base64Member(older, "iv") + Base64Member(older, "nonce");
   }
