@@ -206,6 +206,8 @@ class RoutesTest(AdminCase):
         for acl, status in (("private", 403), ("public-read", 200)):
             self.assertEqual(user.send("PUT", "/site/page", b"x", {"x-amz-acl": acl}).status, 200)
             self.assertEqual(http_status(user.url, "/site/page"), status)
+        for path in ("/site/page", "/site"):
+            self.assertEqual(user.send("DELETE", path).status, 204)
 
     def test_every_algorithm_is_accepted(self):
         for algorithm in range(3):

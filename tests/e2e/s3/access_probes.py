@@ -36,6 +36,8 @@ def grants(value, *expected, siblings=None, **others):
         path = f"/{t.bucket()}/k" if on_object else f"/{t.bucket()}"
         if not expected and t.operation != "CreateBucket":
             t.call("PutBucketAcl", ACL="public-read")
+            if t.operation == "PutObjectAcl":  # an earlier probe may have closed the object
+                t.call("PutObjectAcl", ACL="public-read")
             t.fixture.await_anonymous_status(path, 200)
         result = t.accepts(value, siblings, **_without_policy(t), **others)
         if on_object:
