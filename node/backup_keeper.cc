@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <map>
 #include <utility>
 
@@ -69,7 +70,14 @@ BackupKeeper::BackupKeeper(FileSystem& fs, BackupOptions options, Source source)
     : fs_(fs), options_(std::move(options)), source_(std::move(source)) {
   if (options_.interval == absl::ZeroDuration()) return;
   executor_ = MakeThreadExecutor("backup");
-  executor_->Post([this] { FindDevice(); });
+  executor_->Post([this] {
+    FindDevice();
+    struct stat info = {};
+    if (stat((options_.directory + "/").c_str(), &info) == 0 || errno == ENOENT) return;
+    const absl::Status unusable = absl::ErrnoToStatus(errno, options_.directory);
+    absl::MutexLock lock(&mu_);
+    problem_ = std::string(unusable.message());
+  });
   executor_->RunAfter(std::min(options_.interval, kBackupCheckInterval), [this] { Tick(); });
 }
 

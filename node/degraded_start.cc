@@ -51,8 +51,10 @@ absl::StatusOr<HostView> ConsultHost(const std::vector<std::string>& directories
 }
 
 absl::Status DiskMissing(const std::string& path) {
-  return absl::FailedPreconditionError(absl::StrCat(
-      path, kWasDisk, ": mount and specify it, or use --degraded to start without it"));
+  return absl::FailedPreconditionError(
+      absl::StrCat(path, kWasDisk,
+                   ": mount and specify it (in a copy of the store, its copy and never the "
+                   "original), or use --degraded to start without it"));
 }
 
 absl::Status CheckMetadataIsNewest(FileSystem& fs, const Survey& survey,

@@ -10,6 +10,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
+#include "common/mirror/record.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/unary_answer.h"
 #include "node/hold/capture.h"
@@ -34,6 +35,17 @@ grpc::ServerUnaryReactor* Respond(grpc::CallbackServerContext& context,
 
 void LogIfNotDiscarded(const absl::Status& status) {
   if (!status.ok()) LogWarning("hold.not_discarded", {{"error", status.message()}});
+}
+
+// The store may not have noticed an unmount yet, and `rsync --delete` would empty the previous backup.
+absl::Status CheckMounted(FileSystem& fs, const std::vector<std::string>& directories) {
+  if (directories.empty()) return absl::FailedPreconditionError("no disk works");
+  for (const std::string& path : directories) {
+    if (!fs.Exists(JoinPath(path, mirror::kRecordName)).value_or(false)) {
+      return absl::FailedPreconditionError(path + " lacks the store's files; is it mounted?");
+    }
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -215,8 +227,9 @@ void HoldKeeper::Prepare(uint64_t id, int attempts_left) {
       response.add_skipped(PrintableText(absl::StrCat(disk.path, ": ", disk.problem)));
     }
   }
-  absl::Status status = directories.empty() ? absl::FailedPreconditionError("no disk works")
-                                            : Capture(fs_, directories, HoldName(id));
+  absl::Status status = CheckMounted(fs_, directories);
+  if (status.ok()) status = Capture(fs_, directories, HoldName(id));
+  if (status.ok()) status = CheckMounted(fs_, directories);
   if (status.ok()) {
     absl::MutexLock lock(&mu_);
     if (const auto hold = Find(holds_, id); hold != holds_.end()) hold->directories = directories;

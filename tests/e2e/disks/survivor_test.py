@@ -146,6 +146,8 @@ class SurvivorTest(DiskCase):
         export = ("ballast", "sealing-key", "export")
         self.assertIn("on the store's disk", self.call(*export, self.first, status=1))
         self.assertIn("missing", self.call(*export, "missing/key", status=1))
+        self.assertIn("same device", self.call("sh", "-c", '"$@" 2>&1', "sh", *export, f"{self.first}.device/key"))
+        self.assertIn(KEY_COPY, self.codes())
         self.stop()
         self.run_on(*self.disks, "--backup-dir", self.first / "backups")
         self.await_status(lambda _: self.codes() == {BACKUPS, KEY_COPY})
@@ -163,6 +165,20 @@ class SurvivorTest(DiskCase):
         self.assertEqual((self.scratch / "copy").read_text(), old)
         self.assertEqual(self.call(*export, "-"), (self.first / "security/sealing.key").read_text())
         self.assertNotIn(KEY_COPY, self.codes())
+
+    def test_an_unusable_backup_directory_is_reported_before_the_first_backup(self):
+        self.stop()
+        (self.scratch / "file").touch()
+        self.run_on(*self.disks, "--backup-dir", "file/backups")
+        self.await_status(lambda _: "CODE_BACKUP_FAILED" in self.codes())
+
+    def test_a_hold_does_not_offer_empty_mount_points_to_a_backup_program(self):
+        self.call("ballast", "hold", "--accept-status", "127", "--", "true", status=2)
+        for disk in self.disks:
+            self.unplug(disk)
+        self.call("ballast", "hold", "--", "touch", "ran", status=125)
+        self.assertFalse((self.scratch / "ran").exists())
+        self.assertEqual([list(disk.iterdir()) for disk in self.disks], [[], []])
 
 
 if __name__ == "__main__":

@@ -207,7 +207,7 @@ void AddHoldVerb(Verbs& verbs) {
   const auto hold = std::make_shared<HoldOptions>();
   const auto check = [hold, &options = verbs.options](const std::set<std::string>&) {
     options.offline = true;  // it needs only the local node, and no leader
-    if (hold->accepted_status > 255) return Misuse("--accept-status must be at most 255");
+    if (hold->accepted_status >= kHoldFailed) return Misuse("--accept-status must be below 125");
     const bool valid = hold->lease >= absl::Seconds(1) && hold->lease <= absl::Hours(1);
     return valid ? absl::OkStatus() : Misuse("--lease must be between 1s and 1h");
   };

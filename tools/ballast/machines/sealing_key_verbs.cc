@@ -19,8 +19,8 @@
 namespace ballast::client {
 namespace {
 
-// A file on the same device is accepted with a note, because it is often moved to a password manager next.
-absl::Status CheckOutsideStore(Command& command, const std::string& path) {
+// False for a file on a device of the store. It is written, because it is often moved elsewhere next.
+absl::StatusOr<bool> IsOnOtherStorage(Command& command, const std::string& path) {
   ASSIGN_OR_RETURN(const ClusterStatus status, command.client->Status(&command.cancel));
   const uint64_t device = DeviceIdOfDirectory(PosixFileSystem(), ParentPath(path));
   std::error_code error;
@@ -38,9 +38,11 @@ absl::Status CheckOutsideStore(Command& command, const std::string& path) {
       }
     }
   }
-  if (!neighbor.empty())
-    Note(absl::StrCat(path, " is on the same device as ", neighbor, "; move it to other storage"));
-  return absl::OkStatus();
+  if (neighbor.empty()) return true;
+  Note(absl::StrCat(path, " is on the same device as ", neighbor,
+                    "; move it to other storage. 'ballast status' advises a copy until you export "
+                    "to other storage, or to -"));
+  return false;
 }
 
 // A file that exists may be the only copy of an earlier key.
@@ -80,10 +82,11 @@ absl::Status RunSealingKeyExport(Command& command, std::string path) {
     return RecordSealingKeyCopy(*command.client, id);
   }
   FileSystem& fs = PosixFileSystem();
-  if (fs.List(path).ok()) path = JoinPath(path, security::SealingKeyFileName(id));
-  RETURN_IF_ERROR(CheckOutsideStore(command, path));
+  if (path.ends_with("/") || fs.List(path).ok())
+    path = JoinPath(path, security::SealingKeyFileName(id));
+  ASSIGN_OR_RETURN(const bool elsewhere, IsOnOtherStorage(command, path));
   RETURN_IF_ERROR(WriteSealingKeyFile(fs, path, text));
-  RETURN_IF_ERROR(RecordSealingKeyCopy(*command.client, id));
+  if (elsewhere) RETURN_IF_ERROR(RecordSealingKeyCopy(*command.client, id));
   const nlohmann::json json = {{"sealing_key_id", id}, {"path", path}};
   return PrintEither(
       command, json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace),
