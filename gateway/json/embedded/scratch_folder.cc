@@ -28,7 +28,8 @@ constexpr int kTriesMax = 8;
 int Lock(const std::string& folder, int flags) {
   const int file = open(JoinPath(folder, kLockFile).c_str(),
                         flags | O_RDWR | O_CLOEXEC | O_NOFOLLOW, S_IRUSR | S_IWUSR);
-  if (file >= 0 && flock(file, LOCK_EX | LOCK_NB) != 0) {
+  // Between open and flock, another process may have locked the file and removed the directory.
+  if (file >= 0 && (flock(file, LOCK_EX | LOCK_NB) != 0 || access(folder.c_str(), F_OK) != 0)) {
     const int error = errno;
     close(file);
     errno = error;
