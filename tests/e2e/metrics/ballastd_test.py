@@ -81,7 +81,7 @@ class BallastdMetricsTest(DiskCase):
                             ("disk_written_bytes_total", 600_000)):
             self.assertEqual(scrape.sum(f"ballast_{name}") - before.sum(f"ballast_{name}"), added, name)
         self.assertGreaterEqual(scrape.sum("ballast_disk_reads_total"), 1)
-        self.assertNotRegex(scrape.text, f"private|files|{KEY}")
+        self.assertNotRegex(scrape.text, f"private|files(?!_held)|{KEY}")
 
     def test_damage_and_lost_disks_show_with_their_repair(self):
         disks = self.paths(3)

@@ -92,7 +92,7 @@ class FullDisksTest(StatusCase):
         space = os.statvfs(second)
         (second / "foreign").write_bytes(bytes(space.f_bavail * space.f_frsize - 30 * MIB))
         self.await_redundancy(
-            summary=f"DEGRADED: survives the loss of any 1 disk; new objects get 1 of 2 copies; {second} is full")
+            summary=f"DEGRADED: does not survive the loss of a disk; new objects get 1 of 2 copies; {second} is full")
         s3.put_object(Bucket="files", Key="after", Body=DATA)
         self.assertRegex(self.ballast("status", "--check", status=1),
                          r"\ADEGRADED: does not survive the loss of a disk; 1 object has one copy;")

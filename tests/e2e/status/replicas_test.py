@@ -29,8 +29,8 @@ class ReplicasTest(StatusCase):
         part = {"PartNumber": 1, "ETag": s3.upload_part(**upload, PartNumber=1, Body=DATA)["ETag"]}
         (self.scratch / "data").write_bytes(DATA)
         self.ballast("put", "data", "files/own", "--replicas", "1")
-        self.await_redundancy(
-            summary="does not survive the loss of a disk; 3 objects have one copy; the metadata has one copy")
+        self.await_redundancy(  # the uploaded part counts too
+            summary="does not survive the loss of a disk; 4 objects have one copy; the metadata has one copy")
         self.stop()
 
         s3 = self.serve("--replicas", "2", "d1", "d2")
