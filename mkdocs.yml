@@ -185,6 +185,7 @@ nav:
           - internals/decisions/0040-standby-settings.md
           - internals/decisions/0041-master-groups.md
           - internals/decisions/0042-key-rotation.md
+          - internals/decisions/0043-write-safety.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md
