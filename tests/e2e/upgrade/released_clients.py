@@ -33,10 +33,10 @@ class ReleasedCase(ClusterCase):
         return done.stdout
 
     def sources(self, release):
-        """The examples of that release, with the protos that they load."""
+        """The examples of that release, with the packages and protos that they load."""
         tree = self.scratch / release
         if not tree.exists():
-            archive = self.call("git", "archive", COMMITS[release], "client/README.md", "examples", "protos",
+            archive = self.call("git", "archive", COMMITS[release], "client", "examples", "protos",
                                 directory=TOP)
             tree.mkdir()
             self.call("tar", "-x", data=archive, directory=tree)
