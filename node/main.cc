@@ -177,7 +177,7 @@ absl::StatusOr<ProvisionedKey> ProvisionOwnKey(Store& store, const Options& opti
 
 void WatchStop(const Store& store, const Options& options, int exit_code) {
   std::vector<std::string> directories;
-  for (const NodeDisk& disk : store.directories()) {
+  for (const NodeDisk& disk : store.Directories()) {
     if (!options.store.host.still_hangs(disk.path)) directories.push_back(disk.path);
   }
   StartStopWatchdog(std::move(directories), exit_code);

@@ -109,7 +109,6 @@ class Store {
   // For the directories that the next start is given: adds those that are new or were replaced, in the
   // background, and logs what fails.
   void ReloadDisks(const std::vector<std::string>& directories);
-  std::vector<NodeDisk> directories() const { return keeper_->DescribeAll().disks; }
   uint32_t replicas() const { return replicas_; }  // of objects that name no number
   // Of large new objects; 1+0 if they are replicated, or if that is not known.
   ErasureProfile Profile() const;
