@@ -50,6 +50,28 @@ absl::StatusOr<HostView> ConsultHost(const std::vector<std::string>& directories
           }};
 }
 
+std::string FindHostDirectory(const DiskProbe& probe) {
+  const HostMemory memory(probe.responding(), probe.hung());
+  return memory.file().empty() ? "" : ParentPath(memory.file());
+}
+
+absl::Status CheckStartWithout(const std::vector<std::string>& responding,
+                               const std::vector<std::string>& hung, bool degraded) {
+  FileSystem& fs = PosixFileSystem();
+  Survey survey;
+  bool has_metadata = false;
+  for (const std::string& path : responding) {
+    survey.disks.emplace_back().path = path;
+    has_metadata |= mirror::ReadRecord(fs, path).ok() &&
+                    fs.Exists(JoinPath(path, "master/identity")).value_or(false);
+  }
+  if (!has_metadata) return absl::FailedPreconditionError("no other disk has the metadata");
+  if (degraded) return absl::OkStatus();
+  survey.host_view.record = HostMemory(responding, hung).record();
+  survey.host_view.hung = hung;
+  return CheckMetadataIsNewest(fs, survey, {hung.begin(), hung.end()});
+}
+
 absl::Status DiskMissing(const std::string& path) {
   return absl::FailedPreconditionError(
       absl::StrCat(path, kWasDisk,

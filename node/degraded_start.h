@@ -18,6 +18,13 @@ namespace ballast::standalone {
 absl::StatusOr<HostView> ConsultHost(const std::vector<std::string>& directories,
                                      const DiskProbe& probe, bool degraded);
 
+// Where this machine remembers the store; empty if nowhere. It may not exist yet.
+std::string FindHostDirectory(const DiskProbe& probe);
+
+// A StartWatchdog::Check. Changes nothing.
+absl::Status CheckStartWithout(const std::vector<std::string>& responding,
+                               const std::vector<std::string>& hung, bool degraded);
+
 // The refusal of a start without this disk.
 absl::Status DiskMissing(const std::string& path);
 

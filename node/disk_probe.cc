@@ -11,16 +11,20 @@
 #include <array>
 #include <climits>
 #include <csignal>
+#include <cstdlib>
 #include <filesystem>
 #include <set>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/cli/descriptors.h"
 #include "common/cli/disk_arguments.h"
 #include "common/mirror/layout.h"
+#include "common/mirror/mount_table.h"
 #include "common/mirror/record.h"
 #include "node/disk_entries.h"
 #include "node/disk_prefetch.h"
@@ -35,6 +39,7 @@ constexpr int kProbeSliceMs = 100;
 // If most disks are late, they are more likely to be spinning up than broken.
 constexpr absl::Duration kMostDisksTimeout = absl::Minutes(1);
 constexpr int kLinksMax = 40;
+constexpr char kHungVariable[] = "BALLASTD_HUNG_FILES";
 
 std::string NormalPath(const std::filesystem::path& path) {
   std::error_code error;
@@ -58,8 +63,17 @@ bool ResolveFirstLink(std::string& path) {
   return false;
 }
 
+void TouchFile(const std::string& path) {
+  const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (file < 0) return;
+  std::array<char, PIPE_BUF> data = {};
+  for (ssize_t bytes = 1; bytes > 0;) bytes = read(file, data.data(), data.size());
+  (void)fdatasync(file);
+  close(file);
+}
+
 // Any step may hang, so each better version of the path is sent at once, in PIPE_BUF bytes.
-[[noreturn]] void RunProbeChild(const std::string& given, int pipe) {
+[[noreturn]] void RunProbeChild(const std::string& given, const std::string& hung_file, int pipe) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   prctl(PR_SET_NAME, "ballast-probe");
   for (const int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) close(standard);
@@ -71,6 +85,8 @@ bool ResolveFirstLink(std::string& path) {
   }
   const std::string directory = backup::StoreDirectory(given);
   TouchDisk(directory);
+  TouchFile(JoinPath(directory, backup::kAddedDisksName));
+  if (!hung_file.empty()) TouchFile(hung_file);
   PrefetchDisks({directory});
   _exit(0);
 }
@@ -104,10 +120,16 @@ void DiskProbe::Start(const std::string& directory) {
   Child& child = children_.emplace_back();
   child.given = directory;
   child.path = NormalPath(directory);
+  for (size_t i = 0; i + 2 < inherited_.size(); i += 3) {
+    if (inherited_[i] != directory) continue;
+    child.path = inherited_[i + 1];
+    child.hung_file = inherited_[i + 2];
+    child.late = true;
+  }
   std::array<int, 2> ends = {};
   if (pipe2(ends.data(), O_CLOEXEC) != 0) return;
   child.pid = fork();
-  if (child.pid == 0) RunProbeChild(directory, ends[1]);
+  if (child.pid == 0) RunProbeChild(directory, child.hung_file, ends[1]);
   close(ends[1]);
   if (child.pid < 0) {
     close(ends[0]);
@@ -116,16 +138,15 @@ void DiskProbe::Start(const std::string& directory) {
   }
 }
 
-// The first `disks` children are the named disks.
-absl::Status DiskProbe::Await(size_t disks) {
+absl::Status DiskProbe::Await() {
   const auto responded = [](const Child& child) { return child.pipe < 0; };
   // A directory that has had its time is not waited for again.
   const auto awaited = [](const Child& child) { return child.pipe >= 0 && !child.late; };
   absl::Duration silence;
   while (absl::c_any_of(children_, awaited)) {
     if (StopIsPending()) return absl::CancelledError("stopped");
-    const bool any_disk = std::any_of(children_.begin(),
-                                      children_.begin() + static_cast<ptrdiff_t>(disks), responded);
+    const bool any_disk = std::any_of(
+        children_.begin(), children_.begin() + static_cast<ptrdiff_t>(disks_), responded);
     const bool half = 2 * absl::c_count_if(children_, responded) >= std::ssize(children_);
     if (any_disk && silence >= (half ? kDiskProbeTimeout : kMostDisksTimeout)) break;
     if (silence == kDiskProbeTimeout) {
@@ -140,7 +161,9 @@ absl::Status DiskProbe::Await(size_t disks) {
 bool DiskProbe::Receive() {
   std::vector<pollfd> pipes;
   pipes.reserve(children_.size());
-  for (const Child& child : children_) pipes.push_back({child.pipe, POLLIN, 0});
+  for (const Child& child : children_) {
+    pipes.push_back({child.hung_file.empty() ? child.pipe : -1, POLLIN, 0});
+  }
   if (poll(pipes.data(), pipes.size(), kProbeSliceMs) <= 0) return false;
   for (size_t i = 0; i < pipes.size(); ++i) {
     if (pipes[i].revents == 0) continue;
@@ -158,6 +181,11 @@ bool DiskProbe::Receive() {
 }
 
 absl::Status DiskProbe::Run(std::vector<std::string>& disks, std::vector<std::string>& metadata) {
+  if (const char* const value = std::getenv(kHungVariable)) {
+    inherited_ = absl::StrSplit(value, '\n');
+    unsetenv(kHungVariable);
+  }
+  disks_ = disks.size();
   if (auto expanded = ExpandDisks(metadata, IsExistingDisk); expanded.ok()) {
     metadata = *std::move(expanded);
   }
@@ -165,7 +193,7 @@ absl::Status DiskProbe::Run(std::vector<std::string>& disks, std::vector<std::st
   for (const std::string& directory : metadata) {
     if (directory != "none") Start(directory);
   }
-  RETURN_IF_ERROR(Await(disks.size()));
+  RETURN_IF_ERROR(Await());
 
   std::set<std::string> places;
   std::set<std::string> listed;
@@ -186,7 +214,7 @@ absl::Status DiskProbe::Run(std::vector<std::string>& disks, std::vector<std::st
     listed.erase(child.path);
   }
   for (const std::string& directory : listed) Start(directory);
-  RETURN_IF_ERROR(Await(disks.size()));
+  RETURN_IF_ERROR(Await());
 
   std::erase_if(disks, [&](const std::string& disk) { return FindHung(disk) != nullptr; });
   for (std::string& directory : metadata) {
@@ -208,6 +236,46 @@ std::vector<std::string> DiskProbe::hung() const {
     if (child.pipe >= 0) paths.push_back(child.path);
   }
   return paths;
+}
+
+std::vector<std::string> DiskProbe::responding() const {
+  std::vector<std::string> paths;
+  for (const Child& child : children_) {
+    if (child.pipe < 0) paths.push_back(child.path);
+  }
+  return paths;
+}
+
+std::string DiskProbe::DirectoryOf(const std::string& file) const {
+  const std::string path = NormalPath(file);
+  std::string directory;
+  size_t longest = 0;
+  for (const Child& child : children_) {
+    for (const std::string& name : {child.path, NormalPath(child.given)}) {
+      if (name.size() <= longest || !mirror::IsWithin(path, name)) continue;
+      longest = name.size();
+      directory = child.path;
+    }
+  }
+  return directory;
+}
+
+bool DiskProbe::HasDiskBesides(const HungFiles& files) const {
+  return std::any_of(
+      children_.begin(), children_.begin() + static_cast<ptrdiff_t>(disks_),
+      [&](const Child& child) { return child.pipe < 0 && !files.contains(child.path); });
+}
+
+std::string DiskProbe::VariableForRestart(const HungFiles& files) const {
+  std::string text = absl::StrCat(kHungVariable, "=");
+  for (const Child& child : children_) {
+    const auto found = files.find(child.path);
+    if (found == files.end() && child.pipe < 0) continue;
+    const std::string& file = found == files.end() ? child.hung_file : found->second;
+    absl::StrAppend(&text, child.given, "\n", child.path, "\n", file.empty() ? child.path : file,
+                    "\n");
+  }
+  return text;
 }
 
 bool DiskProbe::StillHangs(const std::string& path) const {

@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,8 @@ void TouchDisk(const std::string& directory);
 // The const methods are thread-safe.
 class DiskProbe {
  public:
+  using HungFiles = std::map<std::string, std::string>;  // by directory
+
   DiskProbe() = default;
   DiskProbe(const DiskProbe&) = delete;
   DiskProbe& operator=(const DiskProbe&) = delete;
@@ -34,7 +37,16 @@ class DiskProbe {
 
   // Absolute, as the store has recorded them.
   std::vector<std::string> hung() const;
+  std::vector<std::string> responding() const;
   bool StillHangs(const std::string& path) const;
+
+  // The innermost of those that contains `file`; empty if none does. Touches no disk.
+  std::string DirectoryOf(const std::string& file) const;
+  // Whether a named disk would be left.
+  bool HasDiskBesides(const HungFiles& files) const;
+  // NAME=VALUE. With it, the next Run takes these directories and hung() for hung at once. They
+  // still hang until their file can be read.
+  std::string VariableForRestart(const HungFiles& files) const;
 
  private:
   struct Child {
@@ -43,14 +55,17 @@ class DiskProbe {
     pid_t pid = -1;
     int pipe = -1;  // ends when the directory has responded; -1: that was in time
     bool late = false;
+    std::string hung_file;  // before a restart
   };
 
   void Start(const std::string& directory);
-  absl::Status Await(size_t disks);
+  absl::Status Await();
   bool Receive();  // false if no child has made progress within a slice
   const Child* FindHung(const std::string& path) const;
 
   std::vector<Child> children_;
+  size_t disks_ = 0;                    // the first children are the named disks
+  std::vector<std::string> inherited_;  // given, path and hung_file of each hung child
 };
 
 }  // namespace ballast::standalone

@@ -23,6 +23,8 @@ class HostMemory {
 
   // As it was found; empty if there was none.
   const mirror::HostRecord& record() const { return record_; }
+  // Its path; empty if there is no state directory.
+  const std::string& file() const { return file_; }
   // The directories whose file system was mounted then, and is not now.
   std::set<std::string> FindUnmounted() const;
 

@@ -40,6 +40,7 @@
 #include "node/restart.h"
 #include "node/root_key.h"
 #include "node/start_wait.h"
+#include "node/start_watchdog.h"
 #include "node/stop_watchdog.h"
 #include "node/store.h"
 #include "tools/backup/added_disks.h"
@@ -175,6 +176,16 @@ absl::StatusOr<ProvisionedKey> ProvisionOwnKey(Store& store, const Options& opti
   return key.ok() ? key : ProvisionKey(store.client(), wanted);  // a peer was faster
 }
 
+std::unique_ptr<StartWatchdog> WatchStart(const DiskProbe& probe, const StoreOptions& options) {
+  return std::make_unique<StartWatchdog>(
+      probe, [degraded = options.degraded, recovers = !options.recover.empty()](
+                 const auto& responding, const auto& hung) {
+        if (recovers)
+          return absl::FailedPreconditionError("--recover is not repeated automatically");
+        return CheckStartWithout(responding, hung, degraded);
+      });
+}
+
 void WatchStop(const Store& store, const Options& options, int exit_code) {
   std::vector<std::string> directories;
   for (const NodeDisk& disk : store.Directories()) {
@@ -210,6 +221,7 @@ struct Starting {
   s3::WaitingEndpoint endpoint;
   s3::console::WaitingConsole console;
   std::unique_ptr<StartStopGuard> stop_guard;
+  std::unique_ptr<StartWatchdog> watchdog;
 };
 
 absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options& options,
@@ -228,7 +240,8 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
     return unless_lost(store.RunStartStep(nullptr, step));
   };
   RETURN_IF_ERROR(run([&] { return conversion.Run(store, s3); }));
-  RETURN_IF_ERROR(run([&] { return conversion.RestrictRoot(store.client(), options.first_key); }));
+  RETURN_IF_ERROR(store.RunStartStep(
+      nullptr, [&] { return conversion.RestrictRoot(store.client(), options.first_key); }));
   const std::unique_ptr<SkippedDataWatch> skipped = conversion.WatchSkippedData(store);
   options.notes.insert(options.notes.end(), conversion.notes().begin(), conversion.notes().end());
   options.converted = conversion.awaits_first_key();
@@ -320,6 +333,8 @@ void NoteCopy(const hold::CopiedStore& copy, const Store& store, Options& option
 absl::StatusOr<int> Run(Options& options) {
   DiskProbe probe;
   RETURN_IF_ERROR(probe.Run(options.store.disks, options.metadata));
+  auto watchdog = WatchStart(probe, options.store);
+  auto stop_guard = std::make_unique<StartStopGuard>();
   MaskedFileSystem responding(probe.hung());
   options.store.disks = StoreDirectories(responding, options.store.disks);
   IncludeAddedDisks(responding, options);
@@ -330,8 +345,8 @@ absl::StatusOr<int> Run(Options& options) {
   for (const std::string& directory : directories) RETURN_IF_ERROR(CheckNotForeign(directory));
   ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(directories));
   if (!ownership.empty()) options.notes.push_back(ownership);
-  ASSIGN_OR_RETURN(hold::CopiedStore copy, hold::PrepareCopiedStore(directories));
-  auto stop_guard = std::make_unique<StartStopGuard>();
+  const std::string host_directory = FindHostDirectory(probe);
+  ASSIGN_OR_RETURN(hold::CopiedStore copy, hold::PrepareCopiedStore(directories, host_directory));
   ASSIGN_OR_RETURN(options.store.host, ConsultHost(directories, probe, options.store.degraded));
   // Early, so that its address is logged at any level.
   RETURN_IF_ERROR(metrics::StartExporter("ballastd", options.metrics_address));
@@ -339,6 +354,7 @@ absl::StatusOr<int> Run(Options& options) {
   ASSIGN_OR_RETURN(const s3::EndpointOptions s3, options.s3.ToOptions());
   auto starting = std::make_unique<Starting>(options, s3);
   starting->stop_guard = std::move(stop_guard);
+  starting->watchdog = std::move(watchdog);
   MinioConversion conversion(
       options.conversion, options.store.disks, [&starting](const std::string& progress) {
         starting->console.ShowSentence("This store is converting the data of MinIO: " + progress);
@@ -355,15 +371,15 @@ absl::StatusOr<int> Run(Options& options) {
   gateway_rpc::Services services;
   options.store.services = services.grpc_services();
   static auto* const fs = new hold::HoldingFileSystem();  // calls on a hung disk outlive the store
-  hold::HoldKeeper holds(*fs);
+  hold::HoldKeeper holds(*fs, host_directory);
   options.store.services.push_back(&holds);
-  options.store.reports = [&holds] { return holds.Reports(); };
   auto started = Store::Start(*fs, options.store, [](const absl::Status& status) {
     LogError("ballastd.failed", {{"error", status.message()}});
     RequestStop(absl::IsInvalidArgument(status) ? 2 : 1);
   });
   if (!started.ok()) return copy.Explain(started.status());
   const std::unique_ptr<Store> store = *std::move(started);
+  store->SetReporter("holds", [&holds](NodeStorage& storage) { holds.AddReports(storage); });
   holds.Start(store->cluster_id(), [&store] { return store->Directories(); });
   const absl::Cleanup stop_holds = [&holds] { holds.Stop(); };
   NoteCopy(copy, *store, options);

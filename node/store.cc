@@ -249,13 +249,12 @@ Store::~Store() {
   if (client_ != nullptr) client_->controller().Shutdown();
   repair_->Stop();
   std::unique_ptr<PeerMonitor> monitor;
-  std::unique_ptr<BackupKeeper> backups;
   {
     absl::MutexLock lock(&monitor_mu_);
     monitor.swap(monitor_);
-    backups.swap(backups_);
+    reporters_.clear();
   }
-  backups.reset();
+  backups_.reset();
   monitor.reset();
   node_keeper_.reset();
   trust_->Stop();
@@ -339,11 +338,7 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   shardctl.node_services.push_back(disk_service_.get());
   master::Options master;
   master.folder = JoinPath(mirror_->root(), "master");
-  master.node_storage = [this, reports = options.reports] {
-    NodeStorage storage = DescribeStorage();
-    if (reports) absl::c_move(reports(), std::back_inserter(storage.reports));
-    return storage;
-  };
+  master.node_storage = [this] { return DescribeStorage(); };
   master.cache_bytes = options.cache_bytes;
   master.election_timeout = shardctl.election_timeout = options.election_timeout;
   AdaptPatience(options.election_timeout);
@@ -413,10 +408,18 @@ void Store::StartBackups(FileSystem& fs, const BackupOptions& options) {
     }
     return paths;
   };
-  absl::MutexLock lock(&monitor_mu_);
   backups_ = std::make_unique<BackupKeeper>(
       fs, options,
       BackupKeeper::Source{shardctl_->identity().cluster_id, controllers_, disks, trust_->store()});
+  SetReporter("backups", [this](NodeStorage& storage) {
+    storage.backup_problem = backups_->problem();
+    backups_->AddAdvice(storage);
+  });
+}
+
+void Store::SetReporter(const std::string& name, Reporter reporter) {
+  absl::MutexLock lock(&monitor_mu_);
+  reporters_[name] = std::move(reporter);
 }
 
 NodeStorage Store::DescribeStorage() {
@@ -428,10 +431,8 @@ NodeStorage Store::DescribeStorage() {
     }
   }
   absl::MutexLock lock(&monitor_mu_);
-  if (backups_ != nullptr) storage.backup_problem = backups_->problem();
-  if (backups_ != nullptr) backups_->AddAdvice(storage);
   if (monitor_ != nullptr) storage.unreachable = monitor_->unreachable();
-  if (conversion_report_.has_value()) storage.reports.push_back(*conversion_report_);
+  for (const auto& [name, reporter] : reporters_) reporter(storage);
   return storage;
 }
 

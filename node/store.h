@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -59,7 +60,6 @@ struct StoreOptions {
   uint64_t pack_bytes = chunkserver::kPackBytesDefault;  // as in chunkserver::Options
   std::vector<grpc::Service*> services =
       {};  // also served on the controller's port; they outlive the store
-  std::function<std::vector<NodeReport>()> reports = {};  // of those services
 };
 
 // A whole cluster in one process: a shard controller, a master, a chunk server for each disk, and a client
@@ -116,10 +116,14 @@ class Store {
   const std::vector<std::string>& notes() const { return notes_; }
   // What the store survives now. Waits a few seconds at most for the disks to report.
   client::Redundancy AwaitRedundancy() const;
-  // For `ballast status`. Thread-safe.
+  // Adds reports for `ballast status`, on any thread, without blocking or calling the store.
+  using Reporter = std::function<void(NodeStorage&)>;
+  // Replaces the reporter of that name. Thread-safe.
+  void SetReporter(const std::string& name, Reporter reporter);
   void SetConversionReport(const std::optional<NodeReport>& report) {
-    absl::MutexLock lock(&monitor_mu_);
-    conversion_report_ = report;
+    SetReporter("conversion", [report](NodeStorage& storage) {
+      if (report.has_value()) storage.reports.push_back(*report);
+    });
   }
 
  private:
@@ -162,9 +166,9 @@ class Store {
   std::unique_ptr<client::Client> client_;
   std::unique_ptr<NodeKeeper> node_keeper_;
   absl::Mutex monitor_mu_;
-  std::optional<NodeReport> conversion_report_ ABSL_GUARDED_BY(monitor_mu_);
+  std::map<std::string, Reporter> reporters_ ABSL_GUARDED_BY(monitor_mu_);
   std::unique_ptr<PeerMonitor> monitor_ ABSL_GUARDED_BY(monitor_mu_);
-  std::unique_ptr<BackupKeeper> backups_ ABSL_GUARDED_BY(monitor_mu_);
+  std::unique_ptr<BackupKeeper> backups_;
 };
 
 }  // namespace ballast::standalone

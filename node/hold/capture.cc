@@ -13,6 +13,7 @@
 #include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "common/env/directory_replacement.h"
 #include "node/hold/hold_files.h"
 #include "services/chunkserver/core/container_format.h"
 
@@ -30,7 +31,7 @@ class DirectoryCapture {
 
   absl::Status Prepare() {
     RETURN_IF_ERROR(CheckSpace());
-    RETURN_IF_ERROR(RemoveRecursively(target_));
+    RETURN_IF_ERROR(RemoveTree(fs_, target_));
     RETURN_IF_ERROR(CreateDirectories(JoinPath(target_, kContainersPath)));
     const std::string origin = JoinPath(target_, kOriginName);
     RETURN_IF_ERROR(WriteFileAtomically(fs_, origin, "\n"));

@@ -27,6 +27,18 @@ bool IsActiveIn(const std::string& directory, const std::string& name) {
   return absl::c_linear_search(ReadActiveHolds(directory), name);
 }
 
+// The hold to which a start has rolled the directory back, if none has served since.
+std::string RolledBackTo(const std::string& directory) {
+  return ReadFile(PosixFileSystem(), HoldPath(directory, kRolledBackName)).value_or("");
+}
+
+std::string RollbackNote() {
+  return absl::StrCat(
+      "this copy was made under 'ballast hold', and has the state of the start of that hold; newer "
+      "files are in '",
+      kAfterHoldName, "' on each disk, which you can delete");
+}
+
 // By a release without holds, by the separate programs or by `ballast restore`.
 bool WasUsedSince(FileSystem& fs, const std::string& directory, const std::string& hold) {
   const auto then = ReadFile(fs, JoinPath(hold, kBootEpochPath));
@@ -57,7 +69,8 @@ void Examine(FileSystem& fs, const std::string& directory, FoundHold& found) {
   }
 }
 
-std::vector<FoundHold> FindHolds(FileSystem& fs, const std::vector<std::string>& directories) {
+std::vector<FoundHold> FindHolds(FileSystem& fs, const std::vector<std::string>& directories,
+                                 const std::string& host) {
   std::vector<FoundHold> holds;
   for (const std::string& directory : directories) {
     for (const std::string& name : ReadActiveHolds(directory)) {
@@ -66,12 +79,24 @@ std::vector<FoundHold> FindHolds(FileSystem& fs, const std::vector<std::string>&
       Examine(fs, directory, *it);
     }
   }
+  for (FoundHold& hold : holds) {
+    hold.continued |= WasInterrupted(host, hold.id);
+    for (const std::string& directory : directories) {
+      if (RolledBackTo(directory) == hold.id && !IsActiveIn(directory, hold.id)) ++hold.copied;
+    }
+  }
   return holds;
 }
 
 absl::StatusOr<CopiedStore> RollBackAll(FileSystem& fs, std::vector<std::string> directories,
                                         const FoundHold& hold) {
-  std::erase_if(directories, [&](const std::string& one) { return !IsActiveIn(one, hold.id); });
+  // An interrupted rollback of a copy must not spread to a disk of the original.
+  std::erase_if(directories, [&](const std::string& one) {
+    if (!IsActiveIn(one, hold.id)) return true;
+    FoundHold here{.id = hold.id};
+    if (hold.chosen) Examine(fs, one, here);
+    return here.continued && !here.chosen;
+  });
   for (const std::string& directory : directories) {
     const std::string chosen = JoinPath(HoldPath(directory, hold.id), kChosenName);
     if (hold.doubtful && !hold.chosen) {
@@ -87,10 +112,7 @@ absl::StatusOr<CopiedStore> RollBackAll(FileSystem& fs, std::vector<std::string>
     RETURN_IF_ERROR(RollBack(directory, hold.id));
   }
   CopiedStore copy;
-  copy.rolled_back = absl::StrCat(
-      "this copy was made under 'ballast hold', and has the state of the start of that hold; newer "
-      "files are in '",
-      kAfterHoldName, "' on each disk, which you can delete");
+  copy.rolled_back = RollbackNote();
   if (hold.missing_files > 0) {
     copy.defect = absl::StrCat("this copy lacks ", hold.missing_files,
                                " of its data files, because copying or the hold ended early");
@@ -121,14 +143,23 @@ absl::Status CopiedStore::Explain(const absl::Status& failure) const {
                                                    failure.message(), ". ", kHoldAdvice));
 }
 
-absl::StatusOr<CopiedStore> PrepareCopiedStore(const std::vector<std::string>& directories) {
+absl::StatusOr<CopiedStore> PrepareCopiedStore(const std::vector<std::string>& directories,
+                                               const std::string& host) {
   FileSystem& fs = PosixFileSystem();
   std::vector<std::string> copied;
   for (const std::string& directory : directories) {
     if (ReadRunMark(directory) == RunMark::kCopied) copied.push_back(directory);
   }
-  const std::vector<FoundHold> holds = FindHolds(fs, directories);
-  if (copied.empty() && holds.empty()) return CopiedStore();
+  const std::vector<FoundHold> holds = FindHolds(fs, directories, host);
+  CopiedStore copy;
+  const auto was_rolled_back = [](const std::string& one) { return !RolledBackTo(one).empty(); };
+  const auto is_other = [&](const std::string& one) {
+    return Has(one, mirror::kRecordName) && !was_rolled_back(one);
+  };
+  if (absl::c_any_of(directories, was_rolled_back) && absl::c_none_of(directories, is_other)) {
+    copy.rolled_back = RollbackNote();
+  }
+  if (copied.empty() && holds.empty()) return copy;
 
   std::vector<std::unique_ptr<FileLock>> locks;
   uint64_t given = 0;
@@ -139,12 +170,11 @@ absl::StatusOr<CopiedStore> PrepareCopiedStore(const std::vector<std::string>& d
     if (lock.ok()) locks.push_back(*std::move(lock));
   }
   if (const FoundHold* const hold = ChooseHold(holds, given)) {
-    absl::StatusOr<CopiedStore> copy = RollBackAll(fs, directories, *hold);
-    if (copy.ok()) return copy;
+    absl::StatusOr<CopiedStore> done = RollBackAll(fs, directories, *hold);
+    if (done.ok()) return done;
     return absl::FailedPreconditionError(absl::StrCat(
-        "these files are from the time of a 'ballast hold': ", copy.status().message()));
+        "these files are from the time of a 'ballast hold': ", done.status().message()));
   }
-  CopiedStore copy;
   if (copied.empty()) return copy;
   for (const std::string& directory : directories) {
     if (ReadRunMark(directory) == RunMark::kOwn) continue;

@@ -23,8 +23,10 @@ struct CopiedStore {
 
 // Rolls a copy that was made under a hold back to the start of that hold. Another copy of a running store
 // loses its chunk indexes, so that the start finds out what is missing. Changes nothing in an original, also
-// after a crash, or in directories that a process uses.
+// after a crash, or in directories that a process uses. A hold that was interrupted according to the
+// state directory `host` has no valid copy, so files that list it are the moved original.
 //   FAILED_PRECONDITION   the operator must say whether this is a copy; or the rollback failed
-absl::StatusOr<CopiedStore> PrepareCopiedStore(const std::vector<std::string>& directories);
+absl::StatusOr<CopiedStore> PrepareCopiedStore(const std::vector<std::string>& directories,
+                                               const std::string& host);
 
 }  // namespace ballast::hold

@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 
 #include <cerrno>
-#include <filesystem>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -13,7 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "common/env/file_system.h"
+#include "common/env/directory_replacement.h"
 
 namespace ballast::hold {
 namespace {
@@ -34,6 +33,20 @@ absl::StatusOr<std::vector<std::string>> ListHexNames(const std::string& path, s
 
 uint64_t Nanoseconds(const struct statx_timestamp& time) {
   return static_cast<uint64_t>(time.tv_sec) * 1'000'000'000 + time.tv_nsec;
+}
+
+std::string OpenMarkPath(const std::string& host, const std::string& name) {
+  return JoinPath(host, "hold-" + name);
+}
+
+RunMark ReadMark(const std::string& path) {
+  const auto recorded = DecodeIdentity(ReadFile(PosixFileSystem(), path, KiB(1)).value_or(""));
+  const auto found = IdentityOf(path);
+  struct stat info = {};
+  if (!recorded.has_value() || !found.ok() || stat(path.c_str(), &info) != 0) return RunMark::kNone;
+  // Writing the mark has advanced the change time, together with the modification time.
+  if (found->born_ns == 0 && info.st_ctime == info.st_mtime) return RunMark::kOwn;
+  return JudgeOrigin(*recorded, *found) == Origin::kCopy ? RunMark::kCopied : RunMark::kOwn;
 }
 
 }  // namespace
@@ -67,7 +80,7 @@ absl::Status DiscardHolds(const std::string& directory) {
   RETURN_IF_ERROR(WriteActiveHolds(directory, {}));
   ASSIGN_OR_RETURN(const auto names, ListHexNames(JoinPath(directory, kHoldsName)));
   for (const std::string& name : names) {
-    RETURN_IF_ERROR(RemoveRecursively(HoldPath(directory, name)));
+    RETURN_IF_ERROR(RemoveTree(PosixFileSystem(), HoldPath(directory, name)));
   }
   return absl::OkStatus();
 }
@@ -92,12 +105,6 @@ absl::Status CreateDirectories(const std::string& path) {
   return PosixFileSystem().CreateDir(path);
 }
 
-absl::Status RemoveRecursively(const std::string& path) {
-  std::error_code error;
-  std::filesystem::remove_all(path, error);
-  return error ? absl::ErrnoToStatus(error.value(), "remove " + path) : absl::OkStatus();
-}
-
 absl::StatusOr<FileIdentity> IdentityOf(const std::string& path) {
   struct statx info = {};
   if (statx(AT_FDCWD, path.c_str(), 0, STATX_BASIC_STATS | STATX_BTIME, &info) != 0) {
@@ -119,14 +126,35 @@ void MarkRunning(const std::string& directory, bool running) {
 }
 
 RunMark ReadRunMark(const std::string& directory) {
-  const std::string path = JoinPath(directory, kRunMarkPath);
-  const auto recorded = DecodeIdentity(ReadFile(PosixFileSystem(), path, KiB(1)).value_or(""));
-  const auto found = IdentityOf(path);
-  struct stat info = {};
-  if (!recorded.has_value() || !found.ok() || stat(path.c_str(), &info) != 0) return RunMark::kNone;
-  // Writing the mark has advanced the change time, together with the modification time.
-  if (found->born_ns == 0 && info.st_ctime == info.st_mtime) return RunMark::kOwn;
-  return JudgeOrigin(*recorded, *found) == Origin::kCopy ? RunMark::kCopied : RunMark::kOwn;
+  return ReadMark(JoinPath(directory, kRunMarkPath));
+}
+
+absl::StatusOr<std::unique_ptr<FileLock>> MarkOpen(const std::string& host,
+                                                   const std::string& name) {
+  if (host.empty()) return std::unique_ptr<FileLock>();
+  FileSystem& fs = PosixFileSystem();
+  const std::string path = OpenMarkPath(host, name);
+  ASSIGN_OR_RETURN(std::unique_ptr<FileLock> lock, fs.Lock(path));
+  ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kReadWrite));
+  ASSIGN_OR_RETURN(const FileIdentity identity, IdentityOf(path));
+  RETURN_IF_ERROR(file->WriteAt(0, EncodeIdentity(identity)));
+  RETURN_IF_ERROR(file->Sync());
+  RETURN_IF_ERROR(fs.SyncDir(host));
+  return lock;
+}
+
+absl::Status MarkEnded(const std::string& host, const std::string& name) {
+  FileSystem& fs = PosixFileSystem();
+  const std::string path = OpenMarkPath(host, name);
+  if (host.empty() || !fs.Exists(path).value_or(false)) return absl::OkStatus();
+  RETURN_IF_ERROR(RemoveTree(fs, path));
+  return fs.SyncDir(host);
+}
+
+// A backup of the whole machine has a copy of the mark, which does not count.
+bool WasInterrupted(const std::string& host, const std::string& name) {
+  const std::string path = OpenMarkPath(host, name);
+  return !host.empty() && ReadMark(path) == RunMark::kOwn && PosixFileSystem().Lock(path).ok();
 }
 
 }  // namespace ballast::hold

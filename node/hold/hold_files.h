@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/env/file_system.h"
 #include "common/mirror/layout.h"
 #include "node/hold/manifest.h"
 
@@ -18,6 +20,7 @@ inline constexpr char kHoldsName[] = "file-holds";
 inline constexpr char kManifestName[] = "manifest";
 inline constexpr char kOriginName[] = "origin";
 inline constexpr char kChosenName[] = "chosen";
+inline constexpr char kRolledBackName[] = "rolled-back";
 inline constexpr char kBootEpochPath[] = "chunkserver/boot_epoch";
 inline constexpr char kContainersPath[] = "chunkserver/containers";
 
@@ -48,12 +51,18 @@ absl::Status DiscardHolds(const std::string& directory);
 // The chunk files and containers, relative to `directory`.
 absl::StatusOr<std::vector<std::string>> ListDataFiles(const std::string& directory);
 absl::Status CreateDirectories(const std::string& path);
-absl::Status RemoveRecursively(const std::string& path);
 absl::StatusOr<FileIdentity> IdentityOf(const std::string& path);
 
 // The mark of a disk in use, which is only a hint: these ignore errors.
 void MarkRunning(const std::string& directory, bool running);
 enum class RunMark { kNone, kOwn, kCopied };
 RunMark ReadRunMark(const std::string& directory);
+
+// The mark of a hold that has not ended, in the machine's state directory `host`, which may be empty.
+// The hold counts as interrupted once the lock is gone. Both changes are durable on return.
+absl::StatusOr<std::unique_ptr<FileLock>> MarkOpen(const std::string& host,
+                                                   const std::string& name);
+absl::Status MarkEnded(const std::string& host, const std::string& name);
+bool WasInterrupted(const std::string& host, const std::string& name);
 
 }  // namespace ballast::hold

@@ -2,6 +2,7 @@
 #include "node/hold/hold_keeper.h"
 
 #include <map>
+#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -10,6 +11,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
+#include "common/env/optional_thread.h"
 #include "common/mirror/record.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/unary_answer.h"
@@ -52,6 +54,14 @@ absl::Status CheckMounted(FileSystem& fs, const std::vector<std::string>& direct
 
 void HoldKeeper::Start(const std::string& cluster_id, const Disks& disks) {
   disks_ = disks;
+  for (const std::string& path : WorkingDirectories()) {
+    if (fs_.Remove(HoldPath(path, kRolledBackName)).ok()) {
+      LogIfNotDiscarded(fs_.SyncDir(JoinPath(path, kHoldsName)));
+    }
+    for (const std::string& name : ReadActiveHolds(path)) {
+      if (WasInterrupted(host_, name)) marks_[name] = nullptr;
+    }
+  }
   LogIfNotDiscarded(Publish());
   for (const std::string& path : WorkingDirectories()) MarkRunning(path, /*running=*/true);
   absl::MutexLock lock(&mu_);
@@ -84,18 +94,17 @@ HoldKeeper::Holds::iterator HoldKeeper::Find(Holds& holds, uint64_t id) {
   return absl::c_find_if(holds, [id](const Hold& hold) { return hold.id == id; });
 }
 
-std::vector<NodeReport> HoldKeeper::Reports() const {
-  std::vector<NodeReport> reports;
+void HoldKeeper::AddReports(NodeStorage& storage) const {
   absl::MutexLock lock(&mu_);
   for (const Hold& hold : holds_) {
     const absl::Duration age = absl::Trunc(RealClock().SteadyNow() - hold.begun, absl::Seconds(1));
-    reports.push_back({.code = v1::Finding::CODE_FILES_HELD,
-                       .severity = v1::Finding::SEVERITY_NOTICE,
-                       .text = absl::StrCat("files are held for ", hold.holder, ", which began ",
-                                            absl::FormatDuration(std::max(age, absl::Seconds(1))),
-                                            " ago; deleted data keeps its space until it ends")});
+    storage.reports.push_back(
+        {.code = v1::Finding::CODE_FILES_HELD,
+         .severity = v1::Finding::SEVERITY_NOTICE,
+         .text = absl::StrCat("files are held for ", hold.holder, ", which began ",
+                              absl::FormatDuration(std::max(age, absl::Seconds(1))),
+                              " ago; deleted data keeps its space until it ends")});
   }
-  return reports;
 }
 
 grpc::ServerUnaryReactor* HoldKeeper::BeginHold(grpc::CallbackServerContext* context,
@@ -107,7 +116,19 @@ grpc::ServerUnaryReactor* HoldKeeper::BeginHold(grpc::CallbackServerContext* con
 grpc::ServerUnaryReactor* HoldKeeper::RenewHold(grpc::CallbackServerContext* context,
                                                 const v1::RenewHoldRequest* request,
                                                 v1::RenewHoldResponse* response) {
-  return Respond(*context, Renew(*request, *response));
+  const absl::Status renewed = Renew(*request, *response);
+  if (!renewed.ok() || !request->end()) return Respond(*context, renewed);
+  // The copy is valid only when no crash can make its hold look interrupted. The executors may be
+  // busy for longer than the caller waits.
+  UnaryAnswer answer(context, absl::UnavailableError("cannot start a thread"));
+  grpc::ServerUnaryReactor* const reactor = answer.reactor();
+  auto finish = [answer = std::move(answer), host = host_, id = request->hold_id()]() mutable {
+    answer.Finish(MarkEnded(host, HoldName(id)));
+  };
+  if (std::vector<std::thread> threads; TryStartThread(threads, std::move(finish))) {
+    threads.front().detach();
+  }
+  return reactor;
 }
 
 absl::Status HoldKeeper::Begin(grpc::CallbackServerContext& context,
@@ -231,6 +252,10 @@ void HoldKeeper::Prepare(uint64_t id, int attempts_left) {
   if (status.ok()) status = Capture(fs_, directories, HoldName(id));
   if (status.ok()) status = CheckMounted(fs_, directories);
   if (status.ok()) {
+    auto mark = MarkOpen(host_, HoldName(id));
+    if (!mark.ok())
+      LogWarning("ballastd.host_record_not_stored", {{"error", mark.status().message()}});
+    marks_[HoldName(id)] = mark.ok() ? *std::move(mark) : nullptr;
     absl::MutexLock lock(&mu_);
     if (const auto hold = Find(holds_, id); hold != holds_.end()) hold->directories = directories;
   }
@@ -255,9 +280,11 @@ void HoldKeeper::Prepare(uint64_t id, int attempts_left) {
 // Brings the lists on the disks up to date.
 absl::Status HoldKeeper::Publish() {
   std::map<std::string, std::vector<std::string>> names;  // by directory
+  std::set<std::string> open;
   {
     absl::MutexLock lock(&mu_);
     for (const Hold& hold : holds_) {
+      open.insert(HoldName(hold.id));
       for (const std::string& path : hold.directories) names[path].push_back(HoldName(hold.id));
     }
   }
@@ -265,6 +292,9 @@ absl::Status HoldKeeper::Publish() {
   for (const std::string& path : WorkingDirectories()) {
     status.Update(names.contains(path) ? WriteActiveHolds(path, names[path]) : DiscardHolds(path));
   }
+  std::erase_if(marks_, [&](const auto& mark) {
+    return !open.contains(mark.first) && MarkEnded(host_, mark.first).ok();
+  });
   return status;
 }
 

@@ -3,8 +3,10 @@
 
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
@@ -23,7 +25,8 @@ class HoldKeeper final : public v1::FileHolds::CallbackService {
  public:
   using Disks = std::function<std::vector<NodeDisk>()>;
 
-  explicit HoldKeeper(HoldingFileSystem& fs) : fs_(fs) {}
+  // `host` is the machine's state directory, or empty.
+  HoldKeeper(HoldingFileSystem& fs, std::string host) : fs_(fs), host_(std::move(host)) {}
 
   // Discards the holds of an earlier process, and marks the disks as in use. `disks` gives the data
   // disks and metadata directories without blocking, until Stop has returned.
@@ -31,7 +34,7 @@ class HoldKeeper final : public v1::FileHolds::CallbackService {
   // Breaks all holds. Required after Start.
   void Stop();
 
-  std::vector<NodeReport> Reports() const;
+  void AddReports(NodeStorage& storage) const;
 
   grpc::ServerUnaryReactor* BeginHold(grpc::CallbackServerContext* context,
                                       const v1::BeginHoldRequest* request,
@@ -69,6 +72,9 @@ class HoldKeeper final : public v1::FileHolds::CallbackService {
   absl::Status Publish();
 
   HoldingFileSystem& fs_;
+  const std::string host_;
+  // The holds with a mark in `host_`. Only for `worker_`, while that exists.
+  std::map<std::string, std::unique_ptr<FileLock>> marks_;
   Disks disks_;
   mutable absl::Mutex mu_;
   std::string cluster_id_ ABSL_GUARDED_BY(mu_);  // empty unless it runs

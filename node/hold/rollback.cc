@@ -96,6 +96,7 @@ absl::Status RollBack(const std::string& directory, const std::string& name) {
   for (const std::string& path : changed) {
     if (fs.Exists(path).value_or(true)) RETURN_IF_ERROR(fs.SyncDir(path));
   }
+  RETURN_IF_ERROR(WriteFileAtomically(fs, HoldPath(directory, kRolledBackName), name));
   return DiscardHolds(directory);
 }
 

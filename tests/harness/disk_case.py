@@ -44,6 +44,19 @@ def empty(disk):
     disk.mkdir()
 
 
+def hang(disk, name="mirror"):
+    """Blocks whoever opens that file for reading. Returns the function that ends that."""
+    os.link(disk / name, disk / "kept")
+    os.mkfifo(disk / "fifo")
+    os.link(disk / "fifo", disk / "next")
+    os.replace(disk / "next", disk / name)
+
+    def release():
+        os.replace(disk / "kept", disk / name)
+        os.close(os.open(disk / "fifo", os.O_RDWR))
+    return release
+
+
 class DiskCase(StoreCase):
 
     def paths(self, count):

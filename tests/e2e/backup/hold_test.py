@@ -138,6 +138,47 @@ class HeldCopyTest(HoldCase):
         self.assertIn(ROLLED_BACK, self.run_on(*self.disks))
         self.assert_objects(expected)
 
+    def assert_moves_whole(self):
+        self.rsync()
+        for disk in self.disks:
+            shutil.rmtree(disk)
+        self.assertNotIn(ROLLED_BACK, self.start_copy())
+        self.assert_objects(self.objects)
+
+    def test_a_store_that_is_moved_after_a_power_cut_has_all_its_writes(self):
+        self.serve(2)
+        holder = self.hold()
+        self.fill("acknowledged", 5)
+        holder.kill()
+        self.kill()
+        self.assert_moves_whole()
+        self.assertEqual(list(self.scratch.glob(".local/state/ballast/hold-*")), [])
+
+    @full_only
+    def test_a_crashed_store_has_all_its_writes_on_another_machine(self):
+        self.serve(1)
+        holder = self.hold()
+        self.fill("acknowledged", 5)
+        self.kill()
+        self.release(holder, 125)
+        shutil.rmtree(self.scratch / ".local/state")
+        self.assert_moves_whole()
+
+    def test_a_refused_start_on_half_of_a_copy_changes_no_later_start(self):
+        self.serve(2)
+        expected = dict(self.objects)
+        holder = self.hold()
+        self.fill("later", 5)
+        self.rsync()
+        self.release(holder)
+        self.kill()
+        self.assertIn("is missing", self.refusal(self.copy / "disk1"))
+        self.call("cp", "-a", self.copy / "disk1", "half")
+        for arguments in (sorted(self.copy.iterdir()), ["--degraded", "half"]):
+            self.assertIn(ROLLED_BACK, self.run_on(*arguments))
+            self.assert_objects(expected)
+            self.stop()
+
     @full_only
     def test_a_hold_ends_with_its_lease_a_signal_or_a_change_of_disks(self):
         self.serve(1)

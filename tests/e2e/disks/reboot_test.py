@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 from cluster_case import FULL, poll_until
-from disk_case import DiskCase, empty
+from disk_case import DiskCase, empty, hang
 from hosts import enter_namespaces, run
 from store_case import BALLASTD
 
@@ -18,19 +18,6 @@ full_only = unittest.skipUnless(FULL, "needs ./dev test --full")
 
 def take_away(disk):
     return disk.rename(disk.with_suffix(".away"))
-
-
-def hang(disk):
-    """Blocks whoever opens the disk's record. Returns the function that ends that."""
-    os.link(disk / "mirror", disk / "kept")
-    os.mkfifo(disk / "fifo")
-    os.link(disk / "fifo", disk / "next")
-    os.replace(disk / "next", disk / "mirror")
-
-    def release():
-        os.replace(disk / "kept", disk / "mirror")
-        os.close(os.open(disk / "fifo", os.O_RDWR))
-    return release
 
 
 class RebootTest(DiskCase):

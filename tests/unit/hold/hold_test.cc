@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <atomic>
+#include <chrono>
+#include <filesystem>
 #include <thread>
 
 #include "absl/strings/str_format.h"
 #include "common/base/byte_units.h"
 #include "common/base/uuid.h"
+#include "common/env/directory_replacement.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "node/hold/capture.h"
@@ -88,7 +91,7 @@ class HoldTest : public ::testing::Test {
   HoldTest() { fs_.SetHeld(true); }
   ~HoldTest() override {
     fs_.SetHeld(false);
-    EXPECT_OK(RemoveRecursively(disk_));
+    EXPECT_OK(RemoveTree(PosixFileSystem(), disk_));
   }
 
   std::string At(const std::string& path) const { return JoinPath(disk_, path); }
@@ -132,6 +135,21 @@ TEST_F(HoldTest, AChunkThatReturnsOutlivesTheHold) {
   fs_.RemoveHidden();
   EXPECT_EQ(OnDisk(kChunk), "data");
   EXPECT_EQ(OnDisk(kStaged), "absent");
+}
+
+TEST_F(HoldTest, OnlyAHoldThatLostItsProcessOnThisMachineWasInterrupted) {
+  ASSERT_OK(CreateDirectories(disk_));
+  ASSERT_OK_AND_ASSIGN(auto lock, MarkOpen(disk_, name_));
+  EXPECT_FALSE(WasInterrupted(disk_, name_));
+  lock.reset();
+  EXPECT_TRUE(WasInterrupted(disk_, name_));
+  ASSERT_OK(MarkEnded(disk_, name_));
+  EXPECT_FALSE(WasInterrupted(disk_, name_));
+
+  Write("hold-" + name_, "origin 131 1798708800000000000 1798708800004000000\n");
+  std::filesystem::last_write_time(At("hold-" + name_),
+                                   std::filesystem::last_write_time(disk_) - std::chrono::hours(1));
+  EXPECT_FALSE(WasInterrupted(disk_, name_));  // restored from a backup
 }
 
 TEST_F(HoldTest, AWriterEndsAPauseThatTakesTooLong) {

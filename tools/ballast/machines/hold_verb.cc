@@ -67,7 +67,18 @@ class HoldClient {
     v1::RenewHoldRequest request;
     request.set_hold_id(id_);
     request.set_end(end);
-    return Call<v1::RenewHoldResponse>(request);
+    auto state = Call<v1::RenewHoldResponse>(request);
+    if (state.ok()) directories_.assign(state->directories().begin(), state->directories().end());
+    return state;
+  }
+
+  // For a ballastd that has crashed: its files are not rolled back to this hold, wherever they are
+  // moved (docs/internals/formats/file_holds.md).
+  void Invalidate() const {
+    for (const std::string& directory : directories_) {
+      unlink(absl::StrCat(directory, "/file-holds/", absl::Hex(id_, absl::kZeroPad16), "/origin")
+                 .c_str());
+    }
   }
 
  private:
@@ -114,6 +125,7 @@ class HoldClient {
   absl::Duration timeout_ = kHoldCallTimeout;
   std::string cluster_id_;
   uint64_t id_ = 0;
+  std::vector<std::string> directories_;
 };
 
 // The program gets SIGTERM if this process dies, because nobody could vouch for its copy.
@@ -168,6 +180,7 @@ absl::StatusOr<int> AwaitProgram(Command& command, HoldClient& hold, pid_t child
     if (!stopped && (!held.ok() || command.cancel.cancelled())) stopped = kill(child, SIGTERM) == 0;
   }
   if (held.ok()) held = hold.Renew(/*end=*/true).status();
+  if (absl::IsUnavailable(held)) hold.Invalidate();
   if (!held.ok()) {
     return absl::AbortedError(
         absl::StrCat("the hold was broken, so DO NOT USE this copy: ", held.message()));
