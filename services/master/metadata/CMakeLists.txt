@@ -7,6 +7,8 @@ ballast_library(master_metadata
     chunk_table.cc
     commands.cc
     database_salvage.cc
+    lost_entries.cc
+    shard_reconcile.cc
     deleted_entries.cc
     doomed_list.cc
     draft_table.cc

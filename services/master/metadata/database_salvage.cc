@@ -10,9 +10,14 @@
 #include "common/base/status_macros.h"
 #include "common/base/varint_codec.h"
 #include "common/types/reserved_keys.h"
+#include "services/master/metadata/lost_entries.h"
 
 namespace ballast::master {
 namespace {
+
+bool Covers(const store::Gap& gap, absl::string_view key) {
+  return gap.first <= key && key <= gap.last;
+}
 
 class GapFiller {
  public:
@@ -20,18 +25,17 @@ class GapFiller {
       : damaged_(damaged), store_(*salvaged.store), gaps_(salvaged.gaps) {}
 
   absl::StatusOr<SalvageLosses> Run(const std::vector<ObjectDatabase::OwnedTable>& tables) {
-    if (gaps_.empty()) return losses_;
-    std::set<TableId> owned;
+    if (gaps_.empty()) return SalvageLosses();
     std::map<ShardId, TableId> versions;
     for (const auto& table : tables) {
-      owned.insert(table.id);
+      shards_[table.id] = table.shard;
       if (KindOf(table.id) == TableKind::kVersions) versions[table.shard] = table.id;
     }
     for (const char* prefix : {"l", "m", "r"}) {
       RETURN_IF_ERROR(ForEach(prefix, [&](absl::string_view key, absl::string_view) {
         const bool is_record = key.front() == 'r';
         const TableId table = is_record ? ReadTableId(key.substr(1)) : TableOfListingKey(key);
-        if (!owned.contains(table)) return Set(key, std::nullopt);
+        if (!shards_.contains(table)) return Set(key, std::nullopt);
         if (IsListed(KindOf(table))) {
           return RebuildPair(table,
                              is_record ? PositionOfRecordKey(key) : PositionOfListingKey(key));
@@ -45,16 +49,12 @@ class GapFiller {
       }
       RETURN_IF_ERROR(CheckCount(table));
     }
-    return losses_;
+    return std::move(losses_);
   }
 
  private:
   using StoreAccess = store::OrderedStore::Access;
   using Value = std::optional<std::string>;
-
-  static absl::Status NoSecondEntry() {
-    return absl::DataLossError("both entries of some objects are in damaged blocks");
-  }
 
   absl::Status ForEach(
       const std::string& prefix,
@@ -72,12 +72,7 @@ class GapFiller {
     return absl::OkStatus();
   }
 
-  static bool Covers(const store::Gap& gap, absl::string_view key) {
-    return gap.first <= key && key <= gap.last;
-  }
-  bool InGap(absl::string_view key) const {
-    return absl::c_any_of(gaps_, [key](const store::Gap& gap) { return Covers(gap, key); });
-  }
+  bool InGap(absl::string_view key) const { return IsInGap(gaps_, key); }
 
   // Never an older value. Most keys within a gap are in other tables, which the filters prove.
   absl::StatusOr<Value> ReadCurrent(absl::string_view key) {
@@ -100,14 +95,10 @@ class GapFiller {
   }
 
   absl::StatusOr<Value> RecordFromListing(const std::string& key, const std::string& listing_key) {
-    const absl::StatusOr<Value> listing = ReadCurrent(listing_key);
-    if (!listing.ok()) {
-      return absl::IsDataLoss(listing.status()) ? NoSecondEntry() : listing.status();
-    }
-    const Value& entry = *listing;
+    ASSIGN_OR_RETURN(const Value entry, ReadCurrent(listing_key));
     if (!entry.has_value()) return Value();
     v1::master_log::Object object;
-    if (!object.ParseFromString(*entry)) return NoSecondEntry();
+    if (!object.ParseFromString(*entry)) return absl::DataLossError("malformed listing entry");
     ASSIGN_OR_RETURN(const Value older, store_.Get(key, StoreAccess::kNormal));
     if (older.has_value() &&
         ObjectCodec::OriginOf(*older).generation.value() == object.generation()) {
@@ -119,12 +110,46 @@ class GapFiller {
     return Value(object.SerializeAsString());
   }
 
+  // Whether an unreadable key was in a damaged block. If the table's filter is damaged too, keys that
+  // never existed are unreadable as well.
+  bool IsConfirmedByFilter(const std::string& key) {
+    return absl::c_any_of(absl::string_view("abcd"), [&](char probe) {
+      return damaged_.Get(key + '\0' + probe, StoreAccess::kUnrepaired).ok();
+    });
+  }
+
+  // For a position of which neither entry is readable, but which another table has.
+  absl::StatusOr<Value> RecordFromOtherTable(TableId table, absl::string_view position) {
+    const std::string key = RecordKey(table, position);
+    const std::string listing_key = ListingKey(table, position);
+    EntryLosses& losses = losses_.entries[shards_.at(table)];
+    ASSIGN_OR_RETURN(Value value, store_.Get(key, StoreAccess::kNormal));
+    if (!value.has_value()) {
+      ASSIGN_OR_RETURN(value, store_.Get(listing_key, StoreAccess::kNormal));
+    }
+    if (!value.has_value()) return Value();
+    ASSIGN_OR_RETURN(ObjectRecord older,
+                     codec_.Decode(position, KindOf(table) == TableKind::kVersions,
+                                   /*is_listing=*/false, *value));
+    if (IsConfirmedByFilter(key) && IsConfirmedByFilter(listing_key)) {
+      if (older.in_history()) return Value();
+      return Value(
+          codec_.Encode(ObjectRecord(PlaceholderFor(older)), /*with_listing=*/false).record);
+    }
+    // The range of one small table may span most of the database.
+    losses.may_be_outdated = true;
+    if (older.chunks().empty()) return value;
+    losses.withheld.push_back(std::move(older));
+    return Value();
+  }
+
   absl::Status RebuildPair(TableId table, absl::string_view position) {
     const std::string key = RecordKey(table, position);
     const std::string listing_key = ListingKey(table, position);
     if (!InGap(key) && !InGap(listing_key)) return absl::OkStatus();
     absl::StatusOr<Value> current = ReadCurrent(key);
     if (absl::IsDataLoss(current.status())) current = RecordFromListing(key, listing_key);
+    if (absl::IsDataLoss(current.status())) current = RecordFromOtherTable(table, position);
     ASSIGN_OR_RETURN(const Value value, std::move(current));
     RETURN_IF_ERROR(Set(key, value));
     if (!value.has_value()) return Set(listing_key, std::nullopt);
@@ -152,7 +177,7 @@ class GapFiller {
     return ForEach(RecordKey(versions, ""), visit);
   }
 
-  // All records that are left are current, so the right number means that none is missing.
+  // Unless losses are known, all records are current, so the right number means that none is missing.
   absl::Status CheckCount(const ObjectDatabase::OwnedTable& table) {
     uint64_t count = 0;
     RETURN_IF_ERROR(ForEach(RecordKey(table.id, ""), [&](absl::string_view, absl::string_view) {
@@ -160,19 +185,30 @@ class GapFiller {
       return absl::OkStatus();
     }));
     if (count == table.counts->records) return absl::OkStatus();
-    if (KindOf(table.id) != TableKind::kAuxiliary) return NoSecondEntry();
-    losses_.auxiliary_tables.insert(table.id);
+    if (KindOf(table.id) == TableKind::kReceived) {
+      return absl::DataLossError("a shard that is being received is in damaged blocks");
+    }
+    if (KindOf(table.id) == TableKind::kAuxiliary) {
+      losses_.auxiliary_tables.insert(table.id);
+    } else {
+      losses_.entries.try_emplace(table.shard);
+    }
     return absl::OkStatus();
   }
 
   store::OrderedStore& damaged_;
   store::OrderedStore& store_;
   const std::vector<store::Gap>& gaps_;
+  std::map<TableId, ShardId> shards_;
   ObjectCodec codec_;
   SalvageLosses losses_;
 };
 
 }  // namespace
+
+bool IsInGap(const std::vector<store::Gap>& gaps, absl::string_view key) {
+  return absl::c_any_of(gaps, [key](const store::Gap& gap) { return Covers(gap, key); });
+}
 
 void DuplicateReservedValues(store::OrderedStore& store) {
   constexpr auto kAccess = store::OrderedStore::Access::kBulk;

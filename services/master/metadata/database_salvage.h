@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <set>
 #include <vector>
 
@@ -21,12 +22,14 @@ void DuplicateReservedValues(store::OrderedStore& store);
 struct SalvageLosses {
   ObjectDatabase::LostValues values;
   std::set<TableId> auxiliary_tables;  // that lack records
+  std::map<ShardId, EntryLosses> entries;
 };
+
+bool IsInGap(const std::vector<store::Gap>& gaps, absl::string_view key);
 
 // Rebuilds what `tables` had in the gaps of a salvaged store
 // (docs/internals/formats/metadata_database.md, "Salvage"). Afterwards every object and version is as
-// it was in `damaged`, except for the result. DATA_LOSS if that cannot be proved; the salvaged store
-// must then be discarded.
+// it was in `damaged`, except for the result. After an error the salvaged store must be discarded.
 absl::StatusOr<SalvageLosses> FillGaps(store::OrderedStore& damaged,
                                        const store::Salvaged& salvaged,
                                        const std::vector<ObjectDatabase::OwnedTable>& tables);

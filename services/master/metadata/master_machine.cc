@@ -45,6 +45,7 @@ std::string MasterMachine::Apply(RaftIndex index, absl::string_view command) {
   if (database_ != nullptr) database_->TrimCache();
   mlog::EntryResult results;
   for (int i = 0; i < entry.commands_size(); ++i) {
+    SalvageIfDamaged();
     SettleSalvage();
     const mlog::Command& one = entry.commands(i);
     // The log halts earlier, with RequiredLevel's message; this protects callers without a log.

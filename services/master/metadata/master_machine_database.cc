@@ -5,6 +5,7 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/types/buckets.h"
+#include "services/master/metadata/lost_entries.h"
 #include "services/master/metadata/master_machine.h"
 #include "services/master/metadata/pending_keys.h"
 #include "services/master/metadata/shard_rebase.h"
@@ -51,14 +52,18 @@ bool MasterMachine::WantsCheckpoint() const {
 LostObjects MasterMachine::FindLostObjects() const {
   LostObjects lost;
   if (database_ == nullptr) return lost;
-  lost.count = database_->lost_values().size();
+  LossSummary unnamed;
   for (const auto& [key, version_id] : database_->lost_values()) {
-    if (lost.names.size() == LostObjects::kNamesMax) break;
+    if (unnamed.Add(PositionOfRecordKey(key)) || ++lost.count > LostObjects::kNamesMax) continue;
     const bool in_history = KindOf(ReadTableId(key.substr(1))) == TableKind::kVersions;
     const absl::string_view position = PositionOfRecordKey(key);
     const std::string name(in_history ? KeyOfVersionPosition(position) : position);
     lost.names.push_back(in_history || version_id != 0 ? VersionLabel(name, version_id) : name);
   }
+  const std::vector<std::string> lines = unnamed.Describe();
+  lost.count += unnamed.count();
+  lost.names.insert(lost.names.begin(), lines.begin(), lines.end());
+  lost.names.resize(std::min<size_t>(lost.names.size(), LostObjects::kNamesMax));
   return lost;
 }
 
@@ -90,10 +95,14 @@ void MasterMachine::SalvageIfDamaged() {
 void MasterMachine::SettleSalvage() {
   while (database_ != nullptr && database_->salvages() != database_->settled_salvages()) {
     const std::set<TableId> incomplete = database_->Settle();
+    const std::map<ShardId, EntryLosses> entries = database_->TakeEntryLosses();
     for (const auto& [id, slot] : shards_) {
-      if (!incomplete.contains(slot->shard.auxiliary().records().id())) continue;
+      const bool lacks_history = incomplete.contains(slot->shard.auxiliary().records().id());
+      if (!lacks_history && !entries.contains(id)) continue;
       slot->shard.ReconcileAuxiliary(salvage_hooks_.unix_ms(), StampOf(*slot).group_time_ms);
-      salvage_hooks_.on_history_lost(id);
+      if (entries.contains(id))
+        slot->shard.ReconcileEntries(entries.at(id), salvage_hooks_.unix_ms());
+      if (lacks_history) salvage_hooks_.on_history_lost(id);
     }
   }
 }

@@ -124,6 +124,15 @@ absl::Status ObjectDatabase::Salvage(const std::vector<OwnedTable>& owned, uint6
   store_ = salvaged.store;
   lost_values_.merge(losses.values);
   for (const TableId table : losses.auxiliary_tables) loss_unix_ms_[table] = unix_ms;
+  for (const OwnedTable& table : owned) {
+    if (losses.entries.contains(table.shard)) loss_unix_ms_[table.id] = unix_ms;
+  }
+  for (const store::Gap& gap : salvaged.gaps) gaps_.push_back({gap.first, gap.last, ""});
+  for (auto& [shard, entries] : losses.entries) {
+    EntryLosses& all = entry_losses_[shard];
+    all.may_be_outdated |= entries.may_be_outdated;
+    for (ObjectRecord& entry : entries.withheld) all.withheld.push_back(std::move(entry));
+  }
   unsettled_.merge(losses.auxiliary_tables);
   ++salvages_;
   salvage_unsaved_ = true;
@@ -143,6 +152,11 @@ bool ObjectDatabase::PrecedesLoss(TableId auxiliary, uint64_t unix_ms) {
       loss != loss_unix_ms_.end() && unix_ms < loss->second && store_->IsSoleCopy();
   salvage_unsaved_ |= precedes;
   return precedes;
+}
+
+bool ObjectDatabase::PrecedesLoss(TableId objects, absl::string_view key, uint64_t unix_ms) {
+  return !gaps_.empty() && IsInGap(gaps_, RecordKey(objects, key)) &&
+         IsInGap(gaps_, ListingKey(objects, key)) && PrecedesLoss(objects, unix_ms);
 }
 
 absl::Status ObjectDatabase::ReadStore(absl::FunctionRef<absl::Status(store::OrderedStore&)> read) {

@@ -40,6 +40,13 @@ struct StoredTable {
   TableCounts counts;
 };
 
+// Of a shard whose objects or versions a salvage could not rebuild exactly.
+struct EntryLosses {
+  bool may_be_outdated = false;  // entries were kept that the damaged blocks may have changed
+  // Those of them that have chunks. They are not in the database, since the chunks may be gone.
+  std::vector<ObjectRecord> withheld;
+};
+
 // The records of all tables of a master, in an OrderedStore. ObjectTable is its interface.
 //
 // Concurrency: none. Failure: methods that return no status use CheckReadable.
@@ -107,6 +114,10 @@ class ObjectDatabase {
   // Whether a command of this time may have found a record in the table that has been lost since. If
   // so, its outcome now does not follow from the log, and a checkpoint is wanted.
   bool PrecedesLoss(TableId auxiliary, uint64_t unix_ms);
+  // The same for an object.
+  bool PrecedesLoss(TableId objects, absl::string_view key, uint64_t unix_ms);
+  // Since the last call. These shards are inconsistent until Shard::ReconcileEntries.
+  std::map<ShardId, EntryLosses> TakeEntryLosses() { return std::exchange(entry_losses_, {}); }
 
  private:
   // Repeats `read` if it meets damage and the store is replaced.
@@ -141,7 +152,9 @@ class ObjectDatabase {
   uint64_t settled_salvages_ = 0;
   bool salvage_unsaved_ = false;
   std::set<TableId> unsettled_;
-  std::map<TableId, uint64_t> loss_unix_ms_;  // of auxiliary tables
+  std::map<TableId, uint64_t> loss_unix_ms_;
+  std::map<ShardId, EntryLosses> entry_losses_;
+  std::vector<store::Gap> gaps_;  // without their bytes
 
   // Both are kept until the next change or sweep, since a new cursor costs as much as a search.
   struct Found {

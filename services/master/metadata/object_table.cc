@@ -23,11 +23,12 @@ void ObjectTable::Adopt(StoredTable table) {
 }
 
 void ObjectTable::Recount() {
+  if (id() == 0) return;
   TableCounts counts;
-  Scan("", "", [&counts](const ObjectRecord& record) {
+  CheckReadable(database()->Scan(id(), "", "", [&counts](const ObjectRecord& record) {
     counts.Add(record, 1);
     return true;
-  });
+  }));
   state_->counts = std::move(counts);
 }
 

@@ -187,6 +187,9 @@ class Shard {
   void ListTables(std::vector<ObjectDatabase::OwnedTable>& tables) const;
   // Makes the shard consistent again after its auxiliary table has lost records at this time.
   void ReconcileAuxiliary(uint64_t unix_ms, uint64_t now_ms);
+  // The same for objects and versions, and records the loss (lost_entries.h). Frees no chunk, and leaves
+  // the counters alone, on which the rest of the log depends.
+  void ReconcileEntries(const EntryLosses& losses, uint64_t unix_ms);
 
   struct Imported;
   // DATA_LOSS on anything malformed or inconsistent. Re-exporting what was imported with its own
@@ -202,6 +205,7 @@ class Shard {
  private:
   class Importer;
   class Reading;
+  class Reconciler;
 
   std::unique_ptr<ShardPieces> BeginPieces(const ImageStamp& stamp, bool with_tables) const;
   // By TableKind.
@@ -310,6 +314,9 @@ class Shard {
   // Execute, and queues the events of the change. EVENT_QUEUE_FULL, before anything has changed.
   mlog::Result ExecuteWithEvents(const mlog::Command& command, uint64_t now_ms);
   // shard_updates.cc
+  // The command without its conditions, if they were about an object that a salvage has lost since.
+  // Otherwise null.
+  std::unique_ptr<mlog::Command> WaiveLostConditions(const mlog::Command& command);
   // The refusal if a condition that any command may carry does not hold.
   std::optional<mlog::Result> CheckCommandConditions(const mlog::Command& command);
   mlog::Result UpdateMetadata(const mlog::Command& command);

@@ -179,7 +179,8 @@ void Shard::QueueRemoval(const ObjectRecord& entry) {
     const bool unversioned = RulesOf(entry.key()) == nullptr && entry.version_id() == 0;
     // Removing a marker destroys nothing.
     const bool removes = !unversioned && (was_sent || undelivered) &&
-                         (entry.is_delete_marker() || rule.permanent_deletes());
+                         (entry.is_delete_marker() || rule.permanent_deletes()) &&
+                         !pending.FindRemoval(entry.key(), entry.generation());  // after a salvage
     if (!unversioned && !removes && !undelivered) return;
     if (removes) {
       mlog::RemovalRecord removal;

@@ -11,6 +11,7 @@
 #include "common/types/reserved_keys.h"
 #include "protos/history.pb.h"
 #include "services/master/metadata/bucket_rules.h"
+#include "services/master/metadata/lost_entries.h"
 #include "services/master/metadata/shard.h"
 
 // Keeping removed entries, restoring them, and letting them go (docs/internals/protocols/history.md).
@@ -41,7 +42,7 @@ void Shard::Retire(const ObjectRecord& entry, bool replaced, uint64_t grace_ms, 
   const std::optional<uint64_t> own_ms = OwnWindow(FindRules(bucket));
   const uint64_t window_ms = own_ms.value_or(command_->undo().default_window_ms());
   const RemovalTime time{command_unix_ms_, lock_clock_ms_};
-  if (window_ms == 0 || command_->undo().erases()) {
+  if (window_ms == 0 || command_->undo().erases() || IsPlaceholder(entry)) {
     deleted_.AddLost(bucket, time, own_ms);
     return Doom(entry, window_ms == 0 ? 0 : grace_ms, now_ms);
   }
@@ -73,12 +74,7 @@ absl::StatusOr<Shard::Restorable> Shard::FindRestorable(const mlog::RestoreDelet
       return NotKept();
     }
     // This may be the replay of an acknowledged command, so the key must not look as before.
-    ObjectFacts lost;
-    lost.key = op.key();
-    lost.modified_unix_ms = op.modified_unix_ms();
-    lost.size_bytes = 1;
-    lost.is_inline = lost.omits_value = true;
-    return Restorable{generation, std::move(lost)};
+    return Restorable{generation, Placeholder(op.key(), generation, op.modified_unix_ms())};
   }
   const absl::StatusOr<ObjectRecord> entry = DeletedEntries::EntryOf(op.key(), *record);
   if (!entry.ok()) return NotKept();

@@ -7,6 +7,7 @@
 #include "common/types/buckets.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/entry_notes.h"
+#include "services/master/metadata/lost_entries.h"
 #include "services/master/metadata/shard.h"
 
 // Changes that leave an object's bytes alone, and the conditions that order writes against them.
@@ -23,6 +24,16 @@ absl::string_view TargetKey(const mlog::Command& command) {
   return command.update_metadata().key();
 }
 
+// Whether the key has no known object, or an older one than the command expects.
+bool MayLackTarget(const mlog::Command& command, const ObjectRecord* object) {
+  return object == nullptr || IsPlaceholder(*object) ||
+         object->generation().value() < std::max({command.put_inline().if_generation_match(),
+                                                  command.commit().if_generation_match(),
+                                                  command.delete_object().if_generation_match(),
+                                                  command.restore_deleted().if_generation_match(),
+                                                  command.version().if_newest_id()});
+}
+
 bool ChangesOnlyTagsOrAcl(const mlog::Command::UpdateMetadata& op) {
   return !op.has_modified_unix_ms() && absl::c_all_of(op.remove_prefixes(), IsMutableInVersion) &&
          absl::c_all_of(op.metadata(), [](const mlog::Metadata& entry) {
@@ -31,6 +42,33 @@ bool ChangesOnlyTagsOrAcl(const mlog::Command::UpdateMetadata& op) {
 }
 
 }  // namespace
+
+// The command may have been acknowledged. A refusal would lose it, and change all later generations.
+std::unique_ptr<mlog::Command> Shard::WaiveLostConditions(const mlog::Command& command) {
+  const absl::string_view key = TargetKey(command);
+  if (database_ == nullptr || key.empty() || command.version().has_version_id()) return nullptr;
+  const ObjectRecord* const object = objects_.Find(key);
+  if (!MayLackTarget(command, object) ||
+      !database_->PrecedesLoss(objects_.id(), key, command_unix_ms_) ||
+      (object == nullptr && versions_.Newest(key) != nullptr)) {
+    return nullptr;
+  }
+  auto waived = std::make_unique<mlog::Command>(command);
+  waived->clear_if_modified_unix_ms();
+  if (waived->has_version()) {
+    waived->mutable_version()->clear_if_newest_id();
+    waived->mutable_version()->clear_if_no_entry();
+    waived->mutable_version()->clear_if_metadata();
+  }
+  if (waived->has_put_inline()) waived->mutable_put_inline()->clear_if_generation_match();
+  if (waived->has_commit()) waived->mutable_commit()->clear_if_generation_match();
+  if (waived->has_restore_deleted()) waived->mutable_restore_deleted()->clear_if_generation_match();
+  if (waived->has_delete_object()) {
+    waived->mutable_delete_object()->clear_if_generation_match();
+    waived->mutable_delete_object()->set_mark_missing(true);
+  }
+  return waived;
+}
 
 std::optional<mlog::Result> Shard::CheckCommandConditions(const mlog::Command& command) {
   if (command.has_write_epoch() && command.write_epoch() < write_epoch_) {

@@ -89,6 +89,25 @@ class DamageTest(DiskCase):
         self.assert_lost()
         self.await_healthy()
 
+    def test_blocks_with_both_entries_cost_only_their_keys(self):
+        self.run_on(self.disk)
+        self.values["key50"] = b"newer"
+        self.put("many/key50", b"newer")
+        self.kill()
+        garble(self.table, 100)  # the listing entries come first
+        self.damage("key50")
+        self.run_on(self.disk)
+        self.assertIn("of unknown name in files/", self.call("ballast", "backup", "saved"))
+        self.restore("saved")
+        listed = self.client.list_objects_v2(Bucket="files", Prefix="many/")["Contents"]
+        self.assertGreater(len(listed), len(VALUES) - 10)
+        self.assertEqual(self.get("many/key50"), b"newer")
+        self.assertIn("of unknown name in files/", self.call("ballast", "status", "--check", status=1))
+        self.call("ballast", "rm", *self.ask("ls", ".ballast/lost/").split())
+        self.values = {name: self.values[name] for name in (Path(entry["Key"]).name for entry in listed)}
+        self.assert_lost()
+        self.await_healthy()
+
     def test_a_backup_says_what_it_lacks_and_restores(self):
         complete = (self.scratch / "saved").read_bytes()
         self.damage("key3")

@@ -3,13 +3,16 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "absl/strings/escaping.h"
 #include "common/store/rocks_store.h"
 #include "common/store/table_directory.h"
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "services/master/metadata/database_salvage.h"
+#include "services/master/metadata/lost_entries.h"
 #include "services/master/metadata/version_reads.h"
 #include "tests/support/hex_example.h"
 #include "tests/support/mem_file_system.h"
@@ -88,6 +91,35 @@ class SalvageTest : public ::testing::Test {
       command.mutable_put_inline()->set_crc32c(ComputeCrc32c(value).value);
     }
     return Request(command);
+  }
+  // An object of one chunk, on the condition that the key is as it is.
+  void WriteChunk(const std::string& key) {
+    mlog::Command command;
+    auto& begin = *command.mutable_begin_write();
+    begin.set_key(key);
+    begin.set_wanted_replicas(1);
+    begin.set_required_replicas(1);
+    begin.set_chunk_count(1);
+    const mlog::Result draft = Request(command);
+    command.mutable_seal_chunks()->set_draft_id(draft.draft_id());
+    mlog::SealedChunk& chunk = *command.mutable_seal_chunks()->add_chunks();
+    chunk.set_handle(ChunkHandle(ShardId(0), draft.allocated().first_sequence()).value());
+    chunk.set_length_bytes(5000);
+    chunk.add_server_indexes(1);
+    Request(command);
+    auto& commit = *command.mutable_commit();
+    commit.set_key(key);
+    commit.set_draft_id(draft.draft_id());
+    commit.set_chunk_count(1);
+    commit.set_size_bytes(5000);
+    const ObjectRecord* const old = model_.FindShard(ShardId(0))->objects().Find(key);
+    commit.set_if_generation_match(old == nullptr ? 0 : old->generation().value());
+    ASSERT_THAT(Request(command), Succeeded());
+  }
+  void RestoreFromBackup() {
+    Images backup;
+    for (const std::string& name : machine_->ImageNames()) backup[name] = machine_->TakeImage(name);
+    Start(backup);
   }
   void Replay() {
     for (const auto& [index, entry] : log_) {
@@ -181,10 +213,7 @@ TEST_F(SalvageTest, AFewDamagedBytesAnywhereCostAtMostOneValue) {
       EXPECT_EQ(machine_->FindLostObjects().count, lost);
       lost_in_all += lost;
 
-      Images backup;
-      for (const std::string& name : machine_->ImageNames())
-        backup[name] = machine_->TakeImage(name);
-      ASSERT_NO_FATAL_FAILURE(Start(backup));
+      ASSERT_NO_FATAL_FAILURE(RestoreFromBackup());
       EXPECT_EQ(CompareWithModel(*machine_), lost);
       EXPECT_EQ(machine_->FindLostObjects().count, lost);
       Garble(path, at, 5);
@@ -201,9 +230,7 @@ TEST_F(SalvageTest, NoSectorHoldsBothEntriesOfAnObject) {
   Change(Key(0), /*erase=*/false);
   Change(Key(1), /*erase=*/false);
   Change(Key(2), /*erase=*/true);
-  Images whole;  // in one table, so that the next is not merged with it
-  for (const std::string& name : machine_->ImageNames()) whole[name] = machine_->TakeImage(name);
-  Start(whole);
+  RestoreFromBackup();  // into one table, so that the next is not merged with it
   TakeCheckpoint();
   Replay();
   images_ = TakeCheckpoint();
@@ -291,16 +318,99 @@ TEST_F(SalvageTest, AReplayedRestorationOfALostEntryLeavesTheKeyUnreadable) {
   EXPECT_EQ(machine_->FindLostObjects().names, std::vector<std::string>{"b/gone"});
 }
 
-TEST_F(SalvageTest, NothingChangesIfBothEntriesOfAnObjectAreDamaged) {
-  DamageValue(".ballast/buckets/v@");
-  DamageValue(".ballast/buckets/v@");
-  Start(images_);
-  Scrub();
-  EXPECT_TRUE(absl::IsDataLoss(machine_->salvage_status()));
-  std::vector<Prefetch> plan;
-  machine_->PlanPrefetch(".ballast/buckets/v", 0, plan);
-  ASSERT_EQ(plan.size(), 1u);
-  EXPECT_TRUE(absl::IsDataLoss(plan.front()()));
+// A small table with changes of the first keys, above a large one, and a log that depends on both.
+class LostEntriesTest : public SalvageTest {
+ protected:
+  static constexpr int kChanged = 16;
+
+  void SetUp() override {
+    SalvageTest::SetUp();
+    for (int i = 0; i < kKeys; i += 3) WriteChunk(Key(i));
+    Replay();
+    log_.clear();
+    RestoreFromBackup();
+    TakeCheckpoint();
+    for (int i = 0; i < kChanged; ++i) Change(Key(i), /*erase=*/i % 5 == 4);
+    for (const char* key : {"b/new", "b/newer", "c/new"}) WriteChunk(key);
+    Replay();
+    log_.clear();
+    images_ = TakeCheckpoint();
+    for (const char* key : {"b/newer", "v/1", "v/51", "v/51"}) WriteChunk(key);
+    machine_.reset();
+    std::tie(size_, path_) = *Tables().begin();
+  }
+
+  const Shard& shard() const { return *machine_->FindShard(ShardId(0)); }
+
+  void StartAndCheckOtherKeys() {
+    ASSERT_NO_FATAL_FAILURE(Start(images_));
+    ASSERT_NO_FATAL_FAILURE(Replay());
+    Scrub();
+    ASSERT_OK(machine_->salvage_status());
+    Start(TakeCheckpoint());
+    ASSERT_NO_FATAL_FAILURE(RestoreFromBackup());  // proves the invariants
+    const Shard& model = *model_.FindShard(ShardId(0));
+    EXPECT_EQ(shard().chunks().size(), model.chunks().size());
+    EXPECT_LE(shard().doomed().size(), model.doomed().size());
+    for (int i = kChanged; i < kKeys; ++i) {
+      model.ForEachEntry(Key(i), 0, [&](const ObjectRecord& want) {
+        const ObjectRecord* const got = shard().FindEntry(want.key(), want.version_id());
+        EXPECT_TRUE(got != nullptr && got->generation() == want.generation() &&
+                    got->inline_data() == want.inline_data() && got->chunks() == want.chunks())
+            << want.key();
+      });
+    }
+  }
+
+  void CheckThatAllKeysCanBeWritten() {
+    log_.clear();
+    for (int i = 0; i < kKeys; ++i) Change(Key(i), /*erase=*/false);
+    Change(absl::StrCat(kLostChunksPrefix, 0), /*erase=*/true);
+    for (const auto& [index, entry] : log_) machine_->Apply(RaftIndex(index), entry.first);
+    ASSERT_NO_FATAL_FAILURE(RestoreFromBackup());
+    for (int i = 0; i < kKeys; ++i) {
+      const ObjectRecord* const object = shard().objects().Find(Key(i));
+      EXPECT_TRUE(object != nullptr && !object->value_lost()) << i;
+    }
+  }
+
+  size_t size_ = 0;
+  std::string path_;
+};
+
+TEST_F(LostEntriesTest, BlocksWithBothEntriesCostOnlyTheirKeys) {
+  Garble(path_, 0, ReadFile(fs_, path_, MiB(1))->rfind("v/15@"));
+  ASSERT_NO_FATAL_FAILURE(StartAndCheckOtherKeys());
+  const std::vector<std::string> names = machine_->FindLostObjects().names;
+  EXPECT_THAT(names, ::testing::Contains(::testing::StartsWith("1 of unknown name in c/")));
+  EXPECT_THAT(names, ::testing::Contains("b/0"));
+  for (int i = 2; i < kChanged; ++i) {
+    const ObjectRecord* const object = shard().objects().Find(Key(i));
+    EXPECT_TRUE(object == nullptr || IsPlaceholder(*object)) << i;
+  }
+  EXPECT_NE(shard().objects().Find(absl::StrCat(kLostChunksPrefix, 0)), nullptr);
+  CheckThatAllKeysCanBeWritten();
+}
+
+TEST_F(LostEntriesTest, ATableWithoutItsFilterDoesNotCostTheKeysInItsRange) {
+  Garble(path_, 0, size_);
+  ASSERT_NO_FATAL_FAILURE(StartAndCheckOtherKeys());
+  const std::vector<std::string> names = machine_->FindLostObjects().names;
+  EXPECT_THAT(names, ::testing::Contains(::testing::HasSubstr("the latest changes")));
+  EXPECT_THAT(names, ::testing::Contains("b/6"));  // its older entry names a doomed chunk
+  CheckThatAllKeysCanBeWritten();
+}
+
+TEST_F(LostEntriesTest, AnyCombinationOfDamagedBlocksLeavesAConsistentShard) {
+  for (int round = 0; round < 6 && !HasFailure(); ++round) {
+    SCOPED_TRACE(round);
+    std::vector<size_t> places = {rng_.Below(1500), size_ - 5 - rng_.Below(3000)};
+    for (int i = 0; i < 6; ++i) places.push_back(rng_.Below(size_ - 5));
+    for (const size_t at : places) Garble(path_, at, 5);
+    StartAndCheckOtherKeys();
+    machine_.reset();
+    for (const size_t at : places) Garble(path_, at, 5);
+  }
 }
 
 }  // namespace
