@@ -143,8 +143,11 @@ absl::Status DiskKeeper::StartServer(size_t index, const SurveyedDisk& disk) {
   ASSIGN_OR_RETURN(const bool formatted, fs_.Exists(JoinPath(options.folder, "identity")));
   absl::ReleasableMutexLock reading(&mu_);
   const v1::Registry registry = survey_.registry;
-  reading.Release();
   const v1::RegisteredServer* const known = FindServer(registry, disk);
+  // A copy of the disk has run in its place, and is not among the disks now.
+  const bool stood_in =
+      known != nullptr && known->address() == options.advertise && !survey_.Has(known->name());
+  reading.Release();
   if (!formatted) {
     RETURN_IF_ERROR(chunkserver::Format(fs_, options).status());
   } else if (known != nullptr && known->state() == v1::SERVER_STATE_REMOVED) {
@@ -152,7 +155,8 @@ absl::Status DiskKeeper::StartServer(size_t index, const SurveyedDisk& disk) {
                {{"disk", disk.path}, {"remedy", "omit the disk, or empty it to use it again"}});
     return absl::OkStatus();
   } else if (known != nullptr && known->boot_epoch() > disk.boot_epoch &&
-             (known->name() == disk.path || HasStoppedElsewhere(*known, options.advertise))) {
+             (known->name() == disk.path || stood_in ||
+              HasStoppedElsewhere(*known, options.advertise))) {
     // An older image of this disk. Its chunks are still valid, and the master repairs what it lacks.
     ASSIGN_OR_RETURN(const auto identity, chunkserver::ServerIdentity::Open(fs_, options.folder));
     RETURN_IF_ERROR(identity->RaiseBootEpoch(known->boot_epoch()));

@@ -180,6 +180,17 @@ class HeldCopyTest(HoldCase):
             self.stop()
 
     @full_only
+    def test_a_disk_returns_after_its_copy_has_run_in_its_place(self):
+        self.serve(2)
+        self.call("ballast", "hold", "--accept-status", "24", "--", "rsync", "-a", *self.disks, self.copy)
+        for number, first in enumerate((self.copy / "disk1", self.disks[0])):
+            self.fill(f"run{number}-", 5)
+            self.stop()
+            self.assertNotIn("failed", self.run_on(first, self.disks[1]))
+            self.assert_objects(self.objects)
+        self.await_healthy()
+
+    @full_only
     def test_a_hold_ends_with_its_lease_a_signal_or_a_change_of_disks(self):
         self.serve(1)
         holder = self.hold("--lease", "3s")
