@@ -9,6 +9,7 @@
 
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/env/forwarding_file_system.h"
 
 namespace ballast::mirror {
 namespace {
@@ -77,7 +78,7 @@ class TimedFile final : public File {
   const std::shared_ptr<File> file_;
 };
 
-class TimedFileSystem final : public FileSystem {
+class TimedFileSystem final : public ForwardingFileSystem<TimedFileSystem> {
  public:
   explicit TimedFileSystem(DiskSet& disks) : disks_(disks), caller_(disks) {}
 
@@ -85,36 +86,10 @@ class TimedFileSystem final : public FileSystem {
     ASSIGN_OR_RETURN(std::unique_ptr<File> file, Call(&FileSystem::Open, path, mode));
     return std::make_unique<TimedFile>(caller_, DiskOf(path), std::move(file));
   }
-  absl::Status Rename(const std::string& from, const std::string& to) override {
-    return Call(&FileSystem::Rename, from, to);
-  }
-  absl::Status RenameExclusive(const std::string& from, const std::string& to) override {
-    return Call(&FileSystem::RenameExclusive, from, to);
-  }
-  absl::Status Remove(const std::string& path) override { return Call(&FileSystem::Remove, path); }
-  absl::Status CreateDir(const std::string& path) override {
-    return Call(&FileSystem::CreateDir, path);
-  }
-  absl::StatusOr<std::vector<std::string>> List(const std::string& path) override {
-    return Call(&FileSystem::List, path);
-  }
-  absl::StatusOr<bool> Exists(const std::string& path) override {
-    return Call(&FileSystem::Exists, path);
-  }
-  absl::StatusOr<uint64_t> FileSize(const std::string& path) override {
-    return Call(&FileSystem::FileSize, path);
-  }
-  absl::Status SyncDir(const std::string& path) override {
-    return Call(&FileSystem::SyncDir, path);
-  }
-  absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
-    return Call(&FileSystem::Lock, path);
-  }
-  absl::StatusOr<SpaceInfo> Space(const std::string& path) override {
-    return Call(&FileSystem::Space, path);
-  }
 
  private:
+  friend ForwardingFileSystem;
+
   template <typename Result, typename... Parameters, typename... Arguments>
   Result Call(Result (FileSystem::*method)(Parameters...), const std::string& path,
               const Arguments&... arguments) {
