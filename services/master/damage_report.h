@@ -21,7 +21,7 @@ inline std::optional<NodeReport> ReportOf(const LostObjects& lost) {
   for (size_t i = 0; i < std::min(lost.names.size(), kShownMax); ++i) {
     absl::StrAppend(&text, i == 0 ? ": " : ", ", PrintableKey(lost.names[i]));
   }
-  if (lost.count > kShownMax) text += " and more, which 'ballast backup FILE' lists";
+  if (lost.names.size() > kShownMax) text += " and more, which 'ballast backup FILE' lists";
   return NodeReport{.code = v1::Finding::CODE_METADATA_DAMAGED,
                     .severity = v1::Finding::SEVERITY_CRITICAL,
                     .text = text,
