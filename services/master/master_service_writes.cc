@@ -2,6 +2,7 @@
 #include <vector>
 
 #include "common/base/status_macros.h"
+#include "services/master/fleet/write_replicas.h"
 #include "services/master/leader/write_replies.h"
 #include "services/master/master_service_calls.h"
 #include "services/master/metadata/requests.h"
@@ -98,6 +99,11 @@ grpc::ServerUnaryReactor* MasterService::AllocateChunks(Context* context,
               if (result.allocated().count() == 0) return absl::OkStatus();
               PlacementRequest placement =
                   ToPlacement(*request, result.wanted_replicas(), result.required_replicas());
+              const Shard* const held = machine_.FindShard(shard);
+              if (const Draft* draft = held ? held->drafts().Find(placement.draft) : nullptr) {
+                placement.wanted_replicas =
+                    ReplicasOfNextChunk(held->drafts(), *draft, view_.policy()).wanted;
+              }
               placement.is_fallback = !stripes.stripes.empty();
               ASSIGN_OR_RETURN(auto placements, view_.PlaceChunks(placement));
               AddPlacements(shard, result.allocated(), std::move(placements), *response);

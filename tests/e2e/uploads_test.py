@@ -64,6 +64,23 @@ class UploadsTest(ClusterCase):
         poll_until(lambda: self.cluster.leading_master() not in (None, leader[-1]), 10, "no new leader")
         self.cluster.start_process(leader[-1])
 
+    def test_a_running_write_gets_the_replicas_that_are_set_meanwhile(self):
+        def begin():
+            return self.metadata.mutate("BeginWrite", master_service_pb2.BeginWriteRequest(key=KEY), self.shard)
+
+        def set_replicas(count):
+            self.cluster.ballast("settings", "--default-replicas", count)
+            poll_until(lambda: begin().wanted_replicas == count, 10, "the master has the old setting")
+
+        def servers():
+            return len(self.metadata.mutate("AllocateChunks", master_service_pb2.AllocateChunksRequest(
+                draft_id=draft.draft_id, chunk_count=1, chunk_bytes=CHUNK), self.shard).chunks[0].servers)
+        set_replicas(2)
+        draft = begin()
+        poll_until(lambda: servers() == 2, 2, "a chunk does not get two replicas")
+        set_replicas(3)
+        poll_until(lambda: servers() == 3, 2, "a chunk does not get three replicas")
+
     def test_parts_outlive_masters_and_moves_and_become_an_object(self):
         data = self.random_bytes(7 * CHUNK + 12345, 1)
         cuts = [0, 3 * CHUNK + 1, 3 * CHUNK + 100, 5 * CHUNK + 77, len(data)]

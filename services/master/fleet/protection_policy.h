@@ -23,6 +23,7 @@ using ::ballast::FailureDomains;
 class ProtectionPolicy {
  public:
   ProtectionPolicy() = default;  // replicas for everything
+  explicit ProtectionPolicy(uint32_t default_replicas) : default_replicas_(default_replicas) {}
   // No domain is empty, and no capacity is 0. `machines`: that have these disks; 0: one per domain.
   ProtectionPolicy(const v1::Settings& settings, const FailureDomains& domains,
                    size_t machines = 0);

@@ -51,6 +51,7 @@ PolicyTracker::Topology PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
 
 bool PolicyTracker::Update(Fleet& fleet, FeatureLevel level, SteadyTime now) {
   const ServerDirectory& directory = fleet.directory();
+  if (!policy_.enabled()) policy_ = ProtectionPolicy(directory.settings().default_replicas());
   if (directory.settings().protections().empty()) return false;
   provisional_ = false;
   why_no_stripes_ = level < kStripesLevel ? "a master runs an older release" : "";

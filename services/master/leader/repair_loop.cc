@@ -9,6 +9,7 @@
 #include "common/base/log.h"
 #include "common/types/error.h"
 #include "common/types/server_place.h"
+#include "services/master/fleet/write_replicas.h"
 #include "services/master/leader/leader.h"
 
 namespace ballast::master {
@@ -341,6 +342,11 @@ RepairQueue::Verdict RepairLoop::Take(ChunkHandle handle) {
     case ChunkNeed::kLeave:
       return Trim(handle, ChooseLeaving(*chunk), chunk->wanted_replicas);
     case ChunkNeed::kTrim:
+      if (AwaitsMoreReplicas(leader_.machine().FindShard(handle.shard())->drafts(),
+                             handle.sequence(), leader_.conversions.policy())) {
+        return Block(handle, absl::UnavailableError("its object is still being written"),
+                     absl::ZeroDuration());
+      }
       return Trim(handle, ChooseSurplus(leader_.fleet.Servers(), *chunk), chunk->wanted_replicas);
     case ChunkNeed::kDamaged:
       return TrimDamaged(*chunk, chunk->wanted_replicas);

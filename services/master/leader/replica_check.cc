@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "services/master/fleet/write_replicas.h"
 
 namespace ballast::master {
 namespace {
@@ -48,16 +49,29 @@ absl::Status CheckStripeServers(const PlacementView& view, mlog::SealedStripe& s
   return absl::OkStatus();
 }
 
+// False for a stripe that was placed before the protection was raised.
+bool HasEnoughParity(const mlog::SealedStripe& stripe, const ProtectionPolicy& policy,
+                     absl::string_view key, const ReplicaRule& replicas) {
+  if (!policy.enabled()) return true;
+  const ErasureProfile now = policy.ProfileFor(key, replicas);
+  return stripe.layout().parity_fragments() >= (now.coded() ? now.parity : replicas.wanted - 1);
+}
+
 absl::Status CheckSeal(const Shard& shard, const PlacementView& view,
                        mlog::Command::SealChunks& seal) {
   const Draft* const draft = shard.drafts().Find(DraftId(seal.draft_id()));
   if (draft == nullptr) return absl::OkStatus();  // the machine says so, or answers a retry
   if (view.IsLeftToCaller(draft->id)) return absl::OkStatus();
   const int required = static_cast<int>(draft->required_replicas);
+  const ReplicaRule replicas = ReplicasOfNextChunk(shard.drafts(), *draft, view.policy());
   for (mlog::SealedChunk& chunk : *seal.mutable_chunks()) {
     const bool sealed = shard.chunks().FindChunk(ChunkHandle(chunk.handle()).sequence()) != nullptr;
     if (chunk.has_stripe()) {
-      if (!sealed) RETURN_IF_ERROR(CheckStripeServers(view, *chunk.mutable_stripe()));
+      if (sealed) continue;
+      RETURN_IF_ERROR(CheckStripeServers(view, *chunk.mutable_stripe()));
+      if (!HasEnoughParity(chunk.stripe(), view.policy(), draft->key, replicas)) {
+        chunk.mutable_stripe()->clear_server_indexes();
+      }
       continue;
     }
     if (chunk.server_indexes_size() < required) {
@@ -75,7 +89,7 @@ absl::Status CheckSeal(const Shard& shard, const PlacementView& view,
       if (view.AwaitsFirstHeartbeats()) return Unheard();
       left.clear();
     }
-    const ChunkWrite write{draft->id, draft->wanted_replicas, draft->required_replicas,
+    const ChunkWrite write{draft->id, replicas.wanted, draft->required_replicas,
                            chunk.length_bytes()};
     if (!view.MaySeal(write, ToServers(left))) left.clear();
     chunk.mutable_server_indexes()->Assign(left.begin(), left.end());

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/leader/write_replies.h"
 
+#include "services/master/fleet/write_replicas.h"
+
 namespace ballast::master {
 
 absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& machine,
@@ -20,20 +22,18 @@ absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& mac
                                                         StripePlacements& stripes) {
   FollowBucket(view.policy(), command);
   v1::master_log::Command::BeginWrite& begin = *command.mutable_begin_write();
-  ReplicaSource source = begin.replica_source();
+  ReplicaRule replicas{begin.replica_source(), begin.wanted_replicas()};
+  const DraftTable& drafts = machine.FindShard(ShardId(command.shard()))->drafts();
   // If the upload is not there, the log says so.
-  if (const Draft* upload = machine.FindShard(ShardId(command.shard()))
-                                ->drafts()
-                                .Find(DraftId(request.upload_id()))) {
+  if (const Draft* upload = drafts.Find(DraftId(request.upload_id()))) {
     begin.set_wanted_replicas(upload->wanted_replicas);
     begin.set_required_replicas(upload->required_replicas);
-    source = upload->replica_source;
+    replicas = ReplicasOfNextChunk(drafts, *upload, view.policy());
   }
   if (request.no_placement()) return std::vector<Placement>(request.chunk_count());
-  PlacementRequest placement =
-      ToPlacement(request, begin.wanted_replicas(), begin.required_replicas());
+  PlacementRequest placement = ToPlacement(request, replicas.wanted, begin.required_replicas());
   if (request.with_stripes()) {
-    stripes.profile = view.policy().ProfileFor(request.key(), {source, begin.wanted_replicas()});
+    stripes.profile = view.policy().ProfileFor(request.key(), replicas);
     stripes.stripes = view.PlaceStripes(placement, stripes.profile);
     begin.set_fragment_count(stripes.fragment_count());
     placement.is_fallback = !stripes.stripes.empty();
@@ -48,8 +48,8 @@ StripePlacements PlaceNextStripes(const MasterMachine& machine, PlacementView& v
   const Draft* draft = shard == nullptr ? nullptr : shard->drafts().Find(id);
   if (draft == nullptr || !request.with_stripes()) return {};
   if (draft->is_part()) draft = shard->drafts().Find(draft->upload);
-  const ErasureProfile profile =
-      view.policy().ProfileFor(draft->key, {draft->replica_source, draft->wanted_replicas});
+  const ReplicaRule replicas = ReplicasOfNextChunk(shard->drafts(), *draft, view.policy());
+  const ErasureProfile profile = view.policy().ProfileFor(draft->key, replicas);
   return {profile, view.PlaceStripes(ToPlacement(request, 0, 0), profile)};
 }
 

@@ -5,6 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/container/inlined_vector.h"
+#include "services/master/fleet/write_replicas.h"
 
 namespace ballast::master {
 namespace {
@@ -49,7 +50,7 @@ bool CopyCensus::Step(const MasterMachine& machine, Fleet& fleet, size_t visits_
                                &shard->chunks()};
     // Before the objects, so that a draft that is committed meanwhile is not missed.
     while (const Draft* draft = after_draft_ ? shard->drafts().After(*after_draft_) : nullptr) {
-      CountDraft(*shard, reports, *draft, fleet);
+      CountDraft(*shard, reports, *draft, fleet, policy);
       after_draft_ = draft->id;
       visits += 1 + draft->sealed_count();
       if (visits >= visits_max) return true;
@@ -103,10 +104,12 @@ void CopyCensus::Count(const Shard& shard, const ShardReports& reports, const Ob
 }
 
 void CopyCensus::CountDraft(const Shard& shard, const ShardReports& reports, const Draft& draft,
-                            Fleet& fleet) {
-  // A write keeps the number of replicas that it began with, also for the chunks that are yet to come.
+                            Fleet& fleet, const ProtectionPolicy& policy) {
+  // Until the commit, repair maintains only the number of replicas that the write began with.
   const uint32_t wanted = draft.wanted_replicas;
-  const bool outdated = wanted < WantedNow(shard, fleet.directory(), draft.replica_source, wanted);
+  const bool outdated =
+      wanted < WantedNow(shard, fleet.directory(), draft.replica_source, wanted) ||
+      wanted < ReplicasOfNextChunk(shard.drafts(), draft, policy).wanted;
   Weakest weakest;
   if (outdated) weakest.copies = weakest.devices = weakest.zones = static_cast<int>(wanted);
   draft.ForEachSealedRun([&](const Draft::PositionedRun& part) {

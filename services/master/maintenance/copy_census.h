@@ -44,8 +44,8 @@ class CopyCensus {
   bool IsReported(Fleet& fleet) const;
   void Count(const Shard& shard, const ShardReports& reports, const ObjectRecord& object,
              Fleet& fleet, const ProtectionPolicy& policy);
-  void CountDraft(const Shard& shard, const ShardReports& reports, const Draft& draft,
-                  Fleet& fleet);
+  void CountDraft(const Shard& shard, const ShardReports& reports, const Draft& draft, Fleet& fleet,
+                  const ProtectionPolicy& policy);
   // `profile`: that the chunk should have; none: the one that it has.
   void Examine(const ShardReports& reports, uint64_t own, uint32_t wanted,
                std::optional<ErasureProfile> profile, Fleet& fleet, Weakest& weakest) const;

@@ -4,6 +4,7 @@
 #include "absl/algorithm/container.h"
 #include "common/types/server_place.h"
 #include "gmock/gmock.h"
+#include "services/master/fleet/write_replicas.h"
 #include "services/master/leader/replica_check.h"
 #include "services/master/leader/write_replies.h"
 #include "tests/unit/master/leader/healing_fixture.h"
@@ -143,6 +144,32 @@ TEST_F(WriteSafetyTest, AChunkThatWasPlacedBeforeAServerReturnedIsWrittenAgain) 
   EXPECT_FALSE(Seals(write, {1, 2}));
   Silence(1);
   EXPECT_FALSE(Seals(write, {1, 2}));
+}
+
+TEST_F(WriteSafetyTest, ARunningWriteNeedsAndKeepsTheReplicasThatWereSetMeanwhile) {
+  settings_.set_default_replicas(2);
+  Start("abc");
+  mlog::Command command;
+  mlog::Command::BeginWrite& begin = *command.mutable_begin_write();
+  begin.set_key(KeyOfShardZero());
+  begin.set_wanted_replicas(2);
+  begin.set_required_replicas(1);
+  begin.set_replica_source(mlog::REPLICA_SOURCE_DEFAULT);
+  begin.set_chunk_count(1);
+  begin.set_expiry_ms(3600'000);
+  const mlog::Result begun = Apply(command);
+  const uint64_t sequence = begun.allocated().first_sequence();
+  const Written write{begun.draft_id(), ChunkHandle(ShardId(0), sequence)};
+  const DraftTable& drafts = machine_.FindShard(ShardId(0))->drafts();
+  EXPECT_TRUE(Seals(write, {1, 2}));
+  EXPECT_FALSE(AwaitsMoreReplicas(drafts, sequence, leader().conversions.policy()));
+
+  settings_.set_default_replicas(3);
+  SetRegistry();
+  sim_.RunFor(absl::Seconds(1));
+  EXPECT_FALSE(Seals(write, {1, 2}));
+  EXPECT_TRUE(Seals(write, {1, 2, 3}));
+  EXPECT_TRUE(AwaitsMoreReplicas(drafts, sequence, leader().conversions.policy()));
 }
 
 TEST_F(WriteSafetyTest, AStripeMayNotCrowdAMachine) {
