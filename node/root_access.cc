@@ -10,6 +10,7 @@
 #include "client/admin/access_keys.h"
 #include "client/admin/records.h"
 #include "common/base/status_macros.h"
+#include "common/types/lost_content.h"
 #include "node/enrollment.h"
 #include "node/root_key.h"
 #include "node/start_record.h"
@@ -32,7 +33,7 @@ class RootAccessAttempt {
       : client_(client), keys_(client), sources_(sources) {}
 
   absl::StatusOr<std::string> Run() {
-    ASSIGN_OR_RETURN(record_, ReadStartRecord(client_, kRootAccessRecord));
+    RETURN_IF_ERROR(ReadRecord());
     RETURN_IF_ERROR(sources_.variable.value_or(false) ? Enable() : Decide());
     if (Is(kAccessDisabling)) {
       CrashIfTested("root_disabling");
@@ -49,6 +50,27 @@ class RootAccessAttempt {
  private:
   bool Is(const char* state) const { return record_.Field(kAccessState) == state; }
 
+  // A damaged record is replaced. The root key shows what it said, and doubt keeps that key disabled.
+  absl::Status ReadRecord() {
+    absl::StatusOr<StartRecord> stored = ReadStartRecord(client_, kRootAccessRecord);
+    if (!absl::IsDataLoss(stored.status())) {
+      ASSIGN_OR_RETURN(record_, std::move(stored));
+      return absl::OkStatus();
+    }
+    record_ = {.name = kRootAccessRecord, .fields = {}};
+    const absl::StatusOr<client::AccessKey> root = keys_.Get(sources_.root_user);
+    if (!sources_.root_user.empty() && (!root.ok() || root->disabled)) {
+      record_.fields = {{kAccessState, kAccessOff},
+                        {kAccessReason, "the record that allows or forbids them was damaged"}};
+    }
+    return ReplaceStartRecord(client_, record_);
+  }
+
+  absl::StatusOr<std::string> RootKeyId() {
+    absl::StatusOr<std::string> id = RecordedRootKeyId(client_);
+    return absl::IsDataLoss(id.status()) ? sources_.root_user : id;
+  }
+
   absl::Status Record(const char* state) {
     record_.fields[kAccessState] = state;
     return WriteStartRecord(client_, record_);
@@ -61,7 +83,7 @@ class RootAccessAttempt {
   absl::Status Enable() {
     std::set<std::string> ids = RecordedKeys();
     if (Is(kAccessOff)) {  // the root key may have been created disabled
-      ASSIGN_OR_RETURN(const std::string root, RecordedRootKeyId(client_));
+      ASSIGN_OR_RETURN(const std::string root, RootKeyId());
       ids.insert({sources_.root_user, root.empty() ? sources_.root_user : root});
     }
     RETURN_IF_ERROR(SetDisabled(ids, false));
@@ -91,7 +113,7 @@ class RootAccessAttempt {
   // The record goes first, so that keys which were disabled for another reason are never enabled.
   absl::Status BeginDisabling(const RootRestriction& restriction) {
     ASSIGN_OR_RETURN(const std::vector<client::AccessKey> own, keys_.ListOf(""));
-    ASSIGN_OR_RETURN(const std::string root, RecordedRootKeyId(client_));
+    ASSIGN_OR_RETURN(const std::string root, RootKeyId());
     std::set<std::string> ids = RecordedKeys();
     for (const client::AccessKey& key : own) {
       const bool is_service_account =
@@ -112,7 +134,8 @@ class RootAccessAttempt {
     };
     for (const std::string& id : ids) {
       const absl::Status changed = keys_.Change(id, change).status();
-      if (!absl::IsNotFound(changed)) RETURN_IF_ERROR(changed);
+      // A key whose record is lost authenticates nobody.
+      if (!absl::IsNotFound(changed) && !IsLostContent(changed)) RETURN_IF_ERROR(changed);
     }
     return absl::OkStatus();
   }

@@ -265,7 +265,7 @@ absl::StatusOr<std::vector<AccessKeys::Stored>> AccessKeys::ReadAll(const std::s
   ASSIGN_OR_RETURN(const auto records, KeyRecords(client_).ReadAll(may_fit));
   std::vector<Stored> keys;
   for (const auto& [id, record] : records) {
-    if (!IsAdoptedName(id)) continue;
+    if (!IsAdoptedName(id) || record.text.empty()) continue;  // a lost key authenticates nobody
     ASSIGN_OR_RETURN(Stored stored, Open(id, record.text, record.generation));
     if (user == nullptr || stored.key.user == *user) keys.push_back(std::move(stored));
   }
@@ -298,6 +298,7 @@ absl::Status AccessKeys::SealAll() {
   };
   ASSIGN_OR_RETURN(const auto records, KeyRecords(client_).ReadAll(may_be_stale));
   for (const auto& record : records) {
+    if (record.second.text.empty()) continue;
     const absl::Status status = RepeatOnConflict([&]() -> absl::Status {
       ASSIGN_OR_RETURN(const Stored stored, Read(record.first));
       if (stored.key.secret.empty() || stored.sealed_with == sealing.current)

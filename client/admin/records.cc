@@ -10,6 +10,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/key.h"
+#include "common/types/lost_content.h"
 #include "common/types/reserved_keys.h"
 
 namespace ballast::client {
@@ -67,7 +68,8 @@ absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll(
           results[i].ok() && results[i]->is_inline
               ? Record{std::move(results[i]->value), results[i]->generation}
               : Read(name, cancel);
-      if (absl::IsNotFound(record.status())) continue;  // removed meanwhile
+      if (absl::IsNotFound(record.status())) continue;        // removed meanwhile
+      if (IsLostContent(record.status())) record = Record();  // callers find it damaged
       ASSIGN_OR_RETURN(records[name], std::move(record));
     }
   }

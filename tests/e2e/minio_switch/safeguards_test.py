@@ -57,6 +57,16 @@ class RootAccessTest(SafeguardCase):
         self.restart()
         self.assertEqual(self.working(*ALL), [ALICE, OWN])
 
+    def test_a_damaged_record_neither_enables_root_nor_prevents_the_start(self):
+        self.use("closed")
+        self.run_ballastd(*self.command, MINIO_API_ROOT_ACCESS="on")
+        shutil.rmtree(self.scratch / "closed/.minio.sys")
+        changed = (ROOT[0], "another password")
+        for variables in ({"MINIO_API_ROOT_ACCESS": "off"}, root_variables(changed)):
+            self.put_record("root_access", "damaged")
+            self.restart(**variables)
+            self.assertEqual(self.working(*ALL, changed), [ALICE])
+
     def test_the_variable_and_an_earlier_conversion_count_too(self):
         self.use("closed")
         self.run_ballastd(*self.command, MINIO_API_ROOT_ACCESS="on")
