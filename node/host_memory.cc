@@ -217,7 +217,9 @@ absl::Status HostMemory::CheckStoreIsHere(bool degraded) const {
         "this machine has a store in ", disk.path, ", but its file system is not mounted on ",
         disk.location.mount, ": mount it. ",
         creates
-            ? "To create a new, empty store instead, run: rm " + ShellWord(file_)
+            ? "To create a new, empty store or to join a cluster with empty disks instead, run: "
+              "rm " +
+                  ShellWord(file_)
             : "What is there without it is out of date or another store; --degraded starts that"));
   }
   if (!creates) return absl::OkStatus();

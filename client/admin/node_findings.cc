@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/admin/cluster_nodes.h"
+#include "client/admin/disk_states.h"
 #include "client/admin/member_status.h"
 #include "client/admin/survivor_findings.h"
 #include "common/types/server_place.h"
@@ -117,6 +118,14 @@ void AssessPorts(const ClusterStatus& status, const Machines& machines,
     if (!member.status.ok()) continue;
     for (const std::string& address : member.status->node_storage().unreachable()) {
       callers_by_address[address].insert(SubjectOfMember(machines, "master", member.address).name);
+    }
+  }
+  // Nothing listens on the port of a disk that its own machine reports as failed.
+  for (const DiskState& disk : DiskStates(status)) {
+    if (!disk.lost() || disk.problem == kServerIsSilent) continue;
+    for (const v1::RegisteredServer& server : status.registry.servers()) {
+      if (server.server_id() == disk.server_id && disk.kind != DiskState::Kind::kReplaced)
+        callers_by_address.erase(server.address());
     }
   }
   for (const auto& [address, callers] : callers_by_address) {

@@ -59,7 +59,9 @@ Redundancy GetRedundancy(Client& client, const ClusterStatus& status,
                          Cancellation* cancel) {
   v1::CountCopiesRequest request;
   for (const DiskState& disk : DiskStates(status)) {
-    if (disk.lost() && !disk.server_id.empty()) request.add_failed_server_ids(disk.server_id);
+    // The leader counts on a silent server until it has missed three heartbeats.
+    const bool absent = disk.lost() || disk.problem == kServerIsSilent;
+    if (absent && !disk.server_id.empty()) request.add_failed_server_ids(disk.server_id);
   }
   MetadataClient& metadata = client.metadata();
   const absl::Duration timeout = std::min(kCountTimeout, metadata.limits().total);

@@ -78,6 +78,15 @@ class PeersTest(ErasureCase):
             threads = subprocess.run(["cat", *files], capture_output=True, text=True).stdout  # threads may end
             self.assertIn("bulk\n", threads, "the fragments did not arrive by the bulk transport")
 
+    def test_1b_the_fragments_of_a_machine_stop_counting_as_soon_as_it_does_not_respond(self) -> None:
+        a, b, c = self.named("abc")
+        for victim in (b, c):  # at least one of them does not lead
+            self.kill(victim)
+            seen = self.wait_for("a status", lambda: a.query("status")["redundancy"], lambda seen: seen["known"])
+            self.assertEqual(seen["disk_losses"], 0, seen["summary"])
+            self.launch(victim)
+            self.settle(a, "4+2", self.HEADLINE)
+
     def test_2_requests_continue_without_a_machine_and_their_objects_are_coded_when_it_returns(self) -> None:
         a, b, c = self.named("abc")
         self.load.add(a, b, c)

@@ -277,7 +277,11 @@ std::string StatusText(const ClusterStatus& status) {
     const std::string starting = StartingText(DiskStates(status));
     chunks.push_back(starting.empty() ? "waiting for disks to report" : starting);
   } else if (chunks.empty()) {
-    chunks.push_back("all have the copies they want");
+    const bool silent = std::ranges::any_of(DiskStates(status), [](const DiskState& disk) {
+      return !disk.lost() && disk.problem == kServerIsSilent;
+    });
+    chunks.push_back(silent ? "repair waits for the disks that do not respond"
+                            : "all have the copies they want");
   }
   absl::StrAppend(&text, "\nchunks    ", absl::StrJoin(chunks, "; "), "\n");
   return text;

@@ -293,6 +293,18 @@ TEST_F(MachinesStatusTest, AThirdMachineThatDoesNotVoteIsDegradedAndItsClosedPor
   EXPECT_EQ(finding.text(), "port 7401 of machine n3 (host3:7401) cannot be reached from n1");
 }
 
+TEST_F(MachinesStatusTest, ThePortOfAFailedDiskIsNotBlamedOnAFirewall) {
+  Start("vvv", 3);
+  const v1::RegisteredServer& server = *status_.registry.servers().rbegin();
+  status_.members[0].status->mutable_node_storage()->add_unreachable(server.address());
+  EXPECT_THAT(Assess().text, HasSubstr("cannot be reached"));
+  v1::NodeStorageStatus& node = *status_.members[2].status->mutable_node_storage();
+  node.clear_disks();
+  node.add_disks()->set_server_id(server.server_id());
+  node.mutable_disks(0)->set_problem("it is not mounted");
+  EXPECT_THAT(Assess().text, Not(HasSubstr("cannot be reached")));
+}
+
 TEST_F(MachinesStatusTest, AMachineThatARestoreLockedOutIsToldToJoinAgain) {
   Start("vls", 2);
   status_.nodes[2].set_node_id(3);
