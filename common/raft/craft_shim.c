@@ -474,6 +474,11 @@ int ballast_craft_timeout(ballast_craft* craft, uint64_t now_ms, ballast_craft_u
     r->follower_state.current_leader.address = NULL;
     r->follower_state.current_leader.id = 0;
   }
+  /* F9: a candidate that has lost needs a new pre-vote, or it would raise the term forever. */
+  if (r->state == RAFT_CANDIDATE && now_ms >= raft_timeout(r) && voter_count(r) > 1) {
+    r->candidate_state.in_pre_vote = true;
+    r->candidate_state.disrupt_leader = false;
+  }
   const bool elects_itself = /* F8 */
       expired && is_voter && voter_count(r) == 1 && r->last_stored == raft_last_index(r);
   if (elects_itself) {
