@@ -22,12 +22,15 @@ constexpr size_t kReplicasPlannedMax = 3;
 struct Seat {
   const v1::GroupMember* member;
   const v1::Node* node;
+  bool incomplete;
 
   bool active() const { return node->state() == v1::NODE_STATE_ACTIVE; }
   bool voter() const { return member->voter(); }
   bool responds() const { return member->responds(); }
   bool long_silent() const { return !responds() && member->silent_ms() >= kReplaceSilentAfterMs; }
-  bool ready() const { return active() && !voter() && responds() && member->caught_up(); }
+  bool ready() const {
+    return active() && !voter() && responds() && member->caught_up() && !incomplete;
+  }
 };
 
 // Each step returns a change or nothing; the first change wins.
@@ -108,6 +111,10 @@ class MemberPlanner {
         change.change() == Request::CHANGE_REMOVE || change.change() == Request::CHANGE_DEMOTE;
     int margin = 0;
     for (const Seat& seat : seats_) {
+      if (drops && seat.voter() && seat.responds() && seat.node->node_id() == change.node_id() &&
+          IsNeededAsSurvivor(view_, change.node_id())) {
+        return false;
+      }
       if (seat.voter() && !(drops && seat.node->node_id() == change.node_id())) {
         margin += seat.responds() ? 1 : -1;
       }
@@ -208,7 +215,8 @@ class MemberPlanner {
     const Seat* const surplus =
         Best([](const Seat& seat) { return seat.active() && seat.voter(); },
              [&](const Seat& seat) {
-               return std::tuple(!seat.responds(), Crowding(*seat.node), seat.node->node_id());
+               return std::tuple(!seat.responds(), seat.incomplete, Crowding(*seat.node),
+                                 seat.node->node_id());
              });
     return Make(Request::CHANGE_DEMOTE, *surplus->node);
   }
@@ -218,7 +226,8 @@ class MemberPlanner {
     const Seat* const learner =
         Best([](const Seat& seat) { return !seat.voter(); },
              [&](const Seat& seat) {
-               return std::tuple(!seat.responds(), Crowding(*seat.node), seat.node->node_id());
+               return std::tuple(!seat.responds(), seat.incomplete, Crowding(*seat.node),
+                                 seat.node->node_id());
              });
     if (learner == nullptr) return std::nullopt;
     const bool makes_way = candidate_ != nullptr && Crowding(*candidate_) == 0 &&
@@ -238,7 +247,7 @@ class MemberPlanner {
           return !IsSeated(seat) && (!seat.voter() || gone || all_voters_ > kVotersPlannedMax);
         },
         [&](const Seat& seat) {
-          return std::tuple(!seat.voter(), !seat.responds(),
+          return std::tuple(!seat.voter(), !seat.responds(), seat.incomplete,
                             seat.node->node_id() != view_.group.node_id());
         });
     if (next == nullptr) return std::nullopt;
@@ -283,13 +292,26 @@ class MemberPlanner {
 
 std::optional<v1::ChangeMembersRequest> PlanMemberChange(const GroupView& view) {
   if (view.group.change_in_flight() || !view.group.is_leader()) return std::nullopt;
+  // What no voter has, no successor can get.
+  const bool any_complete = absl::c_any_of(view.group.members(), [&](const v1::GroupMember& one) {
+    return one.voter() && !view.incomplete.contains(one.node_id());
+  });
   std::vector<Seat> seats;
   for (const v1::GroupMember& member : view.group.members()) {
     const v1::Node* const node = client::FindNode(view.cluster, member.node_id());
     if (node == nullptr) return std::nullopt;
-    seats.push_back({&member, node});
+    seats.push_back({&member, node, any_complete && view.incomplete.contains(member.node_id())});
   }
   return MemberPlanner(view, std::move(seats)).Plan();
+}
+
+bool IsNeededAsSurvivor(const GroupView& view, uint32_t node_id) {
+  int margin = 0;
+  for (const v1::GroupMember& member : view.group.members()) {
+    if (!member.voter() || member.node_id() == node_id) continue;
+    margin += view.incomplete.contains(member.node_id()) ? -1 : 1;
+  }
+  return margin <= 0 && !view.incomplete.contains(node_id);
 }
 
 std::optional<v1::UpdateSettingsRequest> PlanReplicas(const v1::Settings& settings,

@@ -31,6 +31,7 @@ struct GroupView {
   const v1::GetMembersResponse& group;  // as its leader reports it
   size_t port_offset = 0;               // of the group's members from their nodes' addresses
   const v1::GroupLayout::Group* seats = nullptr;  // if the layout has the group
+  std::set<uint32_t> incomplete = {};  // nodes that lack what a survivor needs (survivor_state.h)
 };
 
 // The next change toward VotersFor(active nodes) voters, in as many zones as possible, and one
@@ -39,7 +40,12 @@ struct GroupView {
 //
 // With `seats`, the change is toward exactly those voters instead. A voter without a seat that
 // responds stays until its successor votes.
+//
+// An incomplete node replaces no other: it is not promoted, and is the first to be demoted.
 std::optional<v1::ChangeMembersRequest> PlanMemberChange(const GroupView& view);
+
+// Whether a running node has to stay, because it is complete and at least half of the other voters are not.
+bool IsNeededAsSurvivor(const GroupView& view, uint32_t node_id);
 
 // The settings for a cluster that has more machines than ever before; empty if they can stay.
 std::optional<v1::UpdateSettingsRequest> PlanReplicas(const v1::Settings& settings,

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "client/admin/cluster_nodes.h"
 #include "client/admin/maintenance_client.h"
 #include "client/master/metadata_client.h"
@@ -15,6 +16,7 @@
 #include "common/rpc/server_call.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/types/master_groups.h"
+#include "common/types/metadata_disks.h"
 #include "common/types/node_addresses.h"
 #include "node/cluster_plan.h"
 #include "node/group_plan.h"
@@ -103,7 +105,11 @@ absl::StatusOr<bool> Supervisor::Step(const std::string& own_address) {
     const bool is_member = client::FindMember(controllers, node.node_id()) != nullptr ||
                            controllers.change_in_flight() || masters_changed ||
                            HoldsMetadata(groups, node.node_id());
-    note(AdvanceRemoval(node, *servers, is_member, !shards.moving().empty()));
+    const bool is_needed =
+        is_member || (!node.forced() && client::HasLiveServer(node, *servers) &&
+                      IsNeededAsSurvivor(WithIncomplete({cluster, alive, controllers, 0}, &node),
+                                         node.node_id()));
+    note(AdvanceRemoval(node, *servers, is_needed, !shards.moving().empty()));
   }
   if (changed) return true;
   RETURN_IF_ERROR(failure);
@@ -128,7 +134,9 @@ void Supervisor::SpreadLeaders(const GroupsView& groups,
 }
 
 absl::StatusOr<bool> Supervisor::Change(client::GroupLeader& leader, const GroupView& view) {
-  const std::optional<v1::ChangeMembersRequest> change = PlanMemberChange(view);
+  // A settled group costs no calls.
+  if (!PlanMemberChange(view).has_value()) return false;
+  const std::optional<v1::ChangeMembersRequest> change = PlanMemberChange(WithIncomplete(view));
   if (!change.has_value()) return false;
   RETURN_IF_ERROR(leader.Change(*change));
   LogInfo("ballastd.members_changed",
@@ -136,6 +144,25 @@ absl::StatusOr<bool> Supervisor::Change(client::GroupLeader& leader, const Group
            {"change", v1::ChangeMembersRequest::Change_Name(change->change())},
            {"node", change->node_id()}});
   return true;
+}
+
+GroupView Supervisor::WithIncomplete(GroupView view, const v1::Node* leaving) {
+  for (const v1::Node& node : view.cluster.nodes()) {
+    const v1::GroupMember* const member = client::FindMember(view.group, node.node_id());
+    if (&node != leaving && (member == nullptr || !member->responds())) continue;
+    const auto status = CallServer<v1::GetGroupStatusResponse>(
+        *channels_.Get(WithPortOffset(node.address(), kMasterPortOffset)),
+        client_.controller().cluster_id(), v1::GetGroupStatusRequest(), kSupervisorCallLimit);
+    // In doubt, a node that stays lacks something, and one that leaves has it.
+    bool lacks = node.state() == v1::NODE_STATE_ACTIVE;
+    if (status.ok() && status->node_id() == node.node_id()) {
+      const auto& disks = status->node_storage().disks();
+      lacks = lacks ? !disks.empty() && absl::c_none_of(disks, HoldsCurrentMetadata)
+                    : HasOnlyIncompleteCopies(status->node_storage());
+    }
+    if (lacks) view.incomplete.insert(node.node_id());
+  }
+  return view;
 }
 
 absl::Status Supervisor::AdaptReplicas(size_t machines) {
@@ -155,14 +182,14 @@ absl::Status Supervisor::AdaptReplicas(size_t machines) {
 // Servers are removed one per step: the cost of one is judged with the others still counting.
 absl::StatusOr<bool> Supervisor::AdvanceRemoval(const v1::Node& node,
                                                 const v1::ListServersResponse& servers,
-                                                bool is_member, bool shards_migrate) {
+                                                bool is_needed, bool shards_migrate) {
   const std::vector<v1::ServerStatus> own = client::ServersOfNode(node, servers);
   for (const v1::ServerStatus& server : own) {
     if (server.admin_state() == v1::SERVER_STATE_ACTIVE) {
       RETURN_IF_ERROR(SetServerState(node, server.server_id(), v1::SERVER_STATE_DRAINING));
     }
   }
-  if (is_member) return false;  // its disks still hold metadata that counts
+  if (is_needed) return false;
   if (own.empty()) {
     v1::SetNodeStateRequest request;
     request.set_node_id(node.node_id());

@@ -28,11 +28,13 @@ class Supervisor {
 
  private:
   absl::StatusOr<bool> Change(client::GroupLeader& leader, const GroupView& view);
+  // Asks the members that respond, and `leaving` unless it is null, and fills in `incomplete`.
+  GroupView WithIncomplete(GroupView view, const v1::Node* leaving = nullptr);
   absl::Status AdaptReplicas(size_t machines);
   void SpreadLeaders(const GroupsView& groups, const v1::GetMembersResponse& controllers);
-  // `is_member`: of any group.
+  // `is_needed`: its disks still hold metadata or keys that count.
   absl::StatusOr<bool> AdvanceRemoval(const v1::Node& node, const v1::ListServersResponse& servers,
-                                      bool is_member, bool shards_migrate);
+                                      bool is_needed, bool shards_migrate);
   // VERSION_MISMATCH: the server no longer belongs to the node.
   absl::Status SetServerState(const v1::Node& node, const std::string& server_id,
                               v1::ServerState state);

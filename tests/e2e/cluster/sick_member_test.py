@@ -3,9 +3,11 @@
 
 import os
 import shutil
+import signal
 import sys
 
 import machines_case
+from cluster_case import full_only
 from machine_faults import damage_files, fill, unfill
 from machines_case import FOUNDER, MachinesCase, wipe
 from s3_load import BUCKET, s3_client
@@ -119,6 +121,32 @@ class SickMemberTest(MachinesCase):
             machine.launch()
         self.serve(*machines[1:])
         self.load.verify(machines[1])
+
+
+@full_only
+class IncompleteSuccessorTest(MachinesCase):
+
+    def test_the_only_node_with_the_sealing_key_stays_until_another_has_it(self):
+        a, b = self.found("a"), self.machine("b", disk_count=2)
+        self.load.finish()
+        b.start("--join", a.invite())
+        self.wait_for_voters([a, b])
+        keys = [disk / "security/sealing.key" for disk in b.disks]
+        b.processes["ballastd"].send_signal(signal.SIGSTOP)
+        for key in keys:
+            key.unlink()
+            key.mkdir()  # so that it cannot be rewritten
+        b.processes["ballastd"].send_signal(signal.SIGCONT)
+        self.wait_for("both disks lack it", lambda: a.run("ballast", "status").stdout,
+                      lambda text: all(f"{disk} lacks the sealing keys" in text for disk in b.disks))
+        a.output("ballast", "node", "remove", "--no-wait", "a")
+        # The supervisor changes the members before it drains.
+        self.wait_for("a is draining", lambda: b.output("ballast", "servers"), lambda text: "drain" in text)
+        self.assertEqual(b.nodes()["b"]["controller"], "learner")
+        for key in keys:
+            key.rmdir()
+        self.assertEqual(a.wait_exit(), 2)
+        self.load.verify(b)
 
 
 if __name__ == "__main__":

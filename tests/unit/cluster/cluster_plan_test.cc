@@ -59,7 +59,8 @@ class ModelCluster {
     size_t fewest = Members(true).size();
     for (int step = 0; step < 100; ++step) {
       const v1::GetMembersResponse group = Describe();
-      const std::optional<Change> change = PlanMemberChange({cluster_, alive, group, 0});
+      const std::optional<Change> change =
+          PlanMemberChange({cluster_, alive, group, 0, nullptr, incomplete});
       if (!change.has_value() && !CatchUp()) return fewest;
       if (change.has_value()) Apply(*change);
       EXPECT_TRUE(HasMajorityWithout(0)) << group.DebugString();
@@ -70,6 +71,7 @@ class ModelCluster {
   }
 
   std::set<uint32_t> alive;
+  std::set<uint32_t> incomplete;
   uint64_t silent_ms = 1000;  // of every dead member
 
  private:
@@ -138,6 +140,38 @@ TEST(ClusterPlanTest, VotersAreOneThreeOrFiveWithOneLearner) {
     EXPECT_EQ(cluster.Members(true).size(), voters);
     EXPECT_EQ(cluster.Members(false).size(), learners);
   }
+}
+
+TEST(ClusterPlanTest, AnIncompleteNodeReplacesNoVoter) {
+  ModelCluster cluster;
+  cluster.incomplete = {cluster.Join("")};
+  cluster.Leave(1);
+  cluster.Settle();
+  EXPECT_THAT(cluster.Members(true), ElementsAre(1));
+  cluster.incomplete.clear();
+  cluster.Settle();
+  EXPECT_THAT(cluster.Members(true), ElementsAre(2));
+}
+
+TEST(ClusterPlanTest, AShrinkingGroupKeepsItsCompleteVoters) {
+  ModelCluster cluster;
+  cluster.Join("");
+  cluster.Join("");
+  cluster.Settle();
+  cluster.incomplete = {1};
+  cluster.Leave(3);
+  cluster.Settle();
+  EXPECT_THAT(cluster.Members(true), ElementsAre(2));
+}
+
+TEST(ClusterPlanTest, TheOnlyCompleteVoterDoesNotLeave) {
+  ModelCluster cluster;
+  const std::set<uint32_t> others = {cluster.Join(""), cluster.Join("")};
+  cluster.Settle();
+  cluster.incomplete = others;
+  cluster.Leave(1);
+  cluster.Settle();
+  EXPECT_THAT(cluster.Members(true), ::testing::Contains(1));
 }
 
 TEST(ClusterPlanTest, AnAbandonedJoinAddsNoVoter) {
