@@ -20,6 +20,7 @@
 #include "common/rpc/shardctl_client.h"
 #include "node/address_proof.h"
 #include "node/addresses.h"
+#include "node/clone_logs.h"
 #include "node/start_wait.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "services/shardctl/port_probe.h"
@@ -159,14 +160,19 @@ absl::Status AwaitOthersIfSuperseded(const CloneVerdict& verdict,
                                      const security::StoredSecurity& stored,
                                      const StoreOptions& options, mirror::Mirror& mirror,
                                      absl::FunctionRef<bool()> others_have_majority) {
+  if (!IsSecuredNode(stored)) return absl::OkStatus();
+  LogOrigin origin{.moves = ChangesAddress(stored, options),
+                   .vouched = options.degraded,
+                   .group = verdict.group};
   const v1::GroupMember* const listed = client::FindMember(verdict.group, stored.node_id);
-  if (listed == nullptr || listed->address() == stored.address) return absl::OkStatus();
+  if (listed == nullptr || listed->address() == stored.address) {
+    return GuardCopiedLogs(mirror, origin);
+  }
   const auto own = ReadStoredMembers(mirror.file_system(), JoinPath(mirror.root(), "shardctl"));
-  if (!own.ok()) return absl::OkStatus();  // the start repairs the log
   const std::string successor =
-      FindSuccessor(*own, verdict.group, {stored.address, options.address});
-  if (successor.empty()) return absl::OkStatus();
-  return AwaitCluster(options.on_waiting, [&]() -> absl::Status {
+      own.ok() ? FindSuccessor(*own, verdict.group, {stored.address, options.address}) : "";
+  if (successor.empty()) return GuardCopiedLogs(mirror, origin);
+  RETURN_IF_ERROR(AwaitCluster(options.on_waiting, [&]() -> absl::Status {
     ASSIGN_OR_RETURN(const CloneVerdict now, AwaitCloneVerdict(stored, options));
     RETURN_IF_ERROR(ExplainClone(now, stored.name));
     if (others_have_majority()) return absl::OkStatus();
@@ -174,7 +180,9 @@ absl::Status AwaitOthersIfSuperseded(const CloneVerdict& verdict,
         "a clone has run as node ", stored.name, " at ", successor,
         ", and this machine lacks its writes. Start that machine instead, or enough other voters "
         "for a majority; if they are lost for good, use --recover on another node"));
-  });
+  }));
+  origin.superseded = true;
+  return GuardCopiedLogs(mirror, origin);
 }
 
 absl::Status CheckOriginalIsAbsent(const security::StoredSecurity& stored,

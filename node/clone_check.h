@@ -12,7 +12,7 @@
 #include "node/store.h"
 
 // Looks for another process with the identity on this machine's disks (docs/operations/cluster.md).
-// These functions block, change no file, and use the credentials that the process has applied. A store
+// These functions block, and use the credentials that the process has applied. A store
 // that is not secured has no other machines, and passes.
 
 namespace ballast::standalone {
@@ -27,7 +27,7 @@ absl::StatusOr<CloneVerdict> AwaitCloneVerdict(const security::StoredSecurity& s
 
 // After kUnique, before the logs are opened. If a copy has run as this node meanwhile, these disks lack
 // what that has acknowledged, and their vote could elect a leader without it. Waits without limit until
-// the other voters need no such vote.
+// the other voters need no such vote. Ends with GuardCopiedLogs, which writes to the metadata.
 //   CANCELLED   a stop signal is pending
 absl::Status AwaitOthersIfSuperseded(const CloneVerdict& verdict,
                                      const security::StoredSecurity& stored,

@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "common/base/log.h"
 #include "common/raft/raft_log.h"
+#include "common/raft/suspect_log.h"
 
 namespace ballast {
 namespace {
@@ -20,23 +21,48 @@ constexpr int kSilentTimeouts = 4;
 // --- newcomers ----------------------------------------------------------------------------------
 
 void RaftLog::BeginEntry() {
-  if (options_.joined || members().version > kFormattedVersion) {
+  std::vector<NodeId> voters = options_.voters;
+  if (IsSuspect(voter_) && members().Has(options_.self)) {
+    voters.clear();
+    for (const auto& [node, member] : members().members) {
+      if (members().IsVoter(node)) voters.push_back(node);
+    }
+  } else if (options_.joined || members().version > kFormattedVersion) {
     return;  // only a leader can admit it
   }
-  entry_.emplace(options_.self, options_.voters, voter_, OwnEnd());
+  entry_.emplace(options_.self, voters, voter_, OwnEnd());
   asking_since_ = clock_.SteadyNow();
   AskToEnter();
 }
 
 void RaftLog::AskToEnter() {
-  if (!entry_.has_value() || !failed_.ok()) {
+  const bool suspect = IsSuspect(voter_);
+  if ((suspect ? WasRemoved() : !entry_.has_value()) || !failed_.ok()) {
     return;
   }
-  for (const NodeId voter : options_.voters) {
-    Send(voter, RaftMessage::Of(EntryQuestion{}));
+  if (suspect) {  // also if only a leader can admit it, which learns its address this way
+    EntryAnswer question;
+    question.asked = kSuspectQuestion;
+    question.voter = voter_;
+    for (const auto& [node, member] : members().members) {
+      Send(node, RaftMessage::Of(question));
+    }
+  } else {
+    for (const NodeId voter : options_.voters) {
+      Send(voter, RaftMessage::Of(EntryQuestion{}));
+    }
   }
-  if (!told_missing_ && clock_.SteadyNow() - asking_since_ > kTellMissingAfter) {
-    told_missing_ = true;
+  const bool tells = !told_missing_ && clock_.SteadyNow() - asking_since_ > kTellMissingAfter;
+  told_missing_ |= tells;
+  if (tells && suspect) {
+    LogWarning("raft.copy_waits",
+               {{"group", options_.group.value()},
+                {"node", options_.self.value()},
+                {"what",
+                 "its log may be an old copy, so it votes only after hearing from a leader or all "
+                 "other voters; start them, or if no other copy of this node has run since this "
+                 "one was made, start ballastd once with --degraded"}});
+  } else if (tells) {
     const std::vector<NodeId> missing = entry_->Missing();
     LogWarning(
         "raft.newcomer_waits",
@@ -73,10 +99,23 @@ void RaftLog::OnEntryQuestion(NodeId from, uint64_t incarnation) {
 }
 
 void RaftLog::OnEntryAnswer(NodeId from, const EntryAnswer& answer) {
+  if (answer.asked == kSuspectQuestion) {
+    if (members().version > kFormattedVersion) {
+      const Membership& known = members().Has(from) ? members() : members_.At(committed_);
+      if (known.version > kFormattedVersion) Send(from, RaftMessage::Of(RemovalNotice{known}));
+    }
+    Send(from, RaftMessage::Of(EntryAnswer{.asked = answer.voter.incarnation,
+                                           .voter = voter_,
+                                           .term = core_term_,
+                                           .leads = LeadsReady(),
+                                           .end = OwnEnd()}));
+    return;
+  }
   if (!entry_.has_value()) {
     return;
   }
-  if (const std::optional<EntryDecision> decision = entry_->Take(from, answer)) {
+  if (std::optional<EntryDecision> decision = entry_->Take(from, answer)) {
+    if (IsSuspect(voter_)) decision->term = std::max(decision->term, core_term_);
     entry_.reset();
     entering_ = true;
     Enter(*decision);

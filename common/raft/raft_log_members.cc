@@ -9,6 +9,7 @@
 #include "common/base/status_macros.h"
 #include "common/raft/raft_log.h"
 #include "common/raft/stored_log.h"
+#include "common/raft/suspect_log.h"
 #include "common/types/error.h"
 
 namespace ballast {
@@ -353,7 +354,24 @@ bool RaftLog::Accepts(NodeId from, const CoreMessage& message) {
   });
 }
 
+// A notice that lists this node only reports its sender's membership.
 void RaftLog::OnRemovalNotice(const RemovalNotice& notice) {
+  if (IsSuspect(voter_) && HasUnknownVoter(options_.self, members(), notice.membership)) {
+    entry_.reset();  // only a leader can admit it
+  }
+  if (begun_ && notice.membership.version > voter_.floor.index &&
+      HasRunElsewhere(options_.self, advertise_, members(), notice.membership)) {
+    const absl::Status superseded = absl::DataLossError(absl::StrCat(
+        "a copy of node ", options_.self.value(), " has run at ",
+        notice.membership.AddressOf(options_.self), "; restart to catch up before voting"));
+    begun_ = false;  // no further message reaches the core
+    entering_ = true;
+    OnDisk<absl::Status>([record = MakeSuspect(voter_, IncarnationOf(options_))](
+                             RaftDisk& disk) { return disk.WriteVoter(record); },
+                         [this, superseded](const absl::Status& status) {
+                           Fail(status.ok() ? superseded : status);
+                         });
+  }
   if (notice.membership.Has(options_.self) || notice.membership.version <= membership()->version) {
     return;
   }

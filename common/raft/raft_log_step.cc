@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "common/base/log.h"
 #include "common/raft/raft_log.h"
+#include "common/raft/suspect_log.h"
 
 namespace ballast {
 
@@ -83,6 +84,10 @@ void RaftLog::SendCore(const ballast_craft_message& message) {
     return;
   }
   const NodeId to(static_cast<uint32_t>(message.peer));
+  if ((message.type == BALLAST_CRAFT_VOTE || message.type == BALLAST_CRAFT_VOTE_RESULT) &&
+      members().version > kFormattedVersion && members().Has(to)) {
+    Send(to, RaftMessage::Of(RemovalNotice{members()}));  // a superseded copy must not take part
+  }
   CoreMessage part{.core = message, .entries = {}};
   if (message.type == BALLAST_CRAFT_APPEND && IsSilent(to)) {
     part.core.entry_count = 0;
@@ -167,6 +172,8 @@ void RaftLog::OnEnvelope(NodeId from, const std::string& bytes) {
   if (!begun_) {
     if (const auto* admission = std::get_if<Admission>(&message->body)) {
       OnAdmission(from, *admission);
+    } else if (IsSuspect(voter_) && std::holds_alternative<RemovalNotice>(message->body)) {
+      OnRemovalNotice(std::get<RemovalNotice>(message->body));
     } else if (message->asks.term != 0 && !entering_) {  // from a leader
       Send(from, RaftMessage::Of(AdmissionRequest{.joined = options_.joined}));
     }

@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/raft/craft_shim.h"
+#include "common/raft/suspect_log.h"
 #include "common/raft/wire_bytes.h"
 
 namespace ballast {
@@ -81,6 +82,10 @@ std::optional<EntryDecision> VoterEntry::Take(NodeId from, EntryAnswer answer) {
   const auto other = others_.find(from);
   if (other == others_.end() || answer.asked != record_.incarnation) {
     return std::nullopt;
+  }
+  if (IsSuspect(record_)) {
+    other->second = std::move(answer);
+    return PlanSuspectEntry(self_, record_, others_);
   }
   const Founding& founding = answer.voter.founding;
   const auto us = founding.incarnations.find(self_);

@@ -251,5 +251,94 @@ class ReturnTest(CloneCase):
         self.assertEqual(s3_client(c).get_object(Bucket=BUCKET, Key="new")["Body"].read(), b"x")
 
 
+@full_only
+class OldCloneTest(CloneCase):
+
+    def serve(self, *machines):
+        for machine in machines:
+            machine.wait_serving()
+
+    def put(self, machine, key):
+        s3_client(machine).put_object(Bucket=BUCKET, Key=key, Body=b"x")
+
+    def assert_has(self, machine, key):
+        self.assertEqual(s3_client(machine).get_object(Bucket=BUCKET, Key=key)["Body"].read(), b"x")
+
+    def assert_abstains(self, machine):
+        self.wait_for("it waits or serves", lambda: "raft.copy_waits" in machine.log() or machine.greeting())
+        self.assertEqual(machine.greeting(), "")
+
+    def test_1_an_old_clone_of_a_lone_voter_is_refused(self):
+        a, b = self.found("a"), self.machine("b")
+        self.load.finish()
+        b.start("--join", a.invite())
+        self.wait_for_voters([a, b])
+        d = self.clone(a, "d")
+        self.put(b, "first")
+        self.wait_for_redundancy(a)
+        a.stop()
+        d.launch("--cluster-address", d.address)
+        self.wait_for("it exits or serves", lambda: d.processes["ballastd"].poll() or d.greeting())
+        log = d.log()
+        d.kill()
+        a.start()
+        self.assertIn("is an old copy", log)
+
+    def test_2_an_old_clone_and_a_lagging_voter_are_no_majority(self):
+        a, b, c = *self.named("ab"), self.machine("c")
+        c.start("--join", a.invite())
+        self.wait_for_voters([a, b, c])
+        d = self.clone(c, "d")
+        b.stop()
+        self.put(a, "second")
+        self.kill(a, c)
+        b.launch()
+        d.launch("--cluster-address", d.address)
+        self.assert_abstains(d)
+        a.launch()
+        self.serve(a, b, d)
+        self.assert_has(d, "second")
+        self.wait_for_address("c", d)
+        self.wait_for_redundancy(d)
+
+    def test_3_nor_is_an_original_that_returns_before_the_lagging_voter(self):
+        a, b, c, d = self.named("abcd")
+        b.stop()
+        self.put(a, "third")
+        self.kill(a, d)
+        c.launch()
+        self.wait_for("it waits", c.log, lambda log: "no majority" in log)
+        b.launch()
+        self.wait_for("it waits or serves", lambda: "lacks its writes" in c.log() or c.greeting())
+        self.assertEqual(c.greeting(), "")
+        a.launch()
+        self.serve(a, b, c)
+        self.assert_has(c, "third")
+        self.wait_for_address("c", c)
+        self.wait_for_redundancy(c)
+
+    def test_4_all_nodes_move_to_other_machines(self):
+        originals = self.named("abc")
+        self.kill(*originals)
+        copies = [self.machine(name) for name in "efg"]
+        for original, copy in zip(originals, copies):
+            copy.output("hostname", original.name)
+            run("cp", "-a", f"{original.disks[0]}/.", copy.disks[0])
+            copy.launch("--peers", ",".join(other.address for other in copies))
+        self.serve(*copies)
+        self.assert_has(copies[0], "third")
+        self.wait_for_redundancy(copies[0])
+
+    def test_5_the_operator_can_vouch_for_a_copy(self):
+        e, g = self.named("eg")
+        e.kill()
+        d = self.clone(g, "d", then=g.kill)
+        d.launch("--cluster-address", d.address)
+        self.assert_abstains(d)
+        d.kill()
+        d.start("--cluster-address", d.address, "--degraded")
+        self.assert_has(d, "third")
+
+
 if __name__ == "__main__":
     machines_case.main()

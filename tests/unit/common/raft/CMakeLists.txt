@@ -13,7 +13,7 @@ ballast_test(common_raft_shim_test LABEL unit
 ballast_test(common_raft_test LABEL unit
   SOURCES growth_rule_test.cc raft_log_room_test.cc raft_log_test.cc raft_message_test.cc
           read_rounds_test.cc snapshot_store_test.cc voter_entry_test.cc write_reports_test.cc
-          directory_succession_test.cc membership_test.cc
+          directory_succession_test.cc membership_test.cc suspect_log_test.cc
   ALONE wal_test.cc
   DEPS common_raft_driver raft_shim_for_tests test_support)
 
