@@ -202,6 +202,12 @@ class FixturesTest(unittest.TestCase):
         self.assertEqual(len(named), 3)
         self.assertIn(f"sealing-{needed}.key", named)
 
+    def test_level10_survivors(self) -> None:
+        store = self.check("level10-survivors")
+        s3 = self.enterContext(contextlib.closing(store.s3()))
+        self.assertEqual(s3.get_object(Bucket="empty", Key="encrypted")["Body"].read(), b"secret")
+        self.assertNotIn("sealing-key export", store.ballast("status").stdout)
+
     def test_mirror2_metadata(self) -> None:
         store = self.check("mirror2-metadata")
         self.assertEqual({path.parent.name for path in store.member_directories()}, {"ssd1", "ssd2"})

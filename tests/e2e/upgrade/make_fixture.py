@@ -234,11 +234,21 @@ def write_metadata(store: FixtureStore, writer: Writer) -> None:
     writer.s3_records()
 
 
+def write_survivors(store: FixtureStore, writer: Writer) -> None:
+    """Tables that have each record of the store twice, and the marker of an exported sealing key."""
+    start_ballastd(store, writer)
+    writer.s3_records()
+    store.s3().put_object(Bucket="empty", Key="encrypted", Body=b"secret", ServerSideEncryption="AES256")
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as other_device:
+        store.ballast("sealing-key", "export", f"{other_device}/key")
+    writer.force_master_snapshot()
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
              "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata,
-             "history": write_history, "copies": write_copies, "rotation": write_rotation}
+             "history": write_history, "copies": write_copies, "rotation": write_rotation, "survivors": write_survivors}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)
