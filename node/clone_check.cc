@@ -7,6 +7,7 @@
 #include <thread>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/cluster_nodes.h"
 #include "common/base/status_macros.h"
@@ -161,6 +162,23 @@ absl::Status AwaitOthersIfSuperseded(const CloneVerdict& verdict,
                                      const StoreOptions& options, mirror::Mirror& mirror,
                                      absl::FunctionRef<bool()> others_have_majority) {
   if (!IsSecuredNode(stored)) return absl::OkStatus();
+  // The stored list of controllers follows the log with a delay, so it may lack the first learner.
+  if (verdict.group.members().empty() && stored.controllers.size() < 2) {
+    const v1::GetMembersResponse logged =
+        ReadStoredMembers(mirror.file_system(), JoinPath(mirror.root(), "shardctl"))
+            .value_or(v1::GetMembersResponse());
+    if (logged.members_size() > 1) {
+      security::StoredSecurity complete = stored;
+      for (const v1::GroupMember& member : logged.members()) {
+        if (!absl::c_linear_search(complete.controllers, member.address())) {
+          complete.controllers.push_back(member.address());
+        }
+      }
+      ASSIGN_OR_RETURN(const CloneVerdict again, AwaitCloneVerdict(complete, options));
+      RETURN_IF_ERROR(ExplainClone(again, stored.name));
+      return AwaitOthersIfSuperseded(again, complete, options, mirror, others_have_majority);
+    }
+  }
   LogOrigin origin{.moves = ChangesAddress(stored, options),
                    .vouched = options.degraded,
                    .group = verdict.group};
