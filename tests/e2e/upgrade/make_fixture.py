@@ -235,9 +235,12 @@ def write_metadata(store: FixtureStore, writer: Writer) -> None:
 
 
 def write_survivors(store: FixtureStore, writer: Writer) -> None:
-    """Tables that have each record of the store twice, and the marker of an exported sealing key."""
+    """Tables that have each record of the store twice, the marker of an exported sealing key, and a fingerprint."""
     start_ballastd(store, writer)
     writer.s3_records()
+    store.ballast("secure", "--certificate-lifetime", "87600h")
+    store.stop()
+    store.serve()
     store.s3().put_object(Bucket="empty", Key="encrypted", Body=b"secret", ServerSideEncryption="AES256")
     with tempfile.TemporaryDirectory(dir="/dev/shm") as other_device:
         store.ballast("sealing-key", "export", f"{other_device}/key")
