@@ -19,9 +19,10 @@ namespace ballast {
 //   8   restored metadata adopts stripes that were made after its backup; the erasure setting `compact`; large records
 //   9   deleted entries, snapshots, and replication to other stores
 //   10  master groups that follow the cluster; rotation of the certificate authority and the sealing key
+//   11  the store's own records are in the metadata at any size, and name the level that they need
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.
-inline constexpr FeatureLevel kFeatureLevelSupported = 10;
+inline constexpr FeatureLevel kFeatureLevelSupported = 11;
 
 }  // namespace ballast
