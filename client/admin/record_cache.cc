@@ -6,12 +6,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "client/master/cache_age.h"
 #include "common/types/reserved_keys.h"
 
 namespace ballast::client {
 namespace {
 
-constexpr absl::Duration kRecordAgeMax = absl::Seconds(1);
 // Leaves a listing the time to end before the entries expire.
 constexpr absl::Duration kConfirmPeriod = absl::Milliseconds(900);
 constexpr size_t kCachedRecordsMax = 100'000;
@@ -39,7 +39,7 @@ absl::StatusOr<RecordCache::Shared> RecordCache::FindShared(
     resets = resets_;
     lists = ShouldList(now);
     const auto found = entries_.find(name);
-    if (!lists && found != entries_.end() && now < found->second.valid_until &&
+    if (!lists && found != entries_.end() && CacheAge::IsValid(found->second.valid_until, now) &&
         found->second.resets == resets) {
       CountUse(found->second);
       return found->second.value;
@@ -52,7 +52,7 @@ absl::StatusOr<RecordCache::Shared> RecordCache::FindShared(
   const absl::MutexLock lock(&mu_);
   if (entries_.size() >= kCachedRecordsMax) entries_.clear();
   Entry& entry = entries_[name];
-  entry = {value.value_or(nullptr), value.ok() ? generation : 0, now + kRecordAgeMax, resets,
+  entry = {value.value_or(nullptr), value.ok() ? generation : 0, now + CacheAge::kMax, resets,
            entry.used_in};
   CountUse(entry);
   return entry.value;
@@ -95,7 +95,7 @@ void RecordCache::Confirm(SteadyTime now, uint64_t resets) {
       if (found == entries_.end() || found->second.generation != object.generation() ||
           found->second.resets > resets)
         continue;
-      found->second.valid_until = std::max(found->second.valid_until, now + kRecordAgeMax);
+      found->second.valid_until = std::max(found->second.valid_until, now + CacheAge::kMax);
       found->second.resets = resets;
     }
   }

@@ -9,6 +9,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
+#include "client/master/cache_age.h"
 #include "common/base/steady_time.h"
 
 namespace ballast::client {
@@ -22,7 +23,7 @@ class RecentValues {
   std::optional<Value> Find(absl::string_view name, SteadyTime now) {
     absl::MutexLock lock(&mu_);
     const auto found = values_.find(name);
-    return found != values_.end() && now < found->second.first
+    return found != values_.end() && CacheAge::IsValid(found->second.first, now)
                ? std::optional<Value>(found->second.second)
                : std::nullopt;
   }
@@ -32,7 +33,7 @@ class RecentValues {
     if (values_.size() >= kValuesMax) {
       values_.clear();
     }
-    values_.insert_or_assign(std::string(name), std::make_pair(asked_at + kBelieved, value));
+    values_.insert_or_assign(std::string(name), std::make_pair(asked_at + CacheAge::kMax, value));
   }
   void Forget(const std::string& name) {
     absl::MutexLock lock(&mu_);
@@ -40,7 +41,6 @@ class RecentValues {
   }
 
  private:
-  static constexpr absl::Duration kBelieved = absl::Seconds(1);
   static constexpr size_t kValuesMax = 10'000;
 
   absl::Mutex mu_;

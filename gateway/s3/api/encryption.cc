@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "client/master/cache_age.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/node_addresses.h"
@@ -23,8 +24,6 @@ using crypto::Envelope;
 
 constexpr char kAes256[] = "AES256";
 constexpr ErrorCode kInvalidAlgorithm{"InvalidEncryptionAlgorithmError", 400};
-// How long Buckets::Find may return a record that has changed.
-constexpr absl::Duration kBucketCacheLifetime = absl::Seconds(1);
 
 struct CustomerHeaders {
   const Parameter& algorithm;
@@ -261,7 +260,7 @@ absl::Status PutBucketEncryption(Call& call) {
   RETURN_IF_ERROR(call.buckets.InvalidateReads());
   // The guard now refuses plaintext, but only after its chunks were written. After this wait, no
   // endpoint starts such a write.
-  absl::SleepFor(kBucketCacheLifetime);
+  client::CacheAge::AwaitExpiry();
   return call.response.Send(200);
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/auto_encryption.h"
 
-#include "client/public/cancellation.h"
+#include "client/master/cache_age.h"
 #include "client/public/source.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -16,7 +16,6 @@ constexpr char kAutoEncryptionDefault[] =
     R"(<ServerSideEncryptionConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Rule>)"
     "<ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm>"
     "</ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>";
-constexpr absl::Duration kRecentRecordAgeMax = absl::Seconds(1);
 
 absl::StatusOr<bool> HasAutoEncryption(client::Client& client) {
   const absl::Status found = client.Stat(kAutoEncryptionKey).status();
@@ -60,7 +59,7 @@ absl::Status EnableAutoEncryption(client::Client& client, const std::string& key
   ASSIGN_OR_RETURN(const bool changed, AddMissingDefaults(buckets));
   if (!changed) return absl::OkStatus();
   RETURN_IF_ERROR(buckets.InvalidateReads());
-  client::RealPacer().Wait(kRecentRecordAgeMax, nullptr);
+  client::CacheAge::AwaitExpiry();
   return AddMissingDefaults(buckets).status();  // those that other nodes were creating
 }
 

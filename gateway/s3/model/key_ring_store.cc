@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/sealing_keys.h"
+#include "client/master/cache_age.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -17,7 +18,6 @@ namespace {
 using crypto::MasterKey;
 using crypto::WrappedRing;
 
-constexpr absl::Duration kRingLifetime = absl::Seconds(1);
 constexpr uint64_t kKeyFileBytesMax = KiB(64);
 // The ring is metadata of an empty object, so every backup holds it. As content it could be in a chunk,
 // which a later rotation would free.
@@ -47,7 +47,8 @@ absl::StatusOr<std::vector<crypto::Key>> ReadKeyFile(const std::string& path) {
 absl::StatusOr<crypto::RingKey> KeyRingStore::CurrentKey() {
   {
     absl::MutexLock lock(&mu_);
-    if (ring_ != nullptr && RealClock().SteadyNow() < fresh_until_) return ring_->keys.back();
+    if (ring_ != nullptr && client::CacheAge::IsValid(fresh_until_, RealClock().SteadyNow()))
+      return ring_->keys.back();
   }
   for (int i = 0; i < kRingWritesMax; ++i) {
     ASSIGN_OR_RETURN(const Snapshot ring, Refresh());
@@ -129,7 +130,7 @@ absl::StatusOr<bool> KeyRingStore::Store(const std::string& text, uint64_t gener
 }
 
 absl::StatusOr<KeyRingStore::Snapshot> KeyRingStore::Refresh() {
-  const SteadyTime until = RealClock().SteadyNow() + kRingLifetime;
+  const SteadyTime until = RealClock().SteadyNow() + client::CacheAge::kMax;
   Snapshot ring;
   {
     absl::MutexLock lock(&mu_);

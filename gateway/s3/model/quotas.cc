@@ -2,17 +2,13 @@
 #include "gateway/s3/model/quotas.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/master/cache_age.h"
 #include "client/object/versions.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/model/errors.h"
 
 namespace ballast::s3 {
-namespace {
-
-constexpr absl::Duration kUsageLifetime = absl::Seconds(1);
-
-}  // namespace
 
 Quotas::Claim::~Claim() {
   if (bytes_ == 0) return;
@@ -39,7 +35,8 @@ bool Quotas::TryClaim(const std::string& bucket, uint64_t bytes, uint64_t quota_
                       bool if_recent) {
   absl::MutexLock lock(&mu_);
   Account& account = accounts_[bucket];
-  if (if_recent && RealClock().SteadyNow() >= account.valid_until) return false;
+  if (if_recent && !client::CacheAge::IsValid(account.valid_until, RealClock().SteadyNow()))
+    return false;
   const uint64_t used =
       account.used + (account.released - account.released_before) + account.claimed;
   if (used > quota_bytes || bytes > quota_bytes - used) return false;
@@ -48,7 +45,7 @@ bool Quotas::TryClaim(const std::string& bucket, uint64_t bytes, uint64_t quota_
 }
 
 absl::Status Quotas::Refresh(const std::string& bucket) {
-  const SteadyTime valid_until = RealClock().SteadyNow() + kUsageLifetime;
+  const SteadyTime valid_until = RealClock().SteadyNow() + client::CacheAge::kMax;
   uint64_t released = 0;
   {
     absl::MutexLock lock(&mu_);
