@@ -11,7 +11,7 @@ import unittest
 
 from chunk_replicas import CHUNK_FILES
 from cluster_case import poll_until, scaled
-from python_case import EXAMPLE, PYTHON, PythonCase
+from python_case import EXAMPLE, PYTHON, ForkingPythonCase
 
 os.environ.update(CHUNK_FILES)
 
@@ -19,7 +19,7 @@ MIB = 1 << 20
 CHUNK_DATA_OFFSET = 8192  # docs/internals/formats/chunk_file.md
 
 
-class ExchangeTest(PythonCase):
+class ExchangeTest(ForkingPythonCase):
 
     def test_both_clients_read_what_the_other_wrote(self):
         for size in scaled((0, 4096, 4097, 3 * MIB + 17), (0, 1, 4096, 4097, 65536, 65537, 3 * MIB + 17)):
@@ -34,9 +34,9 @@ class ExchangeTest(PythonCase):
         data = self.random_bytes(70 * MIB, seed=1)
         source, target = self.scratch / "film", self.scratch / "copy"
         source.write_bytes(data)
-        self.done("put", source, "film/python")
+        self.done("put", source, "film/python", "--replicas", scaled(1, 3))
         self.assert_same(self.get("film/python"), data, "C++ of Python")
-        self.cluster.ballast("put", source, "film/cpp", timeout=900)
+        self.cluster.ballast("put", source, "film/cpp", "--replicas", scaled("1", "3"), timeout=900)
         self.done("get", "film/cpp", target)
         self.assert_same(target.read_bytes(), data, "Python of C++")
         facts = [json.loads(self.cluster.ballast("stat", key, "--json").stdout)
@@ -103,7 +103,7 @@ class ExchangeTest(PythonCase):
         environment = {**self.environment(), "BALLAST_PYTHON_STUBS": str(stubs)}
         programs = [subprocess.Popen(self.command("ballast.py", "status"), env=environment,
                                      stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
-                    for _ in range(4)]
+                    for _ in range(scaled(2, 4))]
         for program in programs:
             _, errors = program.communicate(timeout=900)
             self.assertEqual(program.returncode, 0, errors.decode())
@@ -127,7 +127,7 @@ class ExchangeTest(PythonCase):
         self.assertEqual(run.returncode, 0, run.stderr)
 
 
-class FaultsTest(PythonCase):
+class FaultsTest(ForkingPythonCase):
 
     def chunk_files(self, name):
         return {p for p in (self.cluster.path(name) / "chunks").rglob("*") if p.is_file()}
@@ -189,7 +189,7 @@ class FaultsTest(PythonCase):
         return next(n for n in self.cluster.names() if self.cluster.address(n) == address)
 
     def test_a_chunk_server_dies_in_mid_write(self):
-        data = self.random_bytes(24 * MIB, seed=13)
+        data = self.random_bytes(scaled(14, 24) * MIB, seed=13)
         for victim in self.cluster.names("chunkserver")[:2]:
             put = self.begin_put(f"mid-write/{victim}", "--chunk-bytes", 4 * MIB)
             put.stdin.write(data[:10 * MIB])
@@ -202,7 +202,7 @@ class FaultsTest(PythonCase):
             self.cluster.wait_ready()
 
     def test_the_master_dies_in_mid_write(self):
-        data = self.random_bytes(24 * MIB, seed=14)
+        data = self.random_bytes(scaled(14, 24) * MIB, seed=14)
         put = self.begin_put("mid-write/master", "--chunk-bytes", 4 * MIB)
         put.stdin.write(data[:10 * MIB])
         put.stdin.flush()
@@ -224,7 +224,7 @@ class FaultsTest(PythonCase):
         self.assertIn("no such object", self.refused(1, "stat", "stopped/k"))
 
 
-class ReflectTest(PythonCase):
+class ReflectTest(ForkingPythonCase):
     SERVERS = 1
 
     def reflect(self, *arguments):
@@ -237,6 +237,10 @@ class ReflectTest(PythonCase):
             health = json.loads(self.reflect(self.cluster.address(name),
                                              "grpc.health.v1.Health/Check"))
             self.assertEqual(health["status"], "SERVING")
+
+    def test_it_runs_in_a_new_interpreter(self):
+        services = subprocess.check_output(self.command("reflect.py", self.cluster.shardctl), env=self.environment())
+        self.assertIn(b"ballast.v1.ShardControl\n", services)
 
     def test_describes_services_and_messages(self):
         master = self.cluster.address("master1")

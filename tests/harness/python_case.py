@@ -1,11 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """A cluster with the example client in Python."""
 
+import contextlib
+import importlib
 import json
+import multiprocessing
+import os
+import runpy
+import signal
 import subprocess
 import sys
+import tempfile
 
-from cluster_case import TOP, ClusterCase
+from cluster_case import CALL_SECONDS, FULL, TOP, ClusterCase
 
 EXAMPLE = TOP / "examples/python"
 PYTHON = sys.executable
@@ -52,3 +59,42 @@ class PythonCase(ClusterCase):
     def leader(self):
         members = json.loads(self.cluster.ballast("status", "--json").stdout)["members"]
         return next(member for member in members if member.get("is_leader"))
+
+
+def _run_script(arguments, environment, streams):
+    signal.alarm(CALL_SECONDS)
+    for number, stream in enumerate(streams):
+        os.dup2(stream.fileno(), number)
+    sys.stdin = open(0)
+    os.environ.clear()
+    os.environ.update(environment)
+    sys.argv = arguments
+    runpy.run_path(arguments[0], run_name="__main__")
+
+
+class ForkingPythonCase(PythonCase):
+    """Unless FULL is set, python() forks this process, because imports take most of the time of a new interpreter.
+    The test itself must not use threads or gRPC."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        os.environ["BALLAST_PYTHON_STUBS"] = str(cls.scratch / "stubs")
+        sys.path.append(str(EXAMPLE))
+        importlib.import_module("ballast_client")
+
+    def python(self, *arguments, script="ballast.py", input=b""):
+        if FULL:
+            return super().python(*arguments, script=script, input=input)
+        command = list(map(str, (EXAMPLE / script, *arguments)))
+        with contextlib.ExitStack() as files:
+            streams = [files.enter_context(tempfile.TemporaryFile(dir=self.scratch)) for _ in range(3)]
+            streams[0].write(input)
+            streams[0].seek(0)
+            child = multiprocessing.get_context("fork").Process(target=_run_script,
+                                                                args=(command, self.environment(), streams))
+            child.start()
+            child.join()
+            for stream in streams:
+                stream.seek(0)
+            return subprocess.CompletedProcess(command, child.exitcode, streams[1].read(), streams[2].read())
