@@ -17,10 +17,11 @@ import zipfile
 from pathlib import Path
 
 import machines_case
-from cluster_case import CALL_SECONDS, TOP, ClusterCase
+from cluster_case import CALL_SECONDS, TOP, ClusterCase, full_only, scaled
 from hosts import INSIDE
 from local_cluster import free_ports
 from machines import network
+from package_buckets import encrypted_bucket
 from s3_load import ACCESS_KEY, SECRET_KEY
 
 PACKAGE = TOP / "client/python"
@@ -141,18 +142,24 @@ class SecuredClusterTest(machines_case.MachinesCase):
     def test_2_administration_and_routing(self):
         self.run_at(self.machines["b"], "git", "administration")
 
+    def test_2_buckets_and_access_keys(self):
+        with encrypted_bucket(self, self.machines["b"]) as environment:
+            self.run_at(self.machines["b"], "wheel", "buckets", **environment)
+
     def test_3_from_a_wheel_the_leader_is_killed(self):
         self.fail_during_transfers(self.machines[self.machines["a"].leader()], "wheel", signal.SIGKILL)
 
+    @full_only
     def test_4_from_git_a_machine_is_killed(self):
         self.fail_during_transfers(self.machines["b"], "git", signal.SIGKILL)
 
     def test_5_a_machine_goes_silent(self):
-        self.fail_during_transfers(self.machines["c"], "wheel", signal.SIGSTOP)
+        self.fail_during_transfers(self.machines["c"], "git", signal.SIGSTOP)
 
 
 class MigrationTest(ClusterCase):
     SERVERS = 3
+    SHARDS = scaled(4, 16)
 
     @classmethod
     def setUpClass(cls):

@@ -3,6 +3,7 @@
 
   from ballast_store import Client
   with Client("127.0.0.1:7400") as client:
+      client.create_bucket("notes")
       client.put("notes/today", b"one")
       print(client.get("notes/today"), client.admin.get_status().redundancy.summary)
 """

@@ -17,6 +17,12 @@ class AdminMethods(AdminCalls):
         """The store's health. Succeeds during an outage too, and then says what does not respond."""
         return self._call("GetStatus", "EFFECT_READ", m.GetStatusRequest, m.GetStatusResponse)
 
+    def reset_record(self, *, key: str | None = None) -> m.ResetRecordResponse:
+        """Gives up a system record that cannot be read. A bucket, user, group or policy is replaced by one that allows
+        nothing; other records are removed. NOT_FOUND. FAILED_PRECONDITION if it is readable, or needs a newer release.
+        `key`: as the finding names it, such as ".ballast/s3/buckets/photos"."""
+        return self._call("ResetRecord", "EFFECT_CHANGE", m.ResetRecordRequest, m.ResetRecordResponse, key=key)
+
     def get_settings(self) -> m.Settings:
         """The cluster's settings."""
         return self._call("GetSettings", "EFFECT_READ", m.GetSettingsRequest, m.Settings)
@@ -558,6 +564,13 @@ class AdminMethods(AdminCalls):
         return self._call("ExplainAccess", "EFFECT_READ", m.ExplainAccessRequest, m.ExplainAccessResponse,
                           action=action, resource=resource, user=user, key=key, session_token=session_token,
                           version_id=version_id, context=context)
+
+    def create_bucket(self, *, bucket: str | None = None, object_lock: bool | None = None) -> m.CreateBucketResponse:
+        """Creates a private bucket. Any access key may call it that may send S3's CreateBucket. It also succeeds if the
+        caller has the bucket already. ALREADY_EXISTS if it belongs to another account, or lacks the requested object
+        lock. `object_lock`: with versioning; neither can be turned off."""
+        return self._call("CreateBucket", "EFFECT_IDEMPOTENT", m.CreateBucketRequest, m.CreateBucketResponse,
+                          bucket=bucket, object_lock=object_lock)
 
     def list_buckets(self, *, bucket: str | None = None) -> m.ListBucketsResponse:
         """The buckets with their usage and settings. `bucket`: empty: all."""

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """gRPC channels to the machines of one cluster, and single attempts of calls."""
 
-import contextlib
 import os
 import threading
 import time
@@ -11,7 +10,7 @@ from typing import Any, Callable, Generator, Iterator, Sequence
 
 import grpc
 
-from ._direct_get import direct_get
+from ._access_key import AccessKey, Headers
 from ._failover import Addresses, Effect, Failover
 from ._schema import types_of
 from .errors import BallastError, not_executed
@@ -20,7 +19,6 @@ from .tls import channel_factory
 OBJECTS = "/ballast.v1.objects.Objects/"
 ADMIN = "/ballast.v1.admin.Admin/"
 wire = SimpleNamespace(**types_of("ballast.v1.objects"))
-Headers = tuple[tuple[str, str], ...]
 
 _PROBE_SECONDS = 5.0
 _ATTEMPT_SECONDS = 15.0  # then another machine is tried, as this one may be cut off from the rest
@@ -45,13 +43,13 @@ class Connection:
     """Thread-safe. Attempts fail with a BallastError."""
 
     def __init__(self, cluster: str | Sequence[str], credentials: str | Path | None, seconds: float,
-                 discover: bool) -> None:
+                 discover: bool, key: AccessKey | None, ca_file: str | Path | None) -> None:
         # Between calls, only this poller reads from sockets and reconnects. Its default is 5 s.
         os.environ.setdefault("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "100")
         self.addresses = Addresses(cluster)
         self.seconds = seconds
-        self._credentials = credentials
-        self._open = channel_factory(credentials, _CHANNEL_OPTIONS)
+        self._key = key
+        self._open = channel_factory(credentials, _CHANNEL_OPTIONS, ca_file)
         self._lock = threading.Lock()
         self._channels: dict[str, Any] = {}
         self._closed = False
@@ -68,14 +66,19 @@ class Connection:
     def failover(self, effect: Effect) -> Failover:
         return Failover(self.addresses, self.seconds, effect)
 
-    def call(self, method: str, request: Any, effect: Effect) -> bytes:
+    def signature(self, method: str, subject: str) -> Headers:
+        """For one attempt of a call of the Objects service. `subject` is the request's key, prefix or bucket."""
+        return self._key.sign(method, subject, int(time.time())) if self._key else ()
+
+    def call(self, method: str, subject: str, request: Any, effect: Effect) -> bytes:
         """A unary call of the Objects service, with all its attempts."""
         failover = self.failover(effect)
 
         def attempt(address: str) -> bytes:
             self.prepare(address, probe=effect == "once")
             seconds = self.seconds if effect == "once" else min(failover.seconds_left(), _ATTEMPT_SECONDS)
-            return self.unary(address, OBJECTS + method, request.SerializeToString(), seconds)
+            return self.unary(address, OBJECTS + method, request.SerializeToString(), seconds,
+                              self.signature(method, subject))
         return failover.run(attempt)
 
     def prepare(self, address: str, probe: bool) -> None:
@@ -87,6 +90,8 @@ class Connection:
         try:
             if time.monotonic() >= self._discovery_due:
                 self._discover(address)
+            elif probe and self._key:  # which the port's other services do not accept
+                self._list_endpoints(address)
             elif probe:
                 self.unary(address, ADMIN + "Describe", b"", min(self.seconds, _PROBE_SECONDS))
         except BallastError as error:
@@ -111,22 +116,10 @@ class Connection:
         finally:
             call.cancel()
 
-    def direct_get(self, address: str, request: Any) -> Generator[bytes, None, None]:
-        """The content for a GetRequest with an exact length. Any failure is transient, as its cause is not known."""
-        try:
-            with contextlib.closing(direct_get(address, self._credentials, OBJECTS + "Get", self._headers,
-                                               request.SerializeToString(), request.length_bytes)) as pieces:
-                for piece in pieces:
-                    if self._closed:
-                        raise ConnectionError("the client is closed")
-                    yield piece
-        except (OSError, ValueError) as error:
-            raise BallastError.made_here(0, grpc.StatusCode.UNAVAILABLE, f"{address}: {error}") from None
-
-    def start_upload(self, address: str, requests: Iterator[bytes]) -> Any:
+    def start_upload(self, address: str, key: str, requests: Iterator[bytes]) -> Any:
         """The future of a Put."""
         return self._start(address, lambda channel: channel.stream_unary(OBJECTS + "Put").future(
-            requests, metadata=self._headers))
+            requests, metadata=self._headers + self.signature("Put", key)))
 
     def error(self, failure: Any, address: str) -> BallastError:
         error = BallastError.of(failure, address)
@@ -147,10 +140,14 @@ class Connection:
                 raise
         raise BallastError.made_here(0, grpc.StatusCode.FAILED_PRECONDITION, "the client is closed")
 
+    def _list_endpoints(self, address: str) -> Any:
+        return wire.ListEndpointsResponse.FromString(
+            self.unary(address, OBJECTS + "ListEndpoints", b"", min(self.seconds, _PROBE_SECONDS),
+                       self.signature("ListEndpoints", "")))
+
     def _discover(self, address: str) -> None:
         try:
-            found = wire.ListEndpointsResponse.FromString(
-                self.unary(address, OBJECTS + "ListEndpoints", b"", min(self.seconds, _PROBE_SECONDS)))
+            found = self._list_endpoints(address)
         except BallastError as error:
             if error.served:
                 self._discovery_due = time.monotonic() + _DISCOVERY_RETRY_SECONDS

@@ -4,8 +4,9 @@
 import contextlib
 from typing import Any, Generator
 
+from ._access_key import Headers
 from ._admin_calls import timeout_header
-from ._connection import ADMIN, Connection, Headers
+from ._connection import ADMIN, Connection
 
 
 def _headers(seconds: float) -> Headers:

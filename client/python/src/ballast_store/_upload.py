@@ -90,9 +90,10 @@ class Upload:
     def _attempt(self, address: str) -> bytes:
         self._connection.prepare(address, probe=self._conditional or not self._source.is_one_piece)
         if self._source.is_one_piece:
-            return self._connection.unary(address, OBJECTS + "Put", next(self._messages())[0], self._connection.seconds)
+            return self._connection.unary(address, OBJECTS + "Put", next(self._messages())[0], self._connection.seconds,
+                                          self._connection.signature("Put", self._header.key))
         queue = _Queue()
-        call = self._connection.start_upload(address, iter(queue))
+        call = self._connection.start_upload(address, self._header.key, iter(queue))
         complete = False  # the server commits nothing without the last message
         try:
             call.add_done_callback(lambda _: queue.close())

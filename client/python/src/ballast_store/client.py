@@ -7,13 +7,14 @@ import os
 from pathlib import Path
 from typing import Iterable, Iterator, Mapping, Protocol, Sequence, overload
 
+from ._access_key import AccessKey
 from ._connection import Connection, wire
 from ._grpc_admin import GrpcTransport
 from ._source import Buffer, Readable, Source
 from ._upload import Upload
 from .admin import Admin
 from .download import Download
-from .errors import BallastError, GenerationMismatch, NotFound
+from .errors import BallastError, GenerationMismatch, NotFound, invalid_argument
 from .files import output, write_all
 from .objects import ObjectInfo, Prefix, PutResult, object_info
 
@@ -32,17 +33,26 @@ class Client:
     credentials  the directory that `ballast credentials` wrote, or "" for plain text. Default: $BALLAST_CREDENTIALS.
     timeout      for how many seconds an operation is retried without progress
     discover     whether to fail over to the cluster's other machines too; turn it off behind a load balancer
+    access_key   with `secret_key`, and `session_token` if it is temporary. Objects and buckets are then used with the
+                 key's rights, as over S3. It has no default, and `admin` does not use it.
+    ca_file      the cluster's ca.pem, for TLS without `credentials`
 
     The first call connects. Failures are subclasses of BallastError, and OSError for local files.
     """
 
     def __init__(self, cluster: str | Sequence[str] | None = None, *, credentials: str | Path | None = None,
-                 timeout: float = 30, discover: bool = True) -> None:
+                 timeout: float = 30, discover: bool = True, access_key: str | None = None,
+                 secret_key: str | None = None, session_token: str | None = None,
+                 ca_file: str | Path | None = None) -> None:
         if cluster is None:
             cluster = os.environ.get("BALLAST_CLUSTER") or "127.0.0.1:7400"
-        if credentials is None:
+        if credentials and ca_file:
+            raise invalid_argument("ca_file excludes credentials, which have their own ca.pem")
+        if credentials is None and not ca_file:
             credentials = os.environ.get("BALLAST_CREDENTIALS")
-        self._connection = Connection(cluster, credentials, timeout, discover)
+        signs = (access_key, secret_key, session_token) != (None, None, None)
+        key = AccessKey(access_key, secret_key, session_token) if signs else None
+        self._connection = Connection(cluster, credentials, timeout, discover, key, ca_file)
         self.admin = Admin(GrpcTransport(self._connection))
 
     def close(self) -> None:
@@ -59,6 +69,11 @@ class Client:
     def endpoints(self) -> list[str]:
         """The known machines, starting with the one in use."""
         return self._connection.addresses.all()
+
+    def create_bucket(self, bucket: str) -> bool:
+        """Returns False if the caller has the bucket already, and raises AlreadyExists if another user has it."""
+        response = self._connection.call("CreateBucket", bucket, wire.CreateBucketRequest(bucket=bucket), "repeatable")
+        return bool(wire.CreateBucketResponse.FromString(response).created)
 
     def put(self, key: str, content: Buffer | os.PathLike[str] | Readable | Iterable[Buffer], *,
             metadata: Mapping[str, str] | None = None, if_generation_match: int | None = None, replicas: int = 0,
@@ -121,7 +136,8 @@ class Client:
                                                           if_generation_match=if_generation_match))
 
     def stat(self, key: str) -> ObjectInfo:
-        return object_info(wire.Object.FromString(self._connection.call("Stat", wire.StatRequest(key=key), "read")))
+        response = self._connection.call("Stat", key, wire.StatRequest(key=key), "read")
+        return object_info(wire.Object.FromString(response))
 
     def delete(self, key: str, *, if_generation_match: int | None = None, missing_ok: bool = False) -> int | None:
         """Returns the generation that was removed, or with `missing_ok` None if there was no object.
@@ -131,10 +147,11 @@ class Client:
         request = wire.DeleteRequest(key=key, if_generation_match=if_generation_match)
         repeatable = missing_ok and if_generation_match is None
         try:
-            response = self._connection.call("Delete", request, "repeatable" if repeatable else "once")
+            response = self._connection.call("Delete", key, request, "repeatable" if repeatable else "once")
         except BallastError as error:
             # After a lost response, the repetition's NotFound is the cause of an OutcomeUnknown.
-            if missing_ok and (isinstance(error, NotFound) or isinstance(error.__cause__, NotFound)):
+            cause = error.__cause__ or error
+            if missing_ok and isinstance(cause, NotFound) and cause.s3_code != "NoSuchBucket":
                 return None
             raise
         return int(wire.DeleteResponse.FromString(response).generation)
@@ -153,7 +170,7 @@ class Client:
         """The objects in the order of their keys. Keys with the delimiter after the prefix are listed as a Prefix."""
         request = wire.ListRequest(prefix=prefix, delimiter=delimiter, start_after=start_after, limit=page_size)
         while True:
-            page = wire.ListResponse.FromString(self._connection.call("List", request, "read"))
+            page = wire.ListResponse.FromString(self._connection.call("List", prefix, request, "read"))
             entries: Sequence[ObjectInfo | Prefix] = [*map(object_info, page.objects), *map(Prefix, page.prefixes)]
             yield from sorted(entries, key=lambda entry: entry.key)
             if not page.next_start_after:

@@ -10,14 +10,12 @@ from ._connection import OBJECTS, Connection, wire
 from .errors import BallastError, checksum_mismatch
 from .objects import ObjectInfo, object_info
 
-_DIRECT_BYTES_MIN = 16 << 20  # below it, another connection and call cost more than they save
-
 
 class Download:
     """An iterator over the content of one generation, in pieces of up to 1 MiB. For one thread.
 
-    If the whole object is read, its CRC32C is verified before the last piece is returned. Use `with`, or call close(),
-    to stop early.
+    If the whole object is read, its CRC32C, if it has one, is verified before the last piece is returned. Use `with`,
+    or call close(), to stop early.
     """
 
     info: ObjectInfo
@@ -44,31 +42,22 @@ class Download:
 
 
 def _attempt(connection: Connection, address: str, request: Any) -> Generator[Any, None, None]:
-    """Yields the ObjectInfo, and then the pieces. The caller advances `request` after each item."""
+    """Yields the ObjectInfo, and then the pieces."""
     connection.prepare(address, probe=False)
-    with contextlib.closing(connection.stream(address, OBJECTS + "Get", request.SerializeToString())) as stream:
-        for number, response in enumerate(map(wire.GetResponse.FromString, stream)):
+    headers = (("ballast-crc32c", "optional"), *connection.signature("Get", request.key))
+    with contextlib.closing(connection.stream(address, OBJECTS + "Get", request.SerializeToString(), headers)) as call:
+        for number, response in enumerate(map(wire.GetResponse.FromString, call)):
             if number == 0:
                 yield object_info(response.object)
             if data := response.data:
                 yield data
-            if number == 0 and request.length_bytes >= _DIRECT_BYTES_MIN:
-                with contextlib.closing(connection.direct_get(address, request)) as direct:
-                    try:
-                        first = next(direct)
-                    except BallastError:
-                        continue  # the first call is still open, even if the object has been replaced
-                    stream.close()
-                    yield first
-                    yield from direct
-                    return
 
 
 def _receive(connection: Connection, request: Any) -> Generator[Any, None, None]:
     """Yields the ObjectInfo, and then the pieces. `request` always describes what is still missing."""
     failover = connection.failover("read")
     info = None
-    whole = False
+    verifies = False
     crc = 0
     while True:
         address = failover.address()
@@ -81,7 +70,7 @@ def _receive(connection: Connection, request: Any) -> Generator[Any, None, None]
                     wanted = request.length_bytes if request.HasField("length_bytes") else available
                     request.length_bytes = min(wanted, available)
                     request.if_generation_match = info.generation
-                    whole = request.length_bytes == info.size
+                    verifies = request.length_bytes == info.size and not info.crc32c_unknown
                     failover.progressed()
                     yield info
                 for data in items:
@@ -89,7 +78,7 @@ def _receive(connection: Connection, request: Any) -> Generator[Any, None, None]
                         raise checksum_mismatch(f"{address}: sent more bytes than were requested")
                     request.offset_bytes += len(data)
                     request.length_bytes -= len(data)
-                    if whole:
+                    if verifies:
                         crc = crc32c(data, crc)
                         if request.length_bytes == 0 and crc != info.crc32c:
                             raise checksum_mismatch(f"{address}: the content does not match its CRC32C")

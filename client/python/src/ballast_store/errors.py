@@ -28,6 +28,7 @@ class BallastError(Exception):
     code         a grpc.StatusCode
     reason       a number of messages.Reason, and 0 if there is none; `reason_name` is its name
     detail       a messages.ErrorDetail, with at most one hint
+    s3_code      such as NoSuchBucket, if a rule of the S3 endpoint refused the call; otherwise empty
     outcome      "final": another attempt cannot help; "not executed": the attempt did nothing; or "unknown"
     served       whether it came from the method's handler, and not from the transport or an earlier refusal
     """
@@ -37,6 +38,7 @@ class BallastError(Exception):
         self.code = code
         self.detail = detail if detail is not None else ErrorDetail(reason=reason)
         self.reason = self.detail.reason
+        self.s3_code = ""
         self.served = False
         self.outcome: Outcome = "final"
         if self.reason_name in _NOT_EXECUTED:
@@ -55,7 +57,8 @@ class BallastError(Exception):
 
     def __reduce__(self) -> tuple[Any, ...]:
         # For multiprocessing. The classes of a private descriptor pool cannot be pickled.
-        return type(self), (self.code, str(self), self.reason), {"outcome": self.outcome, "served": self.served}
+        state = {"outcome": self.outcome, "served": self.served, "s3_code": self.s3_code}
+        return type(self), (self.code, str(self), self.reason), state
 
     @staticmethod
     def of(error: Any, address: str = "") -> "BallastError":
@@ -64,6 +67,7 @@ class BallastError(Exception):
         text = f"{address}{': ' if address else ''}{error.details() or error.code().name}"
         result = typed_error(error.code(), text, _detail_of(trailers.get("grpc-status-details-bin", b"")))
         result.served = "ballast-served" in trailers
+        result.s3_code = trailers.get("ballast-s3-error", "")
         return result
 
     @staticmethod
@@ -72,7 +76,7 @@ class BallastError(Exception):
 
 
 class NotFound(BallastError):
-    """The object, pool, key or other subject does not exist."""
+    """The object, bucket, pool, key or other subject does not exist."""
 
 
 class AlreadyExists(BallastError):
@@ -108,7 +112,7 @@ class PermissionDenied(BallastError):
 
 
 class NoSpace(BallastError):
-    """The disks are full."""
+    """The disks are full, or the bucket has reached its quota."""
 
 
 class ChecksumMismatch(BallastError):

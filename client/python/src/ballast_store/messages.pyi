@@ -222,6 +222,9 @@ class Finding(_Message):
         CODE_SEALING_KEY_NOT_COPIED: int
         CODE_CONVERSION_INCOMPLETE: int
         CODE_FILES_HELD: int
+        CODE_RECORD_UNREADABLE: int
+        CODE_JOB_FAILING: int
+        CODE_PLAINTEXT_IN_ENCRYPTED_BUCKET: int
     class Severity(_Enum):
         SEVERITY_UNSPECIFIED: int
         SEVERITY_NOTICE: int
@@ -297,6 +300,9 @@ class Finding(_Message):
     CODE_SEALING_KEY_NOT_COPIED: int
     CODE_CONVERSION_INCOMPLETE: int
     CODE_FILES_HELD: int
+    CODE_RECORD_UNREADABLE: int
+    CODE_JOB_FAILING: int
+    CODE_PLAINTEXT_IN_ENCRYPTED_BUCKET: int
     SEVERITY_UNSPECIFIED: int
     SEVERITY_NOTICE: int
     SEVERITY_WARNING: int
@@ -1028,7 +1034,8 @@ class BucketSettings(_Message):
     ownership: str
     public_access_block: builtins.bytes
     undo: builtins.bytes
-    def __init__(self, *, name: str | None = ..., tagging: builtins.bytes | None = ..., cors: builtins.bytes | None = ..., website: builtins.bytes | None = ..., lifecycle: builtins.bytes | None = ..., transition_minimum: str | None = ..., encryption: builtins.bytes | None = ..., object_lock: builtins.bytes | None = ..., quota_bytes: int | None = ..., owner: str | None = ..., acl: builtins.bytes | None = ..., public_read: bool | None = ..., policy: builtins.bytes | None = ..., policy_for_anonymous: bool | None = ..., ownership: str | None = ..., public_access_block: builtins.bytes | None = ..., undo: builtins.bytes | None = ...) -> None: ...
+    others: builtins.bytes
+    def __init__(self, *, name: str | None = ..., tagging: builtins.bytes | None = ..., cors: builtins.bytes | None = ..., website: builtins.bytes | None = ..., lifecycle: builtins.bytes | None = ..., transition_minimum: str | None = ..., encryption: builtins.bytes | None = ..., object_lock: builtins.bytes | None = ..., quota_bytes: int | None = ..., owner: str | None = ..., acl: builtins.bytes | None = ..., public_read: bool | None = ..., policy: builtins.bytes | None = ..., policy_for_anonymous: bool | None = ..., ownership: str | None = ..., public_access_block: builtins.bytes | None = ..., undo: builtins.bytes | None = ..., others: builtins.bytes | None = ...) -> None: ...
 
 class BucketSnapshots(_Message):
     bucket: str
@@ -1069,6 +1076,15 @@ class Controller(_Message):
     error: Error
     entries_behind: int
     def __init__(self, *, address: str | None = ..., role: str | None = ..., status: GetControllerStatusResponse | dict[str, Any] | None = ..., error: Error | dict[str, Any] | None = ..., entries_behind: int | None = ...) -> None: ...
+
+class CreateBucketRequest(_Message):
+    bucket: str
+    object_lock: bool
+    def __init__(self, *, bucket: str | None = ..., object_lock: bool | None = ...) -> None: ...
+
+class CreateBucketResponse(_Message):
+    bucket: str
+    def __init__(self, *, bucket: str | None = ...) -> None: ...
 
 class CreateKeyRequest(_Message):
     user: str
@@ -1356,7 +1372,8 @@ class Identities(_Message):
         display_name: str
         email: str
         policy: builtins.bytes
-        def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., policies: Identities.Names | dict[str, Any] | None = ..., groups: Identities.Names | dict[str, Any] | None = ..., secret: str | None = ..., minio_rules: bool | None = ..., create_buckets: bool | None = ..., manage_keys: bool | None = ..., display_name: str | None = ..., email: str | None = ..., policy: builtins.bytes | None = ...) -> None: ...
+        incarnation: int
+        def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., policies: Identities.Names | dict[str, Any] | None = ..., groups: Identities.Names | dict[str, Any] | None = ..., secret: str | None = ..., minio_rules: bool | None = ..., create_buckets: bool | None = ..., manage_keys: bool | None = ..., display_name: str | None = ..., email: str | None = ..., policy: builtins.bytes | None = ..., incarnation: int | None = ...) -> None: ...
     class Key(_Message):
         id: str
         user: str
@@ -1373,7 +1390,8 @@ class Identities(_Message):
     groups: Sequence[Identities.Group]
     users: Sequence[Identities.User]
     keys: Sequence[Identities.Key]
-    def __init__(self, *, policies: Sequence[Identities.Policy | dict[str, Any]] | None = ..., groups: Sequence[Identities.Group | dict[str, Any]] | None = ..., users: Sequence[Identities.User | dict[str, Any]] | None = ..., keys: Sequence[Identities.Key | dict[str, Any]] | None = ...) -> None: ...
+    removed_users: Identities.Names
+    def __init__(self, *, policies: Sequence[Identities.Policy | dict[str, Any]] | None = ..., groups: Sequence[Identities.Group | dict[str, Any]] | None = ..., users: Sequence[Identities.User | dict[str, Any]] | None = ..., keys: Sequence[Identities.Key | dict[str, Any]] | None = ..., removed_users: Identities.Names | dict[str, Any] | None = ...) -> None: ...
 
 class ImportIdentitiesRequest(_Message):
     identities: Identities
@@ -2003,6 +2021,14 @@ class ReplicationTarget(_Message):
     permanent_deletes: bool
     rules: Sequence[ReplicationTarget.Rule]
     def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., arn: str | None = ..., all: bool | None = ..., permanent_deletes: bool | None = ..., rules: Sequence[ReplicationTarget.Rule | dict[str, Any]] | None = ...) -> None: ...
+
+class ResetRecordRequest(_Message):
+    key: str
+    def __init__(self, *, key: str | None = ...) -> None: ...
+
+class ResetRecordResponse(_Message):
+    outcome: str
+    def __init__(self, *, outcome: str | None = ...) -> None: ...
 
 class RevokeCredentialsRequest(_Message):
     id: str

@@ -16,6 +16,8 @@ class ObjectInfo:
     crc32c: int
     modified: datetime
     metadata: dict[str, str]
+    encrypted: bool = False  # at rest; `size` and `crc32c` are those of the plaintext
+    crc32c_unknown: bool = False  # `crc32c` is 0, because this encrypted object was stored without one
 
 
 @dataclass(frozen=True)
@@ -35,4 +37,5 @@ class PutResult:
 def object_info(message: Any) -> ObjectInfo:
     return ObjectInfo(message.key, message.generation, message.size_bytes, message.crc32c,
                       datetime.fromtimestamp(message.modified_unix_ms / 1000, timezone.utc),
-                      {entry.name: entry.value for entry in message.metadata})
+                      {entry.name: entry.value for entry in message.metadata}, message.encrypted,
+                      message.crc32c_unknown)

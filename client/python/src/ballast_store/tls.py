@@ -9,14 +9,18 @@ import grpc
 SERVER_NAME = "ballast-node"  # in every server's certificate, whatever its address
 
 
-def channel_factory(credentials: str | Path | None, options: Sequence[tuple[str, Any]]) -> Callable[[str], Any]:
-    """A function from HOST:PORT to a channel: mutual TLS with a directory, else plain text.
+def channel_factory(credentials: str | Path | None, options: Sequence[tuple[str, Any]],
+                    ca_file: str | Path | None = None) -> Callable[[str], Any]:
+    """A function from HOST:PORT to a channel: mutual TLS with a directory, TLS with only `ca_file`, else plain text.
 
-    Raises OSError if a file of the directory cannot be read.
+    Raises OSError if a file cannot be read.
     """
-    if not credentials:
+    if credentials:
+        files = [Path(credentials, name) for name in ("ca.pem", "key.pem", "cert.pem")]
+    elif ca_file:
+        files = [Path(ca_file)]
+    else:
         return lambda address: grpc.insecure_channel(address, options=options)
-    authority, key, certificate = (Path(credentials, name).read_bytes() for name in ("ca.pem", "key.pem", "cert.pem"))
-    tls = grpc.ssl_channel_credentials(authority, key, certificate)
+    tls = grpc.ssl_channel_credentials(*(file.read_bytes() for file in files))
     return lambda address: grpc.secure_channel(
         address, tls, options=[*options, ("grpc.ssl_target_name_override", SERVER_NAME)])

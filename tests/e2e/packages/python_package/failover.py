@@ -29,7 +29,7 @@ class Load:
     def _work(self, worker):
         try:
             for number in itertools.count():
-                if self._stop.wait(0.01):
+                if self._stop.wait(min(0.01 * number, 0.3)):  # or a slow machine would get the most work
                     return
                 key = f"{self.prefix}{worker}-{number % 20}"
                 data = os.urandom(random.choice((10, 3000, 70_000, 1_200_000)))
@@ -89,21 +89,19 @@ class MachineFailureTest(unittest.TestCase):
     def test_everything_continues_at_another_machine(self):
         victim, prefix = os.environ["BALLAST_CLUSTER"], f"failure{os.getpid()}/"
         client, idle = (self.enterContext(ballast.Client(timeout=SECONDS)) for _ in range(2))
-        data = os.urandom(48 * MIB)
+        data = os.urandom(32 * MIB)
         client.put(prefix + "old", data)
         idle.stat(prefix + "old")
         self.assertEqual((len(client.endpoints), client.endpoints[0], idle.endpoints[0]), (3, victim, victim))
 
         with Load(client, prefix + "load/").running():
-            # A large get moves to a connection of its own after its first piece.
-            downloads = [self.enterContext(client.stream(prefix + "old")) for _ in range(2)]
-            starts = [b"".join(itertools.islice(download, count)) for download, count in zip(downloads, (1, 4))]
+            download = self.enterContext(client.stream(prefix + "old"))
+            start = next(download)
             source = FileWithEvent(data, lambda: os.kill(int(os.environ["VICTIM"]), int(os.environ["SIGNAL"])))
             # It cannot have been committed, so even a conditional put starts again.
             self.assertEqual(client.put(prefix + "new", source, if_generation_match=0).size, len(data))
             self.assertGreater(source.bytes_read, len(data))
-            for start, download in zip(starts, downloads):
-                self.assertTrue(start + b"".join(download) == data)
+            self.assertTrue(start + b"".join(download) == data)
             generation = idle.put(prefix + "once", b"once", if_generation_match=0).generation
             self.assertEqual(client.delete(prefix + "once", if_generation_match=generation), generation)
 

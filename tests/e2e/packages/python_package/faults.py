@@ -15,6 +15,7 @@ from pathlib import Path
 import ballast_store as ballast
 import grpc
 from ballast_store import messages
+from ballast_store._access_key import AccessKey
 from ballast_store._connection import wire
 from crc32c import crc32c
 
@@ -114,6 +115,8 @@ class GrpcFaultsTest(unittest.TestCase):
         for source in (DATA, io.BytesIO(DATA), iter([b"a short iterator"])):
             with self.steps(lost, stored):
                 self.client.put("k", source)
+        with self.steps(lost, responds(wire.CreateBucketResponse())):
+            self.assertFalse(self.client.create_bucket("notes"))
         with self.steps(lost, not_found):
             self.assertIsNone(self.client.delete("k", missing_ok=True))
         with self.steps(lost, responds(messages.Pool(name="p"))):
@@ -147,7 +150,7 @@ class GrpcFaultsTest(unittest.TestCase):
         with self.steps(responds(content(b"abcd"), then=lost), replaced, raises=ballast.GenerationMismatch):
             list(self.client.stream("k"))
 
-    def test_a_large_get_survives_the_failure_of_either_connection(self):
+    def test_a_large_get_is_one_call_unless_that_fails(self):
         whole = DATA * 4
         header = content(b"", whole).object
 
@@ -159,11 +162,10 @@ class GrpcFaultsTest(unittest.TestCase):
                 if then:
                     then(requests, context)
             return step
-        for steps in ((sends(1), sends()), (sends(), not_found), (sends(1), sends(9, then=lost), sends()),
-                      (sends(2, then=lost), not_ready, sends(1), sends())):
+        for steps in ((sends(),), (sends(2, then=lost), not_ready, sends(9, then=lost), sends())):
             with self.steps(*steps):
                 self.assertTrue(self.client.get("k") == whole)
-        with self.steps(sends(1), sends(9, then=not_found), not_found, raises=ballast.NotFound):
+        with self.steps(sends(9, then=not_found), raises=ballast.NotFound):
             self.client.get("k")
 
     def test_damaged_content_leaves_no_file(self):
@@ -172,6 +174,18 @@ class GrpcFaultsTest(unittest.TestCase):
             with self.steps(responds(content(data)), raises=ballast.ChecksumMismatch):
                 self.client.get_file("k", directory / "file")
         self.assertEqual(list(directory.iterdir()), [])
+
+    def test_content_without_a_checksum_is_read_once_and_must_be_complete(self):
+        def sends(data):
+            def step(_, context):
+                headers.update(context.invocation_metadata())
+                yield wire.GetResponse(object=wire.Object(size_bytes=3, crc32c_unknown=True), data=data)
+            return step
+        headers = {}
+        with self.steps(sends(b"abc"), sends(b"ab")):
+            self.assertEqual(self.client.get("k"), b"abc")
+            self.assertRaises(ballast.ChecksumMismatch, self.client.get, "k")
+        self.assertEqual(headers["ballast-crc32c"], "optional")
 
     def test_only_a_watch_continues_after_its_first_response(self):
         report = messages.WatchMigrationsResponse(shards=1)
@@ -188,6 +202,19 @@ class GrpcFaultsTest(unittest.TestCase):
             self.assertRaises(ballast.Unavailable, client.delete, "k")
         admin = ballast.Admin.with_access_key(f"http://{address}", "key", "secret", timeout=0.3)
         self.assertRaises(ballast.Unavailable, admin.create_key)
+
+
+class AccessKeyTest(unittest.TestCase):
+
+    def test_the_signature_is_that_of_the_manual(self):
+        signed = dict(AccessKey("id", "example-secret", None).sign("Get", "photos/cat.jpg", 1_800_000_000))
+        self.assertEqual(signed["ballast-signature"],
+                         "4d288523b1156e91d0982c172a88feec9be233357b646020d7e17501161db61e")
+
+    def test_incomplete_or_conflicting_options_are_refused(self):
+        for options in ({"access_key": "id"}, {"session_token": "token"}, {"access_key": "", "secret_key": ""},
+                        {"access_key": "id\n", "secret_key": "secret"}, {"credentials": "a", "ca_file": "b"}):
+            self.assertRaises(ballast.InvalidArgument, ballast.Client, **options)
 
 
 class HttpFaultsTest(unittest.TestCase):
