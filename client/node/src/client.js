@@ -44,6 +44,12 @@ class Client {
     this.#cluster.close();
   }
 
+  /** @type {api.Client["createBucket"]} */
+  async createBucket(bucket, options = {}) {
+    const request = { bucket: checked(bucket, "bucket") };
+    return { created: (await this.#cluster.unary("CreateBucket", bucket, request, options)).created };
+  }
+
   /** @type {api.Client["put"]} */
   async put(key, body, options = {}) {
     const source = sourceOf(body, options.size);
@@ -112,7 +118,7 @@ class Client {
 
   /** @type {api.Client["stat"]} */
   async stat(key, options = {}) {
-    return objectInfoOf(await this.#cluster.unary("Stat", { key: checked(key) }, options));
+    return objectInfoOf(await this.#cluster.unary("Stat", key, { key: checked(key) }, options));
   }
 
   /** @type {api.Client["delete"]} */
@@ -120,7 +126,7 @@ class Client {
     const { ifGenerationMatch } = options;
     checkWholeNumbers({ ifGenerationMatch });
     const request = { key: checked(key), if_generation_match: ifGenerationMatch };
-    return { generation: (await this.#cluster.unary("Delete", request, options)).generation };
+    return { generation: (await this.#cluster.unary("Delete", key, request, options)).generation };
   }
 
   /**
@@ -139,7 +145,7 @@ class Client {
         start_after: checked(startAfter, "startAfter"),
         limit: pageSize,
       };
-      const page = await this.#cluster.unary("List", request, options);
+      const page = await this.#cluster.unary("List", prefix, request, options);
       /** @type {api.ListEntry[]} */
       const entries = [];
       for (const object of page.objects) entries.push({ ...objectInfoOf(object), isPrefix: false });

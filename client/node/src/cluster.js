@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 "use strict";
 
+const { signerOf } = require("./access_key");
 const { Connection, readCredentials } = require("./connection");
 const { BallastError, invalidArgument } = require("./errors");
 const { objectMethod } = require("./protos");
@@ -25,16 +26,19 @@ class Cluster {
   #nextDiscovery = 0;
   #closed = false;
   #tls;
+  #sign;
   #discover;
   #keepaliveMs;
 
   /** @param {import("../types").ClientOptions} options */
   constructor({
     endpoints = process.env.BALLAST_CLUSTER || "127.0.0.1:7400",
-    credentials = process.env.BALLAST_CREDENTIALS,
+    ca,
+    credentials = ca ? "" : process.env.BALLAST_CREDENTIALS,
     discover = true,
     keepaliveMs = 5000,
     timeoutMs = 60_000,
+    ...accessKey
   }) {
     if (!(keepaliveMs >= KEEPALIVE_MS_MIN)) throw invalidArgument(`'keepaliveMs' must be at least ${KEEPALIVE_MS_MIN}`);
     this.endpoints = new Endpoints(endpoints);
@@ -43,7 +47,11 @@ class Cluster {
     );
     if (bad) throw invalidArgument(`the endpoint '${bad}' is not HOST:PORT`);
     this.timeoutMs = timeoutMs;
-    this.#tls = credentials ? readCredentials(credentials) : undefined;
+    if (ca && credentials) throw invalidArgument("'ca' excludes 'credentials', which have their own ca.pem");
+    if (ca && !ca.includes("-----BEGIN")) throw invalidArgument("'ca' must be the content of a PEM file");
+    if (credentials) this.#tls = readCredentials(credentials);
+    else if (ca) this.#tls = { ca: Buffer.from(ca) };
+    this.#sign = signerOf(accessKey);
     this.#discover = discover;
     this.#keepaliveMs = keepaliveMs;
   }
@@ -78,26 +86,36 @@ class Cluster {
   }
 
   /**
+   * One attempt of a call of the Objects service. Half of the timeout for each wait leaves time for another machine,
+   * if this one is cut off from the cluster.
+   * @param {InstanceType<typeof Retry>} retry
+   * @param {import("./protos").Method} method
+   * @param {string} subject The request's key, prefix or bucket.
+   * @param {import("./grpc_call").Requests} requests
+   */
+  objectCall({ address, signal, timeoutMs }, method, subject, requests) {
+    const headers = { "ballast-crc32c": "optional", ...this.#sign(method.name, subject, Date.now()) };
+    return this.call(address, method, requests, { signal, headers, stallMs: timeoutMs / 2 });
+  }
+
+  /**
    * A call of the Objects service with one request and one response.
-   * @param {"Stat" | "List" | "Delete"} name
+   * @param {"Stat" | "List" | "Delete" | "CreateBucket"} name
+   * @param {string} subject
    * @param {object} request
    * @param {import("../types").CallOptions} options
    */
-  async unary(name, request, options) {
+  async unary(name, subject, request, options) {
     const method = objectMethod(name);
     const retry = this.retry(options);
     const requests = [[method.request.encode(request).finish()]];
     for (;;) {
       try {
-        return await onlyResponse(
-          retry.address,
-          method,
-          this.call(retry.address, method, requests, objectCallSettings(retry)),
-        );
+        return await onlyResponse(retry.address, method, this.objectCall(retry, method, subject, requests));
       } catch (error) {
+        const changes = (name === "Delete" || name === "CreateBucket") && isUnknown(error);
         // A second Delete could report a missing object, or remove one that was written since.
-        const changes = name === "Delete" && isUnknown(error);
-        await retry.recover(error, { changes, repeat: !changes });
+        await retry.recover(error, { changes, repeat: !(changes && name === "Delete") });
       }
     }
   }
@@ -124,7 +142,8 @@ class Cluster {
     this.#nextDiscovery = performance.now() + DISCOVERY_INTERVAL_MS;
     const connection = this.#connection(address);
     try {
-      const settings = { headers: this.#headers, stallMs: this.#keepaliveMs };
+      const headers = { ...this.#headers, ...this.#sign(method.name, "", Date.now()) };
+      const settings = { headers, stallMs: this.#keepaliveMs };
       const found = await onlyResponse(address, method, connection.call(method.path, [[]], settings));
       this.#probed.add(connection);
       // Another cluster that takes over an address then refuses the calls.
@@ -140,15 +159,6 @@ class Cluster {
       throw error;
     }
   }
-}
-
-/**
- * Half of the timeout for each wait leaves time for another machine, if this one is cut off from the cluster.
- * @param {InstanceType<typeof Retry>} retry
- * @returns {CallSettings}
- */
-function objectCallSettings({ signal, timeoutMs }) {
-  return { signal, stallMs: timeoutMs / 2 };
 }
 
 /**
@@ -184,4 +194,4 @@ function unlessAborted(promise, signal) {
   });
 }
 
-module.exports = { Cluster, decodeResponse, objectCallSettings, onlyResponse };
+module.exports = { Cluster, decodeResponse, onlyResponse };

@@ -18,7 +18,7 @@ const CALLS_MAX = 2 ** 29; // half of the stream ids
 const SILENT_TICKS_MAX = 3;
 const IDLE_MS_MAX = 60_000;
 
-/** @typedef {{ca: Buffer, cert: Buffer, key: Buffer}} Credentials */
+/** @typedef {{ca: Buffer, cert?: Buffer, key?: Buffer}} Credentials */
 
 /**
  * @param {string} directory What `ballast credentials` wrote.
@@ -32,6 +32,7 @@ function readCredentials(directory) {
 /** One HTTP/2 connection to a server. Once it is no longer `usable`, it must be replaced. */
 class Connection {
   #address;
+  #authority;
   #socket;
   #session;
   #established = false;
@@ -53,6 +54,7 @@ class Connection {
    */
   constructor(address, credentials, keepaliveMs) {
     this.#address = address;
+    this.#authority = credentials ? SERVER_NAME : address;
     const colon = address.lastIndexOf(":");
     const target = { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };
     this.#socket = credentials
@@ -113,6 +115,7 @@ class Connection {
       ++this.#calls;
       const peer = {
         address: this.#address,
+        authority: this.#authority,
         session: this.#session,
         loss: () => this.#loss(),
         onProgress: () => {

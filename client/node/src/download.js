@@ -3,7 +3,7 @@
 
 const { Reader } = require("protobufjs");
 const { crc32c } = require("./checksums");
-const { decodeResponse, objectCallSettings } = require("./cluster");
+const { decodeResponse } = require("./cluster");
 const { ChecksumError, ObjectChangedError, checkWholeNumbers } = require("./errors");
 const { lengthOf } = require("./grpc_call");
 const { dataTagOf, objectMethod } = require("./protos");
@@ -26,6 +26,8 @@ function objectInfoOf(message) {
     crc32c: message.crc32c,
     modified: new Date(message.modified_unix_ms),
     metadata: Object.fromEntries(entries.map(({ name, value }) => [name, value])),
+    ...(message.encrypted && { encrypted: true }),
+    ...(message.crc32c_unknown && { crc32cUnknown: true }),
   };
 }
 
@@ -73,14 +75,15 @@ async function* download(cluster, key, options) {
       if_generation_match: object?.generation ?? ifGenerationMatch,
     });
     try {
-      for await (const parts of cluster.call(address, method, [[request.finish()]], objectCallSettings(retry))) {
+      for await (const parts of cluster.objectCall(retry, method, key, [[request.finish()]])) {
         const { object: attributes, data } = contentOf(method, parts);
         object ??= attributes && objectInfoOf(attributes);
         if (!object) throw new Failure(address, "the response has no attributes", { code: "INTERNAL" });
         length = Math.min(lengthMax ?? Infinity, object.size - offset);
         received += lengthOf(data);
-        if (length === object.size) for (const part of data) crc = crc32c(part, crc);
-        if (received > length || (received === object.size && crc !== object.crc32c)) {
+        const verifies = length === object.size && !object.crc32cUnknown;
+        if (verifies) for (const part of data) crc = crc32c(part, crc);
+        if (received > length || (verifies && received === length && crc !== object.crc32c)) {
           throw new ChecksumError(`${address}: the content of '${key}' does not match its size or checksum`, {
             code: "DATA_LOSS",
             reason: "CHECKSUM_MISMATCH",

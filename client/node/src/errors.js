@@ -7,11 +7,12 @@ class BallastError extends Error {
    * @param {string} message
    * @param {import("../types").ErrorDetails} details
    */
-  constructor(message, { code, reason = "", cause }) {
+  constructor(message, { code, reason = "", s3Code = "", cause }) {
     super(message, cause === undefined ? {} : { cause });
     this.name = new.target.name;
     this.code = code;
     this.reason = reason;
+    this.s3Code = s3Code;
   }
 }
 
@@ -43,10 +44,10 @@ const CLASS_OF_CODE = {
   UNAVAILABLE: UnavailableError,
 };
 
-/** @param {{message: string, code: string, reason: string}} failure */
-function errorOf({ message, code, reason }) {
+/** @param {{message: string, code: string, reason: string, s3Code: string}} failure */
+function errorOf({ message, code, reason, s3Code }) {
   const Class = reason === "GENERATION_GONE" ? ObjectChangedError : (CLASS_OF_CODE[code] ?? BallastError);
-  return new Class(message, { code, reason });
+  return new Class(message, { code, reason, s3Code });
 }
 
 /** @param {string} message */

@@ -13,6 +13,19 @@ const QUEUED_RESPONSES_MAX = 2;
 const CODES = `OK CANCELLED UNKNOWN INVALID_ARGUMENT DEADLINE_EXCEEDED NOT_FOUND ALREADY_EXISTS PERMISSION_DENIED
   RESOURCE_EXHAUSTED FAILED_PRECONDITION ABORTED OUT_OF_RANGE UNIMPLEMENTED INTERNAL UNAVAILABLE DATA_LOSS
   UNAUTHENTICATED`.split(/\s+/);
+/** @type {Record<number, string>} gRPC's mapping, and 408 and 413, for which that has only UNKNOWN. */
+const CODE_OF_HTTP_STATUS = {
+  400: "INTERNAL",
+  401: "UNAUTHENTICATED",
+  403: "PERMISSION_DENIED",
+  404: "UNIMPLEMENTED",
+  408: "UNAVAILABLE",
+  413: "RESOURCE_EXHAUSTED",
+  429: "UNAVAILABLE",
+  502: "UNAVAILABLE",
+  503: "UNAVAILABLE",
+  504: "UNAVAILABLE",
+};
 
 /**
  * @typedef {Iterable<Uint8Array[]> | AsyncIterable<Uint8Array[]>} Requests
@@ -25,6 +38,7 @@ const CODES = `OK CANCELLED UNKNOWN INVALID_ARGUMENT DEADLINE_EXCEEDED NOT_FOUND
 /**
  * @typedef {object} Peer
  * @property {string} address
+ * @property {string} authority
  * @property {http2.ClientHttp2Session} session
  * @property {() => string} loss Why the connection ended.
  * @property {() => void} onProgress Content has moved. On a slow network, it delays the response to a ping.
@@ -85,8 +99,20 @@ function failureOf(address, trailers) {
   return new Failure(address, Buffer.from(bytes, "latin1").toString(), {
     code,
     served: "ballast-served" in trailers,
+    s3Code: String(trailers["ballast-s3-error"] ?? ""),
     ...errorDetailOf(Buffer.from(String(trailers["grpc-status-details-bin"] ?? ""), "base64")),
   });
+}
+
+/**
+ * A response that a proxy made itself.
+ * @param {string} address
+ * @param {number} status
+ */
+function httpFailureOf(address, status) {
+  const code = CODE_OF_HTTP_STATUS[status] ?? "UNKNOWN";
+  const final = status >= 300 && status < 500 && code !== "UNAVAILABLE";
+  return new Failure(address, `HTTP ${status} instead of a gRPC response`, { code, final });
 }
 
 /**
@@ -111,9 +137,11 @@ function writeMessage(stream, parts, onWritten) {
  * @param {CallSettings} settings
  * @returns {AsyncGenerator<Buffer[], void>}
  */
-async function* grpcCall({ address, session, loss, onProgress }, method, requests, { signal, headers, stallMs }) {
+async function* grpcCall(peer, method, requests, { signal, headers, stallMs }) {
+  const { address, authority, session, loss, onProgress } = peer;
   const stream = session.request({
     ":method": "POST",
+    ":authority": authority,
     ":path": method,
     "content-type": "application/grpc",
     te: "trailers",
@@ -170,6 +198,10 @@ async function* grpcCall({ address, session, loss, onProgress }, method, request
   };
   const onHeaders = (/** @type {http2.IncomingHttpHeaders} */ received) => {
     trailers = received;
+    const status = Number(received[":status"] ?? 200);
+    if (status !== 200) {
+      interrupt("grpc-status" in received ? failureOf(address, received) : httpFailureOf(address, status));
+    }
   };
   stream.on("response", onHeaders).on("trailers", onHeaders).on("end", end).on("close", end).on("error", end);
   stream.on("data", (/** @type {Buffer} */ bytes) => {

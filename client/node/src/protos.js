@@ -54,7 +54,7 @@ function adminMethods() {
   return methodsOf("admin_service", "ballast.v1.admin.Admin");
 }
 
-/** @param {"Put" | "Get" | "Stat" | "List" | "Delete" | "ListEndpoints"} name */
+/** @param {"Put" | "Get" | "Stat" | "List" | "Delete" | "CreateBucket" | "ListEndpoints"} name */
 function objectMethod(name) {
   return /** @type {Method} */ (
     methodsOf("object_service", "ballast.v1.objects.Objects").find((one) => one.name === name)

@@ -27,22 +27,31 @@ class Failure extends Error {
   /**
    * @param {string} address
    * @param {string} text
-   * @param {{code: string, reason?: string, retryAfterMs?: number, sent?: boolean, served?: boolean}} facts
+   * @param {{code: string, reason?: string, s3Code?: string, retryAfterMs?: number, sent?: boolean, served?: boolean,
+   *   final?: boolean}} facts
    */
-  constructor(address, text, { code, reason = "", retryAfterMs = 0, sent = true, served = false }) {
+  constructor(
+    address,
+    text,
+    { code, reason = "", s3Code = "", retryAfterMs = 0, sent = true, served = false, final = false },
+  ) {
     super(`${address}: ${text}`);
     this.code = code;
     this.reason = reason.replace(/^(REASON_)?(UNSPECIFIED)?/, "");
+    this.s3Code = s3Code;
     this.retryAfterMs = retryAfterMs;
     /** False if no connection was made. */
     this.sent = sent;
     /** True if the method's handler produced it. */
     this.served = served;
+    /** True if another attempt cannot help, whatever the code. */
+    this.final = final;
   }
 
   /** @returns {"not executed" | "unknown" | "final"} */
   get outcome() {
     if (!this.sent || REFUSALS.has(this.reason)) return "not executed";
+    if (this.final) return "final";
     if (this.code === "UNAVAILABLE" || this.reason === "SESSION_EXPIRED") return "unknown";
     return !this.reason && TRANSPORT_CODES.has(this.code) ? "unknown" : "final";
   }

@@ -2,7 +2,7 @@
 "use strict";
 
 const { crc32c } = require("./checksums");
-const { objectCallSettings, onlyResponse } = require("./cluster");
+const { onlyResponse } = require("./cluster");
 const { checkWholeNumbers, invalidArgument } = require("./errors");
 const { dataTagOf, objectMethod } = require("./protos");
 const { isUnknown } = require("./retry");
@@ -70,7 +70,7 @@ async function upload(cluster, key, source, options) {
       }
     }
     try {
-      const responses = cluster.call(retry.address, method, requests(), objectCallSettings(retry));
+      const responses = cluster.objectCall(retry, method, key, requests());
       const stored = await onlyResponse(retry.address, method, responses);
       return { generation: stored.generation, size: stored.size_bytes, crc32c: stored.crc32c };
     } catch (error) {

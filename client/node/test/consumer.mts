@@ -5,6 +5,8 @@ import { createReadStream } from "node:fs";
 import { type admin, BallastError, Client, createAdmin, type ObjectInfo } from "ballast-store";
 
 const client = new Client({ endpoints: ["a:7400"], credentials: "directory" });
+const signing = new Client({ accessKeyId: "id", secretAccessKey: "secret", ca: Buffer.from("PEM") });
+(await signing.createBucket("notes")).created satisfies boolean;
 const { generation } = await client.put("key", () => createReadStream("file"), { ifGenerationMatch: 0 });
 (await client.get("key", { offset: 1, ifGenerationMatch: generation })).data satisfies Buffer;
 for await (const entry of client.list({ delimiter: "/" })) if (!entry.isPrefix) entry satisfies ObjectInfo;

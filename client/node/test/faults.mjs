@@ -131,6 +131,37 @@ test("damaged content is detected", async (t) => {
   await assert.rejects(client.get("k"), ballast.ChecksumError);
 });
 
+test("content without a checksum is accepted", async (t) => {
+  const unknown = { ...object, crc32c: 0, crc32c_unknown: true };
+  const { client } = await scripted(t, "Get", [{ object: unknown, data: Buffer.from("abcdef") }]);
+  const { data, crc32cUnknown } = await client.get("k");
+  assert.deepEqual([String(data), crc32cUnknown], ["abcdef", true]);
+});
+
+test("a lost creation of a bucket is repeated", async (t) => {
+  const { client } = await scripted(t, "CreateBucket", [LOST], [{}]);
+  assert.deepEqual(await client.createBucket("notes"), { created: false });
+});
+
+test("the signature is that of the manual", () => {
+  const sign = internal("./access_key").signerOf({ accessKeyId: "id", secretAccessKey: "example-secret" });
+  const signature = sign("Get", "photos/cat.jpg", 1_800_000_000_999)["ballast-signature"];
+  assert.equal(signature, "4d288523b1156e91d0982c172a88feec9be233357b646020d7e17501161db61e");
+});
+
+test("incomplete or conflicting options are refused", () => {
+  for (const options of [
+    { accessKeyId: "id" },
+    { sessionToken: "token" },
+    { accessKeyId: "", secretAccessKey: "" },
+    { accessKeyId: "id\n", secretAccessKey: "secret" },
+    { ca: "ca.pem" },
+    { ca: "-----BEGIN", credentials: "directory" },
+  ]) {
+    assert.throws(() => new ballast.Client(options), ballast.InvalidArgumentError);
+  }
+});
+
 test("a method's effect decides whether a lost call is repeated", async (t) => {
   const idempotent = await scripted(t, "CreatePool", [LOST], [{ name: "p" }]);
   assert.equal((await idempotent.client.admin.createPool({ pool: "p" })).name, "p");

@@ -12,7 +12,7 @@ const MIB = 1 << 20;
 const client = new Client({ timeoutMs: 180_000 });
 const httpAdmin = createAdmin({ timeoutMs: 180_000 });
 const prefix = `${randomUUID()}/`;
-const large = randomBytes(40 * MIB); // more than a paused get buffers
+const large = randomBytes(24 * MIB); // more than a paused get buffers
 const fault = text(process.stdin);
 const stored = new Map();
 let finished = false;
@@ -35,7 +35,7 @@ async function listed() {
 async function repeat(step) {
   for (let round = 0; !finished; ++round) {
     await step(round);
-    await sleep(50);
+    await sleep(Math.min(50 + 10 * round, 500)); // or a slow machine would get the most work;
   }
 }
 

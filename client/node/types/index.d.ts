@@ -12,6 +12,13 @@ export interface ClientOptions {
   endpoints?: string | readonly string[];
   /** The directory that `ballast credentials` wrote. Default: BALLAST_CREDENTIALS. Empty: no TLS. */
   credentials?: string;
+  /** Objects and buckets are used with this key's rights, as over S3. It has no default, and `admin` does not use it. */
+  accessKeyId?: string;
+  secretAccessKey?: string;
+  /** Only for a temporary access key. */
+  sessionToken?: string;
+  /** The content of the cluster's ca.pem, for TLS without `credentials`. */
+  ca?: string | Buffer;
   /** Whether to fail over to the machines that the cluster lists, besides `endpoints`. Default: true. */
   discover?: boolean;
   /** The default of `CallOptions.timeoutMs`. Default: 60,000. */
@@ -76,6 +83,10 @@ export interface ObjectInfo extends PutResult {
   key: string;
   modified: Date;
   metadata: Record<string, string>;
+  /** At rest. `size` and `crc32c` are those of the plaintext. */
+  encrypted?: true;
+  /** `crc32c` is 0, because this encrypted object was stored without one. */
+  crc32cUnknown?: true;
 }
 
 export type ListEntry = (ObjectInfo & { isPrefix: false }) | { key: string; isPrefix: true };
@@ -89,6 +100,8 @@ export class Client {
   /** The given endpoints, and those discovered so far. */
   readonly endpoints: string[];
 
+  /** `created` is false if the caller has the bucket already. AlreadyExistsError if another user has it. */
+  createBucket(bucket: string, options?: CallOptions): Promise<{ created: boolean }>;
   /**
    * Stores an object. After a failure it starts again at another machine, unless the body is a stream of which more
    * than 4 MiB have been read; pass a function that opens the stream instead. Do not modify a buffer until it returns.
@@ -162,6 +175,7 @@ export class HashRing {
 export interface ErrorDetails {
   code: string;
   reason?: string;
+  s3Code?: string;
   cause?: unknown;
 }
 
@@ -172,6 +186,8 @@ export class BallastError extends Error {
   readonly code: string;
   /** A reason of protos/errors.proto, such as "OBJECT_NOT_FOUND", or empty. */
   readonly reason: string;
+  /** Such as "NoSuchBucket", if a rule of the S3 endpoint refused the call; otherwise empty. */
+  readonly s3Code: string;
 }
 export class AlreadyExistsError extends BallastError {}
 /** The content does not match its CRC32C. */
@@ -187,7 +203,7 @@ export class OutOfRangeError extends BallastError {}
 export class PermissionDeniedError extends BallastError {}
 /** The state of the store forbids the call. The reason is GENERATION_MISMATCH for `ifGenerationMatch`. */
 export class PreconditionFailedError extends BallastError {}
-/** There is no space, or the servers remained overloaded. */
+/** There is no space, a quota is reached, or the servers remained overloaded. */
 export class ResourceExhaustedError extends BallastError {}
 export class UnauthenticatedError extends BallastError {}
 /** No machine completed the call in time. Nothing was changed. */

@@ -14,9 +14,10 @@ import unittest
 from pathlib import Path
 
 import machines_case
-from cluster_case import CALL_SECONDS, TOP, ClusterCase
+from cluster_case import CALL_SECONDS, TOP, ClusterCase, scaled
 from local_cluster import free_ports
 from machines import network
+from package_buckets import encrypted_bucket
 from s3_load import ACCESS_KEY, SECRET_KEY
 
 INSTALLED = "BALLAST_NODE_CONSUMERS"  # passes the directory into the namespaces, which cannot reach a registry
@@ -89,6 +90,9 @@ class InstalledTest(unittest.TestCase):
     def test_the_ring_passes_the_vectors(self):
         node("git", "ring.mjs", VECTORS=str(TOP / "docs/internals/protocols/hash_ring_vectors.tsv"))
 
+    def test_behind_a_proxy(self):
+        node("tarball", "proxies.mjs")
+
     def test_calls_are_repeated_only_where_that_is_safe(self):
         node("tarball", "faults.mjs", MANIFEST=str(TOP / "package.json"))
 
@@ -128,8 +132,12 @@ class SecuredClusterTest(machines_case.MachinesCase):
     def test_2_administration(self):
         node("git", "admin.mjs", **self.environment(self.machines["b"]))
 
+    def test_2_buckets_and_access_keys(self):
+        with encrypted_bucket(self, self.machines["b"]) as environment:
+            node("tarball", "buckets.mjs", **self.environment(self.machines["b"]), **environment)
+
     def test_3_transfers_survive_the_kill_of_their_machine(self):
-        for origin in ORIGINS:
+        for origin in scaled(("git",), ORIGINS):  # the next case uses the tarball
             self.wait_for_voters(self.named("abc"))
             leader = self.machines[self.machines["a"].leader()]
             self.survive(origin, leader, leader.kill)
@@ -142,6 +150,7 @@ class SecuredClusterTest(machines_case.MachinesCase):
 
 class MigrationTest(ClusterCase):
     SERVERS = 3
+    SHARDS = scaled(4, 16)
 
     def test_transfers_and_listings_survive_shard_migration(self):
         address = f"127.0.0.1:{free_ports(1)[0]}"
