@@ -15,13 +15,14 @@ if(BALLAST_GRPC)
   ballast_library(node_cluster SOURCES enrollment.cc group_driver.cc join.cc node_keeper.cc recovery.cc second_cluster.cc
     start_wait.cc supervisor.cc address_proof.cc clone_check.cc clone_logs.cc
     DEPS chunkserver_server client common_cli common_mirror master_server node_clone node_plan shardctl_server)
-  ballast_binary(ballastd SOURCES backup_keeper.cc disk_access.cc disk_entries.cc disk_keeper.cc disk_keeper_add.cc
-    disk_prefetch.cc disk_service.cc disk_survey.cc main.cc metadata_format.cc options.cc provisioning.cc start_settings.cc store.cc store_settling.cc
+  ballast_library(node_store SOURCES backup_keeper.cc disk_access.cc disk_entries.cc disk_keeper.cc disk_keeper_add.cc
+    disk_prefetch.cc disk_service.cc disk_survey.cc metadata_format.cc options.cc provisioning.cc start_settings.cc store.cc store_settling.cc
     disk_keeper_metadata.cc former_member.cc master_host.cc metadata_directories.cc metadata_repair.cc peer_monitor.cc
     blocked_calls.cc degraded_start.cc disk_probe.cc forced_restart.cc host_memory.cc start_watchdog.cc stop_watchdog.cc
     health_metrics.cc node_metrics.cc return_watch.cc survivor_state.cc
     minio_activity.cc minio_conversion.cc minio_settings.cc minio_skipped.cc root_access.cc root_key.cc start_record.cc
     DEPS apply_provision disk_conversion node_minio_variables node_port_rotation s3_openid_settings
          backup_core chunkserver_server client common_disk_arguments common_mirror gateway_rpc master_server node_cluster node_restart s3_console s3_endpoint_flags shardctl_server
-         node_hold_keeper common_metrics_exporter grpc_lookups ballast_allocator)
+         node_hold_keeper common_metrics_exporter)
+  ballast_binary(ballastd SOURCES main.cc DEPS node_store grpc_lookups ballast_allocator)
 endif()

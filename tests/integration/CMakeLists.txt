@@ -8,6 +8,7 @@ ballast_test(shardctl_server_test LABEL integration
   DEPS shardctl_server test_support)
 add_subdirectory(chunkserver)
 add_subdirectory(gateway)
+add_subdirectory(s3)
 ballast_test(master_service_test LABEL integration
   SOURCES master/large_write_test.cc master/master_service_test.cc master/reserved_access_test.cc
   DEPS master_service test_support)

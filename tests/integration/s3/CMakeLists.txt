@@ -1,0 +1,15 @@
+# A whole store in the test's process; see store_harness.h.
+ballast_library(store_harness SOURCES actor.cc store_harness.cc DEPS node_store GTest::gmock)
+target_compile_options(store_harness PRIVATE -O0)
+add_subdirectory(same_answers)
+
+ballast_test(s3_rules_test LABEL integration
+  ALONE
+    bucket_settings_test.cc
+    limited_rights_test.cc
+    object_attributes_test.cc
+    removed_users_test.cc
+    plaintext_scan_test.cc
+    store_harness_test.cc
+    system_records_test.cc
+  DEPS apply_provision disk_conversion store_harness test_support)

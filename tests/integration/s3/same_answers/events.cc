@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tests/integration/s3/same_answers/events.h"
+
+#include <filesystem>
+#include <fstream>
+#include <stdexcept>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "gateway/admin/message_json.h"
+#include "tests/integration/s3/same_answers/random_store.h"
+#include "tests/integration/s3/same_answers/raw_records.h"
+#include "tools/backup/restore.h"
+#include "tools/import/identity_import.h"
+
+namespace ballast::harness {
+namespace {
+
+void Require(bool holds, const std::string& problem) {
+  if (!holds) throw std::runtime_error(problem);
+}
+
+std::string RecommendedReplicationPolicy() {
+  std::string page;
+  std::getline(std::ifstream("docs/operations/standby.md"), page, '\0');
+  const size_t begin = page.find(R"({"Statement")");
+  Require(begin != std::string::npos, "no policy in standby.md; run this in the top directory");
+  return page.substr(begin, page.find("```", begin) - begin);
+}
+
+s3::importer::StoreOptions ImportOptionsOf(TestStore& store, bool is_source) {
+  s3::importer::StoreOptions options;
+  options.name = is_source ? "source" : "destination";
+  options.url = store.url();
+  options.key_id = store.Root().key_id;
+  options.secret = store.Root().secret;
+  options.is_source = is_source;
+  return options;
+}
+
+void DeleteVersions(const Actor& root, const std::string& path) {
+  const Reply listing = root.Get(path + "?versions").Must();
+  for (const char* element : {"Version", "DeleteMarker"}) {
+    for (std::string& text : listing.XmlAll(element)) {
+      Reply entry;
+      entry.body = std::move(text);
+      root.Delete(absl::StrCat(path, "/", entry.Xml("Key"), "?versionId=", entry.Xml("VersionId")))
+          .Must();
+    }
+  }
+}
+
+void DeleteAndUndeleteIn(TestStore& store, const std::string& bucket, bool with_bucket) {
+  const Actor root = store.Root();
+  const std::string path = "/" + bucket;
+  // Undelete refuses public objects under this setting.
+  const Reply block = root.Get(path + "?publicAccessBlock");
+  const bool lifts_block = block.Xml("BlockPublicAcls") == "true";
+  if (lifts_block) root.Delete(path + "?publicAccessBlock").Must();
+
+  const int64_t since_unix_ms = absl::ToUnixMillis(absl::Now());
+  if (with_bucket) {
+    DeleteVersions(root, path);
+    root.Delete(path).Must();
+  } else {
+    for (const std::string& key : root.Get(path).Must().XmlAll("Key")) {
+      root.Delete(absl::StrCat(path, "/", key)).Must();
+    }
+  }
+  const Json events = store.Admin(
+      "Undelete", {{"target", bucket}, {"since_unix_ms", since_unix_ms}, {"all_versions", true}});
+  Require(events.back().at("result").at("failed") == 0, events.dump());
+  if (lifts_block) root.Put(path + "?publicAccessBlock", block.body).Must();
+}
+
+}  // namespace
+
+void StartReplication(TestStore& source, TestStore& copy, Rng& rng) {
+  const Actor key =
+      rng.OneIn(2) ? copy.Root() : copy.AddKey({{"policy", RecommendedReplicationPolicy()}});
+  const Json settings = {{"url", copy.url()},
+                         {"access_key_id", key.key_id},
+                         {"secret_access_key", key.secret},
+                         {"allow_plaintext", true}};
+  source.Admin("AddDestination", {{"name", kPeerName}, {"settings", settings}});
+  source.Admin("AddReplication", {{"all", true}, {"destination", kPeerName}});
+}
+
+void AwaitReplication(TestStore& source) {
+  Json request = {{"wait_ms", 5000}};
+  const bool arrived = Eventually([&] {
+    const Json response = source.Admin("WaitForReplication", request);
+    request["unix_ms"] = response.at("unix_ms");
+    return response.at("complete").get<bool>();
+  });
+  if (!arrived) Require(false, source.Admin("GetReplication", {{"with_errors", true}}).dump());
+}
+
+std::string Import(TestStore& source, TestStore& destination) {
+  namespace importer = s3::importer;
+  const importer::ImportOptions options{.parallel = 4, .object_acls = true};
+  const client::Cancellation cancel;
+  const importer::StoreOptions source_options = ImportOptionsOf(source, /*is_source=*/true);
+  importer::RemoteStore from(source_options, options.retries, cancel);
+  importer::RemoteStore to(ImportOptionsOf(destination, /*is_source=*/false), options.retries,
+                           cancel);
+  const auto call = [&destination](const admin::Message& request, admin::Message& response) {
+    const Reply reply =
+        destination.Root().Post(absl::StrCat(admin::kHttpPrefix, admin::Method::Of(request).name()),
+                                admin::JsonText(admin::ToJson(request)));
+    response.Clear();
+    if (reply.ok()) return admin::FromJson(reply.json(), admin::UnknownFields::kReject, response);
+    api::Error error;
+    const absl::Status parsed =
+        admin::FromJson(Json::parse(reply.body)["error"], admin::UnknownFields::kReject, error);
+    return parsed.ok() ? admin::FromError(error) : parsed;
+  };
+  importer::Report report(/*dry_run=*/false);
+  const importer::StoreJob job{options, from, to, report, cancel, call};
+  importer::Selection selection;
+  for (const std::string& bucket : kBuckets) selection[bucket] = {""};
+  selection[kLargeBucket] = {""};
+  importer::ImportSourceIdentities(job, source_options);
+  const absl::Status status = importer::ImportBuckets(job, selection);
+  Require(status.ok() && report.complete(), report.Text());
+  return report.Text();
+}
+
+void BackUpAndRestore(TestStore& store) {
+  const std::string path = store.TempPath(UniqueName("backup"));
+  std::ofstream out(path, std::ios::binary);
+  for (const Json& piece : store.Admin("Backup")) {
+    std::string data;
+    Require(absl::Base64Unescape(piece.value("data", ""), &data), "a piece is not base64");
+    out.seekp(piece.at("offset_bytes").get<std::streamoff>()) << data;
+  }
+  out.close();
+
+  RewriteRecords(store);
+  for (const std::string& bucket : kBuckets) store.Root().Delete("/" + bucket + "?policy").Must();
+  for (const std::string& user : kUsers) {
+    store.Admin("AttachPolicies", {{"user", user}, {"attach", Names{"readwrite"}}});
+  }
+  store.Admin("ReclaimSpace");
+
+  store.Stop();
+  const auto file = PosixFileSystem().Open(path, OpenMode::kRead);
+  Require(file.ok(), file.status().ToString());
+  const auto report = backup::Restore(PosixFileSystem(), **file,
+                                      {.disks = {store.disk()}, .force = true, .now = absl::Now()});
+  Require(report.ok(), report.status().ToString());
+  store.Start();
+  Require(report->missing_objects.empty(), "lost: " + Json(report->missing_objects).dump());
+}
+
+void RotateKeys(TestStore& store) {
+  store.Admin("RotateEncryption");
+  Json state = store.Admin("RotateKeys");
+  const bool finished = Eventually([&] {
+    state = store.Admin("GetKeyRotation");
+    if (state.at("waiting").empty()) {
+      state = store.Admin("RotateKeys", {{"from_phase", state.at("phase")}});
+    }
+    return state.at("finished_unix_ms") != 0;
+  });
+  Require(finished && state.at("sealing_key_id") != state.at("previous_sealing_key_id"),
+          state.dump());
+  // Nothing may need the old key any more.
+  store.Stop();
+  const std::string old_id = state.at("previous_sealing_key_id");
+  Require(std::filesystem::remove(store.disk() + "/security/sealing-" + old_id + ".key"), old_id);
+  store.Start();
+}
+
+void DeleteAndUndelete(TestStore& store, bool with_buckets) {
+  for (const std::string& bucket : kBuckets) {
+    if (bucket != kLockedBucket) DeleteAndUndeleteIn(store, bucket, with_buckets);
+  }
+  if (with_buckets) DeleteAndUndeleteIn(store, kLargeBucket, with_buckets);
+}
+
+}  // namespace ballast::harness

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "common/base/rng.h"
+#include "tests/integration/s3/store_harness.h"
+
+// What operators do to a RandomStore, through the code that `ballast` runs. Failures throw.
+
+namespace ballast::harness {
+
+// Makes `copy` a standby, with its root key or with the key that the manual recommends.
+void StartReplication(TestStore& source, TestStore& copy, Rng& rng);
+void AwaitReplication(TestStore& source);
+
+// Returns the report.
+std::string Import(TestStore& source, TestStore& destination);
+
+// Between the two, it replaces every record, widens all users' rights, and frees space.
+void BackUpAndRestore(TestStore& store);
+
+// The key of SSE-S3, the certificate authority and the sealing key. That secures the whole process, so
+// no other store may be running.
+void RotateKeys(TestStore& store);
+
+// Deletes every current object, with its bucket or without, and restores them.
+void DeleteAndUndelete(TestStore& store, bool with_buckets);
+
+}  // namespace ballast::harness

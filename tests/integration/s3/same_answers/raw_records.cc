@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tests/integration/s3/same_answers/raw_records.h"
+
+#include <algorithm>
+#include <stdexcept>
+
+#include "absl/time/clock.h"
+#include "client/admin/records.h"
+#include "client/admin/sealing_key_copies.h"
+#include "client/records/legacy_forms.h"
+#include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
+#include "common/types/reserved_keys.h"
+#include "gateway/s3/model/auto_encryption.h"
+#include "gateway/s3/model/plaintext_scan.h"
+#include "gateway/s3/oidc/provider_store.h"
+#include "node/start_record.h"
+#include "tests/integration/s3/same_answers/random_documents.h"
+
+namespace ballast::harness {
+namespace {
+
+constexpr char kUnknownField[] = "of_a_later_release";
+
+void RequireOk(const absl::Status& status) {
+  if (!status.ok()) throw std::runtime_error(status.ToString());
+}
+
+// Every object below the reserved prefix must be of a known kind.
+std::vector<v1::ObjectInfo> ListRecords(TestStore& store) {
+  client::ListOptions options;
+  options.prefix = std::string(kReservedPrefix);
+  const auto page = store.client().List(options);
+  RequireOk(page.status());
+  for (const v1::ObjectInfo& record : page->objects) {
+    if (client::KindOfRecord(record.key()) == nullptr) {
+      throw std::runtime_error(record.key() + " is not in the table of kinds");
+    }
+  }
+  return {page->objects.begin(), page->objects.end()};
+}
+
+void ChangeRecord(TestStore& store, const v1::ObjectInfo& object,
+                  const std::function<void(std::string&)>& change) {
+  const client::Records records(store.client());
+  client::MetadataPairs metadata;
+  for (const auto& entry : object.metadata()) metadata.emplace_back(entry.name(), entry.value());
+  RequireOk(client::RepeatOnConflict([&]() -> absl::Status {
+    ASSIGN_OR_RETURN(client::Records::Record record, records.Read(object.key()));
+    change(record.text);
+    return records.Store(object.key(), record.text, record.generation, metadata).status();
+  }));
+}
+
+}  // namespace
+
+size_t FullSize(const client::RecordKind& kind) { return kind.bytes_max - KiB(2); }
+
+void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
+  RequireOk(client::RecordSealingKeyCopy(store.client(), "0123456789abcdef"));
+
+  const size_t bytes = at_limits ? FullSize(*client::KindOfRecord(".ballast/start/step")) : 5000;
+  standalone::StartRecord step{.name = "step", .fields = {{kUnknownField, RandomText(rng, bytes)}}};
+  RequireOk(standalone::WriteStartRecord(store.client(), step));
+
+  s3::oidc::Provider provider;
+  provider.name = provider.client_id = provider.policy_claim = "withdrawn";
+  provider.config_url = store.url() + "/discovery";
+  s3::oidc::ProviderStore providers(store.client());
+  RequireOk(providers.Declare(provider, "node"));
+  RequireOk(providers.Withdraw(provider.name, "node").status());
+
+  if (at_limits || rng.OneIn(4)) RequireOk(s3::EnableAutoEncryption(store.client(), ""));
+  RequireOk(s3::AdvancePlaintextScan(store.client(), absl::Now(), s3::kPlaintextScanKeys, nullptr)
+                .status());
+  RequireOk(client::Records(store.client(), "job_reports")
+                .Write("a gateway", {{"problems", Json::array()}}, 0));
+}
+
+void AddUnknownFields(TestStore& store, Rng& rng, bool at_limits) {
+  std::map<absl::string_view, v1::ObjectInfo> largest;
+  for (const v1::ObjectInfo& record : ListRecords(store)) {
+    const client::RecordKind& kind = *client::KindOfRecord(record.key());
+    if (kind.body != client::RecordKind::Body::kFields) continue;
+    if (record.size_bytes() >= largest[kind.path].size_bytes()) largest[kind.path] = record;
+  }
+  for (const auto& [path, record] : largest) {
+    const size_t full = FullSize(*client::KindOfRecord(record.key()));
+    Rng own(rng.Next());  // the sizes of some records depend on times and ports
+    ChangeRecord(store, record, [&](std::string& text) {
+      Json fields = Json::parse(text);
+      client::FieldsOf(fields)[kUnknownField] =
+          RandomText(own, at_limits ? full - std::min(full, text.size()) : own.Below(KiB(8)));
+      text = fields.dump();
+    });
+  }
+}
+
+std::map<std::string, std::string> UnknownFieldsOf(TestStore& store) {
+  const std::string marker = Json(kUnknownField).dump() + ":\"";
+  std::map<std::string, std::string> digests;
+  for (const v1::ObjectInfo& object : ListRecords(store)) {
+    const auto record = client::Records(store.client()).Read(object.key());
+    if (absl::IsNotFound(record.status())) continue;
+    RequireOk(record.status());
+    const std::string& text = record->text;
+    if (const size_t at = text.find(marker); at != std::string::npos) {
+      digests[object.key()] = ContentMd5(text.substr(at, text.find('"', at + marker.size()) - at));
+    }
+  }
+  return digests;
+}
+
+void NoteRecordSizes(TestStore& store, std::map<std::string, size_t>& largest) {
+  for (const v1::ObjectInfo& record : ListRecords(store)) {
+    size_t& bytes = largest[std::string(client::KindOfRecord(record.key())->path)];
+    bytes = std::max<size_t>(bytes, record.size_bytes());
+  }
+}
+
+void RewriteRecords(TestStore& store) {
+  for (const v1::ObjectInfo& record : ListRecords(store)) {
+    if (record.chunk_count() != 0)
+      throw std::runtime_error(record.key() + " is not in the metadata");
+    ChangeRecord(store, record, [](std::string& /*unchanged*/) {});
+  }
+}
+
+}  // namespace ballast::harness

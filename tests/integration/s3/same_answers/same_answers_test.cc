@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+// Whatever moves or rebuilds a store must not change what anybody may read and do.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <iostream>
+
+#include "common/base/byte_units.h"
+#include "tests/integration/s3/same_answers/answers.h"
+#include "tests/integration/s3/same_answers/events.h"
+#include "tests/integration/s3/same_answers/raw_records.h"
+#include "tests/sim/seeds.h"
+
+namespace ballast::harness {
+namespace {
+
+class SameAnswersTest : public ::testing::TestWithParam<uint64_t> {
+ protected:
+  // The standby gets the store either change by change, or in its first copy.
+  void Build(TestStore& standby) {
+    const bool follows = rng_.OneIn(2);
+    if (follows) StartReplication(store_, standby, rng_);
+    content_.AddIdentities();
+    content_.AddBuckets();
+    if (follows) AwaitReplication(store_);
+    content_.ChangeAccess();
+    content_.AddOtherRecords();
+    content_.AddLargeBucket(at_limits_ ? FullSize(*client::KindOfRecord(".ballast/s3/buckets/b"))
+                                       : rng_.Between(KiB(21), KiB(32)));
+    AddRecordsOfPrograms(store_, rng_, at_limits_);
+    if (!follows) StartReplication(store_, standby, rng_);
+    answers_ = Ask(store_, content_.callers());
+    AwaitReplication(store_);
+  }
+
+  void ExpectSame(const std::string& event, TestStore& store, const std::set<Topic>& ignored = {}) {
+    Answers now = Ask(store, content_.callers());
+    const std::string differences = Differences(answers_, now, ignored);
+    EXPECT_TRUE(differences.empty()) << "after " << event << ", " << differences;
+    if (&store == &store_) answers_ = std::move(now);
+  }
+
+  void Restore(TestStore& store) {
+    NoteRecordSizes(store, restored_);
+    const auto unknown = UnknownFieldsOf(store);
+    BackUpAndRestore(store);
+    EXPECT_EQ(UnknownFieldsOf(store), unknown);
+  }
+
+  void CheckPromotion(TestStore& standby) {
+    store_.Stop();
+    AddUnknownFields(standby, rng_, at_limits_);
+    standby.Admin("PromoteCopy");
+    if (at_limits_) Restore(standby);
+    ExpectSame("the promotion", standby, {Topic::kLocal});
+    standby.Stop();
+    store_.Start();
+  }
+
+  void CheckImport() {
+    TestStore destination;
+    SCOPED_TRACE(Import(store_, destination));
+    ExpectSame("the import", destination, {Topic::kLocal});
+  }
+
+  void CheckUndelete() {
+    DeleteAndUndelete(store_, /*with_buckets=*/false);
+    // A restored object can be a further version.
+    ExpectSame("the undelete of objects", store_, {Topic::kOlderVersions});
+    DeleteAndUndelete(store_, /*with_buckets=*/true);
+    ExpectSame("the undelete of buckets", store_, {Topic::kHiddenVersions});
+  }
+
+  void CheckRestore() {
+    // The lifecycle job writes the last kind.
+    ASSERT_TRUE(Eventually([this] {
+      NoteRecordSizes(store_, restored_);
+      return restored_.contains("s3/lifecycle_clock");
+    }));
+    AddUnknownFields(store_, rng_, at_limits_);
+    Restore(store_);
+    ExpectSame("the restore", store_);
+  }
+
+  void CheckRotation() {
+    const auto unknown = UnknownFieldsOf(store_);
+    RotateKeys(store_);
+    EXPECT_EQ(UnknownFieldsOf(store_), unknown);
+    ExpectSame("the key rotation", store_);
+  }
+
+  void ExpectAllKindsRestored() {
+    for (const client::RecordKind& kind : client::RecordKinds()) {
+      const std::string path(kind.path);
+      EXPECT_TRUE(restored_.contains(path)) << "RandomStore must create a record of " << path;
+      if (kind.body == client::RecordKind::Body::kFields) {
+        EXPECT_GE(restored_[path] + KiB(1), FullSize(kind)) << path;
+      }
+    }
+  }
+
+  size_t CountAnswers(const std::string& answer) const {
+    return std::ranges::count(answers_, answer, &Answers::value_type::second);
+  }
+
+  const bool at_limits_ = GetParam() % 10 == 1;
+  Rng rng_{GetParam()};
+  TestStore store_;
+  RandomStore content_{store_, rng_};
+  Answers answers_;
+  std::map<std::string, size_t> restored_;  // the largest record of each kind
+};
+
+TEST_P(SameAnswersTest, SurviveEveryEvent) {
+  std::cout << "BALLAST_SIM_SEEDS=" << GetParam() << std::endl;
+  TestStore standby;
+  Build(standby);
+  ASSERT_GT(CountAnswers("allowed"), 30u);
+  ASSERT_GT(CountAnswers("AccessDenied"), 30u);
+  CheckPromotion(standby);
+  EXPECT_NO_THROW(CheckImport());
+  CheckUndelete();
+  CheckRestore();
+  CheckRotation();
+  if (at_limits_) ExpectAllKindsRestored();
+}
+
+auto Seeds() {
+  const auto [first, last] = testing::SimSeeds(1, testing::Scaled(3, 20));
+  return ::testing::Range<uint64_t>(first, last + 1);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seed, SameAnswersTest, Seeds(), ::testing::PrintToStringParamName());
+
+}  // namespace
+}  // namespace ballast::harness
