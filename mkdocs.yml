@@ -137,7 +137,9 @@ nav:
           - internals/formats/replication_records.md
           - internals/formats/standby_records.md
           - internals/formats/security_directory.md
+          - internals/formats/system_records.md
           - internals/formats/start_records.md
+          - internals/formats/job_reports.md
           - internals/formats/cloned_files.md
           - internals/formats/stripe.md
       - Decisions:
@@ -186,6 +188,7 @@ nav:
           - internals/decisions/0041-master-groups.md
           - internals/decisions/0042-key-rotation.md
           - internals/decisions/0043-write-safety.md
+          - internals/decisions/0044-one-record-store.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

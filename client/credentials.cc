@@ -2,12 +2,12 @@
 #include "client/credentials.h"
 
 #include <optional>
+#include <system_error>
 #include <utility>
 #include "absl/strings/str_cat.h"
 #include "client/admin/local_channel.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/env/optional_thread.h"
 #include "common/rpc/dialing.h"
 #include "common/rpc/own_address.h"
 #include "common/rpc/process_security.h"
@@ -62,21 +62,25 @@ absl::Status UseLocalCredentials(const std::vector<std::string>& controllers,
 }
 
 CredentialsFollower::CredentialsFollower(Source source) {
-  const auto follow = [this, source = std::move(source), first = GetProcessSecurity().credentials] {
-    std::optional<security::Credentials> used = first;
-    while (!stop_.WaitFor(absl::Seconds(1))) {
-      // A directory that is being rewritten is invalid for a moment.
-      const absl::StatusOr<security::Credentials> found = source();
-      if (found.ok() && used != *found && UseCredentials(*found).ok()) used = *found;
-    }
+  auto follow = [source = std::move(source),
+                 used = GetProcessSecurity().credentials]() mutable -> absl::Status {
+    // A directory that is being rewritten is invalid for a moment.
+    ASSIGN_OR_RETURN(const security::Credentials found, source());
+    if (used != found) RETURN_IF_ERROR(UseCredentials(found));
+    used = found;
+    return absl::OkStatus();
   };
-  static_cast<void>(TryStartThread(thread_, follow));
+  try {
+    job_.Start({.name = "credentials",
+                .interval = absl::Seconds(1),
+                .first_delay = absl::Seconds(1),
+                .remedy = "give the process current credentials from 'ballast credentials'"},
+               std::move(follow));
+  } catch (const std::system_error&) {  // out of threads: the first credentials stay in use
+  }
 }
 
-CredentialsFollower::~CredentialsFollower() {
-  stop_.Cancel();
-  for (std::thread& thread : thread_) thread.join();
-}
+CredentialsFollower::~CredentialsFollower() = default;
 
 decltype(ClientOptions::dial) AdministratorDialer(std::vector<std::string> controllers,
                                                   std::string cluster_id) {

@@ -3,13 +3,13 @@
 
 #include <functional>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/public/cancellation.h"
 #include "client/public/options.h"
+#include "common/env/periodic_job.h"
 #include "common/security/certificates.h"
 
 // How a client process gets its certificate. The result applies to the whole process
@@ -41,8 +41,7 @@ class CredentialsFollower {
   ~CredentialsFollower();
 
  private:
-  Cancellation stop_;
-  std::vector<std::thread> thread_;  // empty if the process may have no more
+  PeriodicJob job_;
 };
 
 // For a server, which otherwise calls with the role node: connects with the local credentials of an

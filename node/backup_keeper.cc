@@ -16,10 +16,10 @@
 #include "client/backup/backup_file.h"
 #include "client/backup/save.h"
 #include "client/master/grpc_master_api.h"
+#include "client/records/storage.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/env/stop_executor.h"
 #include "common/mirror/tree_copy.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/dialing.h"
@@ -31,6 +31,7 @@ namespace {
 // Also the delay after a start, so that a process that keeps restarting does not rotate all backups away.
 constexpr absl::Duration kBackupCheckInterval = absl::Minutes(10);
 constexpr absl::Duration kBackupRetryLimit = absl::Minutes(1);
+constexpr absl::Duration kBackupTimeout = absl::Hours(6);
 constexpr uint64_t kBackupLeavesOneIn = 20;  // of the disk free
 
 // Paths by number.
@@ -69,8 +70,11 @@ absl::Duration AgeOf(const std::string& path) {
 BackupKeeper::BackupKeeper(FileSystem& fs, BackupOptions options, Source source)
     : fs_(fs), options_(std::move(options)), source_(std::move(source)) {
   if (options_.interval == absl::ZeroDuration()) return;
-  executor_ = MakeThreadExecutor("backup");
-  executor_->Post([this] {
+  const absl::Duration interval = std::min(options_.interval, kBackupCheckInterval);
+  job_.Start(
+      {.name = "backup", .interval = interval, .first_delay = interval, .timeout = kBackupTimeout},
+      [this] { return Tick(); });
+  job_.Post([this] {
     FindDevice();
     struct stat info = {};
     if (stat((options_.directory + "/").c_str(), &info) == 0 || errno == ENOENT) return;
@@ -78,16 +82,11 @@ BackupKeeper::BackupKeeper(FileSystem& fs, BackupOptions options, Source source)
     absl::MutexLock lock(&mu_);
     problem_ = std::string(unusable.message());
   });
-  executor_->RunAfter(std::min(options_.interval, kBackupCheckInterval), [this] { Tick(); });
 }
 
 BackupKeeper::~BackupKeeper() {
-  {
-    absl::MutexLock lock(&mu_);
-    stopping_ = true;
-  }
   cancel_.Cancel();
-  StopExecutor(executor_);
+  job_.Stop();
 }
 
 std::string BackupKeeper::problem() const {
@@ -121,15 +120,17 @@ void BackupKeeper::FindDevice() {
   device_ = space.value_or(SpaceInfo()).device;
 }
 
-void BackupKeeper::Tick() {
+JobResult BackupKeeper::Tick() {
   FindDevice();
-  const std::string problem(TakeIfDue().message());
+  JobResult result(TakeIfDue(), std::min(options_.interval, kBackupCheckInterval));
+  result.has_own_finding = true;
+  if (cancel_.cancelled()) return result;
+  const std::string problem(result.status.message());
   absl::MutexLock lock(&mu_);
-  if (stopping_) return;
   if (std::exchange(problem_, problem) != problem && !problem.empty()) {
     LogWarning("ballastd.backup_failed", {{"error", problem}});
   }
-  executor_->RunAfter(std::min(options_.interval, kBackupCheckInterval), [this] { Tick(); });
+  return result;
 }
 
 absl::Status BackupKeeper::TakeIfDue() {
@@ -175,6 +176,8 @@ absl::Status BackupKeeper::TakeIfDue() {
         stored.credentials.certificate = stored.administrator;
         return DialAs(address, stored.credentials, ControlChannelArguments());
       });
+  // A backup that lacks a record is better than none.
+  if (source_.client != nullptr) client::MigrateRecords(*source_.client, &cancel_).IgnoreError();
   RETURN_IF_ERROR(backup::SaveBackup(fs_, *api, save).status());
   next_backup_ = RealClock().SteadyNow() + options_.interval;
   LogInfo("ballastd.backup_taken", {{"path", save.path}});

@@ -11,10 +11,14 @@
 #include "absl/synchronization/mutex.h"
 #include "client/public/cancellation.h"
 #include "common/base/steady_time.h"
-#include "common/env/executor.h"
 #include "common/env/file_system.h"
+#include "common/env/periodic_job.h"
 #include "common/security/security_directory.h"
 #include "common/types/node_storage.h"
+
+namespace ballast::client {
+class Client;
+}  // namespace ballast::client
 
 namespace ballast::standalone {
 
@@ -36,6 +40,7 @@ class BackupKeeper {
     // The working disks; none while this node is not to take backups. Called on the keeper's thread.
     std::function<std::vector<std::string>()> disks;
     const security::SecurityStore& security;  // outlives the keeper
+    client::Client* client = nullptr;  // likewise; it migrates system records before a backup
   };
 
   BackupKeeper(FileSystem& fs, BackupOptions options, Source source);
@@ -48,19 +53,18 @@ class BackupKeeper {
 
  private:
   void FindDevice();
-  void Tick();
+  JobResult Tick();
   absl::Status TakeIfDue();
 
   FileSystem& fs_;
   const BackupOptions options_;
   const Source source_;
   client::Cancellation cancel_;
-  SteadyTime next_backup_;  // the earliest; used on the executor
+  SteadyTime next_backup_;  // the earliest; used by the job
   mutable absl::Mutex mu_;
   std::string problem_ ABSL_GUARDED_BY(mu_);
   uint64_t device_ ABSL_GUARDED_BY(mu_) = 0;  // of options_.directory; 0: unknown
-  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
-  std::unique_ptr<Executor> executor_;
+  PeriodicJob job_;
 };
 
 }  // namespace ballast::standalone

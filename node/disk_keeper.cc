@@ -10,7 +10,6 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/optional_thread.h"
-#include "common/env/stop_executor.h"
 #include "node/addresses.h"
 #include "node/node_metrics.h"
 #include "services/chunkserver/control/neighbors.h"
@@ -19,6 +18,7 @@
 namespace ballast::standalone {
 namespace {
 
+constexpr absl::Duration kTickTimeout = absl::Hours(1);  // it may copy the metadata
 constexpr absl::Duration kTickInterval = absl::Seconds(1);
 constexpr uint64_t kTicksPerScrub = 3600;
 constexpr uint64_t kScrubRestFactor = 200;  // a large database is scrubbed less often
@@ -178,8 +178,16 @@ void DiskKeeper::OnFailure(size_t index, const absl::Status& status) {
 
 void DiskKeeper::StartMaintenance(client::Client& client, std::function<void()> each_round) {
   each_round_ = std::move(each_round);
-  maintenance_ = MakeThreadExecutor("disks");
   Tick(client);
+  // What fails in a round is reported for its disk.
+  maintenance_.Start({.name = "disks",
+                      .interval = kTickInterval,
+                      .first_delay = kTickInterval,
+                      .timeout = kTickTimeout},
+                     [this, &client] {
+                       Tick(client);
+                       return absl::OkStatus();
+                     });
   absl::MutexLock lock(&mu_);
   controller_ = &client.controller();
 }
@@ -191,7 +199,7 @@ void DiskKeeper::StopMaintenance() {
     controller_ = nullptr;
   }
   mirror_.Interrupt();
-  StopExecutor(maintenance_);
+  maintenance_.Stop();
 }
 
 void DiskKeeper::StopServers() { StopServersIf(/*only_failed=*/false); }
@@ -240,8 +248,6 @@ void DiskKeeper::Tick(client::Client& client) {
     scrubbed_at_ = ticks_;
     scrub_rest_ticks_ = kScrubRestFactor * ((RealClock().SteadyNow() - begun) / kTickInterval);
   }
-  absl::MutexLock lock(&mu_);
-  if (!stopping_) maintenance_->RunAfter(kTickInterval, [this, &client] { Tick(client); });
 }
 
 // The master counts the copies on a disk that can be read but not written, and so repairs nothing.

@@ -13,7 +13,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "client/client_parts.h"
-#include "common/env/executor.h"
+#include "common/env/periodic_job.h"
 #include "common/metrics/source.h"
 #include "common/mirror/mirror.h"
 #include "common/rpc/shardctl_client.h"
@@ -58,7 +58,8 @@ class DiskKeeper : public OwnChunkServers {
                             const StepRunner& run = nullptr);
   // Brings the metadata to its disks, then keeps doing so in the background until StopMaintenance.
   // `each_round` runs on that thread, and may use the mirror's blocking methods.
-  void StartMaintenance(client::Client& client, std::function<void()> each_round);
+  void StartMaintenance(
+      client::Client& client, std::function<void()> each_round = [] {});
   void StopMaintenance();
   void StopServers();
 
@@ -145,7 +146,7 @@ class DiskKeeper : public OwnChunkServers {
   uint64_t scrubbed_at_ = 0;  // in ticks
   uint64_t scrub_rest_ticks_ = 0;
   uint64_t next_write_check_ = 0;
-  std::unique_ptr<Executor> maintenance_;
+  PeriodicJob maintenance_;
 
   std::optional<metrics::Source> metrics_;
 };

@@ -56,8 +56,8 @@ bool HoldsRecordOfItsPath(FileSystem& fs, const std::string& path) {
 void DiskKeeper::AddDisk(v1::AddDiskRequest request, bool named, OnAdded done) {
   absl::ReleasableMutexLock lock(&mu_);
   if (controller_ != nullptr) {
-    maintenance_->Post([this, controller = controller_, request = std::move(request), named,
-                        done = std::move(done)]() mutable {
+    maintenance_.Post([this, controller = controller_, request = std::move(request), named,
+                       done = std::move(done)]() mutable {
       // The operator may just have removed the disk, or taken it back.
       RefreshRegistry(*controller);
       absl::StatusOr<v1::AddDiskResponse> added = Add(request, named);

@@ -11,8 +11,10 @@
 #include "client/admin/findings.h"
 #include "client/admin/redundancy_rules.h"
 #include "client/admin/sealing_key_copies.h"
-#include "common/env/stop_executor.h"
+#include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/missing_keys.h"
+#include "gateway/s3/model/plaintext_scan.h"
+#include "gateway/s3/model/unreadable_records.h"
 
 namespace ballast::standalone {
 namespace {
@@ -42,14 +44,21 @@ void AddSamples(const client::Redundancy& redundancy, metrics::Samples& samples)
 }  // namespace
 
 HealthMetrics::HealthMetrics(client::Client& client)
-    : client_(client), due_(RealClock().SteadyNow()), executor_(MakeThreadExecutor("health")) {
+    : client_(client), due_(RealClock().SteadyNow()) {
+  job_.Start({.name = "health_metrics",
+              .interval = absl::InfiniteDuration(),
+              .first_delay = absl::InfiniteDuration()},
+             [this] {
+               Assess();
+               return absl::OkStatus();
+             });
   source_.emplace([this](metrics::Samples& samples) { Collect(samples); });
 }
 
 HealthMetrics::~HealthMetrics() {
   source_.reset();
   cancel_.Cancel();
-  StopExecutor(executor_);
+  job_.Stop();
 }
 
 void HealthMetrics::Collect(metrics::Samples& samples) {
@@ -57,7 +66,7 @@ void HealthMetrics::Collect(metrics::Samples& samples) {
   if (latest_.has_value()) AddSamples(*latest_, samples);
   if (due_.has_value() && !(RealClock().SteadyNow() < *due_)) {
     due_.reset();
-    executor_->Post([this] { Assess(); });
+    job_.Wake();
   }
 }
 
@@ -65,8 +74,17 @@ void HealthMetrics::Assess() {
   const SteadyTime begin = RealClock().SteadyNow();
   client::Redundancy redundancy = client::GetRedundancy(client_, &cancel_);
   if (redundancy.known) {
+    for (const v1::Finding& finding : s3::FindFailingEndpointJobs(client_, &cancel_)) {
+      redundancy.findings.push_back(finding);
+    }
+    for (const v1::Finding& finding : s3::FindPlaintextInEncryptedBuckets(client_, &cancel_)) {
+      redundancy.findings.push_back(finding);
+    }
     if (const auto finding = s3::FindMissingSealingKeys(client_, &cancel_)) {
       redundancy.findings.push_back(*finding);
+    }
+    for (v1::Finding& finding : s3::FindUnreadableRecords(client_, &cancel_)) {
+      redundancy.findings.push_back(std::move(finding));
     }
     if (const auto advice = client::FindUncopiedSealingKey(client_, &cancel_)) {
       redundancy.findings.push_back(*advice);

@@ -7,7 +7,7 @@
 #include "absl/synchronization/mutex.h"
 #include "client/admin/redundancy.h"
 #include "common/env/clock.h"
-#include "common/env/executor.h"
+#include "common/env/periodic_job.h"
 #include "common/metrics/source.h"
 
 namespace ballast::standalone {
@@ -29,7 +29,7 @@ class HealthMetrics {
   absl::Mutex mu_;
   std::optional<client::Redundancy> latest_ ABSL_GUARDED_BY(mu_);
   std::optional<SteadyTime> due_ ABSL_GUARDED_BY(mu_);  // none: an assessment is running
-  std::unique_ptr<Executor> executor_;
+  PeriodicJob job_;
   std::optional<metrics::Source> source_;
 };
 

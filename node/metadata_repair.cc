@@ -15,7 +15,6 @@
 #include "common/base/status_macros.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/directory_replacement.h"
-#include "common/env/stop_executor.h"
 #include "common/mirror/copy_check.h"
 #include "common/mirror/layout.h"
 #include "common/mirror/restore_advice.h"
@@ -34,6 +33,7 @@ namespace ballast::standalone {
 namespace {
 
 constexpr absl::Duration kRepairInterval = absl::Seconds(1);
+constexpr absl::Duration kRepairTimeout = absl::Hours(6);  // it may download a database
 constexpr absl::Duration kRepairRetryInterval = absl::Seconds(10);
 constexpr absl::Duration kRepairCallTimeout = absl::Seconds(2);
 
@@ -60,11 +60,8 @@ MetadataRepair::~MetadataRepair() { Stop(); }
 
 void MetadataRepair::Stop() {
   running_repair = nullptr;
-  {
-    absl::MutexLock lock(&mu_);
-    stop_ = true;
-  }
-  StopExecutor(executor_);
+  stop_ = true;
+  job_.Stop();
 }
 
 std::vector<std::string> MetadataRepair::Peers(const std::string& service) const {
@@ -239,8 +236,11 @@ absl::Status MetadataRepair::Start(mirror::Mirror& mirror) {
   });
   running_repair = this;
   master::SetUnreadableHandler(OnUnreadable);
-  executor_ = MakeThreadExecutor("metadata-repair");
-  executor_->RunAfter(kRepairInterval, [this] { Tick(); });
+  job_.Start({.name = "metadata_repair",
+              .interval = kRepairInterval,
+              .first_delay = kRepairInterval,
+              .timeout = kRepairTimeout},
+             [this] { return Tick(); });
   return absl::OkStatus();
 }
 
@@ -299,7 +299,7 @@ absl::Status MetadataRepair::Repair() {
   return absl::OkStatus();
 }
 
-void MetadataRepair::Tick() {
+JobResult MetadataRepair::Tick() {
   absl::Status status = Repair();
   if (keeps_old_files_ && CheckOthers(/*caught_up=*/true).ok()) {
     keeps_old_files_ = false;
@@ -308,9 +308,8 @@ void MetadataRepair::Tick() {
     }
   }
   if (!status.ok()) LogWarning("ballastd.metadata_not_repaired", {{"error", status.message()}});
-  absl::MutexLock lock(&mu_);
-  if (stop_) return;
-  executor_->RunAfter(status.ok() ? kRepairInterval : kRepairRetryInterval, [this] { Tick(); });
+  if (stop_) return {status, absl::InfiniteDuration()};
+  return {status, status.ok() ? kRepairInterval : kRepairRetryInterval};
 }
 
 }  // namespace ballast::standalone

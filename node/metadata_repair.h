@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "common/env/executor.h"
+#include "common/env/periodic_job.h"
 #include "common/mirror/mirror.h"
 #include "common/security/security_directory.h"
 #include "node/start_wait.h"
@@ -65,7 +65,7 @@ class MetadataRepair {
   absl::Status CheckOthers(bool caught_up) const;
   absl::Status SetAside(const std::string& disk);
   absl::Status ReplaceSnapshot(const std::string& service);
-  void Tick();
+  JobResult Tick();
   absl::Status Repair();
 
   FileSystem& fs_;
@@ -80,8 +80,7 @@ class MetadataRepair {
   std::atomic<bool> table_damaged_{false};
   std::atomic<bool> serving_{false};
   std::atomic<bool> stop_{false};
-  absl::Mutex mu_;  // orders stop_ and the next timer
-  std::unique_ptr<Executor> executor_;
+  PeriodicJob job_;
 };
 
 }  // namespace ballast::standalone

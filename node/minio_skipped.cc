@@ -128,19 +128,29 @@ absl::Status RecordSkippedData(client::Client& client, SkipOrigin origin,
 
 SkippedDataWatch::SkippedDataWatch(client::Client& client, s3::importer::MinioDisks disks,
                                    Publish publish)
-    : client_(client), disks_(std::move(disks)), publish_(std::move(publish)), thread_([this] {
-        do {
-          const absl::StatusOr<bool> missing = Update();
-          if (!missing.value_or(true)) return;
-          if (missing.ok() || shown_.cancelled() || stop_.cancelled()) continue;
-          Show(IncompleteConversion(absl::StrCat("it is not known whether all data was converted (",
-                                                 missing.status().message(), ")")));
-        } while (!stop_.WaitFor(kSkippedUpdateInterval));
-      }) {}
+    : client_(client), disks_(std::move(disks)), publish_(std::move(publish)) {
+  // A survey takes as long as the disks are large, and has a finding meanwhile.
+  job_.Start({.name = "minio_skipped",
+              .interval = kSkippedUpdateInterval,
+              .timeout = absl::InfiniteDuration()},
+             [this] { return Run(); });
+}
+
+JobResult SkippedDataWatch::Run() {
+  const absl::StatusOr<bool> missing = Update();
+  if (!missing.value_or(true)) return {absl::OkStatus(), absl::InfiniteDuration()};
+  if (!missing.ok() && !shown_.cancelled() && !stop_.cancelled()) {
+    Show(IncompleteConversion(absl::StrCat("it is not known whether all data was converted (",
+                                           missing.status().message(), ")")));
+  }
+  JobResult result(missing.status());
+  result.has_own_finding = true;
+  return result;
+}
 
 SkippedDataWatch::~SkippedDataWatch() {
   stop_.Cancel();
-  thread_.join();
+  job_.Stop();
 }
 
 std::string SkippedDataWatch::Caution() const {

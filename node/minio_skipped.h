@@ -5,11 +5,11 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "client/public/cancellation.h"
+#include "common/env/periodic_job.h"
 #include "common/types/node_storage.h"
 #include "node/start_record.h"
 #include "tools/import/disk_conversion.h"
@@ -44,6 +44,7 @@ class SkippedDataWatch {
   std::string Caution() const;
 
  private:
+  JobResult Run();
   // Returns whether anything is still missing.
   absl::StatusOr<bool> Update();
   absl::Status Survey();
@@ -62,7 +63,7 @@ class SkippedDataWatch {
   mutable absl::Mutex mu_;
   std::string caution_ ABSL_GUARDED_BY(mu_) =
       "keep MinIO's files: it is not known yet whether all data was converted";
-  std::thread thread_;
+  PeriodicJob job_;
 };
 
 }  // namespace ballast::standalone

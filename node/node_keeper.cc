@@ -9,12 +9,12 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/cli/stop_signal.h"
-#include "common/env/stop_executor.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server_call.h"
 #include "common/types/error.h"
 #include "common/types/node_addresses.h"
+#include "gateway/s3/model/job_reports.h"
 #include "node/restart.h"
 
 namespace ballast::standalone {
@@ -40,20 +40,23 @@ NodeKeeper::NodeKeeper(Self self, TrustAgent& trust, const shardctl::Server& con
       disks_(disks),
       supervisor_(client, self_.node_id, self_.adapts_replicas,
                   [&controller](uint32_t to) { controller.TransferLeadership(NodeId(to)); }),
-      keys_(client),
-      executor_(MakeThreadExecutor("node")) {
-  executor_->Post([this] { Tick(); });
+      keys_(client) {
+  job_.Start({.name = "membership", .interval = kKeeperInterval}, [this] { return Tick(); });
+  sealing_job_.Start({.name = "key_sealing", .interval = kKeeperInterval},
+                     [this] { return SealKeys(); });
 }
 
-NodeKeeper::~NodeKeeper() {
-  {
-    absl::MutexLock lock(&mu_);
-    stopping_ = true;
+NodeKeeper::~NodeKeeper() = default;
+
+JobResult NodeKeeper::SealKeys() {
+  if (IsStopRequested() || !controller_.members().is_leader() ||
+      trust_.store().Get().sealing_key.empty()) {
+    return absl::OkStatus();
   }
-  StopExecutor(executor_);
+  return s3::ResultOfRecordJob(keys_.SealAll(), kSealingInterval);
 }
 
-void NodeKeeper::Tick() {
+JobResult NodeKeeper::Tick() {
   const absl::StatusOr<bool> busy = Step();
   const std::string error(busy.status().message());
   // A version mismatch only means that two supervisors overlapped.
@@ -61,10 +64,9 @@ void NodeKeeper::Tick() {
       !IsRevokedError(busy.status()) && std::exchange(reported_, error) != error && !busy.ok()) {
     LogWarning("ballastd.cluster_not_updated", {{"error", error}});
   }
-  absl::MutexLock lock(&mu_);
-  if (stopping_) return;
-  executor_->RunAfter(busy.value_or(false) ? kKeeperBusyInterval : kKeeperInterval,
-                      [this] { Tick(); });
+  JobResult result(busy.status(), busy.value_or(false) ? kKeeperBusyInterval : kKeeperInterval);
+  result.has_own_finding = IsRetryable(busy.status());  // of the member that does not respond
+  return result;
 }
 
 absl::StatusOr<bool> NodeKeeper::Step() {
@@ -72,11 +74,6 @@ absl::StatusOr<bool> NodeKeeper::Step() {
   const security::StoredSecurity stored = trust_.store().Get();
   const bool leads = controller_.members().is_leader();
   if (leads && !self_.standing_secret.empty() && !open_to_peers_) return OpenToPeers();
-  if (const SteadyTime now = RealClock().SteadyNow();
-      leads && !stored.sealing_key.empty() && now >= next_sealing_) {
-    next_sealing_ = now + kSealingInterval;
-    keys_.SealAll().IgnoreError();  // repeated at the next interval
-  }
   if (!stored.has_certificate() || stored.mode < v1::SECURITY_MODE_ENCRYPTING) return false;
 
   const uint64_t version = trust_.version();

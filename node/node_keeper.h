@@ -7,11 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "client/admin/access_keys.h"
 #include "client/client_parts.h"
-#include "common/env/executor.h"
+#include "common/env/periodic_job.h"
 #include "common/rpc/trust_agent.h"
 #include "node/disk_keeper.h"
 #include "node/supervisor.h"
@@ -19,7 +17,7 @@
 
 namespace ballast::standalone {
 
-// This ballastd's part in its cluster, on a thread of its own. In a secured cluster it announces the
+// This ballastd's part in its cluster, as periodic jobs. In a secured cluster it announces the
 // node and follows changes of its address and zone. While the local controller leads, it also runs
 // the supervisor and encrypts access keys that older clients have stored. If another machine has taken
 // the node's entry, it restarts the process, whose start decides between the two (clone_check.h).
@@ -41,7 +39,8 @@ class NodeKeeper {
   ~NodeKeeper();
 
  private:
-  void Tick();
+  JobResult Tick();
+  JobResult SealKeys();
   // Returns whether the next step should follow soon.
   absl::StatusOr<bool> Step();
   absl::StatusOr<bool> OpenToPeers();
@@ -61,12 +60,10 @@ class NodeKeeper {
   std::set<std::string> announced_servers_;
   bool open_to_peers_ = false;
   uint64_t followed_version_ = 0;
-  SteadyTime next_sealing_;
   std::string reported_;  // the last error that was logged
 
-  absl::Mutex mu_;
-  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
-  std::unique_ptr<Executor> executor_;
+  PeriodicJob job_;
+  PeriodicJob sealing_job_;
 };
 
 }  // namespace ballast::standalone

@@ -9,7 +9,6 @@
 #include "client/admin/cluster_nodes.h"
 #include "common/base/log.h"
 #include "common/env/clock.h"
-#include "common/env/stop_executor.h"
 #include "common/rpc/server_call.h"
 #include "node/addresses.h"
 #include "node/former_member.h"
@@ -46,18 +45,13 @@ PeerMonitor::PeerMonitor(Options options, const security::SecurityStore& securit
       security_(security),
       controller_(controller),
       master_(master),
-      cluster_(MonitorClientOptions(options_.controllers, controller.identity().cluster_id)),
-      executor_(MakeThreadExecutor("peers")) {
-  executor_->Post([this] { Tick(); });
+      cluster_(MonitorClientOptions(options_.controllers, controller.identity().cluster_id)) {
+  job_.Start({.name = "peers", .interval = kMonitorInterval}, [this] { return Tick(); });
 }
 
 PeerMonitor::~PeerMonitor() {
-  {
-    absl::MutexLock lock(&mu_);
-    stopping_ = true;
-  }
   cluster_.Shutdown();
-  StopExecutor(executor_);
+  job_.Stop();
   if (security_.Get().locked_out) RememberMembership(options_.disks, false);
 }
 
@@ -66,7 +60,8 @@ std::vector<std::string> PeerMonitor::unreachable() const {
   return unreachable_;
 }
 
-void PeerMonitor::Tick() {
+// A peer that does not respond is a result, not a failure.
+JobResult PeerMonitor::Tick() {
   const bool secured = security_.Get().has_certificate();
   if (secured) {
     const bool led = !LacksLeader(controller_.members());
@@ -100,9 +95,7 @@ void PeerMonitor::Tick() {
       next_test_ = SteadyTime();
     }
   }
-  absl::MutexLock lock(&mu_);
-  if (stopping_) return;
-  executor_->RunAfter(secured ? kMonitorInterval : kMonitorTimeout, [this] { Tick(); });
+  return {absl::OkStatus(), secured ? kMonitorInterval : kMonitorTimeout};
 }
 
 // A start reports its own wait, so this begins with the first leader.

@@ -8,7 +8,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "common/base/steady_time.h"
-#include "common/env/executor.h"
+#include "common/env/periodic_job.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/security/security_directory.h"
@@ -40,7 +40,7 @@ class PeerMonitor {
   std::vector<std::string> unreachable() const;
 
  private:
-  void Tick();
+  JobResult Tick();
   void ReportMajority(bool led);
   void IntroduceMembers();
   void IntroduceMovedMasters();
@@ -62,8 +62,7 @@ class PeerMonitor {
 
   mutable absl::Mutex mu_;
   std::vector<std::string> unreachable_ ABSL_GUARDED_BY(mu_);
-  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
-  std::unique_ptr<Executor> executor_;
+  PeriodicJob job_;
 };
 
 }  // namespace ballast::standalone

@@ -12,6 +12,8 @@
 #include "client/admin/protection.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/env/job_health.h"
 #include "common/raft/member_folder.h"
 #include "common/raft/membership.h"
 #include "common/rpc/own_address.h"
@@ -410,7 +412,8 @@ void Store::StartBackups(FileSystem& fs, const BackupOptions& options) {
   };
   backups_ = std::make_unique<BackupKeeper>(
       fs, options,
-      BackupKeeper::Source{shardctl_->identity().cluster_id, controllers_, disks, trust_->store()});
+      BackupKeeper::Source{shardctl_->identity().cluster_id, controllers_, disks, trust_->store(),
+                           client_.get()});
   SetReporter("backups", [this](NodeStorage& storage) {
     storage.backup_problem = backups_->problem();
     backups_->AddAdvice(storage);
@@ -425,6 +428,9 @@ void Store::SetReporter(const std::string& name, Reporter reporter) {
 NodeStorage Store::DescribeStorage() {
   NodeStorage storage = keeper_->DescribeAll();
   ReportStaleCopies(*mirror_, storage);
+  for (const JobProblem& job : AssessJobs(ListJobs(), RealClock().SteadyNow())) {
+    storage.reports.push_back({.code = v1::Finding::CODE_JOB_FAILING, .text = job.text, .remedy = job.remedy});
+  }
   for (NodeDisk& disk : storage.disks) {
     if (disk.metadata == NodeDisk::Metadata::kCurrent && repair_->damaged()) {
       disk.metadata = NodeDisk::Metadata::kSyncing;

@@ -142,6 +142,10 @@ class Assessment {
       if (const auto savings = AssessSavings(status_, disks_, groups); savings && !result_.degraded)
         Add(*savings);
     } else {
+      // The outage explains why jobs fail.
+      std::erase_if(result_.findings, [](const Finding& finding) {
+        return finding.code() == Finding::CODE_JOB_FAILING;
+      });
       Add(MakeFinding(Finding::CODE_REDUNDANCY_UNKNOWN, Finding::SEVERITY_UNKNOWN, {},
                       Headline("")));
     }

@@ -43,6 +43,7 @@ inline constexpr v1::Finding::Code kAssessedCodes[] = {
     v1::Finding::CODE_DATA_QUARANTINED,
     v1::Finding::CODE_NOT_REDUNDANT,
     v1::Finding::CODE_TWO_MACHINES,
+    v1::Finding::CODE_PLAINTEXT_IN_ENCRYPTED_BUCKET,
     v1::Finding::CODE_WRITES_NEED_MACHINE,
     v1::Finding::CODE_CLOCK_SKEW,
     v1::Finding::CODE_BACKUP_FAILED,
@@ -55,6 +56,7 @@ inline constexpr v1::Finding::Code kAssessedCodes[] = {
     v1::Finding::CODE_SEALING_KEY_NOT_COPIED,
     v1::Finding::CODE_CONVERSION_INCOMPLETE,
     v1::Finding::CODE_FILES_HELD,
+    v1::Finding::CODE_JOB_FAILING,
 };
 
 // Decides what a store survives: the least of what its objects, each group of masters and the

@@ -2,14 +2,10 @@
 #pragma once
 
 #include <string>
-#include <thread>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
-#include "absl/time/time.h"
 #include "client/master/routing_cache.h"
-#include "common/env/steady_condition.h"
+#include "common/env/periodic_job.h"
 #include "common/rpc/shardctl_client.h"
 
 namespace ballast::client {
@@ -26,16 +22,12 @@ class ClusterFollower {
   ~ClusterFollower();
 
  private:
-  void Run();
-  // False if the follower was stopped meanwhile.
-  bool Pause(absl::Duration pause);
+  absl::Status Follow();
 
   ShardctlClient controller_;
   RoutingCache& routing_;
-  absl::Mutex mu_;
-  bool stopped_ ABSL_GUARDED_BY(mu_) = false;
-  SteadyCondition stopping_;
-  std::thread thread_;
+  v1::WatchRequest watch_;  // used by the job
+  PeriodicJob job_;
 };
 
 }  // namespace ballast::client

@@ -21,20 +21,15 @@ absl::StatusOr<std::unique_ptr<PoolRouter>> PoolRouter::Start(ShardctlClientOpti
                                                               std::string pool) {
   auto router = std::unique_ptr<PoolRouter>(new PoolRouter(std::move(options), std::move(pool)));
   RETURN_IF_ERROR(router->Follow(/*wait_ms=*/0));
-  router->thread_ = std::thread([self = router.get()] { self->Run(); });
+  router->job_.Start({.name = "pool", .interval = kPauseAfterFailure},
+                     [self = router.get()] { return self->Run(); });
   return router;
 }
 
 PoolRouter::~PoolRouter() {
-  {
-    absl::MutexLock lock(&mu_);
-    stop_ = true;
-  }
-  stopping_.NotifyAll();
+  stop_ = true;
   controller_.Shutdown();
-  if (thread_.joinable()) {
-    thread_.join();
-  }
+  job_.Stop();
 }
 
 absl::Status PoolRouter::Follow(uint32_t wait_ms) {
@@ -51,25 +46,14 @@ absl::Status PoolRouter::Follow(uint32_t wait_ms) {
   return absl::OkStatus();
 }
 
-void PoolRouter::Run() {
-  bool failing = false;
-  while (true) {
-    const absl::Status status = Follow(kWaitMs);
-    absl::MutexLock lock(&mu_);
-    if (stop_) {
-      return;
-    }
-    if (!status.ok()) {
-      if (!std::exchange(failing, true)) {  // once an outage
-        LogWarning("pool_router.stale",
-                   {{"pool", pool_}, {"error", std::string(status.message())}});
-      }
-      stopping_.WaitFor(mu_, kPauseAfterFailure,
-                        [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return stop_; });
-    } else {
-      failing = false;
-    }
+JobResult PoolRouter::Run() {
+  const absl::Status status = Follow(kWaitMs);
+  const bool failed_before = std::exchange(failing_, !status.ok());
+  if (status.ok()) return {status, absl::ZeroDuration()};
+  if (!failed_before && !stop_) {
+    LogWarning("pool_router.stale", {{"pool", pool_}, {"error", std::string(status.message())}});
   }
+  return status;
 }
 
 std::string PoolRouter::ServerOf(absl::string_view key) const {

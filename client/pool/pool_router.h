@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
-#include <thread>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "absl/synchronization/mutex.h"
-#include "common/env/steady_condition.h"
+#include "common/env/periodic_job.h"
 #include "common/routing/shared_ring.h"
 #include "common/rpc/shardctl_client.h"
 
@@ -45,16 +43,15 @@ class PoolRouter {
       : controller_(std::move(options)), pool_(std::move(pool)) {}
   // One WatchPool call.
   absl::Status Follow(uint32_t wait_ms);
-  void Run();
+  JobResult Run();
 
   ShardctlClient controller_;
   const std::string pool_;
   SharedRing ring_;
   uint64_t version_ = 0;  // of the ring; used by Start, then by the thread
-  absl::Mutex mu_;
-  bool stop_ ABSL_GUARDED_BY(mu_) = false;
-  SteadyCondition stopping_;  // stop_ is set
-  std::thread thread_;
+  bool failing_ = false;  // used by the job
+  std::atomic<bool> stop_ = false;
+  PeriodicJob job_;
 };
 
 }  // namespace ballast::client

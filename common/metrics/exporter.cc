@@ -19,6 +19,7 @@
 #include "common/cli/command_line.h"
 #include "common/env/clock.h"
 #include "common/metrics/certificate_metrics.h"
+#include "common/metrics/job_metrics.h"
 #include "common/metrics/process_metrics.h"
 #include "common/metrics/source.h"
 #include "common/rpc/process_security.h"
@@ -38,6 +39,7 @@ void CollectProgram(const std::string& program, absl::Time started, Samples& sam
   samples.Gauge("process_start_time_seconds", "When the process started, in Unix time.",
                 absl::ToDoubleSeconds(started - absl::UnixEpoch()));
   CollectProcessMetrics(samples);
+  AddJobMetrics(ListJobs(), RealClock().SteadyNow(), samples);
   if (const auto credentials = GetProcessSecurity().credentials) {
     const auto info = security::ReadCertificate(credentials->certificate);
     if (info.ok()) AddCertificateExpiry(samples, "node", info->expires);

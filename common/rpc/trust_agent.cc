@@ -10,7 +10,6 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/env/stop_executor.h"
 #include "common/rpc/known_controllers.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
@@ -133,40 +132,32 @@ void TrustAgent::Start(Cluster cluster) {
   options.total_timeout = kTrustCallTimeout;
   controller_ = std::make_unique<ShardctlClient>(std::move(options));
   channels_ = std::make_unique<ChannelPool>();
-  executor_ = MakeThreadExecutor("trust");
-  executor_->Post([this] { Tick(); });
+  job_.Start({.name = "trust",
+              .interval = kTrustPollInterval,
+              .remedy = "correct the cause before the certificate of the process expires"},
+             [this] { return PollAndReport(); });
 }
 
 void TrustAgent::Stop() {
-  {
-    absl::MutexLock lock(&mu_);
-    stopping_ = true;
-  }
   if (controller_ != nullptr) controller_->Shutdown();
-  StopExecutor(executor_);
+  job_.Stop();
 }
 
-void TrustAgent::Wake() {
-  absl::MutexLock lock(&mu_);
-  if (!stopping_) executor_->Post([this] { PollAndReport(); });
-}
+void TrustAgent::Wake() { job_.Wake(); }
 
-void TrustAgent::Tick() {
-  PollAndReport();
-  absl::MutexLock lock(&mu_);
-  if (!stopping_) executor_->RunAfter(kTrustPollInterval, [this] { Tick(); });
-}
-
-void TrustAgent::PollAndReport() {
-  if (store_->Get().locked_out) return;
+JobResult TrustAgent::PollAndReport() {
+  if (store_->Get().locked_out) return absl::InvalidArgumentError(kLockedOutText);
   const absl::Status status = Poll();
   Apply();
   // Others report unreachable controllers, and those of older releases have nothing to say.
-  if (IsRetryable(status) || absl::IsUnimplemented(status) || store_->Get().locked_out) return;
+  if (IsRetryable(status) || absl::IsUnimplemented(status) || store_->Get().locked_out) {
+    return status;
+  }
   const std::string error(status.message());
   if (std::exchange(reported_, error) != error && !status.ok()) {
     LogWarning("trust.not_updated", {{"error", error}});
   }
+  return status;
 }
 
 absl::Status TrustAgent::Poll() {

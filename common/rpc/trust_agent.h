@@ -11,8 +11,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "common/base/steady_time.h"
-#include "common/env/executor.h"
 #include "common/env/file_system.h"
+#include "common/env/periodic_job.h"
 #include "common/security/security_directory.h"
 #include "protos/cluster_service.pb.h"
 
@@ -74,8 +74,7 @@ class TrustAgent {
   TrustAgent(std::unique_ptr<security::SecurityStore> store, bool local_only);
 
   void Apply();
-  void Tick();
-  void PollAndReport();
+  JobResult PollAndReport();
   absl::Status Poll();
   absl::Status OnRefused(const absl::Status& refusal);
   absl::Status Enroll();
@@ -90,7 +89,7 @@ class TrustAgent {
   std::atomic<bool> local_only_;
   std::atomic<uint64_t> version_ = 0;
 
-  // Used on the executor.
+  // Used by the job.
   Cluster cluster_;
   std::unique_ptr<ShardctlClient> controller_;
   std::unique_ptr<ChannelPool> channels_;
@@ -99,9 +98,7 @@ class TrustAgent {
   v1::RotationReport rotation_;  // the last order that was carried out
   std::string reported_;         // the last error that was logged
 
-  absl::Mutex mu_;
-  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
-  std::unique_ptr<Executor> executor_;
+  PeriodicJob job_;
 };
 
 // Programs exit with status 2 when they are locked out, so that they are not restarted.

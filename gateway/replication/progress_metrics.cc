@@ -2,7 +2,9 @@
 #include "gateway/replication/progress_metrics.h"
 
 #include "absl/time/time.h"
+#include "common/base/status_macros.h"
 #include "gateway/replication/progress.h"
+#include "gateway/s3/model/job_reports.h"
 
 namespace ballast::s3 {
 namespace {
@@ -12,22 +14,21 @@ constexpr absl::Duration kProgressInterval = absl::Seconds(5);
 }  // namespace
 
 ProgressMetrics::ProgressMetrics(client::Client& client)
-    : client_(client),
-      source_([this](metrics::Samples& samples) { Collect(samples); }),
-      thread_([this] { Run(); }) {}
+    : client_(client), source_([this](metrics::Samples& samples) { Collect(samples); }) {
+  job_.Start({.name = "replication_metrics", .interval = kProgressInterval},
+             [this] { return ResultOfRecordJob(Measure()); });
+}
 
 ProgressMetrics::~ProgressMetrics() {
   stop_.Cancel();
-  thread_.join();
+  job_.Stop();
 }
 
-void ProgressMetrics::Run() {
-  do {
-    const auto measured = MeasureAllProgress(client_, &stop_);
-    if (!measured.ok()) continue;
-    const absl::MutexLock lock(&mu_);
-    status_ = measured->value_or(v1::admin::ReplicationStatus());
-  } while (!stop_.WaitFor(kProgressInterval));
+absl::Status ProgressMetrics::Measure() {
+  ASSIGN_OR_RETURN(const auto measured, MeasureAllProgress(client_, &stop_));
+  const absl::MutexLock lock(&mu_);
+  status_ = measured.value_or(v1::admin::ReplicationStatus());
+  return absl::OkStatus();
 }
 
 void ProgressMetrics::Collect(metrics::Samples& samples) {

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <thread>
-
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
+#include "common/env/periodic_job.h"
 #include "common/metrics/samples.h"
 #include "common/metrics/source.h"
 #include "protos/admin_replication.pb.h"
@@ -21,7 +20,7 @@ class ProgressMetrics {
   ~ProgressMetrics();
 
  private:
-  void Run();
+  absl::Status Measure();
   void Collect(metrics::Samples& samples);
 
   client::Client& client_;
@@ -29,7 +28,7 @@ class ProgressMetrics {
   absl::Mutex mu_;
   v1::admin::ReplicationStatus status_ ABSL_GUARDED_BY(mu_);
   metrics::Source source_;
-  std::thread thread_;
+  PeriodicJob job_;
 };
 
 }  // namespace ballast::s3

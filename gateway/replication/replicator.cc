@@ -19,13 +19,16 @@
 #include "client/client_parts.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
+#include "common/env/periodic_job.h"
 #include "common/metrics/samples.h"
 #include "common/metrics/source.h"
+#include "common/types/unbucketed.h"
 #include "gateway/replication/destination_load.h"
 #include "gateway/replication/key_sender.h"
 #include "gateway/replication/lane.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/destinations.h"
+#include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/replication_store.h"
 
 namespace ballast::replication {
@@ -44,12 +47,20 @@ class Replicator::Poller {
       : client_(client),
         ring_(ring),
         buckets_(client),
-        metrics_([this](metrics::Samples& samples) { AddMetrics(samples); }),
-        thread_([this] { Run(); }) {}
+        metrics_([this](metrics::Samples& samples) { AddMetrics(samples); }) {
+    rules_job_.Start(
+        {.name = "replication_rules",
+         .interval = kRulesPollWithoutTargets,
+         .first_delay = kRulesPollWithoutTargets},
+        [this] { return s3::ResultOfRecordJob(s3::ApplyStoreRules(client_, buckets_).status()); });
+    job_.Start({.name = "replication", .interval = kBacklogPoll, .first_delay = kBacklogPoll},
+               [this] { return Poll(); });
+  }
 
   ~Poller() {
     stop_.Cancel();
-    thread_.join();
+    job_.Stop();
+    rules_job_.Stop();
     for (auto& [id, running] : lanes_) running.lane->Cancel();
     for (auto& [id, running] : lanes_) running.thread.join();
   }
@@ -77,46 +88,43 @@ class Replicator::Poller {
     bool is_crowded = false;
   };
 
-  void Run() {
-    SteadyTime rules_applied = RealClock().SteadyNow();
-    while (!stop_.WaitFor(kBacklogPoll)) {
-      ++round_;
-      for (auto it = lanes_.begin(); it != lanes_.end();) {
-        const bool done = it->second.done;
-        if (done) it->second.thread.join();
-        it = done ? lanes_.erase(it) : std::next(it);
-      }
-      std::vector<Work> work = ReadBacklogs();
-      const SteadyTime now = RealClock().SteadyNow();
-      const bool checks_rules =
-          now > rules_applied + (work.empty() ? kRulesPollWithoutTargets : kRulesPoll);
-      if (checks_rules && !stop_.cancelled()) {
-        s3::ApplyStoreRules(client_, buckets_).IgnoreError();
-        rules_applied = now;
-      }
-      StartLanes(std::move(work), checks_rules);
+  absl::Status Poll() {
+    ++round_;
+    for (auto it = lanes_.begin(); it != lanes_.end();) {
+      const bool done = it->second.done;
+      if (done) it->second.thread.join();
+      it = done ? lanes_.erase(it) : std::next(it);
     }
+    std::vector<Work> work;
+    absl::Status status = ReadBacklogs(work);
+    const SteadyTime now = RealClock().SteadyNow();
+    const bool checks_rules = !work.empty() && now > rules_checked_ + kRulesPoll;
+    if (checks_rules && !stop_.cancelled()) {
+      rules_job_.Wake();
+      rules_checked_ = now;
+    }
+    StartLanes(std::move(work), checks_rules);
+    return status;
   }
 
-  // One for each group and target, also without pending keys.
-  std::vector<Work> ReadBacklogs() {
-    std::vector<Work> work;
+  // Adds one for each target of each group that responds, also without pending keys.
+  absl::Status ReadBacklogs(std::vector<Work>& work) {
     const auto groups = client_.metadata().routing().Groups();
-    bool complete = groups.ok();
+    absl::Status status = groups.status();
     v1::GetReplicationBacklogRequest request;
     request.set_may_be_stale(true);
     for (const GroupId group : groups.value_or(std::vector<GroupId>())) {
       const auto response = client_.metadata().Ask<v1::GetReplicationBacklogResponse>(
           client::Target(group), request,
           {&stop_, client::RetryLimits{.total = absl::Seconds(2), .tries_max = 4}});
-      complete &= response.ok();
+      status.Update(response.status());
       if (!response.ok()) continue;  // also from an older release
       for (const auto& backlog : response->backlogs()) {
         work.push_back({{backlog.target(), group}, backlog.bucket(), backlog.keys() != 0});
       }
     }
-    if (complete) ForgetOtherTargets(work);
-    return work;
+    if (status.ok()) ForgetOtherTargets(work);
+    return status;
   }
 
   void ForgetOtherTargets(const std::vector<Work>& work) {
@@ -156,8 +164,8 @@ class Replicator::Poller {
       target.state =
           std::make_unique<TargetState>(absl::StrCat(name, "/", binding.target.remote_bucket));
     }
-    const bool prepares =
-        binding.target.from_all && target.state->prepared < NeedsOf(binding.bucket);
+    const bool prepares = binding.target.from_all && binding.bucket.name != kUnbucketed &&
+                          target.state->prepared < NeedsOf(binding.bucket);
     if (!work.has_keys && (!prepares || target.started_round == round_)) return;
     if (!opened.contains(name)) opened[name].destination = s3::Destinations(client_).Open(name);
     const absl::StatusOr<s3::Destination>& destination = opened[name].destination;
@@ -226,11 +234,13 @@ class Replicator::Poller {
 
   // Of the polling thread.
   uint64_t round_ = 0;
+  SteadyTime rules_checked_ = RealClock().SteadyNow();
   std::map<uint64_t, Target> targets_;
   std::map<LaneId, RunningLane> lanes_;
 
   const metrics::Source metrics_;
-  std::thread thread_;  // last: it uses all of the others
+  PeriodicJob rules_job_;
+  PeriodicJob job_;
 };
 
 Replicator::Replicator(client::Client& client, s3::KeyRingStore& ring)

@@ -20,13 +20,14 @@ ballast_library(s3_crypto
 # Policies, grants and the evaluator. Pure.
 ballast_library(s3_policy
   SOURCES policy/actions.cc policy/condition.cc policy/context.cc policy/evaluator.cc policy/grants.cc
-          policy/pattern.cc policy/policy.cc policy/principal_names.cc policy/statement_defects.cc
+          policy/account_ids.cc policy/pattern.cc policy/policy.cc policy/principal_names.cc policy/statement_defects.cc
   DEPS common_base)
 
 # The XML documents of S3. Pure.
 ballast_library(s3_documents
   SOURCES model/acl.cc model/cors.cc model/lifecycle_rules.cc model/object_lock.cc model/tags.cc
-          model/undo_window_text.cc model/website.cc model/xml.cc
+          model/object_attributes.cc model/undo_window_text.cc model/website.cc model/xml.cc
+  ALONE model/interim_policy.cc model/setting_table.cc
   DEPS s3_http s3_policy common_types pugixml::pugixml)
 
 ballast_library(s3_replication_rules SOURCES model/replication_document.cc model/replication_rules.cc DEPS s3_documents)
@@ -46,8 +47,9 @@ if(BALLAST_GRPC)
             api/multipart.cc api/multipart_complete.cc api/object_writes.cc api/put.cc api/rights.cc api/streams.cc
             api/tagging.cc api/uploads.cc model/buckets.cc model/errors.cc model/object_facts.cc
             api/versioning.cc api/versions.cc model/expiry_planner.cc model/quotas.cc model/rewind_planner.cc
-            endpoint.cc health.cc lifecycle.cc operations.cc router.cc
-            api/purge.cc api/replicas.cc error_response.cc model/expiry_clock.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
+            endpoint.cc health.cc lifecycle.cc operations.cc router.cc router_delegation.cc
+            model/replica_entries.cc model/unbucketed_objects.cc
+            api/purge.cc api/replicas.cc error_response.cc model/expiry_clock.cc model/job_reports.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
     ALONE
             api/notifications.cc model/notification_rules.cc model/webhooks.cc
             api/replication.cc model/destinations.cc model/replication_store.cc model/sealed_records.cc
@@ -57,9 +59,10 @@ if(BALLAST_GRPC)
             api/permissions.cc api/request_context.cc api/user_cache.cc api/sts.cc model/stored_access.cc
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc model/missing_keys.cc
+            model/unreadable_records.cc
             model/bucket_record.cc model/deleted_buckets.cc model/undelete_planner.cc model/undo_window.cc
 
-            model/auto_encryption.cc model/snapshots.cc model/view_name.cc model/views.cc
+            local_operations.cc model/auto_encryption.cc model/snapshots.cc model/plain_attributes.cc model/plaintext_scan.cc model/view_name.cc model/views.cc
     DEPS common_replica_origin s3_crypto s3_documents s3_metrics s3_replication_rules
          s3_request_log s3_traffic client s3_curl s3_oidc)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)

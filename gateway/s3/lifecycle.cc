@@ -8,6 +8,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/records.h"
 #include "client/object/uploads.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -17,14 +18,15 @@
 #include "gateway/s3/model/deleted_buckets.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/expiry_planner.h"
+#include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/policy_warnings.h"
 
 namespace ballast::s3 {
 namespace {
 
 constexpr absl::Duration kClockWatchInterval = absl::Seconds(1);
+constexpr absl::Duration kRoundRetryInterval = absl::Minutes(1);
 constexpr absl::Duration kClockHistoryInterval = absl::Hours(1);
-constexpr uint64_t kClockHistoryBytesMax = 64 << 10;
 constexpr int kClockHistoryTriesMax = 3;
 
 // Ends the sweep of a bucket that was deleted or has other rules now. Returns its write epoch.
@@ -43,22 +45,44 @@ bool IsSuperseded(const absl::Status& status) {
 
 }  // namespace
 
-void Lifecycle::Run() {
-  bool policies_checked = false;
-  SteadyTime next_sweep = RealClock().SteadyNow();
-  SteadyTime next_round = next_sweep;
-  do {
-    if (!WatchClock() && RealClock().SteadyNow() < next_round) continue;
-    const bool sweeps = std::exchange(stepped_, false) || RealClock().SteadyNow() >= next_sweep;
-    if (const absl::Status status = RunRound(sweeps); !status.ok() && !stop_.cancelled()) {
-      LogWarning("s3.lifecycle",
-                 {{"error", status.ToString(absl::StatusToStringMode::kWithNoExtraData)}});
-    } else if (!policies_checked && !stop_.cancelled()) {
-      policies_checked = WarnOfIneffectiveDenies(client_, buckets_).ok();
-    }
-    if (sweeps) next_sweep = RealClock().SteadyNow() + interval_;
-    next_round = std::min(next_sweep, RealClock().SteadyNow() + kClockHistoryInterval);
-  } while (!stop_.WaitFor(std::min(interval_, kClockWatchInterval)));
+Lifecycle::Lifecycle(client::Client& client, Buckets& buckets, absl::Duration interval)
+    : client_(client), buckets_(buckets), interval_(interval) {
+  job_.Start({.name = "lifecycle",
+              .interval = std::min(interval_, kClockWatchInterval),
+              .remedy = "correct the cause; until then, expired objects may be kept"},
+             [this] { return Run(); });
+}
+
+Lifecycle::~Lifecycle() {
+  stop_.Cancel();
+  job_.Stop();
+}
+
+JobResult Lifecycle::Run() {
+  if (!WatchClock() && RealClock().SteadyNow() < next_round_) {
+    JobResult idle(absl::OkStatus());
+    idle.skipped = true;
+    return idle;
+  }
+  const bool begins = std::exchange(stepped_, false) || RealClock().SteadyNow() >= next_sweep_;
+  if (begins) {
+    sweep_pending_ = true;
+    swept_.clear();
+  }
+  const absl::Status status = RunRound(sweep_pending_);
+  if (stop_.cancelled()) return status;
+  if (status.ok()) {
+    sweep_pending_ = false;
+    if (!policies_checked_) policies_checked_ = WarnOfIneffectiveDenies(client_, buckets_).ok();
+  } else {
+    LogWarning("s3.lifecycle",
+               {{"error", status.ToString(absl::StatusToStringMode::kWithNoExtraData)}});
+  }
+  const SteadyTime now = RealClock().SteadyNow();
+  if (begins) next_sweep_ = now + interval_;
+  next_round_ =
+      std::min(next_sweep_, now + (status.ok() ? kClockHistoryInterval : kRoundRetryInterval));
+  return ResultOfRecordJob(status);
 }
 
 bool Lifecycle::WatchClock() {
@@ -84,21 +108,21 @@ absl::Status Lifecycle::RunRound(bool sweeps) {
 
 absl::StatusOr<ClockHistory> Lifecycle::UpdateClockHistory() {
   for (int tries = 1;; ++tries) {
-    std::string text;
-    client::GetOptions get;
-    get.cancel = &stop_;
-    const auto read =
-        client_.Get(kClockHistoryKey, *client::MakeStringSink(&text, kClockHistoryBytesMax), get);
+    const client::Records records(client_);
+    auto read = records.Read(kClockHistoryKey, &stop_);
+    if (client::IsUnreadableRecord(read.status())) {
+      ASSIGN_OR_RETURN(const v1::ObjectInfo lost, client_.Stat(kClockHistoryKey, &stop_));
+      read = client::Records::Record{"", lost.generation()};
+    }
     if (ReasonOf(read.status()) != v1::REASON_OBJECT_NOT_FOUND) RETURN_IF_ERROR(read.status());
     WatchClock();
-    const ClockWatch::Merged merged = watch_.Merge(read.ok() ? std::optional(text) : std::nullopt);
+    const ClockWatch::Merged merged =
+        watch_.Merge(read.ok() ? std::optional(read->text) : std::nullopt);
     if (!merged.worth_storing) return merged.history;
-    client::PutOptions put;
-    put.if_generation_match = read.ok() ? read->object.generation() : 0;
-    put.cancel = &stop_;
-    text = merged.history.Serialize();
+    const uint64_t generation = read.ok() ? read->generation : 0;
     const absl::Status stored =
-        client_.Put(kClockHistoryKey, *client::MakeStringSource(text), put).status();
+        records.Store(kClockHistoryKey, merged.history.Serialize(), generation, {}, &stop_)
+            .status();
     if (stored.ok()) watch_.OnStored();
     // A full store must still expire objects; the next round tries again.
     if (ReasonOf(stored) != v1::REASON_GENERATION_MISMATCH || tries == kClockHistoryTriesMax) {
@@ -131,6 +155,7 @@ void Lifecycle::WarnIfDelayed(const std::vector<Bucket>& buckets, const Round& r
 
 // What was listed after a step may have a time that the round's history does not explain.
 absl::Status Lifecycle::CheckNoStep(const Round& round) {
+  job_.NoteProgress();
   return round.watched && WatchClock() ? MakeError(kOperationAborted, "the clock has made a step")
                                        : absl::OkStatus();
 }
@@ -142,15 +167,23 @@ absl::Status Lifecycle::Sweep(absl::Time now) {
 
 absl::Status Lifecycle::SweepBuckets(const std::vector<Bucket>& buckets, const Round& round) {
   absl::Status first;
+  // An unreadable record has its own finding, and must not hide another failure.
+  const auto check = [&first](const absl::Status& status, const std::string& subject) {
+    if (status.ok() || IsSuperseded(status)) return true;
+    if (first.ok() || client::IsUnreadableRecord(first))
+      first = client::Annotate(status, subject + ": ");
+    return false;
+  };
   for (const Bucket& bucket : buckets) {
-    if (bucket.rules_pending) first.Update(buckets_.SettleRules(bucket.name).status());
-    if (bucket.lifecycle.empty() || stop_.cancelled()) continue;
-    if (const absl::Status status = SweepBucket(bucket.name, round);
-        !status.ok() && !IsSuperseded(status)) {
-      first.Update(client::Annotate(status, absl::StrCat("bucket ", bucket.name, ": ")));
-    }
+    if (stop_.cancelled()) break;
+    job_.NoteProgress();
+    const std::string subject = "bucket " + bucket.name;
+    if (bucket.rules_pending) check(buckets_.SettleRules(bucket.name).status(), subject);
+    if (bucket.lifecycle.empty() || (round.watched && swept_.contains(bucket.name))) continue;
+    if (check(SweepBucket(bucket.name, round), subject) && round.watched)
+      swept_.insert(bucket.name);
   }
-  first.Update(DeletedBuckets(client_, &stop_).Sweep(absl::ToUnixMillis(round.now)));
+  check(DeletedBuckets(client_, &stop_).Sweep(absl::ToUnixMillis(round.now)), "deleted buckets");
   return first;
 }
 
@@ -213,6 +246,7 @@ absl::Status Lifecycle::ExpireUploads(const Bucket& bucket, const LifecycleRule&
       if (round.now < rule.UploadExpiry(after.substr(bucket.name.size() + 1), since)) continue;
       RETURN_IF_ERROR(CheckSameRules(bucket, buckets_.FindCurrent(bucket.name)).status());
       RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id(), &stop_));
+      job_.NoteProgress();
     }
     if (!page.more || page.uploads.empty()) return absl::OkStatus();
   }

@@ -1,32 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <set>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "client/client_parts.h"
+#include "common/env/periodic_job.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/expiry_clock.h"
 #include "gateway/s3/model/lifecycle_rules.h"
 
 namespace ballast::s3 {
 
-// Applies the rules of all buckets, at the start and then after each interval, on a thread of its own. Several of
+// Applies the rules of all buckets, at the start and then after each interval, as a periodic job. Several of
 // these in one cluster do the same work, which does no harm. Only a bucket's current rules delete anything,
-// and a bucket that fails does not affect the others. The thread also watches the wall clock, so that
+// and a bucket that fails is retried alone. The job also watches the wall clock, so that
 // a step of it makes nothing expire early (model/expiry_clock.h).
 class Lifecycle {
  public:
-  Lifecycle(client::Client& client, Buckets& buckets, absl::Duration interval = absl::Hours(1))
-      : client_(client), buckets_(buckets), interval_(interval), thread_([this] { Run(); }) {}
-  ~Lifecycle() {
-    stop_.Cancel();
-    thread_.join();
-  }
+  Lifecycle(client::Client& client, Buckets& buckets, absl::Duration interval = absl::Hours(1));
+  ~Lifecycle();
 
   // One round, as of `now`, which is trusted. Returns the first failure.
   absl::Status Sweep(absl::Time now);
@@ -38,7 +35,7 @@ class Lifecycle {
     bool watched = false;  // it runs on the thread, and ends if the clock makes a step
   };
 
-  void Run();
+  JobResult Run();
   // True from a step of the clock until the next round.
   bool WatchClock();
   absl::Status RunRound(bool sweeps);
@@ -59,8 +56,13 @@ class Lifecycle {
   absl::Time last_reading_;
   bool stepped_ = false;
   bool warned_ = false;
+  bool policies_checked_ = false;
+  SteadyTime next_sweep_;
+  SteadyTime next_round_;
+  bool sweep_pending_ = false;
+  std::set<std::string> swept_;  // buckets that the pending sweep has finished
 
-  std::thread thread_;  // last: it uses all of the others
+  PeriodicJob job_;
 };
 
 }  // namespace ballast::s3

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/cleanup/cleanup.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/public/client.h"
 #include "common/base/log.h"
@@ -22,6 +23,7 @@
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/endpoint_flags.h"
+#include "gateway/s3/model/job_reports.h"
 
 // s3gateway: the S3 endpoint of a running cluster. It keeps nothing.
 
@@ -66,6 +68,7 @@ absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags&
   ASSIGN_OR_RETURN(const std::unique_ptr<Endpoint> endpoint, Endpoint::Start(options, *client));
   if (credentials.empty() && trust != nullptr)
     start_trust("s3gateway " + flags.Url(endpoint->port()));
+  const JobReporter job_reporter(*client, absl::StrCat(flags.listen.substr(0, flags.listen.rfind(':')), ":", endpoint->port()));
   gateway_rpc::Services services;
   services.Start(*client, cluster, *endpoint, console_flags.ServesAdminApi(flags));
   std::unique_ptr<GrpcServer> grpc_server;

@@ -75,7 +75,7 @@ void HoldKeeper::Stop() {
     BreakAll("ballastd was stopped");
   }
   // Nothing is posted while there is no hold.
-  watcher_.reset();
+  watcher_.Stop();
   worker_.reset();
   LogIfNotDiscarded(Publish());
   fs_.RemoveHidden();
@@ -146,7 +146,7 @@ absl::Status HoldKeeper::Begin(grpc::CallbackServerContext& context,
   }
   if (worker_ == nullptr) {
     worker_ = MakeThreadExecutor("hold-files");
-    watcher_ = MakeThreadExecutor("hold-leases");
+    watcher_.Start({.name = "hold_leases", .interval = kWatchInterval}, [this] { return Watch(); });
   }
   Hold& hold = holds_.emplace_back();
   hold.id = MakeSeed();
@@ -155,7 +155,7 @@ absl::Status HoldKeeper::Begin(grpc::CallbackServerContext& context,
   hold.begun = hold.renewed = RealClock().SteadyNow();
   fs_.SetHeld(true);
   worker_->Post([this, id = hold.id] { Prepare(id, kCaptureAttempts); });
-  if (!std::exchange(watching_, true)) watcher_->Post([this] { Watch(); });
+  watcher_.Wake();
   response.set_hold_id(hold.id);
   return absl::OkStatus();
 }
@@ -183,7 +183,7 @@ void HoldKeeper::End(Holds::iterator hold, const std::string& broken) {
   if (ended_.size() > kEndedHoldsMax) ended_.pop_front();
   fs_.SetHeld(!holds_.empty());
   worker_->Post([this] { LogIfNotDiscarded(Publish()); });
-  watcher_->Post([this] { fs_.RemoveHidden(); });
+  watcher_.Post([this] { fs_.RemoveHidden(); });
 }
 
 void HoldKeeper::BreakAll(const std::string& reason) {
@@ -205,7 +205,7 @@ void HoldKeeper::BreakIfDiskIsGone() {
   }
 }
 
-void HoldKeeper::Watch() {
+JobResult HoldKeeper::Watch() {
   BreakIfDiskIsGone();
   const std::vector<std::string> directories = WorkingDirectories();
   std::string shortage;
@@ -229,8 +229,7 @@ void HoldKeeper::Watch() {
       End(hold, absl::StrCat("its lease of ", absl::FormatDuration(hold->lease), " expired"));
     }
   }
-  watching_ = !holds_.empty();
-  if (watching_) watcher_->RunAfter(kWatchInterval, [this] { Watch(); });
+  return {absl::OkStatus(), holds_.empty() ? absl::InfiniteDuration() : kWatchInterval};
 }
 
 void HoldKeeper::Prepare(uint64_t id, int attempts_left) {

@@ -11,6 +11,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "common/env/executor.h"
+#include "common/env/periodic_job.h"
 #include "common/types/node_storage.h"
 #include "node/hold/holding_file_system.h"
 #include "protos/hold_service.grpc.pb.h"
@@ -65,7 +66,7 @@ class HoldKeeper final : public v1::FileHolds::CallbackService {
   void BreakAll(const std::string& reason) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   std::vector<std::string> WorkingDirectories() const;
   // These run on `watcher_`, so that leases end while a capture waits for a disk.
-  void Watch();
+  JobResult Watch();
   void BreakIfDiskIsGone();
   // These run on `worker_`.
   void Prepare(uint64_t id, int attempts_left);
@@ -80,9 +81,8 @@ class HoldKeeper final : public v1::FileHolds::CallbackService {
   std::string cluster_id_ ABSL_GUARDED_BY(mu_);  // empty unless it runs
   Holds holds_ ABSL_GUARDED_BY(mu_);
   Holds ended_ ABSL_GUARDED_BY(mu_);  // the latest
-  bool watching_ ABSL_GUARDED_BY(mu_) = false;
   std::unique_ptr<Executor> worker_;
-  std::unique_ptr<Executor> watcher_;
+  PeriodicJob watcher_;
 };
 
 }  // namespace ballast::hold

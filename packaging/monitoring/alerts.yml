@@ -119,6 +119,14 @@ groups:
             For s3, replace the files of --tls-certificate and --tls-key. A node certificate renews itself, so check
             that the process reaches the shard controller.
 
+      - alert: BallastJobFailing
+        expr: ballast_job_failing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The background job {{ $labels.name }} of {{ $labels.instance }} keeps failing or hangs
+          action: Run `ballast status` for the error, and read the log of that process.
+
       - alert: BallastEventQueueFull
         expr: sum by (job) (ballast_master_full_event_queues) > 0
         for: 1m

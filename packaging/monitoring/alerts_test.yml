@@ -304,6 +304,22 @@ tests:
               action: >-
                 Run 'ballast status', and read the log of the S3 endpoint.
 
+  - name: a failing job, until it recovers
+    interval: 1m
+    input_series:
+      - series: 'ballast_job_failing{job="ballast", instance="a", name="lifecycle"}'
+        values: 0 1x18 0
+    alert_rule_test:
+      - {alertname: BallastJobFailing, eval_time: 14m, exp_alerts: []}
+      - alertname: BallastJobFailing
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ballast, instance: a, name: lifecycle}
+            exp_annotations:
+              summary: The background job lifecycle of a keeps failing or hangs
+              action: Run `ballast status` for the error, and read the log of that process.
+      - {alertname: BallastJobFailing, eval_time: 20m, exp_alerts: []}
+
   - name: a full event queue, until it drains
     interval: 1m
     input_series:

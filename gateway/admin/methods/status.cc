@@ -18,6 +18,7 @@
 #include "client/master/grpc_master_api.h"
 #include "client/public/cluster_status.h"
 #include "client/public/options.h"
+#include "client/records/storage.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
@@ -28,6 +29,9 @@
 #include "gateway/admin/methods/master_groups.h"
 #include "gateway/admin/methods/rotation.h"
 #include "gateway/admin/views.h"
+#include "gateway/s3/model/job_reports.h"
+#include "gateway/s3/model/plaintext_scan.h"
+#include "gateway/s3/model/unreadable_records.h"
 #include "gateway/s3/observe/trace_filter.h"
 #include "protos/admin_cluster.pb.h"
 #include "protos/admin_machines.pb.h"
@@ -60,6 +64,29 @@ void DiscountOwnRecords(Call& call, client::ClusterStatus& status) {
   }
 }
 
+void AddWarningFindings(const client::Findings& findings, api::GetStatusResponse& status) {
+  for (const v1::Finding& finding : findings) {
+    status.mutable_redundancy()->add_warnings(client::FindingLine(finding));
+    *status.add_findings() = finding;
+  }
+  std::stable_sort(
+      status.mutable_findings()->begin(), status.mutable_findings()->end(),
+      [](const v1::Finding& a, const v1::Finding& b) { return a.severity() > b.severity(); });
+}
+
+void AddRecordStatus(Call& call, api::GetStatusResponse& status) {
+  for (const v1::Finding& finding : s3::FindUnreadableRecords(call.client, &call.cancel)) {
+    AddStatusWarning(finding, status);
+  }
+}
+
+absl::StatusOr<api::ResetRecordResponse> ResetRecord(Call& call,
+                                                     const api::ResetRecordRequest& request) {
+  api::ResetRecordResponse response;
+  ASSIGN_OR_RETURN(*response.mutable_outcome(), s3::ResetRecord(call.client, request.key()));
+  return response;
+}
+
 absl::StatusOr<api::DescribeResponse> Describe(Call& call, const api::DescribeRequest&) {
   api::DescribeResponse response;
   response.set_version(VersionText());
@@ -80,8 +107,17 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   if (!response.has_outage()) AddBucketStatus(call, absl::Seconds(10), response);
   if (status.controller.ok()) AddRotationStatus(call, response);
   if (status.controller.ok() && !response.has_outage() && redundancy.known) {
+    RunBriefly(call, absl::Seconds(2), [&response](Call& brief) {
+      AddWarningFindings(s3::FindFailingEndpointJobs(brief.client, &brief.cancel), response);
+    });
+    RunBriefly(call, absl::Seconds(2), [&response](Call& brief) {
+      AddWarningFindings(s3::FindPlaintextInEncryptedBuckets(brief.client, &brief.cancel),
+                         response);
+    });
     RunBriefly(call, absl::Seconds(5),
                [&response](Call& brief) { AddSealingKeyStatus(brief, response); });
+    RunBriefly(call, absl::Seconds(5),
+               [&response](Call& brief) { AddRecordStatus(brief, response); });
   }
   return response;
 }
@@ -97,6 +133,8 @@ absl::StatusOr<v1::Settings> UpdateSettings(Call& call, const v1::UpdateSettings
 }
 
 absl::Status Backup(Call& call, const api::BackupRequest&, Stream<api::BackupResponse> stream) {
+  // A backup that lacks a record is better than none.
+  client::MigrateRecords(call.client, &call.cancel).IgnoreError();
   backup::SaveOptions options;
   options.controllers = call.controllers;
   options.timeout = call.timeout;
@@ -152,6 +190,7 @@ void AddStatusMethods(Handlers& handlers) {
   handlers.Add(GetSettings);
   handlers.Add(UpdateSettings);
   handlers.Add(Backup);
+  handlers.Add(ResetRecord);
   handlers.Add(Trace);
 }
 

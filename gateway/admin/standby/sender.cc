@@ -13,6 +13,7 @@
 #include "common/types/reserved_keys.h"
 #include "gateway/admin/standby/progress.h"
 #include "gateway/admin/standby/transfer.h"
+#include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/replication_store.h"
 
 namespace ballast::admin::standby {
@@ -29,34 +30,38 @@ constexpr absl::Duration kRefreshIntervalWithWarnings = absl::Minutes(1);
 
 }  // namespace
 
-Sender::Sender(client::Client& client) : client_(client), thread_([this] { Run(); }) {}
+Sender::Sender(client::Client& client) : client_(client) {
+  job_.Start({.name = "replication_settings", .interval = kPollMin, .first_delay = kPollMin},
+             [this] { return Poll(); });
+}
 
 Sender::~Sender() {
   stop_.Cancel();
-  thread_.join();
+  job_.Stop();
 }
 
-// Errors of the store itself are not reported here: the status shows the settings as pending.
-void Sender::Run() {
-  for (absl::Duration pause = kPollMin; !stop_.WaitFor(pause);) {
-    const SteadyTime begin = RealClock().SteadyNow();
-    const absl::StatusOr<std::vector<s3::StoreRule>> rules = s3::LoadStoreRules(client_, &stop_);
-    if (!rules.ok() || rules->empty()) {
-      // All endpoints ask the one group that has the rules, and more groups mean more endpoints.
-      const auto groups = client_.metadata().routing().Groups();
-      pause = std::clamp(2 * kPollMin * (groups.ok() ? std::ssize(*groups) : 1), 2 * kPollMin,
-                         kPollMax);
-      continue;
-    }
-    const absl::StatusOr<std::string> digest = DigestSettings(client_, &stop_);
-    if (!digest.ok()) continue;
-    pause = std::clamp((RealClock().SteadyNow() - begin) * kPollCostFactor, kPollMin, kPollMax);
-    for (const s3::StoreRule& rule : *rules) {
-      const Peer fresh{.lease = Lease(client_, kTransferDirectory, rule.destination),
-                       .attempted = begin};
-      Serve(rule, *digest, peers_.try_emplace(rule.destination, fresh).first->second).IgnoreError();
-    }
+// A failed transfer is no failure of the job: its record has the error, which the status shows.
+JobResult Sender::Poll() {
+  const SteadyTime begin = RealClock().SteadyNow();
+  const absl::StatusOr<std::vector<s3::StoreRule>> rules = s3::LoadStoreRules(client_, &stop_);
+  if (!rules.ok() || rules->empty()) {
+    // All endpoints ask the one group that has the rules, and more groups mean more endpoints.
+    const auto groups = client_.metadata().routing().Groups();
+    return s3::ResultOfRecordJob(
+        rules.status(),
+        std::clamp(2 * kPollMin * (groups.ok() ? std::ssize(*groups) : 1), 2 * kPollMin, kPollMax));
   }
+  const absl::StatusOr<std::string> digest = DigestSettings(client_, &stop_);
+  if (!digest.ok()) return s3::ResultOfRecordJob(digest.status(), 2 * kPollMin);
+  const absl::Duration pause =
+      std::clamp((RealClock().SteadyNow() - begin) * kPollCostFactor, kPollMin, kPollMax);
+  absl::Status status;
+  for (const s3::StoreRule& rule : *rules) {
+    const Peer fresh{.lease = Lease(client_, kTransferDirectory, rule.destination),
+                     .attempted = begin};
+    status.Update(Serve(rule, *digest, peers_.try_emplace(rule.destination, fresh).first->second));
+  }
+  return s3::ResultOfRecordJob(status, pause);
 }
 
 absl::Status Sender::Serve(const s3::StoreRule& rule, const std::string& digest, Peer& peer) {
@@ -64,11 +69,14 @@ absl::Status Sender::Serve(const s3::StoreRule& rule, const std::string& digest,
   const Transfer last = DecodeTransfer(peer.lease.content(), rule.id);
   const absl::Duration age = RealClock().SteadyNow() - peer.attempted;
   // An interrupted transfer leaves the lease held.
+  const bool is_held = peer.lease.content()["held"] == true;
   const bool is_due =
-      peer.must_send || last.digest != digest || peer.lease.content()["held"] == true ||
+      peer.must_send || last.digest != digest || is_held ||
       age >= (last.warnings.empty() ? kRefreshInterval : kRefreshIntervalWithWarnings);
   if (!is_due || (digest == peer.attempted_digest && age < peer.backoff)) return absl::OkStatus();
-  RETURN_IF_ERROR(peer.lease.Acquire());
+  const absl::Status acquired = peer.lease.Acquire();
+  if (is_held && absl::IsUnavailable(acquired)) return absl::OkStatus();  // another endpoint sends
+  RETURN_IF_ERROR(acquired);
   const absl::Status status = Send(rule, digest, peer);
   peer.must_send = !status.ok();
   return status;
@@ -79,10 +87,12 @@ absl::Status Sender::Send(const s3::StoreRule& rule, const std::string& digest, 
   Transfer transfer = DecodeTransfer(peer.lease.content(), rule.id);
   const absl::StatusOr<v1::ObjectInfo> acquired =
       client_.Stat(absl::StrCat(kReservedPrefix, kTransferDirectory, "/", rule.destination));
+  const auto renew = [&] {
+    job_.NoteProgress();
+    return peer.lease.Renew();
+  };
   absl::StatusOr<TransferResult> result =
-      acquired.ok() ? TransferSettings(client_, rule.destination, stop_,
-                                       [&peer] { return peer.lease.Renew(); })
-                    : acquired.status();
+      acquired.ok() ? TransferSettings(client_, rule.destination, stop_, renew) : acquired.status();
   peer.attempted = RealClock().SteadyNow();
   peer.attempted_digest = digest;
   peer.backoff =

@@ -3,13 +3,13 @@
 
 #include <map>
 #include <string>
-#include <thread>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
 #include "common/base/steady_time.h"
+#include "common/env/periodic_job.h"
 #include "gateway/admin/standby/lease.h"
 #include "gateway/s3/model/replication_rules.h"
 
@@ -34,14 +34,14 @@ class Sender {
     bool must_send = true;
   };
 
-  void Run();
+  JobResult Poll();
   absl::Status Serve(const s3::StoreRule& rule, const std::string& digest, Peer& peer);
   absl::Status Send(const s3::StoreRule& rule, const std::string& digest, Peer& peer);
 
   client::Client& client_;
   client::Cancellation stop_;
-  std::map<std::string, Peer> peers_;  // by destination; used only by thread_
-  std::thread thread_;
+  std::map<std::string, Peer> peers_;  // by destination; used only by job_
+  PeriodicJob job_;
 };
 
 }  // namespace ballast::admin::standby

@@ -25,35 +25,36 @@ client::CallControl BriefControl(client::Cancellation* cancel) {
 }  // namespace
 
 Notifier::Notifier(client::Client& client, std::string region)
-    : client_(client),
-      region_(std::move(region)),
-      caller_(MakeSeed()),
-      webhooks_(client),
-      thread_([this] { Run(); }) {}
+    : client_(client), region_(std::move(region)), caller_(MakeSeed()), webhooks_(client) {
+  job_.Start({.name = "notifications", .interval = kIdlePoll, .first_delay = kIdlePoll},
+             [this] { return Poll(); });
+}
 
 Notifier::~Notifier() {
   stop_.Cancel();
-  thread_.join();
+  job_.Stop();
   for (auto& [id, worker] : workers_) worker.thread.join();
 }
 
-void Notifier::Run() {
-  for (int busy_polls = 0; !stop_.WaitFor(busy_polls > 0 ? kBusyPoll : kIdlePoll);) {
-    for (auto it = workers_.begin(); it != workers_.end();) {
-      const bool done = it->second.done;
-      if (done) it->second.thread.join();
-      it = done ? workers_.erase(it) : std::next(it);
-    }
-    const auto groups = client_.metadata().routing().Groups();
-    for (const GroupId group : groups.value_or(std::vector<GroupId>())) StartWorkers(group);
-    busy_polls = delivered_.exchange(false) ? kBusyPolls : std::max(busy_polls - 1, 0);
+JobResult Notifier::Poll() {
+  for (auto it = workers_.begin(); it != workers_.end();) {
+    const bool done = it->second.done;
+    if (done) it->second.thread.join();
+    it = done ? workers_.erase(it) : std::next(it);
   }
+  const auto groups = client_.metadata().routing().Groups();
+  absl::Status status = groups.status();
+  for (const GroupId group : groups.value_or(std::vector<GroupId>())) {
+    status.Update(StartWorkers(group));
+  }
+  busy_polls_ = delivered_.exchange(false) ? kBusyPolls : std::max(busy_polls_ - 1, 0);
+  return {status, busy_polls_ > 0 ? kBusyPoll : kIdlePoll};
 }
 
-void Notifier::StartWorkers(GroupId group) {
+absl::Status Notifier::StartWorkers(GroupId group) {
   const auto response = client_.metadata().Ask<v1::GetEventBacklogResponse>(
       client::Target(group), v1::GetEventBacklogRequest(), BriefControl(&stop_));
-  if (!response.ok()) return;  // also from an older release, which has no events
+  if (!response.ok()) return response.status();
   for (const auto& backlog : response->backlogs()) {
     Worker& worker = workers_[{group, backlog.target()}];
     if (worker.thread.joinable()) continue;
@@ -64,8 +65,10 @@ void Notifier::StartWorkers(GroupId group) {
       });
     } catch (const std::system_error&) {  // out of threads: the events wait for the next round
       workers_.erase({group, backlog.target()});
+      return absl::ResourceExhaustedError("cannot start a thread");
     }
   }
+  return absl::OkStatus();
 }
 
 void Notifier::RunWorker(GroupId group, const std::string& target) {

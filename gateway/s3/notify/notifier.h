@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/client_parts.h"
+#include "common/env/periodic_job.h"
 #include "gateway/s3/model/webhooks.h"
 
 namespace ballast::s3 {
@@ -31,8 +32,8 @@ class Notifier {
     std::atomic<bool> done{false};
   };
 
-  void Run();
-  void StartWorkers(GroupId group);
+  JobResult Poll();
+  absl::Status StartWorkers(GroupId group);
   // Returns when the group has nothing more for this endpoint to deliver.
   void RunWorker(GroupId group, const std::string& target);
 
@@ -43,7 +44,8 @@ class Notifier {
   client::Cancellation stop_;
   std::atomic<bool> delivered_{false};                         // since the last poll
   std::map<std::pair<GroupId, std::string>, Worker> workers_;  // of the polling thread
-  std::thread thread_;                                         // last: it uses all of the others
+  int busy_polls_ = 0;                                         // left; of the polling thread
+  PeriodicJob job_;
 };
 
 }  // namespace ballast::s3

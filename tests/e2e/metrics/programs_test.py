@@ -39,7 +39,7 @@ class ProgramMetricsTest(ClusterCase):
         return metrics_url(self.cluster.log(name))
 
     def assert_exports(self, url, program, *headings, without=()):
-        expected = documented("Every process", *headings)
+        expected = documented("Every process", "Background jobs", *headings)
         for name in ("ballast_certificate_expiry_timestamp_seconds", *without):
             del expected[name]
         scrape = await_scrape(url, lambda scrape: scrape.metrics() == expected)

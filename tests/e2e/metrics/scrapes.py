@@ -59,7 +59,7 @@ class Scrape:
         series = [(name, frozenset(labels.items())) for name, labels, _ in self.samples]
         assert len(series) == len(set(series)), f"duplicate series in\n{self.text}"
 
-    def values(self, name, **labels):
+    def values(self, name, /, **labels):
         return [value for own_name, own, value in self.samples if own_name == name and labels.items() <= own.items()]
 
     def sum(self, name, **labels):

@@ -100,6 +100,18 @@ class RedundancyRulesTest : public ::testing::Test {
   GroupCopies copies_;
 };
 
+TEST_F(RedundancyRulesTest, AFailingJobIsReportedUnlessAnOutageExplainsIt) {
+  Standalone({1, 2}, 2);
+  v1::NodeStorageStatus::Report& report = *node().add_reports();
+  report.set_code(v1::Finding::CODE_JOB_FAILING);
+  report.set_severity(v1::Finding::SEVERITY_WARNING);
+  report.set_text("it fails");
+  report.set_remedy("fix it");
+  const auto reported = ::testing::Contains("it fails; fix it");
+  EXPECT_THAT(Assess().warnings, reported);
+  EXPECT_THAT(AssessRedundancy(status_, {}).warnings, Not(reported));
+}
+
 TEST_F(RedundancyRulesTest, ThreeCopiesOfEverythingSurviveTwoLosses) {
   Standalone({1, 2, 3, 4}, 3);
   EXPECT_EQ(Assess().text, "survives the loss of any 2 disks");

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "common/env/executor.h"
+
+namespace ballast {
+
+struct JobOptions {
+  std::string name;         // snake_case; docs/operations/monitoring.md lists every job
+  absl::Duration interval;  // from the end of a run to the next; at most a minute after a failure
+  absl::Duration first_delay = absl::ZeroDuration();
+  // A run counts as hung after this long without NoteProgress. It is not interrupted.
+  absl::Duration timeout = absl::Minutes(10);
+  std::string remedy = "";  // of the finding; empty: general advice
+};
+
+// The outcome of one run. Most jobs simply return a status.
+struct JobResult {
+  JobResult(absl::Status status_in, std::optional<absl::Duration> pause_in = std::nullopt)
+      : status(std::move(status_in)), pause(pause_in) {}
+
+  absl::Status status;
+  std::optional<absl::Duration> pause;  // replaces the next interval; infinite: until Wake
+  bool has_own_finding = false;         // so the failure counts only in the metrics
+  bool skipped = false;                 // nothing was due: neither a success nor a failure
+};
+
+// Runs a function repeatedly on a thread of its own, so that a job that hangs delays no other. From Start
+// until Stop the job has metrics, and a finding while it keeps failing or hangs (job_health.h).
+//
+// Concurrency: thread-safe, but Start and Stop must not overlap or be called by the job.
+// Lifetime: the destructor stops it, so declare it after what the function uses.
+class PeriodicJob {
+ public:
+  PeriodicJob();
+  ~PeriodicJob();
+  PeriodicJob(const PeriodicJob&) = delete;
+  PeriodicJob& operator=(const PeriodicJob&) = delete;
+
+  // At most once. Throws std::system_error, like std::thread, if the process may have no more threads.
+  void Start(JobOptions options, std::function<JobResult()> run);
+  // Waits for the current run, whose calls the owner should cancel first. Idempotent.
+  void Stop();
+
+  // The following do nothing before Start and after Stop.
+  // Ends the current or next pause.
+  void Wake();
+  // Runs `task` on the job's thread, between two runs.
+  void Post(Task task);
+  // Restarts the timeout of the current run.
+  void NoteProgress();
+
+ private:
+  class Runner;
+  const std::unique_ptr<Runner> runner_;
+};
+
+}  // namespace ballast
