@@ -17,8 +17,11 @@
 #include "gateway/replication/source_versions.h"
 #include "gateway/s3/api/parameters.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/replica_entries.h"
 #include "gateway/s3/model/replicas.h"
+#include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/tags.h"
+#include "gateway/transfer/setting_documents.h"
 #include "gateway/transfer/tags_and_locks.h"
 
 namespace ballast::replication {
@@ -53,6 +56,13 @@ absl::Status IgnoreMissing(const absl::Status& status) {
   return code == "NoSuchKey" || code == "NoSuchVersion" ? absl::OkStatus() : status;
 }
 
+// What a store responds if it has no ACLs, has them disabled, or does not let this key use them.
+bool RefusesAcls(const absl::Status& status) {
+  return !IsBucketFailure(status) &&
+         (absl::IsUnimplemented(status) || absl::IsInvalidArgument(status) ||
+          absl::IsPermissionDenied(status));
+}
+
 absl::Status CheckVersionId(const std::string& id) {
   return id.size() <= kRemoteVersionIdBytesMax / 2 && IsValidUtf8(id)
              ? absl::OkStatus()
@@ -71,7 +81,7 @@ KeyRequests::KeyRequests(const Context& context, const RemoteTraits& traits, uin
     : context_(context),
       traits_(traits),
       key_(key.key()),
-      name_(key_.substr(key_.find('/') + 1)),
+      name_(context.link.NameOf(key_)),
       target_(target),
       failures_(key.failures()) {
   // The destination may be another store by now, where the id could be somebody else's.
@@ -151,7 +161,7 @@ absl::Status KeyRequests::CheckObjectLock() {
 absl::StatusOr<Upload> KeyRequests::PrepareUpload(const v1::ObjectInfo& version,
                                                   const ReplicaOrigin& origin,
                                                   const RemoteEntry* newest) {
-  Upload upload = PlanUpload(version, traits_.is_ballast());
+  Upload upload = PlanUpload(version, traits_);
   Headers& headers = upload.attributes;
   // Some stores would ignore the lock.
   if (headers.contains("x-amz-object-lock-mode") ||
@@ -188,6 +198,7 @@ bool KeyRequests::Simplify(const absl::Status& refusal, Upload& upload) {
     return true;
   }
   if (traits_.is_ballast() || IsBucketFailure(refusal)) return false;
+  if (RefusesAcls(refusal) && upload.attributes.erase(s3::kAclName) != 0) return true;
   // Content-MD5 still protects the bytes.
   if (upload.checksum_kind.has_value() &&
       (absl::IsUnimplemented(refusal) || absl::IsInvalidArgument(refusal))) {
@@ -213,6 +224,10 @@ absl::StatusOr<RemoteEntry> KeyRequests::Put(const v1::ObjectInfo& version,
   RETURN_IF_ERROR(WriteError(uploaded.status()));
   if (upload->condition.empty()) context_.link.lacks_conditions = true;
   RETURN_IF_ERROR(CheckVersionId(uploaded->version_id));
+  // The ACL may not have been what the store refused.
+  if (!traits_.is_ballast() && !upload->attributes.contains(s3::kAclName)) {
+    RETURN_IF_ERROR(WriteError(UpdateAccess(version, uploaded->version_id)));
+  }
   return RemoteEntry{.version_id = uploaded->version_id,
                      .size_bytes = upload->size_bytes,
                      .etag = uploaded->etag,
@@ -284,8 +299,40 @@ absl::Status KeyRequests::Update(const v1::ObjectInfo& version, const std::strin
   RETURN_IF_ERROR(SourceError(now.status()));
   if (now->generation() != version.generation()) return absl::OkStatus();
   const StoreRequest replica = context_.link.Request(name_, traits_.versioned ? version_id : "");
+  RETURN_IF_ERROR(UpdateAccess(*now, version_id));
   RETURN_IF_ERROR(IgnoreMissing(UpdateTags(*now, replica)));
   return IgnoreMissing(UpdateLock(*now, replica));
+}
+
+absl::Status KeyRequests::UpdateAccess(const v1::ObjectInfo& version,
+                                       const std::string& version_id) {
+  const std::string id = traits_.versioned ? version_id : "";
+  const StoreRequest replica = context_.link.Request(name_, id);
+  if (!traits_.takes_entries || s3::HasUnknownAccess(version)) {
+    return s3::IsPrivate(version) ? IgnoreMissing(MakePrivate(replica)) : absl::OkStatus();
+  }
+  const std::string wanted = s3::EncodeEntries(version, s3::ObjectPath::kVerify);
+  ASSIGN_OR_RETURN(const std::optional<RemoteEntry> found, Head(id));
+  if (!found.has_value() || found->is_marker || found->access == wanted) return absl::OkStatus();
+  StoreRequest request = replica.With("PUT", {{s3::kReplicaAccessSubresource, ""}});
+  request.headers[s3::kEntriesHeader] = wanted;
+  return IgnoreMissing(Write(request).status());
+}
+
+absl::Status KeyRequests::MakePrivate(const StoreRequest& replica) {
+  // A store that does not know the sub-resource would take the PUT for an empty object.
+  const auto found = context_.link.store().Call(replica.With("GET", {{"acl", ""}}));
+  if (RefusesAcls(found.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(found.status());
+  if (!absl::StrContains(found->body, "<AccessControlPolicy") || found->headers.contains("etag"))
+    return absl::OkStatus();
+  StoreRequest request = replica.With("PUT", {{"acl", ""}});
+  request.headers[s3::kAclName] = s3::kPrivate;
+  absl::Status status = Write(request).status();
+  if (!RefusesAcls(status)) return status;
+  if (s3::importer::TranslateAcl(found->body).text == s3::kPrivate) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("it is private, but its replica stays public: ", status.message()));
 }
 
 absl::Status KeyRequests::UpdateTags(const v1::ObjectInfo& version, const StoreRequest& replica) {

@@ -48,6 +48,7 @@ class KeyRequests final : public KeyStores {
   absl::Status Delete(uint64_t unix_ms, const RemoteEntry& newest) override;
   absl::Status Remove(const std::string& version_id) override;
   absl::Status Update(const v1::ObjectInfo& version, const std::string& version_id) override;
+  absl::Status UpdateAccess(const v1::ObjectInfo& version, const std::string& version_id) override;
   absl::Status AbortUpload() override;
 
  private:
@@ -63,6 +64,8 @@ class KeyRequests final : public KeyStores {
   absl::StatusOr<s3::importer::StoreReply> DeleteCurrent(uint64_t unix_ms,
                                                          const RemoteEntry* newest);
   absl::Status CheckObjectLock();
+  // For a store that takes no entries.
+  absl::Status MakePrivate(const s3::importer::StoreRequest& replica);
   absl::Status UpdateTags(const v1::ObjectInfo& version, const s3::importer::StoreRequest& replica);
   absl::Status UpdateLock(const v1::ObjectInfo& version, const s3::importer::StoreRequest& replica);
 

@@ -9,6 +9,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/replica_origin.h"
+#include "common/types/unbucketed.h"
 #include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/core/key_delivery.h"
 #include "gateway/replication/key_requests.h"
@@ -78,7 +79,7 @@ void KeySender::OnOutage(const absl::Status& error) {
 }
 
 absl::StatusOr<RemoteTraits> KeySender::Probe(const Binding& binding, BucketNeeds needs) {
-  if (binding.target.from_all) {
+  if (binding.target.from_all && binding.bucket.name != kUnbucketed) {
     RETURN_IF_ERROR(s3::BucketClaims(context_.client, binding.target.destination)
                         .Claim(binding.bucket, link_.store()));
   }
@@ -107,7 +108,7 @@ absl::StatusOr<RemoteTraits> KeySender::Probe(const Binding& binding, BucketNeed
   if (prepares) {
     ASSIGN_OR_RETURN(const s3::RemoteBucket remote,
                      s3::PrepareRemoteBucket(context_.client, link_.store(), binding.bucket,
-                                             binding.target.remote_bucket, region_));
+                                             link_.bucket(), region_));
     for (const std::string& warning : remote.warnings) {
       LogWarning("replication.bucket_differs", {{"bucket", binding.bucket.name}, {"why", warning}});
     }
@@ -150,8 +151,9 @@ std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& 
   const KeyRequests::Context context{context_.client, context_.ring, link_,
                                      cancel_,         admit,         context_.load.PieceBytes()};
   KeyRequests requests(context, *traits, binding.target.id, key);
-  KeyOutcome outcome =
-      DeliverKey(key, RulesOfKey(key.key(), binding.target, link_.source_id(), *traits), requests);
+  KeyRules rules = RulesOfKey(key.key(), binding.target, link_.source_id(), *traits);
+  rules.promoted = binding.bucket.promoted;
+  KeyOutcome outcome = DeliverKey(key, rules, requests);
   const absl::Status& error = outcome.error;
   Acknowledgement& acknowledgement = outcome.acknowledgement;
   if (error.ok()) {

@@ -71,8 +71,7 @@ absl::StatusOr<bool> IsCopyLost(client::Client& client, const std::string& bucke
   for (const v1::ObjectInfo& object : samples) {
     const KeyRules rules = RulesOfKey(object.key(), target, link.source_id(), *traits);
     const SourceEntry entry(object, rules);
-    const auto replica =
-        link.Head(*traits, object.key().substr(bucket.size() + 1), entry.remote_version_id);
+    const auto replica = link.Head(*traits, link.NameOf(object.key()), entry.remote_version_id);
     if (absl::IsInvalidArgument(replica.status())) continue;  // the id is another store's
     RETURN_IF_ERROR(replica.status());
     if (replica->has_value() && (entry.IsOriginOf(**replica) || entry.HasContentOf(**replica))) {

@@ -14,8 +14,10 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
+#include "common/types/unbucketed.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/replication_store.h"
+#include "gateway/s3/model/unbucketed_objects.h"
 
 namespace ballast::s3 {
 namespace {
@@ -26,11 +28,12 @@ using v1::admin::ReplicationStatus;
 void WarnOfIneffectiveRules(const BoundTarget& bound, std::vector<std::string>& warnings) {
   const ReplicationTarget& target = bound.target;
   if (target.id == 0 && !target.rules.empty()) {
-    warnings.push_back(
-        absl::StrCat(bound.Name(), " has not started",
-                     bound.bucket.versioning == kVersioningSuspended
-                         ? ", because the bucket's versioning is suspended; enable it"
-                         : " yet; a bucket can have at most 8 targets"));
+    warnings.push_back(absl::StrCat(
+        bound.Name(), " has not started",
+        bound.bucket.versioning == kVersioningSuspended
+            ? ", because the bucket's versioning is suspended; enable it"
+        : bound.bucket.name == kUnbucketed ? " yet; objects without a bucket need feature level 11"
+                                           : " yet; a bucket can have at most 8 targets"));
   }
   if (!target.allows_permanent_deletes &&
       absl::c_any_of(target.rules, [](const auto& rule) { return rule.version_deletes; })) {
@@ -41,6 +44,17 @@ void WarnOfIneffectiveRules(const BoundTarget& bound, std::vector<std::string>& 
         bound.bucket.name, " ", target.destination, "/", target.remote_bucket,
         " --bind-only --permanent-deletes"));
   }
+}
+
+// Most stores have no such objects, and then nothing mentions them.
+absl::Status AddUnbucketed(client::Client& client, client::Cancellation* cancel,
+                           std::vector<Bucket>& buckets) {
+  ASSIGN_OR_RETURN(const bool has_objects, HasUnbucketed(client, cancel));
+  absl::StatusOr<Bucket> record = Buckets(client, cancel).FindCurrent(kUnbucketed);
+  if (has_objects) RETURN_IF_ERROR(record.status());
+  if (has_objects || (record.ok() && !CheckDelivered(client, *record).ok()))
+    buckets.push_back(*std::move(record));
+  return absl::OkStatus();
 }
 
 ReplicationProgress ProgressOf(const BoundTarget& bound, const client::TargetBacklog& backlog) {
@@ -75,13 +89,14 @@ absl::StatusOr<BoundTargets> FindTargets(client::Client& client, const TargetSel
   std::vector<Bucket> buckets;
   if (selection.bucket.empty()) {
     ASSIGN_OR_RETURN(buckets, Buckets(client, cancel).List());
+    if (!found.store_rules.empty()) RETURN_IF_ERROR(AddUnbucketed(client, cancel, buckets));
   } else {
     ASSIGN_OR_RETURN(buckets.emplace_back(), Buckets(client, cancel).FindCurrent(selection.bucket));
   }
   for (const Bucket& bucket : buckets) {
     if (!bucket.view.empty()) continue;
     absl::StatusOr<Replication> replication = ParseReplication(bucket.replication);
-    if (!replication.ok() || bucket.generation == 0) {
+    if (!replication.ok() || (bucket.generation == 0 && bucket.name != kUnbucketed)) {
       found.warnings.push_back(absl::StrCat("the record of bucket '", bucket.name, "' is damaged"));
       found.complete = false;
       continue;

@@ -9,7 +9,9 @@
 #include "client/object/uploads.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
+#include "common/types/unbucketed.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/setting_table.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
@@ -107,6 +109,7 @@ importer::StoreOptions StoreOptionsOf(const Destination& destination) {
 absl::StatusOr<RemoteBucket> PrepareRemoteBucket(client::Client& client, importer::Store& remote,
                                                  const Bucket& source, const std::string& name,
                                                  const std::string& region) {
+  if (name == kUnbucketed) return RemoteBucket();  // RemoteLink finds its place
   StoreRequest bucket;
   bucket.bucket = name;
   bucket.silence_max = kPreparationSilenceMax;
@@ -120,23 +123,22 @@ absl::StatusOr<RemoteBucket> PrepareRemoteBucket(client::Client& client, importe
                                  : listed);
   RETURN_IF_ERROR(CheckWritableAndForeign(client, remote, bucket, source, result));
 
-  ASSIGN_OR_RETURN(const std::string versioning,
-                   ReadRemoteSetting(remote, bucket, "versioning", "Status"));
-  result.versioned = versioning == kVersioningEnabled;
-  if (!result.versioned && source.versioning == kVersioningEnabled) {
-    const StoreRequest enable = WithDocument(bucket.With("PUT", {{"versioning", ""}}),
-                                             "VersioningConfiguration", "Status", "Enabled");
-    ASSIGN_OR_RETURN(result.versioned, TryToEnable(remote, enable, "versioning", result));
-  }
-  const absl::StatusOr<std::string> lock =
-      ReadRemoteSetting(remote, bucket, "object-lock", "ObjectLockEnabled");
-  if (source_locks) RETURN_IF_ERROR(lock.status());
-  result.locks = lock.value_or("") == "Enabled";
-  if (!result.locks && source_locks) {
-    const StoreRequest enable =
-        WithDocument(bucket.With("PUT", {{"object-lock", ""}}), "ObjectLockConfiguration",
-                     "ObjectLockEnabled", "Enabled");
-    ASSIGN_OR_RETURN(result.locks, TryToEnable(remote, enable, "object lock", result));
+  for (const setting::Row& row : setting::Rows()) {
+    if (!row.replication.how.has_value()) continue;
+    const auto [root, element] = *row.replication.how;
+    const std::string& own = source.*row.text();
+    const bool wanted = (row.root == nullptr ? own : importer::RootText(own, element)) == "Enabled";
+    const bool is_versioning = row.text() == &Bucket::versioning;
+    const auto found = ReadRemoteSetting(remote, bucket, row.subresource, element);
+    if (wanted || is_versioning) RETURN_IF_ERROR(found.status());
+    bool enabled = found.value_or("") == "Enabled";
+    if (wanted && !enabled) {
+      const StoreRequest enable =
+          WithDocument(bucket.With("PUT", {{row.subresource, ""}}), root, element, "Enabled");
+      ASSIGN_OR_RETURN(enabled, TryToEnable(remote, enable, row.name, result));
+    }
+    if (is_versioning) result.versioned = enabled;
+    if (row.text() == &Bucket::object_lock) result.locks = enabled;
   }
   return result;
 }

@@ -10,6 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
+#include "common/types/buckets.h"
+#include "common/types/unbucketed.h"
 #include "gateway/replication/remote_bucket.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/replicas.h"
@@ -33,6 +35,7 @@ void ReadOrigin(const s3::importer::Headers& headers, const RemoteTraits& traits
   if (traits.is_ballast()) {
     entry.origin = ReplicaOrigin::Parse(HeaderOf(headers, s3::kReplicaHeader));
     entry.is_foreign = HeaderOf(headers, s3::kForeignHeader) != "false";
+    if (headers.contains(s3::kEntriesHeader)) entry.access = HeaderOf(headers, s3::kEntriesHeader);
     return;
   }
   const std::string text = HeaderOf(headers, kOriginMetadata);
@@ -48,6 +51,11 @@ std::string OriginMetadata(const ReplicaOrigin& origin, const std::string& key) 
   return absl::StrCat(origin.Text(), "/", absl::Hex(ComputeCrc32c(key).value, absl::kZeroPad8));
 }
 
+std::string UnbucketedId(const std::string& id, const std::string& key) {
+  const size_t half = id.size() / 2;  // the first is the cluster's
+  return id.substr(0, half) + BucketIdOf("", BucketOfKey(key)).substr(half, half);
+}
+
 RemoteLink::RemoteLink(const s3::Destination& destination, std::string bucket,
                        std::string source_id, const client::Cancellation& cancel)
     : store_(s3::StoreOptionsOf(destination), kRetries, cancel),
@@ -58,14 +66,44 @@ RemoteLink::RemoteLink(const s3::Destination& destination, std::string bucket,
 
 StoreRequest RemoteLink::Request(const std::string& key, const std::string& version_id) const {
   StoreRequest request;
-  request.bucket = bucket_;
+  request.bucket = bucket();
   request.key = key;
   request.silence_max = kSilenceMax;
   if (!version_id.empty()) request.query = {{"versionId", version_id}};
   return request;
 }
 
+std::string RemoteLink::bucket() const {
+  return unbucketed_ == Support::kNo ? "ballast-unbucketed-" + source_id_ : bucket_;
+}
+
+std::string RemoteLink::NameOf(const std::string& key) const {
+  return bucket_ == kUnbucketed ? key : key.substr(key.find('/') + 1);
+}
+
+absl::Status RemoteLink::LocateUnbucketed() {
+  if (bucket_ != kUnbucketed || unbucketed_ != Support::kUnknown) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto response, store_.Send(Request("").With("GET", {{"versioning", ""}})));
+  const int status = response->status();
+  if (response->headers().contains(s3::kEntriesHeader)) {
+    unbucketed_ = Support::kYes;
+    return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(const std::string body, s3::importer::ReadWholeBody(*response));
+  absl::Status refusal = s3::importer::RefusalOf("destination", status, body);
+  if (absl::IsUnavailable(refusal)) return refusal;
+  if (HeaderOf(response->headers(), "server") != "Ballast") {
+    unbucketed_ = Support::kNo;
+    return absl::OkStatus();
+  }
+  return ErrorCodeOf(refusal) == "InvalidBucketName"
+             ? absl::FailedPreconditionError(
+                   "the destination must be upgraded to take objects without a bucket")
+             : refusal;
+}
+
 absl::StatusOr<RemoteTraits> RemoteLink::ReadTraits() {
+  RETURN_IF_ERROR(LocateUnbucketed());
   const absl::StatusOr<StoreReply> reply =
       store_.Call(Request("").With("GET", {{"versioning", ""}}));
   if (absl::IsUnimplemented(reply.status())) return RemoteTraits{};
@@ -80,6 +118,7 @@ absl::StatusOr<RemoteTraits> RemoteLink::ReadTraits() {
   traits.suspended = status == s3::kVersioningSuspended;
   if (std::string id = HeaderOf(reply->headers, s3::kBucketIdHeader); IsBucketId(id)) {
     traits.bucket_id = std::move(id);
+    traits.takes_entries = reply->headers.contains(s3::kEntriesHeader);
   }
   return traits;
 }
@@ -96,8 +135,9 @@ absl::StatusOr<bool> RemoteLink::HasObjectLock() {
 
 s3::importer::KeyLister RemoteLink::Lister(const RemoteTraits& traits, const std::string& prefix,
                                            size_t page_entries) {
-  s3::importer::KeyLister lister(store_, bucket_, prefix, traits.versioned, page_entries);
+  s3::importer::KeyLister lister(store_, bucket(), prefix, traits.versioned, page_entries);
   lister.set_merge_by_time(!traits.is_ballast());
+  if (traits.takes_entries) lister.AddHeader(s3::kPeerHeader, source_id_);
   return lister;
 }
 
@@ -105,7 +145,8 @@ absl::StatusOr<std::optional<RemoteEntry>> RemoteLink::Head(const RemoteTraits& 
                                                             const std::string& key,
                                                             const std::string& version_id) {
   StoreRequest request = Request(key, version_id).With("HEAD");
-  if (traits.is_ballast()) request.headers[s3::kPeerHeader] = source_id_;
+  const std::string peer = bucket_ == kUnbucketed ? UnbucketedId(source_id_, key) : source_id_;
+  if (traits.is_ballast()) request.headers[s3::kPeerHeader] = peer;
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::importer::HttpResponse> response,
                    store_.Send(request));
   const s3::importer::Headers& headers = response->headers();
@@ -117,7 +158,7 @@ absl::StatusOr<std::optional<RemoteEntry>> RemoteLink::Head(const RemoteTraits& 
     entry.etag = s3::importer::BareEtag(HeaderOf(headers, "etag"));
     if (!absl::SimpleAtoi(HeaderOf(headers, "content-length"), &entry.size_bytes))
       entry.size_bytes = 0;
-    ReadOrigin(headers, traits, source_id_, key, entry);
+    ReadOrigin(headers, traits, peer, key, entry);
     return entry;
   }
   entry.is_marker = HeaderOf(headers, "x-amz-delete-marker") == "true";
@@ -199,6 +240,7 @@ std::vector<RemoteEntry> RemoteEntriesOf(const s3::importer::History& history) {
     entries.push_back({entry.version_id, entry.is_marker,
                        static_cast<uint64_t>(entry.modified_unix_ms), entry.size_bytes,
                        entry.etag});
+    entries.back().access = entry.access;
   }
   return entries;
 }

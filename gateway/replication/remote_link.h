@@ -24,10 +24,15 @@ inline constexpr char kOriginMetadata[] = "x-amz-meta-ballast-origin";
 // It depends on the key, because a copy of the replica inherits it.
 std::string OriginMetadata(const ReplicaOrigin& origin, const std::string& key);
 
+// The id of kUnbucketed becomes that of the bucket that the key names, so that replicas are still recognized
+// if that bucket is created later. An empty id stays empty.
+std::string UnbucketedId(const std::string& id, const std::string& key);
+
 struct RemoteTraits {
   std::string bucket_id;  // empty unless it is a Ballast
   bool versioned = false;
   bool suspended = false;
+  bool takes_entries = false;  // owners and grants; a Ballast after 1.0
 
   bool is_ballast() const { return !bucket_id.empty(); }
 };
@@ -42,6 +47,10 @@ class RemoteLink {
 
   s3::importer::RemoteStore& store() { return store_; }
   const std::string& source_id() const { return source_id_; }
+  // For kUnbucketed at another kind of store, ReadTraits changes it to the name of a real bucket.
+  std::string bucket() const;
+  // The name at the destination of a key of the source.
+  std::string NameOf(const std::string& key) const;
   // A GET; with an empty id, of the current version.
   s3::importer::StoreRequest Request(const std::string& key,
                                      const std::string& version_id = "") const;
@@ -66,6 +75,7 @@ class RemoteLink {
  private:
   enum class Support { kUnknown, kYes, kNo };
 
+  absl::Status LocateUnbucketed();
   absl::StatusOr<bool> TestEncryption(const std::string& key);
 
   s3::importer::RemoteStore store_;
@@ -75,6 +85,7 @@ class RemoteLink {
   const bool allows_plaintext_;
   std::atomic<bool> locks_ = false;  // object lock cannot be disabled
   std::atomic<Support> encryption_ = Support::kUnknown;
+  std::atomic<Support> unbucketed_ = Support::kUnknown;
 };
 
 std::vector<RemoteEntry> RemoteEntriesOf(const s3::importer::History& history);

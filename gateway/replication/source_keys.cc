@@ -11,6 +11,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/history.h"
 #include "common/types/ids.h"
+#include "gateway/s3/model/unbucketed_objects.h"
 #include "protos/replication.pb.h"
 
 namespace ballast::replication {
@@ -32,7 +33,9 @@ absl::Status AcknowledgeKey(client::Client& client, uint64_t target,
 
 absl::StatusOr<std::vector<v1::ObjectInfo>> SourceKeys::Next() {
   while (more_ && (listed_.empty() || listed_.front().key() == listed_.back().key())) {
-    ASSIGN_OR_RETURN(client::ListResult page, versions_.List(list_, after_));
+    ASSIGN_OR_RETURN(client::ListResult page, list_.prefix.empty()
+                                                  ? s3::ListUnbucketed(client_, list_)
+                                                  : versions_.List(list_, after_));
     more_ = page.more && !page.objects.empty();
     if (page.objects.empty()) break;
     list_.start_after = page.objects.back().key();

@@ -12,6 +12,7 @@
 #include "client/object/versions.h"
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
+#include "common/types/unbucketed.h"
 #include "protos/object_info.pb.h"
 
 namespace ballast::replication {
@@ -20,14 +21,16 @@ namespace ballast::replication {
 class SourceKeys {
  public:
   SourceKeys(client::Client& client, const std::string& bucket, client::Cancellation& cancel)
-      : versions_(client, &cancel) {
-    list_.prefix = bucket + "/";
+      : client_(client), versions_(client, &cancel) {
+    list_.prefix = KeyPrefixOf(bucket);
+    list_.cancel = &cancel;
   }
 
   // The entries of one key, oldest first. Empty at the end.
   absl::StatusOr<std::vector<v1::ObjectInfo>> Next();
 
  private:
+  client::Client& client_;
   client::Versions versions_;
   client::ListOptions list_;
   std::optional<uint64_t> after_;

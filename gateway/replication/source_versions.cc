@@ -15,12 +15,15 @@
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "common/types/key.h"
+#include "common/types/unbucketed.h"
 #include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/crypto/envelope.h"
 #include "gateway/s3/http/body_reader.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/replica_entries.h"
 #include "gateway/s3/model/replicas.h"
+#include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/tags.h"
 #include "gateway/transfer/etags.h"
 #include "gateway/transfer/key_plan.h"
@@ -49,22 +52,27 @@ bool IsSentWhole(const v1::ObjectInfo& version) {
 
 // Other clients of the cluster store any names and values. This sends what a GET of the source shows.
 void AddMetadataHeader(const v1::UserMetadata& entry, Headers& headers) {
-  std::string name = absl::AsciiStrToLower(entry.name());
+  const std::string name = s3::HeaderOfEntry(entry.name());
   const auto is_token = [](char c) {
     return absl::ascii_isalnum(c) || absl::StrContains("!#$%&'*+-.^_`|~", c);
   };
-  if (name.empty() || !absl::c_all_of(name, is_token) || !IsValidUtf8(entry.value())) return;
-  if (!s3::IsStoredHeader(name)) name = absl::StrCat("x-amz-meta-", name);
+  if (entry.name().empty() || !absl::c_all_of(name, is_token) || !IsValidUtf8(entry.value()))
+    return;
   std::string value = entry.value();
   absl::c_replace_if(
       value, [](char c) { return absl::ascii_iscntrl(c); }, ' ');
   headers[name] = std::string(absl::StripAsciiWhitespace(value));
 }
 
-Headers AttributesOf(const v1::ObjectInfo& version, bool to_ballast) {
+Headers AttributesOf(const v1::ObjectInfo& version, const RemoteTraits& remote) {
+  const auto path = remote.is_ballast() ? s3::ObjectPath::kToBallast : s3::ObjectPath::kToOther;
+  // An unknown ACL must not arrive as the default.
+  const bool sends_entries = remote.takes_entries && !s3::HasUnknownAccess(version);
   Headers headers;
   for (const v1::UserMetadata& entry : version.metadata()) {
-    if (!s3::IsInternalName(entry.name())) AddMetadataHeader(entry, headers);
+    const s3::ObjectAttribute& row = s3::AttributeOf(entry.name());
+    if (row.PassesAsIs(path) || (!sends_entries && row.is_foreign()))
+      AddMetadataHeader(entry, headers);
   }
   headers.erase(kOriginMetadata);
   headers.erase("x-amz-meta-snowball-auto-extract");  // a request to extract
@@ -74,16 +82,13 @@ Headers AttributesOf(const v1::ObjectInfo& version, bool to_ballast) {
     headers[s3::kTaggingName] = s3::EncodeTags(tags);
   }
   LockOf(version).AddTo(headers);
-  if (!to_ballast) {
-    headers.erase(s3::importer::kOriginHeader);
-    headers.try_emplace("content-type", "binary/octet-stream");  // stores differ in their default
-    return headers;
+  if (sends_entries) {
+    headers[s3::kEntriesHeader] = s3::EncodeEntries(version, path);
+  } else if (s3::IsPrivate(version)) {
+    headers[s3::kAclName] = s3::kPrivate;
   }
-  if (s3::IsPrivate(version)) headers[s3::kAclName] = s3::kPrivate;
-  if (const absl::string_view name = s3::MetadataOf(version, s3::kStorageClassName);
-      !name.empty()) {
-    headers["x-amz-storage-class"] = std::string(name);
-  }
+  // Stores differ in their default.
+  if (!remote.is_ballast()) headers.try_emplace("content-type", "binary/octet-stream");
   return headers;
 }
 
@@ -143,6 +148,10 @@ KeyRules RulesOfKey(const std::string& key, const s3::ReplicationTarget& target,
                  .remote_versioned = remote.versioned,
                  .deletions = SelectionOf(target.SelectDeletion(name)),
                  .permanent_deletes = target.SendsPermanentDeletes(name)};
+  if (target.remote_bucket == kUnbucketed) {
+    rules.source_id = UnbucketedId(source_id, key);
+    rules.remote_id = UnbucketedId(remote.bucket_id, key);
+  }
   rules.describe = [&target, name = std::move(name)](const v1::ObjectInfo& object) {
     SourceVersion version;
     version.selection = SelectionOf(
@@ -151,6 +160,9 @@ KeyRules RulesOfKey(const std::string& key, const s3::ReplicationTarget& target,
     version.size_bytes = s3::PlainSizeOf(object);
     version.etag = s3::EtagOf(object);
     version.keeps_etag = s3::IsMd5Etag(version.etag) && IsSentWhole(object);
+    if (!s3::HasUnknownAccess(object)) {
+      version.access = s3::EncodeEntries(object, s3::ObjectPath::kVerify);
+    }
     version.is_imported = !s3::MetadataOf(object, s3::importer::kOriginHeader).empty();
     if (s3::IsEncrypted(object) &&
         s3::crypto::Envelope::IsCustomer(s3::MetadataOf(object, s3::kEncryptionName))) {
@@ -193,8 +205,13 @@ s3::importer::VersionLock LockOf(const v1::ObjectInfo& version) {
 }
 
 Upload PlanUpload(const v1::ObjectInfo& version, bool to_ballast) {
+  return PlanUpload(version, RemoteTraits{.bucket_id = to_ballast ? BucketIdOf("", "") : ""});
+}
+
+Upload PlanUpload(const v1::ObjectInfo& version, const RemoteTraits& remote) {
+  const bool to_ballast = remote.is_ballast();
   Upload upload;
-  upload.attributes = AttributesOf(version, to_ballast);
+  upload.attributes = AttributesOf(version, remote);
   upload.size_bytes = s3::PlainSizeOf(version);
   upload.to_ballast = to_ballast;
   // Other stores need Content-MD5 for a bucket with object lock.

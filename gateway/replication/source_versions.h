@@ -35,6 +35,7 @@ s3::importer::VersionLock LockOf(const v1::ObjectInfo& version);
 
 // Everything that the metadata decides: headers, parts, digests. It has no origin, condition or callback yet. Pure.
 s3::importer::Upload PlanUpload(const v1::ObjectInfo& version, bool to_ballast);
+s3::importer::Upload PlanUpload(const v1::ObjectInfo& version, const RemoteTraits& remote);
 
 // Makes an error of the source one that no destination gives: CANCELLED, or FAILED_PRECONDITION.
 absl::Status SourceError(const absl::Status& status);

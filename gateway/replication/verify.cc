@@ -10,11 +10,13 @@
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "common/types/unbucketed.h"
 #include "gateway/replication/core/key_comparison.h"
 #include "gateway/replication/core/source_entry.h"
 #include "gateway/replication/remote_link.h"
 #include "gateway/replication/source_keys.h"
 #include "gateway/replication/source_versions.h"
+#include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/destinations.h"
 #include "gateway/s3/model/object_facts.h"
 
@@ -41,14 +43,15 @@ class Verification {
 
   absl::Status Run(absl::FunctionRef<absl::Status(const VerifyProgress&)> report) {
     ASSIGN_OR_RETURN(traits_, link_.ReadTraits());
+    ASSIGN_OR_RETURN(const s3::Bucket bucket, s3::Buckets(client_, &cancel_).FindCurrent(bucket_));
+    promoted_ = bucket.promoted;
     SourceKeys source_keys(client_, bucket_, cancel_);
     s3::importer::KeyLister remote_keys = link_.Lister(traits_, "", /*page_entries=*/1000);
     ASSIGN_OR_RETURN(Entries source, source_keys.Next());
     ASSIGN_OR_RETURN(std::optional<s3::importer::KeyHistory> remote, remote_keys.Next());
     for (uint64_t count = 1; !source.empty() || remote.has_value(); ++count) {
       if (cancel_.cancelled()) return absl::CancelledError("interrupted");
-      const std::string source_name =
-          source.empty() ? "" : source[0].key().substr(bucket_.size() + 1);
+      const std::string source_name = source.empty() ? "" : link_.NameOf(source[0].key());
       const bool in_source = !source.empty() && (!remote.has_value() || source_name <= remote->key);
       const bool in_remote = remote.has_value() && (source.empty() || remote->key <= source_name);
       RETURN_IF_ERROR(
@@ -90,7 +93,7 @@ class Verification {
   // The two listings are of different times, and lack what only HEAD tells. Absent if the key is pending.
   absl::StatusOr<std::optional<KeyDifference>> CompareAgain(const std::string& name,
                                                             const KeyRules& rules) {
-    const std::string key = absl::StrCat(bucket_, "/", name);
+    const std::string key = KeyPrefixOf(bucket_) + name;
     ASSIGN_OR_RETURN(const Entries source, ListSourceKey(client_, key, cancel_));
     ASSIGN_OR_RETURN(const bool pending, IsPending(source, rules));
     if (pending) return std::nullopt;
@@ -135,8 +138,9 @@ class Verification {
                         const std::vector<RemoteEntry>& remote) {
     const auto selects = [&](const auto& rule) { return absl::StartsWith(name, rule.prefix); };
     if (absl::c_none_of(target_.rules, selects)) return absl::OkStatus();
-    const std::string key = absl::StrCat(bucket_, "/", name);
-    const KeyRules rules = RulesOfKey(key, target_, link_.source_id(), traits_);
+    const std::string key = KeyPrefixOf(bucket_) + name;
+    KeyRules rules = RulesOfKey(key, target_, link_.source_id(), traits_);
+    rules.promoted = promoted_;
     ASSIGN_OR_RETURN(const bool pending, IsPending(source, rules));
     std::optional<KeyDifference> difference;
     if (!pending) difference = CompareKey(source, remote, rules);
@@ -166,6 +170,7 @@ class Verification {
   client::Cancellation& cancel_;
   RemoteLink link_;
   RemoteTraits traits_;
+  bool promoted_ = false;
   VerifyProgress progress_;
 };
 

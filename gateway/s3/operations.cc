@@ -15,6 +15,7 @@
 #include "gateway/s3/api/replication.h"
 #include "gateway/s3/api/sts.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_attributes.h"
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/model/xml.h"
 #include "gateway/s3/notify/listener.h"
@@ -36,6 +37,21 @@ std::function<absl::Status(Call&)> Unset(const char* root, const char* element =
   return [xml = ToText(document)](Call& call) { return SendXml(call, xml); };
 }
 
+Parameters StoredHeaders() {
+  static const auto* const kStored = [] {
+    auto* const stored = new std::vector<Parameter>();
+    for (const ObjectAttribute& row : ObjectAttributes()) {
+      if (!row.PassesAsIs(ObjectPath::kWrite)) continue;
+      stored->push_back(
+          {row.name, Parameter::kHeader, row.is_list ? Parameter::kList : Parameter::kText});
+    }
+    return stored;
+  }();
+  Parameters parameters;
+  for (const Parameter& parameter : *kStored) parameters.push_back(&parameter);
+  return parameters;
+}
+
 std::vector<Operation> BuiltOperations() {
   using namespace param;
   using enum Resource;
@@ -43,20 +59,16 @@ std::vector<Operation> BuiltOperations() {
   using enum Operation::Variant;
   const Parameters acl = {&kAcl,          &kGrantRead,     &kGrantWrite,
                           &kGrantReadAcp, &kGrantWriteAcp, &kGrantFullControl};
-  const Parameters new_object = acl + Parameters{&kCacheControl,      &kContentDisposition,
-                                                 &kContentEncoding,   &kContentLanguage,
-                                                 &kContentType,       &kExpires,
-                                                 &kUserMetadata,      &kTagging,
-                                                 &kRedirectLocation,  &kStorageClass,
-                                                 &kChecksumAlgorithm, &kLockMode,
-                                                 &kLockUntil,         &kLegalHold,
-                                                 &kImportedTime,      &kImportOrigin,
-                                                 &kSnowball};
+  const Parameters new_object =
+      acl + StoredHeaders() + Parameters{&kStorageClass, &kChecksumAlgorithm, &kLockMode,
+                                         &kLockUntil,    &kLegalHold,         &kImportedTime,
+                                         &kSnowball};
+  const Parameters from_peer = {&kReplica, &kEntries, &kImportedOwner};
   const Parameters version = {&kAnyVersionId};
   const Parameters conditions = {&kIfMatch, &kIfNoneMatch, &kIfModifiedSince, &kIfUnmodifiedSince};
   const Parameters read =
-      version + conditions +
-      Parameters{&kRange, &kIfRange, &kPartNumber, &kChecksumMode, &kResponseHeaders, &kExtract};
+      version + conditions + Parameters{&kRange,           &kIfRange, &kPartNumber, &kChecksumMode,
+                                        &kResponseHeaders, &kExtract, &kPeer};
   const Parameters attributes =
       version + conditions + Parameters{&kAttributes, &kAttributesMaxParts, &kAttributesPartMarker};
   const Parameters source = {&kCopySource,     &kCopyIfMatch,      &kCopyIfNoneMatch,
@@ -64,13 +76,14 @@ std::vector<Operation> BuiltOperations() {
   const Parameters form = {&kFormBucket, &kFormKey,      &kFormTagging,
                            &kFormStatus, &kFormRedirect, &kFormOldRedirect};
   const Parameters part = {&kUploadId, &kPartNumber};
-  const Parameters list = {&kPrefix, &kDelimiter, &kEncodingType, &kExtract, &kAllowUnordered};
+  const Parameters list = {&kPrefix,  &kDelimiter,      &kEncodingType,
+                           &kExtract, &kAllowUnordered, &kPeer};
   // clang-format off
   return {
       {"GetObject", "GET", kObject, "", "s3:GetObject", GetObject, read},
-      {"HeadObject", "HEAD", kObject, "", "s3:GetObject", HeadObject, read + Parameters{&kPeer}},
+      {"HeadObject", "HEAD", kObject, "", "s3:GetObject", HeadObject, read},
       {"PutObject", "PUT", kObject, "", "s3:PutObject", PutObject,
-       new_object + conditions + Parameters{&kReplica, &kIfNewest}, kContent},
+       new_object + conditions + from_peer + Parameters{&kIfNewest}, kContent},
       {"CopyObject", "PUT", kObject, "", "s3:PutObject", CopyObject,
        new_object + conditions + source + Parameters{&kMetadataDirective, &kTaggingDirective}, kNone, kCopy},
       {"PostObject", "POST", kBucket, "", "s3:PutObject", PostObject, new_object + form, kForm},
@@ -82,6 +95,8 @@ std::vector<Operation> BuiltOperations() {
       {"GetObjectAttributes", "GET", kObject, "attributes", "s3:GetObject", GetObjectAttributes, attributes},
       {"GetObjectAcl", "GET", kObject, "acl", "s3:GetObjectAcl", GetObjectAcl, version},
       {"PutObjectAcl", "PUT", kObject, "acl", "s3:PutObjectAcl", PutObjectAcl, version + acl, kDocument},
+      {"PutReplicaAccess", "PUT", kObject, kReplicaAccessSubresource, "s3:ReplicateObject", PutReplicaAccess,
+       {&kAnyVersionId, &kEntries}},
       {"GetObjectTagging", "GET", kObject, "tagging", "s3:GetObjectTagging", GetObjectTagging, version},
       {"PutObjectTagging", "PUT", kObject, "tagging", "s3:PutObjectTagging", PutObjectTagging, version, kDocument},
       {"DeleteObjectTagging", "DELETE", kObject, "tagging", "s3:DeleteObjectTagging", DeleteObjectTagging, version},
@@ -93,7 +108,7 @@ std::vector<Operation> BuiltOperations() {
        kDocument},
 
       {"CreateMultipartUpload", "POST", kObject, "uploads", "s3:PutObject", CreateUpload,
-       new_object + Parameters{&kChecksumType, &kReplica}},
+       new_object + from_peer + Parameters{&kChecksumType}},
       {"UploadPart", "PUT", kObject, "uploadId", "s3:PutObject", PutPart, part, kContent},
       {"UploadPartCopy", "PUT", kObject, "uploadId", "s3:PutObject", UploadPartCopy,
        part + source + Parameters{&kCopyRange}, kNone, kCopy},

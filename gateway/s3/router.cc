@@ -20,6 +20,7 @@
 #include "common/types/limits.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/sts.h"
 #include "gateway/s3/body/form_upload.h"
 #include "gateway/s3/body/payload.h"
@@ -30,6 +31,7 @@
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/observe/request_lines.h"
+#include "gateway/s3/router_exchange.h"
 #include "gateway/s3/website_pages.h"
 
 namespace ballast::s3 {
@@ -62,6 +64,7 @@ absl::Status DiscardBody(const Operation& operation, const Request& request, con
 }
 
 absl::Status RunHandler(const Operation& operation, Call& call) {
+  RETURN_IF_ERROR(AdmitUnbucketed(call, operation.name));
   RETURN_IF_ERROR(CheckExpectedOwner(call.arguments, param::kExpectedOwner, call.bucket));
   if (operation.body == Operation::Body::kNone && operation.method != "GET" &&
       operation.method != "HEAD") {
@@ -84,25 +87,6 @@ std::string OriginOf(const Request& request) {
 }
 
 }  // namespace
-
-struct Router::Exchange {
-  const Request& request;
-  Response& response;
-  const absl::Time begun;
-  const Caller* const console_caller;  // null unless the console sent the request
-  absl::string_view operation = "Unknown";
-  ObjectName name = {};
-  Query query = {};
-  ErrorFormat format = ErrorFormat::kS3;
-  std::string detail = "";  // for the logs
-  // Set by Admit.
-  std::string access_key_id = "";
-  iam::Principal principal = {};
-  const iam::Action* action = nullptr;
-  Bucket bucket = {};
-  std::vector<EntryOutcome> entries = {};
-  std::shared_ptr<Tracer::Subscription> trace = nullptr;
-};
 
 Router::Router(const EndpointOptions& options, client::Client& client, Buckets& buckets)
     : options_(options),
@@ -381,7 +365,7 @@ absl::Status Router::ServeSts(Exchange& exchange, const Operation& operation) {
       ParseQuery(absl::StrCat(SplitTarget(request.target).query, "&", body));
   if (given.ok() && given->Get("Action") == kAssumeRoleWithWebIdentity) {
     exchange.operation = kAssumeRoleWithWebIdentity;
-    return AssumeRoleWithWebIdentity(*given, exchange.begun, rights_, exchange.principal,
+    return AssumeRoleWithWebIdentity(request, *given, exchange.begun, rights_, exchange.principal,
                                      exchange.detail, exchange.response);
   }
   ASSIGN_OR_RETURN(const Caller caller,

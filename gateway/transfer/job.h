@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 
+#include <set>
 #include "absl/functional/function_ref.h"
 #include "client/public/cancellation.h"
 #include "gateway/transfer/key_plan.h"
@@ -24,6 +25,16 @@ struct ImportOptions {
   bool force_settings = false;
   bool skip_damaged = false;  // a damaged version does not hold back the newer ones
   bool consume = false;       // the source may lack keys because an earlier run has deleted them
+};
+
+// What decides the owners and grants of imported objects (object_acls.h).
+struct AclContext {
+  std::set<std::string> users = {};  // of the destination
+  bool from_ballast = false;
+  bool disabled = false;          // by the ownership controls of either bucket
+  std::string bucket_owner = "";  // in the source
+  // Gives the destination's bucket to one of `users`.
+  std::function<absl::Status(const std::string& user)> assign = nullptr;
 };
 
 // The import of one bucket. Changes only between passes over its keys.
@@ -50,6 +61,7 @@ struct BucketJob {
   std::function<absl::Status(const BucketJob& job, const History& source,
                              const History& destination, absl::FunctionRef<void()> drain)>
       admit = nullptr;
+  AclContext acls = {};
 
   StoreRequest Request(const std::string& key = "") const {
     StoreRequest request;

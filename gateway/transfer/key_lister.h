@@ -20,6 +20,9 @@ class KeyLister final : public KeyStream {
 
   // As in ParseListingPage. By default, only for a source.
   void set_merge_by_time(bool merge) { merge_by_time_ = merge; }
+  void AddHeader(const std::string& name, const std::string& value) {
+    request_.headers[name] = value;
+  }
 
   absl::StatusOr<std::optional<KeyHistory>> Next() override;
   // The present history of the key that is the prefix.

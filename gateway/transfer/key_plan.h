@@ -36,6 +36,8 @@ struct Entry {
   // Only from MinIO's disks: where it is, and why it cannot be copied (DATA_LOSS, or IsUnconvertible).
   std::shared_ptr<const StoredVersion> stored = nullptr;
   absl::Status obstacle = absl::OkStatus();
+  std::optional<std::string> access =
+      std::nullopt;  // owner and ACL, as a Ballast lists them to a peer
 
   bool is_null() const { return version_id == kNullVersion; }
 };

@@ -40,6 +40,7 @@ absl::StatusOr<ListedEntry> ParseListedEntry(pugi::xml_node node, bool is_marker
   // The destination takes no time before 1970.
   entry.modified_unix_ms = std::max<int64_t>(absl::ToUnixMillis(modified), 1000);
   if (!is_marker) entry.etag = BareEtag(TextOf(node, "ETag"));
+  if (node.child("BallastAccess")) entry.access = TextOf(node, "BallastAccess");
   return listed;
 }
 

@@ -9,20 +9,14 @@
 #include "absl/time/time.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "gateway/s3/model/object_attributes.h"
 #include "gateway/s3/model/tags.h"
+#include "gateway/transfer/object_acls.h"
 #include "gateway/transfer/setting_documents.h"
 #include "gateway/transfer/tags_and_locks.h"
 
 namespace ballast::s3::importer {
 namespace {
-
-constexpr absl::string_view kCopiedHeaders[] = {"cache-control",
-                                                "content-disposition",
-                                                "content-encoding",
-                                                "content-language",
-                                                "content-type",
-                                                "expires",
-                                                "x-amz-website-redirect-location"};
 
 // Longer than the clock skew that signatures allow, so the destination sees a future date.
 constexpr absl::Duration kPlaceholderRetention = absl::Minutes(20);
@@ -66,7 +60,7 @@ absl::Status AddLock(const BucketJob& job, const StoreRequest& original,
 }  // namespace
 
 bool IsCopiedHeader(absl::string_view name) {
-  return absl::StartsWith(name, "x-amz-meta-") || absl::c_linear_search(kCopiedHeaders, name);
+  return AttributeOf(name).PassesAsIs(ObjectPath::kImport);
 }
 
 absl::StatusOr<NewAttributes> ReadAttributes(const BucketJob& job, const std::string& key,
@@ -103,13 +97,7 @@ absl::StatusOr<NewAttributes> ReadAttributes(const BucketJob& job, const std::st
     ASSIGN_OR_RETURN(const Tags tags, ReadTags(job.source, original));
     if (!tags.empty()) headers["x-amz-tagging"] = EncodeTags(tags);
   }
-  if (job.copies_acls) {
-    ASSIGN_OR_RETURN(const StoreReply reply, job.source.Call(original.With("GET", {{"acl", ""}})));
-    const Translation acl = TranslateAcl(reply.body);
-    headers["x-amz-acl"] = acl.text;
-    for (const std::string& reason : acl.dropped)
-      job.report.AddNote(job.bucket, "object ACLs", reason);
-  }
+  RETURN_IF_ERROR(AddObjectAcl(job, original, described, headers));
   RETURN_IF_ERROR(AddLock(job, original, attributes));
   headers["x-amz-ballast-modified-ms"] = absl::StrCat(entry.modified_unix_ms);
   headers[kOriginHeader] = OriginOf(entry);
@@ -137,6 +125,8 @@ absl::StatusOr<bool> RefreshAttributes(const BucketJob& job, const std::string& 
   if (job.source_locks && job.destination_locks) {
     ASSIGN_OR_RETURN(changed, RefreshLock(job, original, target));
   }
+  ASSIGN_OR_RETURN(const bool closed, RefreshObjectAcl(job, original, target));
+  changed |= closed;
   if (!job.options.refresh_tags) return changed;
   ASSIGN_OR_RETURN(const Tags wanted, ReadTags(job.source, original));
   ASSIGN_OR_RETURN(const Tags found, ReadTags(job.destination, target));

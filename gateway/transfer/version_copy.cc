@@ -13,6 +13,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/body/checksum.h"
 #include "gateway/transfer/etags.h"
+#include "gateway/transfer/object_acls.h"
 #include "gateway/transfer/verified_upload.h"
 #include "gateway/transfer/version_attributes.h"
 
@@ -32,6 +33,7 @@ absl::Status ExplainSourceError(const absl::Status& status) {
 
 StoreRequest PinnedRead(const BucketJob& job, const std::string& key, const Entry& entry) {
   StoreRequest request = job.SourceRequest(key, entry);
+  AskForAccess(job, request);
   if (!entry.etag.empty()) request.headers["if-match"] = absl::StrCat("\"", entry.etag, "\"");
   return request;
 }

@@ -2,6 +2,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/raft/level_rules.h"
+#include "common/types/unbucketed.h"
 #include "services/master/leader/object_reads.h"
 #include "services/master/leader/propose_all.h"
 #include "services/master/master_service_calls.h"
@@ -59,6 +61,10 @@ grpc::ServerUnaryReactor* MasterService::SetBucketRules(Context* context,
                                                         const v1::SetBucketRulesRequest* request,
                                                         v1::SetBucketRulesResponse* response) {
   const auto work = [this, request, response](UnaryAnswer answer) {
+    if (request->bucket() == kUnbucketed) {
+      const absl::Status level = CheckRequiredLevel(kUnbucketedLevel, proposer_.log()->state());
+      if (!level.ok()) return answer.Finish(level);
+    }
     mlog::Command command;
     *command.mutable_set_bucket_rules() = ToRules(*request);
     if (request->rules().has_undo()) {

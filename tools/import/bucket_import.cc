@@ -5,6 +5,7 @@
 
 #include "common/base/status_macros.h"
 #include "gateway/transfer/bucket_settings.h"
+#include "gateway/transfer/object_acls.h"
 #include "tools/import/bucket_pass.h"
 
 namespace ballast::s3::importer {
@@ -50,6 +51,7 @@ absl::StatusOr<PassOutcome> RunPasses(BucketJob& job, const std::vector<std::str
 
 absl::Status ImportBucket(BucketJob job, const std::vector<std::string>& prefixes) {
   RETURN_IF_ERROR(PrepareBucket(job));
+  RETURN_IF_ERROR(ReadAclContext(job));
   ++job.report.counts.buckets;
   ASSIGN_OR_RETURN(const PassOutcome outcome, RunPasses(job, prefixes));
   job.report.counts.extra += outcome.extra;

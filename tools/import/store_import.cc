@@ -103,6 +103,19 @@ absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
   BucketJob bucket_job{job.options, job.source, job.destination, job.report, job.cancel, bucket};
   bucket_job.consume = job.consume;
   bucket_job.admit = job.admit;
+  if (job.admin != nullptr && !job.source.is_on_disks()) {
+    api::ListUsersResponse known;
+    const absl::Status listed = job.admin(api::ListUsersRequest(), known);
+    if (!absl::IsPermissionDenied(listed) && !job.options.dry_run) RETURN_IF_ERROR(listed);
+    for (const api::User& user : known.users()) bucket_job.acls.users.insert(user.name());
+    bucket_job.acls.assign = [&job, &bucket](const std::string& user) {
+      api::AssignBucketRequest request;
+      request.set_bucket(bucket);
+      request.set_user(user);
+      api::AssignBucketResponse response;
+      return job.admin(request, response);
+    };
+  }
   const auto unfinished = [&job] {
     return job.report.failures_of(Report::Failure::kTemporary) +
            (job.options.skip_damaged ? 0 : job.report.failures_of(Report::Failure::kFinal));

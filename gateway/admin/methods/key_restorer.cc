@@ -15,6 +15,7 @@
 #include "common/env/optional_thread.h"
 #include "common/types/buckets.h"
 #include "common/types/error.h"
+#include "gateway/s3/model/object_attributes.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/policy/grants.h"
@@ -43,7 +44,8 @@ client::WriteGuard KeyRestorer::Guard() {
 
 absl::Status KeyRestorer::CheckAcl(const v1::ObjectInfo& entry) const {
   if (!blocks_public_acls_) return absl::OkStatus();
-  const auto grants = s3::iam::DecodeGrants(s3::MetadataOf(entry, s3::kObjectGrantsName));
+  const auto grants = s3::iam::DecodeGrants(
+      s3::AccessEntry(bucket_.promoted, entry, s3::kObjectGrantsName, s3::kSentGrantsName));
   if (!grants.has_value() || !s3::iam::HasPublicGrant(*grants)) return absl::OkStatus();
   return absl::PermissionDeniedError(
       bucket_.versioning.empty()
@@ -60,8 +62,10 @@ absl::Status KeyRestorer::Copy(const v1::ObjectInfo& version, uint64_t current) 
   put.replicas = version.explicit_replicas() ? version.wanted_replicas() : 0;
   put.cancel = &call_.cancel;
   put.guard = Guard();
-  for (const v1::UserMetadata& entry : version.metadata())
-    put.metadata.emplace_back(entry.name(), entry.value());
+  for (const v1::UserMetadata& entry : version.metadata()) {
+    if (s3::AttributeOf(entry.name()).PassesAsIs(s3::ObjectPath::kUndo))
+      put.metadata.emplace_back(entry.name(), entry.value());
+  }
   ASSIGN_OR_RETURN(const auto source, call_.client.OpenSource(version, {}, &call_.cancel));
   return call_.client.Put(version.key(), *source, put).status();
 }

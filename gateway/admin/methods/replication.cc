@@ -15,6 +15,7 @@
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/types/history.h"
+#include "common/types/unbucketed.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/destinations.h"
 #include "gateway/admin/replication_report.h"
@@ -126,6 +127,9 @@ absl::Status BindTarget(const api::AddReplicationRequest& request,
     if (target->rules.empty()) targets.erase(target);
     s3::FollowStoreRules(rules, wanted.bucket, replication);
     return absl::OkStatus();
+  }
+  if (wanted.bucket == kUnbucketed) {
+    return absl::InvalidArgumentError("objects without a bucket are replicated only by --all");
   }
   target->allows_permanent_deletes = request.permanent_deletes();
   if (!request.bind_only()) SetRequestedRules(request, replication, *target);

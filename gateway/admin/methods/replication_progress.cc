@@ -18,12 +18,14 @@
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
 #include "common/types/key.h"
+#include "common/types/unbucketed.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/destinations.h"
 #include "gateway/admin/standby/progress.h"
 #include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/progress.h"
 #include "gateway/replication/remote_bucket.h"
+#include "gateway/replication/remote_link.h"
 #include "gateway/replication/verify.h"
 #include "gateway/transfer/remote_store.h"
 #include "protos/admin_replication.pb.h"
@@ -81,6 +83,10 @@ absl::Status AddFailingKeys(Call& call, uint64_t target, api::ReplicationProgres
 absl::Status ProbeRemoteBucket(Call& call, const s3::BoundTarget& bound) {
   const s3::ReplicationTarget& target = bound.target;
   ASSIGN_OR_RETURN(const s3::Destination destination, OpenDestination(call, target.destination));
+  if (bound.bucket.name == kUnbucketed) {
+    const std::string id = BucketIdOf(call.client.cluster().cluster_id(), kUnbucketed);
+    return replication::RemoteLink(destination, kUnbucketed, id, call.cancel).ReadTraits().status();
+  }
   s3::importer::StoreRequest list;
   list.bucket = target.remote_bucket;
   list.query = {{"list-type", "2"}, {"max-keys", "1"}};

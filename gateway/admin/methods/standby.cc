@@ -6,12 +6,14 @@
 #include <utility>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/admin/records.h"
+#include "client/master/cache_age.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
@@ -23,6 +25,9 @@
 #include "gateway/admin/standby/receive_plan.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/interim_policy.h"
+#include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/policy/account_ids.h"
 #include "protos/admin_standby.pb.h"
 
 // ReceiveSettings, PromoteCopy and DemoteCopy.
@@ -39,6 +44,7 @@ using standby::WriteEntry;
 
 // By bucket: the settings to which it returns when a source next sends it.
 constexpr char kOwnSettingsDirectory[] = "s3/standby/own";
+constexpr size_t kSampledObjects = 1000;
 constexpr size_t kSourceBytesMax = 128;
 
 absl::Status GoOn(Call& call, Lease& lease) {
@@ -79,8 +85,10 @@ absl::Status ReturnToOwnSettings(client::Client& client, s3::Buckets& buckets,
                                  const std::string& name, const std::string& saved) {
   api::BucketSettings own;
   if (!FromJson(ParseJson(saved).value_or(nullptr), UnknownFields::kIgnore, own).ok()) own.Clear();
-  const absl::Status status =
-      buckets.Change(name, [&own](s3::Bucket& current) { standby::Withdraw(own, current); });
+  const absl::Status status = buckets.Change(name, [&own](s3::Bucket& current) {
+    standby::Withdraw(own, current);
+    current.promoted = false;
+  });
   if (!IsNoSuchBucket(status)) RETURN_IF_ERROR(status);
   RETURN_IF_ERROR(buckets.InvalidateReads());
   return client::Records(client, kOwnSettingsDirectory).Remove(name);
@@ -177,6 +185,8 @@ class Promotion {
     client::AccessKey after = before;
     RETURN_IF_ERROR(restore(after));
     if (after == before) return absl::OkStatus();
+    // An endpoint could know the key before it knows the buckets' policies.
+    if (!dry_run_ && std::exchange(has_new_deny_, false)) client::CacheAge::AwaitExpiry();
     if (!after.disabled) {
       *response.add_changes() = standby::EntryMessage(
           name, after.user.empty() ? "is enabled, in the store's own account"
@@ -185,12 +195,43 @@ class Promotion {
     return dry_run_ ? absl::OkStatus() : keys_.Change(name.name, restore).status();
   }
 
-  absl::Status ApplyBucket(const EntryName& name, const api::BucketSettings& settings) {
+  // To skip the bucket would enable the keys without its policy.
+  absl::Status ReplaceMissingOwner(api::BucketSettings& settings) {
+    if (settings.owner().empty()) return absl::OkStatus();
+    const std::string owner(s3::iam::NameOfAccount(settings.owner()));
+    absl::Status found = client::Users(call_.client).Find(owner).status();
+    if (!absl::IsNotFound(found)) return found;
+    s3::Bucket moved;
+    standby::ApplyWithheld(settings, moved);
+    s3::SetOwner(moved, s3::iam::kStoreAccount);
+    settings.set_owner(moved.owner);
+    settings.set_acl(moved.acl);
+    response.add_warnings(absl::StrCat("bucket '", settings.name(),
+                                       "' goes to the store's own account: there is no user '",
+                                       owner, "'"));
+    return absl::OkStatus();
+  }
+
+  // It reads one page, so that the time of a promotion does not grow with the objects.
+  absl::Status WarnOfUnknownAccess(const std::string& bucket) {
+    client::ListOptions list;
+    list.prefix = bucket + "/";
+    list.limit = kSampledObjects;
+    ASSIGN_OR_RETURN(const client::ListResult page, call_.client.List(list));
+    if (absl::c_any_of(page.objects, s3::HasUnknownAccess)) {
+      response.add_warnings(
+          absl::StrCat("bucket '", bucket,
+                       "' has objects that version 1.0 copied without their owners and ACLs; they "
+                       "stay private until the source runs 'ballast replicate verify --repair'"));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ApplyBucket(const EntryName& name, api::BucketSettings settings) {
     ASSIGN_OR_RETURN(s3::Bucket bucket, buckets_.FindCurrent(name.name));
     if (!bucket.view.empty()) return absl::NotFoundError("it is a view");
-    if (!settings.owner().empty()) {
-      RETURN_IF_ERROR(client::Users(call_.client).Find(settings.owner()).status());
-    }
+    RETURN_IF_ERROR(ReplaceMissingOwner(settings));
+    has_new_deny_ |= settings.policy() != bucket.policy && s3::MayDeny(settings.policy());
     if (!dry_run_) RETURN_IF_ERROR(SaveOwnSettings(call_.client, standby::SettingsOf(bucket)));
     standby::ApplyHarmless(settings, bucket);
     std::vector<std::string> changed = standby::ApplyWithheld(settings, bucket);
@@ -200,11 +241,13 @@ class Promotion {
       *response.add_changes() = standby::EntryMessage(
           name, absl::StrCat("gets the source's ", absl::StrJoin(changed, ", ")));
     }
+    RETURN_IF_ERROR(WarnOfUnknownAccess(name.name));
     if (dry_run_) return absl::OkStatus();
     const auto change = [&settings](s3::Bucket& current) {
       standby::ApplyHarmless(settings, current);
       standby::ApplyWithheld(settings, current);
       standby::ApplyRules(settings, current);
+      current.promoted = true;
       return absl::OkStatus();
     };
     return rules.empty() ? buckets_.TryChange(name.name, change)
@@ -213,6 +256,7 @@ class Promotion {
 
   Call& call_;
   const bool dry_run_;
+  bool has_new_deny_ = false;
   client::AccessKeys keys_;
   s3::Buckets buckets_;
 };

@@ -55,6 +55,9 @@ void KeyAttempt::Skipped(const std::string& version_id) {
 absl::Status KeyAttempt::Found(const RemoteEntry& replica) {
   const SourceEntry& entry = entries.front();
   if (entry.came_from_remote) {
+    if (entry.version.access.has_value() && entry.version.access != replica.access) {
+      RETURN_IF_ERROR(stores.UpdateAccess(*entry.object, replica.version_id));
+    }
     Skipped(replica.version_id);
     return absl::OkStatus();
   }

@@ -47,6 +47,18 @@ KeyDifference Overwritten(const RemoteEntry& current) {
                                          " at the destination; delete it there, and verify again")};
 }
 
+// A version that is sent again finds its replica, and updates it.
+void CompareAccess(const SourceEntry& entry, const RemoteEntry& replica,
+                   KeyDifference& difference) {
+  const std::optional<std::string>& wanted = entry.version.access;
+  if (!wanted.has_value() || !replica.access.has_value() || wanted == replica.access) return;
+  if (!entry.came_from_remote && IsKnownAsForeign(replica)) return;
+  difference.resend.push_back(entry.generation());
+  if (difference.kind != Kind::kNone) return;
+  difference.kind = Kind::kDifferent;
+  difference.detail = NameOf(entry) + " has another owner or ACL";
+}
+
 KeyDifference CompareUnversioned(const SourceEntry& wanted, const RemoteEntry* current) {
   const std::vector<uint64_t> resend = {wanted.generation()};
   if (wanted.is_marker()) {
@@ -54,7 +66,11 @@ KeyDifference CompareUnversioned(const SourceEntry& wanted, const RemoteEntry* c
     return {Kind::kExtra, "it is deleted in the source"};
   }
   if (current == nullptr) return {Kind::kMissing, NameOf(wanted) + " is missing", resend};
-  if (!wanted.Contradicts(*current)) return {};
+  if (!wanted.Contradicts(*current)) {
+    KeyDifference difference;
+    CompareAccess(wanted, *current, difference);
+    return difference;
+  }
   if (IsKnownAsForeign(*current)) return Overwritten(*current);
   return {Kind::kDifferent, NameOf(wanted) + " has another size or ETag", resend};
 }
@@ -80,6 +96,7 @@ KeyDifference CompareVersioned(const std::vector<SourceEntry>& due,
     if (replica != nullptr && replica->is_marker == entry->is_marker() &&
         (replica->is_marker || !entry->Contradicts(*replica))) {
       if (newest_intact == nullptr) newest_intact = replica;
+      CompareAccess(*entry, *replica, difference);
       continue;
     }
     if (newest_intact == nullptr) difference.resend.push_back(entry->generation());

@@ -32,7 +32,8 @@ struct SourceVersion {
   std::string etag = "";
   bool keeps_etag = false;  // an intact replica is certain to have the same
   bool is_imported = false;
-  std::string obstacle = "";  // if not empty: why it can never be read
+  std::string obstacle = "";                         // if not empty: why it can never be read
+  std::optional<std::string> access = std::nullopt;  // owner and ACL, if they are known
 };
 
 struct KeyRules {
@@ -46,6 +47,8 @@ struct KeyRules {
   bool permanent_deletes = false;
   // Null: every version is sent, and its ETag is unknown.
   std::function<SourceVersion(const v1::ObjectInfo&)> describe = nullptr;
+  bool promoted =
+      false;  // the source has taken over, so its ACLs also go back to where a replica came from
 };
 
 // A version or delete marker at the destination.
@@ -63,6 +66,8 @@ struct RemoteEntry {
   std::optional<ReplicaOrigin> origin = std::nullopt;
   // Neither has the source sent it, nor has the destination replicated it to the source.
   bool is_foreign = true;
+
+  std::optional<std::string> access = std::nullopt;  // from a Ballast, also in listings
 };
 
 // The requests about one key. After an error other than those named, a write may or may not happen.
@@ -89,8 +94,13 @@ class KeyStores {
   virtual absl::Status Delete(uint64_t unix_ms, const RemoteEntry& newest) = 0;
   // These two succeed if an entry no longer exists.
   virtual absl::Status Remove(const std::string& version_id) = 0;
-  // Gives a replica the tags and the lock that the version has now.
+  // Gives a replica the ACL, tags and lock that the version has now.
   virtual absl::Status Update(const v1::ObjectInfo& version, const std::string& version_id) = 0;
+  // The same for only the owner and the ACL, in stores that have them.
+  virtual absl::Status UpdateAccess(const v1::ObjectInfo& /*version*/,
+                                    const std::string& /*version_id*/) {
+    return absl::OkStatus();
+  }
   // Aborts the multipart upload that this or an earlier attempt has left incomplete, if there is one. It fails only if
   // that is worth another attempt.
   virtual absl::Status AbortUpload() = 0;

@@ -23,6 +23,7 @@ SourceEntry::SourceEntry(const v1::ObjectInfo& object, const KeyRules& rules) : 
     origin.sender_id = origin.bucket_id == rules.source_id ? "" : rules.source_id;
   }
   came_from_remote = version.origin.has_value() && version.origin->CameFrom(rules.remote_id);
+  if (came_from_remote && !rules.promoted) version.access.reset();
   // The destination has sent it while this rule existed. If it lacks it now, it has deleted it.
   if (came_from_remote && origin.unix_ms >= rules.since_unix_ms) {
     version.selection = Selection::kSkip;
@@ -39,8 +40,10 @@ bool SourceEntry::IsOriginOf(const RemoteEntry& remote) const {
 }
 
 bool SourceEntry::Contradicts(const RemoteEntry& remote) const {
+  // An original that was stored without an MD5 has a derived ETag, unlike its replica.
+  const bool is_derived = came_from_remote && absl::StrContains(remote.etag, '-');
   return remote.size_bytes != version.size_bytes ||
-         (version.keeps_etag && !remote.has_opaque_etag &&
+         (version.keeps_etag && !is_derived && !remote.has_opaque_etag &&
           !absl::EqualsIgnoreCase(remote.etag, version.etag));
 }
 

@@ -8,6 +8,7 @@
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/setting_handlers.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/body/payload.h"
 #include "gateway/s3/model/acl.h"
@@ -48,10 +49,12 @@ absl::StatusOr<iam::Grants> AcceptAcls(Call& call, const std::vector<RequestedAc
   return grants;
 }
 
-absl::Status SendAcl(Call& call, absl::string_view owner, const iam::Grants& grants) {
-  return SendXml(call, AclDocument(owner, grants, [&](absl::string_view account) {
-                   return call.rights.DisplayName(account);
-                 }));
+absl::Status SendAcl(Call& call, absl::string_view owner, iam::Grants grants) {
+  for (iam::Grant& grant : grants) grant.grantee = call.rights.ShownAccount(grant.grantee);
+  return SendXml(
+      call, AclDocument(call.rights.ShownAccount(owner), grants, [&](absl::string_view account) {
+        return call.rights.DisplayName(account);
+      }));
 }
 
 // `change` checks the record that it changes, so concurrent settings cannot contradict each other.
@@ -99,6 +102,7 @@ absl::Status PutObjectAcl(Call& call) {
     update.metadata = GrantEntries(bucket, owner, grants);
     std::erase_if(update.metadata,
                   [](const auto& entry) { return entry.second == kDefaultAccess; });
+    if (HasUnknownAccess(object)) update.metadata.emplace_back(kSentOwnerName, kDefaultAccess);
     update.remove_prefixes = {kObjectGrantsName};
     update.version_id = call.version_id();
     update.if_generation_match = object.generation();
@@ -110,6 +114,9 @@ absl::Status PutObjectAcl(Call& call) {
 }
 
 absl::Status GetBucketAcl(Call& call) {
+  // For imports: the document does not say this.
+  call.response.AddHeader("x-amz-ballast-publishes-objects",
+                          call.bucket.public_read ? "true" : "false");
   return SendAcl(call, call.bucket.access->owner, call.bucket.access->grants);
 }
 
@@ -179,9 +186,7 @@ absl::Status DeleteOwnershipControls(Call& call) {
   return SetAccess(call, 204, &Bucket::ownership, "");
 }
 
-absl::Status GetPublicAccessBlock(Call& call) {
-  return SendSetting(call, &Bucket::public_access_block, kNoSuchPublicAccessBlock);
-}
+absl::Status GetPublicAccessBlock(Call& call) { return GetBucketSetting(call); }
 
 absl::Status PutPublicAccessBlock(Call& call) {
   pugi::xml_document document;

@@ -9,6 +9,7 @@
 
 #include "client/client_parts.h"
 #include "common/types/buckets.h"
+#include "common/types/unbucketed.h"
 #include "gateway/s3/api/arguments.h"
 #include "gateway/s3/api/entry_outcome.h"
 #include "gateway/s3/api/options.h"
@@ -65,7 +66,7 @@ struct Call {
   }
 
   // The object's in the cluster. For a view, `name` has the view's name and `bucket` is its source.
-  std::string key() const { return bucket.name + "/" + name.key; }
+  std::string key() const { return KeyPrefixOf(bucket.name) + name.key; }
   // The version that the request names, if any.
   std::optional<uint64_t> version_id() const {
     return ParseVersionId(arguments.Text(param::kVersionId));

@@ -22,6 +22,7 @@
 #include "gateway/s3/body/background_hasher.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/expiry_clock.h"
+#include "gateway/s3/model/object_attributes.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/stored_access.h"
@@ -37,13 +38,8 @@ namespace {
 
 constexpr uint64_t kHashedCopyBytesMax = MiB(1);
 
-// Of the entries that x-amz-metadata-directive replaces.
-constexpr const char* kDescriptionPrefixes[] = {"cache-control", "content-", "expires",
-                                                "x-amz-meta-", kRedirectName};
-
 bool IsDescription(absl::string_view name) {
-  return absl::c_any_of(kDescriptionPrefixes,
-                        [&](absl::string_view prefix) { return absl::StartsWith(name, prefix); });
+  return AttributeOf(name).kind == ObjectAttribute::Kind::kDescription;
 }
 
 struct CopySource {
@@ -187,8 +183,9 @@ absl::StatusOr<client::MetadataUpdate> RequestedChanges(Call& call) {
   const bool new_metadata = call.arguments.Text(param::kMetadataDirective) == "REPLACE";
   const bool new_tags = call.arguments.Text(param::kTaggingDirective) == "REPLACE";
   client::MetadataUpdate update;
-  if (new_metadata)
-    update.remove_prefixes.assign(std::begin(kDescriptionPrefixes), std::end(kDescriptionPrefixes));
+  for (const ObjectAttribute& row : ObjectAttributes()) {
+    if (new_metadata && IsDescription(row.name)) update.remove_prefixes.emplace_back(row.name);
+  }
   if (new_tags) update.remove_prefixes.emplace_back(kTaggingName);
   ASSIGN_OR_RETURN(update.metadata, NewObjectMetadata(call));
   std::erase_if(update.metadata, [&](const auto& entry) {
@@ -205,9 +202,13 @@ absl::StatusOr<v1::ObjectInfo> CopyOntoItself(Call& call, const FoundSource& sou
   v1::ObjectInfo object = source.object;
   RETURN_IF_ERROR(CheckConditions(call.request, object, /*is_read=*/false));
   update.touch = true;
-  // Like any other copy, it has only the owner, grants and class that the request gives it.
-  update.remove_prefixes.insert(update.remove_prefixes.end(),
-                                {kObjectOwnerName, kObjectGrantsName, kStorageClassName});
+  // It loses what any other copy would not inherit.
+  for (const ObjectAttribute& row : ObjectAttributes()) {
+    if (row.On(ObjectPath::kCopy) == AttributeRule::How::kExcluded && !row.is_prefix &&
+        row.kind != ObjectAttribute::Kind::kField) {
+      update.remove_prefixes.emplace_back(row.name);
+    }
+  }
   update.if_generation_match = object.generation();
   if (call.arguments.Has(param::kIfUnmodifiedSince) ||
       call.arguments.Has(param::kCopyIfUnmodified)) {
@@ -283,9 +284,7 @@ absl::StatusOr<v1::ObjectInfo> CopyToNewObject(Call& call, const FoundSource& so
   AddEventOrigin(call, put.new_version, v1::EVENT_TYPE_COPY);
   v1::ObjectInfo inherited;
   for (const v1::UserMetadata& entry : object.metadata()) {
-    // Renaming a private object must not publish it.
-    if (!IsInternalName(entry.name()) || entry.name() == kAclName)
-      *inherited.add_metadata() = entry;
+    if (AttributeOf(entry.name()).PassesAsIs(ObjectPath::kCopy)) *inherited.add_metadata() = entry;
   }
   put.metadata = UpdatedMetadata(inherited, changes);
   client::PutResult stored;
@@ -326,7 +325,7 @@ absl::Status CopyObject(Call& call) {
   RETURN_IF_ERROR(CheckKey(call.name));
   ASSIGN_OR_RETURN(const CopySource from, AuthorizeSource(call));
   ASSIGN_OR_RETURN(const std::optional<ChecksumKind> kind, RequestedChecksum(call));
-  ASSIGN_OR_RETURN(const client::MetadataUpdate changes, RequestedChanges(call));
+  ASSIGN_OR_RETURN(const client::MetadataUpdate requested, RequestedChanges(call));
   ASSIGN_OR_RETURN(const std::optional<DataKey> key, NewDataKey(call));
   const bool unversioned = call.bucket.versioning.empty();
   const bool locks = call.arguments.Has(param::kLockMode) ||
@@ -338,9 +337,10 @@ absl::Status CopyObject(Call& call) {
   ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));
   const bool names_acl = acl.has_value();
   // rclone asks for the storage class that the object has.
-  if (onto_itself && unversioned && changes.remove_prefixes.empty() && changes.metadata.empty() &&
-      !kind.has_value() && !key.has_value() && !call.arguments.Has(param::kSseSourceKey) &&
-      !names_acl && !call.arguments.Has(param::kStorageClass)) {
+  if (onto_itself && unversioned && requested.remove_prefixes.empty() &&
+      requested.metadata.empty() && !kind.has_value() && !key.has_value() &&
+      !call.arguments.Has(param::kSseSourceKey) && !names_acl &&
+      !call.arguments.Has(param::kStorageClass)) {
     return MakeError(kInvalidRequest, "a copy of an object onto itself must change its metadata");
   }
   return AgainIfReplaced(call, [&]() -> absl::Status {
@@ -348,6 +348,11 @@ absl::Status CopyObject(Call& call) {
     if (call.arguments.Text(param::kTaggingDirective) != "REPLACE") {
       RETURN_IF_ERROR(
           AuthorizeCopiedTags(call, {from.bucket, from.name, from.version_id, &source.object}));
+    }
+    client::MetadataUpdate changes = requested;
+    if (StaysPrivate(from.bucket.promoted, source.object) &&
+        absl::c_none_of(changes.metadata, [](const auto& one) { return one.first == kAclName; })) {
+      changes.metadata.emplace_back(kAclName, kPrivate);
     }
     // A change in place never lowers the time, so it would keep that of a clock that was ahead.
     const bool postdated =
@@ -376,7 +381,7 @@ absl::Status UploadPartCopy(Call& call) {
     ASSIGN_OR_RETURN(const client::ByteRange range,
                      CopyRange(call.arguments.Text(param::kCopyRange), PlainSizeOf(object)));
     client::PutOptions put;
-    if (IsPrivate(object)) SetEntry(put.metadata, kAclName, kPrivate);
+    if (StaysPrivate(from.bucket.promoted, object)) SetEntry(put.metadata, kAclName, kPrivate);
     const auto store = [&](client::Source& bytes, const client::PutOptions& options) {
       return call.client.uploads()
           .PutPart(call.key(), target.upload_id, target.number, bytes, options)

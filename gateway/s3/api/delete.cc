@@ -51,7 +51,7 @@ Deleted IgnoreMissing(Deleted deleted) {
 
 absl::StatusOr<client::Deletion> Prepare(Call& call, absl::string_view key,
                                          std::optional<uint64_t> version_id) {
-  client::Deletion deletion{absl::StrCat(call.name.bucket, "/", key), version_id};
+  client::Deletion deletion{absl::StrCat(KeyPrefixOf(call.name.bucket), key), version_id};
   deletion.mark_missing = !version_id.has_value();
   if (version_id.has_value()) {
     ASSIGN_OR_RETURN(deletion.bypass_governance, BypassesGovernance(call, key, version_id));
@@ -69,7 +69,7 @@ absl::Status CheckDeleteConditions(Call& call, const v1::ObjectInfo& object,
                                    const DeleteConditions& conditions) {
   if (ComparesAttributes(call, conditions)) {
     const absl::string_view key =
-        absl::string_view(object.key()).substr(call.name.bucket.size() + 1);
+        absl::string_view(object.key()).substr(KeyPrefixOf(call.name.bucket).size());
     RETURN_IF_ERROR(AuthorizeComparison(call, {call.bucket, key, version_id, &object}));
   }
   RETURN_IF_ERROR(CheckConditions(call.request, object, /*is_read=*/false));

@@ -16,12 +16,14 @@
 #include "common/types/limits.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/uploads.h"
 #include "gateway/s3/http/uri_coding.h"
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/model/unbucketed_objects.h"
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/model/xml.h"
 
@@ -35,7 +37,7 @@ class Listing {
  public:
   Listing(const Call& call, const Parameter& max)
       : call_(call),
-        bucket_(call.bucket.name + "/"),
+        bucket_(KeyPrefixOf(call.bucket.name)),
         limit_(std::min<uint64_t>(call.arguments.Number(max).value_or(kListPageMax), kListPageMax)),
         encodes_(call.arguments.Has(param::kEncodingType)) {}
 
@@ -102,8 +104,9 @@ class ObjectListing : public Listing {
                                      .limit = limit(),
                                      .as_of = AsOfOf(call_.bucket)};
       const auto after = ParseVersionId(call_.arguments.Text(param::kVersionMarker));
-      ASSIGN_OR_RETURN(page_, lists_history() ? client::Versions(call_.client).List(list, after)
-                                              : call_.client.List(list));
+      ASSIGN_OR_RETURN(page_, call_.bucket.name == kUnbucketed ? ListUnbucketed(call_.client, list)
+                              : lists_history() ? client::Versions(call_.client).List(list, after)
+                                                : call_.client.List(list));
     }
     const pugi::xml_node root = AddRoot(document_, root_name);
     AddText(root, "Name", call_.name.bucket);
@@ -138,6 +141,9 @@ class ObjectListing : public Listing {
       AddChecksumKinds(one, object);
       AddNumber(one, "Size", PlainSizeOf(object));
       AddText(one, "StorageClass", StorageClassOf(object));
+      if (const auto access = AccessForPeer(call_, NameOf(object.key()), object)) {
+        AddText(one, "BallastAccess", *access);
+      }
     }
     for (const v1::ObjectInfo& object : page_.objects) {
       if (object.is_folder()) AddCommonPrefix(root, object.key());
@@ -209,7 +215,7 @@ absl::Status ListBuckets(Call& call) {
   ASSIGN_OR_RETURN(buckets, VisibleBuckets(call, std::move(buckets)));
   pugi::xml_document document;
   pugi::xml_node root = AddRoot(document, "ListAllMyBucketsResult");
-  AddOwner(call, root, call.principal.account);
+  AddOwner(call, root, call.principal.id());
   if (!prefix.empty()) AddText(root, "Prefix", prefix);
   pugi::xml_node list = root.append_child("Buckets");
   uint64_t count = 0;

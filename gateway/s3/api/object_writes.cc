@@ -47,7 +47,7 @@ absl::Status RewriteObject(Call& call, const client::MetadataUpdate& update) {
 }  // namespace
 
 absl::Status CheckKey(const ObjectName& name) {
-  return name.key.size() > kS3KeyBytesMax
+  return name.key.size() > kS3KeyBytesMax && name.bucket != kUnbucketed
              ? MakeError(kKeyTooLong, absl::StrCat("a key has at most ", kS3KeyBytesMax, " bytes"))
              : absl::OkStatus();
 }

@@ -15,6 +15,7 @@
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/views.h"
+#include "gateway/s3/policy/account_ids.h"
 
 namespace ballast::s3 {
 namespace {
@@ -42,6 +43,7 @@ iam::AccessRequest Question(const Call& call, const iam::Action& action,
   iam::AccessRequest request{
       call.principal, in_view ? *iam::FindAction(action.name, /*names_version=*/true) : action,
       SettingsOf(target.bucket), target.bucket.name, target.key};
+  request.in_view = in_view;
   if (!iam::NeedsContext(call.principal, request.access)) return request;
   request.context = ContextOf(call);
   request.continues_upload =
@@ -102,12 +104,22 @@ absl::Status AddRequestedAcl(Call& call, const RequestedAcl& acl, client::Metada
   const iam::BucketAccess& bucket = *current.access;
   const bool full_control =
       acl.canned == "bucket-owner-full-control" ||
-      (acl.entries.size() == 1 && acl.entries[0].grant == iam::DefaultGrants(bucket.owner)[0]);
+      (acl.entries.size() == 1 &&
+       acl.entries[0].grant == iam::DefaultGrants(iam::NameOfAccount(bucket.owner))[0]);
   // A replica may have become private before its source's bucket disabled ACLs.
   const bool private_replica = acl.canned == kPrivate && call.arguments.Has(param::kReplica);
   if (bucket.ownership == iam::Ownership::kBucketOwnerEnforced && !private_replica)
     return full_control ? absl::OkStatus() : AclsDisabled();
-  const absl::string_view owner = iam::OwnerOfNewObject(call.principal, bucket, full_control);
+  std::string owner(iam::OwnerOfNewObject(call.principal, bucket, full_control));
+  if (call.arguments.Has(param::kImportedOwner)) {
+    RETURN_IF_ERROR(AuthorizePeer(call, kOwnerHeader));
+    RequestedAcl named;
+    named.entries.push_back({iam::DefaultGrants(call.arguments.Text(param::kImportedOwner))[0]});
+    ASSIGN_OR_RETURN(const iam::Grants found, call.rights.Resolve(named, owner, bucket.owner));
+    if (found.empty() || found[0].is_group())
+      return MakeError(kInvalidArgument, "the owner must be a user");
+    owner = found[0].grantee;
+  }
   ASSIGN_OR_RETURN(const iam::Grants grants, call.rights.Resolve(acl, owner, bucket.owner));
   RETURN_IF_ERROR(CheckPublicGrants(bucket, grants));
   if (iam::GrantsToOthers(grants, owner, bucket.owner))
@@ -158,7 +170,7 @@ absl::Status Authorize(Call& call, absl::string_view name, const ObjectTarget& t
     return Check(call, *action, target);
   }
   const auto object = client::Versions(call.client)
-                          .Stat(absl::StrCat(target.bucket.name, "/", target.key),
+                          .Stat(absl::StrCat(KeyPrefixOf(target.bucket.name), target.key),
                                 target.version_id, AsOfOf(target.bucket));
   if (ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND)
     return CheckMayLearn(call, *action, target, /*missing=*/true);
@@ -245,6 +257,11 @@ absl::Status AddObjectAccess(Call& call, client::MetadataPairs& metadata) {
     RETURN_IF_ERROR(CheckSetting(call, "s3:PutObjectTagging"));
   }
   ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));
+  if (call.arguments.Has(param::kImportedOwner) &&
+      (!acl.has_value() || call.principal.acts_as_in_minio())) {
+    return MakeError(kAccessDenied,
+                     absl::StrCat(kOwnerHeader, " needs an ACL and a key without a policy"));
+  }
   if (acl.has_value()) {
     if (!call.principal.acts_as_in_minio()) return AddRequestedAcl(call, *acl, metadata);
     AddAclWithoutGrants(call, *acl, metadata);
@@ -264,7 +281,7 @@ absl::Status AuthorizeCopiedTags(Call& call, const ObjectTarget& source) {
 }
 
 absl::Status AuthorizeSharing(const Call& call, const v1::ObjectInfo& object) {
-  if (call.principal.account != OwnerOf(*call.bucket.access, object)) return absl::OkStatus();
+  if (call.principal.id() != OwnerOf(*call.bucket.access, object)) return absl::OkStatus();
   const ObjectTarget target{call.bucket, call.name.key, call.version_id(), &object};
   return DenialOf(call.principal, Decide(call, call.action, target, {}, /*as_writer=*/true));
 }
@@ -320,7 +337,7 @@ absl::StatusOr<std::vector<Bucket>> VisibleBuckets(const Call& call, std::vector
 bool IsCallersBucket(const Call& call, const Bucket& bucket) {
   const iam::Principal& principal = call.principal;
   if (iam::CheckKeyLimits(principal, *iam::FindAction("s3:ListBucket"), bucket.name)) return false;
-  if (!ListsAsMinio(principal) && (principal.is_store() || principal.account == bucket.owner))
+  if (!ListsAsMinio(principal) && (principal.is_store() || principal.id() == bucket.owner))
     return true;
   for (const absl::string_view action : {"s3:ListBucket", "s3:GetBucketLocation"}) {
     iam::AccessRequest request = Question(call, *iam::FindAction(action), {bucket, ""});

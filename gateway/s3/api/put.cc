@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/api/put.h"
+
 #include <algorithm>
 #include <string>
 
@@ -21,19 +23,12 @@ namespace {
 absl::StatusOr<std::string> StoreObject(Call& call, const ObjectName& name) {
   RETURN_IF_ERROR(CheckKey(name));
   client::PutOptions put;
-  ASSIGN_OR_RETURN(put.metadata, NewObjectMetadata(call));
-  ASSIGN_OR_RETURN(put.new_version, NewVersionOf(call, name.key));
-  AddEventOrigin(call, put.new_version,
-                 call.file != nullptr ? v1::EVENT_TYPE_POST : v1::EVENT_TYPE_UNSPECIFIED);
-  ASSIGN_OR_RETURN(const std::optional<DataKey> key, NewDataKey(call));
+  ASSIGN_OR_RETURN(const std::optional<DataKey> key, PrepareNewObject(call, name.key, put));
   ASSIGN_OR_RETURN(Content content, Content::Open(call, {key}));
   ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
   pin.ApplyTo(put);
-  put.replicas = call.options.replicas;
-  put.guard = GuardOfContent(call, key.has_value());
   put.metadata_at_end = [&content] { return content.Metadata(); };
-  const auto stored =
-      call.client.Put(absl::StrCat(name.bucket, "/", name.key), content.source(), put);
+  const auto stored = call.client.Put(KeyPrefixOf(name.bucket) + name.key, content.source(), put);
   RETURN_IF_ERROR(ExplainConflict(call, stored.status()));
   AddVersionId(call, stored->version_id);
   if (key.has_value()) DescribeEncryption(call, key->envelope);
@@ -74,6 +69,18 @@ absl::Status SendFormResponse(Call& call, const ObjectName& name, const std::str
 }
 
 }  // namespace
+
+absl::StatusOr<std::optional<DataKey>> PrepareNewObject(Call& call, absl::string_view name,
+                                                        client::PutOptions& put) {
+  ASSIGN_OR_RETURN(put.metadata, NewObjectMetadata(call));
+  ASSIGN_OR_RETURN(put.new_version, NewVersionOf(call, name));
+  AddEventOrigin(call, put.new_version,
+                 call.file != nullptr ? v1::EVENT_TYPE_POST : v1::EVENT_TYPE_UNSPECIFIED);
+  ASSIGN_OR_RETURN(std::optional<DataKey> key, NewDataKey(call));
+  put.replicas = call.options.replicas;
+  put.guard = GuardOfContent(call, key.has_value());
+  return key;
+}
 
 absl::Status PutObject(Call& call) {
   RETURN_IF_ERROR(StoreObject(call, call.name).status());

@@ -11,29 +11,38 @@
 #include "common/base/status_macros.h"
 #include "common/types/buckets.h"
 #include "common/types/error.h"
+#include "common/types/reserved_keys.h"
+#include "common/types/unbucketed.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/versions.h"
+#include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/replica_entries.h"
+#include "gateway/s3/model/stored_access.h"
 
 namespace ballast::s3 {
 namespace {
 
 std::string OwnBucketId(const Call& call) {
-  return BucketIdOf(call.client.cluster().cluster_id(), call.name.bucket);
+  return BucketIdOf(call.client.cluster().cluster_id(), BucketOfKey(call.key()));
 }
 
 }  // namespace
 
+absl::Status AuthorizePeer(Call& call, absl::string_view what) {
+  RETURN_IF_ERROR(AuthorizeReplication(call, call.name.key, what));
+  // An origin decides what other stores keep, and an owner who may read, so neither is for a bucket's owner to grant.
+  if (IsAllowedByIdentity(call, "s3:ReplicateObject", {call.bucket, call.name.key}))
+    return absl::OkStatus();
+  return MakeError(
+      kAccessDenied,
+      absl::StrCat(what, " needs s3:ReplicateObject from a policy of the user, not of the bucket"));
+}
+
 absl::Status AddReplicaOrigin(Call& call, client::MetadataPairs& metadata) {
-  if (!call.arguments.Has(param::kReplica)) return absl::OkStatus();
-  RETURN_IF_ERROR(AuthorizeReplication(call, call.name.key, kReplicaHeader));
-  // An origin decides what other stores keep, so it is not for a bucket's owner to grant.
-  if (!IsAllowedByIdentity(call, "s3:ReplicateObject", {call.bucket, call.name.key})) {
-    return MakeError(
-        kAccessDenied,
-        absl::StrCat(kReplicaHeader,
-                     " needs s3:ReplicateObject from a policy of the user, not of the bucket"));
-  }
+  if (!call.arguments.Has(param::kReplica) && !call.arguments.Has(param::kEntries))
+    return absl::OkStatus();
+  RETURN_IF_ERROR(AuthorizePeer(call, kReplicaHeader));
   const std::optional<ReplicaOrigin> origin =
       ReplicaOrigin::Parse(call.arguments.Text(param::kReplica));
   if (!origin.has_value() || origin->unix_ms != call.arguments.Number(param::kImportedTime)) {
@@ -42,6 +51,11 @@ absl::Status AddReplicaOrigin(Call& call, client::MetadataPairs& metadata) {
                                   param::kImportedTime.name));
   }
   SetEntry(metadata, kReplicaName, origin->Text());
+  if (!call.arguments.Has(param::kEntries)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const client::MetadataPairs entries,
+                   ReceiveEntries(call.arguments.Text(param::kEntries)));
+  SetEntry(metadata, kAclName, "");
+  metadata.insert(metadata.end(), entries.begin(), entries.end());
   return absl::OkStatus();
 }
 
@@ -80,8 +94,65 @@ void DescribeOrigin(Call& call, const v1::ObjectInfo& object) {
   });
   const bool peer_sent_it = origin.has_value() && origin->CameFrom(peer);
   call.response.AddHeader(kForeignHeader, peer_sent_it || peer_has_it ? "false" : "true");
+  if (const auto access = AccessForPeer(call, call.name.key, object)) {
+    call.response.AddHeader(kEntriesHeader, *access);
+  }
 }
 
-void AddBucketId(Call& call) { call.response.AddHeader(kBucketIdHeader, OwnBucketId(call)); }
+void AddBucketId(Call& call) {
+  call.response.AddHeader(kBucketIdHeader, OwnBucketId(call));
+  call.response.AddHeader(kEntriesHeader, "accepted");
+}
+
+std::optional<std::string> AccessForPeer(const Call& call, absl::string_view key,
+                                         const v1::ObjectInfo& object) {
+  if (!call.arguments.Has(param::kPeer) ||
+      !IsAllowedByIdentity(call, "s3:ReplicateObject", {call.bucket, key})) {
+    return std::nullopt;
+  }
+  return HasUnknownAccess(object) ? "unknown" : EncodeEntries(object, ObjectPath::kVerify);
+}
+
+absl::Status PutReplicaAccess(Call& call) {
+  RETURN_IF_ERROR(AuthorizePeer(call, kEntriesHeader));
+  RETURN_IF_ERROR(AgainIfReplaced(call, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
+    ASSIGN_OR_RETURN(client::MetadataUpdate update,
+                     PlanAccessUpdate(object, call.arguments.Text(param::kEntries)));
+    update.version_id = call.version_id();
+    return ExplainMissing(call, UpdateObject(call, update));
+  }));
+  return call.response.Send(200);
+}
+
+absl::Status AdmitUnbucketed(Call& call, absl::string_view operation) {
+  static constexpr absl::string_view kOfReplication[] = {"AbortMultipartUpload",
+                                                         "CompleteMultipartUpload",
+                                                         "CreateMultipartUpload",
+                                                         "DeleteObject",
+                                                         "DeleteObjectTagging",
+                                                         "GetBucketVersioning",
+                                                         "GetObject",
+                                                         "GetObjectTagging",
+                                                         "HeadObject",
+                                                         "ListObjectsV2",
+                                                         "PutObject",
+                                                         "PutObjectTagging",
+                                                         "PutReplicaAccess",
+                                                         "UploadPart"};
+  if (call.bucket.name != kUnbucketed) return absl::OkStatus();
+  RETURN_IF_ERROR(AuthorizePeer(call, kUnbucketed));
+  if (!absl::c_linear_search(kOfReplication, operation) ||
+      call.arguments.Has(param::kForceDelete) || IsReservedKey(call.name.key)) {
+    return MakeError(kAccessDenied, absl::StrCat(kUnbucketed, " is only for replication"));
+  }
+  const std::string bucket(BucketOfKey(call.name.key));
+  if (!CheckBucketName(bucket).ok()) return absl::OkStatus();
+  const absl::Status found = call.buckets.FindRecord(bucket, Freshness::kRecent).status();
+  if (!found.ok()) return ErrorOf(found).name == kNoSuchBucket.name ? absl::OkStatus() : found;
+  return MakeError(operation == "HeadObject" ? kNoSuchKey : kAccessDenied,
+                   absl::StrCat("the key is in the bucket '", bucket,
+                                "' here; create that bucket in the source too"));
+}
 
 }  // namespace ballast::s3

@@ -17,6 +17,8 @@ namespace param {
 inline constexpr Parameter kReplica{kReplicaHeader, kHeader};
 inline constexpr Parameter kIfNewest{kIfNewestHeader, kHeader};
 inline constexpr Parameter kPeer{kPeerHeader, kHeader};
+inline constexpr Parameter kEntries{kEntriesHeader, kHeader};
+inline constexpr Parameter kImportedOwner{kOwnerHeader, kHeader};
 
 }  // namespace param
 
@@ -30,5 +32,15 @@ absl::StatusOr<Pin> CheckNewestEntry(Call& call);
 // For a read that names a peer: where the version was first written, and whether the peer may write over it.
 void DescribeOrigin(Call& call, const v1::ObjectInfo& object);
 void AddBucketId(Call& call);
+
+// AccessDenied, naming `what`, unless the caller's own policies allow s3:ReplicateObject.
+absl::Status AuthorizePeer(Call& call, absl::string_view what);
+// The stored owner and ACL, for a read that names a peer and may replicate this key.
+std::optional<std::string> AccessForPeer(const Call& call, absl::string_view key,
+                                         const v1::ObjectInfo& object);
+// Gives a version the owner and ACL that it has in the source now.
+absl::Status PutReplicaAccess(Call& call);
+// Only replication reaches kUnbucketed, and through it no reserved key and no key of a bucket.
+absl::Status AdmitUnbucketed(Call& call, absl::string_view operation);
 
 }  // namespace ballast::s3

@@ -4,12 +4,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/records.h"
 #include "client/object/history.h"
-#include "client/object/object_lister.h"
 #include "client/object/uploads.h"
 #include "client/object/versions.h"
-#include "client/public/sink.h"
-#include "client/public/source.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -29,15 +27,19 @@
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/undo_window.h"
 #include "gateway/s3/model/view_name.h"
+#include "common/types/unbucketed.h"
+#include "client/records/storage.h"
 
 namespace ballast::s3 {
 namespace {
 
-constexpr uint64_t kRecordBytesMax = 1 << 20;
 constexpr int kTriesMax = 100;
 
-std::string Folder() { return absl::StrCat(kReservedPrefix, "s3/buckets/"); }
-std::string KeyOf(const std::string& name) { return Folder() + name; }
+std::string KeyOf(const std::string& name) {
+  return absl::StrCat(kReservedPrefix, client::kBucketDirectory, "/", name);
+}
+
+client::Records BucketRecords(client::Client& client) { return {client, client::kBucketDirectory}; }
 
 absl::Status NoSuchBucket(const std::string& name) {
   return WithElement(
@@ -55,32 +57,36 @@ absl::StatusOr<Bucket> UnlessView(absl::StatusOr<Bucket> record) {
                    absl::StrCat("'", record->name, "' is a read-only view, not a bucket"));
 }
 
+// It has targets of replication, and no other setting.
+absl::Status CheckUnbucketed(client::Client& client, Bucket record) {
+  record.replication.clear();
+  record.rules_pending = false;
+  return EncodeBucket(record) == EncodeBucket(Bucket()) ? client::CheckRecordLevel(client, kUnbucketedLevel) : CheckBucketName(record.name);
+}
+
 absl::Status Contended() {
   return MakeError(kOperationAborted, "concurrent requests keep changing the bucket; try again");
 }
 
 // The first objects must not be older than the history. After a failure, Lifecycle begins it.
 void BeginClockHistory(client::Client& client) {
-  client::PutOptions put;
-  put.if_generation_match = 0;
   const std::string text = ClockHistory(RealClock().WallNow()).Serialize();
-  client.Put(kClockHistoryKey, *client::MakeStringSource(text), put).status().IgnoreError();
+  client::Records(client).Store(kClockHistoryKey, text, 0).status().IgnoreError();
 }
 
 }  // namespace
 
 absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
-  RETURN_IF_ERROR(CheckBucketName(name));
+  if (name != kUnbucketed) RETURN_IF_ERROR(CheckBucketName(name));
   const uint64_t epoch = epoch_;
-  std::string text;
-  const auto sink = client::MakeStringSink(&text, kRecordBytesMax);
-  client::GetOptions get;
-  get.cancel = cancel_;
-  const auto got = client_.Get(KeyOf(name), *sink, get);
-  if (ReasonOf(got.status()) == v1::REASON_OBJECT_NOT_FOUND) return NoSuchBucket(name);
+  auto got = BucketRecords(client_).Read(name, cancel_);
+  if (ReasonOf(got.status()) == v1::REASON_OBJECT_NOT_FOUND) {
+    if (name != kUnbucketed) return NoSuchBucket(name);
+    got.emplace().text = "{}";  // it always exists, and has a record only for its targets
+  }
   RETURN_IF_ERROR(got.status());
-  ASSIGN_OR_RETURN(Bucket bucket, DecodeBucket(name, text));
-  bucket.generation = got->object.generation();
+  ASSIGN_OR_RETURN(Bucket bucket, DecodeBucket(name, got->text));
+  bucket.generation = got->generation;
   bucket.write_epoch = epoch;
   bucket.rules = std::make_shared<std::vector<LifecycleRule>>(ParseLifecycle(bucket.lifecycle));
   const auto known = known_.Find(name, RealClock().SteadyNow());
@@ -91,20 +97,20 @@ absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
 }
 
 absl::StatusOr<bool> Buckets::Store(Bucket& bucket) {
-  RETURN_IF_ERROR(ApplyAutoEncryption(client_, bucket));
-  const std::string text = EncodeBucket(bucket);
-  if (text.size() > kRecordBytesMax) {
-    return MakeError(kEntityTooLarge, "the settings of a bucket are over 1 MiB");
+  RETURN_IF_ERROR(bucket.name == kUnbucketed ? CheckUnbucketed(client_, bucket) : ApplyAutoEncryption(client_, bucket));
+  std::string text = EncodeBucket(bucket);
+  if (bucket.generation == 0 && bucket.periods_unix_ms.size() > 1) {
+    ASSIGN_OR_RETURN(text, DeletedBuckets(client_).EncodeRestored(bucket));
   }
-  client::PutOptions put;
-  put.if_generation_match = bucket.generation;
-  const auto source = client::MakeStringSource(text);
-  const auto stored = client_.Put(KeyOf(bucket.name), *source, put);
+  const auto stored = BucketRecords(client_).Store(bucket.name, text, bucket.generation);
+  if (absl::IsInvalidArgument(stored.status())) {
+    return MakeError(kEntityTooLarge, stored.status().message());
+  }
   known_.Forget(bucket.name);
   exists_.Forget(bucket.name);
   if (ReasonOf(stored.status()) == v1::REASON_GENERATION_MISMATCH) return false;
   RETURN_IF_ERROR(stored.status());
-  bucket.generation = stored->generation;
+  bucket.generation = *stored;
   return true;
 }
 
@@ -158,41 +164,29 @@ absl::StatusOr<std::vector<Bucket>> Buckets::List() {
 
 absl::StatusOr<std::vector<Bucket>> Buckets::ListRecords() {
   std::vector<Bucket> buckets;
-  client::ListOptions list;
-  list.prefix = Folder();
-  list.cancel = cancel_;
-  auto lister = client_.Lister(list);
-  while (true) {
-    ASSIGN_OR_RETURN(const auto page, lister.Next(kListPageMax));
-    for (const v1::ObjectInfo& object : page) {
-      const std::string name = object.key().substr(list.prefix.size());
-      auto bucket = FindRecord(name, Freshness::kRecent);
-      if (bucket.ok() && bucket->generation != object.generation()) {
-        bucket = FindRecord(name, Freshness::kCurrent);
-      }
-      if (bucket.ok()) {
-        buckets.push_back(*std::move(bucket));
-      } else if (absl::IsDataLoss(bucket.status())) {
-        buckets.emplace_back().name = name;  // one damaged record hides no other bucket
-      } else if (!IsNoSuchBucket(bucket.status()) && CheckBucketName(name).ok()) {
-        return bucket.status();
-      }
+  ASSIGN_OR_RETURN(const auto records, BucketRecords(client_).List(cancel_));
+  for (const auto& [name, object] : records) {
+    if (name == kUnbucketed) continue;
+    auto bucket = FindRecord(name, Freshness::kRecent);
+    if (bucket.ok() && bucket->generation != object.generation()) {
+      bucket = FindRecord(name, Freshness::kCurrent);
     }
-    if (page.size() < kListPageMax) {
-      return buckets;
+    if (bucket.ok()) {
+      buckets.push_back(*std::move(bucket));
+    } else if (client::IsUnreadableRecord(bucket.status())) {
+      buckets.emplace_back().name = name;  // without a generation; it hides no other bucket
+    } else if (!IsNoSuchBucket(bucket.status()) && CheckBucketName(name).ok()) {
+      return bucket.status();
     }
   }
+  return buckets;
 }
 
 absl::StatusOr<std::vector<std::string>> Buckets::ListNames() {
-  client::ListOptions list;
-  list.prefix = Folder();
-  list.cancel = cancel_;
-  ASSIGN_OR_RETURN(const auto records, client_.Lister(list).Next(SIZE_MAX));
+  ASSIGN_OR_RETURN(const auto records, BucketRecords(client_).List(cancel_));
   std::vector<std::string> names;
-  for (const v1::ObjectInfo& record : records) {
-    std::string name = record.key().substr(list.prefix.size());
-    if (CheckBucketName(name).ok()) names.push_back(std::move(name));
+  for (const auto& [name, object] : records) {
+    if (CheckBucketName(name).ok()) names.push_back(name);
   }
   return names;
 }
@@ -200,6 +194,7 @@ absl::StatusOr<std::vector<std::string>> Buckets::ListNames() {
 absl::Status Buckets::Create(const Bucket& fresh) { return FindOrCreate(fresh).status(); }
 
 absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
+  RETURN_IF_ERROR(CheckBucketName(fresh.name));
   for (int i = 0; i < kTriesMax; ++i) {
     absl::StatusOr<Bucket> found = Load(fresh.name);
     if (found.ok() && !found->view.empty() && fresh.view.empty()) {
@@ -283,7 +278,7 @@ absl::Status Buckets::Delete(const std::string& name) {
 
 absl::Status Buckets::RemoveView(const Bucket& record) {
   const absl::Status status =
-      client_.Delete(KeyOf(record.name), {.if_generation_match = record.generation}).status();
+      BucketRecords(client_).RemoveIf(record.name, record.generation);
   known_.Forget(record.name);
   if (ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND) return NoSuchBucket(record.name);
   return ReasonOf(status) == v1::REASON_GENERATION_MISMATCH ? Contended() : status;
@@ -330,7 +325,7 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
     if (needs_removal || !is_full) RETURN_IF_ERROR(removed);
   }
   const absl::Status status =
-      client_.Delete(key, {.if_generation_match = deleted.generation}).status();
+      BucketRecords(client_).RemoveIf(deleted.name, deleted.generation);
   const v1::Reason reason = ReasonOf(status);
   return reason == v1::REASON_OBJECT_NOT_FOUND || reason == v1::REASON_GENERATION_MISMATCH
              ? absl::OkStatus()

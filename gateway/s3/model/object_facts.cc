@@ -17,15 +17,11 @@
 #include "common/types/limits.h"
 #include "gateway/s3/crypto/segments.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_attributes.h"
 
 namespace ballast::s3 {
 namespace {
 
-constexpr absl::string_view kStoredHeaders[] = {
-    "cache-control",    "content-disposition", "content-encoding",
-    "content-language", "content-type",        "expires",
-    kTaggingName,       kRedirectName,         "x-amz-ballast-origin",
-};
 constexpr absl::string_view kMetaPrefix = "x-amz-meta-";
 
 // Checksums, ETag and sizes of parts take the rest of what an object can hold.
@@ -41,9 +37,8 @@ std::string Derived(uint64_t identity, uint32_t crc32c, uint64_t size, absl::str
 }  // namespace
 
 bool IsInternalName(absl::string_view name) {
-  return name == kEtagName || name == kPartsName || name == kPartSizesName ||
-         name == kPartChecksumsName || name == kUploadName || absl::StartsWith(name, kAclName) ||
-         absl::StartsWith(name, kInternalPrefix) || absl::StartsWith(name, kChecksumPrefix);
+  const ObjectAttribute& row = AttributeOf(name);
+  return !row.is_foreign() && !row.PassesAsIs(ObjectPath::kWrite);
 }
 
 std::optional<absl::Time> ParseHttpDate(absl::string_view text) {
@@ -79,9 +74,7 @@ std::string ChecksumElement(absl::string_view name) {
 }
 
 bool IsStoredHeader(absl::string_view name) {
-  return absl::StartsWith(name, kMetaPrefix) ||
-         std::find(std::begin(kStoredHeaders), std::end(kStoredHeaders), name) !=
-             std::end(kStoredHeaders);
+  return AttributeOf(name).PassesAsIs(ObjectPath::kWrite);
 }
 
 absl::StatusOr<client::MetadataPairs> MetadataOf(const Request& request) {
@@ -172,21 +165,17 @@ void DescribeObject(const v1::ObjectInfo& object, bool checksums,
     if (entry.name() == kTaggingName) {
       const auto count = 1 + std::count(entry.value().begin(), entry.value().end(), '&');
       response.AddHeader("x-amz-tagging-count", absl::StrCat(count));
-    } else if (entry.name() == kStorageClassName) {
-      response.AddHeader("x-amz-storage-class", entry.value());
-      // Clients do not download an archived object unless it is restored.
-      if (entry.value() == "GLACIER" || entry.value() == "DEEP_ARCHIVE")
-        response.AddHeader("x-amz-restore", "ongoing-request=\"false\"");
     } else if (IsChecksumName(entry.name())) {
       if (checksums) response.AddHeader(entry.name(), entry.value());
-    } else if (!IsInternalName(entry.name())) {
-      // Other clients of the cluster store any names, which must not become headers such as Set-Cookie.
-      const std::string name = absl::AsciiStrToLower(entry.name());
+    } else if (AttributeOf(entry.name()).PassesAsIs(ObjectPath::kRead)) {
+      const std::string name = HeaderOfEntry(entry.name());
       has_type |= name == "content-type";
-      if (is_replaced(name)) continue;
-      response.AddHeader(IsStoredHeader(name) ? name : absl::StrCat(kMetaPrefix, name),
-                         entry.value());
+      if (!is_replaced(name)) response.AddHeader(name, entry.value());
     }
+  }
+  // Clients do not download an archived object unless it is restored.
+  if (const absl::string_view name = StorageClassOf(object); name == "GLACIER" || name == "DEEP_ARCHIVE") {
+    response.AddHeader("x-amz-restore", "ongoing-request=\"false\"");
   }
   if (const absl::string_view type = ChecksumTypeOf(object); checksums && !type.empty()) {
     response.AddHeader(kChecksumTypeName, type);

@@ -21,6 +21,11 @@ inline constexpr char kIfNewestHeader[] = "x-amz-ballast-if-newest";
 inline constexpr char kNoEntry[] = "none";  // its value for a key without any entry
 inline constexpr char kPeerHeader[] = "x-amz-ballast-peer";
 inline constexpr char kForeignHeader[] = "x-amz-ballast-foreign";
+// The entries that S3 has no header for (object_attributes.h). In the response to GetBucketVersioning, it
+// says that the store accepts them.
+inline constexpr char kEntriesHeader[] = "x-amz-ballast-entries";
+inline constexpr char kReplicaAccessSubresource[] = "ballast-access";
+inline constexpr char kOwnerHeader[] = "x-amz-ballast-owner";  // a user's name, from an import
 
 // Absent unless it is a replica. One that was restored or changed in place has a new time, and no longer is.
 inline std::optional<ReplicaOrigin> ReplicaOriginOf(const v1::ObjectInfo& object) {

@@ -6,22 +6,21 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "client/admin/records.h"
 #include "client/object/history.h"
-#include "client/public/sink.h"
-#include "client/public/source.h"
 #include "common/base/rng.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
+#include "common/types/unbucketed.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_lock.h"
 
 namespace ballast::s3 {
 namespace {
 
-constexpr uint64_t kStoreRulesBytesMax = 1 << 16;
 constexpr int kStoreRulesTriesMax = 100;
 
 std::string StoreRulesKey() { return absl::StrCat(kReservedPrefix, "s3/replicate_all"); }
@@ -29,14 +28,10 @@ std::string StoreRulesKey() { return absl::StrCat(kReservedPrefix, "s3/replicate
 // `generation` is 0 if there is no record.
 absl::StatusOr<std::vector<StoreRule>> ReadStoreRules(client::Client& client, uint64_t& generation,
                                                       client::Cancellation* cancel = nullptr) {
-  std::string text;
-  const auto sink = client::MakeStringSink(&text, kStoreRulesBytesMax);
-  client::GetOptions get;
-  get.cancel = cancel;
-  const auto got = client.Get(StoreRulesKey(), *sink, get);
+  const auto got = client::Records(client).Read(StoreRulesKey(), cancel);
   if (ReasonOf(got.status()) != v1::REASON_OBJECT_NOT_FOUND) RETURN_IF_ERROR(got.status());
-  generation = got.ok() ? got->object.generation() : 0;
-  return ParseStoreRules(text);
+  generation = got.ok() ? got->generation : 0;
+  return ParseStoreRules(got.ok() ? got->text : "");
 }
 
 absl::Status SetReplication(Replication replication, Bucket& bucket) {
@@ -61,11 +56,9 @@ absl::Status ChangeStoreRules(client::Client& client,
     uint64_t generation = 0;
     ASSIGN_OR_RETURN(std::vector<StoreRule> rules, ReadStoreRules(client, generation));
     RETURN_IF_ERROR(change(rules));
-    client::PutOptions put;
-    put.if_generation_match = generation;
-    const std::string text = EncodeStoreRules(rules);
-    absl::Status status =
-        client.Put(StoreRulesKey(), *client::MakeStringSource(text), put).status();
+    absl::Status status = client::Records(client)
+                              .Store(StoreRulesKey(), EncodeStoreRules(rules), generation)
+                              .status();
     if (ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) return status;
   }
   return absl::AbortedError("concurrent requests keep changing the rules; try again");
@@ -93,8 +86,12 @@ absl::Status ChangeReplication(Buckets& buckets, const std::string& name,
 }
 
 absl::StatusOr<std::vector<Bucket>> ApplyStoreRules(client::Client& client, Buckets& buckets) {
-  ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, LoadStoreRules(client));
+  auto loaded = LoadStoreRules(client);
+  if (client::IsUnreadableRecord(loaded.status())) return buckets.List();
+  ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, std::move(loaded));
   ASSIGN_OR_RETURN(std::vector<Bucket> all, buckets.List());
+  // Last, because its targets take the keys of any bucket that has no rules yet.
+  if (auto rest = buckets.FindCurrent(kUnbucketed); rest.ok()) all.push_back(*std::move(rest));
   for (Bucket& bucket : all) {
     const absl::StatusOr<Replication> stored = ParseReplication(bucket.replication);
     if (!stored.ok() || !bucket.view.empty() || bucket.state != Bucket::State::kOpen) continue;
@@ -114,13 +111,17 @@ absl::StatusOr<std::vector<Bucket>> ApplyStoreRules(client::Client& client, Buck
     }
     if (auto settled = buckets.SettleRules(bucket.name); settled.ok()) bucket = *std::move(settled);
   }
+  std::erase_if(all, [](const Bucket& bucket) { return bucket.name == kUnbucketed; });
   return all;
 }
 
 absl::Status AddStoreTargets(client::Client& client, Bucket& fresh) {
   fresh.replication.clear();
   if (!fresh.view.empty()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, LoadStoreRules(client));
+  auto loaded = LoadStoreRules(client);
+  // ApplyStoreRules adds the targets once the rules can be read.
+  if (client::IsUnreadableRecord(loaded.status())) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, std::move(loaded));
   if (rules.empty()) return absl::OkStatus();
   Replication replication;
   FollowStoreRules(rules, fresh.name, replication);

@@ -5,6 +5,7 @@
 
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/tags.h"
 
 namespace ballast::s3 {
@@ -40,7 +41,8 @@ iam::BucketAccess ParseAccess(const Bucket& bucket) {
           .versioned = !bucket.versioning.empty(),
           .ownership = ParseOwnership(bucket.ownership),
           .block = LoadPublicAccessBlock(bucket.public_access_block),
-          .policy = PolicyOf(bucket)};
+          .policy = PolicyOf(bucket),
+          .promoted = bucket.promoted};
 }
 
 void SetGrants(Bucket& bucket, const iam::Grants& grants) {
@@ -83,14 +85,25 @@ absl::Status SetOwnership(Bucket& bucket, absl::string_view name) {
   return absl::OkStatus();
 }
 
+bool HasUnknownAccess(const v1::ObjectInfo& object) {
+  return !MetadataOf(object, kReplicaName).empty() && MetadataOf(object, kSentOwnerName).empty();
+}
+
+bool StaysPrivate(bool promoted, const v1::ObjectInfo& object) {
+  return MetadataOf(object, kAclName).empty() ? promoted && HasUnknownAccess(object)
+                                              : IsPrivate(object);
+}
+
 iam::ObjectAccess AccessOf(const iam::BucketAccess& bucket, const v1::ObjectInfo& object) {
   iam::ObjectAccess access;
   access.owner = std::string(OwnerOf(bucket, object));
-  std::optional<iam::Grants> grants = iam::DecodeGrants(MetadataOf(object, kObjectGrantsName));
+  std::optional<iam::Grants> grants =
+      iam::DecodeGrants(AccessEntry(bucket.promoted, object, kObjectGrantsName, kSentGrantsName));
   access.grants =
       grants.has_value() && bucket.ownership != iam::Ownership::kBucketOwnerEnforced
           ? *std::move(grants)
-          : iam::DefaultGrants(access.owner, bucket.publishes_objects && !IsPrivate(object));
+          : iam::DefaultGrants(access.owner,
+                               bucket.publishes_objects && !StaysPrivate(bucket.promoted, object));
   access.noncurrent = object.noncurrent_unix_ms() != 0;
   access.tags = DecodeTags(MetadataOf(object, kTaggingName));
   return access;

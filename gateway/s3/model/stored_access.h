@@ -19,6 +19,23 @@ inline constexpr char kObjectOwnerName[] = "x-amz-acl-owner";
 inline constexpr char kObjectGrantsName[] = "x-amz-acl-grants";  // as of iam::EncodeGrants
 // As the value of either: the same as no entry. It replaces an earlier value in a metadata update.
 inline constexpr char kDefaultAccess[] = "-";
+// What a replica arrived with. They apply only in a promoted bucket, because before that the source's
+// policy and public access block do not. Removing one of the entries above by prefix removes its counterpart.
+inline constexpr char kSentOwnerName[] = "x-amz-acl-owner-sent";
+inline constexpr char kSentGrantsName[] = "x-amz-acl-grants-sent";
+
+// The entry `own`, or `sent` if that applies instead.
+template <typename Facts>
+absl::string_view AccessEntry(bool promoted, const Facts& facts, const char* own,
+                              const char* sent) {
+  const absl::string_view value = MetadataOf(facts, own);
+  return value.empty() && promoted ? MetadataOf(facts, sent) : value;
+}
+
+// Whether it is a replica that arrived without its ACL, as version 1.0 sent them.
+bool HasUnknownAccess(const v1::ObjectInfo& object);
+// Whether a public bucket does not publish it. A promotion opens nothing that may have been private.
+bool StaysPrivate(bool promoted, const v1::ObjectInfo& object);
 
 absl::string_view OwnerOf(const Bucket& bucket);
 // Parses the bucket's access settings. Bucket::access holds the result for a record that was read.
@@ -35,7 +52,8 @@ absl::Status SetOwnership(Bucket& bucket, absl::string_view name);
 // Of an object or an upload.
 template <typename Facts>
 absl::string_view OwnerOf(const iam::BucketAccess& bucket, const Facts& facts) {
-  const absl::string_view owner = MetadataOf(facts, kObjectOwnerName);
+  const absl::string_view owner =
+      AccessEntry(bucket.promoted, facts, kObjectOwnerName, kSentOwnerName);
   return owner.empty() || owner == kDefaultAccess ||
                  bucket.ownership == iam::Ownership::kBucketOwnerEnforced
              ? bucket.owner

@@ -48,7 +48,10 @@ struct Principal {
   bool minio_rules = false;
   // Narrows the access key, as a session's policy does.
   std::shared_ptr<const Policy> key_policy = nullptr;
+  std::string account_id = "";  // see account_ids.h; empty: the same as `account`
 
+  // What stored owners and grants call the account.
+  const std::string& id() const { return account_id.empty() ? account : account_id; }
   bool anonymous() const { return account.empty(); }
   bool is_store() const { return account == kStoreAccount; }
   // The store's keys with a policy are the service accounts of MinIO's root user.
@@ -76,6 +79,7 @@ struct BucketAccess {
   Ownership ownership = Ownership::kUnset;
   PublicAccessBlock block;
   std::shared_ptr<const Policy> policy;
+  bool promoted = false;  // replicas have the owners and grants of their source
 };
 
 struct ObjectAccess {
@@ -100,6 +104,7 @@ struct AccessRequest {
   bool continues_upload = false;
   // Needed only if NeedsContext(). The keys of the principal and the object are added here.
   Context context = {};
+  bool in_view = false;  // the caller names no version, and gets an earlier one
 };
 
 struct Decision {
@@ -146,8 +151,11 @@ std::optional<Decision> CheckKeyLimits(const Principal& principal, const Action&
 Decision Evaluate(AccessRequest request);
 // Whether the principal's policies allow an action such as "admin:CreateUser". Only a pattern that starts
 // with "admin:" allows one. A key that is read-only or limited to buckets has none, and the store's own account only those
-// that the policy of its key allows.
+// that the policy of its key allows. An action on buckets is allowed even if a Resource limits it.
 Decision EvaluateAdmin(const Principal& principal, absl::string_view action, Context context);
+// The same for one bucket, or if that is empty for the whole store.
+Decision EvaluateAdminOn(const Principal& principal, absl::string_view action,
+                         absl::string_view bucket, Context context);
 
 // The account that owns a bucket which this principal creates.
 absl::string_view OwnerOfNewBucket(const Principal& principal);

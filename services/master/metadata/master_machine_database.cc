@@ -5,6 +5,7 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/types/buckets.h"
+#include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/lost_entries.h"
 #include "services/master/metadata/master_machine.h"
 #include "services/master/metadata/pending_keys.h"
@@ -133,7 +134,7 @@ void MasterMachine::PlanPrefetch(absl::string_view key, uint64_t version_id,
 void MasterMachine::PlanPendingPrefetch(absl::string_view key, std::vector<Prefetch>& plan) const {
   const Shard* const shard = FindShard(ShardOf(key));
   const mlog::BucketRules* const rules =
-      shard == nullptr || shard->targets().empty() ? nullptr : shard->FindRules(BucketOfKey(key));
+      shard == nullptr ? nullptr : ReplicationRulesOf(*shard, key);
   if (rules == nullptr) return;
   for (const mlog::ReplicationTargets::Target& target : rules->replication().targets()) {
     const PendingKeys pending(shard->auxiliary(), shard->targets().at(target.id()));

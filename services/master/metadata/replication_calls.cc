@@ -21,6 +21,7 @@
 #include "common/types/history.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
+#include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/entry_notes.h"
 #include "services/master/metadata/pending_keys.h"
 #include "services/master/metadata/requests.h"
@@ -331,8 +332,7 @@ std::vector<mlog::Command> PlanAcknowledgement(const MasterMachine& machine,
 
 v1::ReplicationState ReplicationStateOf(const Shard& shard, const ObjectRecord& entry) {
   v1::ReplicationState worst = v1::REPLICATION_STATE_UNSPECIFIED;
-  const mlog::BucketRules* const rules =
-      shard.targets().empty() ? nullptr : shard.FindRules(BucketOfKey(entry.key()));
+  const mlog::BucketRules* const rules = ReplicationRulesOf(shard, entry.key());
   if (rules == nullptr) return worst;
   for (const mlog::ReplicationTargets::Target& rule : rules->replication().targets()) {
     const mlog::TargetState& target = shard.targets().at(rule.id());

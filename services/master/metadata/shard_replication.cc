@@ -8,6 +8,9 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "common/types/buckets.h"
+#include "common/types/reserved_keys.h"
+#include "common/types/unbucketed.h"
+#include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/entry_notes.h"
 #include "services/master/metadata/pending_keys.h"
 #include "services/master/metadata/shard.h"
@@ -59,13 +62,19 @@ void MarkIfScanning(absl::string_view key, uint64_t unix_ms, const mlog::TargetS
 
 }  // namespace
 
+const mlog::BucketRules* ReplicationRulesOf(const Shard& shard, absl::string_view key) {
+  if (shard.targets().empty() || IsReservedKey(key)) return nullptr;
+  const mlog::BucketRules* const own = shard.FindRules(BucketOfKey(key));
+  return own != nullptr ? own : shard.FindRules(kUnbucketed);
+}
+
 bool Shard::Selects(const mlog::TargetState& target, absl::string_view key) const {
-  const Target* const rule = FindTarget(FindRules(target.bucket()), target.target());
-  return rule != nullptr && BucketOfKey(key) == target.bucket() && HasPrefixOf(*rule, key);
+  const Target* const rule = FindTarget(ReplicationRulesOf(*this, key), target.target());
+  return rule != nullptr && HasPrefixOf(*rule, key);
 }
 
 void Shard::ForEachTarget(absl::string_view key, TargetVisitor visit) {
-  const mlog::BucketRules* const rules = targets_.empty() ? nullptr : FindRules(BucketOfKey(key));
+  const mlog::BucketRules* const rules = ReplicationRulesOf(*this, key);
   if (rules == nullptr) return;
   for (const Target& target : rules->replication().targets()) {
     if (HasPrefixOf(target, key)) visit(target, targets_.at(target.id()));
@@ -96,7 +105,9 @@ void Shard::AdoptTargets(const mlog::BucketRules& rules) {
     }
   }
   const bool has_entries =
-      objects_.UsageOf(bucket).records + versions_.records().UsageOf(bucket).records > 0;
+      bucket == kUnbucketed
+          ? last_generation_ != 0
+          : objects_.UsageOf(bucket).records + versions_.records().UsageOf(bucket).records > 0;
   for (const Target& target : rules.replication().targets()) {
     const Target* const old = FindTarget(before, target.id());
     if (old != nullptr && old->only_new() == target.only_new() &&
@@ -144,8 +155,7 @@ void Shard::QueueNewEntry(ObjectFacts& facts, const ObjectRecord* replaced) {
 }
 
 void Shard::QueueChange(ObjectFacts& facts, bool rewritten) {
-  const mlog::BucketRules* const rules =
-      targets_.empty() ? nullptr : FindRules(BucketOfKey(facts.key));
+  const mlog::BucketRules* const rules = ReplicationRulesOf(*this, facts.key);
   if (rules == nullptr || rules->replication().targets().empty()) return;
   // Also for keys that no target selects now: they may have a receipt, and be selected again.
   auto notes = AuxiliaryTable::Parse<mlog::EntryNotes>(facts.notes);
@@ -224,12 +234,17 @@ void Shard::ScanForTarget(const mlog::ScanForTarget& op) {
   size_t count = 0;
   std::string last;
   (of_objects ? objects_ : versions_.records())
-      .Scan(target.bucket() + "/", target.scanned(), [&](const ObjectRecord& entry) {
+      .Scan(KeyPrefixOf(target.bucket()), target.scanned(), [&](const ObjectRecord& entry) {
         if ((keys.empty() || keys.back() != entry.key()) &&
             UndeliveredOf(entry, target) != Undelivered::kNothing && Selects(target, entry.key())) {
           keys.emplace_back(entry.key());
         }
         last.assign(entry.position().data(), entry.position().size());
+        // The next step of a scan for kUnbucketed begins after this entry's bucket.
+        if (target.bucket() == kUnbucketed &&
+            FindTarget(ReplicationRulesOf(*this, entry.key()), op.target()) == nullptr) {
+          last = absl::StrCat(BucketOfKey(entry.key()), "/\xff");
+        }
         return ++count < kScannedMax;
       });
   PendingKeysWriter pending(auxiliary_, target);
@@ -241,8 +256,9 @@ void Shard::ScanForTarget(const mlog::ScanForTarget& op) {
   }
   target.set_scanned(count == kScannedMax ? last : "");
   if (count == kScannedMax) return;
-  target.set_scan(of_objects ? mlog::TargetState::SCAN_VERSIONS
-                             : mlog::TargetState::SCAN_UNSPECIFIED);
+  target.set_scan(of_objects && target.bucket() != kUnbucketed
+                      ? mlog::TargetState::SCAN_VERSIONS
+                      : mlog::TargetState::SCAN_UNSPECIFIED);
 }
 
 }  // namespace ballast::master

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "client/public/client.h"
+
+// Finds the objects that are in no bucket (common/types/unbucketed.h). Failure: the client's.
+
+namespace ballast::s3 {
+
+// One page, with receipts. It is empty only at the end.
+absl::StatusOr<client::ListResult> ListUnbucketed(client::Client& client, client::ListOptions list);
+
+absl::StatusOr<bool> HasUnbucketed(client::Client& client, client::Cancellation* cancel);
+
+}  // namespace ballast::s3

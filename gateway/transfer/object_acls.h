@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "gateway/transfer/job.h"
+
+// The owners and grants of imported objects and buckets. Accounts are matched by name; what the destination lacks is
+// left out with a note. Public grants need BucketJob::copies_acls.
+
+namespace ballast::s3::importer {
+
+// Whether a response to GetBucketAcl is a Ballast's, and names users that the destination has.
+bool NamesKnownUsers(const BucketJob& job, const StoreReply& acl);
+
+// Gives a new, empty bucket that owner and those grants. Requires: NamesKnownUsers.
+absl::Status CopyOwnerAndGrants(const BucketJob& job, const StoreReply& acl);
+
+// Fills job.acls, except for the users.
+absl::Status ReadAclContext(BucketJob& job);
+
+// Asks a Ballast to say in its response whether the object has an ACL, which saves a request for most.
+void AskForAccess(const BucketJob& job, StoreRequest& read);
+
+// Adds to the `headers` of a new version. `described` are those of the source's response.
+absl::Status AddObjectAcl(const BucketJob& job, const StoreRequest& original,
+                          const Headers& described, Headers& headers);
+
+// Gives an earlier copy the source's ACL if it grants something that the source no longer does. Returns whether it did.
+absl::StatusOr<bool> RefreshObjectAcl(const BucketJob& job, const StoreRequest& original,
+                                      const StoreRequest& copy);
+
+}  // namespace ballast::s3::importer
