@@ -8,6 +8,7 @@
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/server_interceptor.h>
 
+#include <algorithm>
 #include <atomic>
 #include <map>
 #include <utility>
@@ -19,6 +20,7 @@
 #include "common/env/clock.h"
 #include "common/rpc/dialing.h"
 #include "common/rpc/rpc_limits.h"
+#include "common/rpc/signed_calls.h"
 #include "common/security/tls_cipher.h"
 
 // gRPC's C interface is used where the C++ one lacks something: a metadata processor for plain text,
@@ -145,7 +147,11 @@ class CountedContext final : public grpc::CallbackServerContext {
     if (budget_ != nullptr) ++budget_->calls;
   }
 
+  PortListener* listener() const { return listener_; }
+  void set_listener(PortListener& listener) { listener_ = &listener; }
+
  private:
+  PortListener* listener_ = nullptr;
   Budget* budget_ = nullptr;
 };
 
@@ -171,7 +177,8 @@ class CallObserver final : public grpc::experimental::ServerInterceptorFactoryIn
     grpc::ServerContextBase& context = *call->server_context();
     const MethodRule* const rule = FindMethodRule(call->method());
     const std::optional<Peer> peer = TlsPeerOf(context);
-    if (peer.has_value()) {
+    const bool is_signed = rule != nullptr && rule->takes_access_keys && IsSignedCall(context);
+    if (peer.has_value() && (peer->certificate.has_value() || !is_signed)) {
       if (AuthenticateNow(*peer).ok()) {
         listener_.OnCertifiedCall(AddressOf(context.peer()), *peer);
       } else if (!IsPublic(rule)) {  // those pass the gate without a valid certificate
@@ -180,6 +187,7 @@ class CallObserver final : public grpc::experimental::ServerInterceptorFactoryIn
     }
     if (auto* const counted = dynamic_cast<CountedContext*>(&context)) {
       counted->ChargeTo(budgets_->Of(rule));
+      counted->set_listener(listener_);
     }
     return nullptr;
   }
@@ -218,7 +226,10 @@ class Gate {
         break;
       }
     }
-    const absl::Status status = static_cast<Gate*>(gate)->Check(rule, context);
+    const bool is_signed = std::any_of(metadata, metadata + count, [](const grpc_metadata& entry) {
+      return ViewOf(entry.key) == kAccessKeyMetadata;
+    });
+    const absl::Status status = static_cast<Gate*>(gate)->Check(rule, context, is_signed);
     done(call, nullptr, 0, nullptr, 0, static_cast<grpc_status_code>(status.code()),
          std::string(status.message()).c_str());
   }
@@ -239,9 +250,10 @@ class Gate {
   }
 
  private:
-  absl::Status Check(const MethodRule* rule, const grpc_auth_context* context) const {
-    const Peer peer =
-        transport_ == Transport::kTls ? TlsPeerOf(context) : Peer{transport_, std::nullopt};
+  absl::Status Check(const MethodRule* rule, const grpc_auth_context* context,
+                     bool is_signed) const {
+    Peer peer = transport_ == Transport::kTls ? TlsPeerOf(context) : Peer{transport_, std::nullopt};
+    peer.signs_calls = is_signed;
     absl::Status status = Authorize(rule, peer, *CurrentSecurity(), RealClock().WallNow());
     const Budget* const budget = budgets_->Of(rule);
     if (status.ok() && budget != nullptr && budget->calls >= budget->calls_max) {
@@ -322,6 +334,19 @@ Caller CallerOf(const grpc::ServerContextBase& context) {
   if (!peer.has_value()) return {.role = Role::kAdministrator, .principal_id = ""};
   if (!peer->certificate.has_value() || !AuthenticateNow(*peer).ok()) return {};
   return {.role = peer->certificate->holder.role, .principal_id = peer->certificate->holder.id};
+}
+
+bool IsSignedCall(const grpc::ServerContextBase& context) {
+  return context.client_metadata().contains(kAccessKeyMetadata);
+}
+
+bool IsTlsCall(const grpc::ServerContextBase& context) { return TlsPeerOf(context).has_value(); }
+
+void AdmitSignedCall(grpc::ServerContextBase& context) {
+  const auto* const counted = dynamic_cast<CountedContext*>(&context);
+  if (counted == nullptr || counted->listener() == nullptr) return;
+  counted->listener()->OnCertifiedCall(AddressOf(context.peer()),
+                                       {.certificate = std::nullopt, .signs_calls = true});
 }
 
 absl::Status RecheckCaller(const grpc::ServerContextBase& context) {

@@ -11,7 +11,8 @@ namespace ballast {
 namespace {
 
 bool IsClient(const Peer& peer) {
-  return peer.certificate.has_value() && peer.certificate->holder.role == Role::kClient;
+  return peer.signs_calls ||
+         (peer.certificate.has_value() && peer.certificate->holder.role == Role::kClient);
 }
 
 }  // namespace
@@ -73,7 +74,7 @@ std::vector<ConnectionTable::Id> ConnectionTable::PlanLockOut(const ProcessSecur
                                                               absl::Time now) const {
   std::vector<Id> refused;
   for (const auto& [id, connection] : connections_) {
-    if (connection.admitted.has_value() &&
+    if (connection.admitted.has_value() && !connection.admitted->signs_calls &&
         !Authenticate(*connection.admitted, security, now).ok()) {
       refused.push_back(id);
     }

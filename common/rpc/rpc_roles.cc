@@ -150,7 +150,7 @@ constexpr MethodRule kRules[] = {
 constexpr MethodRule kGatewayRules[] = {
     {"/ballast.v1.admin.Admin/AddDisk", kLocalUser},
     {"/ballast.v1.admin.Admin/", kAllRoles},
-    {"/ballast.v1.objects.Objects/", kAllRoles},
+    {"/ballast.v1.objects.Objects/", kAllRoles, /*takes_access_keys=*/true},
 };
 
 // What a node needs to renew an expired certificate, also if the controllers' own have expired.
@@ -234,6 +234,10 @@ absl::Status Authorize(const MethodRule* rule, const Peer& peer, const ProcessSe
                        absl::Time now) {
   const bool tls = peer.transport == Transport::kTls;
   if (rule != nullptr && (rule->audience == kEverybody || (rule->audience == kNewcomers && tls))) {
+    return absl::OkStatus();
+  }
+  if (rule != nullptr && rule->takes_access_keys && peer.signs_calls &&
+      !peer.certificate.has_value()) {
     return absl::OkStatus();
   }
   if (absl::Status known = Authenticate(peer, security, now); !known.ok()) return known;

@@ -27,6 +27,7 @@ enum class Audience {
 struct MethodRule {
   absl::string_view path;  // "/package.Service/Method"
   Audience audience;
+  bool takes_access_keys = false;  // see signed_calls.h
 };
 
 absl::Span<const MethodRule> MethodRules();
@@ -43,6 +44,7 @@ enum class Transport {
 struct Peer {
   Transport transport = Transport::kOtherPlainText;
   std::optional<security::CertificateInfo> certificate;  // only if the authority signed it
+  bool signs_calls = false;  // with an access key, which the handler verifies
 };
 
 // OK if the peer may call some method that is not public.

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The gRPC services Admin and Objects.
 if(BALLAST_GRPC)
-  ballast_library(gateway_rpc SOURCES blocking_service.cc object_service.cc services.cc
+  ballast_library(gateway_rpc
+    SOURCES blocking_service.cc metadata_rules.cc object_call.cc object_changes.cc object_reads.cc object_service.cc services.cc
     DEPS admin_service minio_admin_api replication)
 endif()

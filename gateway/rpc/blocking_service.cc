@@ -22,6 +22,7 @@
 #include "gateway/admin/contract.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/service.h"
+#include "gateway/s3/http/s3_error.h"
 #include "protos/errors.pb.h"
 
 namespace ballast::gateway_rpc {
@@ -202,7 +203,8 @@ BlockingService::Reactor* BlockingService::Begin(const google::protobuf::MethodD
     if (absl::IsCancelled(status)) {
       status =
           absl::UnavailableError("the server is stopping");  // a caller who cancelled never sees it
-    } else if (absl::IsUnauthenticated(status)) {
+    } else if (absl::IsUnauthenticated(status) && s3::ErrorOf(status).http_status == 500) {
+      // Only an S3 error is about the caller's credentials.
       status = admin::BlameServer(status);
     } else {
       reactor->context().AddTrailingMetadata(admin::kServedTrailer, "1");

@@ -8,6 +8,10 @@
 #include "client/public/client.h"
 #include "gateway/rpc/blocking_service.h"
 
+namespace ballast::s3 {
+class Router;
+}  // namespace ballast::s3
+
 namespace ballast::gateway_rpc {
 
 const google::protobuf::ServiceDescriptor& ObjectServiceDescriptor();
@@ -19,9 +23,17 @@ struct ObjectCallSummary {
   std::string key;
   uint64_t received_bytes = 0;
   uint64_t sent_bytes = 0;
+  std::string access_key_id = "";
+  // Set before the call. A signed call replaces the account.
+  std::string account = "";
+  std::string request_id = "";
+  std::string peer = "";
 };
 
 // Serves one call of the service Objects with the endpoint's client, whose limits on memory apply.
+absl::Status HandleObjectCall(client::Client& client, s3::Router& router, BlockingCall& rpc,
+                              ObjectCallSummary& summary);
+// The same with a router of its own, which has the default options.
 absl::Status HandleObjectCall(client::Client& client, BlockingCall& call,
                               ObjectCallSummary& summary);
 

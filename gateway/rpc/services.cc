@@ -22,6 +22,7 @@
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
 #include "gateway/s3/http/s3_error.h"
+#include "gateway/s3/model/plaintext_scan.h"
 #include "gateway/s3/observe/request_record.h"
 #include "protos/admin_options.pb.h"
 
@@ -77,9 +78,14 @@ absl::Status HandleAndLogObjectCall(client::Client& client, s3::Router& router,
                                     BlockingCall& call) {
   const SteadyTime started = RealClock().SteadyNow();
   ObjectCallSummary summary;
-  absl::Status status = HandleObjectCall(client, call, summary);
+  admin::Requester requester = RequesterOf(call, router);
+  summary.account = requester.account;
+  summary.request_id = requester.request_id;
+  summary.peer = requester.peer;
+  absl::Status status = HandleObjectCall(client, router, call, summary);
   if (summary.operation.empty()) return status;
-  const admin::Requester requester = RequesterOf(call, router);
+  requester.account = summary.account;
+  requester.access_key_id = summary.access_key_id;
   const s3::S3Error error = status.ok() ? s3::S3Error{"", 200} : admin::HttpErrorOf(status);
   const std::pair<absl::string_view, absl::string_view> name =
       absl::StrSplit(summary.key, absl::MaxSplits('/', 1));
@@ -132,6 +138,15 @@ void Services::Start(client::Client& client, const std::vector<std::string>& con
   settings_sender_.emplace(client);
   replicator_.emplace(client, endpoint.router().encryption().ring());
   replication_metrics_.emplace(client);
+  plaintext_scan_.Start({.name = "plaintext_scan",
+                         .interval = s3::kPlaintextScanInterval,
+                         .first_delay = s3::kPlaintextScanInterval},
+                        [this, &client] {
+                          const absl::StatusOr<absl::Duration> pause = s3::AdvancePlaintextScan(
+                              client, RealClock().WallNow(), s3::kPlaintextScanKeys, &stop_scan_);
+                          return JobResult(pause.status(),
+                                           pause.value_or(s3::kPlaintextScanInterval));
+                        });
   admin_rpcs_.Start([&client, &service](BlockingCall& call) {
     RETURN_IF_ERROR(CheckOptionalClusterId(call, client));
     return HandleAdminCall(service, call);
@@ -146,6 +161,8 @@ void Services::Stop(absl::Duration grace) {
   admin_rpcs_.Stop(absl::ZeroDuration());
   if (admin_.has_value()) admin_->Stop();
   object_rpcs_.Stop(grace);
+  stop_scan_.Cancel();
+  plaintext_scan_.Stop();
   replicator_.reset();
   settings_sender_.reset();
   replication_metrics_.reset();

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 #include "absl/time/time.h"
+#include "common/env/periodic_job.h"
 #include "gateway/admin/minio/admin_api.h"
 #include "gateway/admin/service.h"
 #include "gateway/admin/standby/sender.h"
@@ -40,6 +41,8 @@ class Services {
   std::optional<admin::standby::Sender> settings_sender_;
   std::optional<replication::Replicator> replicator_;
   std::optional<s3::ProgressMetrics> replication_metrics_;
+  client::Cancellation stop_scan_;
+  PeriodicJob plaintext_scan_;
 };
 
 }  // namespace ballast::gateway_rpc

@@ -36,6 +36,18 @@ class Router {
   // For the console, which has authenticated the key itself. The request is path-style.
   void HandleAs(const std::string& access_key_id, const Request& request, Response& response);
 
+  // A request of another protocol, which authenticates, responds and logs by itself.
+  struct Delegated {
+    absl::string_view operation;  // a name in the table of operations
+    absl::string_view request_id;
+    Request request;  // its target is only a query string
+    ObjectName name;
+    const Caller* caller = nullptr;  // null: the store itself, which no policy or quota binds
+    bool names_bucket = true;        // false, only without a caller: `name` is not looked up
+  };
+  // Admits and authorizes it like any other, and then runs `handler` in place of the operation's own.
+  absl::Status Delegate(const Delegated& delegated, std::function<absl::Status(Call&)> handler);
+
   // `handler` gets the requests below /.ballast/admin/ from now on. It outlives the last request.
   using Handler = std::function<void(const Request&, Response&)>;
   void ServeAdmin(const Handler& handler) { admin_ = &handler; }
@@ -44,6 +56,8 @@ class Router {
   void AddObserver(RequestObserver& observer) { observers_.push_back(&observer); }
   void Observe(const RequestRecord& record);
   std::string NextRequestId();
+  const std::string& region() const { return options_.region; }
+  Buckets& buckets() { return buckets_; }
   Rights& rights() { return rights_; }
   Encryption& encryption() { return encryption_; }
   Tracer& tracer() { return tracer_; }

@@ -24,10 +24,12 @@ if(BALLAST_GRPC)
             s3/openid_verbs.cc s3/standby_verbs.cc s3/webhook_verbs.cc
             s3/snapshot_verbs.cc s3/undo_verbs.cc
             s3/destination_verbs.cc s3/replicate_verbs.cc
-    DEPS admin_methods client_admin s3_import)
+    DEPS admin_methods cli_endpoint_objects client_admin s3_import)
   ballast_library(cli_endpoint_objects
     SOURCES objects/endpoint_client.cc objects/endpoint_listing.cc objects/endpoint_objects.cc objects/view_urls.cc
+            objects/encrypting_path.cc objects/service_client.cc
     DEPS client_cli s3_endpoint s3_import)
+  ballast_library(cli_runner SOURCES command_runner.cc DEPS s3_admin)
   foreach(library client_admin s3_admin)
     target_compile_options(${library} PRIVATE -O1)
   endforeach()

@@ -26,6 +26,8 @@ struct StoreOptions;
 
 namespace ballast::client {
 
+class ObjectPath;
+
 // A way to the admin service.
 class AdminClient {
  public:
@@ -49,6 +51,8 @@ struct Command {
   std::string view = "";
   std::optional<v1::AsOf> as_of = std::nullopt;
   std::optional<int> exit_code = std::nullopt;  // instead of the usual ones
+  std::shared_ptr<ObjectPath> objects = nullptr;
+  std::optional<std::string> input = std::nullopt;  // replaces standard input for `policy set`
 
   bool notes_wanted() const;
   CallControl control() const { return {&cancel, std::nullopt}; }
@@ -73,6 +77,17 @@ struct Command {
 
   absl::Status CallInto(const admin::Message& request, admin::Message& response);
   static void CheckResponseType(const admin::Message& request, const admin::Message& response);
+};
+
+// While it exists, it receives what its thread would print with the functions below.
+struct CapturedOutput {
+  CapturedOutput();
+  ~CapturedOutput();
+  CapturedOutput(const CapturedOutput&) = delete;
+  CapturedOutput& operator=(const CapturedOutput&) = delete;
+
+  std::string output;
+  std::string errors;
 };
 
 // To standard output, byte for byte.

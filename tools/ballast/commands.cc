@@ -32,9 +32,11 @@
 #include "tools/ballast/command.h"
 #include "tools/ballast/connection/admin_clients.h"
 #include "tools/ballast/connection/endpoint_settings.h"
+#include "tools/ballast/ignored_variables.h"
 #include "tools/ballast/objects/endpoint_objects.h"
 #include "tools/ballast/objects/s3_names.h"
 #include "tools/ballast/objects/view_urls.h"
+#include "tools/ballast/objects/encrypting_path.h"
 #include "tools/ballast/output/json_output.h"
 #include "tools/ballast/output/text_output.h"
 
@@ -142,6 +144,7 @@ absl::Status Run(const CliParse& parse, CliOptions& options, Command& command) {
     client.connect_timeout = std::min(patience, absl::Seconds(1));
   ASSIGN_OR_RETURN(command.client, Client::Connect(client, &command.cancel));
   command.admin = MakeClusterAdmin(command, patience);
+  command.objects = MakeEncryptingPath(command);
   const Cancellation::Hook hook(&command.cancel, [&] { command.client->controller().Shutdown(); });
   RETURN_IF_ERROR(ResolveS3UrlsAndViews(command, options));
   return parse.run(command);
@@ -152,6 +155,7 @@ absl::Status Run(const CliParse& parse, CliOptions& options, Command& command) {
 int RunCommand(const CliParse& parse, Cancellation& cancel) {
   CliOptions options = parse.options;
   Command command{options, cancel, nullptr, CheckHealth, LacksRoom};
+  WarnOfIgnoredVariables(options.verb);
   absl::Status status = Run(parse, options, command);
   if (!options.offline && options.address.empty() && command.client == nullptr &&
       command.endpoint == nullptr && status.code() == absl::StatusCode::kUnavailable &&

@@ -53,7 +53,7 @@ class ObjectsTest(AdminCase):
             self.assertTrue(self.get("files/b") == data, size)
         self.assertTrue(self.get("files/a", offset_bytes=MIB - 1, length_bytes=2 * MIB) == data[MIB - 1:3 * MIB - 1])
         self.assertIn("erasure-coded as 2+1", self.call("ballast", "stat", "files/a"))
-        s3.put_object(Bucket="files", Key="c", Body=b"secret", ServerSideEncryption="AES256")
+        s3.put_object(Bucket="files", Key="c", Body=b"secret", SSECustomerAlgorithm="AES256", SSECustomerKey="k" * 32)
         self.assertEqual(self.send("Get", {"key": "files/c"})[::2], ("FAILED_PRECONDITION", []))
 
     def test_preconditions_metadata_and_deletion(self):

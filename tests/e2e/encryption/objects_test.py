@@ -154,7 +154,11 @@ class ObjectsTest(EncryptionCase):
             self.upload(name, parts, mode)
             self.ballast("cp", f"{BUCKET}/{name}", f"{BUCKET}/{name}.copy")
             self.assert_reads(f"{name}.copy", b"".join(parts), **key_of(mode))
-            self.assertIn("encrypted", self.ballast("get", f"{BUCKET}/{name}", "out", status=1))
+            if key_of(mode):
+                self.assertIn("SSE-C", self.ballast("get", f"{BUCKET}/{name}", "out", status=1))
+            else:
+                self.ballast("get", f"{BUCKET}/{name}", "plain")
+                self.assertTrue((self.scratch / "plain").read_bytes() == b"".join(parts))
             self.assertFalse((self.scratch / "out").exists())
             version = self.head(name, **key_of(mode))["VersionId"]
             self.put(name, b"newer")

@@ -24,7 +24,8 @@ def algorithm(t, result):
     stored = t.stored(result)
     name = stored.output.get("ServerSideEncryption")
     usage = t.case.cluster.ballast("stat", f"{t.bucket()}/k", "--json").stdout
-    t.case.assertEqual(json.loads(usage)["size_bytes"] == len(stored.body), name is None, usage)
+    t.case.assertEqual(json.loads(usage)["size_bytes"], len(stored.body), usage)
+    t.case.assertEqual("x-ballast-encryption" in usage, name is not None, usage)
     return name
 
 

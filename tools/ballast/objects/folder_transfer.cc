@@ -19,6 +19,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/encryption_names.h"
 #include "common/types/error.h"
+#include "tools/ballast/objects/object_path.h"
 #include "tools/ballast/output/json_output.h"
 #include "tools/ballast/output/progress_bar.h"
 #include "tools/ballast/output/text_output.h"
@@ -215,7 +216,7 @@ absl::Status PutFolder(Command& command) {
     PutOptions put = PutOptionsOf(command);
     put.progress = progress;
     const SteadyTime begin = RealClock().SteadyNow();
-    ASSIGN_OR_RETURN(const PutResult result, command.client->Put(key, source, put));
+    ASSIGN_OR_RETURN(const PutResult result, ObjectPathOf(command)->Put(key, source, put));
     return PutJson(key, result, RealClock().SteadyNow() - begin);
   };
   return PutFolder(command, put_one);
@@ -231,7 +232,7 @@ absl::Status GetFolder(Command& command) {
     ObjectLister lister = command.client->Lister(list);
     while (true) {
       ASSIGN_OR_RETURN(const auto objects, lister.Next(kNamesAtOnce));
-      for (const v1::ObjectInfo& object : objects) RETURN_IF_ERROR(visit(object));
+      for (const v1::ObjectInfo& object : objects) { RETURN_IF_ERROR(visit(ObjectPathOf(command)->Shown(object))); }
       if (objects.size() < kNamesAtOnce) return absl::OkStatus();
     }
   };
@@ -240,7 +241,7 @@ absl::Status GetFolder(Command& command) {
     GetOptions get = GetOptionsOf(command);
     get.progress = progress;
     const SteadyTime begin = RealClock().SteadyNow();
-    ASSIGN_OR_RETURN(const GetResult result, command.client->Get(key, sink, get));
+    ASSIGN_OR_RETURN(const GetResult result, ObjectPathOf(command)->Get(key, sink, get));
     return GetJson(result, file, RealClock().SteadyNow() - begin);
   };
   return GetFolder(command, list_prefix, get_one);

@@ -25,6 +25,7 @@
 #include "tools/ballast/objects/folder_transfer.h"
 #include "tools/ballast/objects/s3_names.h"
 #include "tools/ballast/objects/version_list.h"
+#include "tools/ballast/objects/object_path.h"
 #include "tools/ballast/output/json_output.h"
 #include "tools/ballast/output/progress_bar.h"
 #include "tools/ballast/output/text_output.h"
@@ -81,7 +82,7 @@ absl::Status RunPut(Command& command) {
   PutOptions put = PutOptionsOf(command);
   absl::Duration took;
   ASSIGN_OR_RETURN(const PutResult result, Transfer(command, options.key, true, put, &took, [&] {
-                     return command.client->Put(options.key, *source, put);
+                     return ObjectPathOf(command)->Put(options.key, *source, put);
                    }));
   NoteStored(command, "stored", options.key, result, took);
   WarnIfOutsideBuckets(command, options.key);
@@ -105,7 +106,7 @@ absl::Status RunGet(Command& command) {
   absl::Duration took;
   ASSIGN_OR_RETURN(const GetResult result,
                    Transfer(command, options.key, !to_terminal, get, &took,
-                            [&] { return command.client->Get(options.key, *sink, get); }));
+                            [&] { return ObjectPathOf(command)->Get(options.key, *sink, get); }));
   if (command.notes_wanted() && options.file != "-") {
     Note(absl::StrCat("read ", PrintableKey(options.key), " into ", options.file, ": ",
                       RateText(result.delivered_bytes, took)));
@@ -122,7 +123,7 @@ absl::Status RunCp(Command& command) {
   absl::Duration took;
   ASSIGN_OR_RETURN(const CopyResult result,
                    Transfer(command, options.target_key, true, copy, &took, [&] {
-                     return command.client->Copy(options.key, options.target_key, copy);
+                     return ObjectPathOf(command)->Copy(options.key, options.target_key, copy);
                    }));
   NoteStored(command, "copied to", options.target_key, result.put, took);
   WarnIfOutsideBuckets(command, options.target_key);
@@ -176,6 +177,7 @@ absl::Status RunLs(Command& command) {
         continue;
       }
       --left;
+      object = ObjectPathOf(command)->Shown(object);
       if (options.null) {
         text.append(object.key()).push_back('\0');
       } else if (options.json) {
@@ -211,7 +213,8 @@ absl::Status RunStat(Command& command) {
       }
     }
   }
-  return PrintEither(command, ObjectJson(object, layouts), ObjectText(object, layouts));
+  const v1::ObjectInfo shown = ObjectPathOf(command)->Shown(object);
+  return PrintEither(command, ObjectJson(shown, layouts), ObjectText(shown, layouts));
 }
 
 // Says of each key what happened: a failure does not keep the others from being removed.

@@ -9,6 +9,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/reserved_keys.h"
+#include "tools/ballast/objects/object_path.h"
 #include "tools/ballast/output/json_output.h"
 #include "tools/ballast/output/text_output.h"
 
@@ -29,7 +30,8 @@ absl::Status ListVersions(Command& command) {
       after = entry.generation();
       if (IsReservedKey(entry.key()) && !IsReservedKey(options.prefix)) continue;
       --left;
-      text += options.json ? ObjectJson(entry) + "\n" : VersionLine(entry);
+      const v1::ObjectInfo shown = ObjectPathOf(command)->Shown(entry);
+      text += options.json ? ObjectJson(shown) + "\n" : VersionLine(shown);
     }
     RETURN_IF_ERROR(Print(text));
     more = page.more;

@@ -23,6 +23,7 @@
 #include "protos/admin_s3.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/connection/endpoint_settings.h"
+#include "tools/ballast/objects/encrypting_path.h"
 #include "tools/ballast/s3/verbs.h"
 #include "tools/ballast/verbs.h"
 
@@ -104,7 +105,15 @@ void AddEncryptionVerbs(client::Verbs& verbs) {
     return flags->key_file == "" ? client::Misuse("--encryption-key-file must not be empty")
                                  : absl::OkStatus();
   };
-  verbs.Add("encryption", "Show and rotate the keys of SSE-S3");
+  verbs.Add("encryption", "Show and rotate the keys of SSE-S3, and encrypt existing objects");
+  verbs
+      .Add("encryption apply",
+           "Encrypt the unencrypted objects of a bucket that has default encryption",
+           client::RunEncryptionApply)
+      .Positional("BUCKET", &verbs.options.key, "Bucket name")
+      .Footer(
+          "Each is stored again with its metadata, tags, owner and ACL. Earlier versions stay as "
+          "they are.\nExample: ballast encryption apply photos");
   verbs
       .Add(
           "encryption status", "Show the key ring, and verify that the master key opens it",

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/plaintext_scan.h"
+
+#include <algorithm>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "client/admin/records.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "common/types/limits.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_facts.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr char kScanDirectory[] = "s3";
+constexpr char kScanName[] = "plaintext_scan";
+constexpr absl::Duration kPauseBetweenScans = absl::Hours(1);
+constexpr int64_t kKeysPerScannedBucket = 50;  // what reading its record counts as
+constexpr size_t kCountedBucketsMax = 8;
+constexpr size_t kSampledBucketsMax = 20;
+constexpr size_t kSampledKeysMax = 200;
+
+struct PlaintextCount {
+  uint64_t objects = 0;
+  std::string last_key;  // of those; the count is out of date once it is encrypted or gone
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PlaintextCount, objects, last_key)
+
+struct PlaintextScan {
+  int64_t due_unix_ms = 0;
+  // Where it continues, and what that bucket has up to there.
+  std::string bucket;
+  std::string after;
+  PlaintextCount partial;
+  std::map<std::string, PlaintextCount> counts;  // by bucket; none is 0
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PlaintextScan, due_unix_ms, bucket, after, partial, counts)
+
+// A damaged record restarts the scan.
+PlaintextScan DecodePlaintextScan(const absl::StatusOr<client::Records::Record>& record) {
+  try {
+    return record.ok() ? nlohmann::json::parse(record->text).get<PlaintextScan>() : PlaintextScan();
+  } catch (const nlohmann::json::exception&) {
+    return {};
+  }
+}
+
+absl::StatusOr<bool> HasDefaultEncryption(Buckets& buckets, const std::string& name) {
+  const absl::StatusOr<Bucket> bucket = buckets.FindRecord(name, Freshness::kCurrent);
+  if (bucket.ok()) return bucket->view.empty() && !bucket->encryption.empty();
+  if (ErrorOf(bucket.status()).name == kNoSuchBucket.name ||
+      client::IsUnreadableRecord(bucket.status()))
+    return false;
+  return bucket.status();
+}
+
+// Adds one page to `scan.partial`, and returns its size. `scan.after` is empty at the bucket's end.
+absl::StatusOr<int64_t> CountPlaintextPage(client::Client& client, PlaintextScan& scan,
+                                           size_t limit, client::Cancellation* cancel) {
+  ASSIGN_OR_RETURN(const client::ListResult page,
+                   client.List({scan.bucket + "/", scan.after, "", limit, cancel}));
+  for (const v1::ObjectInfo& object : page.objects) {
+    if (!IsEncrypted(object)) scan.partial = {scan.partial.objects + 1, object.key()};
+  }
+  scan.after = page.more && !page.objects.empty() ? page.objects.back().key() : "";
+  return static_cast<int64_t>(page.objects.size());
+}
+
+void KeepPlaintextCount(PlaintextScan& scan) {
+  PlaintextCount& kept = scan.counts[scan.bucket];
+  if (scan.after.empty() || scan.partial.objects > kept.objects) kept = scan.partial;
+  if (kept.objects == 0 || scan.counts.size() > kCountedBucketsMax) scan.counts.erase(scan.bucket);
+}
+
+}  // namespace
+
+absl::StatusOr<absl::Duration> AdvancePlaintextScan(client::Client& client, absl::Time now,
+                                                    int64_t keys_max,
+                                                    client::Cancellation* cancel) {
+  const client::Records records(client, kScanDirectory);
+  const auto record = records.Read(kScanName, cancel);
+  if (absl::IsDataLoss(record.status())) {
+    RETURN_IF_ERROR(records.Remove(kScanName));
+  } else if (!absl::IsNotFound(record.status())) {
+    RETURN_IF_ERROR(record.status());
+  }
+  PlaintextScan scan = DecodePlaintextScan(record);
+  const absl::Duration wait = absl::FromUnixMillis(scan.due_unix_ms) - now;
+  if (wait > absl::ZeroDuration() && wait <= 2 * kPauseBetweenScans) return wait;
+  Buckets buckets(client, cancel);
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, buckets.ListNames());
+  std::erase_if(scan.counts, [&](const auto& entry) {
+    return !std::binary_search(names.begin(), names.end(), entry.first);
+  });
+  bool any_encrypted = false;
+  auto name = std::lower_bound(names.begin(), names.end(), scan.bucket);
+  for (int64_t left = keys_max; name != names.end();) {
+    if (scan.bucket != *name) scan = {0, *name, "", {}, scan.counts};
+    if (left <= 0) break;
+    ASSIGN_OR_RETURN(const bool encrypted, HasDefaultEncryption(buckets, *name));
+    if (encrypted) {
+      ASSIGN_OR_RETURN(
+          const int64_t keys,
+          CountPlaintextPage(client, scan, std::min<size_t>(left, kListPageMax), cancel));
+      left -= keys;
+      any_encrypted = true;
+      KeepPlaintextCount(scan);
+    } else {
+      scan.counts.erase(*name);
+    }
+    left -= kKeysPerScannedBucket;
+    if (!encrypted || scan.after.empty()) ++name;
+  }
+  const bool finished = name == names.end();
+  const absl::Duration pause = finished ? kPauseBetweenScans : kPlaintextScanInterval;
+  if (finished && !any_encrypted && !record.ok()) return pause;
+  if (finished) scan = {0, "", "", {}, scan.counts};
+  scan.due_unix_ms = absl::ToUnixMillis(now + pause);
+  const absl::Status stored = records
+                                  .Store(kScanName, nlohmann::json(scan).dump(),
+                                         record.ok() ? record->generation : 0, {}, cancel)
+                                  .status();
+  if (ReasonOf(stored) != v1::REASON_GENERATION_MISMATCH) RETURN_IF_ERROR(stored);
+  return pause;
+}
+
+client::Findings FindPlaintextInEncryptedBuckets(client::Client& client,
+                                                 client::Cancellation* cancel) {
+  PlaintextScan scan =
+      DecodePlaintextScan(client::Records(client, kScanDirectory).Read(kScanName, cancel));
+  Buckets buckets(client, cancel);
+  std::vector<std::string> first = buckets.ListNames().value_or(std::vector<std::string>());
+  first.resize(std::min(first.size(), kSampledBucketsMax));
+  std::set<std::string> names(first.begin(), first.end());
+  for (const auto& [name, count] : scan.counts) names.insert(name);
+  client::Findings findings;
+  for (const std::string& name : names) {
+    PlaintextScan sample;
+    sample.bucket = name;
+    if (!HasDefaultEncryption(buckets, name).value_or(false) ||
+        !CountPlaintextPage(client, sample, kSampledKeysMax, cancel).ok()) {
+      continue;
+    }
+    PlaintextCount count = sample.partial;
+    const bool is_exact = sample.after.empty();
+    if (const PlaintextCount& scanned = scan.counts[name];
+        !is_exact && scanned.objects > count.objects) {
+      const auto last = client.Stat(scanned.last_key, cancel);
+      if (last.ok() && !IsEncrypted(*last)) count = scanned;
+    }
+    if (count.objects == 0) continue;
+    findings.push_back(client::MakeFinding(
+        v1::Finding::CODE_PLAINTEXT_IN_ENCRYPTED_BUCKET, v1::Finding::SEVERITY_WARNING, {},
+        absl::StrCat("the encrypted bucket '", name, "' has ", is_exact ? "" : "at least ",
+                     client::Quantity(count.objects, "unencrypted object", "unencrypted objects"),
+                     ", such as ", PrintableKey(count.last_key),
+                     ", written by the direct protocol or before the default was set"),
+        {"encrypt the bucket's objects with", "ballast encryption apply " + name}));
+  }
+  return findings;
+}
+
+}  // namespace ballast::s3

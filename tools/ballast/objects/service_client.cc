@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/ballast/objects/service_client.h"
+
+#include <grpcpp/grpcpp.h>
+#include <grpcpp/impl/codegen/proto_utils.h>
+#include <grpcpp/support/sync_stream.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/env/clock.h"
+#include "common/rpc/channel_pool.h"
+#include "common/rpc/status_bridge.h"
+#include "common/types/buckets.h"
+#include "common/types/error.h"
+#include "common/types/object_call_names.h"
+#include "protos/object_service.pb.h"
+
+namespace ballast::client {
+namespace {
+
+constexpr size_t kServicePieceBytes = MiB(1);
+constexpr absl::Duration kServiceProbeTimeout = absl::Seconds(5);
+constexpr absl::Duration kServiceRetryPause = absl::Milliseconds(250);
+
+// One call. Every kind of method looks like a bidirectional stream on the wire.
+class ServiceStream {
+ public:
+  using Message = google::protobuf::MessageLite;
+
+  ServiceStream(Command& command, grpc::Channel& channel, absl::string_view method,
+                const MetadataPairs& metadata = {},
+                absl::Duration timeout = absl::InfiniteDuration())
+      : path_(absl::StrCat("/ballast.v1.objects.Objects/", method)),
+        hook_(&command.cancel, [this] { context_.TryCancel(); }) {
+    PrepareContext(context_, command.client->cluster().cluster_id(), timeout);
+    for (const auto& [name, value] : metadata) context_.AddMetadata(name, value);
+    stream_.reset(grpc::internal::ClientReaderWriterFactory<Message, Message>::Create(
+        &channel,
+        grpc::internal::RpcMethod(path_.c_str(), grpc::internal::RpcMethod::BIDI_STREAMING),
+        &context_));
+  }
+  ~ServiceStream() { context_.TryCancel(); }
+
+  bool Write(const Message& request, bool last) {
+    return stream_->Write(request) && (!last || stream_->WritesDone());
+  }
+  bool Read(Message& response) { return stream_->Read(&response); }
+  absl::Status Finish() { return FromGrpc(stream_->Finish()); }
+  bool HasTrailer(const char* name) const {
+    return context_.GetServerTrailingMetadata().contains(name);
+  }
+
+ private:
+  const std::string path_;
+  grpc::ClientContext context_;
+  const Cancellation::Hook hook_;
+  std::unique_ptr<grpc::ClientReaderWriter<Message, Message>> stream_;
+};
+
+v1::objects::PutRequest FirstPutRequest(const std::string& key, const Source& source,
+                                        const PutOptions& put) {
+  v1::objects::PutRequest request;
+  request.set_key(key);
+  request.set_replicas(put.replicas);
+  if (const auto size = source.size_bytes()) request.set_size_bytes(*size);
+  if (put.if_generation_match.has_value())
+    request.set_if_generation_match(*put.if_generation_match);
+  for (const auto& [name, value] : put.metadata) {
+    v1::objects::Metadata& entry = *request.add_metadata();
+    entry.set_name(name);
+    entry.set_value(value);
+  }
+  return request;
+}
+
+void ReportProgress(Progress* progress, uint64_t done, uint64_t total) {
+  if (progress == nullptr) return;
+  progress->bytes_total = total;
+  progress->bytes_done = done;
+}
+
+bool IsServerFailure(const absl::Status& status) {
+  return absl::IsUnavailable(status) || absl::IsCancelled(status) ||
+         absl::IsDeadlineExceeded(status) || ReasonOf(status) == v1::REASON_OVERLOADED;
+}
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<grpc::Channel>> ObjectServiceClient::FindServer() {
+  {
+    const absl::MutexLock lock(&mu_);
+    if (server_ != nullptr) return server_;
+  }
+  std::vector<std::string> addresses = command_.options.cluster;
+  for (const std::string& address : command_.client->cluster().controllers())
+    addresses.push_back(address);
+  if (const char* const given = std::getenv("BALLAST_OBJECT_SERVICE");
+      given != nullptr && *given != '\0') {
+    addresses = {given};
+  }
+  absl::Status failure = absl::FailedPreconditionError(
+      "encrypted objects need the object service of a server newer than version 1.0; set "
+      "BALLAST_OBJECT_SERVICE to the --grpc-address of an s3gateway, or use --endpoint");
+  for (const std::string& address : addresses) {
+    const std::shared_ptr<grpc::Channel> channel = MakeChannel(address);
+    ServiceStream probe(command_, *channel, "ListEndpoints", {}, kServiceProbeTimeout);
+    v1::objects::ListEndpointsResponse response;
+    probe.Write(v1::objects::ListEndpointsRequest(), /*last=*/true);
+    probe.Read(response);
+    const absl::Status status = probe.Finish();
+    if (probe.HasTrailer(kEncryptsTrailer)) {
+      const absl::MutexLock lock(&mu_);
+      return server_ = channel;
+    }
+    if (!status.ok() && !absl::IsUnimplemented(status)) failure = status;
+  }
+  return failure;
+}
+
+absl::Status ObjectServiceClient::Repeat(
+    absl::FunctionRef<absl::Status(grpc::Channel&, bool&)> attempt) {
+  for (std::optional<SteadyTime> deadline;;) {
+    const auto server = FindServer();
+    bool repeatable = !server.ok();
+    absl::Status status = server.ok() ? attempt(**server, repeatable) : server.status();
+    if (!IsServerFailure(status)) return status;
+    {
+      const absl::MutexLock lock(&mu_);
+      server_ = nullptr;
+    }
+    if (!repeatable || command_.cancel.WaitFor(kServiceRetryPause)) return status;
+    if (!deadline.has_value()) {
+      deadline = RealClock().SteadyNow() + command_.options.timeout;
+      if (!command_.options.quiet) Note(absl::StrCat("waiting: ", status.message()));
+    }
+    if (RealClock().SteadyNow() >= *deadline) return status;
+  }
+}
+
+absl::StatusOr<PutResult> ObjectServiceClient::Put(const std::string& key, Source& source,
+                                                   const PutOptions& put) {
+  PutResult result;
+  const auto attempt = [&](grpc::Channel& server, bool& repeatable) -> absl::Status {
+    ServiceStream stream(command_, server, "Put");
+    v1::objects::PutRequest request = FirstPutRequest(key, source, put);
+    const std::optional<uint64_t> size = source.size_bytes();
+    result = {};
+    bool last = false;
+    for (bool open = true; open && !last; request.Clear()) {
+      std::string& data = *request.mutable_data();
+      data.resize(
+          std::min<uint64_t>(kServicePieceBytes, size.value_or(UINT64_MAX) - result.size_bytes));
+      ASSIGN_OR_RETURN(const size_t got,
+                       source.ReadAt(result.size_bytes, data.data(), data.size(), command_.cancel));
+      data.resize(got);
+      result.size_bytes += got;
+      result.crc32c = ExtendCrc32c(result.crc32c, data);
+      last = got < kServicePieceBytes || result.size_bytes == size;
+      if (last) {
+        RETURN_IF_ERROR(source.CheckUnchanged());
+        request.set_last(true);
+        request.set_crc32c(result.crc32c.value);
+      }
+      open = stream.Write(request, last);
+      ReportProgress(put.progress, result.size_bytes, size.value_or(0));
+    }
+    v1::objects::PutResponse response;
+    const bool stored = stream.Read(response);
+    absl::Status status = stream.Finish();
+    result.generation = response.generation();
+    if (stored) return absl::OkStatus();
+    if (last && IsServerFailure(status) && !IsDefinite(status)) {
+      return MakeError(v1::REASON_OUTCOME_UNKNOWN,
+                       absl::StrCat("the object may have been stored: ", status.message()));
+    }
+    repeatable = source.rereadable();
+    return status;
+  };
+  RETURN_IF_ERROR(Repeat(attempt));
+  return result;
+}
+
+absl::StatusOr<GetResult> ObjectServiceClient::Get(const v1::ObjectInfo& object, Sink& sink,
+                                                   const GetOptions& get) {
+  MetadataPairs metadata = {{kCrc32cMetadata, kCrc32cOptional}};
+  if (get.version_id.has_value())
+    metadata.emplace_back(kVersionIdMetadata, VersionIdText(*get.version_id));
+  v1::objects::GetRequest request;
+  request.set_key(object.key());
+  request.set_if_generation_match(object.generation());
+  if (!command_.view.empty()) {
+    metadata.emplace_back(kViewMetadata, "1");
+    request.mutable_key()->replace(0, object.key().find('/'), command_.view);
+  }
+  const uint64_t size = object.size_bytes();
+  const uint64_t length =
+      std::min(get.length_bytes.value_or(size), size - std::min(size, get.offset_bytes));
+  GetResult result{object, 0};
+  Crc32c crc;
+  std::optional<uint32_t> expected;
+  const auto attempt = [&](grpc::Channel& server, bool& repeatable) -> absl::Status {
+    ServiceStream stream(command_, server, "Get", metadata);
+    request.set_offset_bytes(get.offset_bytes + result.delivered_bytes);
+    request.set_length_bytes(length - result.delivered_bytes);
+    stream.Write(request, /*last=*/true);
+    for (v1::objects::GetResponse response; stream.Read(response);) {
+      if (response.has_object() && !response.object().crc32c_unknown())
+        expected = response.object().crc32c();
+      RETURN_IF_ERROR(sink.WriteAt(result.delivered_bytes, response.data()));
+      result.delivered_bytes += response.data().size();
+      crc = ExtendCrc32c(crc, response.data());
+      ReportProgress(get.progress, result.delivered_bytes, length);
+    }
+    repeatable = length == 0 || result.delivered_bytes < length;
+    return stream.Finish();
+  };
+  RETURN_IF_ERROR(Repeat(attempt));
+  if (result.delivered_bytes != length ||
+      (length == size && expected.value_or(crc.value) != crc.value)) {
+    return MakeError(v1::REASON_CHECKSUM_MISMATCH, "the content does not match its size or CRC32C");
+  }
+  if (length == size) result.object.set_crc32c(crc.value);
+  RETURN_IF_ERROR(sink.Finish());
+  return result;
+}
+
+}  // namespace ballast::client
