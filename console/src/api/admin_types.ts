@@ -8,6 +8,11 @@ export interface AdminMethods {
   Describe: { request: DescribeRequest; response: DescribeResponse; streams: false };
   /** The store's health. Succeeds during an outage too, and then says what does not respond. */
   GetStatus: { request: GetStatusRequest; response: GetStatusResponse; streams: false };
+  /**
+   * Gives up a system record that cannot be read. A bucket, user, group or policy is replaced by one that allows
+   * nothing; other records are removed. NOT_FOUND. FAILED_PRECONDITION if it is readable, or needs a newer release.
+   */
+  ResetRecord: { request: ResetRecordRequest; response: ResetRecordResponse; streams: false };
   /** The cluster's settings. */
   GetSettings: { request: GetSettingsRequest; response: Settings; streams: false };
   /** Changes the settings that are present in the request, and returns all. */
@@ -201,6 +206,12 @@ export interface AdminMethods {
   RemoveOpenIdProvider: { request: RemoveOpenIdProviderRequest; response: RemoveOpenIdProviderResponse; streams: false };
   /** The statement or grant that allows or denies an S3 request. */
   ExplainAccess: { request: ExplainAccessRequest; response: ExplainAccessResponse; streams: false };
+  /**
+   * Creates a private bucket. Any access key may call it that may send S3's CreateBucket. It also succeeds if the
+   * caller has the bucket already. ALREADY_EXISTS if it belongs to another account, or lacks the requested object
+   * lock.
+   */
+  CreateBucket: { request: CreateBucketRequest; response: CreateBucketResponse; streams: false };
   /** The buckets with their usage and settings. */
   ListBuckets: { request: ListBucketsRequest; response: ListBucketsResponse; streams: false };
   /** One bucket with its usage and settings. NOT_FOUND. */
@@ -512,6 +523,11 @@ export interface BucketSettings {
   public_access_block?: string;
   /** JSON */
   undo?: string;
+  /**
+   * A JSON object with the record's fields that have none above; absent if all have their defaults. A store leaves
+   * out a bucket with one that it does not know.
+   */
+  others?: string;
 }
 
 /** For the status. */
@@ -677,6 +693,16 @@ export type CopyInfoState =
   | "STATE_LOGGING"
   | "STATE_DONE"
   | "STATE_FAILED";
+
+export interface CreateBucketRequest {
+  bucket?: string;
+  /** with versioning; neither can be turned off */
+  object_lock?: boolean;
+}
+
+export interface CreateBucketResponse {
+  bucket: string;
+}
 
 export interface CreateKeyRequest {
   /** absent: the store's own account; must not be empty */
@@ -989,7 +1015,10 @@ export type FindingCode =
   | "CODE_BACKUPS_ON_DATA_DISKS"
   | "CODE_SEALING_KEY_NOT_COPIED"
   | "CODE_CONVERSION_INCOMPLETE"
-  | "CODE_FILES_HELD";
+  | "CODE_FILES_HELD"
+  | "CODE_RECORD_UNREADABLE"
+  | "CODE_JOB_FAILING"
+  | "CODE_PLAINTEXT_IN_ENCRYPTED_BUCKET";
 
 export interface FindingRemedy {
   /** what to do; it leads up to the command, if there is one */
@@ -1341,6 +1370,11 @@ export interface Identities {
   groups: IdentitiesGroup[];
   users: IdentitiesUser[];
   keys: IdentitiesKey[];
+  /**
+   * The last removed user of each name, as NAME or "NAME INCARNATION". An import removes nobody, but later users
+   * inherit nothing from these.
+   */
+  removed_users?: IdentitiesNames;
 }
 
 export interface IdentitiesGroup {
@@ -1370,6 +1404,11 @@ export interface IdentitiesInput {
   groups?: IdentitiesGroupInput[];
   users?: IdentitiesUserInput[];
   keys?: IdentitiesKeyInput[];
+  /**
+   * The last removed user of each name, as NAME or "NAME INCARNATION". An import removes nobody, but later users
+   * inherit nothing from these.
+   */
+  removed_users?: IdentitiesNamesInput;
 }
 
 export interface IdentitiesKey {
@@ -1441,6 +1480,11 @@ export interface IdentitiesUser {
   email?: string;
   /** the user's own; empty: none */
   policy?: string;
+  /**
+   * How many removed users had the name before; stored owners and grants include it. Absent: none, or in an import,
+   * as this store counts. An import ignores it for an existing user.
+   */
+  incarnation?: number;
 }
 
 export interface IdentitiesUserInput {
@@ -1460,6 +1504,11 @@ export interface IdentitiesUserInput {
   email?: string;
   /** the user's own; empty: none */
   policy?: string;
+  /**
+   * How many removed users had the name before; stored owners and grants include it. Absent: none, or in an import,
+   * as this store counts. An import ignores it for an existing user.
+   */
+  incarnation?: number;
 }
 
 export interface ImportIdentitiesRequest {
@@ -2652,6 +2701,16 @@ export interface ReplicationTargetRule {
   /** requested; effective only with permanent_deletes */
   version_deletes: boolean;
   existing_objects: boolean;
+}
+
+export interface ResetRecordRequest {
+  /** as the finding names it, such as ".ballast/s3/buckets/photos" */
+  key?: string;
+}
+
+export interface ResetRecordResponse {
+  /** one line: the subject's state now, and what to do next */
+  outcome: string;
 }
 
 export interface Retention {

@@ -45,6 +45,8 @@ struct Call {
   // Of the caller; used only with Reach::kOwnKeys.
   std::string account = "";
   std::string access_key_id = "";
+  std::string region = "";  // of the S3 endpoint; empty outside one
+  Grant grant = {};         // without a principal, the caller acts as the store
 
   client::CallControl control() const { return {&cancel, std::nullopt}; }
   const std::string& cluster_id() const { return client.cluster().cluster_id(); }

@@ -103,6 +103,7 @@ def scenario(disk, public_key):
         ("RemoveKey", {"id": "alices"}),
         ("RemoveUser", {"name": "alice"}),
         ("AssignBucket", {"user": "ballast", "bucket": "files"}),
+        ("CreateBucket", {"bucket": "files"}),
         ("SetQuota", {"bucket": "files", "quota": "1GiB"}),
         ("GetBucket", {"bucket": "files"}),
         ("ListBuckets", {}),
@@ -137,6 +138,7 @@ def scenario(disk, public_key):
         ("ReceiveSettings", {"source": "other", "buckets": [{"name": "files"}]}),
         ("PromoteCopy", {}),
         ("DemoteCopy", {}),
+        ("ResetRecord", {"key": ".ballast/s3/buckets/files"}, "FAILED_PRECONDITION"),
         ("RotateEncryption", {}),
         ("GetEncryption", {}),
     ]

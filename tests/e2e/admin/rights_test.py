@@ -38,6 +38,7 @@ CLIENT = {
     "RouteKeys",
     "ListUsers",
     "GetPolicy",
+    "CreateBucket",
     "ListBuckets",
     "GetBucket",
     "ListSnapshots",
@@ -71,6 +72,7 @@ ADMINISTRATOR_ONLY = {
     "DrainPoolServers",
     "UndrainPoolServers",
 }
+BY_S3 = {"CreateBucket"}  # authorized by S3's rules, after the request was read
 REMOTE = ALL - {"AddDisk"}
 
 
@@ -110,8 +112,8 @@ class RightsTest(AdminCase):
         keys = {
             "unrestricted": (root, REMOTE),
             "read-only": (self.new_key("--read-only"), READ),
-            "of one bucket": (self.new_key("--bucket", "photos"), set()),
-            "of a user who may do everything": (self.new_key("--user", "alice"), set()),
+            "of one bucket": (self.new_key("--bucket", "photos"), BY_S3),
+            "of a user who may do everything": (self.new_key("--user", "alice"), BY_S3),
         }
         sts = boto3.client(
             "sts",
@@ -133,7 +135,7 @@ class RightsTest(AdminCase):
             self.expect(who, self.http(*key), allowed)
             self.expect(who + " in the console", ConsoleCaller(console, key), allowed)
         self.expect(
-            "session", self.http(session["AccessKeyId"], session["SecretAccessKey"], session["SessionToken"]), set()
+            "session", self.http(session["AccessKeyId"], session["SecretAccessKey"], session["SessionToken"]), BY_S3
         )
         self.expect("anonymous", self.http(), set(), "UNAUTHENTICATED")
         self.expect("wrong secret", self.http(root[0], "not the secret"), set(), "UNAUTHENTICATED")

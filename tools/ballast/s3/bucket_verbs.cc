@@ -25,6 +25,7 @@ struct BucketFlags {
   std::string bucket;
   std::string quota;
   std::optional<uint64_t> quota_bytes;
+  bool object_lock = false;
 };
 
 std::string LockText(const api::Bucket& bucket) {
@@ -46,6 +47,15 @@ std::string UndoText(const api::Bucket& bucket) {
           absl::FromUnixMillis(static_cast<int64_t>(bucket.undo().complete_from_unix_ms()) + 999),
           absl::UTCTimeZone()),
       ", holds ", FormatBytes(bucket.undo().deleted_bytes()));
+}
+
+absl::Status RunBucketCreate(client::Command& command, const BucketFlags& flags) {
+  api::CreateBucketRequest request;
+  request.set_bucket(flags.bucket);
+  request.set_object_lock(flags.object_lock);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::CreateBucketResponse>(request));
+  return client::PrintEither(command, response,
+                             absl::StrCat("bucket ", response.bucket(), " is ready\n"));
 }
 
 absl::Status RunBucketList(client::Command& command) {
@@ -109,7 +119,13 @@ absl::Status CheckQuota(BucketFlags& flags, const std::set<std::string>& given) 
 
 void AddBucketVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<BucketFlags>();
-  verbs.Add("bucket", "Show S3 buckets and their usage, and set quotas and undo windows");
+  verbs.Add("bucket", "Create and list S3 buckets, and set quotas and undo windows");
+  verbs
+      .Add("bucket create", "Create a private bucket, unless it exists",
+           [flags](client::Command& command) { return RunBucketCreate(command, *flags); })
+      .Positional("BUCKET", &flags->bucket, "Bucket name")
+      .Bool("--object-lock", &flags->object_lock, "Enable object lock and versioning, permanently")
+      .Footer("Example: ballast bucket create photos");
   verbs.Add("bucket list", "List the buckets with their size and settings", RunBucketList)
       .Footer("Example: ballast bucket list");
   verbs
