@@ -7,36 +7,31 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/master/cache_age.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/parameters.h"
+#include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/setting_table.h"
+#include "gateway/s3/model/xml.h"
+#include "gateway/s3/policy/grants.h"
+#include "gateway/s3/policy/policy.h"
+#include "gateway/transfer/object_acls.h"
 #include "gateway/transfer/setting_documents.h"
 
 namespace ballast::s3::importer {
 namespace {
 
-struct Setting {
-  const char* subresource;
-  const char* name;
-  bool is_risky = false;  // it can delete or publish objects
-};
+using setting::Import;
 
-constexpr Setting kEncryptionSetting = {"encryption", "default encryption"};
-// A public access block comes before the policy, which it may have to restrict. The policy is last, because it
-// may deny the others.
-constexpr Setting kLateSettings[] = {
-    {"tagging", "tags"},
-    {"cors", "CORS"},
-    {"website", "website"},
-    {"object-lock", "default retention"},
-    {"publicAccessBlock", "public access block"},
-    {"ownershipControls", "ownership controls"},
-    {"lifecycle", "lifecycle", true},
-    {"policy", "policy", true},
-};
-constexpr Setting kUnsupportedSettings[] = {{"notification", "notifications"},
-                                            {"replication", "replication"},
-                                            {"logging", "access logging"}};
+// The statements that close a bucket until it has the source's policy. Being part of the policy, they outlast an
+// interruption, and disappear in the same write that sets it.
+constexpr char kNewBucketBarrier[] = "BallastImportOfNewBucket";
+constexpr char kImportBarrier[] = "BallastImport";
+
+std::string WithoutBarriers(const std::string& policy) {
+  return WithoutStatement(WithoutStatement(policy, kNewBucketBarrier), kImportBarrier);
+}
 
 // Empty if the bucket or the store has no such setting.
 absl::StatusOr<std::string> ReadSetting(const BucketJob& job, Store& store,
@@ -56,7 +51,8 @@ absl::StatusOr<std::string> ReadSetting(const BucketJob& job, Store& store,
 absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::string document,
                           Headers headers = {}) {
   if (job.options.dry_run) return absl::OkStatus();
-  StoreRequest request = job.Request().With("PUT", {{subresource, ""}});
+  StoreRequest request = job.Request().With(document.empty() && headers.empty() ? "DELETE" : "PUT",
+                                            {{subresource, ""}});
   request.headers = std::move(headers);
   request.document = std::move(document);
   return job.destination.CallWithRetries(request).status();
@@ -75,33 +71,43 @@ absl::StatusOr<Headers> PolicyHeaders(const BucketJob& job, const std::string& p
   return Headers{{scope, "anonymous"}};
 }
 
-absl::Status TryCopySetting(const BucketJob& job, const Setting& setting,
-                            absl::string_view objection) {
-  ASSIGN_OR_RETURN(const std::string original, ReadSetting(job, job.source, setting.subresource));
-  const Translation wanted = TranslateSetting(setting.subresource, original);
+// `restrictions` is the outcome of the rows of Import::kRestriction.
+absl::Status TryCopySetting(const BucketJob& job, const setting::Row& row,
+                            absl::string_view objection, const absl::Status& restrictions = {}) {
+  const bool is_risky = row.import.how == Import::kIfComplete;
+  const bool is_policy = row.text() == &Bucket::policy;
+  ASSIGN_OR_RETURN(const std::string original, ReadSetting(job, job.source, row.subresource));
+  const Translation wanted = TranslateSetting(row.subresource, original);
   for (const std::string& reason : wanted.dropped)
-    job.report.AddNote(job.bucket, setting.name, reason);
-  ASSIGN_OR_RETURN(const std::string stored,
-                   ReadSetting(job, job.destination, setting.subresource));
-  const std::string found = TranslateSetting(setting.subresource, stored).text;
+    job.report.AddNote(job.bucket, row.import_name, reason);
+  ASSIGN_OR_RETURN(const std::string stored, ReadSetting(job, job.destination, row.subresource));
+  std::string found = TranslateSetting(row.subresource, stored).text;
   if (IsSameSetting(wanted.text, found)) return absl::OkStatus();
-  if (wanted.text.empty()) {
-    return setting.is_risky ? absl::FailedPreconditionError(
-                                  "the source has none; the destination's stays, and applies to "
-                                  "imported objects")
-                            : absl::OkStatus();
+  if (is_policy) {
+    found = WithoutBarriers(found);
+    if (IsSameSetting(wanted.text, found)) return WriteSetting(job, row.subresource, found);
   }
-  if (!setting.is_risky) objection = "";
+  if (wanted.text.empty()) {
+    return is_risky ? absl::FailedPreconditionError(
+                          "the source has none; the destination's stays, and applies to "
+                          "imported objects")
+                    : absl::OkStatus();
+  }
+  if (!is_risky) objection = "";
+  if (is_policy && !restrictions.ok() && iam::LoadPolicy(wanted.text, job.bucket)->is_public) {
+    if (absl::IsUnavailable(restrictions)) return restrictions;
+    objection = "it is public, and a setting that may restrict it was not copied";
+  }
   if (!found.empty()) objection = "the destination has a different one";
   if (!objection.empty() && !job.options.force_settings) {
     return absl::FailedPreconditionError(
         absl::StrCat(objection, "; --force-settings copies it anyway"));
   }
   Headers headers;
-  if (absl::string_view(setting.subresource) == "policy") {
+  if (is_policy) {
     ASSIGN_OR_RETURN(headers, PolicyHeaders(job, wanted.text));
   }
-  RETURN_IF_ERROR(WriteSetting(job, setting.subresource, wanted.text, std::move(headers)));
+  RETURN_IF_ERROR(WriteSetting(job, row.subresource, wanted.text, std::move(headers)));
   ++job.report.counts.settings;
   return absl::OkStatus();
 }
@@ -159,12 +165,21 @@ bool SourceIgnoresAcls(const BucketJob& job) {
          absl::StrContains(ownership.value_or(""), "BucketOwnerEnforced");
 }
 
+// The source's ACL, if CopyOwnerAndGrants applies to it.
+std::optional<StoreReply> ReadAclOfUsers(const BucketJob& job) {
+  if (job.acls.users.empty()) return std::nullopt;
+  auto acl = job.source.CallWithRetries(job.Request().With("GET", {{"acl", ""}}));
+  if (!acl.ok() || !NamesKnownUsers(job, *acl)) return std::nullopt;
+  return *std::move(acl);
+}
+
 // The bucket's canned ACL in the source; absent if it cannot be read.
 std::optional<std::string> ReadSourceAcl(const BucketJob& job) {
   const absl::StatusOr<std::string> document = ReadSetting(job, job.source, "acl");
   NoteSettingError(job, "ACL", document.status());
   if (!document.ok()) return std::nullopt;
   Translation acl = TranslateAcl(*document);
+  if (!acl.dropped.empty() && !job.destination_exists && ReadAclOfUsers(job)) acl.dropped.clear();
   for (const std::string& reason : acl.dropped) job.report.AddNote(job.bucket, "ACL", reason);
   return std::move(acl.text);
 }
@@ -186,7 +201,124 @@ absl::Status CreateDestination(BucketJob& job, const std::string& acl) {
   return absl::OkStatus();
 }
 
+// Public ACLs also admit signed requests, so a bucket that is not in use yet is closed to other accounts too.
+absl::Status WriteBarrier(const BucketJob& job, const std::string& policy, const char* sid,
+                          bool is_unused) {
+  bool is_closed = false;
+  if (is_unused) {
+    ASSIGN_OR_RETURN(const std::string acl, ReadSetting(job, job.destination, "acl"));
+    pugi::xml_document document;
+    document.load_string(acl.c_str());
+    const std::string owner = TextOf(document.document_element().child("Owner"), "ID");
+    RETURN_IF_ERROR(WriteSetting(
+        job, "policy", WithBarrier(policy, job.bucket, sid, {iam::kStoreAccount, owner})));
+    // The import's own key may be that of another account.
+    is_closed = !absl::IsPermissionDenied(ReadSetting(job, job.destination, "acl").status());
+  }
+  if (!is_closed)
+    RETURN_IF_ERROR(WriteSetting(job, "policy", WithBarrier(policy, job.bucket, sid)));
+  client::CacheAge::AwaitExpiry();
+  return absl::OkStatus();
+}
+
+absl::Status SetFirstAcl(const BucketJob& job, const std::string& acl) {
+  if (const auto of_users = ReadAclOfUsers(job); of_users.has_value() && !job.options.dry_run)
+    return CopyOwnerAndGrants(job, *of_users);
+  if (acl == "private") return absl::OkStatus();
+  absl::Status status = WriteSetting(job, "acl", "", {{"x-amz-acl", acl}});
+  if (status.ok()) ++job.report.counts.settings;
+  if (!absl::IsPermissionDenied(status)) return status;
+  NoteSettingError(job, "ACL", status);
+  return absl::OkStatus();
+}
+
+// Absent if the source refuses to tell.
+absl::StatusOr<std::optional<std::string>> ReadSourcePolicy(const BucketJob& job) {
+  const absl::StatusOr<std::string> policy = ReadSetting(job, job.source, "policy");
+  if (absl::IsUnavailable(policy.status()) || absl::IsCancelled(policy.status()))
+    return policy.status();
+  if (!policy.ok()) return std::nullopt;
+  // A store without policies lists the bucket.
+  return absl::StartsWith(*policy, "<") ? std::string() : *policy;
+}
+
+absl::Status PrepareNewBucket(BucketJob& job, const std::string& acl) {
+  const bool names_users = ReadAclOfUsers(job).has_value();
+  if (!(job.copies_acls || names_users) || job.options.dry_run) return CreateDestination(job, acl);
+  ASSIGN_OR_RETURN(const std::optional<std::string> policy, ReadSourcePolicy(job));
+  const bool may_deny = !policy.has_value() || MayDeny(*policy);
+  if (!may_deny && !names_users) return CreateDestination(job, acl);
+  RETURN_IF_ERROR(CreateDestination(job, "private"));
+  if (may_deny) RETURN_IF_ERROR(WriteBarrier(job, "", kNewBucketBarrier, /*is_unused=*/true));
+  return SetFirstAcl(job, acl);
+}
+
+// Closes it if public ACLs, or a policy that is going to be replaced, could publish what the source does not.
+absl::Status CloseExistingBucket(const BucketJob& job, const std::string& own, bool has_acls) {
+  ASSIGN_OR_RETURN(const std::optional<std::string> policy, ReadSourcePolicy(job));
+  if (policy.has_value() && IsSameSetting(*policy, own)) return absl::OkStatus();
+  const bool is_replaced = job.options.force_settings && !policy.value_or("").empty();
+  if (!own.empty() && !is_replaced) return absl::OkStatus();
+  const bool exposes = (has_acls && (!policy.has_value() || MayDeny(*policy) || MayDeny(own))) ||
+                       (!own.empty() && iam::LoadPolicy(own, job.bucket)->is_public);
+  if (!exposes) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool is_empty, IsBucketEmpty(job.destination, job.Request()));
+  if (is_empty || is_replaced) return WriteBarrier(job, own, kImportBarrier, is_empty);
+  // The policy may never be copied to a bucket that is in use, which would then stay closed.
+  return job.options.force_settings
+             ? absl::OkStatus()
+             : absl::FailedPreconditionError(
+                   "ACLs could publish objects that the source's policy denies; give the "
+                   "destination a policy, or pass --force-settings");
+}
+
+absl::Status PrepareExistingBucket(const BucketJob& job, const std::optional<std::string>& acl) {
+  const absl::StatusOr<std::string> found = ReadSetting(job, job.destination, "acl");
+  if (acl.has_value() || absl::IsUnavailable(found.status())) RETURN_IF_ERROR(found.status());
+  const std::string kept = TranslateAcl(found.value_or("")).text;
+  const bool has_acls = job.copies_acls || kept != "private";
+  const absl::StatusOr<std::string> own = ReadSetting(job, job.destination, "policy");
+  if (!own.ok()) {
+    if (has_acls || absl::IsUnavailable(own.status())) return own.status();
+  } else if (WithoutBarriers(*own) == *own) {
+    if (has_acls || job.options.force_settings)
+      RETURN_IF_ERROR(CloseExistingBucket(job, *own, has_acls));
+  } else if (WithoutStatement(*own, kNewBucketBarrier) != *own && kept == "private") {
+    // PrepareNewBucket may have been interrupted.
+    ASSIGN_OR_RETURN(const bool is_empty, IsBucketEmpty(job.destination, job.Request()));
+    if (is_empty) return SetFirstAcl(job, acl.value_or(kept));
+  }
+  if (acl.value_or(kept) != kept) {
+    job.report.AddNote(
+        job.bucket, "ACL",
+        absl::StrCat("the source's is ", *acl, "; an existing bucket keeps its own, ", kept,
+                     kept == "public-read" ? ", so imported objects are public" : ""));
+  }
+  return absl::OkStatus();
+}
+
+void NoteIfSet(const BucketJob& job, const char* subresource, const char* name,
+               absl::string_view advice) {
+  const absl::StatusOr<std::string> document = ReadSetting(job, job.source, subresource);
+  NoteSettingError(job, name, document.status());
+  if (document.ok() && !TranslateSetting(subresource, *document).text.empty()) {
+    job.report.AddNote(job.bucket, name, std::string(advice));
+  }
+}
+
 }  // namespace
+
+absl::StatusOr<bool> IsBucketEmpty(Store& store, StoreRequest request) {
+  request.query = {{"max-keys", "1"}, {"versions", ""}};
+  absl::StatusOr<StoreReply> reply = store.CallWithRetries(request);
+  if (absl::IsUnimplemented(reply.status())) {
+    request.query = {{"list-type", "2"}, {"max-keys", "1"}};
+    reply = store.CallWithRetries(request);
+  }
+  RETURN_IF_ERROR(reply.status());
+  return !absl::StrContains(reply->body, "<Key>") &&
+         RootText(reply->body, "IsTruncated") == "false";
+}
 
 absl::Status PrepareBucket(BucketJob& job) {
   RETURN_IF_ERROR(ReadSourceState(job));
@@ -201,18 +333,20 @@ absl::Status PrepareBucket(BucketJob& job) {
     job.copies_acls = false;
     acl.reset();
   }
-  if (!job.destination_exists) {
-    RETURN_IF_ERROR(CreateDestination(job, acl.value_or("private")));
-  } else if (acl.has_value()) {
-    ASSIGN_OR_RETURN(const std::string found, ReadSetting(job, job.destination, "acl"));
-    if (const std::string kept = TranslateAcl(found).text; kept != *acl) {
-      job.report.AddNote(
-          job.bucket, "ACL",
-          absl::StrCat("the source's is ", *acl, "; an existing bucket keeps its own, ", kept,
-                       kept == "public-read" ? ", so imported objects are public" : ""));
-    }
+  const bool existed = job.destination_exists;
+  RETURN_IF_ERROR(existed ? PrepareExistingBucket(job, acl)
+                          : PrepareNewBucket(job, acl.value_or("private")));
+  // An existing bucket may be public. A restriction could refuse the objects' ACLs, but then disables none.
+  const bool restricts = existed && !job.copies_acls && !job.options.dry_run;
+  for (const setting::Row& row : setting::Rows()) {
+    const bool is_restriction = restricts && row.import.how == Import::kRestriction;
+    if (row.import.how != Import::kBeforeObjects && !is_restriction) continue;
+    const uint64_t changes = job.report.counts.settings;
+    absl::Status status = TryCopySetting(job, row, "");
+    if (absl::IsUnavailable(status)) return status;
+    NoteSettingError(job, row.import_name, status);
+    if (is_restriction && job.report.counts.settings != changes) client::CacheAge::AwaitExpiry();
   }
-  NoteSettingError(job, kEncryptionSetting.name, TryCopySetting(job, kEncryptionSetting, ""));
   return absl::OkStatus();
 }
 
@@ -235,18 +369,24 @@ absl::Status EnableObjectLock(BucketJob& job) {
 }
 
 void CopyRemainingSettings(const BucketJob& job, absl::string_view objection) {
-  for (const Setting& setting : kLateSettings) {
-    NoteSettingError(job, setting.name, TryCopySetting(job, setting, objection));
-  }
-  for (const Setting& setting : kUnsupportedSettings) {
-    const absl::StatusOr<std::string> document = ReadSetting(job, job.source, setting.subresource);
-    NoteSettingError(job, setting.name, document.status());
-    if (document.ok() && !TranslateSetting(setting.subresource, *document).text.empty()) {
-      job.report.AddNote(job.bucket, setting.name,
-                         absl::string_view(setting.name) == "notifications"
-                             ? "add the webhooks with 'ballast webhook add', then set the rules"
-                             : "Ballast does not have this feature");
+  absl::Status restrictions;
+  for (const setting::Row& row : setting::Rows()) {
+    const std::optional<Import> when = row.import.how;
+    if (when == Import::kAfterObjects || when == Import::kRestriction ||
+        when == Import::kIfComplete) {
+      const absl::Status status = TryCopySetting(job, row, objection, restrictions);
+      NoteSettingError(job, row.import_name, status);
+      if (when == Import::kRestriction) restrictions.Update(status);
+    } else if (!when.has_value() && *row.subresource != '\0') {
+      NoteIfSet(job, row.subresource, row.import_name, row.import.reason);
     }
+  }
+  NoteIfSet(job, "logging", "access logging", "Ballast does not have this feature");
+  const std::string policy = ReadSetting(job, job.destination, "policy").value_or("");
+  if (!job.options.dry_run && WithoutBarriers(policy) != policy) {
+    job.report.AddNote(job.bucket, "access",
+                       "the bucket stays closed until the source's policy is copied, or you set "
+                       "one with 'ballast policy set'");
   }
 }
 

@@ -10,8 +10,12 @@
 namespace ballast::s3::importer {
 
 // Reads the state of both buckets into `job`, creates the destination's if it is missing, and
-// copies the settings that must precede the objects: the ACL and default encryption.
+// copies the settings that must precede the objects: the ACL and default encryption. Where objects could be
+// public before the source's policy applies, it closes the bucket until CopyRemainingSettings sets that policy.
 absl::Status PrepareBucket(BucketJob& job);
+
+// Whether the bucket of `request` has neither objects nor earlier versions.
+absl::StatusOr<bool> IsBucketEmpty(Store& store, StoreRequest request);
 
 absl::Status SetVersioning(BucketJob& job, Versioning state);
 

@@ -14,8 +14,10 @@
 #include "gateway/s3/model/cors.h"
 #include "gateway/s3/model/lifecycle_rules.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/setting_table.h"
 #include "gateway/s3/model/tags.h"
 #include "gateway/s3/model/undo_window_text.h"
+#include "gateway/s3/model/website.h"
 #include "gateway/s3/model/xml.h"
 #include "gateway/s3/policy/policy.h"
 #include "tools/apply/document.h"
@@ -232,11 +234,59 @@ std::string EncryptionDocument() {
   return s3::ToText(document);
 }
 
+// Adds an element for each of the fields that is present.
+void AddTexts(const Fields& fields, pugi::xml_node node, const char* parent,
+              std::initializer_list<std::pair<absl::string_view, const char*>> elements) {
+  for (const auto& [name, element] : elements) {
+    if (const auto text = fields.Text(name)) {
+      AddText(node.child(parent) ? node.child(parent) : node.append_child(parent), element, *text);
+    }
+  }
+}
+
+Setting ReadWebsite(const Fields& bucket) {
+  const Node* const node = bucket.Find("website");
+  if (node == nullptr) return std::nullopt;
+  const int line = bucket.LineOf("website");
+  if (absl::EqualsIgnoreCase(node->text, "none")) return {{"", line}};
+  Problems& problems = bucket.problems();
+  const size_t count = problems.count();
+  const Fields fields(*node, "'website'",
+                      {"index", "error", "redirects", "redirect_host", "redirect_protocol"},
+                      problems);
+  pugi::xml_document document;
+  pugi::xml_node root = s3::AddRoot(document, "WebsiteConfiguration");
+  AddTexts(fields, root, "IndexDocument", {{"index", "Suffix"}});
+  AddTexts(fields, root, "ErrorDocument", {{"error", "Key"}});
+  AddTexts(fields, root, "RedirectAllRequestsTo",
+           {{"redirect_host", "HostName"}, {"redirect_protocol", "Protocol"}});
+  pugi::xml_node rules;
+  for (const Node* const item : fields.List("redirects").value_or(std::vector<const Node*>())) {
+    const Fields redirect(
+        *item, "a redirect",
+        {"prefix", "on_error", "host", "protocol", "new_prefix", "new_key", "status"}, problems);
+    if (rules.empty()) rules = root.append_child("RoutingRules");
+    const pugi::xml_node rule = rules.append_child("RoutingRule");
+    AddTexts(redirect, rule, "Condition",
+             {{"prefix", "KeyPrefixEquals"}, {"on_error", "HttpErrorCodeReturnedEquals"}});
+    AddTexts(redirect, rule, "Redirect",
+             {{"host", "HostName"},
+              {"protocol", "Protocol"},
+              {"new_prefix", "ReplaceKeyPrefixWith"},
+              {"new_key", "ReplaceKeyWith"},
+              {"status", "HttpRedirectCode"}});
+  }
+  const std::string text = s3::ToText(document);
+  if (problems.count() == count) problems.Check(line, "website", s3::ParseWebsite(text).status());
+  return {{text, line}};
+}
+
 void ReadSettings(const Fields& fields, WantedBucket& bucket) {
   ReadVersioningAndLock(fields, bucket);
   ReadAccess(fields, bucket);
   if (const auto flag = fields.Flag("encryption"))
     bucket.encryption = {*flag ? EncryptionDocument() : "", fields.LineOf("encryption")};
+  bucket.DocumentOf("website") = ReadWebsite(fields);
   bucket.tags = ReadTagging(fields);
   bucket.cors = ReadRules(fields, "cors", "CORSConfiguration", AddCorsRule, s3::CheckCors);
   bucket.lifecycle = ReadRules(fields, "lifecycle", "LifecycleConfiguration", AddLifecycleRule,
@@ -258,17 +308,24 @@ void ReadSettings(const Fields& fields, WantedBucket& bucket) {
 
 }  // namespace
 
+WantedBucket::Setting& WantedBucket::DocumentOf(absl::string_view field) {
+  if (field == "tags") return tags;
+  if (field == "cors") return cors;
+  return field == "lifecycle" ? lifecycle : documents[std::string(field)];
+}
+
 WantedBucket ReadBucketEntry(const Node& node, Problems& problems) {
   WantedBucket bucket;
   bucket.line = node.line;
   if (node.kind == Node::Kind::kScalar) {
     bucket.name = node.text;
   } else {
-    const Fields fields(
-        node, "a bucket",
-        {"name", "versioning", "object_lock", "retention", "quota", "anonymous", "policy",
-         "policy_file", "lifecycle", "cors", "tags", "encryption", "owner", "undo"},
-        problems);
+    s3::setting::FileFields known = {"name"};
+    for (const s3::setting::Row& row : s3::setting::Rows()) {
+      if (const auto& names = row.apply.how)
+        known.insert(known.end(), names->begin(), names->end());
+    }
+    const Fields fields(node, "a bucket", known, problems);
     bucket.name = fields.RequiredText("name");
     ReadSettings(fields, bucket);
     if (bucket.name.empty()) return bucket;

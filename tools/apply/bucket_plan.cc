@@ -8,7 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/model/bucket_name.h"
+#include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/setting_table.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/xml.h"
 #include "protos/admin_s3.pb.h"
@@ -34,7 +36,6 @@ class BucketPlanner {
                 Problems& problems)
       : wanted_(wanted), api_(api), admin_(admin), problems_(problems) {}
 
-  // What protects objects comes before what lets anybody write them.
   absl::StatusOr<BucketPlan> Plan() {
     const absl::StatusOr<std::string> versioning = api_.Send("GET", wanted_.name, "versioning", "");
     exists_ = !absl::IsNotFound(versioning.status());
@@ -44,19 +45,28 @@ class BucketPlanner {
       problems_.Check(wanted_.line, "name", s3::CheckNewBucketName(wanted_.name));
       AddRequest("", wanted_.line, "PUT", "", "");
     }
-    RETURN_IF_ERROR(PlanEncryption());
-    RETURN_IF_ERROR(PlanVersioningAndLock(versioning.value_or("")));
-    RETURN_IF_ERROR(PlanQuota());
-    RETURN_IF_ERROR(PlanUndoWindow());
-    RETURN_IF_ERROR(PlanDocument("tags", "tagging", wanted_.tags).status());
-    RETURN_IF_ERROR(PlanDocument("cors", "cors", wanted_.cors).status());
-    RETURN_IF_ERROR(PlanDocument("lifecycle", "lifecycle", wanted_.lifecycle).status());
-    RETURN_IF_ERROR(PlanPolicy());
-    RETURN_IF_ERROR(PlanAclAndOwner());
+    versioning_ = versioning.value_or("");
+    for (const s3::setting::Row& row : s3::setting::Rows()) {
+      if (row.apply.how.has_value()) RETURN_IF_ERROR(PlanRow(row));
+    }
     return std::move(plan_);
   }
 
  private:
+  // A setting needs a handler only if it is not a document that can be compared and replaced.
+  absl::Status PlanRow(const s3::setting::Row& row) {
+    const std::string field(row.apply.how->front());
+    if (field == "encryption") return PlanEncryption();
+    if (field == "versioning") return PlanVersioning();
+    if (field == "object_lock") return PlanLock();
+    if (field == "quota") return PlanQuota();
+    if (field == "undo") return PlanUndoWindow();
+    if (field == "anonymous") return PlanAcl();
+    if (field == "policy") return PlanPolicy();
+    if (field == "owner") return PlanOwner();
+    return PlanDocument(field.c_str(), row.subresource, wanted_.DocumentOf(field)).status();
+  }
+
   // Empty if the bucket has no such setting.
   absl::StatusOr<std::string> Read(const char* subresource) {
     if (!exists_) return "";
@@ -68,7 +78,7 @@ class BucketPlanner {
   void AddRequest(const char* setting, int line, const char* method, const char* subresource,
                   const std::string& body) {
     plan_.steps.push_back(
-        {setting, line, [&api = api_, &name = wanted_.name, method, subresource, body] {
+        {setting, line, [&api = api_, name = wanted_.name, method, subresource, body] {
            return api.Send(method, name, subresource, body).status();
          }});
   }
@@ -107,13 +117,12 @@ class BucketPlanner {
     return absl::OkStatus();
   }
 
-  absl::Status PlanVersioningAndLock(const std::string& stored_versioning) {
-    if (!wanted_.versioning.has_value() && !wanted_.locked.has_value()) return absl::OkStatus();
+  absl::Status PlanVersioning() {
+    if (!wanted_.versioning.has_value()) return absl::OkStatus();
     ASSIGN_OR_RETURN(const std::string lock, Read("object-lock"));
     pugi::xml_document stored;
     if (const auto& state = wanted_.versioning;
-        state.has_value() &&
-        state->value != s3::TextOf(LoadXml(stored, stored_versioning), "Status")) {
+        state->value != s3::TextOf(LoadXml(stored, versioning_), "Status")) {
       if (!lock.empty()) {
         problems_.Add(state->line, "the bucket has object lock, so versioning must stay enabled");
       } else if (state->value.empty()) {
@@ -123,7 +132,12 @@ class BucketPlanner {
       s3::AddText(s3::AddRoot(document, "VersioningConfiguration"), "Status", state->value);
       AddWrite("versioning", "versioning", {s3::ToText(document), state->line});
     }
+    return absl::OkStatus();
+  }
+
+  absl::Status PlanLock() {
     if (!wanted_.locked.has_value()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const std::string lock, Read("object-lock"));
     if (!wanted_.locked->value) {
       if (!lock.empty()) {
         problems_.Add(wanted_.locked->line,
@@ -189,11 +203,19 @@ class BucketPlanner {
     trial.name = wanted_.name;
     ASSIGN_OR_RETURN(trial.public_access_block, Read("publicAccessBlock"));
     problems_.Check(wanted_.policy->line, setting, s3::SetPolicy(trial, wanted_.policy->value));
+    ASSIGN_OR_RETURN(const std::string stored, Read("policy"));
+    const std::string interim = s3::Intersection(stored, wanted_.policy->value);
+    if (interim == wanted_.policy->value || !s3::SetPolicy(trial, interim).ok())
+      return absl::OkStatus();
+    plan_.steps.back().close = [&api = api_, name = wanted_.name, stored, interim] {
+      if (interim == stored) return absl::OkStatus();
+      return api.Send(interim.empty() ? "DELETE" : "PUT", name, "policy", interim).status();
+    };
     return absl::OkStatus();
   }
 
-  absl::Status PlanAclAndOwner() {
-    if (!wanted_.closes_acl && !wanted_.owner.has_value()) return absl::OkStatus();
+  absl::Status PlanAcl() {
+    if (!wanted_.closes_acl) return absl::OkStatus();
     ASSIGN_OR_RETURN(const std::string text, Read("acl"));
     pugi::xml_document document;
     const pugi::xml_node acl = LoadXml(document, text);
@@ -201,11 +223,18 @@ class BucketPlanner {
     const auto is_public = [](pugi::xml_node grant) {
       return absl::EndsWith(s3::TextOf(grant.child("Grantee"), "URI"), "/AllUsers");
     };
-    if (wanted_.closes_acl && grants.find_child(is_public)) {
+    if (grants.find_child(is_public)) {
       while (const pugi::xml_node grant = grants.find_child(is_public)) grants.remove_child(grant);
       AddWrite("acl", "acl", {s3::ToText(document), wanted_.policy->line});
     }
-    if (wanted_.owner.has_value() && wanted_.owner->value != s3::TextOf(acl.child("Owner"), "ID")) {
+    return absl::OkStatus();
+  }
+
+  absl::Status PlanOwner() {
+    if (!wanted_.owner.has_value()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const std::string acl, Read("acl"));
+    pugi::xml_document document;
+    if (wanted_.owner->value != s3::TextOf(LoadXml(document, acl).child("Owner"), "ID")) {
       v1::admin::AssignBucketRequest request;
       request.set_bucket(wanted_.name);
       request.set_user(wanted_.owner->value);
@@ -214,11 +243,12 @@ class BucketPlanner {
     return absl::OkStatus();
   }
 
-  const WantedBucket& wanted_;
+  WantedBucket wanted_;
   BucketApi& api_;
   const AdminCall& admin_;
   Problems& problems_;
   bool exists_ = false;
+  std::string versioning_;  // the stored document
   BucketPlan plan_;
 };
 

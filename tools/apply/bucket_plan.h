@@ -17,6 +17,8 @@ struct BucketPlan {
     std::string setting;  // the field's name; empty: creates the bucket
     int line = 0;
     std::function<absl::Status()> run;
+    // Of a step that opens something: makes only those of its changes that close something. Else null.
+    std::function<absl::Status()> close = nullptr;
   };
   std::vector<Step> steps;
 };

@@ -41,6 +41,10 @@ struct WantedBucket {
   std::optional<AtLine<uint64_t>> quota_bytes;
   Setting owner;
   std::optional<AtLine<std::optional<uint64_t>>> undo_window_ms;  // without a value: the default
+  std::map<std::string, Setting> documents;  // of the settings without a member, by field
+
+  // The document of a setting that has one field, such as "cors".
+  Setting& DocumentOf(absl::string_view field);
 };
 
 struct Document {

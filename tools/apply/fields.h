@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
+#include "absl/types/span.h"
 #include "tools/apply/yaml_tree.h"
 
 // Typed values from the tree of a file. A bad value is noted as a problem and reads as absent, so that
@@ -40,7 +41,7 @@ class Problems {
 // `node` and `problems` outlive it.
 class Fields {
  public:
-  using Names = std::initializer_list<absl::string_view>;
+  using Names = absl::Span<const absl::string_view>;
 
   // Notes unknown and repeated fields. `what` is "a bucket" and so on.
   Fields(const Node& node, absl::string_view what, Names known, Problems& problems);

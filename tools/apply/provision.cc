@@ -6,6 +6,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "client/master/cache_age.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/contract.h"
@@ -33,16 +34,20 @@ class Applier {
     ASSIGN_OR_RETURN(api::ImportIdentitiesResponse imported, Import(/*dry_run=*/true));
     RETURN_IF_ERROR(problems_.ToStatus());
     if (dry_run) return MakeReport(imported);
-    // Buckets have their protections before a new key works, and owners must exist.
-    RETURN_IF_ERROR(RunSteps(/*owners=*/false));
+    // Buckets have their protections before a new key works, and owners must exist. A policy opens
+    // nothing before the users have lost the rights that the file takes from them.
+    defers_opening_ = imported.updated_size() > 0;
+    RETURN_IF_ERROR(RunSteps(/*late=*/false));
     if (imported.created_size() + imported.updated_size() > 0) {
+      AwaitEndpoints();
       ASSIGN_OR_RETURN(imported, Import(/*dry_run=*/false));
       if (const absl::Status late = problems_.ToStatus(); !late.ok()) {
         return absl::AbortedError(
             absl::StrCat(late.message(), "\nthe store was changed meanwhile"));
       }
+      if (defers_opening_) AwaitEndpoints();
     }
-    RETURN_IF_ERROR(RunSteps(/*owners=*/true));
+    RETURN_IF_ERROR(RunSteps(/*late=*/true));
     return MakeReport(imported);
   }
 
@@ -102,12 +107,24 @@ class Applier {
     return response;
   }
 
-  absl::Status RunSteps(bool owners) {
+  // Endpoints cache buckets and identities separately, and could see their changes in the other order.
+  void AwaitEndpoints() const {
+    const auto changes_access = [](const BucketPlan& plan) {
+      return absl::c_any_of(plan.steps, [&](const BucketPlan::Step& step) {
+        const bool existed = !plan.steps.front().setting.empty();
+        return existed && (step.setting == "policy" || step.setting == "anonymous");
+      });
+    };
+    if (absl::c_any_of(plans_, changes_access)) client::CacheAge::AwaitExpiry();
+  }
+
+  absl::Status RunSteps(bool late) {
     for (size_t i = 0; i < plans_.size(); ++i) {
       for (const BucketPlan::Step& step : plans_[i].steps) {
-        if ((step.setting == "owner") != owners) continue;
-        RETURN_IF_ERROR(
-            At(step.line, absl::StrCat("bucket '", document_.buckets[i].name, "'"), step.run()));
+        const bool is_split = defers_opening_ && step.close != nullptr;
+        if (!is_split && (step.setting == "owner") != late) continue;
+        RETURN_IF_ERROR(At(step.line, absl::StrCat("bucket '", document_.buckets[i].name, "'"),
+                           is_split && !late ? step.close() : step.run()));
       }
     }
     return absl::OkStatus();
@@ -141,6 +158,7 @@ class Applier {
   BucketApi& api_;
   const AdminCall& admin_;
   Problems problems_;
+  bool defers_opening_ = false;
   std::vector<BucketPlan> plans_;  // of document_.buckets
 };
 

@@ -1,161 +1,161 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/admin/standby/bucket_settings.h"
 
-#include <pugixml.hpp>
+#include <climits>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/string_view.h"
-#include "client/admin/records.h"
 #include "client/admin/users.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/message_json.h"
-#include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/bucket_name.h"
-#include "gateway/s3/model/cors.h"
-#include "gateway/s3/model/lifecycle_rules.h"
+#include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/object_lock.h"
-#include "gateway/s3/model/tags.h"
-#include "gateway/s3/model/undo_window.h"
-#include "gateway/s3/model/website.h"
-#include "gateway/s3/model/xml.h"
-#include "gateway/s3/policy/grants.h"
+#include "gateway/s3/model/setting_table.h"
+#include "gateway/s3/policy/account_ids.h"
 #include "gateway/s3/policy/policy.h"
 
 namespace ballast::admin::standby {
 namespace {
 
-constexpr size_t kSettingsBytesMax = KiB(250);  // as JSON; a record has 256 KiB
+using google::protobuf::FieldDescriptor;
+using s3::setting::Row;
+using s3::setting::Standby;
 
-absl::Status CheckDocument(const std::string& text, absl::string_view root_name,
-                           absl::FunctionRef<absl::Status(pugi::xml_node)> check) {
-  if (text.empty()) return absl::OkStatus();
-  pugi::xml_document document;
-  const absl::StatusOr<pugi::xml_node> root = s3::ParseRoot(document, text, root_name);
-  const absl::Status status = root.ok() ? check(*root) : root.status();
-  return status.ok() ? status
-                     : absl::InvalidArgumentError(absl::StrCat(root_name, ": ", status.message()));
+constexpr size_t kSettingsBytesMax = KiB(1001);  // as JSON; a bucket's record has 1000 KiB
+constexpr char kStandbyBarrier[] = "BallastStandby";
+
+// Null if it travels in `others`.
+const FieldDescriptor* WireFieldOf(const s3::setting::Field& field) {
+  return api::BucketSettings::descriptor()->FindFieldByName(field.name);
 }
 
-absl::Status CheckDocuments(const api::BucketSettings& settings) {
-  using Node = pugi::xml_node;
-  RETURN_IF_ERROR(CheckDocument(settings.tagging(), "Tagging", [](Node root) {
-    return s3::ParseTagging(root, s3::kBucketTagsMax).status();
-  }));
-  RETURN_IF_ERROR(CheckDocument(settings.cors(), "CORSConfiguration", s3::CheckCors));
-  RETURN_IF_ERROR(CheckDocument(settings.website(), "WebsiteConfiguration", [&](Node /*root*/) {
-    return s3::ParseWebsite(settings.website()).status();
-  }));
-  RETURN_IF_ERROR(CheckDocument(settings.lifecycle(), "LifecycleConfiguration", [&](Node root) {
-    return s3::CheckLifecycle(root, settings.lifecycle());
-  }));
-  RETURN_IF_ERROR(CheckDocument(settings.encryption(), "ServerSideEncryptionConfiguration",
-                                [](Node root) { return s3::CheckChildren(root, {"*Rule/"}); }));
-  RETURN_IF_ERROR(
-      CheckDocument(settings.object_lock(), "ObjectLockConfiguration", [&](Node /*root*/) {
-        return s3::RulesOf(s3::kVersioningEnabled, settings.object_lock()).status();
-      }));
-  return CheckDocument(settings.public_access_block(), "PublicAccessBlockConfiguration",
-                       [](Node root) { return s3::ParsePublicAccessBlock(root).status(); });
+// In the order of the message.
+std::multimap<int, const Row*> SentRows() {
+  std::multimap<int, const Row*> rows;
+  for (const Row& row : s3::setting::Rows()) {
+    const FieldDescriptor* const wire = WireFieldOf(row.fields.front());
+    if (row.standby.how.has_value()) rows.emplace(wire == nullptr ? INT_MAX : wire->number(), &row);
+  }
+  return rows;
 }
 
-// Notes `name` once for several fields in a row.
-template <typename Value>
-void Assign(const char* name, const Value& wanted, Value& field,
-            std::vector<std::string>& changed) {
-  if (field == wanted) return;
-  field = wanted;
-  if (changed.empty() || changed.back() != name) changed.emplace_back(name);
+nlohmann::json WireValue(const api::BucketSettings& settings, const FieldDescriptor* wire) {
+  const auto& reflection = *api::BucketSettings::GetReflection();
+  if (wire->type() == FieldDescriptor::TYPE_BOOL) return reflection.GetBool(settings, wire);
+  if (wire->type() == FieldDescriptor::TYPE_UINT64) return reflection.GetUInt64(settings, wire);
+  return reflection.GetString(settings, wire);
+}
+
+// Reads all that it can. False if something is unknown, or has the wrong type.
+bool ReadSent(const api::BucketSettings& settings, s3::Bucket& bucket) {
+  bucket.name = settings.name();
+  nlohmann::json others =
+      ParseJson(settings.has_others() ? settings.others() : "{}").value_or(nullptr);
+  for (const auto& [number, row] : SentRows()) {
+    for (const s3::setting::Field& field : row->fields) {
+      if (others.contains(field.name) && field.Write(others[field.name], bucket)) {
+        others.erase(field.name);
+      } else if (const FieldDescriptor* const wire = WireFieldOf(field); wire != nullptr) {
+        field.Write(WireValue(settings, wire), bucket);
+      }
+    }
+  }
+  return others.is_object() && others.empty();
+}
+
+std::vector<std::string> ApplySelected(const api::BucketSettings& settings, s3::Bucket& bucket,
+                                       absl::FunctionRef<bool(Standby when, bool is_set)> selects) {
+  s3::Bucket sent;
+  ReadSent(settings, sent);
+  std::vector<std::string> changed;
+  for (const auto& [number, row] : SentRows()) {
+    if (row->needs_versioning && bucket.versioning != s3::kVersioningEnabled) continue;
+    if (selects(*row->standby.how, !row->IsDefault(sent)) && row->Copy(sent, bucket)) {
+      changed.emplace_back(row->name);
+    }
+  }
+  return changed;
 }
 
 }  // namespace
 
 api::BucketSettings SettingsOf(const s3::Bucket& bucket) {
   api::BucketSettings settings;
+  const auto& reflection = *api::BucketSettings::GetReflection();
   settings.set_name(bucket.name);
-  settings.set_tagging(bucket.tagging);
-  settings.set_cors(bucket.cors);
-  settings.set_website(bucket.website);
-  settings.set_lifecycle(bucket.lifecycle);
-  settings.set_transition_minimum(bucket.transition_minimum);
-  settings.set_encryption(bucket.encryption);
-  settings.set_object_lock(bucket.object_lock);
-  settings.set_quota_bytes(bucket.quota_bytes);
-  settings.set_owner(bucket.owner);
-  settings.set_acl(bucket.acl);
-  settings.set_public_read(bucket.public_read);
-  settings.set_policy(bucket.policy);
-  settings.set_policy_for_anonymous(bucket.policy_for_anonymous);
-  settings.set_ownership(bucket.ownership);
-  settings.set_public_access_block(bucket.public_access_block);
-  settings.set_undo(bucket.undo);
+  nlohmann::json others;
+  for (const auto& [number, row] : SentRows()) {
+    if (row->IsDefault(bucket)) continue;
+    for (const s3::setting::Field& field : row->fields) {
+      const nlohmann::json value = field.Read(bucket);
+      if (const FieldDescriptor* const wire = WireFieldOf(field); wire == nullptr) {
+        others[field.name] = value;
+      } else if (value.is_boolean()) {
+        reflection.SetBool(&settings, wire, value.get<bool>());
+      } else if (value.is_number()) {
+        reflection.SetUInt64(&settings, wire, value.get<uint64_t>());
+      } else {
+        reflection.SetString(&settings, wire, value.get<std::string>());
+      }
+    }
+  }
+  if (!others.empty()) settings.set_others(others.dump());
   return settings;
 }
 
 absl::Status CheckSettings(const api::BucketSettings& settings) {
   RETURN_IF_ERROR(s3::CheckBucketName(settings.name()));
   if (JsonText(ToJson(settings)).size() > kSettingsBytesMax) {
-    return absl::InvalidArgumentError("its settings are larger than 250 KiB");
+    return absl::InvalidArgumentError("its settings are larger than 1001 KiB");
   }
-  RETURN_IF_ERROR(CheckDocuments(settings));
   s3::Bucket bucket;
-  bucket.name = settings.name();
-  bucket.undo = settings.undo();
-  RETURN_IF_ERROR(s3::UndoWindowOf(bucket).status());
-  if (!settings.policy().empty()) {
-    RETURN_IF_ERROR(s3::iam::ParsePolicy(settings.policy(), settings.name()).status());
+  if (!ReadSent(settings, bucket)) {
+    return absl::InvalidArgumentError(
+        "it has a setting that the destination does not know; upgrade the destination");
   }
-  const bool is_valid =
-      (settings.owner().empty() || client::CanBeUser(settings.owner())) &&
-      (settings.acl().empty() || s3::iam::DecodeGrants(settings.acl()).has_value()) &&
-      (settings.ownership().empty() ||
-       s3::ParseOwnership(settings.ownership()) != s3::iam::Ownership::kUnset) &&
-      client::IsOneLine(settings.transition_minimum(), 64);
-  return is_valid ? absl::OkStatus()
-                  : absl::InvalidArgumentError(
-                        "its owner, ACL, ownership or transition minimum is invalid");
+  for (const auto& [number, row] : SentRows()) {
+    if (const absl::Status status = row->Check(bucket); !status.ok()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(row->root != nullptr ? row->root : row->name, ": ", status.message()));
+    }
+  }
+  return bucket.owner == settings.owner() &&
+                 (bucket.owner.empty() || client::CanBeUser(s3::iam::NameOfAccount(bucket.owner)))
+             ? absl::OkStatus()
+             : absl::InvalidArgumentError("its owner is invalid");
 }
 
 std::vector<std::string> ApplyHarmless(const api::BucketSettings& settings, s3::Bucket& bucket) {
-  std::vector<std::string> changed;
-  Assign("tags", settings.tagging(), bucket.tagging, changed);
-  Assign("CORS", settings.cors(), bucket.cors, changed);
-  Assign("website", settings.website(), bucket.website, changed);
-  return changed;
+  return ApplySelected(settings, bucket,
+                       [](Standby when, bool) { return when == Standby::kAtOnce; });
 }
 
 std::vector<std::string> ApplyRules(const api::BucketSettings& settings, s3::Bucket& bucket) {
-  std::vector<std::string> changed;
-  if (!settings.object_lock().empty() && bucket.versioning == s3::kVersioningEnabled) {
-    Assign("object lock", settings.object_lock(), bucket.object_lock, changed);
-  }
-  if (!settings.undo().empty()) Assign("undo window", settings.undo(), bucket.undo, changed);
-  return changed;
+  return ApplySelected(settings, bucket, [](Standby when, bool is_set) {
+    return when == Standby::kShardRule && is_set;
+  });
 }
 
 std::vector<std::string> ApplyWithheld(const api::BucketSettings& settings, s3::Bucket& bucket) {
-  std::vector<std::string> changed;
-  Assign("lifecycle", settings.lifecycle(), bucket.lifecycle, changed);
-  Assign("lifecycle", settings.transition_minimum(), bucket.transition_minimum, changed);
-  Assign("default encryption", settings.encryption(), bucket.encryption, changed);
-  Assign("quota", settings.quota_bytes(), bucket.quota_bytes, changed);
-  Assign("owner", settings.owner(), bucket.owner, changed);
-  Assign("ACL", settings.acl(), bucket.acl, changed);
-  Assign("ACL", settings.public_read(), bucket.public_read, changed);
-  Assign("policy", settings.policy(), bucket.policy, changed);
-  Assign("policy", settings.policy_for_anonymous(), bucket.policy_for_anonymous, changed);
-  Assign("ownership controls", settings.ownership(), bucket.ownership, changed);
-  Assign("public access block", settings.public_access_block(), bucket.public_access_block,
-         changed);
-  return changed;
+  return ApplySelected(settings, bucket, [](Standby when, bool) {
+    return when == Standby::kAtPromotion || when == Standby::kProtection;
+  });
 }
 
 void Withdraw(api::BucketSettings own, s3::Bucket& bucket) {
-  if (own.encryption().empty()) own.set_encryption(bucket.encryption);
-  if (own.ownership().empty()) own.set_ownership(bucket.ownership);
-  if (own.public_access_block().empty()) own.set_public_access_block(bucket.public_access_block);
-  ApplyWithheld(own, bucket);
+  // Objects keep their public ACLs, which a Deny may have been overriding.
+  if (own.policy() != bucket.policy && s3::MayDeny(bucket.policy)) {
+    const std::string closed = s3::WithBarrier(own.policy(), bucket.name, kStandbyBarrier);
+    own.set_policy(closed.size() <= s3::iam::kPolicyBytesMax ? closed : bucket.policy);
+  }
+  ApplySelected(own, bucket, [](Standby when, bool is_set) {
+    return when == Standby::kAtPromotion || (when == Standby::kProtection && is_set);
+  });
 }
 
 }  // namespace ballast::admin::standby

@@ -6,14 +6,14 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/setting_handlers.h"
 #include "gateway/s3/model/acl.h"
-#include "gateway/s3/model/cors.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/setting_table.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/tags.h"
 #include "gateway/s3/model/views.h"
-#include "gateway/s3/model/website.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
@@ -125,25 +125,38 @@ absl::Status GetBucketLocation(Call& call) {
   return SendXml(call, ToText(document));
 }
 
-absl::Status GetBucketCors(Call& call) { return SendSetting(call, &Bucket::cors, kNoSuchCors); }
+absl::Status GetBucketSetting(Call& call) {
+  const setting::Row& row = setting::RowOf(call.subresource);
+  return SendSetting(call, row.text(), row.missing);
+}
 
-absl::Status PutBucketCors(Call& call) {
+absl::Status PutBucketSetting(Call& call) {
+  const setting::Row& row = setting::RowOf(call.subresource);
   pugi::xml_document document;
-  ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, "CORSConfiguration"));
-  RETURN_IF_ERROR(CheckCors(document.document_element()));
-  RETURN_IF_ERROR(StoreSetting(call, &Bucket::cors, text));
+  ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, row.root));
+  RETURN_IF_ERROR(call.buckets.TryChange(call.name.bucket, [&](Bucket& bucket) {
+    bucket.*row.text() = text;
+    return row.Check(bucket);
+  }));
   return call.response.Send(200);
 }
 
+absl::Status DeleteBucketSetting(Call& call) {
+  RETURN_IF_ERROR(StoreSetting(call, setting::RowOf(call.subresource).text(), ""));
+  return call.response.Send(204);
+}
+
+absl::Status GetBucketCors(Call& call) { return GetBucketSetting(call); }
+absl::Status PutBucketCors(Call& call) { return PutBucketSetting(call); }
+
 absl::Status DeleteBucketCors(Call& call) {
   RETURN_IF_ERROR(CheckNotDenied(call, "s3:DeleteBucketCors", {call.bucket, ""}));
-  RETURN_IF_ERROR(StoreSetting(call, &Bucket::cors, ""));
-  return call.response.Send(204);
+  return DeleteBucketSetting(call);
 }
 
 absl::Status GetBucketLifecycle(Call& call) {
   if (!call.bucket.lifecycle.empty()) AddTransitionMinimum(call, call.bucket.transition_minimum);
-  return SendSetting(call, &Bucket::lifecycle, kNoSuchLifecycle);
+  return GetBucketSetting(call);
 }
 
 absl::Status PutBucketLifecycle(Call& call) {
@@ -156,21 +169,10 @@ absl::Status PutBucketLifecycle(Call& call) {
 
 absl::Status DeleteBucketLifecycle(Call& call) { return StoreLifecycle(call, "", 204); }
 
-absl::Status GetBucketWebsite(Call& call) {
-  return SendSetting(call, &Bucket::website, kNoSuchWebsite);
-}
+absl::Status GetBucketWebsite(Call& call) { return GetBucketSetting(call); }
 
-absl::Status PutBucketWebsite(Call& call) {
-  pugi::xml_document document;
-  ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, "WebsiteConfiguration"));
-  RETURN_IF_ERROR(ParseWebsite(text).status());
-  RETURN_IF_ERROR(StoreSetting(call, &Bucket::website, text));
-  return call.response.Send(200);
-}
+absl::Status PutBucketWebsite(Call& call) { return PutBucketSetting(call); }
 
-absl::Status DeleteBucketWebsite(Call& call) {
-  RETURN_IF_ERROR(StoreSetting(call, &Bucket::website, ""));
-  return call.response.Send(204);
-}
+absl::Status DeleteBucketWebsite(Call& call) { return DeleteBucketSetting(call); }
 
 }  // namespace ballast::s3

@@ -12,6 +12,7 @@
 #include "common/types/node_addresses.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/setting_handlers.h"
 #include "gateway/s3/crypto/envelope.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -244,10 +245,7 @@ absl::Status CheckUploadEncryption(const Call& call, const v1::UploadInfo& uploa
                    "and start again");
 }
 
-absl::Status GetBucketEncryption(Call& call) {
-  return SendSetting(call, &Bucket::encryption,
-                     {"ServerSideEncryptionConfigurationNotFoundError", 404});
-}
+absl::Status GetBucketEncryption(Call& call) { return GetBucketSetting(call); }
 
 absl::Status PutBucketEncryption(Call& call) {
   pugi::xml_document document;
@@ -264,9 +262,6 @@ absl::Status PutBucketEncryption(Call& call) {
   return call.response.Send(200);
 }
 
-absl::Status DeleteBucketEncryption(Call& call) {
-  RETURN_IF_ERROR(StoreSetting(call, &Bucket::encryption, ""));
-  return call.response.Send(204);
-}
+absl::Status DeleteBucketEncryption(Call& call) { return DeleteBucketSetting(call); }
 
 }  // namespace ballast::s3

@@ -3,6 +3,7 @@
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/setting_handlers.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/tags.h"
@@ -53,9 +54,7 @@ absl::Status PutObjectTagging(Call& call) {
 
 absl::Status DeleteObjectTagging(Call& call) { return ReplaceObjectTags(call, {}, 204); }
 
-absl::Status GetBucketTagging(Call& call) {
-  return SendSetting(call, &Bucket::tagging, kNoSuchTags);
-}
+absl::Status GetBucketTagging(Call& call) { return GetBucketSetting(call); }
 
 absl::Status PutBucketTagging(Call& call) {
   ASSIGN_OR_RETURN(const Tags tags, ReadTags(call, kBucketTagsMax));
@@ -63,9 +62,6 @@ absl::Status PutBucketTagging(Call& call) {
   return call.response.Send(200);
 }
 
-absl::Status DeleteBucketTagging(Call& call) {
-  RETURN_IF_ERROR(StoreSetting(call, &Bucket::tagging, ""));
-  return call.response.Send(204);
-}
+absl::Status DeleteBucketTagging(Call& call) { return DeleteBucketSetting(call); }
 
 }  // namespace ballast::s3

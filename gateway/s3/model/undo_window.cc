@@ -10,15 +10,7 @@
 namespace ballast::s3 {
 
 absl::StatusOr<UndoWindow> UndoWindowOf(const Bucket& bucket) {
-  if (bucket.undo.empty()) return UndoWindow();
-  const nlohmann::json undo =
-      nlohmann::json::parse(bucket.undo, nullptr, /*allow_exceptions=*/false);
-  if (undo.is_object() && !undo.contains("window_ms")) return UndoWindow();
-  if (undo.is_object() && undo["window_ms"].is_number_unsigned()) {
-    return UndoWindow(undo["window_ms"].get<uint64_t>());
-  }
-  return absl::DataLossError(
-      absl::StrCat("the undo window of bucket '", bucket.name, "' is damaged"));
+  return DecodeUndoWindow(bucket.undo, bucket.name);
 }
 
 std::string EncodeUndoWindow(UndoWindow window) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/undo_window_text.h"
 
+#include <nlohmann/json.hpp>
+
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -33,6 +35,16 @@ std::string UndoWindowText(uint64_t window_ms) {
   return window_ms > 0 && window_ms % kWindowDayMs == 0
              ? absl::StrCat(window_ms / kWindowDayMs, "d")
              : absl::FormatDuration(absl::Milliseconds(window_ms));
+}
+
+absl::StatusOr<UndoWindow> DecodeUndoWindow(const std::string& stored, absl::string_view bucket) {
+  if (stored.empty()) return UndoWindow();
+  const nlohmann::json undo = nlohmann::json::parse(stored, nullptr, /*allow_exceptions=*/false);
+  if (undo.is_object() && !undo.contains("window_ms")) return UndoWindow();
+  if (undo.is_object() && undo["window_ms"].is_number_unsigned()) {
+    return UndoWindow(undo["window_ms"].get<uint64_t>());
+  }
+  return absl::DataLossError(absl::StrCat("the undo window of bucket '", bucket, "' is damaged"));
 }
 
 }  // namespace ballast::s3

@@ -110,7 +110,7 @@ users:
 """
         changes = json.loads(self.apply(text, "--json"))["changes"]
         self.assertEqual([(one["action"], one["name"], one["settings"]) for one in changes],
-                         [("update", "assets", ["cors", "anonymous", "acl"]), ("update", "backups", ["quota"]),
+                         [("update", "assets", ["cors", "acl", "anonymous"]), ("update", "backups", ["quota"]),
                           ("update", "scratch", ["owner"]), ("create", "newcomer", []), ("update", "database", [])])
         self.assertEqual(self.apply(text), "0 created, 0 updated, 5 unchanged\n")
         self.assertEqual(s3.get_object_lock_configuration(Bucket="backups")["ObjectLockConfiguration"]["Rule"],

@@ -6,22 +6,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "gateway/s3/model/setting_table.h"
 #include "tools/import/minio/packed.h"
 #include "tools/import/minio/xl_meta.h"
 
 namespace ballast::s3::importer::minio {
 namespace {
-
-constexpr std::pair<const char*, const char*> kSettingFields[] = {
-    {"encryption", "EncryptionConfigXML"},
-    {"lifecycle", "LifecycleConfigXML"},
-    {"notification", "NotificationConfigXML"},
-    {"object-lock", "ObjectLockConfigXML"},
-    {"policy", "PolicyConfigJSON"},
-    {"quota", "QuotaConfigJSON"},
-    {"replication", "ReplicationConfigXML"},
-    {"tagging", "TaggingConfigXML"},
-    {"versioning", "VersioningConfigXML"}};
 
 std::string JsonText(const nlohmann::json& object, const char* name) {
   const auto found = object.find(name);
@@ -79,8 +69,10 @@ absl::StatusOr<BucketSettings> ParseBucketSettings(absl::string_view file) {
   const Packed map = reader.Next();
   if (FieldsOf(map).empty()) return absl::DataLossError(".metadata.bin has an unknown form");
   BucketSettings settings;
-  for (const auto& [name, field] : kSettingFields) {
-    const absl::string_view document = BytesOf(FieldOf(map, field));
+  for (const setting::Row& row : setting::Rows()) {
+    if (!row.minio.how.has_value()) continue;
+    const char* const name = *row.subresource != '\0' ? row.subresource : row.name;
+    const absl::string_view document = BytesOf(FieldOf(map, *row.minio.how));
     if (!document.empty()) settings[name] = std::string(document);
   }
   // Older releases have only the flag, and it implies versioning.

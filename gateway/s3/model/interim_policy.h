@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+
+// Bucket policies for the time between two steps of a change. An empty text is no policy. Pure.
+
+namespace ballast::s3 {
+
+// Also true if the text is not JSON.
+bool MayDeny(const std::string& policy);
+
+// The others take valid policies.
+
+// Sets the statement `sid`, which denies everything but access to the policy: to all except `accounts`, or
+// without any to anonymous callers.
+std::string WithBarrier(const std::string& policy, absl::string_view bucket, const std::string& sid,
+                        const std::vector<std::string>& accounts = {});
+// Returns the same text if it has no such statement.
+std::string WithoutStatement(const std::string& policy, const std::string& sid);
+
+// The Denies of both, and the Allows that they share. Returns one of the two texts if it has exactly those.
+std::string Intersection(const std::string& before, const std::string& after);
+
+}  // namespace ballast::s3

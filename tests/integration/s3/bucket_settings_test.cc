@@ -1,0 +1,480 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <fstream>
+#include <functional>
+#include <set>
+#include <string>
+
+#include "absl/strings/str_replace.h"
+#include "gateway/admin/message_json.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/admin/standby/bucket_settings.h"
+#include "gateway/s3/model/acl.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/interim_policy.h"
+#include "gateway/s3/model/setting_table.h"
+#include "gateway/transfer/local_store.h"
+#include "gateway/transfer/setting_documents.h"
+#include "tests/integration/s3/store_harness.h"
+#include "tools/apply/provision.h"
+#include "tools/import/store_import.h"
+
+namespace ballast::harness {
+namespace {
+
+namespace importer = s3::importer;
+using s3::Bucket;
+using s3::setting::Row;
+using s3::setting::Rows;
+using ::testing::HasSubstr;
+
+Headers PublicRead() { return {{"x-amz-acl", "public-read"}}; }
+
+std::string ReadPolicy(const char* effect, const std::string& keys) {
+  const Json statement = {{"Effect", effect},
+                          {"Principal", "*"},
+                          {"Action", "s3:GetObject"},
+                          {"Resource", "arn:aws:s3:::" + keys}};
+  return Json{{"Version", "2012-10-17"}, {"Statement", Json::array({statement})}}.dump();
+}
+
+// Has every setting that some path carries to another store.
+Bucket Sample(const std::string& name) {
+  Bucket bucket;
+  bucket.name = name;
+  bucket.created_unix_ms = 1;
+  bucket.encryption =
+      "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault>"
+      "<SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule>"
+      "</ServerSideEncryptionConfiguration>";
+  bucket.versioning = "Enabled";
+  bucket.object_lock =
+      "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule>"
+      "<DefaultRetention><Mode>GOVERNANCE</Mode><Days>1</Days></DefaultRetention></Rule>"
+      "</ObjectLockConfiguration>";
+  bucket.quota_bytes = 4096;
+  bucket.undo = R"({"window_ms":3600000})";
+  bucket.tagging = "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>";
+  bucket.cors =
+      "<CORSConfiguration><CORSRule><AllowedOrigin>*</AllowedOrigin>"
+      "<AllowedMethod>GET</AllowedMethod></CORSRule></CORSConfiguration>";
+  bucket.website =
+      "<WebsiteConfiguration><IndexDocument><Suffix>i.html</Suffix></IndexDocument>"
+      "<RoutingRules><RoutingRule><Condition><KeyPrefixEquals>a/</KeyPrefixEquals></Condition>"
+      "<Redirect><ReplaceKeyWith>b</ReplaceKeyWith></Redirect></RoutingRule></RoutingRules>"
+      "</WebsiteConfiguration>";
+  bucket.public_access_block = s3::PublicAccessBlockDocument({.block_policy = true});
+  bucket.ownership = "BucketOwnerPreferred";
+  bucket.lifecycle =
+      "<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status><Filter/>"
+      "<Expiration><Days>9</Days></Expiration></Rule></LifecycleConfiguration>";
+  bucket.public_read = true;
+  bucket.policy = ReadPolicy("Deny", name + "/secret");
+  bucket.owner = name + "-owner";
+  return bucket;
+}
+
+Bucket CreateSample(TestStore& store) {
+  Bucket sample = Sample(UniqueName("sample"));
+  store.AddUser(sample.owner);
+  EXPECT_EQ(s3::Buckets(store.client()).Create(sample), absl::OkStatus());
+  return sample;
+}
+
+void ExpectCarried(const Bucket& sample, TestStore& store, bool (*carries)(const Row&)) {
+  const Bucket found = s3::Buckets(store.client()).FindCurrent(sample.name).value();
+  for (const Row& row : Rows()) {
+    if (!carries(row)) continue;
+    EXPECT_FALSE(row.IsDefault(sample)) << "Sample() lacks " << row.name;
+    for (const s3::setting::Field& field : row.fields) {
+      const Json wanted = field.Read(sample);
+      const Json value = field.Read(found);
+      EXPECT_TRUE(wanted.is_string()
+                      ? importer::IsSameSetting(wanted.get<std::string>(), value.get<std::string>())
+                      : wanted == value)
+          << field.name << ": " << value;
+    }
+  }
+}
+
+apply::AdminCall AdminOf(TestStore& store) {
+  return [&store](const admin::Message& request, admin::Message& response) {
+    client::Cancellation cancel;
+    admin::Call call{store.client(), cancel, absl::Seconds(30), {}};
+    return admin::RunMethod(call, request, [&](const admin::Message& result) {
+      response.CopyFrom(result);
+      return absl::OkStatus();
+    });
+  };
+}
+
+struct AnyMember {
+  template <typename Type>
+  operator Type() const {
+    std::abort();
+  }
+};
+
+template <typename... Members>
+constexpr size_t CountMembersOfBucket() {
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers"
+  if constexpr (requires { Bucket{Members()..., AnyMember()}; }) {
+    return CountMembersOfBucket<Members..., AnyMember>();
+  }
+#pragma GCC diagnostic pop
+  return sizeof...(Members);
+}
+
+TEST(SettingTableTest, EveryStoredMemberOfABucketHasOneRow) {
+  const Bucket bucket;
+  std::set<const void*> members = {&bucket.name,        &bucket.state, &bucket.generation,
+                                   &bucket.write_epoch, &bucket.rules, &bucket.access,
+                                   &bucket.through};
+  std::set<std::string> names;
+  for (const Row& row : Rows()) {
+    for (const s3::setting::Field& field : row.fields) {
+      const auto add = [&](auto member) { return members.insert(&(bucket.*member)).second; };
+      EXPECT_TRUE(std::visit(add, field.member) && names.insert(field.name).second) << field.name;
+    }
+  }
+  EXPECT_EQ(members.size(), CountMembersOfBucket());
+}
+
+TEST(SettingTableTest, EveryPathCarriesARowOrSaysWhyNot) {
+  const auto is_decided = [](const auto& path) {
+    return path.how.has_value() || !path.reason.empty();
+  };
+  for (const Row& row : Rows()) {
+    SCOPED_TRACE(row.name);
+    EXPECT_TRUE(is_decided(row.undo));
+    EXPECT_TRUE(is_decided(row.standby));
+    EXPECT_TRUE(is_decided(row.replication));
+    EXPECT_TRUE(is_decided(row.import));
+    EXPECT_TRUE(is_decided(row.minio));
+    EXPECT_TRUE(is_decided(row.apply));
+  }
+}
+
+TEST(SettingTableTest, ARecordWithAFieldOfAnotherTypeIsDamaged) {
+  for (const char* text : {"[]", R"({"cors":1})", R"({"quota_bytes":-1})", R"({"deleted":1})",
+                           R"({"periods_unix_ms":["1"]})"}) {
+    EXPECT_TRUE(absl::IsDataLoss(s3::DecodeBucket("bucket", text).status())) << text;
+  }
+}
+
+TEST(SettingTableTest, ARestoredBucketHasItsSettings) {
+  TestStore& store = TestStore::Shared();
+  Bucket sample = CreateSample(store);
+  store.Root().Delete("/" + sample.name).Must();
+  store.Admin("Undelete", {{"target", sample.name}});
+  const Bucket found = s3::Buckets(store.client()).FindCurrent(sample.name).value();
+  sample.periods_unix_ms = found.periods_unix_ms;
+  for (const Row& row : Rows()) EXPECT_FALSE(row.Copy(found, sample)) << row.name;
+}
+
+class StandbySettingsTest : public ::testing::Test {
+ protected:
+  void Receive(const Bucket& bucket) {
+    const Json settings =
+        Json::parse(admin::JsonText(admin::ToJson(admin::standby::SettingsOf(bucket))));
+    copy_.Admin("ReceiveSettings", {{"source", "other"}, {"buckets", Json::array({settings})}});
+  }
+
+  TestStore copy_;
+};
+
+TEST_F(StandbySettingsTest, APromotedCopyHasTheSettings) {
+  TestStore source;
+  const Bucket sample = CreateSample(source);
+  const Json destination = {{"url", copy_.url()},
+                            {"access_key_id", copy_.Root().key_id},
+                            {"secret_access_key", copy_.Root().secret}};
+  source.Admin("AddDestination", {{"name", "copy"}, {"settings", destination}});
+  source.Admin("AddReplication", {{"all", true}, {"destination", "copy"}});
+  ASSERT_TRUE(Eventually([&] {
+    return source.Admin("WaitForReplication", {{"wait_ms", 10000}})["complete"] == true;
+  }));
+  const Bucket waiting = s3::Buckets(copy_.client()).FindCurrent(sample.name).value();
+  for (const Row& row : Rows()) {
+    if (row.IsDefault(sample) || row.fields.front().name == std::string("created_unix_ms"))
+      continue;
+    const bool in_force =
+        row.replication.how.has_value() || row.standby.how == s3::setting::Standby::kAtOnce;
+    EXPECT_EQ(!row.IsDefault(waiting), in_force) << row.name;
+  }
+  copy_.Admin("PromoteCopy");
+  ExpectCarried(sample, copy_, [](const Row& row) { return row.standby.how.has_value(); });
+}
+
+TEST_F(StandbySettingsTest, ADenyHoldsWithoutTheOwnerAndAfterADemotion) {
+  Bucket bucket;
+  bucket.name = "site";
+  bucket.owner = "missing";
+  bucket.policy = ReadPolicy("Deny", "site/secret");
+  copy_.Root().Put("/site").Must();
+  copy_.Root().Put("/site/secret", "text", PublicRead()).Must();
+  for (int i = 0; i < 2; ++i) {
+    Receive(bucket);
+    EXPECT_EQ(copy_.Anonymous().Get("/site/secret").status, i == 0 ? 200 : 403);
+    EXPECT_THAT(copy_.Admin("PromoteCopy")["warnings"].dump(), HasSubstr("missing"));
+    EXPECT_EQ(copy_.Root().Get("/site?policy").body, bucket.policy);
+    copy_.Admin("DemoteCopy");
+  }
+}
+
+TEST(SettingTableTest, StandbyRefusesASettingThatItDoesNotKnow) {
+  api::BucketSettings settings = admin::standby::SettingsOf(Sample("bucket"));
+  EXPECT_FALSE(admin::ToJson(settings).contains("others"))
+      << "release 1.0 would refuse the request";
+  settings.set_others(R"({"quota_bytes":7})");
+  EXPECT_EQ(admin::standby::CheckSettings(settings), absl::OkStatus());
+  Bucket bucket;
+  admin::standby::ApplyWithheld(settings, bucket);
+  EXPECT_EQ(bucket.quota_bytes, 7);
+  for (const char* others : {R"({"later":true})", R"({"view":"{}"})", R"({"cors":1})", "[]", "{"}) {
+    settings.set_others(others);
+    EXPECT_FALSE(admin::standby::CheckSettings(settings).ok()) << others;
+  }
+}
+
+// Asks `admits` before each write.
+class GatedStore final : public importer::Store {
+ public:
+  using Gate = std::function<bool(const importer::StoreRequest&)>;
+  GatedStore(TestStore& store, const client::Cancellation& stop, Gate admits)
+      : Store(0, stop),
+        store_(store.router(), store.Root().key_id, 0, stop),
+        admits_(std::move(admits)) {}
+
+  bool is_source() const override { return false; }
+  absl::StatusOr<std::unique_ptr<importer::HttpResponse>> Open(
+      const importer::StoreRequest& request) override {
+    const bool writes = request.method != "GET" && request.method != "HEAD";
+    if (writes && admits_ != nullptr && !admits_(request)) return absl::UnavailableError("cut off");
+    return store_.Open(request);
+  }
+
+ private:
+  importer::LocalStore store_;
+  const Gate admits_;
+};
+
+class ImportSettingsTest : public ::testing::Test {
+ protected:
+  static void SetUpTestSuite() { source_ = new TestStore(); }
+  static void TearDownTestSuite() { delete source_; }
+
+  // Returns the report.
+  std::string Import(const std::string& bucket, GatedStore::Gate admits = nullptr) {
+    const client::Cancellation cancel;
+    importer::StoreOptions remote;
+    remote.url = source_->url();
+    remote.key_id = source_->Root().key_id;
+    remote.secret = source_->Root().secret;
+    remote.is_source = true;
+    importer::RemoteStore from(remote, 0, cancel);
+    GatedStore to(store_, cancel, std::move(admits));
+    importer::Report report(/*dry_run=*/false);
+    ExpireCaches();
+    importer::ImportBuckets({options_, from, to, report, cancel, AdminOf(store_)}, {{bucket, {""}}})
+        .IgnoreError();
+    return report.Text();
+  }
+
+  // Public by its ACL, but for one object.
+  static std::string CreateSite() {
+    std::string name = UniqueName("site");
+    const Actor root = source_->Root();
+    root.Put("/" + name, "", PublicRead()).Must();
+    for (const char* key : {"/page", "/secret"}) root.Put("/" + name + key, "text").Must();
+    Json policy = Json::parse(ReadPolicy("Deny", name + "/secret"));
+    policy["Statement"][0]["Condition"]["StringNotEquals"]["aws:userid"] = "ballast";
+    root.Put("/" + name + "?policy", policy.dump()).Must();
+    return name;
+  }
+
+  bool IsPublic(const std::string& path) { return store_.Anonymous().Get("/" + path).ok(); }
+
+  static inline TestStore* source_ = nullptr;
+  TestStore& store_ = TestStore::Shared();
+  importer::ImportOptions options_ = {.parallel = 1, .retries = 0};
+};
+
+TEST_F(ImportSettingsTest, CarriesTheSettings) {
+  const Bucket sample = CreateSample(*source_);
+  store_.AddUser(sample.owner);
+  SCOPED_TRACE(Import(sample.name));
+  ExpectCarried(sample, store_, [](const Row& row) { return row.import.how.has_value(); });
+}
+
+TEST_F(ImportSettingsTest, PublishesNothingDeniedWhereverItIsInterrupted) {
+  const Actor stranger = store_.AddUser(UniqueName("stranger"));
+  std::atomic<int> writes_left = -1;
+  for (int writes = 1; writes_left < 0; ++writes) {
+    const std::string name = CreateSite();
+    const auto is_closed = [&] {
+      return !IsPublic(name + "/secret") && !stranger.Get("/" + name + "/secret").ok();
+    };
+    writes_left = writes;
+    Import(name, [&](const auto&) { return --writes_left >= 0; });
+    EXPECT_TRUE(is_closed()) << writes;
+    SCOPED_TRACE(Import(name, [&](const auto&) {
+      EXPECT_TRUE(is_closed()) << writes;
+      return true;
+    }));
+    EXPECT_TRUE(is_closed() && IsPublic(name + "/page")) << writes;
+    EXPECT_TRUE(store_.Root().Get("/" + name + "/secret").ok());
+    // After the first write alone, nothing shows that the import has created the bucket.
+    EXPECT_EQ(IsPublic(name), writes > 1) << writes;
+  }
+}
+
+TEST_F(ImportSettingsTest, ClosesABucketThatIsInUseOnlyIfForced) {
+  const std::string name = CreateSite();
+  store_.Root().Put("/" + name, "", PublicRead()).Must();
+  store_.Root().Put("/" + name + "/own", "text").Must();
+  EXPECT_THAT(Import(name), HasSubstr("--force-settings"));
+  EXPECT_TRUE(IsPublic(name + "/own") && !IsPublic(name + "/secret"));
+  options_.force_settings = true;
+  Import(name, [&](const auto&) { return !IsPublic(name + "/secret"); });
+  EXPECT_TRUE(IsPublic(name + "/own") && IsPublic(name + "/page") && !IsPublic(name + "/secret"));
+}
+
+TEST_F(ImportSettingsTest, APublicPolicyWaitsForTheBlockThatRestrictsIt) {
+  const std::string name = UniqueName("blocked");
+  const Actor root = source_->Root();
+  root.Put("/" + name).Must();
+  root.Put("/" + name + "/key", "text").Must();
+  root.Put("/" + name + "?policy", ReadPolicy("Allow", name + "/*")).Must();
+  root.Put("/" + name + "?publicAccessBlock",
+           s3::PublicAccessBlockDocument({.restrict_policy = true}))
+      .Must();
+  Import(name, [](const importer::StoreRequest& request) {
+    return request.query.empty() || request.query.front().first != "publicAccessBlock";
+  });
+  EXPECT_FALSE(IsPublic(name + "/key"));
+  Import(name);
+  EXPECT_TRUE(store_.Root().Get("/" + name + "?policy").ok() && !IsPublic(name + "/key"));
+}
+
+class ApplySettingsTest : public ::testing::Test, public apply::BucketApi {
+ protected:
+  absl::StatusOr<std::string> Send(const std::string& method, const std::string& bucket,
+                                   const std::string& subresource,
+                                   const std::string& body) override {
+    absl::StatusOr<std::string> response = local_->Send(method, bucket, subresource, body);
+    EXPECT_FALSE(outsider_.Get(secret_).ok()) << "after " << method << " " << subresource;
+    return response;
+  }
+
+  absl::StatusOr<apply::Report> Apply(const std::string& text) {
+    const std::string path = store_.TempPath(UniqueName("file"));
+    std::ofstream(path) << absl::StrReplaceAll(text, {{"NAME", name_}});
+    ASSIGN_OR_RETURN(const auto document, apply::ReadDocument(path));
+    return apply::Apply(*document, *this, AdminOf(store_), /*dry_run=*/false);
+  }
+
+  TestStore& store_ = TestStore::Shared();
+  const std::string name_ = UniqueName("applied");
+  const std::string secret_ = "/" + name_ + "/secret";
+  const std::unique_ptr<apply::BucketApi> local_ = apply::MakeLocalBuckets(store_.client(), "");
+  Actor outsider_ = store_.Anonymous();
+};
+
+TEST_F(ApplySettingsTest, CarriesTheSettings) {
+  const Bucket sample = Sample(name_);
+  store_.Root().Put("/" + name_, "", PublicRead()).Must();  // a file can only close the ACL
+  const std::string file = R"(
+users: [{name: NAME-owner}]
+buckets:
+  - name: NAME
+    encryption: true
+    object_lock: true
+    retention: {mode: governance, days: 1}
+    quota: 4KiB
+    undo: 1h
+    tags: {a: b}
+    cors: [{origins: ["*"], methods: [GET]}]
+    website: {index: i.html, redirects: [{prefix: a/, new_key: b}]}
+    lifecycle: [{id: r, expire_days: 9}]
+    owner: NAME-owner
+    policy: )" + sample.policy;
+  ASSERT_EQ(Apply(file).status(), absl::OkStatus());
+  ExpectCarried(sample, store_, [](const Row& row) { return row.apply.how.has_value(); });
+  EXPECT_TRUE(Apply(file).value().changes.empty());
+  EXPECT_THAT(Apply("buckets: [{name: NAME, website: {error: e}}]").status().ToString(),
+              HasSubstr(":1: website"));
+  ASSERT_EQ(Apply("buckets: [{name: NAME, website: none}]").status(), absl::OkStatus());
+  EXPECT_EQ(store_.Root().Get("/" + name_ + "?website").code, "NoSuchWebsiteConfiguration");
+}
+
+TEST_F(ApplySettingsTest, ClosesTheAclBeforeItRemovesADeny) {
+  store_.Root().Put("/" + name_, "", PublicRead()).Must();
+  store_.Root().Put(secret_, "text").Must();
+  store_.Root().Put("/" + name_ + "?policy", ReadPolicy("Deny", name_ + "/secret")).Must();
+  EXPECT_EQ(Apply("buckets: [{name: NAME, anonymous: none}]").status(), absl::OkStatus());
+}
+
+TEST_F(ApplySettingsTest, RestrictsAUserBeforeItOpensABucket) {
+  outsider_ = store_.AddUser(name_);
+  store_.Root().Put("/" + name_).Must();
+  store_.Root().Put(secret_, "text").Must();
+  EXPECT_EQ(
+      Apply("{buckets: [{name: NAME, anonymous: read}], users: [{name: NAME, disabled: true}]}")
+          .status(),
+      absl::OkStatus());
+  EXPECT_TRUE(store_.Anonymous().Get(secret_).ok());
+}
+
+TEST(InterimPolicyTest, AnIntersectionHasEveryDenyAndNoNewAllow) {
+  const std::string allow = ReadPolicy("Allow", "b/1");
+  const std::string deny = ReadPolicy("Deny", "b/2");
+  EXPECT_EQ(s3::Intersection(allow, deny), deny);
+  EXPECT_EQ(s3::Intersection(deny, allow), deny);
+  EXPECT_EQ(s3::Intersection(allow, allow), allow);
+  EXPECT_EQ(s3::Intersection(allow, ReadPolicy("Allow", "b/3")), "");
+  EXPECT_EQ(Json::parse(s3::Intersection(deny, ReadPolicy("Deny", "b/3")))["Statement"].size(), 2);
+}
+
+TEST(AdminCreateBucketTest, DecidesAsS3Does) {
+  TestStore& store = TestStore::Shared();
+  const std::string user = UniqueName("creator");
+  const Actor creator = store.AddUser(user, R"({"Statement": {"Effect": "Allow",
+      "Action": "s3:CreateBucket", "Resource": "arn:aws:s3:::made*",
+      "Condition": {"IpAddress": {"aws:SourceIp": "127.0.0.1/32"}}}})");
+  Actor elsewhere = creator;
+  elsewhere.peer = "127.0.0.2:1";
+  const std::pair<Actor, int> callers[] = {
+      {store.Root(), 200},
+      {creator, 200},
+      {elsewhere, 403},
+      {store.Anonymous(), 403},
+      {store.AddUser(UniqueName("plain")), 403},
+      {store.AddKey({{"read_only", true}}), 403},
+      {store.AddKey({{"buckets", Json::array({"other"})}}), 403}};
+  for (const auto& [actor, status] : callers) {
+    const std::string name = UniqueName("made");
+    EXPECT_EQ(actor.Put("/" + UniqueName("made")).status, status);
+    EXPECT_EQ(actor.Admin("CreateBucket", {{"bucket", name}}).status, status);
+    EXPECT_EQ(store.Root().Head("/" + name).ok(), status == 200);
+  }
+  const std::string own = UniqueName("made");
+  for (int i = 0; i < 2; ++i) creator.Admin("CreateBucket", {{"bucket", own}}).Must();
+  EXPECT_EQ(store.Root().Get("/" + own + "?acl").Xml("ID"), user);
+  EXPECT_EQ(creator.Admin("CreateBucket", {{"bucket", "other"}}).status, 403);
+  const std::string locked = UniqueName("made");
+  store.Admin("CreateBucket", {{"bucket", locked}, {"object_lock", true}});
+  EXPECT_EQ(store.Root().Get("/" + locked + "?object-lock").Xml("ObjectLockEnabled"), "Enabled");
+  EXPECT_EQ(creator.Admin("CreateBucket", {{"bucket", locked}}).code, "ALREADY_EXISTS");
+  for (const char* name : {"", "a/b", ".ballast", "10.0.0.1"}) {
+    EXPECT_EQ(store.Root().Admin("CreateBucket", {{"bucket", name}}).code, "INVALID_ARGUMENT")
+        << name;
+  }
+}
+
+}  // namespace
+}  // namespace ballast::harness
