@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "common/base/status_macros.h"
+#include "gateway/transfer/bucket_settings.h"
 
 namespace ballast::s3 {
 namespace {
@@ -21,10 +22,11 @@ struct StoredClaim {
   nlohmann::json fields;
   uint64_t generation = 0;  // 0: there is none
 
-  bool Covers(const Bucket& bucket) const {
-    return client::HasShapeOf(fields, ClaimOf(bucket)) &&
-           (fields["owner"] == bucket.owner || fields["created_unix_ms"] == bucket.created_unix_ms);
+  bool Matches(const Bucket& bucket, const char* field) const {
+    const nlohmann::json own = ClaimOf(bucket);
+    return client::HasShapeOf(fields, own) && fields[field] == own[field];
   }
+  bool Covers(const Bucket& bucket) const { return Matches(bucket, "created_unix_ms"); }
 };
 
 absl::StatusOr<StoredClaim> ReadClaim(const client::Records& records, const Bucket& bucket) {
@@ -57,13 +59,19 @@ absl::Status BucketClaims::Decide(const Bucket& bucket, importer::Store& remote,
       list.silence_max = kClaimSilenceMax;
       const absl::Status listed = remote.Call(list).status();
       if (!absl::IsNotFound(listed)) RETURN_IF_ERROR(listed);
+      bool is_free = !listed.ok();
+      if (!is_free && stored.Matches(bucket, "owner")) {
+        ASSIGN_OR_RETURN(is_free, importer::IsBucketEmpty(remote, list));
+      }
       // Another thread may have claimed and created it meanwhile.
       ASSIGN_OR_RETURN(stored, ReadClaim(records_, bucket));
-      if (listed.ok() && !stored.Covers(bucket)) {
+      if (!is_free && !stored.Covers(bucket)) {
         return absl::FailedPreconditionError(absl::StrCat(
             "the destination already has a bucket '", bucket.name,
             stored.generation == 0 ? "', which replication did not create"
-                                   : "', the copy of another owner's bucket",
+            : stored.Matches(bucket, "owner")
+                ? "', with the objects of an earlier bucket of this name"
+                : "', the copy of another owner's bucket",
             "; to use it even so, run: ballast replicate add ", bucket.name, " ", destination_));
       }
     }

@@ -14,7 +14,7 @@ namespace ballast::s3 {
 
 // Which bucket has each remote bucket under a rule for all buckets (docs/internals/formats/standby_records.md). Users choose
 // the names of buckets, so a name alone must not give access to what a destination stores under it. A claim passes to a
-// later bucket of the same name only if that has the same owner. Thread-safe.
+// later bucket of the same name only if that has the same owner, and the remote bucket is empty. Thread-safe.
 class BucketClaims {
  public:
   BucketClaims(client::Client& client, const std::string& destination);

@@ -159,13 +159,15 @@ class TransferTest(WholeStoreCase):
         for name in ("alice", "bob"):
             self.add_user(source, name, minio_rules=False, create_buckets=True)
         alice, bob = (source.client(name, SECRET) for name in ("alice", "bob"))
-        for body in (b"first", b"alice's"):  # the same owner keeps the remote bucket
-            alice.create_bucket(Bucket="reused")
-            alice.put_object(Bucket="reused", Key="key", Body=body)
-            source.wait()
-            alice.delete_object(Bucket="reused", Key="key")
-            source.wait()
-            alice.delete_bucket(Bucket="reused")
+        alice.create_bucket(Bucket="reused")
+        source.wait()
+        alice.delete_bucket(Bucket="reused")
+        alice.create_bucket(Bucket="reused")  # the same owner keeps a remote bucket that is empty
+        alice.put_object(Bucket="reused", Key="key", Body=b"alice's")
+        source.wait()
+        alice.delete_object(Bucket="reused", Key="key")
+        source.wait()
+        alice.delete_bucket(Bucket="reused")
         for bucket in ("reused", "theirs"):
             bob.create_bucket(Bucket=bucket)
             bob.put_bucket_tagging(Bucket=bucket, Tagging={"TagSet": [{"Key": "owner", "Value": "bob"}]})
@@ -184,6 +186,23 @@ class TransferTest(WholeStoreCase):
         source.run("replicate", "add", "theirs", copy.directory.name)
         source.wait("theirs")
         self.assertEqual(copy.bodies("theirs"), {"key": b"bob's"})
+
+    def test_a_bucket_that_is_created_again_does_not_publish_the_old_copy(self):
+        source, copy = self.new_ballast("source"), self.new_ballast("copy")
+        source.create_bucket("reused", versioned=False)
+        source.s3.put_object(Bucket="reused", Key="private", Body=b"old")
+        self.connect(source, copy)
+        source.wait()
+        source.s3.delete_object(Bucket="reused", Key="private")
+        source.wait()
+        source.s3.delete_bucket(Bucket="reused")
+        source.s3.create_bucket(Bucket="reused", ACL="public-read")
+        source.s3.put_object(Bucket="reused", Key="page", Body=b"new")
+        poll_until(lambda: self.settings(source)["state"] == "complete", 30, "the settings arrive")
+        copy.run("replicate", "promote")
+        self.assertFalse(self.admin(copy, "GetBucket", bucket="reused")["public"])
+        self.assertIn("an earlier bucket", source.run("replicate", "status", "reused"))
+        self.assertEqual(copy.bodies("reused"), {"private": b"old"})
 
     def test_a_remote_bucket_that_is_created_again_gets_everything(self):
         source, copy = self.new_ballast("source"), self.new_ballast("copy")
