@@ -77,6 +77,11 @@ absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string
                                    const std::vector<mirror::MetadataDirectory>& metadata,
                                    bool degraded, const std::string& node_address = "",
                                    const HostView& host = {});
+inline absl::StatusOr<Survey> SurveyDisks(FileSystem& fs,
+                                          const std::vector<std::string>& directories,
+                                          bool degraded, const std::string& node_address = "") {
+  return SurveyDisks(fs, directories, {}, degraded, node_address, {});
+}
 
 // INVALID_ARGUMENT if it is empty. Links are resolved.
 absl::StatusOr<std::string> AbsolutePath(const std::string& directory);

@@ -139,6 +139,7 @@ MachineLosses AssessMachineLosses(const ClusterStatus& status, const Machines& m
           {"add disks elsewhere, or run", absl::StrCat("ballast settings --min-replicas ", left)}));
     }
   }
+  for (const v1::Finding& one : result.findings) result.warnings.push_back(FindingLine(one));
   return result;
 }
 

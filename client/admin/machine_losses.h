@@ -23,6 +23,7 @@ struct MachineLosses {
   std::string headline;             // empty without `losses`
   std::string two_machines;         // what the loss of each means, if only one of two has voters
   Findings findings;
+  std::vector<std::string> warnings;  // a line for each finding
 };
 
 // The least of what the objects and each group's voters survive. Pure.

@@ -31,6 +31,22 @@ std::string TemporaryKeyPrefix() {
   return absl::StrCat("import-", absl::BytesToHexString(hash.substr(0, 6)), "-");
 }
 
+// Removes the keys that killed imports left behind, and returns the id for this process.
+absl::StatusOr<std::string> ClaimKeyId(client::AccessKeys& keys,
+                                       absl::FunctionRef<absl::Status(const std::string&)> remove) {
+  const std::string prefix = TemporaryKeyPrefix();
+  ASSIGN_OR_RETURN(const std::vector<client::AccessKey> existing, keys.List());
+  for (const client::AccessKey& key : existing) {
+    absl::string_view rest = key.id;
+    pid_t pid = 0;
+    if (absl::ConsumePrefix(&rest, prefix) && absl::SimpleAtoi(rest, &pid) && pid > 0 &&
+        (pid == ::getpid() || (::kill(pid, 0) != 0 && errno == ESRCH))) {
+      remove(key.id).IgnoreError();  // another import may have been faster
+    }
+  }
+  return absl::StrCat(prefix, ::getpid());
+}
+
 }  // namespace
 
 absl::Status RemoveTemporaryKey(client::Command& command, const std::string& id) {
@@ -42,20 +58,18 @@ absl::Status RemoveTemporaryKey(client::Command& command, const std::string& id)
 }
 
 absl::StatusOr<api::AccessKey> CreateTemporaryKey(client::Command& command) {
-  const std::string prefix = TemporaryKeyPrefix();
-  ASSIGN_OR_RETURN(const std::vector<client::AccessKey> existing,
-                   client::AccessKeys(*command.client).List());
-  for (const client::AccessKey& key : existing) {
-    absl::string_view rest = key.id;
-    pid_t pid = 0;
-    if (absl::ConsumePrefix(&rest, prefix) && absl::SimpleAtoi(rest, &pid) && pid > 0 &&
-        (pid == ::getpid() || (::kill(pid, 0) != 0 && errno == ESRCH))) {
-      RemoveTemporaryKey(command, key.id).IgnoreError();  // another import may have been faster
-    }
-  }
+  client::AccessKeys keys(*command.client);
+  const auto remove = [&](const std::string& id) { return RemoveTemporaryKey(command, id); };
   api::CreateKeyRequest request;
-  request.set_id(absl::StrCat(prefix, ::getpid()));
+  ASSIGN_OR_RETURN(*request.mutable_id(), ClaimKeyId(keys, remove));
   return command.Call<api::AccessKey>(request);
+}
+
+absl::StatusOr<client::AccessKey> CreateTemporaryKey(client::AccessKeys& keys) {
+  const auto remove = [&](const std::string& id) { return keys.Remove(id); };
+  client::AccessKey wanted;
+  ASSIGN_OR_RETURN(wanted.id, ClaimKeyId(keys, remove));
+  return keys.Create(wanted);
 }
 
 }  // namespace ballast::s3::importer

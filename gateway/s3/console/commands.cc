@@ -5,9 +5,12 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
+#include "common/base/status_macros.h"
 #include "gateway/s3/http/s3_error.h"
 #include "protos/admin_options.pb.h"
 
@@ -134,6 +137,32 @@ absl::StatusOr<CommandPlan> PlanCommand(const CommandRequest& request, const std
     if (std::optional<CommandPlan> plan = Fit(row, request, input)) return *std::move(plan);
   }
   return MakeError(kInvalidRequest, "the console does not run this command with these arguments");
+}
+
+absl::StatusOr<CommandPlan> PlanCommand(const CommandRequest& request, Role role) {
+  ASSIGN_OR_RETURN(CommandPlan plan, PlanCommand(request, ""));
+  plan.changes = plan.method.audited();
+  if (role < (plan.changes ? Role::kAdmin : Role::kViewer)) {
+    return MakeError(kAccessDenied, "this needs an unrestricted key of the store's own account");
+  }
+  const auto is_one_of = [&](const std::vector<std::string>& names) {
+    return absl::c_linear_search(names, request.name);
+  };
+  plan.is_status =
+      is_one_of({"status", "servers", "copies", "migrations", "shards", "group list", "node list"});
+  plan.needs_administrator = is_one_of({"invite", "rebalance run", "rebalance stop", "repair all"});
+  std::vector<std::string>& line = plan.command_line;
+  line = absl::StrSplit(request.name + " --json", ' ');
+  if (is_one_of({"rebalance run", "node remove"})) line.emplace_back("--no-wait");
+  if (request.name == "policy set") line.emplace_back("-");
+  for (const auto& [name, values] : request.flags) {
+    if (name == "no-wait") continue;
+    if (values.empty()) line.push_back(absl::StrCat("--", name, "=true"));
+    for (const std::string& value : values) line.push_back(absl::StrCat("--", name, "=", value));
+  }
+  line.emplace_back("--");
+  line.insert(line.end(), request.arguments.begin(), request.arguments.end());
+  return plan;
 }
 
 }  // namespace ballast::s3::console

@@ -30,9 +30,18 @@ struct CommandPlan {
   admin::Method method;
   std::string request;  // JSON
   std::string omitted;  // as for admin::CommandJson
+
+  // Only of a plan for a role.
+  std::vector<std::string> command_line = {};
+  bool changes = false;
+  bool is_status = false;  // it reports the state of servers, and nothing about users or objects
+  bool needs_administrator = false;  // a server's own certificate does not allow its RPCs
 };
 
 // InvalidRequest unless the route has the command with these arguments. `input` is its file's content.
 absl::StatusOr<CommandPlan> PlanCommand(const CommandRequest& request, const std::string& input);
+// The same, with the arguments of `ballast`. No value in `request` can become a flag or name a file.
+// AccessDenied if `role` may not run it.
+absl::StatusOr<CommandPlan> PlanCommand(const CommandRequest& request, Role role);
 
 }  // namespace ballast::s3::console

@@ -37,15 +37,20 @@ absl::Status ValidateProtection(const v1::shardctl_log::Protection& protection) 
 
 }  // namespace
 
+v1::shardctl_log::Protection ToLogged(const v1::Protection& protection) {
+  v1::shardctl_log::Protection logged;
+  logged.set_bucket(protection.bucket());
+  logged.set_failures(protection.failures());
+  logged.set_mode(static_cast<uint32_t>(protection.mode()));
+  ErasureProfile::Of(protection).CopyTo(logged);
+  return logged;
+}
+
 void LogProtection(const v1::Protection& protection,
                    v1::shardctl_log::Command::UpdateSettings& update) {
   update.set_compact(protection.mode() == v1::ERASURE_MODE_COMPACT);
-  v1::shardctl_log::Protection& logged = *update.mutable_set_protection();
-  logged.set_bucket(protection.bucket());
-  logged.set_failures(protection.failures());
-  logged.set_mode(
-      static_cast<uint32_t>(update.compact() ? v1::ERASURE_MODE_AUTO : protection.mode()));
-  ErasureProfile::Of(protection).CopyTo(logged);
+  *update.mutable_set_protection() = ToLogged(protection);
+  if (update.compact()) update.mutable_set_protection()->set_mode(v1::ERASURE_MODE_AUTO);
 }
 
 absl::Status ValidateLoggedMode(const v1::shardctl_log::Command::UpdateSettings& update) {

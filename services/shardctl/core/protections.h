@@ -13,6 +13,7 @@ void LogProtection(const v1::Protection& protection,
 // A leader of 0.3 logs any mode and refuses the unknown ones when it applies them, so every member must
 // refuse the same ones. Later modes have fields of their own.
 absl::Status ValidateLoggedMode(const v1::shardctl_log::Command::UpdateSettings& update);
+v1::shardctl_log::Protection ToLogged(const v1::Protection& protection);
 v1::Protection ToWire(const v1::shardctl_log::Protection& protection);
 
 // Keeps the entries in order. The store's is added with the first entry and never removed, since

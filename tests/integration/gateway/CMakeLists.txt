@@ -13,4 +13,4 @@ ballast_test(gateway_chunk_adopter_test LABEL integration
   DEPS gateway_backends test_support)
 ballast_test(cli_released_test LABEL integration
   SOURCES cli_released_test.cc
-  DEPS client_admin gateway_backends test_support)
+  DEPS cli_runner gateway_backends s3_console_rules test_support)

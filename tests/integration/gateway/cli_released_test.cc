@@ -11,6 +11,8 @@
 #include "gateway/json/embedded/embedded_cluster.h"
 #include "gateway/json/embedded/scratch_folder.h"
 #include "gateway/json/embedded/unsynced_file_system.h"
+#include "gateway/s3/console/command_runner.h"
+#include "gateway/s3/console/commands.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"
@@ -40,6 +42,22 @@ class ReleasedCliTest : public ::testing::Test {
   Cancellation cancel_;
   Command command_{options_, cancel_, nullptr};
 };
+
+TEST_F(ReleasedCliTest, APlannedCommandLineRunsWithItsInputAndItsOutputIsCaptured) {
+  using s3::console::Role;
+  const auto run = [&](const s3::console::CommandRequest& request, const std::string& input) {
+    const s3::console::CommandPlan plan = PlanCommand(request, Role::kAdmin).value();
+    return s3::console::RunInProcess(plan.command_line, input, *command_.client, cancel_);
+  };
+  EXPECT_FALSE(PlanCommand({"user create", {"alice"}}, Role::kViewer).ok());
+  EXPECT_TRUE(PlanCommand({"status"}, Role::kViewer).value().is_status);
+  ASSERT_OK(run({"user create", {"alice"}}, "").status());
+  const std::string policy =
+      R"({"Statement":[{"Sid":"Mark","Effect":"Deny","Action":"s3:*","Resource":"*"}]})";
+  ASSERT_OK(run({"policy set", {}, {{"user", {"alice"}}}}, policy).status());
+  ASSERT_OK_AND_ASSIGN(const auto output, run({"policy get", {}, {{"user", {"alice"}}}}, ""));
+  EXPECT_THAT(output.lines, ::testing::HasSubstr("Mark"));
+}
 
 TEST_F(ReleasedCliTest, AwaitOkRepeatsOnlyWhatIsUnavailable) {
   int calls = 0;

@@ -16,6 +16,7 @@
 #include "protos/shardctl_service.pb.h"
 #include "tools/ballast/cli_options.h"
 #include "tools/ballast/command.h"
+#include "tools/ballast/ignored_variables.h"
 #include "tools/ballast/output/text_output.h"
 #include "tools/ballast/verbs.h"
 
@@ -171,7 +172,10 @@ void AddSettingsVerb(Verbs& verbs) {
           .Positional("ACTION", action.get(), "show or set (optional)", false)
           .Footer("Example for a cluster with one chunk server: ballast settings --min-replicas 1");
   for (size_t i = 0; i < texts->size(); ++i) {
-    flags.String(kSettings[i].flag, &(*texts)[i], kSettings[i].help).Environment("");
+    flags.String(kSettings[i].flag, &(*texts)[i], kSettings[i].help);
+    if (IgnoresVariable("settings", kSettings[i].flag) || kSettings[i].kind == Kind::kGroupCount) {
+      flags.Environment("");
+    }
   }
 }
 

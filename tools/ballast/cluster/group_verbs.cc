@@ -254,7 +254,6 @@ void AddGroupVerbs(Verbs& verbs) {
       .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
       .Bool("--force", &options.force,
             "Add the group even if its masters are unreachable from here")
-      .Environment("")
       .Footer(absl::StrCat("Example: ballast group join 1 127.0.0.1:7500", kWaits));
   verbs
       .Add("group leave", "Remove a group and migrate its shards to the other groups",
