@@ -15,7 +15,7 @@ MIB = 1 << 20
 
 
 def signature(key, method, subject, age=0):
-    now, digest = str(int(time.time()) - age), hashlib.sha256(subject.encode()).hexdigest()
+    now, digest = str(time.time_ns() // 10**9 - age), hashlib.sha256(subject.encode()).hexdigest()
     mac = hmac.new(key[1].encode(), f"BALLAST1\n{method}\n{now}\n{digest}".encode(), "sha256").hexdigest()
     return {"ballast-access-key": key[0], "ballast-time": now, "ballast-subject": digest, "ballast-signature": mac}
 
