@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/raft/level_rules.h"
 #include "common/types/error.h"
+#include "common/types/inline_records.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/growth.h"
 #include "services/master/metadata/replica_source.h"
@@ -107,6 +108,13 @@ void Proposer::Propose(mlog::Command command, Done done) {
   if (log_ == nullptr) {
     Refuse(std::move(done), NotServing());
     return;
+  }
+  // An older member would understand the command, but refuse the value and so diverge.
+  if (command.put_inline().value().size() > kInlineBytesMax) {
+    if (absl::Status level = CheckRequiredLevel(kInlineRecordsLevel, log_->state()); !level.ok()) {
+      Refuse(std::move(done), std::move(level));
+      return;
+    }
   }
   if (Grows(command)) {
     if (absl::Status room = log_->room().growth; !room.ok()) {

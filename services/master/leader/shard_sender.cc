@@ -200,6 +200,8 @@ absl::StatusOr<v1::FetchCommandsResponse> ShardSender::TakeCommands(
   for (uint64_t i = request.first(); i < fetch->commands.size() && bytes < kCommandPageBytes; ++i) {
     const auto& applied = fetch->commands[i];
     bytes += applied.command().size();
+    // The receiver logs a page as one entry, which a large system record fills by itself.
+    if (bytes > kCommandPageBytes && i > request.first()) break;
     *response.add_applied() = applied;
     if (i == fetch->digested) {
       fetch->digest = Shard::ExtendDigest(fetch->digest, applied.now_ms(), applied.command());

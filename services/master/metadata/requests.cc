@@ -12,6 +12,7 @@
 #include "common/routing/shard_router.h"
 #include "common/types/buckets.h"
 #include "common/types/error.h"
+#include "common/types/inline_records.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
@@ -297,8 +298,9 @@ absl::Status Check(const v1::PutInlineRequest& request, uint32_t shard_count,
   RETURN_IF_ERROR(ValidateKey(request.key()));
   RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count)));
   RETURN_IF_ERROR(CheckMetadata(request.metadata()));
-  if (request.value().size() > settings.inline_bytes()) {
-    return InvalidArgument(absl::StrCat("value is over ", settings.inline_bytes(),
+  const size_t bytes_max = InlineLimitOf(request.key(), settings.inline_bytes());
+  if (request.value().size() > bytes_max) {
+    return InvalidArgument(absl::StrCat("value is over ", bytes_max,
                                         " bytes (setting inline_bytes): write it as chunks"));
   }
   if (ComputeCrc32c(request.value()).value != request.crc32c()) {

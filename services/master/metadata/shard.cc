@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/routing/shard_router.h"
+#include "common/types/inline_records.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/commands.h"
@@ -211,7 +212,7 @@ mlog::Result Shard::OpenSession(uint64_t now_ms) {
 mlog::Result Shard::PutInline(const mlog::Command& command, uint64_t now_ms) {
   const mlog::Command::PutInline& op = command.put_inline();
   if (absl::Status status = CheckKey(op.key()); !status.ok()) return Refusal(status);
-  if (op.value().size() > kInlineBytesMax) {
+  if (op.value().size() > InlineLimitOf(op.key())) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "value is too long to be stored inline");
   }
   if (ComputeCrc32c(op.value()).value != op.crc32c()) {

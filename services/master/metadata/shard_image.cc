@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
+#include "common/types/inline_records.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/bucket_rules.h"
@@ -187,7 +188,7 @@ bool Shard::Importer::ImportObject(const mlog::Object& proto, bool in_history) {
   if (!metadata.ok()) return false;
   if (!mlog::ReplicaSource_IsValid(proto.replica_source())) return false;
   if (proto.is_inline()) {
-    if (proto.size_bytes() > kInlineBytesMax ||
+    if (proto.size_bytes() > InlineLimitOf(proto.key()) ||
         (!LacksValue(proto) && (proto.inline_data().size() != proto.size_bytes() ||
                                 ComputeCrc32c(proto.inline_data()).value != proto.crc32c())) ||
         proto.wanted_replicas() != 0 || proto.chunks_size() != 0) {
