@@ -3,6 +3,10 @@
 # What the logic and the transports share.
 ballast_library(client_upload SOURCES chunk/chunk_upload.cc DEPS common_types)
 
+# The stored forms of system records.
+ballast_library(client_record_format
+  SOURCES records/envelope.cc records/kinds.cc records/legacy_forms.cc DEPS common_types)
+
 # The client over the seams MasterApi, ChunkTransport and ClusterSource: no gRPC.
 ballast_library(client_logic
   SOURCES cancellation.cc object/chunk_buffer.cc object/chunk_pages.cc object/chunk_reader.cc chunk/chunk_transport.cc client.cc master/cluster_memory.cc
@@ -16,7 +20,7 @@ ballast_library(client_logic
           admin/key_findings.cc admin/node_findings.cc
           admin/protection.cc admin/new_objects.cc admin/savings.cc admin/server_names.cc admin/status_words.cc object/versions.cc
           object/history.cc admin/survivor_findings.cc
-  DEPS client_upload common_cli common_env common_retry common_routing common_security common_types)
+  DEPS client_record_format client_upload common_cli common_env common_retry common_routing common_security common_types)
 
 # How many groups of masters a cluster should have.
 ballast_library(client_group_count SOURCES admin/group_count.cc DEPS common_types)
@@ -24,7 +28,8 @@ ballast_library(client_group_count SOURCES admin/group_count.cc DEPS common_type
 # Access keys, users, groups and named policies.
 ballast_library(client_identities
   SOURCES admin/access_keys.cc admin/named_policies.cc admin/record_cache.cc admin/records.cc
-          admin/sealing_keys.cc admin/user_groups.cc admin/users.cc admin/sealing_key_copies.cc
+          admin/removed_users.cc admin/sealing_keys.cc admin/user_groups.cc admin/users.cc admin/sealing_key_copies.cc
+          records/reseal.cc records/storage.cc
   DEPS client_logic)
 
 # The backup file, and how a running cluster's metadata gets into one.

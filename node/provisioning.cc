@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "client/admin/records.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
@@ -101,6 +102,9 @@ absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client, const client
     } else if (key->secret.empty()) {
       result.note = UndecryptableNote(client, key->id);
     }
+  } else if (const absl::Status found = keys.Get(wanted.id).status();
+             client::IsUnreadableRecord(found)) {
+    result.note = absl::StrCat(found.message(), "; see 'ballast status'");
   } else if (stored.empty() || first) {
     RETURN_IF_ERROR(BeginRootKeyRecord(client));
     ASSIGN_OR_RETURN(const client::AccessKey created, keys.Adopt(wanted));
@@ -133,7 +137,7 @@ absl::Status ProvisionBuckets(client::Client& client, const std::vector<std::str
     ASSIGN_OR_RETURN(const BucketEntry entry, ParseBucketEntry(text));
     const std::string& name = entry.name;
     const absl::Status found = buckets.Find(name).status();
-    if (found.ok()) {
+    if (found.ok() || client::IsUnreadableRecord(found)) {
       continue;
     }
     if (s3::ErrorOf(found).name == s3::kInvalidBucketName.name) {
@@ -147,7 +151,9 @@ absl::Status ProvisionBuckets(client::Client& client, const std::vector<std::str
     if (entry.downloads || entry.uploads)
       RETURN_IF_ERROR(s3::SetPolicy(bucket, AnonymousPolicy(entry)));
     bucket.created_unix_ms = absl::ToUnixMillis(RealClock().WallNow());
-    RETURN_IF_ERROR(buckets.Create(bucket));
+    // The record of a deleted predecessor may be unreadable, which status reports.
+    const absl::Status created = buckets.Create(bucket);
+    if (!client::IsUnreadableRecord(created)) RETURN_IF_ERROR(created);
   }
   return absl::OkStatus();
 }

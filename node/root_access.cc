@@ -53,7 +53,7 @@ class RootAccessAttempt {
   // A damaged record is replaced. The root key shows what it said, and doubt keeps that key disabled.
   absl::Status ReadRecord() {
     absl::StatusOr<StartRecord> stored = ReadStartRecord(client_, kRootAccessRecord);
-    if (!absl::IsDataLoss(stored.status())) {
+    if (!client::IsUnreadableRecord(stored.status())) {
       ASSIGN_OR_RETURN(record_, std::move(stored));
       return absl::OkStatus();
     }
@@ -68,7 +68,7 @@ class RootAccessAttempt {
 
   absl::StatusOr<std::string> RootKeyId() {
     absl::StatusOr<std::string> id = RecordedRootKeyId(client_);
-    return absl::IsDataLoss(id.status()) ? sources_.root_user : id;
+    return client::IsUnreadableRecord(id.status()) ? sources_.root_user : id;
   }
 
   absl::Status Record(const char* state) {

@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "client/admin/records.h"
 #include "client/admin/sealing_keys.h"
 #include "common/base/status_macros.h"
 #include "common/env/file_system.h"
@@ -290,6 +291,8 @@ absl::StatusOr<ProvisionedKey> ProvisionRootKey(client::Client& client,
                                                 const std::vector<std::string>& disks) {
   for (int attempt = 1;; ++attempt) {
     absl::StatusOr<ProvisionedKey> key = RootKeyAttempt(client, root, node).Run(disks);
+    if (client::IsUnreadableRecord(key.status()))
+      return RootNotApplied(std::string(key.status().message()));
     if (!IsConflict(key.status()) || attempt == kRootKeyAttemptsMax) return key;
   }
 }

@@ -4,12 +4,15 @@
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
+#include "client/records/identity_checks.h"
+#include "client/records/legacy_forms.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/security/crypto.h"
@@ -91,17 +94,8 @@ Json Encode(const AccessKey& key, const std::string& sealing_key) {
   if (limited || !key.user.empty() || key.expires_unix_ms != 0) {
     json["user"] = key.user;
     json["expires_unix_ms"] = key.expires_unix_ms;
-    if (limited) {
-      // Release 0.3 would ignore the limits. It sees a key that has expired.
-      json["limits"] = LimitFields(key);
-      json["expires_unix_ms"] = 1u;
-    }
-    // Older releases would ignore both fields. They see a key with an unknown secret and no rights.
-    json = {{"secret", Draw(kDrawnSecretLength, kLetters.size())},
-            {"read_only", true},
-            {"buckets", Json::array({std::string(kReservedPrefix)})},
-            {"created_unix_ms", key.created_unix_ms},
-            {"scoped", json}};
+    return WrapAccessKey(json, limited ? LimitFields(key) : Json(),
+                         Draw(kDrawnSecretLength, kLetters.size()));
   }
   return json;
 }
@@ -110,8 +104,8 @@ Json Encode(const AccessKey& key, const std::string& sealing_key) {
 absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
                                  std::optional<std::string>& sealed_secret) {
   const Json record = Json::parse(text, nullptr, /*allow_exceptions=*/false);
-  const bool scoped = record.contains("scoped");
-  const Json& json = scoped ? record["scoped"] : record;
+  const bool scoped = IsWrapped(record);
+  const Json& json = FieldsOf(record);
   const auto field = [&json](const char* name) {
     return json.is_object() ? json.value(name, Json()) : Json();
   };
@@ -147,6 +141,11 @@ absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
 }
 
 }  // namespace
+
+bool IsAccessKeyRecord(const std::string& text) {
+  std::optional<std::string> sealed_secret;
+  return Decode("", text, sealed_secret).ok();
+}
 
 absl::Status ValidateAccessKey(const AccessKey& key) {
   if (!key.id.empty() && !IsId(key.id)) {
@@ -257,17 +256,30 @@ absl::StatusOr<std::string> AccessKeys::SealingKey() {
 }
 
 absl::StatusOr<std::vector<AccessKeys::Stored>> AccessKeys::ReadAll(const std::string* user) {
-  const auto may_fit = [user](const v1::ObjectInfo& object) {
-    return user == nullptr || std::ranges::none_of(object.metadata(), [user](const auto& entry) {
-             return entry.name() == kKeyUserEntry && entry.value() != ":" + *user;
-           });
+  std::set<std::string> of_user;
+  const auto may_fit = [&](const v1::ObjectInfo& object) {
+    for (const auto& entry : object.metadata()) {
+      if (user == nullptr || entry.name() != kKeyUserEntry) continue;
+      if (entry.value() != ":" + *user) return false;
+      of_user.insert(object.key().substr(kAccessKeysPrefix.size()));
+    }
+    return true;
   };
   ASSIGN_OR_RETURN(const auto records, KeyRecords(client_).ReadAll(may_fit));
   std::vector<Stored> keys;
   for (const auto& [id, record] : records) {
-    if (!IsAdoptedName(id) || record.text.empty()) continue;  // a lost key authenticates nobody
-    ASSIGN_OR_RETURN(Stored stored, Open(id, record.text, record.generation));
-    if (user == nullptr || stored.key.user == *user) keys.push_back(std::move(stored));
+    if (!IsAdoptedName(id)) continue;
+    absl::StatusOr<Stored> stored = Open(id, record.text, record.generation);
+    if (absl::IsDataLoss(stored.status())) {
+      if (user == nullptr || user->empty() || !of_user.contains(id)) continue;
+      // It may become readable again, so it has to be removed with its user.
+      stored = Stored();
+      stored->key.id = id;
+      stored->key.user = *user;
+      stored->key.disabled = true;
+    }
+    RETURN_IF_ERROR(stored.status());
+    if (user == nullptr || stored->key.user == *user) keys.push_back(*std::move(stored));
   }
   return keys;
 }
@@ -297,17 +309,19 @@ absl::Status AccessKeys::SealAll() {
     });
   };
   ASSIGN_OR_RETURN(const auto records, KeyRecords(client_).ReadAll(may_be_stale));
+  absl::Status first;
   for (const auto& record : records) {
-    if (record.second.text.empty()) continue;
     const absl::Status status = RepeatOnConflict([&]() -> absl::Status {
       ASSIGN_OR_RETURN(const Stored stored, Read(record.first));
       if (stored.key.secret.empty() || stored.sealed_with == sealing.current)
         return absl::OkStatus();
       return Write(stored.key, stored.generation);
     });
-    if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
+    if (absl::IsNotFound(status) || absl::IsDataLoss(status)) continue;
+    if (!IsUnreadableRecord(status)) RETURN_IF_ERROR(status);
+    first.Update(status);
   }
-  return absl::OkStatus();
+  return first;
 }
 
 absl::Status AccessKeys::Remove(const std::string& id) {

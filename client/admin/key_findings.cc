@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "client/admin/findings.h"
+#include "client/records/legacy_forms.h"
 #include "common/security/crypto.h"
 #include "common/security/security_directory.h"
 #include "common/types/reserved_keys.h"
@@ -48,7 +49,7 @@ std::string SealingKeyRemedy(const std::set<std::string>& key_ids) {
 std::optional<SealedSecret> SealedSecretIn(absl::string_view key, absl::string_view record) {
   const nlohmann::json whole =
       nlohmann::json::parse(record.begin(), record.end(), nullptr, /*allow_exceptions=*/false);
-  const nlohmann::json& fields = whole.contains("scoped") ? whole["scoped"] : whole;
+  const nlohmann::json& fields = FieldsOf(whole);
   SealedSecret secret;
   auto field = fields.find("sealed_secret");
   if (field != fields.end()) {

@@ -9,9 +9,11 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
+#include "client/records/identity_checks.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
+#include "common/types/reserved_keys.h"
 
 namespace ballast::client {
 namespace {
@@ -66,6 +68,8 @@ absl::StatusOr<NamedPolicy> DecodePolicy(absl::string_view name, const Records::
 
 }  // namespace
 
+bool IsPolicyRecord(const std::string& text) { return DecodePolicy("", {text}).ok(); }
+
 absl::Status ValidatePolicyName(absl::string_view name) {
   const auto fits = [](char c) { return absl::ascii_isgraph(c) && c != ','; };
   return !name.empty() && name.size() <= kPolicyNameBytesMax && std::ranges::all_of(name, fits)
@@ -80,13 +84,20 @@ absl::StatusOr<NamedPolicy> NamedPolicies::Put(const std::string& name, const st
   NamedPolicy policy;
   RETURN_IF_ERROR(RepeatOnConflict([&]() -> absl::Status {
     const absl::StatusOr<NamedPolicy> found = Find(name);
-    if (!absl::IsNotFound(found.status())) RETURN_IF_ERROR(found.status());
+    const bool is_lost = IsUnreadableRecord(found.status());
+    if (!is_lost && !absl::IsNotFound(found.status())) RETURN_IF_ERROR(found.status());
     policy = found.value_or(NamedPolicy{name, ""});
     if (found.ok() && policy.text == text) return absl::OkStatus();
     policy.text = text;
     policy.built_in = false;
     policy.updated_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow()));
     if (policy.generation == 0) policy.created_unix_ms = policy.updated_unix_ms;
+    if (is_lost) {
+      ASSIGN_OR_RETURN(
+          const v1::ObjectInfo lost,
+          client_.Stat(absl::StrCat(kReservedPrefix, kNamedPolicyDirectory, "/", name)));
+      policy.generation = lost.generation();
+    }
     return PolicyRecords(client_).Write(name, PolicyRecord(policy), policy.generation);
   }));
   return policy;
@@ -107,7 +118,7 @@ absl::StatusOr<std::vector<NamedPolicy>> NamedPolicies::List() {
   ASSIGN_OR_RETURN(const auto stored, PolicyRecords(client_).ReadAll());
   std::vector<NamedPolicy> policies;
   for (const auto& [name, record] : stored) {
-    ASSIGN_OR_RETURN(policies.emplace_back(), DecodePolicy(name, record));
+    if (auto one = DecodePolicy(name, record); one.ok()) policies.push_back(*std::move(one));
   }
   for (const BuiltInPolicy& built_in : kBuiltInPolicies) {
     if (!stored.contains(std::string(built_in.name))) policies.push_back(PolicyOf(built_in));

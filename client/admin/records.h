@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,17 +20,26 @@ namespace ballast::client {
 inline constexpr absl::string_view kUserDirectory = "s3/users";
 inline constexpr absl::string_view kUserGroupDirectory = "s3/groups";
 inline constexpr absl::string_view kNamedPolicyDirectory = "s3/policies";
+inline constexpr absl::string_view kBucketDirectory = "s3/buckets";
 
-// The small objects below one reserved prefix, by name. Thread-safe. Failure: Client's.
+// The system records of one directory below kReservedPrefix, by name. Each has a row in client/records/kinds.cc, and is
+// stored in the metadata, in the envelope of client/records/envelope.h.
+//
+// Thread-safe. Failure: Client's, and those of IsUnreadableRecord.
 class Records {
  public:
   struct Record {
     std::string text;
     uint64_t generation = 0;
+    absl::Status unreadable = absl::OkStatus();  // only from ReadAll; the text is then empty
   };
 
   Records(Client& client, absl::string_view directory);
+  // Of all directories: a name is the whole key.
+  explicit Records(Client& client) : client_(client) {}
 
+  // The attributes, by name.
+  absl::StatusOr<std::map<std::string, v1::ObjectInfo>> List(Cancellation* cancel = nullptr) const;
   // NOT_FOUND.
   absl::StatusOr<Record> Read(absl::string_view name, Cancellation* cancel = nullptr) const;
   // Reads those that `wanted` selects by their attributes.
@@ -45,13 +55,24 @@ class Records {
   // The same, and returns the new generation.
   absl::StatusOr<uint64_t> Replace(absl::string_view name, const nlohmann::json& record,
                                    uint64_t generation, const MetadataPairs& metadata = {}) const;
+  // The same for an encoded record. Without `generation`, it replaces any.
+  absl::StatusOr<uint64_t> Store(absl::string_view name, const std::string& text,
+                                 std::optional<uint64_t> generation,
+                                 const MetadataPairs& metadata = {},
+                                 Cancellation* cancel = nullptr) const;
   // NOT_FOUND.
   absl::Status Remove(absl::string_view name) const;
+  // Also GENERATION_MISMATCH.
+  absl::Status RemoveIf(absl::string_view name, uint64_t generation) const;
 
  private:
   Client& client_;
   const std::string prefix_;
 };
+
+// Whether the error concerns only one record: it is damaged or lost (DATA_LOSS), is in chunks that cannot be read now
+// (UNAVAILABLE), or needs a newer release (FAILED_PRECONDITION). Such a record must not be taken for an absent one.
+bool IsUnreadableRecord(const absl::Status& status);
 
 // Runs a read and a conditional write again while another writer was faster, a bounded number of times.
 absl::Status RepeatOnConflict(absl::FunctionRef<absl::Status()> attempt);

@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
+#include "client/records/identity_checks.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
@@ -36,6 +37,8 @@ absl::StatusOr<UserGroup> DecodeGroup(absl::string_view name, const Records::Rec
 }
 
 }  // namespace
+
+bool IsGroupRecord(const std::string& text) { return DecodeGroup("", {text}).ok(); }
 
 absl::Status ValidateGroupName(absl::string_view name) {
   return !name.empty() && IsOneLine(name, kGroupNameBytesMax) && !absl::StrContains(name, ',')
@@ -73,7 +76,7 @@ absl::StatusOr<std::vector<UserGroup>> UserGroups::List() {
   ASSIGN_OR_RETURN(const auto stored, GroupRecords(client_).ReadAll());
   std::vector<UserGroup> groups;
   for (const auto& [name, record] : stored) {
-    ASSIGN_OR_RETURN(groups.emplace_back(), DecodeGroup(name, record));
+    if (auto group = DecodeGroup(name, record); group.ok()) groups.push_back(*std::move(group));
   }
   return groups;
 }

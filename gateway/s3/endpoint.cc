@@ -5,8 +5,11 @@
 #include <vector>
 
 #include "client/object/space_wait.h"
+#include "client/records/storage.h"
 #include "common/base/status_macros.h"
+#include "common/env/periodic_job.h"
 #include "common/metrics/certificate_metrics.h"
+#include "common/types/inline_records.h"
 #include "gateway/s3/api/sts.h"
 #include "gateway/s3/lifecycle.h"
 #include "gateway/s3/notify/notifier.h"
@@ -26,6 +29,26 @@ std::vector<absl::string_view> OperationNames() {
   for (const Operation& operation : Operations()) names.push_back(operation.name);
   return names;
 }
+
+// It keeps running, because an endpoint of an older version may write records into chunks again.
+class RecordMigration {
+ public:
+  explicit RecordMigration(client::Client& client) {
+    const JobOptions options{.name = "record_migration", .interval = absl::Hours(1)};
+    job_.Start(options, [this, &client]() -> JobResult {
+      const bool upgraded = client::CheckRecordLevel(client, kInlineRecordsLevel, &stop_).ok();
+      const absl::StatusOr<size_t> waiting = client::MigrateRecords(client, &stop_);
+      if (!waiting.ok() || (upgraded && *waiting == 0)) return waiting.status();
+      return {absl::OkStatus(), std::exchange(pause_, std::min(2 * pause_, absl::Minutes(1)))};
+    });
+  }
+  ~RecordMigration() { stop_.Cancel(); }
+
+ private:
+  absl::Duration pause_ = absl::Seconds(1);
+  client::Cancellation stop_;
+  PeriodicJob job_;
+};
 
 }  // namespace
 
@@ -49,6 +72,7 @@ void PrepareClient(client::ClientOptions& options) {
 struct Endpoint::State {
   State(const EndpointOptions& options_in, client::Client& client)
       : options(options_in),
+        migration(client),
         buckets(client),
         notifier(client, options.region),
         router(options, client, buckets),
@@ -68,6 +92,7 @@ struct Endpoint::State {
   std::vector<std::unique_ptr<RequestLog>> logs;
   TrafficHistory traffic;
   std::optional<RequestMetrics> request_metrics;
+  RecordMigration migration;
   Buckets buckets;
   Notifier notifier;
   Router router;

@@ -16,6 +16,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.dont_write_bytecode = True
 
 import layers  # noqa: E402
+import record_rules  # noqa: E402
 import removals  # noqa: E402
 import rules  # noqa: E402
 import together  # noqa: E402
@@ -48,6 +49,13 @@ class TidyTest(unittest.TestCase):
 
     def code(self):
         return [f for f in FILES if f.endswith(CODE)]
+
+    def test_system_records_are_in_the_table_of_kinds(self):
+        table = read(record_rules.TABLE)
+        sources = [path for path in FILES if re.match(r"(client|common|gateway|node|tools)/.*\.(cc|h)$", path)]
+        self.check(lambda path, text: record_rules.violations(path, text, table), sources)
+        for planted in ('Records(client, "novel")', '".ballast/s3/novel"', 'client.Put(".ballast/start/a")'):
+            self.assertTrue(record_rules.violations("a.cc", planted, table), planted)
 
     def test_includes_point_downward(self):
         self.check(lambda path, text: layers.violations(path, includes(text)), self.code())

@@ -6,6 +6,7 @@
 #include <vector>
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/records/kinds.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "tools/backup/disk_survey.h"
@@ -86,6 +87,24 @@ std::string MissingText(const std::set<std::string>& keys, absl::string_view adv
     absl::StrAppend(&text, "  ", PrintableKey(key), "\n");
   }
   return absl::StrCat(text, advice, "\n");
+}
+
+std::string MissingObjectsAndRecordsText(const RestoreReport& report,
+                                         const RestoreOptions& options) {
+  std::set<std::string> objects;
+  std::string records;
+  for (const std::string& key : report.missing_objects) {
+    if (client::KindOfRecord(key) == nullptr) {
+      objects.insert(key);
+    } else {
+      absl::StrAppend(&records, "  ", PrintableKey(client::RecordSubject(key)), "\n");
+    }
+  }
+  std::string text = MissingText(objects, MissingAdvice(report, options));
+  if (records.empty()) return text;
+  return absl::StrCat(text, "neither the backup nor these disks have the settings of:\n", records,
+                      "requests that depend on them are refused; after the start, 'ballast status' "
+                      "names the remedy\n");
 }
 
 std::string CredentialsText(const RestoreReport& report) {
@@ -176,8 +195,7 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
         &text, Counted(report.newer_chunks, "chunk"),
         " written after the backup will stay in quarantine until 'ballast fsck --purge all'\n");
   }
-  return text + LostText(report.header) +
-         MissingText(report.missing_objects, MissingAdvice(report, options));
+  return text + LostText(report.header) + MissingObjectsAndRecordsText(report, options);
 }
 
 std::string RestoreJson(const RestoreReport& report) {

@@ -10,6 +10,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/records/kinds.h"
 #include "common/base/status_macros.h"
 #include "common/raft/level_rules.h"
 #include "common/raft/log_import.h"
@@ -307,7 +308,9 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   if (merges) report.groups = MergedGroups(contents.groups);
   ASSIGN_OR_RETURN(report.home, ChooseHome(survey.disks, options));
   const auto drop = [&](const std::string& key) {
-    return options.drop_missing && report.missing_objects.contains(key);
+    // Without its record, a bucket or a user would lose its denials.
+    return options.drop_missing && report.missing_objects.contains(key) &&
+           client::KindOfRecord(key) == nullptr;
   };
   const auto rebase = [&](ShardId shard, absl::string_view image) {
     return RebaseShard(

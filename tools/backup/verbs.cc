@@ -15,6 +15,7 @@
 #include "common/cli/disk_arguments.h"
 #include "common/env/clock.h"
 #include "common/mirror/metadata_directories.h"
+#include "protos/admin_s3.pb.h"
 #include "tools/backup/added_disks.h"
 #include "tools/backup/report_output.h"
 #include "tools/backup/store_directory.h"
@@ -153,9 +154,27 @@ absl::Status RunRestore(client::Command& command, RestoreOptions options) {
   return absl::OkStatus();
 }
 
+absl::Status RunRecordReset(client::Command& command, const std::string& key) {
+  api::ResetRecordRequest request;
+  request.set_key(key);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::ResetRecordResponse>(request));
+  return client::PrintEither(command, response, response.outcome() + "\n");
+}
+
+void AddRecordVerbs(client::Verbs& verbs) {
+  const auto key = std::make_shared<std::string>();
+  verbs.Add("record", "Repair the store's own records of buckets, users and other settings");
+  verbs
+      .Add("record reset", "Give up an unreadable record, without granting access",
+           [key](client::Command& command) { return RunRecordReset(command, *key); })
+      .Positional("KEY", key.get(), "The record, as 'ballast status' names it")
+      .Footer("Example: ballast record reset .ballast/s3/buckets/photos");
+}
+
 }  // namespace
 
 void AddBackupVerbs(client::Verbs& verbs) {
+  AddRecordVerbs(verbs);
   client::CliOptions& cli = verbs.options;
   const auto check_backup = [&cli](const std::set<std::string>&) {
     std::error_code ignored;

@@ -62,7 +62,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   verbs.Section("access", {"user", "policy", "apply", "openid", "encryption", "credentials",
                            "secure", "sealing-key"});
   verbs.Section("moving and recovering data",
-                {"import", "rewind", "backup", "restore", "hold", "webhook"});
+                {"import", "rewind", "backup", "restore", "record", "hold", "webhook"});
   verbs.Section("earlier states of a bucket", {"deleted", "undelete", "snapshot", "view"});
   verbs.Section("replication to another store", {"destination", "replicate"});
   verbs.Section("diagnosis", {"explain", "trace", "fsck", "copies", "health"});

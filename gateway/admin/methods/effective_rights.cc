@@ -86,6 +86,7 @@ std::vector<BucketRights> EffectiveRights(const iam::Principal& principal,
     AddSampleKeys(one.policy->text, principal.account, keys);
   std::vector<BucketRights> all;
   for (const Bucket& bucket : buckets) {
+    if (bucket.access == nullptr) continue;  // its record is unreadable
     BucketRights rights = RightsIn(principal, bucket, keys, context);
     if (!rights.everywhere.empty() || !rights.in_part.empty()) all.push_back(std::move(rights));
   }

@@ -5,11 +5,14 @@
 #include <string>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "client/admin/records.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/identity_plan.h"
+#include "gateway/s3/policy/account_ids.h"
 #include "protos/admin_identities.pb.h"
 
 // ExportIdentities and ImportIdentities.
@@ -18,7 +21,8 @@ namespace ballast::admin {
 namespace {
 
 absl::StatusOr<api::Identities> ExportIdentities(Call& call, const api::ExportIdentitiesRequest&) {
-  ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
+  ASSIGN_OR_RETURN(StoredIdentities stored, ReadIdentities(call.client));
+  RETURN_IF_ERROR(DisableUsersOfUnreadable(call.client, stored).status());
   return DescribeIdentities(stored, call.reach);
 }
 
@@ -29,7 +33,11 @@ absl::Status WriteUser(client::Users& users, const api::Identities::User& entry,
     client::User user = NewUser(entry);
     ApplyEntry(entry, user);
     absl::Status created = (has_keys ? users.Create(user) : users.CreateWithoutKeys(user)).status();
-    if (!absl::IsAlreadyExists(created) || !users.Find(entry.name()).ok()) return created;
+    // A copy takes its source's incarnation, whatever it has counted itself.
+    const bool goes_on = created.ok()
+                             ? entry.has_incarnation()
+                             : absl::IsAlreadyExists(created) && users.Find(entry.name()).ok();
+    if (!goes_on) return created;
   }
   const auto change = [&entry](client::User& user) {
     ApplyEntry(entry, user);
@@ -54,7 +62,15 @@ absl::Status WriteKey(client::AccessKeys& keys, const api::Identities::Key& entr
 absl::StatusOr<api::ImportIdentitiesResponse> ImportIdentities(
     Call& call, const api::ImportIdentitiesRequest& request) {
   ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
-  IdentityPlan plan = PlanIdentities(request.identities(), stored, call.reach);
+  // An existing user keeps what she has, and a new one does not become a removed one.
+  api::Identities wanted = request.identities();
+  for (api::Identities::User& user : *wanted.mutable_users()) {
+    const auto removed = stored.removed_users.find(user.name());
+    if (stored.users.contains(user.name()) || (removed != stored.removed_users.end() &&
+                                               removed->second.incarnation >= user.incarnation()))
+      user.clear_incarnation();
+  }
+  IdentityPlan plan = PlanIdentities(wanted, stored, call.reach);
   if (!plan.report.problems().empty() && !request.skip_problems()) {
     plan.report.clear_created();
     plan.report.clear_updated();
@@ -81,7 +97,35 @@ absl::StatusOr<StoredIdentities> ReadIdentities(client::Client& client) {
   for (const client::AccessKey& key : keys) stored.keys[key.id] = key;
   ASSIGN_OR_RETURN(const auto users, client::Users(client).List());
   for (const client::User& user : users) stored.users[user.name] = user;
+  ASSIGN_OR_RETURN(stored.removed_users, client::RemovedUsers(client).List());
   return stored;
+}
+
+absl::StatusOr<UnreadableIdentities> DisableUsersOfUnreadable(client::Client& client,
+                                                              StoredIdentities& stored) {
+  UnreadableIdentities lacking;
+  ASSIGN_OR_RETURN(const auto policies,
+                   client::Records(client, client::kNamedPolicyDirectory).List());
+  for (const auto& [name, object] : policies) {
+    if (!stored.policies.contains(name)) lacking.policies.insert(name);
+  }
+  ASSIGN_OR_RETURN(const auto groups, client::Records(client, client::kUserGroupDirectory).List());
+  for (const auto& [name, object] : groups) {
+    if (!stored.groups.contains(name)) lacking.groups.insert(name);
+  }
+  const auto lacks_policy = [&](const std::string& name) {
+    return lacking.policies.contains(name);
+  };
+  const auto lacks_group = [&](const std::string& name) {
+    const auto group = stored.groups.find(name);
+    return group == stored.groups.end() ? lacking.groups.contains(name)
+                                        : absl::c_any_of(group->second.policies, lacks_policy);
+  };
+  for (auto& [name, user] : stored.users) {
+    user.disabled |=
+        absl::c_any_of(user.policies, lacks_policy) || absl::c_any_of(user.groups, lacks_group);
+  }
+  return lacking;
 }
 
 absl::Status WriteIdentities(client::Client& client, const api::Identities& changes,
@@ -94,6 +138,12 @@ absl::Status WriteIdentities(client::Client& client, const api::Identities& chan
     const auto change = [&entry](client::UserGroup& group) { ApplyEntry(entry, group); };
     RETURN_IF_ERROR(
         client::UserGroups(client).Change(entry.name(), /*create=*/true, change).status());
+  }
+  for (const std::string& id : changes.removed_users().names()) {
+    RETURN_IF_ERROR(go_on());
+    RETURN_IF_ERROR(
+        client::RemovedUsers(client).Add(std::string(s3::iam::NameOfAccount(id)),
+                                         {.incarnation = s3::iam::IncarnationOfAccount(id)}));
   }
   std::set<std::string> key_holders;
   for (const auto& [id, key] : stored.keys) key_holders.insert(key.user);

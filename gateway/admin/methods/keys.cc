@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/admin/access_keys.h"
+#include "client/admin/records.h"
 #include "client/admin/users.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -197,7 +198,8 @@ absl::StatusOr<api::ListKeysResponse> ListKeys(Call& call, const api::ListKeysRe
     // An expired or disabled key, or one of a removed user, may do nothing.
     if (principal.ok()) {
       s3::AddRightsMessages(*principal, buckets, now, *message.mutable_rights());
-    } else if (s3::ErrorOf(principal.status()).http_status >= 500) {
+    } else if (s3::ErrorOf(principal.status()).http_status >= 500 &&
+               !client::IsUnreadableRecord(principal.status())) {
       return principal.status();
     }
   }
@@ -211,6 +213,11 @@ absl::StatusOr<api::RemoveKeyResponse> RemoveKey(Call& call, const api::RemoveKe
     RETURN_IF_ERROR(CheckMayManage(call, key.user));
     if (call.reach == Reach::kOwnKeys && key.id == key.user)
       return absl::PermissionDeniedError("users cannot remove their primary key");
+    if (call.reach == Reach::kOwnKeys) {
+      ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, key.user));
+      if (Outlives(key, latest))
+        return absl::PermissionDeniedError("a key cannot remove one that outlives it");
+    }
   }
   RETURN_IF_ERROR(keys.Remove(request.id()));
   return api::RemoveKeyResponse();

@@ -151,15 +151,15 @@ absl::StatusOr<api::KeyRotation> RotateKeys(Call& call, const api::RotateKeysReq
   return after;
 }
 
-void AddKeyFinding(const v1::Finding& finding, api::GetStatusResponse& status) {
+}  // namespace
+
+void AddStatusWarning(const v1::Finding& finding, api::GetStatusResponse& status) {
   status.mutable_redundancy()->add_warnings(client::FindingLine(finding));
   *status.add_findings() = finding;
   std::stable_sort(
       status.mutable_findings()->begin(), status.mutable_findings()->end(),
       [](const v1::Finding& a, const v1::Finding& b) { return a.severity() > b.severity(); });
 }
-
-}  // namespace
 
 void AddRotationStatus(Call& call, api::GetStatusResponse& status) {
   const auto state = call.client.controller().Call<v1::GetRotationResponse>(
@@ -177,12 +177,12 @@ void AddRotationStatus(Call& call, api::GetStatusResponse& status) {
   const v1::Finding finding = client::MakeFinding(
       v1::Finding::CODE_KEY_ROTATION, v1::Finding::SEVERITY_WARNING, {}, text,
       {"if the command is no longer running, continue with", "ballast secure --rotate"});
-  AddKeyFinding(finding, status);
+  AddStatusWarning(finding, status);
 }
 
 void AddSealingKeyStatus(Call& call, api::GetStatusResponse& status) {
   if (const auto finding = s3::FindMissingSealingKeys(call.client, &call.cancel)) {
-    AddKeyFinding(*finding, status);
+    AddStatusWarning(*finding, status);
   }
   if (const auto advice = client::FindUncopiedSealingKey(call.client, &call.cancel)) {
     *status.add_findings() = *advice;  // notices come last

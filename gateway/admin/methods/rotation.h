@@ -13,4 +13,7 @@ void AddSealingKeyStatus(Call& call, api::GetStatusResponse& status);
 
 void AddRotationMethods(Handlers& handlers);
 
+// Keeps the findings ordered by severity.
+void AddStatusWarning(const v1::Finding& finding, api::GetStatusResponse& status);
+
 }  // namespace ballast::admin

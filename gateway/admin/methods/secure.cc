@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "client/admin/access_keys.h"
 #include "client/public/cancellation.h"
+#include "client/records/reseal.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/health_check.h"
 #include "common/rpc/process_security.h"
@@ -20,9 +21,6 @@
 #include "common/types/error.h"
 #include "common/types/role.h"
 #include "gateway/admin/methods/call.h"
-#include "gateway/s3/model/destinations.h"
-#include "gateway/s3/model/webhooks.h"
-#include "gateway/s3/oidc/provider_store.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 
@@ -214,12 +212,7 @@ absl::Status SecureCluster(Call& call, const api::SecureRequest& request) {
   return Conversion(call, request).Run();
 }
 
-absl::Status SealSecrets(Call& call) {
-  RETURN_IF_ERROR(client::AccessKeys(call.client).SealAll());
-  RETURN_IF_ERROR(s3::oidc::ProviderStore(call.client).SealAll());
-  RETURN_IF_ERROR(s3::Webhooks(call.client).SealAll());
-  return s3::Destinations(call.client).SealAll();
-}
+absl::Status SealSecrets(Call& call) { return client::ResealRecords(call.client); }
 
 void AddSecurityMethods(Handlers& handlers) {
   handlers.Add(Secure);

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "client/admin/records.h"
 #include "client/object/history.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -191,7 +192,9 @@ absl::Status AddSnapshotStatus(Call& call, api::GetStatusResponse& status) {
   std::vector<s3::Bucket> buckets;
   for (size_t i = 0; i < names.size(); ++i) {
     if (histories[i].snapshots().empty()) continue;
-    ASSIGN_OR_RETURN(buckets.emplace_back(), records.FindCurrent(names[i]));
+    absl::StatusOr<s3::Bucket> bucket = records.FindCurrent(names[i]);
+    if (client::IsUnreadableRecord(bucket.status())) continue;
+    ASSIGN_OR_RETURN(buckets.emplace_back(), std::move(bucket));
   }
   ASSIGN_OR_RETURN(const api::ListSnapshotsResponse all, DescribeSnapshots(call, buckets));
   api::BucketSnapshots* sum = nullptr;

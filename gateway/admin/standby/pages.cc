@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/admin/standby/pages.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <set>
 
 #include "common/base/byte_units.h"
+#include "common/types/key.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/standby/entries.h"
 #include "protos/admin_identities.pb.h"
@@ -18,15 +20,28 @@ constexpr size_t kPageEntriesMax = 1000;
 
 }  // namespace
 
-std::vector<api::ReceiveSettingsRequest> PlanPages(
-    const std::string& source, const StoredIdentities& stored,
-    const std::vector<api::BucketSettings>& buckets) {
+std::vector<api::ReceiveSettingsRequest> PlanPages(const std::string& source,
+                                                   const StoredIdentities& stored,
+                                                   const std::vector<api::BucketSettings>& buckets,
+                                                   std::set<EntryName> skipped) {
   std::vector<api::ReceiveSettingsRequest> pages(1);
   size_t bytes = 0;
   size_t entries = 0;
   EntryName last;
+  const auto skip_next = [&] {
+    EntryName before = *skipped.begin();
+    while (!before.name.empty()) {
+      before.name.pop_back();
+      if (IsValidUtf8(before.name)) break;
+    }
+    *pages.back().mutable_through() = EntryMessage(std::max(last, before));
+    last = skipped.extract(skipped.begin()).value();
+    *pages.emplace_back().mutable_after() = EntryMessage(last);
+    bytes = entries = 0;
+  };
   const auto page_for = [&](const EntryName& name,
                             const Message& item) -> api::ReceiveSettingsRequest& {
+    while (!skipped.empty() && *skipped.begin() < name) skip_next();
     const size_t size = JsonText(ToJson(item)).size();
     if (entries == kPageEntriesMax || (entries > 0 && bytes + size > kPageBytesMax)) {
       *pages.back().mutable_through() = EntryMessage(last);
@@ -60,6 +75,16 @@ std::vector<api::ReceiveSettingsRequest> PlanPages(
   }
   for (const api::BucketSettings& bucket : buckets) {
     *page_for({Kind::kBucket, bucket.name()}, bucket).add_buckets() = bucket;
+  }
+  while (!skipped.empty()) skip_next();
+  // Version 1.0 refuses these, so they come last, in pages whose range is empty.
+  size_t removed = 0;
+  for (const std::string& id : all.removed_users().names()) {
+    if (removed++ % kPageEntriesMax == 0) {
+      api::ReceiveSettingsRequest& page = pages.emplace_back();
+      *page.mutable_after() = *page.mutable_through() = EntryMessage({Kind::kUser, id});
+    }
+    pages.back().mutable_identities()->mutable_removed_users()->add_names(id);
   }
   for (api::ReceiveSettingsRequest& page : pages) page.set_source(source);
   return pages;

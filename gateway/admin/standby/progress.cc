@@ -6,9 +6,9 @@
 #include "absl/strings/string_view.h"
 #include "client/admin/records.h"
 #include "client/public/operations.h"
+#include "client/records/kinds.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
-#include "common/types/reserved_keys.h"
 #include "gateway/admin/standby/lease.h"
 #include "gateway/s3/auth/digest.h"
 #include "gateway/s3/model/replication_rules.h"
@@ -38,26 +38,14 @@ Transfer DecodeTransfer(const nlohmann::json& record, uint64_t rule) {
 }
 
 absl::StatusOr<std::string> DigestSettings(client::Client& client, client::Cancellation* cancel) {
-  constexpr absl::string_view kDirectories[] = {client::kNamedPolicyDirectory,
-                                                client::kUserGroupDirectory,
-                                                client::kUserDirectory,
-                                                "access_keys",
-                                                "s3/buckets",
-                                                "s3/destinations"};
   std::string digest;
-  for (const absl::string_view directory : kDirectories) {
-    client::ListOptions options;
-    options.cancel = cancel;
-    options.prefix = absl::StrCat(kReservedPrefix, directory, "/");
-    for (bool more = true; more;) {
-      ASSIGN_OR_RETURN(const client::ListResult page, client.List(options));
-      for (const v1::ObjectInfo& record : page.objects) {
-        options.start_after = record.key();
-        // The time tells records apart that got the same generation before and after a restore.
-        digest = s3::Sha256(absl::StrCat(digest, record.generation(), " ",
-                                         record.modified_unix_ms(), " ", record.key()));
-      }
-      more = page.more;
+  for (const client::RecordKind& kind : client::RecordKinds()) {
+    if (!kind.standby) continue;
+    ASSIGN_OR_RETURN(const auto records, client::Records(client, kind.path).List(cancel));
+    for (const auto& [name, record] : records) {
+      // The time tells records apart that got the same generation before and after a restore.
+      digest = s3::Sha256(absl::StrCat(digest, record.generation(), " ", record.modified_unix_ms(),
+                                       " ", record.key()));
     }
   }
   return absl::BytesToHexString(digest);

@@ -5,6 +5,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -12,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "client/admin/records.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/contract.h"
 #include "gateway/admin/message_json.h"
@@ -77,6 +79,7 @@ bool KeepsSecrets(const s3::Destination& destination) {
 absl::StatusOr<std::vector<api::BucketSettings>> ReadBuckets(client::Client& client,
                                                              const std::string& destination,
                                                              s3::importer::Store& remote,
+                                                             std::set<EntryName>& unreadable,
                                                              std::vector<std::string>& warnings) {
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(client).List());
   const auto follows_rule = [&](const s3::ReplicationTarget& target) {
@@ -84,11 +87,14 @@ absl::StatusOr<std::vector<api::BucketSettings>> ReadBuckets(client::Client& cli
   };
   std::vector<api::BucketSettings> all;
   for (const s3::Bucket& bucket : buckets) {
+    if (bucket.generation == 0) unreadable.insert({Kind::kBucket, bucket.name});
     const absl::StatusOr<s3::Replication> replication = s3::ParseReplication(bucket.replication);
     if (!replication.ok() || absl::c_none_of(replication->targets, follows_rule)) continue;
     api::BucketSettings settings = SettingsOf(bucket);
     absl::Status status = s3::BucketClaims(client, destination).Claim(bucket, remote);
-    if (absl::IsUnavailable(status) || absl::IsCancelled(status)) return status;
+    if ((absl::IsUnavailable(status) && !client::IsUnreadableRecord(status)) ||
+        absl::IsCancelled(status))
+      return status;
     status.Update(CheckSettings(settings));
     if (status.ok()) {
       all.push_back(std::move(settings));
@@ -133,15 +139,31 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
     if (name.kind == Kind::kKey && entry.state == Entry::State::kLocal)
       stored.keys.erase(name.name);
   }
+  ASSIGN_OR_RETURN(const UnreadableIdentities lacking, DisableUsersOfUnreadable(client, stored));
+  std::set<EntryName> unreadable;
+  for (const std::string& name : lacking.policies) unreadable.insert({Kind::kPolicy, name});
+  for (const std::string& name : lacking.groups) unreadable.insert({Kind::kGroup, name});
   ASSIGN_OR_RETURN(const auto buckets,
-                   ReadBuckets(client, destination_name, store, result.warnings));
+                   ReadBuckets(client, destination_name, store, unreadable, result.warnings));
+  for (const EntryName& name : unreadable) {
+    result.warnings.push_back(absl::StrCat(KindText(name.kind), " '", name.name,
+                                           "' is left out: its record cannot be read"));
+  }
   std::vector<api::StandbyEntry> left_out;
   absl::Status missing;
   for (api::ReceiveSettingsRequest& page :
-       PlanPages(client.cluster().cluster_id(), stored, buckets)) {
+       PlanPages(client.cluster().cluster_id(), stored, buckets, unreadable)) {
     RETURN_IF_ERROR(go_on());
     page.mutable_left_out()->Add(left_out.begin(), left_out.end());
-    ASSIGN_OR_RETURN(const auto response, Post(store, page));
+    const auto posted = Post(store, page);
+    if (page.identities().has_removed_users() &&
+        absl::StrContains(posted.status().message(), "removed_users")) {
+      result.warnings.emplace_back(
+          "the names of removed users are left out: upgrade the destination");
+      break;
+    }
+    RETURN_IF_ERROR(posted.status());
+    const auto& response = *posted;
     if (!response.has_value()) {
       return absl::UnavailableError("destination: the response is not that of the admin API");
     }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/auto_encryption.h"
 
+#include "client/admin/records.h"
 #include "client/master/cache_age.h"
-#include "client/public/source.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "gateway/s3/model/errors.h"
@@ -12,10 +12,6 @@ namespace ballast::s3 {
 namespace {
 
 constexpr char kAutoEncryptionKey[] = ".ballast/s3/auto_encryption";
-constexpr char kAutoEncryptionDefault[] =
-    R"(<ServerSideEncryptionConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Rule>)"
-    "<ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm>"
-    "</ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>";
 
 absl::StatusOr<bool> HasAutoEncryption(client::Client& client) {
   const absl::Status found = client.Stat(kAutoEncryptionKey).status();
@@ -31,7 +27,8 @@ absl::StatusOr<bool> AddMissingDefaults(Buckets& buckets) {
     if (!bucket.encryption.empty()) continue;
     const absl::Status stored = buckets.Change(bucket.name, [](Bucket& /*gets_the_default*/) {});
     // Neither of these buckets accepts writes.
-    if (absl::IsDataLoss(stored) || (!stored.ok() && ErrorOf(stored).name == kNoSuchBucket.name)) {
+    if (client::IsUnreadableRecord(stored) ||
+        (!stored.ok() && ErrorOf(stored).name == kNoSuchBucket.name)) {
       continue;
     }
     RETURN_IF_ERROR(stored);
@@ -53,7 +50,7 @@ absl::Status EnableAutoEncryption(client::Client& client, const std::string& key
   ASSIGN_OR_RETURN(const bool was_on, HasAutoEncryption(client));
   if (!was_on) {
     RETURN_IF_ERROR(KeyRingStore(client, key_file).CurrentKey().status());
-    RETURN_IF_ERROR(client.Put(kAutoEncryptionKey, *client::MakeStringSource(""), {}).status());
+    RETURN_IF_ERROR(client::Records(client).Store(kAutoEncryptionKey, "", std::nullopt).status());
   }
   Buckets buckets(client);
   ASSIGN_OR_RETURN(const bool changed, AddMissingDefaults(buckets));
@@ -66,7 +63,7 @@ absl::Status EnableAutoEncryption(client::Client& client, const std::string& key
 absl::Status DisableAutoEncryption(client::Client& client) {
   ASSIGN_OR_RETURN(const bool is_on, HasAutoEncryption(client));
   if (!is_on) return absl::OkStatus();
-  const absl::Status removed = client.Delete(kAutoEncryptionKey, {}).status();
+  const absl::Status removed = client::Records(client).Remove(kAutoEncryptionKey);
   return ReasonOf(removed) == v1::REASON_OBJECT_NOT_FOUND ? absl::OkStatus() : removed;
 }
 

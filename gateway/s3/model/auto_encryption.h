@@ -12,6 +12,11 @@
 
 namespace ballast::s3 {
 
+inline constexpr char kAutoEncryptionDefault[] =
+    R"(<ServerSideEncryptionConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Rule>)"
+    "<ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm>"
+    "</ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>";
+
 // For a record that is about to be stored: adds the default if the rule is on.
 absl::Status ApplyAutoEncryption(client::Client& client, Bucket& bucket);
 

@@ -8,18 +8,18 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/records.h"
 #include "client/object/all_shards.h"
 #include "client/object/history.h"
-#include "client/object/object_lister.h"
 #include "client/object/versions.h"
-#include "client/public/sink.h"
-#include "client/public/source.h"
+#include "client/records/envelope.h"
+#include "client/records/kinds.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/setting_table.h"
 #include "gateway/s3/model/undo_window.h"
 #include "protos/replication.pb.h"
 
@@ -28,10 +28,20 @@ namespace {
 
 constexpr size_t kDeletedOfOneOwnerMax = 8;
 constexpr size_t kPeriodsMax = 32;
-constexpr uint64_t kDeletedRecordBytesMax = (kDeletedOfOneOwnerMax + 1) << 20;
+constexpr absl::string_view kDeletedBucketDirectory = "s3/deleted_buckets";
 constexpr int kKeepTriesMax = 100;
 
-std::string DeletedBucketsPrefix() { return absl::StrCat(kReservedPrefix, "s3/deleted_buckets/"); }
+client::Records DeletedRecords(client::Client& client) { return {client, kDeletedBucketDirectory}; }
+
+const client::RecordKind& KindOfDirectory(absl::string_view directory) {
+  return *client::KindOfRecord(absl::StrCat(kReservedPrefix, directory, "/"));
+}
+
+std::string EncodeWithUnknownFields(const Bucket& bucket, const std::string& stored) {
+  return client::PlanRecord(KindOfDirectory(client::kBucketDirectory), EncodeBucket(bucket),
+                            {.body = stored})
+      .body;
+}
 
 // The latest clock of the groups' leaders, which give deleted entries their times.
 absl::StatusOr<uint64_t> ReadLeadersClock(client::Client& client, client::Cancellation* cancel) {
@@ -49,9 +59,9 @@ DeletedBucket EndPeriod(Bucket bucket, uint64_t unix_ms) {
   if (periods.size() > 2 * kPeriodsMax) periods.erase(periods.begin(), periods.begin() + 2);
   bucket.periods_unix_ms = std::move(periods);
   bucket.state = Bucket::State::kOpen;
-  bucket.rules_pending = false;
-  bucket.snapshots.clear();
-  bucket.replication.clear();
+  for (const setting::Row& row : setting::Rows()) {
+    if (!row.undo.how.has_value()) row.Copy(Bucket(), bucket);
+  }
   return {.bucket = std::move(bucket)};
 }
 
@@ -59,7 +69,7 @@ std::string EncodeDeleted(const std::vector<DeletedBucket>& buckets) {
   std::string text;
   for (const DeletedBucket& deleted : buckets) {
     absl::StrAppend(&text, text.empty() ? "[" : ",", R"({"generation":)", deleted.bucket.generation,
-                    R"(,"bucket":)", EncodeBucket(deleted.bucket), "}");
+                    R"(,"bucket":)", EncodeWithUnknownFields(deleted.bucket, deleted.stored), "}");
   }
   return text + "]";
 }
@@ -70,8 +80,8 @@ bool FitRecord(std::vector<DeletedBucket>& buckets) {
   const std::string owner = buckets.front().bucket.owner;
   const auto is_own = [&](const DeletedBucket& one) { return one.bucket.owner == owner; };
   auto count = static_cast<size_t>(std::count_if(buckets.begin(), buckets.end(), is_own));
-  for (; count > kDeletedOfOneOwnerMax || EncodeDeleted(buckets).size() > kDeletedRecordBytesMax;
-       --count) {
+  const uint64_t bytes_max = KindOfDirectory(kDeletedBucketDirectory).bytes_max;
+  for (; count > kDeletedOfOneOwnerMax || EncodeDeleted(buckets).size() > bytes_max; --count) {
     if (count == 1) return false;
     buckets.erase(std::prev(std::find_if(buckets.rbegin(), buckets.rend(), is_own).base()));
   }
@@ -85,39 +95,42 @@ std::string DeletedBucket::HistoryName() const {
 }
 
 absl::StatusOr<DeletedBuckets::Record> DeletedBuckets::Load(const std::string& name) {
-  std::string text;
-  client::GetOptions get;
-  get.cancel = cancel_;
-  const auto got = client_.Get(DeletedBucketsPrefix() + name,
-                               *client::MakeStringSink(&text, kDeletedRecordBytesMax), get);
+  const auto got = DeletedRecords(client_).Read(name, cancel_);
   if (ReasonOf(got.status()) == v1::REASON_OBJECT_NOT_FOUND) return Record();
   RETURN_IF_ERROR(got.status());
-  Record record{.buckets = {}, .generation = got->object.generation()};
-  const nlohmann::json entries = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  Record record{.buckets = {}, .generation = got->generation};
+  const nlohmann::json entries =
+      nlohmann::json::parse(got->text, nullptr, /*allow_exceptions=*/false);
   if (!entries.is_array()) return record;
   for (const nlohmann::json& entry : entries) {
     if (!entry.contains("bucket") || !entry.contains("generation") ||
         !entry["generation"].is_number_unsigned()) {
       continue;
     }
-    absl::StatusOr<Bucket> bucket = DecodeBucket(name, entry["bucket"].dump());
+    std::string stored = entry["bucket"].dump();
+    absl::StatusOr<Bucket> bucket = DecodeBucket(name, stored);
     if (!bucket.ok() || bucket->periods_unix_ms.empty() || bucket->periods_unix_ms.size() % 2 == 1)
       continue;
     bucket->generation = entry["generation"].get<uint64_t>();
-    record.buckets.push_back({.bucket = *std::move(bucket)});
+    record.buckets.push_back({.bucket = *std::move(bucket), .stored = std::move(stored)});
   }
   return record;
 }
 
 absl::Status DeletedBuckets::Store(const std::string& name, const Record& record) {
-  const std::string key = DeletedBucketsPrefix() + name;
-  if (record.buckets.empty())
-    return client_.Delete(key, {.if_generation_match = record.generation}).status();
-  const std::string text = EncodeDeleted(record.buckets);
-  client::PutOptions put;
-  put.if_generation_match = record.generation;
-  put.cancel = cancel_;
-  return client_.Put(key, *client::MakeStringSource(text), put).status();
+  const client::Records records = DeletedRecords(client_);
+  if (record.buckets.empty()) return records.RemoveIf(name, record.generation);
+  return records.Store(name, EncodeDeleted(record.buckets), record.generation, {}, cancel_)
+      .status();
+}
+
+absl::StatusOr<std::string> DeletedBuckets::EncodeRestored(const Bucket& restored) {
+  ASSIGN_OR_RETURN(const Record record, Load(restored.name));
+  for (const DeletedBucket& deleted : record.buckets) {
+    if (deleted.bucket.created_unix_ms == restored.created_unix_ms)
+      return EncodeWithUnknownFields(restored, deleted.stored);
+  }
+  return EncodeBucket(restored);
 }
 
 absl::StatusOr<bool> DeletedBuckets::Keep(const Bucket& deleted, const std::string& record_key) {
@@ -129,14 +142,15 @@ absl::StatusOr<bool> DeletedBuckets::Keep(const Bucket& deleted, const std::stri
     if (!record.buckets.empty() && record.buckets.front().bucket.generation == deleted.generation)
       return true;
     // If somebody else has finished the deletion, the time may already be that of a later bucket.
-    const auto current = client_.Stat(record_key);
+    const auto current = client::Records(client_).Read(record_key, cancel_);
     if (ReasonOf(current.status()) == v1::REASON_OBJECT_NOT_FOUND) return true;
     RETURN_IF_ERROR(current.status());
-    if (current->generation() != deleted.generation) return true;
+    if (current->generation != deleted.generation) return true;
     std::erase_if(record.buckets, [&](const DeletedBucket& earlier) {
       return earlier.bucket.created_unix_ms == deleted.created_unix_ms;
     });
     record.buckets.insert(record.buckets.begin(), EndPeriod(deleted, *now_unix_ms));
+    record.buckets.front().stored = current->text;
     if (!FitRecord(record.buckets)) {
       LogWarning("s3.deleted_bucket_not_kept",
                  {{"bucket", deleted.name}, {"why", "too many deleted buckets have this name"}});
@@ -207,17 +221,13 @@ absl::StatusOr<std::vector<DeletedBucket>> DeletedBuckets::Find(const std::strin
 }
 
 absl::StatusOr<std::vector<std::string>> DeletedBuckets::ListNames() {
+  ASSIGN_OR_RETURN(const auto records, DeletedRecords(client_).ReadAll(
+                                           [](const v1::ObjectInfo&) { return true; }, cancel_));
   std::vector<std::string> names;
-  client::ListOptions list;
-  list.prefix = DeletedBucketsPrefix();
-  list.cancel = cancel_;
-  auto lister = client_.Lister(list);
-  while (true) {
-    ASSIGN_OR_RETURN(const auto page, lister.Next(kListPageMax));
-    for (const v1::ObjectInfo& object : page)
-      names.push_back(object.key().substr(list.prefix.size()));
-    if (page.size() < kListPageMax) return names;
+  for (const auto& [name, record] : records) {
+    if (record.unreadable.ok()) names.push_back(name);
   }
+  return names;
 }
 
 absl::Status DeletedBuckets::Sweep(uint64_t now_unix_ms) {

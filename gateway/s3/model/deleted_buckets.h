@@ -18,6 +18,7 @@ struct DeletedBucket {
   Bucket
       bucket;  // without snapshots and replication; `generation` tells it from others of its name
   uint64_t expires_unix_ms = 0;
+  std::string stored = "";  // `bucket` as it was read, with the fields of newer releases
 
   uint64_t deleted_unix_ms() const { return bucket.periods_unix_ms.back(); }
   // For History::Get.
@@ -39,6 +40,8 @@ class DeletedBuckets {
   absl::StatusOr<bool> Keep(const Bucket& deleted, const std::string& record_key);
   // Begins the period of a bucket that is about to be created or restored, after all earlier ones of its name.
   absl::Status BeginPeriod(Bucket& fresh);
+  // Encodes a bucket that is being restored, with the unknown fields that it had when it was deleted.
+  absl::StatusOr<std::string> EncodeRestored(const Bucket& restored);
   // Lets the window of a bucket that has been restored apply to its earlier entries again. It can be repeated.
   absl::Status AttachEntries(const DeletedBucket& restored);
 

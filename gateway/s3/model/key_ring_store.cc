@@ -2,6 +2,7 @@
 #include "gateway/s3/model/key_ring_store.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/records.h"
 #include "client/admin/sealing_keys.h"
 #include "client/master/cache_age.h"
 #include "common/base/byte_units.h"
@@ -19,8 +20,7 @@ using crypto::MasterKey;
 using crypto::WrappedRing;
 
 constexpr uint64_t kKeyFileBytesMax = KiB(64);
-// The ring is metadata of an empty object, so every backup holds it. As content it could be in a chunk,
-// which a later rotation would free.
+// The ring is an attribute of an empty record.
 constexpr char kRingEntry[] = "x-ballast-key-ring";
 constexpr int kRingWritesMax = 100;
 
@@ -116,14 +116,15 @@ absl::StatusOr<KeyRingStore::Record> KeyRingStore::Load(client::Cancellation* ca
   const auto object = client_.Stat(kKeyRingObject, cancel);
   if (ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND) return Record{};
   RETURN_IF_ERROR(object.status());
+  if (object->size_bytes() > 0) {  // the envelope of a newer release
+    RETURN_IF_ERROR(client::Records(client_).Read(kKeyRingObject, cancel).status());
+  }
   return Record{object->generation(), std::string(MetadataOf(*object, kRingEntry))};
 }
 
 absl::StatusOr<bool> KeyRingStore::Store(const std::string& text, uint64_t generation) {
-  client::PutOptions put;
-  put.if_generation_match = generation;
-  put.metadata = {{kRingEntry, text}};
-  const auto stored = client_.Put(kKeyRingObject, *client::MakeStringSource(""), put);
+  const auto stored =
+      client::Records(client_).Store(kKeyRingObject, "", generation, {{kRingEntry, text}});
   if (ReasonOf(stored.status()) == v1::REASON_GENERATION_MISMATCH) return false;
   RETURN_IF_ERROR(stored.status());
   return true;

@@ -7,68 +7,47 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "client/admin/key_findings.h"
 #include "client/admin/records.h"
 #include "client/admin/sealing_keys.h"
-#include "common/types/events.h"
-#include "common/types/history.h"
-#include "common/types/reserved_keys.h"
+#include "client/records/kinds.h"
 #include "gateway/s3/model/key_ring_store.h"
 #include "gateway/s3/model/object_facts.h"
 
 namespace ballast::s3 {
 namespace {
 
-struct SecretDirectory {
-  absl::string_view prefix;
-  absl::string_view noun;
-};
-
-constexpr SecretDirectory kSecretDirectories[] = {
-    {kAccessKeysPrefix, "access key"},
-    {kWebhooksPrefix, "webhook"},
-    {kDestinationsPrefix, "destination"},
-};
-
 enum class SecretSelection { kSample, kAll };
 
-// No access key's id starts with a dot.
-bool IsProviderRecord(absl::string_view key) {
-  return absl::ConsumePrefix(&key, kAccessKeysPrefix) && absl::ConsumePrefix(&key, ".");
-}
-
-void CollectSealedSecrets(client::Client& client, const SecretDirectory& directory,
+void CollectSealedSecrets(client::Client& client, const client::RecordKind& kind,
                           SecretSelection selection, client::Cancellation* cancel,
                           std::vector<client::SealedSecret>& found) {
   // Only access keys that were written after a rotation name their sealing key.
   std::map<std::string, std::string> key_ids;
   client::SecretSampler sampler;
   const auto select = [&](const v1::ObjectInfo& object) {
+    if (client::KindOfRecord(object.key()) != &kind) return false;
     const std::string mark(MetadataOf(object, "sealed"));
     const uint64_t written = object.first_modified_unix_ms() != 0 ? object.first_modified_unix_ms()
                                                                   : object.modified_unix_ms();
-    const std::string name = object.key().substr(directory.prefix.size());
+    const std::string name = object.key().substr(kind.prefix().size());
     if (mark != "1") key_ids[name] = mark;
     if (selection == SecretSelection::kAll) return true;
-    sampler.Add(name, absl::StrCat(IsProviderRecord(object.key()) ? "provider " : "", mark),
-                written);
+    sampler.Add(name, mark, written);
     return false;
   };
-  const client::Records records(
-      client, absl::StripSuffix(absl::StripPrefix(directory.prefix, kReservedPrefix), "/"));
+  const client::Records records(client, kind.path);
   auto read = records.ReadAll(select, cancel);
   if (!read.ok()) return;
   for (const std::string& name : sampler.Names()) {
     if (auto record = records.Read(name, cancel); record.ok()) (*read)[name] = *std::move(record);
   }
   for (const auto& [name, record] : *read) {
-    const std::string key = absl::StrCat(directory.prefix, name);
+    const std::string key = absl::StrCat(kind.prefix(), name);
     std::optional<client::SealedSecret> secret = client::SealedSecretIn(key, record.text);
     if (!secret.has_value()) continue;
-    const bool of_provider = IsProviderRecord(key);
-    secret->noun = of_provider ? "OpenID provider" : std::string(directory.noun);
-    secret->name = of_provider ? name.substr(name.rfind('/') + 1) : name;
+    secret->noun = std::string(kind.noun);
+    secret->name = name;
     secret->key_id = key_ids[name];
     found.push_back(*std::move(secret));
   }
@@ -77,8 +56,9 @@ void CollectSealedSecrets(client::Client& client, const SecretDirectory& directo
 std::optional<v1::Finding> AssessStoredSecrets(client::Client& client, SecretSelection selection,
                                                client::Cancellation* cancel) {
   std::vector<client::SealedSecret> secrets;
-  for (const SecretDirectory& directory : kSecretDirectories) {
-    CollectSealedSecrets(client, directory, selection, cancel, secrets);
+  for (const client::RecordKind& kind : client::RecordKinds()) {
+    if (kind.secrets == client::RecordKind::Secrets::kNone) continue;
+    CollectSealedSecrets(client, kind, selection, cancel, secrets);
   }
   std::string ring_key_id;
   if (const auto ring = KeyRingStore(client, "").Describe(cancel);

@@ -7,21 +7,17 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "client/admin/records.h"
-#include "client/object/object_lister.h"
-#include "client/public/sink.h"
-#include "client/public/source.h"
+#include "client/records/envelope.h"
+#include "client/records/reseal.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
 #include "common/types/error.h"
 #include "common/types/events.h"
+#include "common/types/reserved_keys.h"
 
 namespace ballast::s3 {
-namespace {
-
-constexpr uint64_t kSealedRecordBytesMax = MiB(2);
-
-}  // namespace
 
 std::string SealedRecords::ObjectKey(const std::string& name) const {
   return absl::StrCat(kind_.prefix, name);
@@ -53,13 +49,8 @@ absl::Status SealedRecords::Store(const std::string& name, const SealedRecord& r
   } else {
     stored["sealed_secrets"] = absl::Base64Escape(security::Seal(sealing_key, key, record.secrets));
   }
-  const std::string text = stored.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  if (text.size() > kSealedRecordBytesMax) {
-    return InvalidArgument(absl::StrCat("the settings of a ", kind_.noun, " are over 2 MiB"));
-  }
-  client::PutOptions put;
-  put.if_generation_match = generation;
-  const absl::Status status = client_.Put(key, *client::MakeStringSource(text), put).status();
+  const absl::Status status =
+      client::Records(client_).Store(key, client::RecordText(stored), generation).status();
   if (ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) return Explain(name, status);
   const std::string subject = absl::StrCat(kind_.noun, " '", name, "'");
   return generation == 0
@@ -69,45 +60,28 @@ absl::Status SealedRecords::Store(const std::string& name, const SealedRecord& r
 }
 
 absl::StatusOr<std::vector<std::string>> SealedRecords::Names() {
-  client::ListOptions list;
-  list.prefix = std::string(kind_.prefix);
-  ASSIGN_OR_RETURN(const auto page, client_.Lister(list).Next(kListPageMax));
+  ASSIGN_OR_RETURN(
+      const auto records,
+      client::Records(client_, absl::StripPrefix(kind_.prefix, kReservedPrefix)).List());
   std::vector<std::string> names;
-  names.reserve(page.size());
-  for (const v1::ObjectInfo& object : page) {
-    names.push_back(object.key().substr(kind_.prefix.size()));
-  }
+  names.reserve(records.size());
+  for (const auto& [name, object] : records) names.push_back(name);
   return names;
 }
 
 absl::Status SealedRecords::Remove(const std::string& name) {
-  return Explain(name, client_.Delete(ObjectKey(name), {}).status());
+  return Explain(name, client::Records(client_).Remove(ObjectKey(name)));
 }
 
-absl::Status SealedRecords::SealAll() {
-  ASSIGN_OR_RETURN(const client::SealingKeys::Keys sealing, keys_.Fetch());
-  if (sealing.current.empty()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, Names());
-  for (const std::string& name : names) {
-    const absl::Status status = client::RepeatOnConflict([&]() -> absl::Status {
-      ASSIGN_OR_RETURN(const SealedRecord record, Read(name, /*with_secrets=*/true));
-      if (record.sealed_with == sealing.current) return absl::OkStatus();
-      const absl::Status stored = Store(name, record, record.generation);
-      return absl::IsAborted(stored) ? MakeError(v1::REASON_GENERATION_MISMATCH, stored.message())
-                                     : stored;
-    });
-    if (!absl::IsNotFound(status) && !absl::IsDataLoss(status)) RETURN_IF_ERROR(status);
-  }
-  return absl::OkStatus();
-}
+absl::Status SealedRecords::SealAll() { return client::ResealRecords(client_, kind_.prefix); }
 
 absl::StatusOr<SealedRecord> SealedRecords::Read(const std::string& name, bool with_secrets) {
-  std::string text;
-  const auto sink = client::MakeStringSink(&text, kSealedRecordBytesMax);
-  const auto got = client_.Get(ObjectKey(name), *sink, {});
+  const auto got = client::Records(client_).Read(ObjectKey(name));
+  if (client::IsUnreadableRecord(got.status())) return absl::DataLossError(got.status().message());
   RETURN_IF_ERROR(Explain(name, got.status()));
-  const nlohmann::json stored = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
-  SealedRecord record{.fields = {}, .generation = got->object.generation()};
+  const nlohmann::json stored =
+      nlohmann::json::parse(got->text, nullptr, /*allow_exceptions=*/false);
+  SealedRecord record{.fields = {}, .generation = got->generation};
   if (stored.is_object()) {
     for (const auto& [field, value] : stored.items()) {
       if (value.is_string()) record.fields[field] = value.get<std::string>();

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
 #include "client/object/object_lister.h"
+#include "client/records/reseal.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
@@ -100,6 +101,10 @@ absl::StatusOr<StoredProvider> ProviderStore::Read(const std::string& name) {
   if (!IsProviderName(name)) return NoSuchProvider(name);
   const auto got = client::Records(client_, kProviderDirectory).Read(name);
   if (absl::IsNotFound(got.status())) return NoSuchProvider(name);
+  if (client::IsUnreadableRecord(got.status())) {
+    ASSIGN_OR_RETURN(const v1::ObjectInfo object, client_.Stat(RecordKey(name)));
+    return StoredProvider{.settings = {name}, .generation = object.generation()};
+  }
   RETURN_IF_ERROR(got.status());
   const StoredProvider blank{.settings = {name}, .generation = got->generation};
   const Json record = ParseObject(got->text);
@@ -193,7 +198,7 @@ absl::StatusOr<bool> ProviderStore::Withdraw(const std::string& name, const std:
     const client::Records withdrawn = WithdrawnProviders(client_);
     const uint64_t generation = withdrawn.Read(name).value_or(client::Records::Record()).generation;
     RETURN_IF_ERROR(withdrawn.Write(name, SourceOfUsers(stored.settings), generation));
-    return client_.Delete(RecordKey(name), {stored.generation}).status();
+    return client::Records(client_, kProviderDirectory).RemoveIf(name, stored.generation);
   });
   if (absl::IsNotFound(status)) return false;
   RETURN_IF_ERROR(status);
@@ -213,20 +218,6 @@ absl::StatusOr<uint64_t> ProviderStore::Remove(const std::string& name) {
   return users;
 }
 
-absl::Status ProviderStore::SealAll() {
-  ASSIGN_OR_RETURN(const client::SealingKeys::Keys sealing, keys_.Fetch());
-  const std::string& sealing_key = sealing.current;
-  if (sealing_key.empty()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, Names());
-  for (const std::string& name : names) {
-    const absl::Status status = client::RepeatOnConflict([&]() -> absl::Status {
-      ASSIGN_OR_RETURN(const StoredProvider stored, Read(name));
-      return stored.sealed_with == sealing_key || stored.session_secret.empty() ? absl::OkStatus()
-                                                                                : Write(stored);
-    });
-    if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
-  }
-  return absl::OkStatus();
-}
+absl::Status ProviderStore::SealAll() { return client::ResealRecords(client_, RecordKey("")); }
 
 }  // namespace ballast::s3::oidc

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/records/envelope.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "client/records/legacy_forms.h"
+
+namespace ballast::client {
+namespace {
+
+constexpr absl::string_view kEnvelopeMagic = "ballast-record ";
+constexpr char kNeededLevelField[] = "needs_level";
+
+FeatureLevel OwnLevel(const nlohmann::json& value) {
+  const auto level = value.find(kNeededLevelField);
+  return level != value.end() && level->is_number_unsigned() ? level->get<FeatureLevel>() : 0;
+}
+
+// A record may hold others: within a wrapper, or in the entries of a list.
+FeatureLevel NeededLevel(const nlohmann::json& record) {
+  FeatureLevel level = std::max(kRecordLevelBase, OwnLevel(record));
+  for (const nlohmann::json& member : record) {
+    level = std::max(level, OwnLevel(member));
+    for (const nlohmann::json& inner : member) level = std::max(level, OwnLevel(inner));
+  }
+  return level;
+}
+
+// Returns whether there were any.
+bool AddUnknownFields(const RecordKind& kind, const nlohmann::json& previous,
+                      nlohmann::json& fields) {
+  if (!previous.is_object() || !fields.is_object()) return false;
+  std::set<std::string> optional = absl::StrSplit(kind.optional_fields, ' ');
+  optional.insert(kNeededLevelField);
+  const size_t known = fields.size();
+  for (const auto& field : previous.items()) {
+    if (!optional.contains(field.key())) fields.emplace(field.key(), field.value());
+  }
+  return fields.size() > known;
+}
+
+}  // namespace
+
+void RequireLevel(nlohmann::json& record, FeatureLevel level) {
+  record[kNeededLevelField] = std::max(level, OwnLevel(record));
+}
+
+std::string EncodeEnvelope(const Envelope& envelope) {
+  if (envelope.level <= kRecordLevelBase) return envelope.body;
+  return absl::StrCat(kEnvelopeMagic, envelope.level, "\n", envelope.body);
+}
+
+absl::StatusOr<Envelope> DecodeEnvelope(absl::string_view stored) {
+  Envelope envelope;
+  if (absl::ConsumePrefix(&stored, kEnvelopeMagic)) {
+    const size_t end = stored.find('\n');
+    if (end == stored.npos || !absl::SimpleAtoi(stored.substr(0, end), &envelope.level)) {
+      return absl::DataLossError("its envelope is damaged");
+    }
+    stored.remove_prefix(end + 1);
+  }
+  envelope.body = std::string(stored);
+  return envelope;
+}
+
+Envelope PlanRecord(const RecordKind& kind, std::string body, const Envelope& previous) {
+  nlohmann::json record = nlohmann::json::parse(body, nullptr, /*allow_exceptions=*/false);
+  if (!record.is_structured()) return {.body = std::move(body)};
+  if (kind.body == RecordKind::Body::kFields) {
+    const auto before = nlohmann::json::parse(previous.body, nullptr, /*allow_exceptions=*/false);
+    if (AddUnknownFields(kind, FieldsOf(before), FieldsOf(record))) body = RecordText(record);
+  }
+  return {.level = NeededLevel(record), .body = std::move(body)};
+}
+
+std::string RecordText(const nlohmann::json& record) {
+  return record.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+}  // namespace ballast::client

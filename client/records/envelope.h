@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "client/records/kinds.h"
+#include "common/types/feature_level.h"
+
+// The stored form of all system records (docs/internals/formats/system_records.md). Pure.
+//
+// Records applies it, so an encoder only has two duties. It calls RequireLevel if a reader that ignores one of its
+// fields would do harm. And it writes each of its fields every time, or lists it in RecordKind::optional_fields,
+// because a write keeps the stored fields that it does not mention.
+
+namespace ballast::client {
+
+// That of version 1.0, which knows no envelope.
+inline constexpr FeatureLevel kRecordLevelBase = 10;
+
+// Makes releases below `level` refuse the record, which is a JSON object. Writing it fails with
+// NOT_SUPPORTED_YET until the cluster has that level.
+void RequireLevel(nlohmann::json& record, FeatureLevel level);
+
+struct Envelope {
+  FeatureLevel level = kRecordLevelBase;  // that a reader needs
+  std::string body = "";
+};
+
+std::string EncodeEnvelope(const Envelope& envelope);
+// DATA_LOSS.
+absl::StatusOr<Envelope> DecodeEnvelope(absl::string_view stored);
+
+// What replaces `previous`: `body`, with the level that it requires and the fields that its encoder does not know.
+Envelope PlanRecord(const RecordKind& kind, std::string body, const Envelope& previous);
+
+// Replaces what is not UTF-8.
+std::string RecordText(const nlohmann::json& record);
+
+}  // namespace ballast::client

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/records/kinds.h"
+
+#include <algorithm>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "common/base/byte_units.h"
+#include "common/types/inline_records.h"
+#include "common/types/reserved_keys.h"
+
+namespace ballast::client {
+namespace {
+
+// The order of the rows with `standby` determines a digest that nodes of different versions compare.
+constexpr RecordKind kRecordKinds[] = {
+    {.path = "s3/policies/", .noun = "policy", .bytes_max = KiB(256), .standby = true},
+    {.path = "s3/groups/", .noun = "group", .bytes_max = KiB(256), .standby = true},
+    {.path = "s3/users/",
+     .noun = "user",
+     .bytes_max = KiB(256),
+     .standby = true,
+     .optional_fields = "manages_keys disabled minio_rules policies groups provider subject "
+                        "login_unix_ms claims incarnation"},
+    {.path = "s3/removed_users/", .noun = "removed user", .bytes_max = KiB(256), .standby = true},
+    {.path = "access_keys/",
+     .noun = "access key",
+     .bytes_max = KiB(256),
+     .secrets = RecordKind::Secrets::kAccessKey,
+     .standby = true,
+     .optional_fields = "sealed_secret name description user expires_unix_ms limits"},
+    {.path = "access_keys/.openid/",
+     .noun = "OpenID provider",
+     .bytes_max = KiB(256),
+     .secrets = RecordKind::Secrets::kBase64,
+     .optional_fields = "secrets sealed_secrets"},
+    {.path = "s3/withdrawn_openid/", .noun = "withdrawn OpenID provider", .bytes_max = KiB(256)},
+    {.path = "s3/buckets/", .noun = "bucket", .bytes_max = KiB(1000), .standby = true},
+    {.path = "s3/deleted_buckets/",
+     .noun = "deleted bucket",
+     .bytes_max = KiB(1004),
+     .body = RecordKind::Body::kOther},
+    {.path = "s3/webhooks/",
+     .noun = "webhook",
+     .bytes_max = KiB(1000),
+     .secrets = RecordKind::Secrets::kBase64,
+     .optional_fields = "secrets sealed_secrets"},
+    {.path = "s3/destinations/",
+     .noun = "destination",
+     .bytes_max = KiB(1000),
+     .secrets = RecordKind::Secrets::kBase64,
+     .standby = true,
+     .optional_fields = "secrets sealed_secrets plaintext creator"},
+    {.path = "s3/replicate_all", .noun = "the store's replication rules", .bytes_max = KiB(64)},
+    {.path = "s3/claims/", .noun = "remote bucket", .bytes_max = KiB(256)},
+    {.path = "s3/standby/state",
+     .noun = "the standby's state",
+     .bytes_max = KiB(256),
+     .body = RecordKind::Body::kMap},
+    {.path = "s3/standby/sent/", .noun = "the transfer to", .bytes_max = KiB(256)},
+    {.path = "s3/standby/entries/",
+     .noun = "standby entry",
+     .bytes_max = KiB(1004),
+     .optional_fields = "key bucket"},
+    {.path = "s3/standby/own/",
+     .noun = "promoted bucket",
+     .bytes_max = KiB(1004),
+     .body = RecordKind::Body::kMap},
+    {.path = "s3/key_ring", .noun = "the SSE-S3 key ring", .body = RecordKind::Body::kOther},
+    {.path = "s3/auto_encryption",
+     .noun = "automatic encryption",
+     .body = RecordKind::Body::kOther},
+    {.path = "s3/lifecycle_clock",
+     .noun = "the lifecycle clock",
+     .bytes_max = KiB(64),
+     .body = RecordKind::Body::kOther},
+    {.path = "s3/plaintext_scan",
+     .noun = "the scan for unencrypted objects",
+     .bytes_max = KiB(128),
+     .body = RecordKind::Body::kOther},
+    {.path = "job_reports/", .noun = "job report", .bytes_max = KiB(64)},
+    {.path = "sealing_key_copies/", .noun = "exported sealing key", .bytes_max = KiB(64)},
+    {.path = "start/",
+     .noun = "startup step",
+     .bytes_max = KiB(1000),
+     .body = RecordKind::Body::kMap},
+};
+
+static_assert(std::ranges::all_of(kRecordKinds, [](const RecordKind& kind) {
+  return kind.bytes_max + KiB(2) <= kInlineRecordBytesMax;
+}));
+
+}  // namespace
+
+std::string RecordKind::prefix() const { return absl::StrCat(kReservedPrefix, path); }
+
+absl::Span<const RecordKind> RecordKinds() { return kRecordKinds; }
+
+const RecordKind* KindOfRecord(absl::string_view key) {
+  if (!absl::ConsumePrefix(&key, kReservedPrefix)) return nullptr;
+  const RecordKind* found = nullptr;
+  for (const RecordKind& kind : kRecordKinds) {
+    const bool matches =
+        kind.path.back() == '/' ? absl::StartsWith(key, kind.path) : key == kind.path;
+    if (matches && (found == nullptr || kind.path.size() > found->path.size())) found = &kind;
+  }
+  return found;
+}
+
+std::string RecordSubject(absl::string_view key) {
+  const RecordKind* const kind = KindOfRecord(key);
+  if (kind == nullptr) return absl::StrCat("'", key, "'");
+  key.remove_prefix(kind->prefix().size());
+  return key.empty() ? std::string(kind->noun) : absl::StrCat(kind->noun, " '", key, "'");
+}
+
+}  // namespace ballast::client

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "client/public/client.h"
+#include "common/types/feature_level.h"
+
+// Keeps the bytes of system records in the metadata. Thread-safe. Failure: Client's.
+
+namespace ballast::client {
+
+// The metadata entry that repeats the envelope's level for listings.
+inline constexpr char kRecordLevelEntry[] = "record-level";
+
+struct StoredRecord {
+  v1::ObjectInfo object;
+  std::string bytes;
+};
+
+// Also reads a record in chunks, but does not wait long for one without a replica: CHUNK_UNAVAILABLE.
+absl::StatusOr<StoredRecord> FetchRecord(Client& client, const std::string& key,
+                                         Cancellation* cancel);
+
+// Returns the generation. Writes chunks if the masters cannot hold the value yet.
+absl::StatusOr<uint64_t> PutRecord(Client& client, const std::string& key, const std::string& bytes,
+                                   const PutOptions& options);
+
+// Moves records from chunks into the metadata, and returns how many have to wait for a disk or an upgrade.
+absl::StatusOr<size_t> MigrateRecords(Client& client, Cancellation* cancel);
+
+// NOT_SUPPORTED_YET unless all groups of masters have reached `level`.
+absl::Status CheckRecordLevel(Client& client, FeatureLevel level, Cancellation* cancel = nullptr);
+
+}  // namespace ballast::client
