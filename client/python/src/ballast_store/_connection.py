@@ -68,7 +68,7 @@ class Connection:
 
     def signature(self, method: str, subject: str) -> Headers:
         """For one attempt of a call of the Objects service. `subject` is the request's key, prefix or bucket."""
-        return self._key.sign(method, subject, int(time.time())) if self._key else ()
+        return self._key.sign(method, subject, time.time_ns() // 10**9) if self._key else ()
 
     def call(self, method: str, subject: str, request: Any, effect: Effect) -> bytes:
         """A unary call of the Objects service, with all its attempts."""
