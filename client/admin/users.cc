@@ -10,6 +10,10 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/access_keys.h"
 #include "client/admin/records.h"
+#include "client/admin/removed_users.h"
+#include "client/records/envelope.h"
+#include "client/records/identity_checks.h"
+#include "client/records/legacy_forms.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
@@ -19,6 +23,7 @@ namespace {
 
 constexpr size_t kUserNameBytesMax = 128;
 constexpr size_t kUserTextBytesMax = 256;
+constexpr FeatureLevel kIncarnationLevel = 11;
 
 Records UserRecords(Client& client) { return {client, kUserDirectory}; }
 
@@ -49,16 +54,17 @@ nlohmann::json AccessFields(const User& user) {
 nlohmann::json UserRecord(const User& user) {
   nlohmann::json record = BasicFields(user);
   if (user.manages_keys) record["manages_keys"] = true;
+  if (user.incarnation != 0) record["incarnation"] = user.incarnation;
   const nlohmann::json access = AccessFields(user);
   if (access == AccessFields({})) return record;
   record.update(access);
-  return {{"extended", record}};
+  return WrapUser(record);
 }
 
 absl::StatusOr<User> DecodeUser(const std::string& name, const Records::Record& stored) {
   const auto outer = nlohmann::json::parse(stored.text, nullptr, /*allow_exceptions=*/false);
-  const bool extended = outer.contains("extended");
-  const nlohmann::json& record = extended ? outer["extended"] : outer;
+  const bool extended = IsWrapped(outer);
+  const nlohmann::json& record = FieldsOf(outer);
   const auto damaged = [&name] {
     return absl::DataLossError(absl::StrCat("the record of user '", name, "' is damaged"));
   };
@@ -73,6 +79,9 @@ absl::StatusOr<User> DecodeUser(const std::string& name, const Records::Record& 
             record["created_unix_ms"],
             stored.generation};
   user.manages_keys = record.value("manages_keys", nlohmann::json()) == true;
+  const auto incarnation = record.value("incarnation", nlohmann::json(0U));
+  if (!incarnation.is_number_unsigned()) return damaged();
+  user.incarnation = incarnation;
   if (!extended) return user;
   user.disabled = record["disabled"];
   user.minio_rules = record["minio_rules"];
@@ -88,7 +97,21 @@ absl::StatusOr<User> DecodeUser(const std::string& name, const Records::Record& 
   return user;
 }
 
+absl::Status RecordRemoval(Client& client, const std::string& name) {
+  const absl::StatusOr<User> user = Users(client).Find(name);
+  if (absl::IsNotFound(user.status()) || (user.ok() && !user->provider.empty()))
+    return absl::OkStatus();
+  RemovedUsers removed(client);
+  const auto now_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow()));
+  if (user.ok()) return removed.Add(name, {user->incarnation, now_unix_ms});
+  // A user whose record cannot be read must be removable too.
+  ASSIGN_OR_RETURN(const uint32_t incarnation, removed.NextIncarnation(name));
+  return removed.Add(name, {incarnation, now_unix_ms});
+}
+
 }  // namespace
+
+bool IsUserRecord(const std::string& text) { return DecodeUser("", {text}).ok(); }
 
 bool IsUserName(absl::string_view name) {
   return !name.empty() && name.size() <= kUserNameBytesMax && absl::ascii_isalnum(name[0]) &&
@@ -144,6 +167,11 @@ absl::StatusOr<User> Users::CreateWithoutKeys(User wanted) {
   NormalizeNames(wanted.groups);
   wanted.created_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow()));
   wanted.generation = 0;
+  // The name of an OpenID subject always stands for the same person.
+  if (wanted.provider.empty()) {
+    ASSIGN_OR_RETURN(const uint32_t next, RemovedUsers(client_).NextIncarnation(wanted.name));
+    wanted.incarnation = std::max(wanted.incarnation, next);
+  }
   const absl::Status status = Write(wanted);
   if (ReasonOf(status) == v1::REASON_GENERATION_MISMATCH) return UserExists(wanted.name);
   RETURN_IF_ERROR(status);
@@ -173,7 +201,7 @@ absl::StatusOr<std::vector<User>> Users::List() {
   std::vector<User> users;
   for (const auto& [name, record] : stored) {
     if (!CanBeUser(name)) continue;
-    ASSIGN_OR_RETURN(users.emplace_back(), DecodeUser(name, record));
+    if (auto user = DecodeUser(name, record); user.ok()) users.push_back(*std::move(user));
   }
   return users;
 }
@@ -204,7 +232,8 @@ absl::Status Users::SetPolicy(const std::string& name, const std::string& policy
 
 absl::Status Users::Remove(const std::string& name) {
   if (!CanBeUser(name)) return NoSuchUser(name);
-  // The record goes first: without it, no key of the user works.
+  RETURN_IF_ERROR(RecordRemoval(client_, name));
+  // The record goes before the keys: without it, none of them works.
   const absl::Status status = UserRecords(client_).Remove(name);
   if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
   RETURN_IF_ERROR(RemoveKeys(name));
@@ -212,7 +241,9 @@ absl::Status Users::Remove(const std::string& name) {
 }
 
 absl::Status Users::Write(const User& user) {
-  return UserRecords(client_).Write(user.name, UserRecord(user), user.generation);
+  nlohmann::json record = UserRecord(user);
+  if (user.incarnation != 0) RequireLevel(record, kIncarnationLevel);
+  return UserRecords(client_).Write(user.name, record, user.generation);
 }
 
 absl::Status Users::RemoveKeys(const std::string& name) {

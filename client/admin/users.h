@@ -16,7 +16,7 @@ namespace ballast::client {
 
 // An account of the S3 endpoint, which owns access keys, buckets and objects.
 struct User {
-  std::string name;  // also its canonical id in ACLs
+  std::string name;  // also the canonical id that ACLs show
   std::string display_name;
   std::string email;
   bool creates_buckets = false;
@@ -33,6 +33,8 @@ struct User {
   std::string subject = "";
   uint64_t login_unix_ms = 0;                                   // of the latest one
   std::map<std::string, std::vector<std::string>> claims = {};  // by lower-case name, for jwt: keys
+  // How many removed users had the name before. It is part of stored owners and grants.
+  uint32_t incarnation = 0;
 
   bool operator==(const User&) const = default;
 };
@@ -53,6 +55,7 @@ class Users {
   explicit Users(Client& client) : client_(client) {}
 
   // ALREADY_EXISTS if the name or the email address is taken. INVALID_ARGUMENT.
+  // NOT_SUPPORTED_YET for the name of a removed user below feature level 11.
   absl::StatusOr<User> Create(User wanted);
   // The same for a caller who has seen that no key names this user, which saves a listing of all keys.
   absl::StatusOr<User> CreateWithoutKeys(User wanted);
@@ -65,7 +68,7 @@ class Users {
                               absl::FunctionRef<absl::Status(User&)> change);
   // GENERATION_MISMATCH if the user was changed meanwhile.
   absl::Status SetPolicy(const std::string& name, const std::string& policy);
-  // Also removes the user's access keys.
+  // Also removes the user's access keys, and adds the user to RemovedUsers.
   absl::Status Remove(const std::string& name);
 
  private:

@@ -3,6 +3,7 @@
 
 # Its contract, and its messages as JSON. No gRPC.
 ballast_library(admin_messages SOURCES command_json.cc contract.cc group_report.cc message_json.cc replication_report.cc request_checks.cc
+  request_rights.cc
   views.cc
   DEPS client_group_count client_identities gateway_protos s3_policy)
 

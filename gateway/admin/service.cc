@@ -14,9 +14,12 @@
 #include "common/types/error.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/request_rights.h"
+#include "gateway/s3/model/views.h"
 #include "protos/admin_machines.pb.h"
 #include "protos/admin_options.pb.h"
 #include "protos/admin_s3.pb.h"
+#include "protos/admin_views.pb.h"
 #include "protos/errors.pb.h"
 
 namespace ballast::admin {
@@ -39,6 +42,17 @@ std::string OutcomeDetail(const Message& response) {
            static_cast<const api::IssueCredentialsResponse&>(response).credential().id();
   }
   return "";
+}
+
+// A view belongs to the bucket that it shows. One that cannot be read needs the right to all buckets.
+std::string BucketToAuthorize(client::Client& client, const Message& request) {
+  if (request.GetDescriptor() != api::RemoveViewRequest::descriptor())
+    return BucketOfRequest(request);
+  const absl::StatusOr<s3::Bucket> record = s3::Buckets(client).FindRecord(
+      static_cast<const api::RemoveViewRequest&>(request).name(), s3::Freshness::kCurrent);
+  if (!record.ok()) return "";
+  const absl::StatusOr<s3::View> view = s3::ViewOfRecord(*record);
+  return view.ok() ? view->of.bucket : "";
 }
 
 }  // namespace
@@ -138,6 +152,8 @@ absl::Status Service::Run(const Method& method, const Requester& requester, Read
   const absl::StatusOr<Reach> reach = ReachOf(method, requester.grant);
   absl::Status status = reach.status();
   if (status.ok()) status = read(*request);
+  if (status.ok() && *reach == Reach::kUsers)
+    status = AuthorizeRequest(*request, BucketToAuthorize(client_, *request), requester.grant);
   if (status.ok()) status = Execute(method, requester, *reach, *request, cancel, send);
   // A script's next request can rely on the change.
   if (status.ok() && method.audited()) router_.rights().Forget();
@@ -183,6 +199,8 @@ absl::Status Service::Execute(const Method& method, const Requester& requester, 
             .may_change_reserved_keys = requester.grant.role != api::Access::ROLE_CLIENT,
             .tracer = &router_.tracer()};
   call.reach = reach;
+  call.region = router_.region();
+  call.grant = requester.grant;
   call.account = requester.account;
   call.access_key_id = requester.access_key_id;
   if (own == nullptr) call.controller_timeout = std::min(requester.timeout, kReadControllerTimeout);

@@ -21,6 +21,7 @@
 #include "gateway/s3/model/target.h"
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/operations.h"
+#include "gateway/s3/policy/account_ids.h"
 #include "gateway/s3/policy/actions.h"
 #include "gateway/s3/policy/context.h"
 #include "gateway/s3/policy/evaluator.h"
@@ -72,6 +73,8 @@ absl::StatusOr<AccessQuestion> ParseQuestion(const api::ExplainAccessRequest& re
   const std::pair<std::string, std::string> parts =
       absl::StrSplit(request.resource(), absl::MaxSplits('/', 1));
   question.name = {parts.first, parts.second};
+  if (!parts.first.empty() && s3::iam::IsAdminActionOnBucket(request.action()))
+    question.action->scope = s3::iam::Action::Scope::kBucket;
   const s3::iam::Action::Scope scope = question.action->scope;
   const bool needs_bucket = scope != s3::iam::Action::Scope::kService;
   const bool needs_key = needs_bucket && scope != s3::iam::Action::Scope::kBucket;
@@ -112,7 +115,8 @@ api::ExplainAccessResponse Decide(const s3::iam::AccessRequest& request) {
       !of_admin ? s3::iam::Evaluate(request)
       : KeyOf(request.principal) == api::Access::KEY_UNRESTRICTED
           ? s3::iam::Decision{true, s3::iam::Decision::Basis::kStore}
-          : s3::iam::EvaluateAdmin(request.principal, request.action.name, request.context);
+          : s3::iam::EvaluateAdminOn(request.principal, request.action.name, request.bucket,
+                                     request.context);
   api::ExplainAccessResponse response;
   response.set_allowed(decision.allowed);
   response.set_principal(request.principal.anonymous() ? "anonymous" : request.principal.account);
@@ -129,7 +133,8 @@ api::ExplainAccessResponse Decide(const s3::iam::AccessRequest& request) {
     if (!attached->group.empty()) response.set_group(attached->group);
   }
   if (const s3::iam::Grant* const grant = decision.grant) {
-    response.mutable_grant()->set_grantee(grant->grantee.substr(grant->is_group() ? 1 : 0));
+    response.mutable_grant()->set_grantee(
+        std::string(s3::iam::NameOfAccount(grant->grantee).substr(grant->is_group() ? 1 : 0)));
     response.mutable_grant()->set_permission(
         std::string(s3::iam::PermissionName(grant->permission)));
   }
@@ -142,7 +147,8 @@ absl::StatusOr<api::ExplainAccessResponse> ExplainAccess(Call& call,
   ASSIGN_OR_RETURN(const s3::iam::Principal principal, PrincipalOf(call, wanted));
   s3::Bucket bucket;
   bucket.name = question.name.bucket;
-  if (!bucket.name.empty() && question.action->name != "s3:CreateBucket") {
+  if (!bucket.name.empty() && question.action->name != "s3:CreateBucket" &&
+      !s3::iam::IsAdminActionOnBucket(question.action->name)) {
     s3::Buckets buckets(call.client);
     ASSIGN_OR_RETURN(bucket,
                      s3::FindReadable(buckets, question.name.bucket, s3::Freshness::kCurrent));
@@ -159,6 +165,7 @@ absl::StatusOr<api::ExplainAccessResponse> ExplainAccess(Call& call,
       bucket.access == nullptr ? s3::iam::BucketAccess() : *bucket.access;
   s3::iam::AccessRequest request{principal, action, access, bucket.name, question.name.key};
   request.context = question.context;
+  request.in_view = in_view;
   if (action.scope != s3::iam::Action::Scope::kObject) return Decide(request);
   const auto found = client::Versions(call.client)
                          .Stat(absl::StrCat(bucket.name, "/", question.name.key),

@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "client/admin/access_keys.h"
+#include "client/admin/records.h"
 #include "client/admin/users.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -19,6 +20,7 @@
 #include "gateway/s3/http/s3_error.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/policy/account_ids.h"
 #include "gateway/s3/policy/evaluator.h"
 #include "gateway/s3/policy/grants.h"
 #include "gateway/s3/policy/policy.h"
@@ -28,10 +30,11 @@ namespace ballast::admin {
 namespace {
 
 std::vector<std::string> BucketsOf(const std::vector<s3::Bucket>& buckets,
-                                   const std::string& user) {
+                                   const client::User& user) {
+  const std::string id = s3::iam::AccountId(user.name, user.incarnation);
   std::vector<std::string> names;
   for (const s3::Bucket& bucket : buckets) {
-    if (s3::OwnerOf(bucket) == user) names.push_back(bucket.name);
+    if (s3::OwnerOf(bucket) == id) names.push_back(bucket.name);
   }
   return names;
 }
@@ -96,7 +99,7 @@ absl::StatusOr<api::User> GetUser(Call& call, const api::GetUserRequest& request
   ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Find(request.name()));
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
   api::User message = UserMessage(user);
-  for (const std::string& name : BucketsOf(buckets, user.name)) message.add_buckets(name);
+  for (const std::string& name : BucketsOf(buckets, user)) message.add_buckets(name);
   return message;
 }
 
@@ -126,12 +129,28 @@ absl::StatusOr<api::ListUsersResponse> ListUsers(Call& call, const api::ListUser
   response.set_bucket_count(buckets.size());
   for (const client::User& user : users) {
     api::User& message = *response.add_users() = UserMessage(user);
-    for (const std::string& name : BucketsOf(buckets, user.name)) message.add_buckets(name);
+    for (const std::string& name : BucketsOf(buckets, user)) message.add_buckets(name);
     if (request.omit_rights() || user.disabled) continue;
-    ASSIGN_OR_RETURN(const s3::iam::Principal principal, accounts.PrincipalOf(user));
-    s3::AddRightsMessages(principal, buckets, RealClock().WallNow(), *message.mutable_rights());
+    const absl::StatusOr<s3::iam::Principal> principal = accounts.PrincipalOf(user);
+    if (client::IsUnreadableRecord(principal.status())) continue;
+    RETURN_IF_ERROR(principal.status());
+    s3::AddRightsMessages(*principal, buckets, RealClock().WallNow(), *message.mutable_rights());
   }
   return response;
+}
+
+absl::Status RevokeInBucketPolicies(Call& call, const std::vector<s3::Bucket>& buckets,
+                                    const std::string& user) {
+  const auto is_user = [&user](const std::string& name) { return name == user; };
+  for (const s3::Bucket& listed : buckets) {
+    if (s3::iam::RevokePrincipals(listed.policy, is_user) == listed.policy) continue;
+    const absl::Status status =
+        s3::Buckets(call.client).Change(listed.name, [&](s3::Bucket& bucket) {
+          bucket.policy = s3::iam::RevokePrincipals(bucket.policy, is_user);
+        });
+    if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<api::RemoveUserResponse> RemoveUser(Call& call,
@@ -139,11 +158,15 @@ absl::StatusOr<api::RemoveUserResponse> RemoveUser(Call& call,
   const std::string& name = request.name();
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
   client::Users users(call.client);
-  if (const auto owned = BucketsOf(buckets, name); !owned.empty() && users.Find(name).ok()) {
+  const absl::StatusOr<client::User> user = users.Find(name);
+  if (const auto owned = BucketsOf(buckets, user.value_or(client::User())); !owned.empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat("user '", name, "' owns buckets (", absl::StrJoin(owned, ", "),
                      "); delete them, or run 'ballast user assign ballast BUCKET'"));
   }
+  // First, so that the name stays taken if this is interrupted. That of an OpenID subject is never reused.
+  if (user.ok() ? user->provider.empty() : !absl::IsNotFound(user.status()))
+    RETURN_IF_ERROR(RevokeInBucketPolicies(call, buckets, name));
   RETURN_IF_ERROR(users.Remove(name));
   api::RemoveUserResponse response;
   response.set_removed(name);
@@ -152,11 +175,14 @@ absl::StatusOr<api::RemoveUserResponse> RemoveUser(Call& call,
 
 absl::StatusOr<api::AssignBucketResponse> AssignBucket(Call& call,
                                                        const api::AssignBucketRequest& request) {
-  if (request.user() != s3::iam::kStoreAccount)
-    RETURN_IF_ERROR(client::Users(call.client).Find(request.user()).status());
+  std::string owner = request.user();
+  if (owner != s3::iam::kStoreAccount) {
+    ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Find(owner));
+    owner = s3::iam::AccountId(user.name, user.incarnation);
+  }
   bool publishes = false;
   RETURN_IF_ERROR(s3::Buckets(call.client).Change(request.bucket(), [&](s3::Bucket& bucket) {
-    s3::SetOwner(bucket, request.user());
+    s3::SetOwner(bucket, owner);
     publishes = bucket.public_read;
   }));
   api::AssignBucketResponse response;

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/policy/account_ids.h"
 #include "gateway/s3/policy/grants.h"
 #include "gateway/s3/policy/policy.h"
 
@@ -73,6 +74,7 @@ class IdentityPlanner {
       }
     }
     for (const auto& entry : wanted_.keys()) Settle("key", entry.id(), PlanKey(entry));
+    for (const std::string& id : wanted_.removed_users().names()) PlanRemovedUser(id);
     return std::move(plan_);
   }
 
@@ -181,6 +183,16 @@ class IdentityPlanner {
     return effect;
   }
 
+  void PlanRemovedUser(const std::string& id) {
+    const std::string name(s3::iam::NameOfAccount(id));
+    const uint32_t incarnation = s3::iam::IncarnationOfAccount(id);
+    if (!client::CanBeUser(name) || id != s3::iam::AccountId(name, incarnation))
+      return Settle("user", id, Problem("this is not the id of a removed user"));
+    const client::RemovedUser* const known = FindStored(stored_.removed_users, name);
+    if (known == nullptr || known->incarnation < incarnation)
+      plan_.changes.mutable_removed_users()->add_names(id);
+  }
+
   absl::StatusOr<Effect> PlanKey(const Identities::Key& entry) {
     const std::string& id = entry.id();
     RETURN_IF_ERROR(CheckOnce({"key", id}));
@@ -231,6 +243,7 @@ void DescribeUser(const client::User& user, Identities::User& entry) {
   entry.set_display_name(user.display_name);
   entry.set_email(user.email);
   entry.set_policy(user.policy);
+  if (user.incarnation != 0) entry.set_incarnation(user.incarnation);
 }
 
 // Whether a user's `secret` says all about it.
@@ -280,6 +293,7 @@ void ApplyEntry(const Identities::User& entry, client::User& user) {
     user.display_name = entry.display_name().empty() ? user.name : entry.display_name();
   if (entry.has_email()) user.email = entry.email();
   if (entry.has_policy()) user.policy = entry.policy();
+  if (entry.has_incarnation()) user.incarnation = entry.incarnation();
 }
 
 void ApplyEntry(const Identities::Key& entry, client::AccessKey& key) {
@@ -353,6 +367,8 @@ Identities DescribeIdentities(const StoredIdentities& stored, Reach reach) {
       DescribeKey(key, *all.add_keys());
     }
   }
+  for (const auto& [name, user] : stored.removed_users)
+    all.mutable_removed_users()->add_names(s3::iam::AccountId(name, user.incarnation));
   return all;
 }
 

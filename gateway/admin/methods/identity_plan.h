@@ -9,6 +9,7 @@
 #include "absl/time/time.h"
 #include "client/admin/access_keys.h"
 #include "client/admin/named_policies.h"
+#include "client/admin/removed_users.h"
 #include "client/admin/user_groups.h"
 #include "client/admin/users.h"
 #include "gateway/admin/contract.h"
@@ -32,6 +33,7 @@ struct StoredIdentities {
   std::map<std::string, client::UserGroup> groups;
   std::map<std::string, client::User> users;
   std::map<std::string, client::AccessKey> keys;
+  std::map<std::string, client::RemovedUser> removed_users = {};
 };
 
 struct IdentityPlan {

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "client/admin/removed_users.h"
 #include "client/admin/users.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -30,6 +31,7 @@
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/undelete_planner.h"
 #include "gateway/s3/model/undo_window.h"
+#include "gateway/s3/policy/account_ids.h"
 #include "protos/admin_undo.pb.h"
 
 namespace ballast::admin {
@@ -97,10 +99,20 @@ class Undeleter {
     // A later user of the same name must not gain the bucket.
     bool owner_gone = false;
     if (!bucket_.owner.empty()) {
-      const auto user = client::Users(call_.client).Find(bucket_.owner);
+      const auto user =
+          client::Users(call_.client).Find(std::string(s3::iam::NameOfAccount(bucket_.owner)));
       if (!absl::IsNotFound(user.status())) RETURN_IF_ERROR(user.status());
-      owner_gone = !user.ok() || user->created_unix_ms > deleted.deleted_unix_ms();
+      owner_gone = !user.ok() ||
+                   user->incarnation != s3::iam::IncarnationOfAccount(bucket_.owner) ||
+                   user->created_unix_ms > deleted.deleted_unix_ms();
     }
+    ASSIGN_OR_RETURN(const auto removed, client::RemovedUsers(call_.client).List());
+    bucket_.policy = s3::iam::RevokePrincipals(bucket_.policy, [&](const std::string& name) {
+      // The times are from different clocks, and revoking too much is the safe error.
+      constexpr uint64_t kSkewMs = 1000;
+      return removed.contains(name) &&
+             removed.at(name).removed_unix_ms + kSkewMs >= deleted.deleted_unix_ms();
+    });
     if (owner_gone) s3::SetOwner(bucket_, std::string(s3::iam::kStoreAccount));
     if (!request_.dry_run()) {
       ASSIGN_OR_RETURN(bucket_, s3::Buckets(call_.client).FindOrCreate(bucket_));
@@ -112,7 +124,7 @@ class Undeleter {
     *response.mutable_bucket() = DeletedBucketMessage(deleted);
     RETURN_IF_ERROR(stream_(response));
     if (!owner_gone) return absl::OkStatus();
-    return Warn(absl::StrCat("the bucket's owner '", deleted.bucket.owner,
+    return Warn(absl::StrCat("the bucket's owner '", s3::iam::NameOfAccount(deleted.bucket.owner),
                              "' has been removed, so it goes to the store's own account"));
   }
 

@@ -21,6 +21,7 @@
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/undo_window.h"
+#include "gateway/s3/policy/account_ids.h"
 
 namespace ballast::admin {
 namespace {
@@ -166,7 +167,7 @@ api::DeletedBucket DeletedBucketMessage(const s3::DeletedBucket& deleted) {
   api::DeletedBucket message;
   message.set_name(deleted.bucket.name);
   message.set_id(VersionIdText(deleted.bucket.generation));
-  message.set_owner(std::string(s3::OwnerOf(deleted.bucket)));
+  message.set_owner(std::string(s3::iam::NameOfAccount(s3::OwnerOf(deleted.bucket))));
   message.set_created_unix_ms(deleted.bucket.created_unix_ms);
   message.set_deleted_unix_ms(deleted.deleted_unix_ms());
   message.set_expires_unix_ms(deleted.expires_unix_ms);

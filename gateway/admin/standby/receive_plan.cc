@@ -10,6 +10,7 @@
 #include "absl/strings/string_view.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/standby/bucket_settings.h"
+#include "gateway/s3/policy/account_ids.h"
 
 namespace ballast::admin::standby {
 namespace {
@@ -29,7 +30,9 @@ void Append(const Identities::Group& group, Identities& to) {
   (*to.add_groups() = group).clear_members();
 }
 void Append(const Identities::User& user, Identities& to) {
-  (*to.add_users() = user).clear_secret();
+  Identities::User& added = *to.add_users() = user;
+  added.clear_secret();
+  added.set_incarnation(user.incarnation());  // also 0, which the source omits
 }
 void Append(const Identities::Key& key, Identities& to) { *to.add_keys() = key; }
 
@@ -174,6 +177,7 @@ class ReceivePlanner {
     Identities wanted;
     ForEachEntry(request_.identities(), [&](const auto& item) { Select(item, wanted); });
     Identities restricted = wanted;
+    *restricted.mutable_removed_users() = request_.identities().removed_users();
     for (Identities::Key& key : *restricted.mutable_keys()) {
       key.set_read_only(true);
       key.set_disabled(true);
@@ -219,8 +223,9 @@ class ReceivePlanner {
     if (const absl::Status status = CheckSettings(settings); !status.ok()) {
       return LeaveOut(name, status.message());
     }
-    if (left_out_.contains({Kind::kUser, settings.owner()})) {
-      return LeaveOut(name, absl::StrCat("its owner '", settings.owner(), "' is left out"));
+    const std::string owner(s3::iam::NameOfAccount(settings.owner()));
+    if (left_out_.contains({Kind::kUser, owner})) {
+      return LeaveOut(name, absl::StrCat("its owner '", owner, "' is left out"));
     }
     Accept(name, {.source = request_.source(), .bucket = settings});
     plan_.buckets.push_back(settings);

@@ -15,6 +15,7 @@
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/xml.h"
+#include "gateway/s3/policy/account_ids.h"
 
 namespace ballast::s3 {
 
@@ -67,14 +68,15 @@ void AddChecksums(pugi::xml_node node, const client::MetadataPairs& checksums,
 absl::Status CheckExpectedOwner(const Arguments& arguments, const Parameter& parameter,
                                 const Bucket& bucket) {
   const absl::string_view owner = arguments.Text(parameter);
-  return owner.empty() || owner == OwnerOf(bucket)
+  return owner.empty() || owner == iam::NameOfAccount(OwnerOf(bucket))
              ? absl::OkStatus()
              : MakeError(kAccessDenied, "access denied: the bucket has another owner");
 }
 
 void AddOwner(const Call& call, pugi::xml_node node, absl::string_view account,
               const char* element) {
-  AddAccount(node, element, account, call.rights.DisplayName(account));
+  const std::string shown = call.rights.ShownAccount(account);
+  AddAccount(node, element, shown, call.rights.DisplayName(shown));
 }
 
 void AddExpiration(Call& call, absl::string_view key, const v1::ObjectInfo& object) {

@@ -16,6 +16,7 @@
 #include "gateway/s3/model/tags.h"
 #include "gateway/s3/oidc/accounts.h"
 #include "gateway/s3/oidc/providers.h"
+#include "gateway/s3/policy/account_ids.h"
 
 namespace ballast::s3 {
 namespace {
@@ -183,6 +184,16 @@ SessionCredentials Rights::StartSession(Session& session, const oidc::StoredProv
   return IssueSession(session, {provider.session_secret});
 }
 
+std::string Rights::ShownAccount(absl::string_view id) {
+  const absl::string_view name = iam::NameOfAccount(id);
+  // An OpenID subject needs no stored user.
+  if (id == iam::kStoreAccount || !client::CanBeUser(name) || absl::StartsWith(name, "oidc$"))
+    return std::string(id);
+  const auto found = known_users_.Find(name);
+  const bool removed = found.ok() && (*found == nullptr || (*found)->user.incarnation != iam::IncarnationOfAccount(id));
+  return absl::StrCat(removed ? iam::kRemovedUserPrefix : "", name);
+}
+
 std::string Rights::DisplayName(absl::string_view account) {
   const auto user =
       account == iam::kStoreAccount ? nullptr : known_users_.Find(account).value_or(nullptr);
@@ -191,7 +202,7 @@ std::string Rights::DisplayName(absl::string_view account) {
 
 absl::StatusOr<iam::Grants> Rights::Resolve(const RequestedAcl& acl, absl::string_view owner,
                                             absl::string_view bucket_owner) {
-  if (!acl.owner.empty() && acl.owner != owner)
+  if (!acl.owner.empty() && acl.owner != ShownAccount(owner))
     return MakeError(kAccessDenied, "an ACL cannot change the owner");
   if (!acl.canned.empty()) return CannedGrants(acl.canned, owner, bucket_owner);
   iam::Grants grants;
@@ -207,11 +218,16 @@ absl::StatusOr<iam::Grants> Rights::Resolve(const RequestedAcl& acl, absl::strin
       });
       if (found == users->end())
         return MakeError(kUnresolvableEmail, "no user has the email address of a grantee");
-      grant.grantee = found->name;
-    } else if (!grant.is_group() && grant.grantee != owner && grant.grantee != iam::kStoreAccount) {
+      grant.grantee = iam::AccountId(found->name, found->incarnation);
+    } else if (grant.grantee == ShownAccount(owner)) {
+      grant.grantee = std::string(owner);
+    } else if (absl::StartsWith(grant.grantee, iam::kRemovedUserPrefix)) {
+      grants.pop_back();  // clients send back the ACL that they have read
+    } else if (!grant.is_group() && grant.grantee != iam::kStoreAccount) {
       ASSIGN_OR_RETURN(const auto user, known_users_.Find(grant.grantee));
       if (user == nullptr)
         return MakeError(kInvalidArgument, absl::StrCat("no such user: '", grant.grantee, "'"));
+      grant.grantee = iam::AccountId(user->user.name, user->user.incarnation);
     }
   }
   return grants;

@@ -54,6 +54,8 @@ class Rights {
 
   oidc::Providers& providers() { return *providers_; }
 
+  // How responses name a stored owner or grantee: by name, and marked as removed if the user is gone.
+  std::string ShownAccount(absl::string_view id);
   // The account's own name if the user cannot be read.
   std::string DisplayName(absl::string_view account);
   // The grants of an ACL for a resource of `owner`. InvalidArgument and UnresolvableGrantByEmailAddress

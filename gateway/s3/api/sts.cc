@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/request_context.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/tags.h"
@@ -147,9 +148,26 @@ absl::Status AssumeRole(Call& call) {
   return SendXml(call, ToText(document));
 }
 
+absl::Status AuthorizeWebIdentity(const iam::Principal& subject, const Request& request,
+                                  absl::Time now) {
+  const iam::BucketAccess no_bucket;
+  iam::AccessRequest question{subject, *iam::FindAction("sts:AssumeRoleWithWebIdentity"),
+                              no_bucket};
+  iam::AddTimeKeys(now, question.context);
+  AddConnectionKeys(request, question.context);
+  const iam::Decision decision = iam::Evaluate(question);
+  return decision.forbidden() ? DenialOf(subject, decision) : absl::OkStatus();
+}
+
 absl::Status AssumeRoleWithWebIdentity(const Query& given, absl::Time now, Rights& rights,
                                        iam::Principal& principal, std::string& detail,
                                        Response& response) {
+  return AssumeRoleWithWebIdentity(Request(), given, now, rights, principal, detail, response);
+}
+
+absl::Status AssumeRoleWithWebIdentity(const Request& request, const Query& given, absl::Time now,
+                                       Rights& rights, iam::Principal& principal,
+                                       std::string& detail, Response& response) {
   RETURN_IF_ERROR(CheckStsParameters(given, IsWebIdentityParameter));
   Session session;
   session.policy = std::string(given.Get("Policy"));
@@ -164,6 +182,7 @@ absl::Status AssumeRoleWithWebIdentity(const Query& given, absl::Time now, Right
   detail = oidc::DescribeSubject(provider.name, subject.identity.subject);
   ASSIGN_OR_RETURN(principal, rights.IdentifySubject(provider.name, subject.identity));
   RETURN_IF_ERROR(oidc::KeepKnownNames(provider, principal, subject.identity));
+  RETURN_IF_ERROR(AuthorizeWebIdentity(principal, request, now));
   session.identity = oidc::EncodeIdentity(subject.identity);
   const SessionCredentials issued = Rights::StartSession(session, *subject.provider);
   if (issued.token.size() > kWebSessionTokenBytesMax) {

@@ -22,6 +22,13 @@ absl::Status AssumeRole(Call& call);
 absl::Status AssumeRoleWithWebIdentity(const Query& given, absl::Time now, Rights& rights,
                                        iam::Principal& principal, std::string& detail,
                                        Response& response);
+// The same with the request, for the conditions of a Deny.
+absl::Status AssumeRoleWithWebIdentity(const Request& request, const Query& given, absl::Time now,
+                                       Rights& rights, iam::Principal& principal,
+                                       std::string& detail, Response& response);
+// AccessDenied if a policy of the subject denies sts:AssumeRoleWithWebIdentity. It needs no Allow.
+absl::Status AuthorizeWebIdentity(const iam::Principal& subject, const Request& request,
+                                  absl::Time now);
 // Needs no permission.
 absl::Status GetCallerIdentity(const iam::Principal& principal, Response& response);
 std::string StsErrorDocument(const S3Error& error, absl::string_view message,

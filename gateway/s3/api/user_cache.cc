@@ -8,6 +8,7 @@
 #include "client/admin/user_groups.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "gateway/s3/policy/account_ids.h"
 
 namespace ballast::s3 {
 namespace {
@@ -48,6 +49,7 @@ absl::StatusOr<iam::Principal> UserCache::PrincipalOf(const Entry& entry) {
   const client::User& user = entry.user;
   iam::Principal principal;
   principal.account = user.name;
+  if (user.incarnation != 0) principal.account_id = iam::AccountId(user.name, user.incarnation);
   principal.creates_buckets = user.creates_buckets;
   principal.policy = entry.policy;
   principal.claims = user.claims;

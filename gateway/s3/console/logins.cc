@@ -50,6 +50,9 @@ absl::StatusOr<Visitor> Logins::Verify(const Login& login) {
   const absl::StatusOr<iam::Principal> principal =
       rights_.Identify(login.access_key_id, "", RealClock().WallNow());
   if (!principal.ok()) return failure(principal.status());
+  // A later user can have a key with the same id and secret.
+  if (!login.last_principal.anonymous() && login.last_principal.id() != principal->id())
+    return LoginEnded();
   return Visitor{{.access_key_id = login.access_key_id,
                   .secret_hash = login.secret_hash,
                   .csrf = login.csrf,

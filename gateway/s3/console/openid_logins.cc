@@ -17,6 +17,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/security/crypto.h"
+#include "gateway/s3/api/sts.h"
 #include "gateway/s3/console/cookies.h"
 #include "gateway/s3/console/json_messages.h"
 #include "gateway/s3/model/errors.h"
@@ -89,7 +90,7 @@ std::string BrowserPath(const oidc::Provider& provider, absl::string_view route)
 }
 
 // A refused login updates an existing user too, so that the user's keys lose their rights.
-absl::StatusOr<oidc::Identity> AdmitSubject(const oidc::Provider& provider,
+absl::StatusOr<oidc::Identity> AdmitSubject(const Request& request, const oidc::Provider& provider,
                                             const oidc::Json& claims, Rights& rights,
                                             oidc::Accounts& accounts) {
   const absl::StatusOr<oidc::Identity> claimed = oidc::IdentityOf(provider, claims);
@@ -99,6 +100,7 @@ absl::StatusOr<oidc::Identity> AdmitSubject(const oidc::Provider& provider,
     ASSIGN_OR_RETURN(const iam::Principal principal,
                      rights.IdentifySubject(provider.name, identity));
     admitted = oidc::KeepKnownNames(provider, principal, identity);
+    admitted.Update(AuthorizeWebIdentity(principal, request, RealClock().WallNow()));
   }
   RETURN_IF_ERROR(
       accounts.Update(provider.name, identity,
@@ -167,7 +169,7 @@ absl::StatusOr<Visitor> OpenIdLogins::Redeem(const Request& request, std::string
   detail = oidc::DescribeSubject(provider.name, oidc::TextOf(claims, "sub"));
   oidc::Accounts accounts(client_);
   ASSIGN_OR_RETURN(const oidc::Identity identity,
-                   AdmitSubject(provider, claims, rights_, accounts));
+                   AdmitSubject(request, provider, claims, rights_, accounts));
   ASSIGN_OR_RETURN(const client::AccessKey key,
                    accounts.CreateLoginKey(oidc::AccountOf(provider.name, identity.subject),
                                            RealClock().WallNow(), LoginTable::kLifetime));

@@ -7,6 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/base/printable.h"
 #include "gateway/s3/http/s3_error.h"
@@ -54,6 +55,11 @@ std::vector<std::string> NamesIn(const Json& claim) {
   return claim.is_string() ? SplitList(claim.get<std::string>(), ",") : ValuesOf(claim);
 }
 
+// MinIO splits the elements of this claim too, and one of the names may be that of a Deny.
+std::vector<std::string> PolicyNamesIn(const Json& claim) {
+  return SplitList(absl::StrJoin(ValuesOf(claim), ","), ",");
+}
+
 std::vector<std::string> SortedNames(const std::vector<std::string>& names) {
   const std::set<std::string> unique(names.begin(), names.end());
   return {unique.begin(), unique.end()};
@@ -89,7 +95,7 @@ absl::StatusOr<Identity> IdentityOf(const Provider& provider, const Json& claims
   }
   identity.policies = SortedNames(provider.policy_claim.empty()
                                       ? provider.role_policies
-                                      : NamesIn(FindClaim(claims, provider.policy_claim)));
+                                      : PolicyNamesIn(FindClaim(claims, provider.policy_claim)));
   if (!provider.groups_claim.empty())
     identity.groups = SortedNames(NamesIn(FindClaim(claims, provider.groups_claim)));
   return identity;

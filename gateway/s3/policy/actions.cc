@@ -91,6 +91,7 @@ constexpr Action kActions[] = {
     {"s3:ListAllMyBuckets", kService},
     {"s3:ListenNotification", kService},
     {"sts:AssumeRole", kService},
+    {"sts:AssumeRoleWithWebIdentity", kService},
     {"sts:TagSession", kService},
 };
 
@@ -105,6 +106,12 @@ constexpr absl::string_view kUnusedActions =
     "PutIntelligentTieringConfiguration PutInventoryConfiguration "
     "PutMetricsConfiguration PutObjectFanOut ReplicateTags "
     "ResetBucketReplicationState RestoreObject TagResource UntagResource";
+
+constexpr absl::string_view kAdminActionsOnBuckets[] = {
+    "admin:AddView",       "admin:AssignBucket",   "admin:CreateSnapshot", "admin:ExplainAccess",
+    "admin:ExplainObject", "admin:ListDeleted",    "admin:ListSnapshots",  "admin:ListViews",
+    "admin:RemovePolicy",  "admin:RemoveSnapshot", "admin:RemoveView",     "admin:Rewind",
+    "admin:SetPolicy",     "admin:SetReplicas",    "admin:SetUndoWindow",  "admin:Undelete"};
 
 }  // namespace
 
@@ -142,8 +149,12 @@ bool MatchesSomeAction(absl::string_view text) {
   for (const absl::string_view name : absl::StrSplit(kUnusedActions, ' ')) {
     if (pattern.Matches(absl::StrCat("s3:", name), {})) return true;
   }
-  if (pattern.Matches("sts:AssumeRoleWithWebIdentity", {})) return true;
   return absl::c_any_of(kActions, [&](const Action& one) { return pattern.Matches(one.name, {}); });
+}
+
+bool IsAdminActionOnBucket(absl::string_view name) {
+  return absl::c_any_of(kAdminActionsOnBuckets,
+                        [&](absl::string_view one) { return absl::EqualsIgnoreCase(one, name); });
 }
 
 }  // namespace ballast::s3::iam

@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "gateway/s3/policy/account_ids.h"
 #include "gateway/s3/policy/principal_names.h"
 
 namespace ballast::s3::iam {
@@ -53,7 +54,8 @@ bool CoversAction(const Statement& statement, const AccessRequest& request, bool
     if (action.name == "s3:DeleteObjectVersion" && statement.allows)
       return covers(action.without_version());
   }
-  if (!statement.allows || (as_minio && !statement.not_action && action.backdates().empty())) {
+  if (!statement.allows ||
+      (as_minio && !statement.not_action && action.backdates().empty() && !request.in_view)) {
     const absl::string_view plain = action.without_version();
     return covers(action.name) || (!plain.empty() && covers(plain));
   }
@@ -64,11 +66,23 @@ bool CoversAction(const Statement& statement, const AccessRequest& request, bool
   });
 }
 
+// In MinIO, aws:groups has the groups of an OpenID token. Here they count only for a Deny, so that
+// a provider cannot claim a group of the store.
+bool HoldsForTokenGroups(const Condition& condition, const AccessRequest& request) {
+  if (condition.key() != "aws:groups") return false;
+  const auto groups = request.principal.claims.find("groups");
+  if (groups == request.principal.claims.end()) return false;
+  Context context = request.context;
+  std::vector<std::string>& all = context["aws:groups"];
+  all.insert(all.end(), groups->second.begin(), groups->second.end());
+  return condition.Holds(context);
+}
+
 bool ConditionsHold(const Statement& statement, const AccessRequest& request) {
   return absl::c_all_of(statement.conditions, [&](const Condition& condition) {
-    return request.continues_upload && DescribesNewObject(condition.key())
-               ? statement.allows
-               : condition.Holds(request.context, statement.allows);
+    if (request.continues_upload && DescribesNewObject(condition.key())) return statement.allows;
+    return condition.Holds(request.context, statement.allows) ||
+           (!statement.allows && HoldsForTokenGroups(condition, request));
   });
 }
 
@@ -83,17 +97,45 @@ bool CoversResource(const Statement& statement, const AccessRequest& request, st
   return matches != statement.not_resource;
 }
 
+// Only "*" matches the empty name, which stands for the whole store.
+bool CoversAdminBucket(const Statement& statement, const AccessRequest& request) {
+  if (request.action.scope != Action::Scope::kBucket || !statement.admin_buckets.has_value())
+    return true;
+  if (request.bucket.empty())
+    return !statement.not_resource && MatchesAny(*statement.admin_buckets, "", {});
+  return MatchesAny(*statement.admin_buckets, request.bucket, request.context) !=
+         statement.not_resource;
+}
+
+// A Deny that names the action holds whatever its Resource is. One of "*" must cover the store or the bucket.
+bool CoversAdminRequest(const Statement& statement, const AccessRequest& request) {
+  if (MatchesAny(statement.admin_actions, request.action.name, request.context))
+    return !statement.allows || CoversAdminBucket(statement, request);
+  if (statement.allows || !CoversAction(statement, request, /*as_minio=*/false)) return false;
+  std::string store = absl::StrCat(kArnPrefix, "*");
+  std::string bucket;
+  return CoversResource(statement, request, store, /*as_minio=*/false) ||
+         (!request.bucket.empty() && CoversResource(statement, request, bucket, /*as_minio=*/true));
+}
+
+// MinIO ignores the Resource of a statement about STS.
+bool DeniesWebIdentity(const Statement& statement, const AccessRequest& request) {
+  return !statement.allows && !statement.not_action &&
+         request.action.name == "sts:AssumeRoleWithWebIdentity" &&
+         absl::c_any_of(statement.actions, [&](const Pattern& one) {
+           return one.Matches(request.action.name, {}) && !one.Matches("s3:GetObject", {});
+         });
+}
+
 bool Applies(const Statement& statement, const AccessRequest& request, std::string& arn,
              bool as_minio) {
   const bool named = absl::c_any_of(statement.principals, [&](const std::string& name) {
     return NamesPrincipal(name, request.principal);
   });
   if (named == statement.not_principal) return false;
-  if (absl::StartsWith(request.action.name, kAdminPrefix)) {
-    if (MatchesAny(statement.admin_actions, request.action.name, request.context))
-      return ConditionsHold(statement, request);
-    if (statement.allows) return false;
-  }
+  if (absl::StartsWith(request.action.name, kAdminPrefix))
+    return CoversAdminRequest(statement, request) && ConditionsHold(statement, request);
+  if (DeniesWebIdentity(statement, request)) return ConditionsHold(statement, request);
   return CoversAction(statement, request, as_minio) &&
          CoversResource(statement, request, arn, as_minio) && ConditionsHold(statement, request);
 }
@@ -156,7 +198,7 @@ Decision JudgeAclAsMinio(const AccessRequest& request) {
 // Otherwise a Deny could lock everybody out for good.
 bool RepairsPolicy(const AccessRequest& request) {
   const absl::string_view action = request.action.name;
-  return (request.principal.is_store() || request.principal.account == request.access.owner) &&
+  return (request.principal.is_store() || request.principal.id() == request.access.owner) &&
          (action == "s3:GetBucketPolicy" || action == "s3:PutBucketPolicy" ||
           action == "s3:DeleteBucketPolicy");
 }
@@ -167,7 +209,7 @@ bool ActsAsWriter(const AccessRequest& request) {
   return request.creates_object ||
          (action.scope == Action::Scope::kObject && action.permission == Permission::kNone &&
           !action.reads() && request.object != nullptr &&
-          request.object->owner == request.principal.account);
+          request.object->owner == request.principal.id());
 }
 
 Basis InherentRight(const AccessRequest& request) {
@@ -186,11 +228,11 @@ Basis InherentRight(const AccessRequest& request) {
     return principal.creates_buckets ? Basis::kCreatesBuckets : Basis::kNothing;
   if (action.scope == Action::Scope::kObject && request.object != nullptr &&
       !ActsAsWriter(request)) {
-    if (principal.account == request.object->owner) return Basis::kObjectOwner;
+    if (principal.id() == request.object->owner) return Basis::kObjectOwner;
     // The content and the ACL of another account's object are closed to the bucket's owner.
     if (action.permission != Permission::kNone) return Basis::kNothing;
   }
-  return principal.account == request.access.owner ? Basis::kBucketOwner : Basis::kNothing;
+  return principal.id() == request.access.owner ? Basis::kBucketOwner : Basis::kNothing;
 }
 
 // What a grant's permission would cover, but must not reach.
@@ -214,7 +256,7 @@ Decision JudgeGrants(const AccessRequest& request) {
   }
   const Principal& principal = request.principal;
   for (const Grant& grant : on_object ? request.object->grants : request.access.grants) {
-    const bool named = grant.grantee == kAllUsers || grant.grantee == principal.account ||
+    const bool named = grant.grantee == kAllUsers || grant.grantee == principal.id() ||
                        (grant.grantee == kAuthenticatedUsers && !principal.anonymous());
     if (!named || (grant.permission != needed && grant.permission != Permission::kFullControl) ||
         IsWithheld(grant, request)) {
@@ -228,6 +270,33 @@ Decision JudgeGrants(const AccessRequest& request) {
     if (!grant.is_public()) break;
   }
   return decision;
+}
+
+Decision JudgeAdmin(const Principal& principal, const Action& action, absl::string_view bucket,
+                    Context context) {
+  if (principal.read_only) return {false, Basis::kReadOnlyKey};
+  if (!principal.buckets.empty()) return {false, Basis::kKeyBuckets};
+  if (!absl::StartsWith(action.name, kAdminPrefix)) return {};
+  const BucketAccess no_bucket;
+  AccessRequest request{principal, action, no_bucket, bucket};
+  request.context = std::move(context);
+  AddPrincipalKeys(principal, request.context);
+  const Decision identity = JudgeIdentity(request);
+  if (identity.forbidden()) return identity;
+  if (const auto denial = CheckNarrowingPolicies(request)) return *denial;
+  return principal.is_store() && principal.key_policy != nullptr ? Decision{true, Basis::kStore}
+                                                                 : identity;
+}
+
+// Under MinIO's rules, a caller who can learn the id of a version can read it with s3:GetObject anyway.
+bool MayListVersions(const AccessRequest& request) {
+  AccessRequest list{request.principal, *FindAction("s3:ListBucketVersions"), request.access,
+                     request.bucket};
+  list.context = request.context;
+  list.context["s3:prefix"] = {std::string(request.key)};
+  return !CheckNarrowingPolicies(list).has_value() &&
+         Judge(list.access.policy.get(), list, /*as_minio=*/false).deny == nullptr &&
+         (list.principal.is_store() || JudgeIdentity(list).allowed);
 }
 
 struct BasisText {
@@ -300,12 +369,14 @@ Decision Evaluate(AccessRequest request) {
   if (NeedsContext(principal, access)) {
     AddPrincipalKeys(principal, request.context);
     if (!access.owner.empty()) {
-      request.context["s3:resourceaccount"] = {access.owner};
-      request.context["aws:resourceaccount"] = {access.owner};
+      request.context["s3:resourceaccount"] = {std::string(NameOfAccount(access.owner))};
+      request.context["aws:resourceaccount"] = {std::string(NameOfAccount(access.owner))};
     }
     if (request.object != nullptr)
       AddTagKeys(kExistingTagPrefix, request.object->tags, request.context);
   }
+  if (request.in_view && principal.acts_as_in_minio())
+    request.in_view = request.action.scope == Action::Scope::kObject && !MayListVersions(request);
   const Decision identity = JudgeIdentity(request);
   if (identity.forbidden()) return identity;
   const Verdict bucket = Judge(access.policy.get(), request, /*as_minio=*/false);
@@ -324,24 +395,18 @@ Decision Evaluate(AccessRequest request) {
   return granted.allowed ? granted : Decision{false, Basis::kRestrictedPolicy, bucket.allow};
 }
 
-Decision EvaluateAdmin(const Principal& principal, absl::string_view name, Context context) {
-  if (principal.read_only) return {false, Basis::kReadOnlyKey};
-  if (!principal.buckets.empty()) return {false, Basis::kKeyBuckets};
-  if (!absl::StartsWith(name, kAdminPrefix)) return {};
-  const Action action{name, Action::Scope::kService};
-  const BucketAccess no_bucket;
-  AccessRequest request{principal, action, no_bucket};
-  request.context = std::move(context);
-  AddPrincipalKeys(principal, request.context);
-  const Decision identity = JudgeIdentity(request);
-  if (identity.forbidden()) return identity;
-  if (const auto denial = CheckNarrowingPolicies(request)) return *denial;
-  return principal.is_store() && principal.key_policy != nullptr ? Decision{true, Basis::kStore}
-                                                                 : identity;
+Decision EvaluateAdmin(const Principal& principal, absl::string_view action, Context context) {
+  return JudgeAdmin(principal, {action, Action::Scope::kService}, "", std::move(context));
+}
+
+Decision EvaluateAdminOn(const Principal& principal, absl::string_view action,
+                         absl::string_view bucket, Context context) {
+  if (!IsAdminActionOnBucket(action)) return EvaluateAdmin(principal, action, std::move(context));
+  return JudgeAdmin(principal, {action, Action::Scope::kBucket}, bucket, std::move(context));
 }
 
 absl::string_view OwnerOfNewBucket(const Principal& principal) {
-  return principal.minio_rules ? absl::string_view(kStoreAccount) : principal.account;
+  return principal.minio_rules ? absl::string_view(kStoreAccount) : principal.id();
 }
 
 absl::string_view OwnerOfNewObject(const Principal& principal, const BucketAccess& access,
@@ -352,7 +417,7 @@ absl::string_view OwnerOfNewObject(const Principal& principal, const BucketAcces
       (access.ownership == Ownership::kUnset && access.owner != kStoreAccount) ||
       (access.ownership == Ownership::kBucketOwnerPreferred && !gives_owner_full_control);
   return writer_owns && !principal.anonymous() && !principal.is_store() && !principal.minio_rules
-             ? principal.account
+             ? principal.id()
              : access.owner;
 }
 
@@ -389,7 +454,7 @@ std::string Describe(const Decision& decision, bool details) {
   if (const Grant* const grant = decision.grant; details && grant != nullptr) {
     absl::StrAppend(&text, decision.allowed ? " grants " : " that grants ",
                     PermissionName(grant->permission), " to ",
-                    grant->grantee.substr(grant->is_group() ? 1 : 0));
+                    NameOfAccount(grant->grantee).substr(grant->is_group() ? 1 : 0));
   }
   return text;
 }

@@ -96,6 +96,22 @@ absl::StatusOr<const Json*> EitherMember(const Json& json, const std::string& na
   return &json[negated ? "Not" + name : name];
 }
 
+// As MinIO's policies have them.
+bool IsStsWithoutResource(const Json& statement) {
+  return statement.contains("Action") && !statement.contains("Resource") &&
+         !statement.contains("NotResource") &&
+         absl::c_all_of(OneOrMany(statement["Action"]), [](const Json* name) {
+           return name->is_string() && absl::StartsWithIgnoreCase(name->get<std::string>(), "sts:");
+         });
+}
+
+// Of BUCKET/KEY. The name of a variable may have a slash too.
+absl::string_view BucketPatternOf(absl::string_view path) {
+  size_t end = path.find_first_of("/{");
+  while (end != path.npos && path[end] == '{') end = path.find_first_of("/{", path.find('}', end));
+  return path.substr(0, end);
+}
+
 class StatementParser {
  public:
   StatementParser(absl::string_view bucket, bool variables)
@@ -112,6 +128,7 @@ class StatementParser {
     RETURN_IF_ERROR(ParsePrincipals(json, statement));
     ASSIGN_OR_RETURN(const size_t s3_actions, ParseActions(json, statement));
     if (s3_actions > 0 || statement.not_action) RETURN_IF_ERROR(ParseResources(json, statement));
+    if (statement.allows && !statement.admin_actions.empty()) ParseAdminBuckets(json, statement);
     return json.contains("Condition") ? ParseConditions(json["Condition"], statement)
                                       : absl::OkStatus();
   }
@@ -170,6 +187,10 @@ class StatementParser {
   }
 
   absl::Status ParseResources(const Json& json, Statement& statement) const {
+    if (bucket_.empty() && IsStsWithoutResource(json)) {
+      statement.resources = {Pattern::Plain("*", {.wildcards = true})};
+      return absl::OkStatus();
+    }
     ASSIGN_OR_RETURN(const Json* const given,
                      EitherMember(json, "Resource", statement.not_resource));
     ASSIGN_OR_RETURN(const auto names, Strings(*given, "Resource"));
@@ -190,6 +211,29 @@ class StatementParser {
           variables_ ? Pattern::WithVariables(name, syntax) : Pattern::Plain(name, syntax));
     }
     return absl::OkStatus();
+  }
+
+  // It cannot fail, because stored statements may have anything here. What is not understood allows nothing.
+  void ParseAdminBuckets(const Json& json, Statement& statement) const {
+    const bool negated = json.value("Resource", Json()).empty();
+    const Json given = json.value(negated ? "NotResource" : "Resource", Json());
+    if (given.empty()) return;
+    statement.not_resource = negated;
+    std::vector<Pattern>& buckets = statement.admin_buckets.emplace();
+    const PatternSyntax syntax{.wildcards = true};
+    for (const Json* item : OneOrMany(given)) {
+      const std::string name = item->is_string() ? item->get<std::string>() : "";
+      const absl::string_view path = absl::StripPrefix(name, kArnPrefix);
+      const absl::string_view bucket = BucketPatternOf(path);
+      if (!negated && path != bucket && path.substr(bucket.size()) != "/*") continue;
+      const absl::StatusOr<Pattern> pattern =
+          variables_ ? Pattern::WithVariables(bucket, syntax) : Pattern::Plain(bucket, syntax);
+      if (pattern.ok() && (name == "*" || path != name)) {
+        buckets.push_back(*pattern);
+      } else if (negated) {
+        buckets.push_back(Pattern::Plain("*", syntax));
+      }
+    }
   }
 
   absl::Status ParseConditions(const Json& json, Statement& statement) const {

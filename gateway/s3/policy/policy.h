@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,8 @@ struct Statement {
   bool not_action = false;
   bool not_resource = false;
   std::vector<Condition> conditions;
+  // For admin_actions: the buckets that Resource covers whole, or NotResource in part. Absent without either.
+  std::optional<std::vector<Pattern>> admin_buckets = std::nullopt;
 
   // Whether it allows something to callers that it does not name.
   bool IsPublic() const;

@@ -324,6 +324,9 @@ class IdentitiesTest(AdminCase):
         self.refused(self.http("carol", "carol-secret"), "CreateKey", user="carol")
         self.ok(self.root, "RemoveUser", name="carol")
         self.refused(self.root, "GetKey", "NOT_FOUND", id="carol")
+        self.ok(self.root, "CreateUser", name="dave")
+        users = self.ok(self.root, "ExportIdentities")["users"]
+        self.assertEqual([user["incarnation"] for user in users if user["name"] == "dave"], [2])
 
 
 if __name__ == "__main__":

@@ -121,6 +121,15 @@ class LoginTest(ConsoleCase):
         admin.result("key create", id="temporary")
         poll_until(lambda: page.s3("GET", "/").status == 401, 10, "the login outlives its key")
 
+    def test_a_login_does_not_pass_to_a_later_user_with_the_same_key(self):
+        admin = self.serve()
+        user = {"name": "alice", "secret": "the-same-secret"}
+        admin.post("/api/admin/CreateUser", **user)
+        page = self.page(*user.values())
+        admin.post("/api/admin/RemoveUser", name="alice")
+        self.assertEqual(admin.post("/api/admin/CreateUser", **user).status, 200)
+        self.assertEqual(page.s3("GET", "/").status, 401)
+
     def test_the_audit_log_names_new_keys_and_known_keys_that_failed(self):
         key = self.serve("--audit-log", "audit").result("key create")
         for name in (key["id"], key["secret"]):

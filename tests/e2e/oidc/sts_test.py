@@ -114,6 +114,22 @@ class StsTest(OpenIdCase):
             session = self.session(self.provider.token(policy="home", **claims))
             self.assertEqual(session.status("PUT", self.bucket + "/ann/a", **headers), 403)
 
+    def test_denies_hold_as_in_minio(self):
+        self.add_provider()
+        self.listed_providers()
+        self.put_policy("external", Effect="Deny", Condition={"ForAnyValue:StringEquals": {"aws:groups": "ext"}})
+        self.put_policy("closed", Effect="Deny")
+        for policy, group, status in (("external", "ext", 403), ("external", "in", 200), ("own,closed", "in", 403)):
+            with self.subTest(policy=policy, group=group):
+                session = self.session(self.provider.token(policy=["readwrite", policy], groups=[group]))
+                self.assertEqual(session.status("PUT", self.bucket + "/a"), status)
+        for name, network in (("here", "127.0.0.0/8"), ("elsewhere", "10.0.0.0/8")):
+            condition = {"IpAddress": {"aws:SourceIp": network}}
+            self.put_policy(name, Effect="Deny", Action="sts:AssumeRoleWithWebIdentity", Condition=condition)
+        self.session(self.provider.token(policy="readwrite,elsewhere"))
+        self.assert_refused(self.sts(self.provider.token(policy="readwrite,here")), 403, "AccessDenied")
+        self.assertIn("denies it", self.log_in(policy="readwrite,here")[1])
+
     def test_a_token_with_many_groups_works(self):
         groups = [f"{number:036}" for number in range(200)]
         self.admin("PutUserGroup", name=groups[150], create=True)

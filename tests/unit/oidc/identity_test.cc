@@ -25,7 +25,7 @@ TEST(IdentityTest, AClaimNamesPoliciesAsAListOrAnArray) {
   EXPECT_THAT(IdentityFrom(provider, R"({"policy": "b.c, a:d,,b.c"})").policies,
               ElementsAre("a:d", "b.c"));
   EXPECT_THAT(IdentityFrom(provider, R"({"policy": ["x,admin", {}, "b"]})").policies,
-              ElementsAre("b", "x,admin"));
+              ElementsAre("admin", "b", "x"));
   EXPECT_THAT(IdentityFrom(provider, R"({"Policy": "a", "groups": "g"})").policies, ElementsAre());
   provider.policy_claim = "realm.roles";
   provider.groups_claim = "https://id.test/groups";

@@ -2,6 +2,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "gateway/s3/policy/account_ids.h"
 #include "gateway/s3/policy/evaluator.h"
 #include "gtest/gtest.h"
 
@@ -98,6 +99,61 @@ TEST_F(NamedPolicyTest, ADenyOfEverythingAndEveryLimitOfAKeyHoldForAdminActions)
   EXPECT_FALSE(Administers("admin:CreateUser", office));
   (caller_ = full).attached.push_back({"damaged", "", LoadNamedPolicy("{")});
   EXPECT_FALSE(Administers("admin:CreateUser", office));
+}
+
+TEST_F(NamedPolicyTest, AResourceLimitsAnAllowOfAnAdminActionOnBuckets) {
+  // The letters are the buckets that may be rewound, and "." is the whole store.
+  const std::pair<const char*, const char*> cases[] = {
+      {R"("Sid": "")", "ab."},
+      {R"("Resource": [])", "ab."},
+      {R"("Resource": "*")", "ab."},
+      {R"("Resource": "arn:aws:s3:::*")", "ab."},
+      {R"("Resource": "arn:aws:s3:::?")", "ab"},
+      {R"("Resource": "arn:aws:s3:::a")", "a"},
+      {R"("Resource": "arn:aws:s3:::a/*")", "a"},
+      {R"("Resource": "arn:aws:s3:::${aws:PrincipalTag/team}/*")", "b"},
+      {R"("Resource": "arn:aws:s3:::a/prefix/*")", ""},
+      {R"("Resource": ["a", 1])", ""},
+      {R"("NotResource": "arn:aws:s3:::a/secret/*")", "b"},
+      {R"("NotResource": "a")", ""}};
+  caller_.session_tags = {{"team", "b"}};
+  for (const auto& [resource, expected] : cases) {
+    caller_.policy =
+        Of(absl::StrCat(R"({"Effect": "Allow", "Action": "admin:*", )", resource, "}"));
+    std::string allowed;
+    for (const std::string bucket : {"a", "b", ""}) {
+      if (EvaluateAdminOn(caller_, "admin:Rewind", bucket, {}).allowed)
+        allowed += bucket.empty() ? "." : bucket;
+    }
+    EXPECT_EQ(allowed, expected) << resource;
+    EXPECT_TRUE(EvaluateAdminOn(caller_, "admin:SetBucketQuota", "c", {}).allowed) << resource;
+  }
+}
+
+TEST_F(NamedPolicyTest, AResourceDoesNotLimitADenyThatNamesAnAdminAction) {
+  Attach("admin", kAllOfAdmin);
+  Attach("named", R"({"Effect": "Deny", "Action": "admin:Rewind", "Resource": "arn:aws:s3:::a"})");
+  Attach("all", R"({"Effect": "Deny", "Action": "*", "Resource": "arn:aws:s3:::a/*"})");
+  EXPECT_FALSE(EvaluateAdminOn(caller_, "admin:Rewind", "b", {}).allowed);
+  EXPECT_FALSE(EvaluateAdminOn(caller_, "admin:Undelete", "a", {}).allowed);
+  EXPECT_TRUE(EvaluateAdminOn(caller_, "admin:Undelete", "b", {}).allowed);
+}
+
+TEST_F(NamedPolicyTest, AStatementAboutStsNeedsNoResource) {
+  Attach("closed", R"({"Effect": "Deny", "Action": ["sts:AssumeRoleWithWebIdentity"]})");
+  EXPECT_TRUE(Decide("sts:AssumeRoleWithWebIdentity").forbidden());
+  EXPECT_TRUE(Decide("sts:AssumeRole").allowed);
+}
+
+TEST_F(NamedPolicyTest, ARemovedUserLosesTheExemptionFromADenyEvenInTheLargestPolicy) {
+  std::string text =
+      R"({"Id":"","Statement":{"Effect":"Deny","NotPrincipal":{"AWS":["alice","bob"]},"Action":"*","Resource":"*"}})";
+  text.insert(7, kPolicyBytesMax - text.size(), 'x');
+  bucket_.policy = LoadPolicy(
+      RevokePrincipals(text, [](const std::string& name) { return name == "alice"; }), "b");
+  EXPECT_TRUE(Decide("s3:GetObject").forbidden());
+  caller_.account = "bob";
+  EXPECT_FALSE(Decide("s3:GetObject").forbidden());
 }
 
 TEST_F(NamedPolicyTest, AKeysPolicyOnlyNarrows) {
