@@ -211,8 +211,10 @@ class IdentitiesTest(AdminCase):
         # They would give the cluster's own credentials or secrets.
         self.assertEqual(
             {name for name, action in actions.items() if not action},
-            {"AddDisk", "Backup", "ChangeMember", "Invite", "IssueCredentials", "JoinGroup", "RotateKeys", "Secure"},
+            {"AddDisk", "Backup", "ChangeMember", "Invite", "IssueCredentials", "JoinGroup", "ResetRecord",
+             "RotateKeys", "Secure"},
         )
+        self.assertEqual(actions.pop("CreateBucket"), "s3:CreateBucket")  # judged once the request has been read
         for number, allowed in enumerate(("admin:*", "admin:ServerInfo", "admin:CreateUser", "admin:Unknown")):
             self.ok(self.root, "PutNamedPolicy", name=f"policy{number}", policy=admin_policy(allowed))
             caller = self.user(f"user{number}", f"policy{number}")
