@@ -4,9 +4,11 @@
 import hashlib
 import json
 import os
+import subprocess
 import unittest
 
 from admin_case import AdminCase
+from cluster_case import poll_until
 from object_caller import MIB, ObjectCaller, signature
 
 DEFAULT = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]}
@@ -120,6 +122,20 @@ class ObjectRulesTest(AdminCase):
         self.assertEqual(self.local.send("Get", key="files/b", offset_bytes=size).code, "OUT_OF_RANGE")
         first = self.local.ok("Get", key="files/b", headers={"ballast-crc32c": "optional"})[0]
         self.assertTrue(first.object.crc32c_unknown)
+
+    def test_an_object_that_is_closed_while_it_is_encrypted_stays_closed(self):
+        name = {"Bucket": "files", "Key": "large"}
+        self.client.put_object(**name, Body=bytes(48 * MIB), ACL="public-read")
+        self.encrypt_by_default()
+
+        def chunks():
+            return len(list(self.scratch.glob("*/chunkserver/chunks/*/*")))
+        before = chunks()
+        with subprocess.Popen(["ballast", "-q", "encryption", "apply", "files"], env=self.environment) as process:
+            poll_until(lambda: chunks() > before, 10, "the first encrypted chunk", pause_seconds=0.005)
+            self.client.put_object_acl(**name, ACL="private")
+        self.assertEqual(process.returncode, 0)
+        self.assertEqual(len(self.client.get_object_acl(**name)["Grants"]), 1)
 
     def test_the_command_encrypts_decrypts_and_clears_the_finding(self):
         data = os.urandom(MIB + 9)

@@ -6,7 +6,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/findings.h"
+#include "client/object/history.h"
 #include "client/object/object_lister.h"
+#include "client/object/versions.h"
 #include "common/base/printable.h"
 #include "common/types/buckets.h"
 #include "common/types/error.h"
@@ -19,6 +21,39 @@
 
 namespace ballast::client {
 namespace {
+
+// What S3 changes without a new generation.
+MetadataPairs AccessAndTagsOf(const v1::ObjectInfo& object) {
+  MetadataPairs entries;
+  for (const v1::UserMetadata& entry : object.metadata()) {
+    if (entry.name().starts_with(s3::kAclName) || entry.name() == s3::kTaggingName) {
+      entries.emplace_back(entry.name(), entry.value());
+    }
+  }
+  return entries;
+}
+
+// Gives `generation`, which has replaced `read`, the ACL and the tags that were set while it was written.
+absl::Status CarryLateChanges(Client& client, const v1::ObjectInfo& read, uint64_t generation) {
+  absl::StatusOr<v1::ObjectInfo> last = Versions(client).Stat(read.key(), read.version_id());
+  if (!last.ok() || last->generation() != read.generation()) {
+    v1::ListDeletedRequest request;
+    request.set_prefix(read.key());
+    request.set_start_after(read.key());
+    request.set_after_generation(read.generation() + 1);
+    request.set_limit(1);
+    ASSIGN_OR_RETURN(const v1::ListDeletedResponse deleted, History(client).ListDeleted(request));
+    if (deleted.entries().empty()) return absl::OkStatus();  // the bucket has no undo window
+    last = deleted.entries(0).object();
+  }
+  if (last->key() != read.key() || last->generation() != read.generation() ||
+      AccessAndTagsOf(*last) == AccessAndTagsOf(read)) {
+    return absl::OkStatus();
+  }
+  return client.UpdateMetadata(read.key(), {.remove_prefixes = {s3::kAclName, s3::kTaggingName},
+                                            .metadata = AccessAndTagsOf(*last),
+                                            .if_generation_match = generation});
+}
 
 class EncryptingPath final : public ObjectPath {
  public:
@@ -76,6 +111,7 @@ class EncryptingPath final : public ObjectPath {
     }
     ASSIGN_OR_RETURN(const auto content, client_.OpenSource(object, {}, copy.cancel));
     ASSIGN_OR_RETURN(const PutResult stored, Put(target, *content, put));
+    if (source == target) RETURN_IF_ERROR(CarryLateChanges(client_, object, stored.generation));
     return CopyResult{object.generation(), stored};
   }
 
