@@ -48,6 +48,7 @@ CLIENT = {
     "WaitForReplication",
 }
 ADMINISTRATOR_ONLY = {
+    "ResetRecord",
     "Backup",
     "ExportIdentities",
     "Trace",
