@@ -11,6 +11,7 @@ import unittest
 from botocore.exceptions import ClientError
 
 import index_records
+import large_records
 import level3_records
 import level5_records
 import level6_records
@@ -207,6 +208,17 @@ class FixturesTest(unittest.TestCase):
         s3 = self.enterContext(contextlib.closing(store.s3()))
         self.assertEqual(s3.get_object(Bucket="empty", Key="encrypted")["Body"].read(), b"secret")
         self.assertNotIn("sealing-key export", store.ballast("status").stdout)
+
+    def test_level10_records(self) -> None:
+        store = self.check("level10-records")
+        large_records.check(self, store)
+        large_records.check_lost(self, store)
+
+    def test_level11_records(self) -> None:
+        store = self.check("level11-records")
+        large_records.check(self, store)
+        self.assertNotIn("big", large_records.restore(store))
+        large_records.check(self, store)
 
     def test_mirror2_metadata(self) -> None:
         store = self.check("mirror2-metadata")

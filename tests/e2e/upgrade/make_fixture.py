@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 
 import index_records
+import large_records
 import level3_records
 import level5_records
 import level6_records
@@ -247,11 +248,18 @@ def write_survivors(store: FixtureStore, writer: Writer) -> None:
     writer.force_master_snapshot()
 
 
+def write_records(store: FixtureStore, writer: Writer) -> None:
+    start_ballastd(store, writer)
+    writer.s3_records()
+    large_records.write(store)
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
              "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata,
-             "history": write_history, "copies": write_copies, "rotation": write_rotation, "survivors": write_survivors}
+             "history": write_history, "copies": write_copies, "rotation": write_rotation,
+             "survivors": write_survivors, "records": write_records}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)

@@ -5,6 +5,7 @@ Part of ./dev test --full.
 """
 
 import hashlib
+import json
 import os
 import subprocess
 import tempfile
@@ -13,6 +14,7 @@ from pathlib import Path
 
 from cluster_case import BINARIES, ClusterError, poll_until
 from fixture_store import FixtureStore, fixture_addresses
+from large_records import BUCKET_RECORD, CORS
 from load import CommandLineClient, Load, S3Client
 from releases import MixedCluster, all_upgraded, directory_format, members_of, status_of
 from s3_case import S3Case
@@ -174,8 +176,15 @@ class From10Test(RollingUpgradeCase):
     def test_no_request_fails_and_nothing_is_lost(self):
         """Each release writes through leaders of the other while chunk servers restart."""
         first, *others = self.cluster.names("chunkserver")
+        self.client.create_bucket(Bucket="big")
         for name in [*self.controllers, *self.first, first, "s3gateway", *others, *self.second]:
+            self.client.put_bucket_cors(Bucket="big", CORSConfiguration={"CORSRules": CORS})
             self.switch(name, BINARIES)
+        poll_until(lambda: all_upgraded(self.cluster), 20, "the feature level is not raised")
+        poll_until(lambda: json.loads(self.cluster.ballast("stat", BUCKET_RECORD, "--json").stdout)["chunk_count"] == 0,
+                   90, "the record stays in chunks")
+        self.switch("s3gateway", PREVIOUS)
+        self.assertTrue(self.client.get_bucket_cors(Bucket="big")["CORSRules"] == CORS)
         self.check_result()
 
 
