@@ -7,7 +7,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from cluster_case import TOP, poll_until
+from cluster_case import FULL, TOP, poll_until
 from faulty_proxy import FaultyProxy
 from replication_case import outcome
 from whole_store import SECRET, WholeStoreCase
@@ -51,6 +51,8 @@ class AttributesTest(WholeStoreCase):
         alice, bob = (self.source.client(user, SECRET) for user in ("alice", "bob"))
         alice.create_bucket(Bucket="alices", GrantWrite="id=bob")
         bob.put_object(**at("alices/bobs"))
+        alice.close()
+        bob.close()
         shared = {"GrantRead": "id=bob", "GrantFullControl": "id=" + s3.get_bucket_acl(Bucket="site")["Owner"]["ID"]}
         objects = {"site/open": {}, "site/later": {}, "site/private": {"ACL": "private"}, "site/shared": shared,
                    "closed/open": {"ACL": "public-read"}, "closed/later": shared}
@@ -90,6 +92,7 @@ class AttributesTest(WholeStoreCase):
         source.run("replicate", "promote")
         self.assert_same_access(paths)
 
+    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
     def test_an_import_keeps_owners_and_grants_and_closes_what_was_closed_since(self):
         paths = self.fill()
         for _ in range(2):
@@ -132,6 +135,7 @@ class AttributesTest(WholeStoreCase):
         copy.wait()
         copy.run("replicate", "verify")
 
+    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
     def test_another_kind_of_store_gets_closing_acls_and_a_bucket_for_objects_without_one(self):
         def disguise(exchange):
             exchange.headers = {name: value for name, value in exchange.headers.items()
