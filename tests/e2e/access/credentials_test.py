@@ -32,25 +32,6 @@ class CredentialsTest(AccessCase):
                 self.assertEqual((error_code(s3.put_object, Bucket=bucket, Key=name), http.request("GET", url).status,
                                   http.request("POST", form["url"], fields=fields).status), expected)
 
-    def test_a_session_keeps_the_limits_of_its_key_and_needs_its_own_token(self):
-        bucket = self.new_bucket("k")
-        key = self.cli("key", "create", "--read-only")
-        session, second = self.assume(key), self.assume(self.root_key)
-        self.assertEqual(error_code(self.connect(session).get_object, Bucket=bucket, Key="k"), "ok")
-        self.assertEqual(error_code(self.connect(session).put_object, Bucket=bucket, Key="k"), "AccessDenied")
-        for token in (None, second["token"], session["token"][:-2]):
-            self.assertEqual(error_code(self.connect({**session, "token": token}).list_buckets), "InvalidToken")
-        self.assertEqual(error_code(self.assume, key=session), "AccessDenied")
-
-    def test_assume_role_refuses_what_it_cannot_honor(self):
-        for code, arguments in (("MalformedPolicyDocument", {"Policy": "{}"}),
-                                ("PackedPolicyTooLarge", {"Policy": " " * 2049}),
-                                ("ValidationError", {"DurationSeconds": 604801}),
-                                ("ValidationError", {"PolicyArns": [{"arn": "arn:aws:iam:::policy/narrow"}]})):
-            self.assertEqual(error_code(self.assume, key=self.root_key, **arguments), code)
-        self.assertEqual(error_code(self.assume, key={**self.root_key, "secret": "wrong"}), "SignatureDoesNotMatch")
-        self.assertEqual(error_code(self.assume, key=None), "AccessDenied")
-
     def test_removing_a_key_or_a_user_ends_its_sessions(self):
         name, key, s3 = self.new_user()
         spare = self.cli("key", "create", "--user", name)

@@ -153,53 +153,6 @@ class IdentitiesTest(AdminCase):
         self.cli("key", "set", "app", "--policy", "none")
         self.writes("OK", *app, bucket="other")
 
-    def test_users_manage_their_own_keys_and_no_others(self):
-        alice = self.user("alice", "readwrite", manage_keys=True)
-        self.user("bob", minio_rules=True)
-        self.refused(self.user("carol", "readwrite"), "CreateKey", user="carol")
-        store_key = self.exported["ACCESS_KEY_ID"]
-        key = self.ok(alice, "CreateKey", user="alice", id="app", secret="app-secret", expires="1h")
-        app = self.http("app", "app-secret")
-        self.assertEqual([one["id"] for one in self.ok(alice, "ListKeys", user="alice")["keys"]], ["alice", "app"])
-
-        for fields in ({}, {"user": ""}, {"user": "ballast"}, {"user": "bob"}):
-            self.refused(alice, "CreateKey", **fields)
-            self.refused(alice, "ListKeys", **fields)
-        for other in ("bob", store_key):
-            for method in ("GetKey", "UpdateKey", "RemoveKey"):
-                self.refused(alice, method, id=other)
-            self.refused(alice, "CreateKey", "ALREADY_EXISTS", user="alice", id=other)
-        self.refused(self.root, "CreateUser", "ALREADY_EXISTS", name="app", secret=SECRET)
-        self.refused(self.root, "GetUser", "NOT_FOUND", name="app")
-
-        self.refused(app, "UpdateKey", id="app", expires="never")
-        self.refused(app, "UpdateKey", id="alice", secret="taken-over")
-        self.refused(app, "RemoveKey", id="alice")
-        self.assertEqual(self.ok(app, "CreateKey", user="alice")["expires_unix_ms"], key["expires_unix_ms"])
-        self.refused(app, "UpdateKey", id=self.ok(alice, "CreateKey", user="alice")["id"], secret="taken-over")
-
-        everything = policy(statement("Allow", "s3:*", "*"), {"Effect": "Allow", "Action": "admin:*"})
-        self.ok(self.root, "AttachPolicies", user="alice", attach=["consoleAdmin"])
-        narrowed = [
-            self.ok(alice, "CreateKey", user="alice", **limit)
-            for limit in ({"policy": everything}, {"read_only": True}, {"buckets": ["data"]})
-        ]
-        for caller in [self.http(one["id"], one["secret"]) for one in narrowed] + [self.http(*self.session("alice"))]:
-            self.refused(caller, "CreateKey", user="alice")
-            self.refused(caller, "UpdateKey", id=narrowed[0]["id"], policy="")
-
-        bob = self.http("bob", SECRET)
-        self.refused(bob, "UpdateKey", id="bob", secret="bob's second", expires="1h")
-        self.ok(bob, "UpdateKey", id="bob", secret="bob's second")
-        self.ok(
-            self.root,
-            "SetPolicy",
-            user="bob",
-            policy=policy({"Effect": "Deny", "Action": "admin:CreateServiceAccount"}),
-        )
-        bob = self.http("bob", "bob's second")
-        poll_until(lambda: bob.admin("CreateKey", {"user": "bob"}).code == DENIED, CALL_SECONDS, "the Deny holds")
-
     def test_an_action_opens_exactly_the_methods_that_declare_it(self):
         document = json.loads((TOP / "protos/admin_openapi.json").read_text())
         actions = {
@@ -239,38 +192,6 @@ class IdentitiesTest(AdminCase):
             self.assertEqual([problem["name"] for problem in report["problems"]], [key["id"]])
         self.assertNotIn("taken-over", json.dumps(self.audited("end")))
 
-    def test_an_import_changes_nothing_or_leaves_out_whoever_would_gain_a_right(self):
-        identities = {
-            "policies": [{"name": "broken", "policy": "{"}],
-            "groups": [
-                {"name": "limited", "policies": {"names": ["broken"]}, "members": ["bob"]},
-                {"name": "staff", "policies": {"names": ["readwrite"]}, "members": ["alice", "bob"]},
-            ],
-            "users": [{"name": "alice", "secret": SECRET}, {"name": "bob", "secret": SECRET}],
-            "keys": [{"id": "of-bob", "user": "bob", "secret": SECRET}],
-        }
-        before = self.ok(self.root, "ExportIdentities")
-        for mode in ({}, {"skip_problems": True, "dry_run": True}):
-            report = self.ok(self.root, "ImportIdentities", identities=identities, **mode)
-            self.assertEqual([one["name"] for one in report["problems"]], ["broken", "limited", "bob", "of-bob"])
-            self.assertEqual(self.ok(self.root, "ExportIdentities"), before)
-        report = self.ok(self.root, "ImportIdentities", identities=identities, skip_problems=True)
-        self.assertEqual([one["name"] for one in report["created"]], ["staff", "alice"])
-        self.writes("OK", "alice")
-        self.writes("InvalidAccessKeyId", "bob")
-        again = self.ok(self.root, "ImportIdentities", identities=self.ok(self.root, "ExportIdentities"))
-        self.assertEqual(again, {"created": [], "updated": [], "unchanged": 3, "problems": []})
-
-    def test_what_a_user_with_minio_rules_creates_belongs_to_the_store(self):
-        self.user("alice", "readwrite", minio_rules=True)
-        self.client("alice").create_bucket(Bucket="made")
-        self.writes("OK", "alice", bucket="made")
-        self.ok(self.root, "AttachPolicies", user="alice", detach_others=True)
-        self.writes("AccessDenied", "alice", bucket="made")
-        self.ok(self.root, "RemoveUser", name="alice")
-        self.user("alice", "readwrite")
-        self.assertEqual(len(self.ok(self.root, "ListKeys", user="alice")["keys"]), 1)
-
     def test_a_policy_for_anonymous_requests_neither_binds_nor_helps_signed_ones(self):
         self.user("alice", "readwrite")
         self.user("bob")
@@ -299,18 +220,6 @@ class IdentitiesTest(AdminCase):
         denial = policy(statement("Deny", "s3:PutObject", "data/*", Principal="*"))
         self.cli("apply", "-", stdin=json.dumps({"buckets": [{"name": "data", "policy": json.loads(denial)}]}))
         self.writes("AccessDenied", "alice")
-
-    def test_users_from_minio_keep_names_that_others_cannot_have(self):
-        for name in ("_svc", "team/app", "app:1!"):
-            self.refused(self.root, "CreateUser", "INVALID_ARGUMENT", name=name)
-            self.user(name, "readwrite", minio_rules=True)
-            self.ok(self.root, "CreateKey", user=name, id=name + "#2", secret=SECRET)
-            self.writes("OK", name)
-            self.writes("OK", *self.session(name + "#2"))
-            self.ok(self.root, "RemoveUser", name=name)
-            self.writes("InvalidAccessKeyId", name + "#2")
-        for name in ("*AllUsers", ".openid/default", "_STS123", "a=b", "a b", "a\nb"):
-            self.refused(self.root, "CreateUser", "INVALID_ARGUMENT", name=name, minio_rules=True, secret=SECRET)
 
     def test_stored_records_keep_their_meaning(self):
         for key, record in json.loads(RECORDS.read_text()).items():

@@ -17,7 +17,6 @@ FRAME = 64 << 10
 CUSTOMER_KEY = "the customer's key has 32 bytes."
 SSE_S3 = {"ServerSideEncryption": "AES256"}
 SSE_C = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": CUSTOMER_KEY}
-OTHER_SSE_C = {**SSE_C, "SSECustomerKey": CUSTOMER_KEY.upper()}
 MODES = {"plain": {}, "s3": SSE_S3, "customer": SSE_C}
 DEFAULT = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]}
 
@@ -39,10 +38,6 @@ def encoded_key_of(mode):
     """For CompleteMultipartUpload and GetObjectAttributes, where botocore 1.29 does not encode the key."""
     key = mode["SSECustomerKey"].encode()
     return {**mode, "SSECustomerKey": encoded(key), "SSECustomerKeyMD5": encoded(hashlib.md5(key).digest())}
-
-
-def source_key_of(mode):
-    return {"CopySource" + name: value for name, value in key_of(mode).items()}
 
 
 def reported(response):
@@ -82,20 +77,13 @@ class EncryptionCase(StoreCase):
     def head(self, key, **more):
         return self.client.head_object(Bucket=BUCKET, Key=key, **more)
 
-    def copy(self, source, key, **more):
-        return self.client.copy_object(Bucket=BUCKET, Key=key, CopySource=f"{BUCKET}/{source}", **more)
-
     def assert_reads(self, key, data, **more):
         self.assertTrue(self.get(key, **more)["Body"].read() == data, (key, more.get("Range")))
 
-    def assert_range(self, key, data, first, last, **more):
-        self.assert_reads(key, data[first:last + 1], Range=f"bytes={first}-{last}", **more)
-
-    def upload(self, key, parts, mode, metadata=None, **checksum):
+    def upload(self, key, parts, mode, **checksum):
         """Stores the parts under the numbers 1, 3, 5 and so on."""
         at = {"Bucket": BUCKET, "Key": key}
-        at["UploadId"] = self.client.create_multipart_upload(**at, **mode, **checksum,
-                                                             Metadata=metadata or {})["UploadId"]
+        at["UploadId"] = self.client.create_multipart_upload(**at, **mode, **checksum)["UploadId"]
         done = []
         for number, part in zip(range(1, 10000, 2), parts):
             sent = self.client.upload_part(**at, PartNumber=number, Body=part, **key_of(mode), **checksum)

@@ -40,9 +40,7 @@ DIGESTS = {
     **{name: lambda data, name=name: hashlib.new(name, data).digest() for name in ("SHA1", "SHA256", "SHA512", "MD5")},
     "XXHASH64": xxhash.xxh64_digest, "XXHASH3": xxhash.xxh3_64_digest, "XXHASH128": xxhash.xxh3_128_digest,
 }
-FULL_OBJECT = ["CRC32", "CRC32C", "CRC64NVME"]
 COMPOSITE = [name for name in DIGESTS if name != "CRC64NVME"]
-MULTIPART = [(name, "FULL_OBJECT") for name in FULL_OBJECT] + [(name, "COMPOSITE") for name in COMPOSITE]
 ENABLED = {"x-amz-checksum-mode": "ENABLED"}
 
 DATA = random.Random(1).randbytes(70_001)  # Too large to be stored in the metadata.
@@ -65,12 +63,6 @@ def claim(algorithm, data):
 
 def element(algorithm, data):
     return f"<Checksum{algorithm}>{checksum(algorithm, data)}</Checksum{algorithm}>"
-
-
-def object_checksum(algorithm, kind, parts):
-    if kind == "FULL_OBJECT":
-        return checksum(algorithm, b"".join(parts))
-    return checksum(algorithm, b"".join(map(DIGESTS[algorithm], parts))) + f"-{len(parts)}"
 
 
 def multipart_etag(parts):
@@ -124,14 +116,14 @@ class ChecksumsTest(RequestCase):
     def attributes(self, key, names):
         return parse(self.ok("GET", key, "attributes", {"x-amz-object-attributes": names}))
 
-    def assert_checksum(self, key, algorithm, value, kind="FULL_OBJECT"):
+    def assert_checksum(self, key, algorithm, value):
         for method in ("HEAD", "GET"):
             headers = self.ok(method, key, None, ENABLED).headers
-            self.assertEqual((headers.get_all(header(algorithm)), headers["x-amz-checksum-type"]), ([value], kind))
+            self.assertEqual((headers.get_all(header(algorithm)), headers["x-amz-checksum-type"]),
+                             ([value], "FULL_OBJECT"))
         found = self.attributes(key, "Checksum")
-        # Amazon omits the number of parts here.
-        self.assertIn(found.findtext(f"Checksum/Checksum{algorithm}"), (value, value.partition("-")[0]))
-        self.assertEqual(found.findtext("Checksum/ChecksumType"), kind)
+        self.assertEqual(found.findtext(f"Checksum/Checksum{algorithm}"), value)
+        self.assertEqual(found.findtext("Checksum/ChecksumType"), "FULL_OBJECT")
 
     def upload_parts(self, key, algorithm, kind):
         """Returns the upload, the ETags of PARTS and their checksum elements."""
@@ -277,35 +269,6 @@ class ChecksumsTest(RequestCase):
                     self.assertEqual(texts(listed, f"Part/Checksum{algorithm}"), list(right.values()))
                     self.assertEqual(listed.findtext("ChecksumAlgorithm"), algorithm)
 
-    def test_a_completed_upload_has_the_checksum_of_its_type(self):
-        for algorithm, kind in MULTIPART:
-            value = object_checksum(algorithm, kind, PARTS)
-            for claims in ({}, {header(algorithm): value, "x-amz-checksum-type": kind}):
-                with self.subTest(algorithm=algorithm, kind=kind, claims=claims):
-                    upload, etags, elements = self.upload_parts("k", algorithm, kind)
-                    result = parse(self.assert_ok(self.complete("k", upload, etags, claims, elements)))
-                    self.assertEqual((result.findtext(f"Checksum{algorithm}"), result.findtext("ChecksumType")),
-                                     (value, kind))
-                    self.assert_checksum("k", algorithm, value, kind)
-                    repeated = parse(self.assert_ok(self.complete("k", upload, etags, claims, elements)))
-                    self.assertEqual(repeated.findtext(f"Checksum{algorithm}"), value)
-
-    def test_a_wrong_claim_does_not_complete_an_upload(self):
-        for algorithm, kind in MULTIPART:
-            with self.subTest(algorithm=algorithm, kind=kind):
-                key = algorithm + kind
-                upload, etags, elements = self.upload_parts(key, algorithm, kind)
-                wrong = {header(algorithm): object_checksum(algorithm, kind, PARTS[::-1])}
-                self.assert_error(self.complete(key, upload, etags, wrong, elements), 400, "BadDigest")
-                self.assert_error(self.complete(key, {**upload, **wrong}, etags, {}, elements), 400, "BadDigest")
-                self.assert_error(self.complete(key, upload, etags, {}, elements[::-1]), 400, "InvalidPart")
-                other_kind = {"x-amz-checksum-type": "COMPOSITE" if kind == "FULL_OBJECT" else "FULL_OBJECT"}
-                self.assert_error(self.complete(key, upload, etags, other_kind, elements), 400)
-                other = claim("SHA1" if algorithm != "SHA1" else "SHA256", b"other")
-                self.assert_error(self.complete(key, upload, etags, other, elements), 400)
-                self.assert_missing(key)
-                self.assert_ok(self.complete(key, upload, etags, {}, elements))
-
     def test_a_wrong_claim_does_not_complete_an_upload_without_an_algorithm(self):
         for algorithm in DIGESTS:
             with self.subTest(algorithm=algorithm):
@@ -382,20 +345,6 @@ class ChecksumsTest(RequestCase):
                     self.assert_rejected(self.copy("source", "k", claim(algorithm, b"other"), query))
         self.assert_rejected(self.copy("source", "k", {"x-amz-checksum-algorithm": "BLAKE3"}))
         self.assert_missing("k")
-
-    def test_copied_parts_have_the_checksum_of_their_upload(self):
-        self.store("source", DATA)
-        parts = [DATA, DATA[5:100]]
-        for algorithm, kind in MULTIPART:
-            with self.subTest(algorithm=algorithm, kind=kind):
-                upload = self.begin("k", {"x-amz-checksum-algorithm": algorithm, "x-amz-checksum-type": kind})
-                results = [parse(self.assert_ok(self.copy("source", "k", headers, {**upload, "partNumber": number})))
-                           for number, headers in ((1, {}), (2, {"x-amz-copy-source-range": "bytes=5-99"}))]
-                self.assertEqual([one.findtext(f"Checksum{algorithm}") for one in results],
-                                 [checksum(algorithm, data) for data in parts])
-                self.assert_ok(self.complete("k", upload, [one.findtext("ETag") for one in results], {},
-                                             [element(algorithm, data) for data in parts]))
-                self.assert_checksum("k", algorithm, object_checksum(algorithm, kind, parts), kind)
 
     # --- ETags ---------------------------------------------------------------------------------
 

@@ -4,11 +4,9 @@
 import json
 import unittest
 
-from botocore.exceptions import ClientError
-
 from cluster_case import poll_until, scaled
 from cluster_groups import ClusterGroups
-from endpoints_case import ENDPOINTS, error_code
+from endpoints_case import ENDPOINTS
 from backdating import backdated
 from undo_case import UndoCase
 from versions_case import CHUNKED
@@ -39,21 +37,6 @@ class HistoryTest(UndoCase):
         self.assertEqual(self.read(), b"by the command")
         self.ballast("rm", f"{self.bucket}/k", "--version-id", "7", status=2)
 
-    def test_markers_and_unknown_ids_have_their_own_errors(self):
-        self.versioning("Enabled")
-        marker = self.s3.delete_object(**self.at)["VersionId"]
-        with self.assertRaises(ClientError) as caught:
-            self.read()
-        headers = caught.exception.response["ResponseMetadata"]["HTTPHeaders"]
-        self.assertEqual((headers["x-amz-delete-marker"], headers["x-amz-version-id"]), ("true", marker))
-        self.assertEqual(error_code(self.read, VersionId=marker), "MethodNotAllowed")
-        self.assertEqual(error_code(self.s3.delete_bucket, Bucket=self.bucket), "BucketNotEmpty")
-        self.write(b"kept")
-        for unknown in ("00000000ffffffff", "no-id", "null"):
-            self.assertEqual(error_code(self.s3.get_object, **self.at, VersionId=unknown), "NoSuchVersion")
-            error_code(self.s3.delete_object, **self.at, VersionId=unknown)
-        self.assertEqual(self.read(), b"kept")
-
     def test_a_copy_onto_the_key_restores_a_version_with_chunks_of_its_own(self):
         self.versioning("Enabled")
         old = self.write(CHUNKED)
@@ -63,26 +46,6 @@ class HistoryTest(UndoCase):
         self.ballast("rm", f"{self.bucket}/k", "--version-id", old, "--now")
         self.ballast("free")
         self.assert_same(self.read(VersionId=copied["VersionId"]), CHUNKED)
-
-    def test_tags_change_without_a_new_version_or_date(self):
-        self.versioning("Enabled")
-        old = self.write(b"1")
-        self.write(b"2")
-        before = self.s3.list_object_versions(Bucket=self.bucket)["Versions"]
-        tags = [{"Key": "a", "Value": "b"}]
-        tagged = self.s3.put_object_tagging(**self.at, VersionId=old, Tagging={"TagSet": tags})
-        self.assertEqual(tagged["VersionId"], old)
-        self.assertEqual(self.s3.list_object_versions(Bucket=self.bucket)["Versions"], before)
-        self.assertEqual(self.s3.get_object_tagging(**self.at, VersionId=old)["TagSet"], tags)
-        self.assertEqual(self.s3.get_object_tagging(**self.at)["TagSet"], [])
-
-    def test_a_new_bucket_does_not_inherit_the_rules_of_its_name(self):
-        self.versioning("Enabled")
-        self.s3.delete_bucket(Bucket=self.bucket)
-        self.s3.create_bucket(Bucket=self.bucket)
-        self.assertIsNone(self.write(b"1"))
-        self.s3.delete_object(**self.at)
-        self.assertEqual(self.entries(), [])
 
     def test_an_interrupted_change_is_finished_before_it_is_reported(self):
         record = f".ballast/s3/buckets/{self.bucket}"

@@ -215,27 +215,6 @@ class UndeleteTest(UndoCase):
 
     # --- rewind ---
 
-    def test_an_unversioned_bucket_is_rewound_back_and_forth(self):
-        self.write_all({"deleted": CHUNKED, "replaced": CHUNKED[::-1], "twice": b"1", "same": b"same", "gone": b"x"})
-        self.delete("gone")
-        good, then = self.contents(), self.moment()
-        self.delete("deleted")
-        self.write_all({"replaced": b"ransom", "twice": b"2", "new": CHUNKED, "gone": b"again", "brief": b"x"})
-        self.write(b"3", "twice")
-        self.delete("brief")
-        self.s3.copy_object(Bucket=self.bucket, Key="same", CopySource={"Bucket": self.bucket, "Key": "same"},
-                            MetadataDirective="REPLACE", Metadata={"touched": "later"})
-        bad, later = self.contents(), self.moment()
-
-        self.assertRegex(self.ballast("rewind", self.bucket, "--to", then, "--dry-run"), r"3 restored .* 2 deleted")
-        self.assertEqual(self.contents(), bad)
-        for time, wanted in (then, good), (later, bad), (then, good), (later, bad), (then, good):
-            self.ballast("rewind", self.bucket, "--to", time)
-            self.assertEqual(self.contents(), wanted)
-            self.assertIn("0 restored (0 B), 0 deleted", self.ballast("rewind", self.bucket, "--to", time))
-        self.assertIn("reaches back only", self.ballast("rewind", self.bucket, "--to", "2h", status=1))
-        self.assertEqual(self.contents(), good)
-
     def test_many_keys_return_and_a_rewind_stops_when_its_reach_moves(self):
         keys = [f"{number:04}-" + "x" * 300 for number in range(1200)]
         self.write_all({**dict.fromkeys(keys, b"old"), "z": b"old"})
@@ -273,15 +252,6 @@ class UndeleteTest(UndoCase):
 
     # --- buckets ---
 
-    def test_a_setting_that_leaves_a_bucket_without_rules_keeps_its_deleted_objects(self):
-        self.write(b"kept")
-        self.delete("k")
-        self.ballast("bucket", "undo", self.bucket, "default")
-        self.s3.put_bucket_notification_configuration(Bucket=self.bucket, NotificationConfiguration={})
-        self.assertEqual(self.deleted(), [("k", "deleted")])
-        self.undelete()
-        self.assertEqual(self.read(), b"kept")
-
     def test_a_deleted_bucket_returns_with_its_settings_and_objects(self):
         def settings():
             summary = self.json("bucket", "usage", self.bucket)[0]["buckets"][0]
@@ -315,35 +285,6 @@ class UndeleteTest(UndoCase):
         self.assertEqual((self.contents(), settings(), self.deleted_buckets()), (contents, before, []))
         self.assertIsNotNone(self.write(b"versioned"))
 
-    def test_buckets_of_one_name_never_share_objects(self):
-        def delete_bucket():
-            self.delete(*self.keys())
-            self.s3.delete_bucket(Bucket=self.bucket)
-        self.window("7d")
-        self.write(b"first", "first")
-        then = self.moment()
-        delete_bucket()
-        self.s3.create_bucket(Bucket=self.bucket)
-        first, = self.deleted_buckets()
-        entry, = self.json("deleted", self.bucket, "--bucket-id", first["id"])
-        self.assertEqual((first["name_taken"], self.deleted(), self.window()["window_ms"]), (True, [], 3_600_000))
-        for flags in [], ["--bucket-id", first["id"]]:
-            self.assertIn("taken its name", self.ballast("undelete", self.bucket, *flags, status=1))
-        self.ballast("undelete", f"{self.bucket}/first", "--id", entry["id"], status=1)
-        self.assertIn("reaches back only", self.ballast("rewind", self.bucket, "--to", then, status=1))
-        self.write(b"second", "second")
-        self.delete("second")
-        self.undelete()
-        self.assertEqual(self.keys(), ["second"])
-
-        delete_bucket()
-        for _ in range(2):
-            self.undelete("", "--bucket-id", first["id"])
-            self.assertEqual((self.contents(), self.deleted()), ({"first": b"first"}, [("first", "deleted")]))
-        delete_bucket()
-        self.undelete()
-        self.assertEqual(self.keys(), ["first"])
-
     def test_later_buckets_of_the_name_take_nothing_from_a_deleted_one(self):
         self.addCleanup(self.ballast, "settings", "--grace", "1h")
         self.ballast("user", "create", "earlier")
@@ -370,15 +311,6 @@ class UndeleteTest(UndoCase):
         self.assertTrue(self.contents() == contents)
         self.window("0")  # its window applies to its earlier entries again
         poll_until(lambda: not self.deleted(), SECONDS, "the erasure of the restored bucket's entries")
-
-    def test_a_later_user_of_the_same_name_does_not_gain_a_bucket(self):
-        self.ballast("user", "create", "reused")
-        self.ballast("user", "assign", "reused", self.bucket)
-        self.s3.delete_bucket(Bucket=self.bucket)
-        self.ballast("user", "remove", "reused")
-        self.ballast("user", "create", "reused")
-        self.assertIn("has been removed", self.ballast("undelete", self.bucket))
-        self.assertEqual(self.s3.get_bucket_acl(Bucket=self.bucket)["Owner"]["ID"], "ballast")
 
     def test_a_bucket_is_forgotten_after_its_window(self):
         self.window("0")

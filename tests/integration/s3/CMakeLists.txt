@@ -1,6 +1,7 @@
 # A whole store in the test's process; see store_harness.h.
 ballast_library(store_harness SOURCES actor.cc store_harness.cc DEPS node_store GTest::gmock)
 target_compile_options(store_harness PRIVATE -O0)
+add_subdirectory(handlers)
 add_subdirectory(same_answers)
 
 ballast_test(s3_rules_test LABEL integration
