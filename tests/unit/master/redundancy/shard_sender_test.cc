@@ -43,7 +43,9 @@ class ShardSenderTest : public ObjectWorld {
     fetch.set_feature_level(log_.state().feature_level_proposed);
     const auto image = leader().sender.FetchShard(fetch);
     if (!image.ok()) return image.status();
-    for (const mlog::Command& command : commands) EXPECT_THAT(Propose(command), Succeeded());
+    for (const mlog::Command& command : commands) {
+      EXPECT_THAT(command.has_put_inline() ? Apply(command) : Propose(command), Succeeded());
+    }
     v1::FetchCommandsRequest request;
     request.set_config_version(2);
     request.set_feature_level(fetch.feature_level());
@@ -63,6 +65,17 @@ TEST_F(ShardSenderTest, APageWithLargeRecordsFitsALogEntry) {
   const auto page = FetchAcross({PutRecord(KiB(100)), PutRecord(kInlineRecordBytesMax)});
   ASSERT_TRUE(page.ok()) << page.status();
   EXPECT_LT(page->ByteSizeLong(), kLogEntryBytesMax);
+}
+
+TEST_F(ShardSenderTest, ALargeRecordWaitsForTheLevelThatReceiversAreHeldTo) {
+  log_.SetFeatureLevel(kInlineRecordsLevel - 1);
+  EXPECT_THAT(Apply(PutRecord(kInlineBytesMax)), Succeeded());
+  absl::Status status;
+  member_.proposer().Propose(
+      PutRecord(kInlineBytesMax + 1),
+      [&](const absl::StatusOr<mlog::Result>& result) { status = result.status(); });
+  sim_.RunFor(absl::Milliseconds(100));
+  EXPECT_THAT(status, ::ballast::testing::HasReason(v1::REASON_NOT_SUPPORTED_YET));
 }
 
 // Which entries it ends depends on the group's time, and the receiver has another one.
