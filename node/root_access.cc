@@ -10,7 +10,6 @@
 #include "client/admin/access_keys.h"
 #include "client/admin/records.h"
 #include "common/base/status_macros.h"
-#include "common/types/lost_content.h"
 #include "node/enrollment.h"
 #include "node/root_key.h"
 #include "node/start_record.h"
@@ -134,8 +133,9 @@ class RootAccessAttempt {
     };
     for (const std::string& id : ids) {
       const absl::Status changed = keys_.Change(id, change).status();
-      // A key whose record is lost authenticates nobody.
-      if (!absl::IsNotFound(changed) && !IsLostContent(changed)) RETURN_IF_ERROR(changed);
+      // A key whose record is unreadable authenticates nobody.
+      if (!absl::IsNotFound(changed) && !client::IsUnreadableRecord(changed))
+        RETURN_IF_ERROR(changed);
     }
     return absl::OkStatus();
   }

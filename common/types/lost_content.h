@@ -13,8 +13,9 @@ inline absl::Status LostContentError() {
       "again or delete it");
 }
 
+// Also true for the error of a record of the store, which has other advice.
 inline bool IsLostContent(const absl::Status& status) {
-  return absl::StrContains(status.message(), LostContentError().message());
+  return absl::StrContains(status.message(), "lost with a damaged block of the metadata database");
 }
 
 }  // namespace ballast
