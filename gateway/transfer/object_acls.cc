@@ -15,6 +15,7 @@
 #include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/xml.h"
+#include "gateway/s3/policy/account_ids.h"
 #include "gateway/transfer/setting_documents.h"
 
 namespace ballast::s3::importer {
@@ -53,6 +54,12 @@ absl::StatusOr<StoreReply> ReadIfShown(Store& store, const StoreRequest& request
   return StoreReply();
 }
 
+// The objects of a removed user must not open to the bucket's owner.
+bool KeepsOwner(const BucketJob& job, const std::string& owner) {
+  return job.acls.users.contains(owner) ||
+         (!job.acls.users.empty() && absl::StartsWith(owner, iam::kRemovedUserPrefix));
+}
+
 Headers GrantHeaders(const BucketJob& job, const std::string& document,
                      const char* subject = kObjectAclsNote) {
   const ListedAcl acl = ParseListedAcl(document);
@@ -78,7 +85,7 @@ Headers GrantHeaders(const BucketJob& job, const std::string& document,
   if (headers.empty()) return {{kAclName, kPrivate}};
   if (const Translation canned = TranslateAcl(document); canned.dropped.empty())
     return {{kAclName, canned.text}};
-  add("id", job.acls.users.contains(acl.owner) ? acl.owner : std::string(iam::kStoreAccount),
+  add("id", KeepsOwner(job, acl.owner) ? acl.owner : std::string(iam::kStoreAccount),
       "FULL_CONTROL");
   return headers;
 }
@@ -154,7 +161,7 @@ absl::Status AddObjectAcl(const BucketJob& job, const StoreRequest& original,
       !absl::StrContains(stored, "=private"))
     return absl::OkStatus();
   headers.merge(GrantHeaders(job, reply->body));
-  if (has_owner && job.acls.users.contains(acl.owner)) {
+  if (has_owner && KeepsOwner(job, acl.owner)) {
     headers[kOwnerHeader] = acl.owner;
   } else if (has_owner) {
     job.report.AddNote(job.bucket, kObjectAclsNote,

@@ -13,6 +13,7 @@
 #include "gateway/admin/minio/iam_archive.h"
 #include "gateway/admin/minio/json_fields.h"
 #include "gateway/s3/policy/grants.h"
+#include "gateway/s3/policy/policy.h"
 
 namespace ballast::admin::minio {
 namespace {
@@ -55,6 +56,8 @@ absl::StatusOr<Value> ExportPolicy(const std::string& text) {
     return Because("MinIO would replace variables, which the policy's Version does not have");
   policy["Version"] = "2012-10-17";
   for (Value& statement : policy["Statement"]) RETURN_IF_ERROR(ConfineActions(statement));
+  if (TextOf(policy).size() > s3::iam::kPolicyBytesMax)
+    return Because("the policy is too long in MinIO's form");
   return policy;
 }
 

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/api/permissions.h"
 
+#include <limits>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "client/admin/users.h"
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -98,6 +101,20 @@ absl::Status CheckSetting(const Call& call, absl::string_view action, const Tags
   return implied ? absl::OkStatus() : DenialOf(call.principal, decision);
 }
 
+absl::StatusOr<std::string> ImportedOwner(Call& call, const std::string& writer) {
+  absl::string_view name = call.arguments.Text(param::kImportedOwner);
+  RequestedAcl named;
+  named.entries.push_back({iam::DefaultGrants(name)[0]});
+  // No user reaches this incarnation, so the object stays nobody's.
+  if (absl::ConsumePrefix(&name, iam::kRemovedUserPrefix) && client::CanBeUser(name))
+    return iam::AccountId(name, std::numeric_limits<uint32_t>::max());
+  ASSIGN_OR_RETURN(const iam::Grants found,
+                   call.rights.Resolve(named, writer, call.bucket.access->owner));
+  if (found.empty() || found[0].is_group())
+    return MakeError(kInvalidArgument, "the owner must be a user");
+  return found[0].grantee;
+}
+
 absl::Status AddRequestedAcl(Call& call, const RequestedAcl& acl, client::MetadataPairs& metadata) {
   // Not the cached bucket: another endpoint may just have made it public.
   ASSIGN_OR_RETURN(const Bucket current, call.buckets.FindCurrent(call.name.bucket));
@@ -113,12 +130,7 @@ absl::Status AddRequestedAcl(Call& call, const RequestedAcl& acl, client::Metada
   std::string owner(iam::OwnerOfNewObject(call.principal, bucket, full_control));
   if (call.arguments.Has(param::kImportedOwner)) {
     RETURN_IF_ERROR(AuthorizePeer(call, kOwnerHeader));
-    RequestedAcl named;
-    named.entries.push_back({iam::DefaultGrants(call.arguments.Text(param::kImportedOwner))[0]});
-    ASSIGN_OR_RETURN(const iam::Grants found, call.rights.Resolve(named, owner, bucket.owner));
-    if (found.empty() || found[0].is_group())
-      return MakeError(kInvalidArgument, "the owner must be a user");
-    owner = found[0].grantee;
+    ASSIGN_OR_RETURN(owner, ImportedOwner(call, owner));
   }
   ASSIGN_OR_RETURN(const iam::Grants grants, call.rights.Resolve(acl, owner, bucket.owner));
   RETURN_IF_ERROR(CheckPublicGrants(bucket, grants));

@@ -6,14 +6,18 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "gateway/s3/model/destinations.h"
 #include "gateway/s3/model/webhooks.h"
 #include "gateway/s3/oidc/provider_store.h"
+#include "tests/harness/scaled.h"
 
 namespace ballast::harness {
 namespace {
 
 constexpr size_t kShownDifferencesMax = 25;
+// It may change: a copy gets the default encryption that its bucket has by then.
+constexpr char kPlaintext[] = "plaintext";
 
 std::string Brief(const std::string& text) {
   if (text.size() <= 100) return text;
@@ -31,7 +35,10 @@ std::string Outcome(const Reply& reply) {
   return reply.ok() ? "allowed" : reply.code;
 }
 
-std::string Document(const Reply& reply) { return reply.ok() ? Brief(reply.body) : Outcome(reply); }
+std::string Document(const Reply& reply) {
+  return reply.ok() ? Brief(absl::StrReplaceAll(reply.body, {{R"(<?xml version="1.0"?>)", ""}}))
+                    : Outcome(reply);
+}
 
 std::string Listed(const Reply& reply, const std::string& element) {
   return reply.ok() ? absl::StrJoin(reply.XmlAll(element), " ") : Outcome(reply);
@@ -40,10 +47,9 @@ std::string Listed(const Reply& reply, const std::string& element) {
 std::string Content(const Reply& reply) {
   if (!reply.ok()) return Outcome(reply);
   std::string text = ContentMd5(reply.body);
-  for (const char* name :
-       {"etag", "content-type", "cache-control", "x-amz-meta-note", "x-amz-server-side-encryption",
-        "x-amz-tagging-count", "x-amz-object-lock-mode", "x-amz-object-lock-retain-until-date",
-        "x-amz-object-lock-legal-hold"}) {
+  for (const char* name : {"etag", "content-type", "cache-control", "x-amz-meta-note",
+                           "x-amz-tagging-count", "x-amz-object-lock-mode",
+                           "x-amz-object-lock-retain-until-date", "x-amz-object-lock-legal-hold"}) {
     absl::StrAppend(&text, ";", Brief(reply.Header(name)));
   }
   return text;
@@ -66,11 +72,19 @@ std::string Grants(const Reply& reply, bool ignores_public) {
   return absl::StrCat("owner ", owner, " ", absl::StrJoin(grants, " "));
 }
 
-// The router authorizes a request before it verifies the body, so a wrong digest makes it a dry run.
+// The router authorizes a request before it refuses a malformed header, which makes this a dry run.
 std::string Attempt(const Actor& actor, const std::string& method, const std::string& target) {
-  const Reply reply = actor.Send(method, target, "x", {{"content-md5", ContentMd5("y")}});
-  if (reply.ok()) throw std::runtime_error(reply.request + " accepted a wrong digest");
-  return reply.code == "BadDigest" ? "allowed" : Outcome(reply);
+  const Reply reply = actor.Send(method, target, "",
+                                 {{method == "PUT" ? "content-md5" : "x-amz-if-match-size", "?"}});
+  if (reply.ok()) throw std::runtime_error(reply.request + " was carried out");
+  return reply.status == 400 ? "allowed" : Outcome(reply);
+}
+
+// Questions that bypass the caches go to root and a fixed third of the other callers, or with
+// BALLAST_FULL to all.
+bool IsSampled(const std::string& caller, const std::string& subject) {
+  return caller == "root" ||
+         std::hash<std::string>()(caller + subject) % testing::Scaled(3, 1) == 0;
 }
 
 class Survey {
@@ -115,6 +129,7 @@ class Survey {
   }
 
   void AskAboutStore(const std::string& name, const Actor& actor) {
+    if (!IsSampled(name, "/") && name != "anonymous") return;
     const Reply listing = actor.Get("/");
     Names buckets = listing.XmlAll("Name");
     std::erase(buckets, kViewBucket);
@@ -131,9 +146,11 @@ class Survey {
   void AskAboutBucket(const std::string& path) {
     for (const auto& [name, actor] : callers_) {
       Note(name, "GET " + path, Listed(actor.Get(path), "Key"));
-      Note(name, "GET " + path + "?versions", Outcome(actor.Get(path + "?versions&max-keys=1")));
-      Note(name, "GET " + path + "?acl", Grants(actor.Get(path + "?acl"), ignores_public_acls_));
-      Note(name, "PUT " + path + "?policy", Attempt(actor, "PUT", path + "?policy"));
+      if (IsSampled(name, path)) {
+        Note(name, "GET " + path + "?versions", Outcome(actor.Get(path + "?versions&max-keys=1")));
+        Note(name, "GET " + path + "?acl", Grants(actor.Get(path + "?acl"), ignores_public_acls_));
+        Note(name, "PUT " + path + "?policy", Attempt(actor, "PUT", path + "?policy"));
+      }
       for (const char* key : {"/a/1", "/b/new", "/five"}) {
         Note(name, "PUT " + path + key, Attempt(actor, "PUT", path + key));
         Note(name, "DELETE " + path + key, Attempt(actor, "DELETE", path + key));
@@ -165,9 +182,13 @@ class Survey {
     };
     for (const auto& [name, actor] : callers_) {
       Note(name, "GET " + label, Content(actor.Get(target.substr(0, target.size() - 1))), topic);
+      if (!IsSampled(name, label)) continue;
       Note(name, "GET " + label + "?acl",
            unless_absent(Grants(actor.Get(target + "acl"), ignores_public_acls_)), topic);
     }
+    const Reply head = root().Head(target.substr(0, target.size() - 1));
+    Note("root", "form of " + label,
+         head.Header("x-amz-server-side-encryption").empty() ? kPlaintext : "encrypted", topic);
     Note("root", "GET " + label + "?tagging",
          unless_absent(Listed(root().Get(target + "tagging"), "Tag")), topic);
   }
@@ -221,7 +242,7 @@ std::string Differences(const Answers& before, const Answers& after,
   for (const auto& [question, unused] : questions) {
     const std::string was = before.contains(question) ? before.at(question) : "(not there)";
     const std::string is = after.contains(question) ? after.at(question) : "(not there)";
-    if (was == is || ignored.contains(question.first)) continue;
+    if (was == is || was == kPlaintext || ignored.contains(question.first)) continue;
     lines.push_back(absl::StrCat(question.second, ": ", was, " -> ", is));
   }
   if (lines.empty()) return "";

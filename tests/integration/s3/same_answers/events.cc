@@ -59,8 +59,10 @@ void DeleteAndUndeleteIn(TestStore& store, const std::string& bucket, bool with_
   const bool lifts_block = block.Xml("BlockPublicAcls") == "true";
   if (lifts_block) root.Delete(path + "?publicAccessBlock").Must();
 
+  const bool versioned = root.Get(path + "?versioning").Xml("Status") == "Enabled";
   const int64_t since_unix_ms = absl::ToUnixMillis(absl::Now());
   if (with_bucket) {
+    store.Admin("RemoveReplication", {{"bucket", bucket}});
     DeleteVersions(root, path);
     root.Delete(path).Must();
   } else {
@@ -69,7 +71,8 @@ void DeleteAndUndeleteIn(TestStore& store, const std::string& bucket, bool with_
     }
   }
   const Json events = store.Admin(
-      "Undelete", {{"target", bucket}, {"since_unix_ms", since_unix_ms}, {"all_versions", true}});
+      "Undelete",
+      {{"target", bucket}, {"since_unix_ms", since_unix_ms}, {"all_versions", versioned}});
   Require(events.back().at("result").at("failed") == 0, events.dump());
   if (lifts_block) root.Put(path + "?publicAccessBlock", block.body).Must();
 }

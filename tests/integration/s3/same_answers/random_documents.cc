@@ -46,7 +46,7 @@ std::string RandomText(Rng& rng, size_t bytes) {
 }
 
 size_t RandomSize(Rng& rng, size_t bytes_max) {
-  if (rng.OneIn(2)) return 1;
+  if (!rng.OneIn(4)) return 1;
   return rng.OneIn(2) ? bytes_max : rng.Between(1, bytes_max);
 }
 

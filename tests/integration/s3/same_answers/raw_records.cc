@@ -8,6 +8,7 @@
 #include "client/admin/records.h"
 #include "client/admin/sealing_key_copies.h"
 #include "client/records/legacy_forms.h"
+#include "client/records/storage.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/types/reserved_keys.h"
@@ -44,7 +45,10 @@ void ChangeRecord(TestStore& store, const v1::ObjectInfo& object,
                   const std::function<void(std::string&)>& change) {
   const client::Records records(store.client());
   client::MetadataPairs metadata;
-  for (const auto& entry : object.metadata()) metadata.emplace_back(entry.name(), entry.value());
+  for (const auto& entry : object.metadata()) {
+    if (entry.name() != client::kRecordLevelEntry)
+      metadata.emplace_back(entry.name(), entry.value());
+  }
   RequireOk(client::RepeatOnConflict([&]() -> absl::Status {
     ASSIGN_OR_RETURN(client::Records::Record record, records.Read(object.key()));
     change(record.text);

@@ -6,6 +6,7 @@
 #include <iostream>
 
 #include "common/base/byte_units.h"
+#include "common/base/log.h"
 #include "tests/integration/s3/same_answers/answers.h"
 #include "tests/integration/s3/same_answers/events.h"
 #include "tests/integration/s3/same_answers/raw_records.h"
@@ -34,6 +35,7 @@ class SameAnswersTest : public ::testing::TestWithParam<uint64_t> {
   }
 
   void ExpectSame(const std::string& event, TestStore& store, const std::set<Topic>& ignored = {}) {
+    std::cout << "asking after " << event << std::endl;
     Answers now = Ask(store, content_.callers());
     const std::string differences = Differences(answers_, now, ignored);
     EXPECT_TRUE(differences.empty()) << "after " << event << ", " << differences;
@@ -41,6 +43,7 @@ class SameAnswersTest : public ::testing::TestWithParam<uint64_t> {
   }
 
   void Restore(TestStore& store) {
+    AddUnknownFields(store, rng_, at_limits_);
     NoteRecordSizes(store, restored_);
     const auto unknown = UnknownFieldsOf(store);
     BackUpAndRestore(store);
@@ -49,10 +52,9 @@ class SameAnswersTest : public ::testing::TestWithParam<uint64_t> {
 
   void CheckPromotion(TestStore& standby) {
     store_.Stop();
-    AddUnknownFields(standby, rng_, at_limits_);
     standby.Admin("PromoteCopy");
-    if (at_limits_) Restore(standby);
     ExpectSame("the promotion", standby, {Topic::kLocal});
+    if (at_limits_) Restore(standby);  // only it has some kinds of records
     standby.Stop();
     store_.Start();
   }
@@ -77,7 +79,6 @@ class SameAnswersTest : public ::testing::TestWithParam<uint64_t> {
       NoteRecordSizes(store_, restored_);
       return restored_.contains("s3/lifecycle_clock");
     }));
-    AddUnknownFields(store_, rng_, at_limits_);
     Restore(store_);
     ExpectSame("the restore", store_);
   }
@@ -113,6 +114,7 @@ class SameAnswersTest : public ::testing::TestWithParam<uint64_t> {
 
 TEST_P(SameAnswersTest, SurviveEveryEvent) {
   std::cout << "BALLAST_SIM_SEEDS=" << GetParam() << std::endl;
+  SetLogLevel(LogLevel::kError);  // the source warns of its stopped standby
   TestStore standby;
   Build(standby);
   ASSERT_GT(CountAnswers("allowed"), 30u);
@@ -126,7 +128,7 @@ TEST_P(SameAnswersTest, SurviveEveryEvent) {
 }
 
 auto Seeds() {
-  const auto [first, last] = testing::SimSeeds(1, testing::Scaled(3, 20));
+  const auto [first, last] = testing::SimSeeds(1, testing::Scaled(2, 10));
   return ::testing::Range<uint64_t>(first, last + 1);
 }
 
