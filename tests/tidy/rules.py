@@ -22,7 +22,7 @@ MAINS = r"(.*/)?main\.cc$|tools/ballast/|bench/|common/cli/command_line\.cc$|tes
 BANNED = [
     ("waiting by sleeping", "leep",
      r"\b(sleep_for|sleep_until|SleepFor|usleep|nanosleep)\b|(?<![\w.>])sleep\s*\(",
-     r"bench/|gateway/s3/api/encryption\.cc$"),  # there, the passing of a cache's lifetime is what is awaited
+     r"bench/|client/master/cache_age\.h$"),  # there, the passing of a cache's lifetime is what is awaited
     ("the wall clock", "system_clock gettimeofday time",
      r"\bsystem_clock\s*::\s*now\b|\bgettimeofday\b|\btime\s*\(\s*(nullptr|NULL|0)\s*\)",
      r"tests/.*/grpc_timers_test\.cc$"),  # it replaces the clock
