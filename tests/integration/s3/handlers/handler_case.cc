@@ -23,9 +23,9 @@ Headers Merged(Headers first, const Headers& second) {
 Headers CannedAcl(const std::string& name) { return {{"x-amz-acl", name}}; }
 
 std::string ContentOfSize(size_t bytes) {
-  std::mt19937_64 random(bytes);
+  std::mt19937_64 generator(bytes);
   std::vector<uint64_t> words(bytes / sizeof(uint64_t) + 1);
-  for (uint64_t& word : words) word = random();
+  for (uint64_t& word : words) word = generator();
   return {reinterpret_cast<const char*>(words.data()), bytes};
 }
 
