@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tests/integration/s3/handlers/handler_case.h"
-#include <random>
+#include "common/base/rng.h"
 
 namespace ballast::harness {
 
@@ -23,9 +23,9 @@ Headers Merged(Headers first, const Headers& second) {
 Headers CannedAcl(const std::string& name) { return {{"x-amz-acl", name}}; }
 
 std::string ContentOfSize(size_t bytes) {
-  std::mt19937_64 generator(bytes);
+  Rng rng(bytes);
   std::vector<uint64_t> words(bytes / sizeof(uint64_t) + 1);
-  for (uint64_t& word : words) word = generator();
+  for (uint64_t& word : words) word = rng.Next();
   return {reinterpret_cast<const char*>(words.data()), bytes};
 }
 
