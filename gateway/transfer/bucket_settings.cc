@@ -10,6 +10,7 @@
 #include "client/master/cache_age.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/parameters.h"
+#include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/setting_table.h"
@@ -110,6 +111,19 @@ absl::Status TryCopySetting(const BucketJob& job, const setting::Row& row,
   RETURN_IF_ERROR(WriteSetting(job, row.subresource, wanted.text, std::move(headers)));
   ++job.report.counts.settings;
   return absl::OkStatus();
+}
+
+// BlockPublicPolicy refuses only new policies, so a source can have it beside a public one. The other
+// settings of the block stay in force. Requires: this run has copied the block.
+absl::Status CopyPolicyOlderThanBlock(const BucketJob& job, const setting::Row& row,
+                                      absl::string_view objection) {
+  ASSIGN_OR_RETURN(const std::string block, ReadSetting(job, job.destination, "publicAccessBlock"));
+  auto lifted = LoadPublicAccessBlock(block);
+  if (!std::exchange(lifted.block_policy, false)) return TryCopySetting(job, row, objection);
+  RETURN_IF_ERROR(WriteSetting(job, "publicAccessBlock", PublicAccessBlockDocument(lifted)));
+  absl::Status copied = TryCopySetting(job, row, objection);
+  RETURN_IF_ERROR(WriteSetting(job, "publicAccessBlock", block));
+  return copied;
 }
 
 void NoteSettingError(const BucketJob& job, const char* name, const absl::Status& status) {
@@ -370,11 +384,19 @@ absl::Status EnableObjectLock(BucketJob& job) {
 
 void CopyRemainingSettings(const BucketJob& job, absl::string_view objection) {
   absl::Status restrictions;
+  bool copied_block = false;
   for (const setting::Row& row : setting::Rows()) {
     const std::optional<Import> when = row.import.how;
     if (when == Import::kAfterObjects || when == Import::kRestriction ||
         when == Import::kIfComplete) {
-      const absl::Status status = TryCopySetting(job, row, objection, restrictions);
+      const uint64_t changes = job.report.counts.settings;
+      absl::Status status = TryCopySetting(job, row, objection, restrictions);
+      if (row.text() == &Bucket::public_access_block) {
+        copied_block = job.report.counts.settings != changes;
+      } else if (row.text() == &Bucket::policy && absl::IsPermissionDenied(status) &&
+                 copied_block && restrictions.ok()) {
+        status = CopyPolicyOlderThanBlock(job, row, objection);
+      }
       NoteSettingError(job, row.import_name, status);
       if (when == Import::kRestriction) restrictions.Update(status);
     } else if (!when.has_value() && *row.subresource != '\0') {

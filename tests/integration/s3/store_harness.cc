@@ -11,12 +11,13 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
-#include <random>
 #include <stdexcept>
 
 #include "absl/strings/str_cat.h"
 #include "client/master/cache_age.h"
+#include "client/public/cancellation.h"
 #include "common/base/log.h"
+#include "common/base/rng.h"
 #include "common/cli/descriptors.h"
 #include "gateway/admin/http_api.h"
 #include "gateway/rpc/services.h"
@@ -57,8 +58,9 @@ bool ReservePort(int port) {
 }
 
 int ReservePorts() {
+  static Rng rng(static_cast<uint64_t>(getpid()));
   for (int attempt = 0; attempt < 1000; ++attempt) {
-    const int first = 20'000 + static_cast<int>(std::random_device()() % (10'000 - kPortsOfStore));
+    const int first = 20'000 + static_cast<int>(rng.Below(10'000 - kPortsOfStore));
     int reserved = 0;
     while (reserved < kPortsOfStore && ReservePort(first + reserved)) ++reserved;
     if (reserved == kPortsOfStore) return first;
@@ -214,7 +216,7 @@ bool Eventually(const std::function<bool()>& done) {
   for (absl::Duration pause = absl::Milliseconds(5); !done();
        pause = std::min(2 * pause, absl::Milliseconds(100))) {
     if (RealClock().SteadyNow() > deadline) return false;
-    absl::SleepFor(pause);
+    client::RealPacer().Wait(pause, nullptr);
   }
   return true;
 }
