@@ -336,9 +336,9 @@ class SmallDiskCase(UndoCase):
 class NoSpaceTest(SmallDiskCase):
     CAPACITY = "4KiB"  # no chunk fits, so only inline values can be stored
 
-    def test_a_bucket_that_cannot_be_kept_is_deleted_and_leaves_nothing_to_a_later_one(self):
+    def test_a_deleted_bucket_needs_no_chunk_and_leaves_nothing_to_a_later_one(self):
         def delete_and_create():
-            """The settings of one such bucket are an inline value, but those of two are not."""
+            """The settings of two such buckets exceed inline-bytes."""
             tags = [{"Key": f"{number}", "Value": "v" * 250} for number in range(8)]
             self.s3.put_bucket_tagging(Bucket=self.bucket, Tagging={"TagSet": tags})
             self.s3.delete_bucket(Bucket=self.bucket)
@@ -347,15 +347,13 @@ class NoSpaceTest(SmallDiskCase):
 
         self.assertEqual(error_code(self.write, body=CHUNKED), "InsufficientStorage")
         delete_and_create()
-        kept = self.deleted_buckets()
-        self.assertEqual(len(kept), 1)
+        self.assertEqual(len(self.deleted_buckets()), 1)
         self.write(b"private")
         self.delete("k")
         self.assertEqual((self.deleted(), self.window()["deleted_objects"]), ([("k", "deleted")], 1))
 
         delete_and_create()
-        self.assertRegex(self.cluster.log(ENDPOINTS[0]), "s3.deleted_bucket_not_kept.*the store is full")
-        self.assertEqual(self.deleted_buckets(), kept)
+        self.assertEqual(len(self.deleted_buckets()), 2)
         self.assertEqual((self.deleted(), self.window()["deleted_objects"]), ([], 0))
         self.ballast("undelete", f"{self.bucket}/k", status=1)
         self.assertEqual(self.keys(), [])
