@@ -61,9 +61,10 @@ TEST(OperationsTest, EveryRowHasAnActionOnTheRightKindOfResource) {
                                                                 : Resource::kObject;
     EXPECT_EQ(resource, keys_in_body ? Resource::kObject : row.resource) << row.name;
     EXPECT_FALSE(absl::StrContains(row.action, '*')) << row.name;
-    // Amazon has no separate actions for the lock of a version.
+    // Amazon has no separate actions for the lock of a version, or for its replication.
     if (absl::c_linear_search(row.parameters, &param::kAnyVersionId) &&
-        row.subresource != "retention" && row.subresource != "legal-hold") {
+        row.subresource != "retention" && row.subresource != "legal-hold" &&
+        row.action != "s3:ReplicateObject") {
       const iam::Action* const for_version = iam::FindAction(row.action, /*names_version=*/true);
       ASSERT_NE(for_version, nullptr) << row.name;
       EXPECT_TRUE(absl::StrContains(for_version->name, "Version")) << row.name;
@@ -72,14 +73,10 @@ TEST(OperationsTest, EveryRowHasAnActionOnTheRightKindOfResource) {
 }
 
 TEST(OperationsTest, EveryActionBelongsToARowOrIsAnAdditionalCheck) {
-  std::set<absl::string_view> used = {"s3:BypassGovernanceRetention",
-                                      "s3:DeleteBucketCors",
-                                      "s3:GetObjectAttributes",
-                                      "s3:GetObjectVersionAttributes",
-                                      "s3:HeadBucket",
-                                      "s3:ReplicateDelete",
-                                      "s3:ReplicateObject",
-                                      "sts:TagSession"};
+  std::set<absl::string_view> used = {
+      "s3:BypassGovernanceRetention",  "s3:DeleteBucketCors", "s3:GetObjectAttributes",
+      "s3:GetObjectVersionAttributes", "s3:HeadBucket",       "s3:ReplicateDelete",
+      "sts:AssumeRoleWithWebIdentity", "sts:TagSession"};
   for (const Operation& row : Operations())
     used.insert({row.action, iam::FindAction(row.action, /*names_version=*/true)->name});
   for (const iam::Action& action : iam::Actions())
