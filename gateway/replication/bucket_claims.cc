@@ -72,7 +72,9 @@ absl::Status BucketClaims::Decide(const Bucket& bucket, importer::Store& remote,
             : stored.Matches(bucket, "owner")
                 ? "', with the objects of an earlier bucket of this name"
                 : "', the copy of another owner's bucket",
-            "; to use it even so, run: ballast replicate add ", bucket.name, " ", destination_));
+            "; move its objects away and delete it there. If all readers of this bucket may read "
+            "them after a promotion, run instead: ballast replicate add ",
+            bucket.name, " ", destination_));
       }
     }
     return records ? WriteClaim(records_, bucket, stored) : absl::OkStatus();
