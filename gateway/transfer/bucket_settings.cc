@@ -72,6 +72,21 @@ absl::StatusOr<Headers> PolicyHeaders(const BucketJob& job, const std::string& p
   return Headers{{scope, "anonymous"}};
 }
 
+// Whether the destination's block is as an interrupted CopyPolicyOlderThanBlock leaves it.
+bool IsLiftedBlock(const BucketJob& job, const setting::Row& row) {
+  if (row.text() != &Bucket::public_access_block) return false;
+  const std::string found = ReadSetting(job, job.destination, row.subresource).value_or("");
+  if (found.empty()) return false;
+  const std::string wanted = ReadSetting(job, job.source, row.subresource).value_or("");
+  if (RootText(wanted, "BlockPublicPolicy") != "true") return false;
+  auto lifted = LoadPublicAccessBlock(wanted);
+  lifted.block_policy = false;
+  const std::string policy = ReadSetting(job, job.source, "policy").value_or("");
+  return PublicAccessBlockDocument(lifted) ==
+             PublicAccessBlockDocument(LoadPublicAccessBlock(found)) &&
+         !policy.empty() && iam::LoadPolicy(policy, job.bucket)->is_public;
+}
+
 // `restrictions` is the outcome of the rows of Import::kRestriction.
 absl::Status TryCopySetting(const BucketJob& job, const setting::Row& row,
                             absl::string_view objection, const absl::Status& restrictions = {}) {
@@ -99,7 +114,7 @@ absl::Status TryCopySetting(const BucketJob& job, const setting::Row& row,
     if (absl::IsUnavailable(restrictions)) return restrictions;
     objection = "it is public, and a setting that may restrict it was not copied";
   }
-  if (!found.empty()) objection = "the destination has a different one";
+  if (!found.empty() && !IsLiftedBlock(job, row)) objection = "the destination has a different one";
   if (!objection.empty() && !job.options.force_settings) {
     return absl::FailedPreconditionError(
         absl::StrCat(objection, "; --force-settings copies it anyway"));
@@ -193,12 +208,13 @@ std::optional<std::string> ReadSourceAcl(const BucketJob& job) {
   NoteSettingError(job, "ACL", document.status());
   if (!document.ok()) return std::nullopt;
   Translation acl = TranslateAcl(*document);
-  if (!acl.dropped.empty() && !job.destination_exists && ReadAclOfUsers(job)) acl.dropped.clear();
+  // ReconcileBucketAcl lists what an existing bucket lacks.
+  if (!acl.dropped.empty() && (job.destination_exists || ReadAclOfUsers(job))) acl.dropped.clear();
   for (const std::string& reason : acl.dropped) job.report.AddNote(job.bucket, "ACL", reason);
   return std::move(acl.text);
 }
 
-// An ACL is set only with the new bucket: later it could publish objects that are there already.
+// A public ACL is set only with the new bucket: later it could publish objects that are there already.
 absl::Status CreateDestination(BucketJob& job, const std::string& acl) {
   if (!job.options.dry_run) {
     StoreRequest create = job.Request().With("PUT");
@@ -302,11 +318,10 @@ absl::Status PrepareExistingBucket(const BucketJob& job, const std::optional<std
     ASSIGN_OR_RETURN(const bool is_empty, IsBucketEmpty(job.destination, job.Request()));
     if (is_empty) return SetFirstAcl(job, acl.value_or(kept));
   }
-  if (acl.value_or(kept) != kept) {
-    job.report.AddNote(
-        job.bucket, "ACL",
-        absl::StrCat("the source's is ", *acl, "; an existing bucket keeps its own, ", kept,
-                     kept == "public-read" ? ", so imported objects are public" : ""));
+  if (kept == "private" && acl.value_or(kept) != kept) {
+    job.report.AddNote(job.bucket, "ACL",
+                       absl::StrCat("the source's is ", *acl,
+                                    "; an import does not make an existing bucket public"));
   }
   return absl::OkStatus();
 }
@@ -348,12 +363,19 @@ absl::Status PrepareBucket(BucketJob& job) {
     acl.reset();
   }
   const bool existed = job.destination_exists;
+  if (existed && job.options.force_settings) {
+    const absl::StatusOr<bool> revoked = RevokeBucketGrants(job);
+    if (absl::IsUnavailable(revoked.status())) return revoked.status();
+    NoteSettingError(job, "ACL", revoked.status());
+    if (revoked.value_or(false)) client::CacheAge::AwaitExpiry();
+  }
   RETURN_IF_ERROR(existed ? PrepareExistingBucket(job, acl)
                           : PrepareNewBucket(job, acl.value_or("private")));
   // An existing bucket may be public. A restriction could refuse the objects' ACLs, but then disables none.
   const bool restricts = existed && !job.copies_acls && !job.options.dry_run;
   for (const setting::Row& row : setting::Rows()) {
-    const bool is_restriction = restricts && row.import.how == Import::kRestriction;
+    const bool is_restriction =
+        restricts && row.import.how == Import::kRestriction && !IsLiftedBlock(job, row);
     if (row.import.how != Import::kBeforeObjects && !is_restriction) continue;
     const uint64_t changes = job.report.counts.settings;
     absl::Status status = TryCopySetting(job, row, "");
@@ -398,6 +420,11 @@ void CopyRemainingSettings(const BucketJob& job, absl::string_view objection) {
         status = CopyPolicyOlderThanBlock(job, row, objection);
       }
       NoteSettingError(job, row.import_name, status);
+      if (row.text() == &Bucket::policy) {
+        const bool has_policy =
+            status.ok() || ReadSetting(job, job.source, "policy").value_or("unknown").empty();
+        NoteSettingError(job, "ACL", ReconcileBucketAcl(job, has_policy));
+      }
       if (when == Import::kRestriction) restrictions.Update(status);
     } else if (!when.has_value() && *row.subresource != '\0') {
       NoteIfSet(job, row.subresource, row.import_name, row.import.reason);

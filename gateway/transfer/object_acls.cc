@@ -24,10 +24,11 @@ namespace {
 constexpr char kObjectAclsNote[] = "object ACLs";
 constexpr char kPublishesHeader[] = "x-amz-ballast-publishes-objects";
 
+using ListedGrant = std::pair<std::string, std::string>;  // id or URI, and permission
+
 struct ListedAcl {
   std::string owner;
-  std::set<std::pair<std::string, std::string>>
-      grants;  // id or URI, and permission; not the owner's
+  std::set<ListedGrant> grants;  // not the owner's
 };
 
 ListedAcl ParseListedAcl(const std::string& document) {
@@ -60,34 +61,111 @@ bool KeepsOwner(const BucketJob& job, const std::string& owner) {
          (!job.acls.users.empty() && absl::StartsWith(owner, iam::kRemovedUserPrefix));
 }
 
-Headers GrantHeaders(const BucketJob& job, const std::string& document,
-                     const char* subject = kObjectAclsNote) {
-  const ListedAcl acl = ParseListedAcl(document);
+bool IsForEveryone(const ListedGrant& grant) {
+  return absl::StrContains(grant.first, "/groups/global/");
+}
+
+std::string NameOfGrant(const ListedGrant& grant) {
+  return absl::StrCat("the grant ", grant.second, " for ",
+                      grant.first.substr(grant.first.rfind('/') + 1));
+}
+
+Headers HeadersOfAcl(const ListedAcl& acl) {
+  if (acl.grants.empty()) return {{kAclName, kPrivate}};
   Headers headers;
-  const auto add = [&](const char* type, absl::string_view name, absl::string_view permission) {
+  const auto add = [&](const ListedGrant& grant) {
     std::string& list =
         headers["x-amz-grant-" +
-                absl::StrReplaceAll(absl::AsciiStrToLower(permission), {{"_", "-"}})];
-    absl::StrAppend(&list, list.empty() ? "" : ",", type, "=\"", name, "\"");
+                absl::StrReplaceAll(absl::AsciiStrToLower(grant.second), {{"_", "-"}})];
+    absl::StrAppend(&list, list.empty() ? "" : ",", IsForEveryone(grant) ? "uri" : "id", "=\"",
+                    grant.first, "\"");
   };
-  for (const auto& [name, permission] : acl.grants) {
-    const bool is_public = absl::StrContains(name, "/groups/global/");
-    if (is_public ? job.copies_acls : job.acls.users.contains(name)) {
-      add(is_public ? "uri" : "id", name, permission);
-    } else {
-      job.report.AddNote(
-          job.bucket, subject,
-          absl::StrCat("the grant ", permission, " for ", name.substr(name.rfind('/') + 1),
-                       " is not copied",
-                       is_public && !job.options.object_acls ? "; see --object-acls" : ""));
-    }
-  }
-  if (headers.empty()) return {{kAclName, kPrivate}};
-  if (const Translation canned = TranslateAcl(document); canned.dropped.empty())
-    return {{kAclName, canned.text}};
-  add("id", KeepsOwner(job, acl.owner) ? acl.owner : std::string(iam::kStoreAccount),
-      "FULL_CONTROL");
+  for (const ListedGrant& grant : acl.grants) add(grant);
+  add({acl.owner, "FULL_CONTROL"});
   return headers;
+}
+
+absl::Status WriteListedAcl(const BucketJob& job, const StoreRequest& target,
+                            const ListedAcl& acl) {
+  if (job.options.dry_run) return absl::OkStatus();
+  StoreRequest request = target.With("PUT", {{"acl", ""}});
+  request.headers = HeadersOfAcl(acl);
+  return job.destination.CallWithRetries(request).status();
+}
+
+ListedAcl WithoutRevoked(ListedAcl copy, const ListedAcl& source) {
+  std::erase_if(copy.grants, [&](const ListedGrant& grant) {
+    return !source.grants.contains(grant) && grant.first != source.owner &&
+           grant.first != iam::kStoreAccount;
+  });
+  return copy;
+}
+
+// Notes those that cannot be copied.
+ListedAcl WithSourceGrants(const BucketJob& job, ListedAcl copy, const ListedAcl& source,
+                           const char* subject) {
+  for (const ListedGrant& grant : source.grants) {
+    if (grant.first == copy.owner || copy.grants.contains(grant)) continue;
+    if (IsForEveryone(grant) ? job.copies_acls : job.acls.users.contains(grant.first)) {
+      copy.grants.insert(grant);
+      continue;
+    }
+    const bool has_remedy = IsForEveryone(grant) && !job.options.object_acls &&
+                            absl::string_view(subject) == kObjectAclsNote;
+    job.report.AddNote(
+        job.bucket, subject,
+        absl::StrCat(NameOfGrant(grant), " is not copied",
+                     has_remedy ? "; run again with --object-acls --refresh-tags" : ""));
+  }
+  return copy;
+}
+
+Headers GrantHeaders(const BucketJob& job, const std::string& document,
+                     const char* subject = kObjectAclsNote) {
+  const ListedAcl source = ParseListedAcl(document);
+  ListedAcl acl = WithSourceGrants(job, {}, source, subject);
+  if (const Translation canned = TranslateAcl(document);
+      !acl.grants.empty() && canned.dropped.empty())
+    return {{kAclName, canned.text}};
+  acl.owner = KeepsOwner(job, source.owner) ? source.owner : std::string(iam::kStoreAccount);
+  return HeadersOfAcl(acl);
+}
+
+struct BucketAclPair {
+  ListedAcl source;
+  ListedAcl copy;
+  bool has_source = false;
+  bool shares_users = false;  // the source's ids are the names of users
+  bool copy_publishes = false;
+};
+
+absl::StatusOr<BucketAclPair> ReadBucketAcls(const BucketJob& job) {
+  if (!job.destination_exists) return BucketAclPair();
+  ASSIGN_OR_RETURN(const StoreReply copy, ReadIfShown(job.destination, job.Request(), "acl"));
+  if (copy.body.empty()) return BucketAclPair();
+  ASSIGN_OR_RETURN(const StoreReply source, ReadIfShown(job.source, job.Request(), "acl"));
+  return BucketAclPair{
+      .source = ParseListedAcl(source.body),
+      .copy = ParseListedAcl(copy.body),
+      .has_source = absl::StrContains(source.body, "<AccessControlPolicy"),
+      .shares_users = job.acls.assign != nullptr && source.headers.contains(kPublishesHeader),
+      .copy_publishes = HeaderOf(copy.headers, kPublishesHeader) == "true"};
+}
+
+void NoteRevokedGrants(const BucketJob& job, const BucketAclPair& acls) {
+  if (job.options.dry_run && job.options.force_settings && acls.has_source) return;
+  const ListedAcl kept = WithoutRevoked(acls.copy, acls.source);
+  for (const ListedGrant& grant : acls.copy.grants) {
+    if (kept.grants.contains(grant)) continue;
+    job.report.AddNote(
+        job.bucket, "ACL",
+        absl::StrCat(
+            "only the destination has ", NameOfGrant(grant),
+            acls.copy_publishes && IsForEveryone(grant)
+                ? ", so objects without an ACL of their own are public"
+                : "",
+            acls.has_source && !job.options.force_settings ? "; --force-settings removes it" : ""));
+  }
 }
 
 }  // namespace
@@ -118,6 +196,50 @@ absl::Status CopyOwnerAndGrants(const BucketJob& job, const StoreReply& acl) {
   }
   ++job.report.counts.settings;
   return put(GrantHeaders(job, acl.body, "ACL"));
+}
+
+absl::StatusOr<bool> RevokeBucketGrants(const BucketJob& job) {
+  ASSIGN_OR_RETURN(const BucketAclPair acls, ReadBucketAcls(job));
+  const ListedAcl kept = WithoutRevoked(acls.copy, acls.source);
+  if (!acls.has_source || kept.grants == acls.copy.grants) return false;
+  RETURN_IF_ERROR(WriteListedAcl(job, job.Request(), kept));
+  ++job.report.counts.settings;
+  return true;
+}
+
+absl::Status ReconcileBucketAcl(const BucketJob& job, bool has_policy) {
+  ASSIGN_OR_RETURN(const BucketAclPair acls, ReadBucketAcls(job));
+  NoteRevokedGrants(job, acls);
+  const bool copies = job.options.force_settings && has_policy;
+  const char* const remedy = job.options.force_settings ? "; it waits for the source's policy"
+                                                        : "; --force-settings copies it";
+  ListedAcl wanted = acls.copy;
+  if (const std::string& owner = acls.source.owner;
+      acls.shares_users && owner != wanted.owner &&
+      (owner == iam::kStoreAccount || job.acls.users.contains(owner))) {
+    if (copies) {
+      if (!job.options.dry_run) RETURN_IF_ERROR(job.acls.assign(owner));
+      wanted.owner = owner;
+      ++job.report.counts.settings;
+    } else {
+      job.report.AddNote(job.bucket, "owner", absl::StrCat("the source's is ", owner, remedy));
+    }
+  }
+  for (const ListedGrant& grant : acls.source.grants) {
+    if (grant.first == wanted.owner || wanted.grants.contains(grant)) continue;
+    const bool is_known = acls.shares_users && job.acls.users.contains(grant.first);
+    if (is_known && copies) {
+      wanted.grants.insert(grant);
+    } else {
+      job.report.AddNote(
+          job.bucket, "ACL",
+          absl::StrCat(NameOfGrant(grant), " is not copied", is_known ? remedy : ""));
+    }
+  }
+  if (wanted.grants == acls.copy.grants) return absl::OkStatus();
+  RETURN_IF_ERROR(WriteListedAcl(job, job.Request(), wanted));
+  ++job.report.counts.settings;
+  return absl::OkStatus();
 }
 
 absl::Status ReadAclContext(BucketJob& job) {
@@ -177,18 +299,27 @@ absl::StatusOr<bool> RefreshObjectAcl(const BucketJob& job, const StoreRequest& 
     return false;
   ASSIGN_OR_RETURN(const StoreReply found, ReadIfShown(job.destination, copy, "acl"));
   const ListedAcl present = ParseListedAcl(found.body);
-  if (present.grants.empty()) return false;
-  ASSIGN_OR_RETURN(const StoreReply source, job.source.Call(original.With("GET", {{"acl", ""}})));
-  ListedAcl wanted = ParseListedAcl(source.body);
-  wanted.grants.emplace(wanted.owner, "FULL_CONTROL");
-  wanted.grants.emplace(iam::kStoreAccount, "FULL_CONTROL");
-  if (std::includes(wanted.grants.begin(), wanted.grants.end(), present.grants.begin(),
-                    present.grants.end()))
+  if (found.body.empty() || (present.grants.empty() && !job.options.refresh_tags)) return false;
+  const absl::StatusOr<StoreReply> reply = job.source.Call(original.With("GET", {{"acl", ""}}));
+  if (present.grants.empty() && absl::IsPermissionDenied(reply.status())) {
+    job.report.AddNote(job.bucket, kObjectAclsNote, "the source's key may not read them");
     return false;
-  StoreRequest request = copy.With("PUT", {{"acl", ""}});
-  request.headers = GrantHeaders(job, source.body);
-  if (!job.options.dry_run) RETURN_IF_ERROR(job.destination.Call(request).status());
-  return true;
+  }
+  RETURN_IF_ERROR(reply.status());
+  const ListedAcl source = ParseListedAcl(reply->body);
+  const ListedAcl kept = WithoutRevoked(present, source);
+  const bool revokes = kept.grants != present.grants;
+  if (!revokes && !job.options.refresh_tags) return false;
+  const ListedAcl wanted = WithSourceGrants(job, kept, source, kObjectAclsNote);
+  if (wanted.grants != kept.grants) {
+    const absl::Status status = WriteListedAcl(job, copy, wanted);
+    if (status.ok()) return true;
+    if (!absl::IsPermissionDenied(status)) return status;
+    // A refused grant must not hold back a revocation.
+    job.report.AddNote(job.bucket, kObjectAclsNote, std::string(status.message()));
+  }
+  if (revokes) RETURN_IF_ERROR(WriteListedAcl(job, copy, kept));
+  return revokes;
 }
 
 }  // namespace ballast::s3::importer

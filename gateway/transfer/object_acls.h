@@ -15,6 +15,13 @@ bool NamesKnownUsers(const BucketJob& job, const StoreReply& acl);
 // Gives a new, empty bucket that owner and those grants. Requires: NamesKnownUsers.
 absl::Status CopyOwnerAndGrants(const BucketJob& job, const StoreReply& acl);
 
+// Removes the bucket's grants that the source's does not have. Returns whether there were any.
+absl::StatusOr<bool> RevokeBucketGrants(const BucketJob& job);
+
+// Lists how the bucket's owner and grants differ from the source's. With force_settings and `has_policy` (the source's
+// policy is in force), it copies the owner and users' grants instead. It never adds a public grant.
+absl::Status ReconcileBucketAcl(const BucketJob& job, bool has_policy);
+
 // Fills job.acls, except for the users.
 absl::Status ReadAclContext(BucketJob& job);
 
@@ -25,7 +32,8 @@ void AskForAccess(const BucketJob& job, StoreRequest& read);
 absl::Status AddObjectAcl(const BucketJob& job, const StoreRequest& original,
                           const Headers& described, Headers& headers);
 
-// Gives an earlier copy the source's ACL if it grants something that the source no longer does. Returns whether it did.
+// Gives an earlier copy the source's grants: with refresh_tags always, otherwise if one was revoked.
+// Returns whether it changed any.
 absl::StatusOr<bool> RefreshObjectAcl(const BucketJob& job, const StoreRequest& original,
                                       const StoreRequest& copy);
 

@@ -107,7 +107,7 @@ std::string Report::Text() const {
   row(absl::StrCat("settings", copied), counts.settings);
   row(absl::StrCat("identities", copied), counts.identities);
   row("already present", counts.present, true);
-  row("  with new tags or locks", counts.updated);
+  row("  new tags, locks or ACLs", counts.updated);
   row(dry_run_ ? "to prune" : "pruned", counts.pruned);
   row("only in the destination", counts.extra);
   row("keys deleted from the disks", counts.consumed);

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "common/types/unbucketed.h"
 #include "gateway/transfer/key_lister.h"
 
 namespace ballast::s3::importer {
@@ -56,12 +57,12 @@ absl::StatusOr<StoreReply> Store::CallWithRetries(const StoreRequest& request) {
 
 std::unique_ptr<KeyStream> Store::ListKeys(const std::string& bucket, const std::string& prefix,
                                            bool versions) {
-  return std::make_unique<KeyLister>(*this, bucket, prefix, versions);
+  return std::make_unique<KeyLister>(*this, bucket, prefix, versions && bucket != kUnbucketed);
 }
 
 absl::StatusOr<History> Store::ListHistory(const std::string& bucket, const std::string& key,
                                            bool versions) {
-  return ListKey(*this, bucket, key, versions);
+  return ListKey(*this, bucket, key, versions && bucket != kUnbucketed);
 }
 
 bool Store::AwaitRetry(uint32_t attempt) const {

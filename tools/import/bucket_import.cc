@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "common/base/status_macros.h"
+#include "common/types/unbucketed.h"
 #include "gateway/transfer/bucket_settings.h"
 #include "gateway/transfer/object_acls.h"
 #include "tools/import/bucket_pass.h"
@@ -47,9 +48,20 @@ absl::StatusOr<PassOutcome> RunPasses(BucketJob& job, const std::vector<std::str
   return *last;
 }
 
+// These objects have no versions, ACLs or settings.
+absl::Status ImportUnbucketed(BucketJob& job, const std::vector<std::string>& prefixes) {
+  job.destination_exists = true;
+  job.versioning.now = Versioning::kOff;
+  job.acls.disabled = true;
+  ASSIGN_OR_RETURN(const PassOutcome outcome, RunPasses(job, prefixes));
+  job.report.counts.extra += outcome.extra;
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status ImportBucket(BucketJob job, const std::vector<std::string>& prefixes) {
+  if (job.bucket == kUnbucketed) return ImportUnbucketed(job, prefixes);
   RETURN_IF_ERROR(PrepareBucket(job));
   RETURN_IF_ERROR(ReadAclContext(job));
   ++job.report.counts.buckets;

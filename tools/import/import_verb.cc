@@ -15,6 +15,7 @@
 #include "common/cli/disk_arguments.h"
 #include "common/cli/text_file.h"
 #include "common/env/file_system.h"
+#include "common/types/unbucketed.h"
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/model/xml.h"
 #include "tools/ballast/command.h"
@@ -131,7 +132,19 @@ absl::Status CheckImport(ImportArguments& arguments, client::CliOptions& cli) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<Selection> SelectAllBuckets(RemoteStore& source) {
+void SelectUnbucketed(RemoteStore& source, Report& report, Selection& selection) {
+  const auto first = source.ListKeys(kUnbucketed, "", /*versions=*/false)->Next();
+  const char* const subject = "objects without a bucket, if any";
+  if (absl::IsPermissionDenied(first.status())) {
+    report.AddNote("", subject, "the source's key may not list them (s3:ReplicateObject)");
+  } else if (ErrorCodeOf(first.status()) == "InvalidBucketName") {
+    report.AddNote("", subject, "upgrade the source, or use 'ballast get' and 'ballast put'");
+  } else if (!first.ok() || first->has_value()) {
+    selection[kUnbucketed] = {""};  // the import reports an error that persists
+  }
+}
+
+absl::StatusOr<Selection> SelectAllBuckets(RemoteStore& source, Report& report) {
   ASSIGN_OR_RETURN(const StoreReply reply, source.CallWithRetries({}));
   pugi::xml_document document;
   const auto root = ParseRoot(document, reply.body, "ListAllMyBucketsResult");
@@ -143,6 +156,7 @@ absl::StatusOr<Selection> SelectAllBuckets(RemoteStore& source) {
   for (const pugi::xml_node bucket : root->child("Buckets").children("Bucket")) {
     if (bucket.child(kViewOfElement).empty()) selection[TextOf(bucket, "Name")] = {""};
   }
+  if (HeaderOf(reply.headers, "server") == "Ballast") SelectUnbucketed(source, report, selection);
   return selection;
 }
 
@@ -256,11 +270,11 @@ absl::Status ImportSelection(client::Command& command, const ImportArguments& ar
   RETURN_IF_ERROR(CheckDestination(destination, arguments, key_is_temporary));
   if (arguments.from_disks) return ImportFromDisks(command, arguments, destination);
   RemoteStore source(arguments.source, options.retries, command.cancel);
+  Report report(options.dry_run);
   Selection selection = arguments.selection;
   if (selection.empty()) {
-    ASSIGN_OR_RETURN(selection, SelectAllBuckets(source));
+    ASSIGN_OR_RETURN(selection, SelectAllBuckets(source, report));
   }
-  Report report(options.dry_run);
   const StoreJob job{options,
                      source,
                      destination,
@@ -351,7 +365,7 @@ void AddImportVerb(client::Verbs& verbs) {
   add_switch("--dry-run", options.dry_run, "Report what would be copied, and copy nothing");
   add_switch("--prune", options.prune, "Delete imported versions that the source no longer has");
   add_switch("--refresh-tags", options.refresh_tags,
-             "Replace the tags of versions that were copied before with the source's");
+             "Replace the tags and the grants of existing versions with the source's");
   add_switch("--object-acls", options.object_acls,
              "Copy the ACLs of objects in private buckets too");
   add_switch(

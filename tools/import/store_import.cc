@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "common/types/unbucketed.h"
 #include "gateway/admin/contract.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/admin_undo.pb.h"
@@ -122,7 +123,7 @@ absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
   };
   const uint64_t failures = unfinished();
   RETURN_IF_ERROR(job.import_bucket(bucket_job, prefixes));
-  if (!prefixes.front().empty()) return absl::OkStatus();
+  if (!prefixes.front().empty() || bucket == kUnbucketed) return absl::OkStatus();
   // A bucket may be above its quota, which would then refuse the rest.
   if (unfinished() != failures) return absl::OkStatus();
   std::optional<uint64_t> undo_window_ms;
