@@ -9,6 +9,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "client/admin/records.h"
 #include "client/object/all_shards.h"
 #include "client/object/history.h"
 #include "common/base/status_macros.h"
@@ -49,11 +50,17 @@ void WarnOfIneffectiveRules(const BoundTarget& bound, std::vector<std::string>& 
 // Most stores have no such objects, and then nothing mentions them.
 absl::Status AddUnbucketed(client::Client& client, client::Cancellation* cancel,
                            std::vector<Bucket>& buckets) {
-  ASSIGN_OR_RETURN(const bool has_objects, HasUnbucketed(client, cancel));
+  ASSIGN_OR_RETURN(bool is_used, HasUnbucketed(client, cancel));
   absl::StatusOr<Bucket> record = Buckets(client, cancel).FindCurrent(kUnbucketed);
-  if (has_objects) RETURN_IF_ERROR(record.status());
-  if (has_objects || (record.ok() && !CheckDelivered(client, *record).ok()))
-    buckets.push_back(*std::move(record));
+  if (!is_used && client::IsUnreadableRecord(record.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(record.status());
+  const std::vector<uint64_t> ids =
+      ParseReplication(record->replication).value_or(Replication()).Ids();
+  if (!is_used && !ids.empty()) {  // the deletion of the last one may be pending
+    ASSIGN_OR_RETURN(const auto backlogs, client::History(client, cancel).Backlog(ids));
+    is_used = absl::c_any_of(backlogs, [](const auto& one) { return one.second.sum.keys() > 0; });
+  }
+  if (is_used) buckets.push_back(*std::move(record));
   return absl::OkStatus();
 }
 
