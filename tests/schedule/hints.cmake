@@ -2,8 +2,9 @@
 # Makes ctest start long entries first, also in a new clone, where it has no times of an earlier run.
 # COST is roughly the seconds that an entry takes beside others. Names that a preset lacks are ignored.
 
-set_tests_properties(console_browser_e2e master_database_test PROPERTIES COST 200)
-set_tests_properties(cluster_growth_e2e mirror_crash_test upgrade_fixtures_e2e s3_clients_e2e PROPERTIES COST 120)
+set_tests_properties(console_browser_e2e master_database_test upgrade_fixtures_e2e PROPERTIES COST 200)
+set_tests_properties(cluster_growth_e2e cluster_erasure_e2e cluster_sick_member_e2e mirror_crash_test
+  packages_node_package_e2e packages_python_package_e2e same_answers_test s3_clients_e2e PROPERTIES COST 120)
 set_tests_properties(
   chaos_e2e cluster_deployment_e2e cluster_join_election_e2e cluster_recovery_e2e cluster_secure_e2e faults_e2e
   python_example_e2e s3_matrix_e2e s3_model_e2e s3_races_e2e shards_e2e
