@@ -135,6 +135,20 @@ class AttributesTest(WholeStoreCase):
         copy.wait()
         copy.run("replicate", "verify")
 
+    def test_the_keys_of_a_deleted_bucket_are_without_one_and_those_of_an_excluded_bucket_are_not(self):
+        source, copy = self.source, self.copy
+        for name in ("excluded", "deleted"):
+            source.create_bucket(name, versioned=False)
+        self.connect(source, copy)
+        source.wait()
+        source.run("replicate", "remove", "excluded")
+        source.s3.delete_bucket(Bucket="deleted")
+        copy.s3.delete_bucket(Bucket="deleted")
+        for key in ("excluded/k", "deleted/k"):
+            source.run("put", os.path.abspath(__file__), key)
+        source.wait()
+        self.assertEqual(copy.run("ls").split(), ["deleted/k"])
+
     @unittest.skipUnless(FULL, "needs BALLAST_FULL")
     def test_another_kind_of_store_gets_closing_acls_and_a_bucket_for_objects_without_one(self):
         def disguise(exchange):
