@@ -65,19 +65,7 @@ void DiscountOwnRecords(Call& call, client::ClusterStatus& status) {
 }
 
 void AddWarningFindings(const client::Findings& findings, api::GetStatusResponse& status) {
-  for (const v1::Finding& finding : findings) {
-    status.mutable_redundancy()->add_warnings(client::FindingLine(finding));
-    *status.add_findings() = finding;
-  }
-  std::stable_sort(
-      status.mutable_findings()->begin(), status.mutable_findings()->end(),
-      [](const v1::Finding& a, const v1::Finding& b) { return a.severity() > b.severity(); });
-}
-
-void AddRecordStatus(Call& call, api::GetStatusResponse& status) {
-  for (const v1::Finding& finding : s3::FindUnreadableRecords(call.client, &call.cancel)) {
-    AddStatusWarning(finding, status);
-  }
+  for (const v1::Finding& finding : findings) AddStatusWarning(finding, status);
 }
 
 absl::StatusOr<api::ResetRecordResponse> ResetRecord(Call& call,
@@ -116,8 +104,9 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
     });
     RunBriefly(call, absl::Seconds(5),
                [&response](Call& brief) { AddSealingKeyStatus(brief, response); });
-    RunBriefly(call, absl::Seconds(5),
-               [&response](Call& brief) { AddRecordStatus(brief, response); });
+    RunBriefly(call, absl::Seconds(5), [&response](Call& brief) {
+      AddWarningFindings(s3::FindUnreadableRecords(brief.client, &brief.cancel), response);
+    });
   }
   return response;
 }
