@@ -20,9 +20,10 @@ namespace ballast {
 //   9   deleted entries, snapshots, and replication to other stores
 //   10  master groups that follow the cluster; rotation of the certificate authority and the sealing key
 //   11  the store's own records are in the metadata at any size, and name the level that they need
+//   12  queued events are in the database; rate limits of users and buckets
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.
-inline constexpr FeatureLevel kFeatureLevelSupported = 11;
+inline constexpr FeatureLevel kFeatureLevelSupported = 12;
 
 }  // namespace ballast
