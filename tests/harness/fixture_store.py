@@ -139,6 +139,9 @@ class FixtureStore(Cluster):
             process.update(pid=0, started=None, made=None)
         self.path("layout.json").write_text(json.dumps(self.state).replace(str(self.folder), "@ROOT@"))
         directories = sorted(path.name for path in self.folder.iterdir() if path.is_dir() and path.name != "cache")
+        # tar looks for holes only in files that have some, and preallocated logs are slow to unpack.
+        subprocess.run(["find", *directories, "-type", "f", "-size", "+64k", "-exec", "fallocate", "--dig-holes", "{}",
+                        ";"], cwd=self.folder, check=True)
         subprocess.run(["tar", "--create", "--xz", "--sparse", "--hole-detection=raw", "--sort=name", "--owner=0",
                         "--group=0", "--numeric-owner", "--mtime=2020-01-01", "--file", FIXTURES / f"{name}.tar.xz",
                         "--directory", self.folder, "layout.json", *directories], check=True)
