@@ -189,6 +189,7 @@ nav:
           - internals/decisions/0042-key-rotation.md
           - internals/decisions/0043-write-safety.md
           - internals/decisions/0044-one-record-store.md
+          - internals/decisions/0047-observed-delays.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md
