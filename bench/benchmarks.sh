@@ -128,6 +128,12 @@ bench_heartbeats() {
   run_script cluster/heartbeats.py "$@"
 }
 
+bench_load() {
+  [ -n "${BALLAST_MINIO_BIN:-}" ] || install_minio
+  build_unless_given ballast ballastd
+  run_script erasure/load.py "$@"
+}
+
 bench_master_groups() {
   unpack_wrk
   build_unless_given ballast ballastd

@@ -166,7 +166,7 @@ class Ballast(PreviousBallast):
 class Minio(Store):
     """It uses 2+1 erasure coding on three disks, and 4+2 on six."""
 
-    name, binaries = "minio", TOP / "build/deps/minio/bin"
+    name, binaries = "minio", Path(os.environ.get("BALLAST_MINIO_BIN", TOP / "build/deps/minio/bin"))
 
     def launch(self, machine: Machine, *flags: Word) -> None:
         scheme = "https" if self.tls else "http"

@@ -54,6 +54,7 @@ class Machine:
         # By default, `ballast` gives a controller only 5 s, which a busy machine can exceed.
         self.environment = {"PATH": f"{binaries}:/usr/bin:/usr/sbin", "HOME": str(self.home), "BALLAST_TIMEOUT": "3m"}
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
+        self.server_prefix: list[Word] = []  # a command that runs each server, as that of a ControlGroup
         private = Path("/run/machines", self.host)
         private.mkdir(parents=True)
         self._uts = private / "uts"
@@ -110,7 +111,7 @@ class Machine:
             raise ClusterError(f"{self.name}: {name} is already running")
         with open(self.home / f"{name}.out", "wb") as out, open(self.home / f"{name}.log", "ab") as log:
             self.processes[name] = subprocess.Popen(
-                self._command(words, user), env={**self.environment, **(env or {})}, cwd=self.home,
+                self.server_prefix + self._command(words, user), env={**self.environment, **(env or {})}, cwd=self.home,
                 stdin=subprocess.DEVNULL, stdout=out, stderr=log)
 
     def log(self, name: str = "ballastd") -> str:
