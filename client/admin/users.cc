@@ -55,6 +55,10 @@ nlohmann::json UserRecord(const User& user) {
   nlohmann::json record = BasicFields(user);
   if (user.manages_keys) record["manages_keys"] = true;
   if (user.incarnation != 0) record["incarnation"] = user.incarnation;
+  if (user.limits.any()) {
+    record["requests_per_second"] = user.limits.requests_per_second;
+    record["bytes_per_second"] = user.limits.bytes_per_second;
+  }
   const nlohmann::json access = AccessFields(user);
   if (access == AccessFields({})) return record;
   record.update(access);
@@ -82,6 +86,10 @@ absl::StatusOr<User> DecodeUser(const std::string& name, const Records::Record& 
   const auto incarnation = record.value("incarnation", nlohmann::json(0U));
   if (!incarnation.is_number_unsigned()) return damaged();
   user.incarnation = incarnation;
+  const auto requests = record.value("requests_per_second", nlohmann::json(0U));
+  const auto bytes = record.value("bytes_per_second", nlohmann::json(0U));
+  if (!requests.is_number_unsigned() || !bytes.is_number_unsigned()) return damaged();
+  user.limits = {requests.get<uint64_t>(), bytes.get<uint64_t>()};
   if (!extended) return user;
   user.disabled = record["disabled"];
   user.minio_rules = record["minio_rules"];
@@ -138,7 +146,7 @@ absl::Status ValidateUser(const User& user) {
       !IsOneLine(user.email, kUserTextBytesMax)) {
     return InvalidArgument("a display name or email address must be one line of at most 256 bytes");
   }
-  return absl::OkStatus();
+  return ValidateRateLimits(user.limits);
 }
 
 absl::StatusOr<User> Users::Create(User wanted) {
@@ -243,6 +251,7 @@ absl::Status Users::Remove(const std::string& name) {
 absl::Status Users::Write(const User& user) {
   nlohmann::json record = UserRecord(user);
   if (user.incarnation != 0) RequireLevel(record, kIncarnationLevel);
+  if (user.limits.any()) RequireLevel(record, kRateLimitsLevel);
   return UserRecords(client_).Write(user.name, record, user.generation);
 }
 

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "client/client_parts.h"
+#include "common/types/rate_limits.h"
 
 namespace ballast::client {
 
@@ -35,6 +36,7 @@ struct User {
   std::map<std::string, std::vector<std::string>> claims = {};  // by lower-case name, for jwt: keys
   // How many removed users had the name before. It is part of stored owners and grants.
   uint32_t incarnation = 0;
+  RateLimits limits = {};
 
   bool operator==(const User&) const = default;
 };

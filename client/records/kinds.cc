@@ -6,8 +6,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "client/records/envelope.h"
 #include "common/base/byte_units.h"
-#include "common/types/inline_records.h"
 #include "common/types/reserved_keys.h"
 
 namespace ballast::client {
@@ -22,7 +22,7 @@ constexpr RecordKind kRecordKinds[] = {
      .bytes_max = KiB(256),
      .standby = true,
      .optional_fields = "manages_keys disabled minio_rules policies groups provider subject "
-                        "login_unix_ms claims incarnation"},
+                        "login_unix_ms claims incarnation requests_per_second bytes_per_second"},
     {.path = "s3/removed_users/", .noun = "removed user", .bytes_max = KiB(256), .standby = true},
     {.path = "access_keys/",
      .noun = "access key",
@@ -36,19 +36,23 @@ constexpr RecordKind kRecordKinds[] = {
      .secrets = RecordKind::Secrets::kBase64,
      .optional_fields = "secrets sealed_secrets"},
     {.path = "s3/withdrawn_openid/", .noun = "withdrawn OpenID provider", .bytes_max = KiB(256)},
-    {.path = "s3/buckets/", .noun = "bucket", .bytes_max = KiB(1000), .standby = true},
+    {.path = "s3/buckets/",
+     .noun = "bucket",
+     .bytes_max = KiB(1025),
+     .standby = true,
+     .optional_fields = "requests_per_second bytes_per_second"},
     {.path = "s3/deleted_buckets/",
      .noun = "deleted bucket",
-     .bytes_max = KiB(1004),
+     .bytes_max = MiB(9),
      .body = RecordKind::Body::kOther},
     {.path = "s3/webhooks/",
      .noun = "webhook",
-     .bytes_max = KiB(1000),
+     .bytes_max = MiB(2),
      .secrets = RecordKind::Secrets::kBase64,
      .optional_fields = "secrets sealed_secrets"},
     {.path = "s3/destinations/",
      .noun = "destination",
-     .bytes_max = KiB(1000),
+     .bytes_max = MiB(2),
      .secrets = RecordKind::Secrets::kBase64,
      .standby = true,
      .optional_fields = "secrets sealed_secrets plaintext creator"},
@@ -65,7 +69,7 @@ constexpr RecordKind kRecordKinds[] = {
      .optional_fields = "key bucket"},
     {.path = "s3/standby/own/",
      .noun = "promoted bucket",
-     .bytes_max = KiB(1004),
+     .bytes_max = KiB(1029),
      .body = RecordKind::Body::kMap},
     {.path = "s3/key_ring", .noun = "the SSE-S3 key ring", .body = RecordKind::Body::kOther},
     {.path = "s3/auto_encryption",
@@ -81,14 +85,11 @@ constexpr RecordKind kRecordKinds[] = {
      .body = RecordKind::Body::kOther},
     {.path = "job_reports/", .noun = "job report", .bytes_max = KiB(64)},
     {.path = "sealing_key_copies/", .noun = "exported sealing key", .bytes_max = KiB(64)},
-    {.path = "start/",
-     .noun = "startup step",
-     .bytes_max = KiB(1000),
-     .body = RecordKind::Body::kMap},
+    {.path = "start/", .noun = "startup step", .bytes_max = MiB(1), .body = RecordKind::Body::kMap},
 };
 
 static_assert(std::ranges::all_of(kRecordKinds, [](const RecordKind& kind) {
-  return kind.bytes_max + KiB(2) <= kInlineRecordBytesMax;
+  return kind.bytes_max + KiB(2) <= kStoredRecordBytesMax;
 }));
 
 }  // namespace

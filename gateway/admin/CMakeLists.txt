@@ -3,8 +3,8 @@
 
 # Its contract, and its messages as JSON. No gRPC.
 ballast_library(admin_messages SOURCES command_json.cc contract.cc group_report.cc message_json.cc replication_report.cc request_checks.cc
-  request_rights.cc
-  views.cc
+  rate_limits.cc request_rights.cc
+  event_report.cc views.cc
   DEPS client_group_count client_identities gateway_protos s3_policy)
 
 if(BALLAST_GRPC)
@@ -26,7 +26,7 @@ if(BALLAST_GRPC)
   ballast_library(admin_standby
     SOURCES methods/standby.cc standby/bucket_settings.cc standby/entries.cc standby/entry_records.cc
             standby/lease.cc standby/pages.cc standby/progress.cc standby/receive_plan.cc standby/sender.cc
-            standby/transfer.cc
+            standby/namesakes.cc standby/transfer.cc
     DEPS admin_identity_methods admin_messages client replication_progress)
   target_compile_options(admin_standby PRIVATE -O1)
   target_link_libraries(admin_methods PUBLIC admin_standby)

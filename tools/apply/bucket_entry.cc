@@ -292,6 +292,7 @@ void ReadSettings(const Fields& fields, WantedBucket& bucket) {
   bucket.lifecycle = ReadRules(fields, "lifecycle", "LifecycleConfiguration", AddLifecycleRule,
                                s3::CheckLifecycle);
   if (const auto owner = fields.Text("owner")) bucket.owner = {*owner, fields.LineOf("owner")};
+  if (const auto limits = ReadLimits(fields)) bucket.limits = {*limits, fields.LineOf("limits")};
   if (const auto text = fields.Text("undo")) {
     const absl::StatusOr<s3::UndoWindow> window = s3::ParseUndoWindow(*text);
     fields.problems().Check(fields.LineOf("undo"), "undo", window.status());

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/rate_limits.h"
 #include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/object_lock.h"
@@ -60,6 +61,7 @@ class BucketPlanner {
     if (field == "versioning") return PlanVersioning();
     if (field == "object_lock") return PlanLock();
     if (field == "quota") return PlanQuota();
+    if (field == "limits") return PlanLimits();
     if (field == "undo") return PlanUndoWindow();
     if (field == "anonymous") return PlanAcl();
     if (field == "policy") return PlanPolicy();
@@ -192,6 +194,18 @@ class BucketPlanner {
     request.set_bucket(wanted_.name);
     request.set_quota_bytes(wanted_.quota_bytes->value);
     AddCall<v1::admin::Bucket>("quota", wanted_.quota_bytes->line, request);
+    return absl::OkStatus();
+  }
+
+  absl::Status PlanLimits() {
+    if (!wanted_.limits.has_value()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const v1::admin::Bucket stored, ReadSummary());
+    if (admin::MergeLimits(stored.limits()) == admin::MergeLimits(wanted_.limits->value))
+      return absl::OkStatus();
+    v1::admin::SetBucketLimitsRequest request;
+    request.set_bucket(wanted_.name);
+    *request.mutable_limits() = wanted_.limits->value;
+    AddCall<v1::admin::Bucket>("limits", wanted_.limits->line, request);
     return absl::OkStatus();
   }
 

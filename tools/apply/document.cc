@@ -7,6 +7,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/cli/text_file.h"
+#include "gateway/admin/rate_limits.h"
 #include "gateway/s3/policy/policy.h"
 
 namespace ballast::apply {
@@ -109,7 +110,7 @@ class DocumentReader {
     const Fields fields(node, "a user",
                         {"name", "secret", "secret_env", "secret_file", "policies", "groups",
                          "policy", "policy_file", "disabled", "display_name", "email",
-                         "create_buckets", "manage_keys", "minio_rules"},
+                         "create_buckets", "manage_keys", "minio_rules", "limits"},
                         problems_);
     Identities::User& user = *document_.identities.add_users();
     user.set_name(Register("user", fields.RequiredText("name"), node.line));
@@ -123,6 +124,7 @@ class DocumentReader {
     if (const auto flag = fields.Flag("create_buckets")) user.set_create_buckets(*flag);
     if (const auto flag = fields.Flag("manage_keys")) user.set_manage_keys(*flag);
     if (const auto flag = fields.Flag("minio_rules")) user.set_minio_rules(*flag);
+    if (const auto limits = ReadLimits(fields)) *user.mutable_limits() = *limits;
   }
 
   void ReadKey(const Node& node) {
@@ -156,6 +158,20 @@ class DocumentReader {
 };
 
 }  // namespace
+
+std::optional<v1::admin::RateLimits> ReadLimits(const Fields& fields) {
+  const Node* const node = fields.Find("limits");
+  if (node == nullptr) return std::nullopt;
+  if (absl::EqualsIgnoreCase(node->text, "none")) return admin::LimitsMessage({});
+  const Fields limits(*node, "'limits'", {"requests", "bandwidth"}, fields.problems());
+  const auto read = [&limits](absl::string_view name, const auto& parse) {
+    const absl::StatusOr<uint64_t> value = parse(limits.Text(name).value_or("none"));
+    limits.problems().Check(limits.LineOf(name), name, value.status());
+    return value.value_or(0);
+  };
+  return admin::LimitsMessage(
+      {read("requests", admin::ParseRequestLimit), read("bandwidth", admin::ParseBandwidthLimit)});
+}
 
 absl::StatusOr<std::shared_ptr<const Document>> ReadDocument(const std::string& path) {
   const auto refuse = [&](absl::string_view separator, const absl::Status& status) {

@@ -42,6 +42,7 @@ struct WantedBucket {
   Setting owner;
   std::optional<AtLine<std::optional<uint64_t>>> undo_window_ms;  // without a value: the default
   std::map<std::string, Setting> documents;  // of the settings without a member, by field
+  std::optional<AtLine<v1::admin::RateLimits>> limits;
 
   // The document of a setting that has one field, such as "cors".
   Setting& DocumentOf(absl::string_view field);
@@ -61,5 +62,7 @@ absl::StatusOr<std::shared_ptr<const Document>> ReadDocument(const std::string& 
 
 // One entry of `buckets`.
 WantedBucket ReadBucketEntry(const Node& node, Problems& problems);
+// The field `limits` of a bucket or a user, with both limits set.
+std::optional<v1::admin::RateLimits> ReadLimits(const Fields& fields);
 
 }  // namespace ballast::apply

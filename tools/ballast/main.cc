@@ -44,6 +44,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddReplicateVerbs(verbs);
   ballast::s3::AddStandbyVerbs(verbs);
   ballast::s3::AddAccessVerbs(verbs);
+  ballast::s3::AddLimitVerbs(verbs);
   ballast::s3::AddEncryptionVerbs(verbs);
   ballast::s3::AddImportVerb(verbs);
   ballast::s3::AddTraceVerb(verbs);

@@ -9,6 +9,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/unbucketed.h"
 #include "gateway/admin/contract.h"
+#include "gateway/admin/rate_limits.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/admin_undo.pb.h"
 #include "tools/import/key_import.h"
@@ -21,9 +22,15 @@ absl::Status DifferentSettingError() {
       "the destination has a different one; --force-settings copies it anyway");
 }
 
-// 0 if the bucket has none, or if the source does not tell. A Ballast also names an undo window that is not its default.
+// What a Ballast reports with a bucket's quota.
+struct NativeSettings {
+  std::optional<uint64_t> undo_window_ms;  // absent: the default
+  RateLimits limits;
+};
+
+// 0 if the bucket has none, or if the source does not tell.
 absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucket,
-                                   std::optional<uint64_t>& undo_window_ms) {
+                                   NativeSettings& native) {
   StoreRequest request;
   request.admin_route = kQuotaRoute;
   request.query = {{"bucket", bucket}};
@@ -34,10 +41,14 @@ absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucke
   }
   if (!reply.ok()) return 0;
   const auto json = nlohmann::json::parse(reply->body, nullptr, false);
-  if (const auto window = json.find("ballast_undo_window_ms");
-      window != json.end() && window->is_number_unsigned()) {
-    undo_window_ms = window->get<uint64_t>();
-  }
+  const auto number = [&json](const char* name) -> std::optional<uint64_t> {
+    const auto found = json.find(name);
+    if (found == json.end() || !found->is_number_unsigned()) return std::nullopt;
+    return found->get<uint64_t>();
+  };
+  native.undo_window_ms = number("ballast_undo_window_ms");
+  native.limits = {number("ballast_requests_per_second").value_or(0),
+                   number("ballast_bytes_per_second").value_or(0)};
   for (const char* name : {"size", "quota"}) {
     const auto bytes = json.find(name);
     if (bytes == json.end() || !bytes->is_number_unsigned() || *bytes == 0) continue;
@@ -49,9 +60,8 @@ absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucke
   return 0;
 }
 
-absl::Status CopyQuota(const StoreJob& job, const std::string& bucket,
-                       std::optional<uint64_t>& undo_window_ms) {
-  ASSIGN_OR_RETURN(const uint64_t bytes, ReadQuota(job, bucket, undo_window_ms));
+absl::Status CopyQuota(const StoreJob& job, const std::string& bucket, NativeSettings& native) {
+  ASSIGN_OR_RETURN(const uint64_t bytes, ReadQuota(job, bucket, native));
   if (bytes == 0) return absl::OkStatus();
   api::Bucket found;
   if (job.admin != nullptr) {
@@ -99,6 +109,29 @@ absl::Status CopyUndoWindow(const StoreJob& job, const std::string& bucket, uint
   return absl::OkStatus();
 }
 
+absl::Status CopyRateLimits(const StoreJob& job, const std::string& bucket,
+                            const RateLimits& limits) {
+  api::SetBucketLimitsRequest set;
+  set.set_bucket(bucket);
+  *set.mutable_limits() = admin::LimitsMessage(limits);
+  if (job.admin == nullptr) {
+    return absl::FailedPreconditionError(absl::StrCat("--destination-key cannot set them; set ",
+                                                      admin::LimitsText(set.limits()),
+                                                      " with 'ballast bucket limit'"));
+  }
+  api::GetBucketRequest get;
+  get.set_bucket(bucket);
+  api::Bucket found;
+  if (const absl::Status status = job.admin(get, found); !job.options.dry_run) {
+    RETURN_IF_ERROR(status);
+  }
+  if (admin::MergeLimits(found.limits()) == limits) return absl::OkStatus();
+  if (found.has_limits() && !job.options.force_settings) return DifferentSettingError();
+  if (!job.options.dry_run) RETURN_IF_ERROR(job.admin(set, found));
+  ++job.report.counts.settings;
+  return absl::OkStatus();
+}
+
 absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
                              const std::vector<std::string>& prefixes) {
   BucketJob bucket_job{job.options, job.source, job.destination, job.report, job.cancel, bucket};
@@ -126,10 +159,14 @@ absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
   if (!prefixes.front().empty() || bucket == kUnbucketed) return absl::OkStatus();
   // A bucket may be above its quota, which would then refuse the rest.
   if (unfinished() != failures) return absl::OkStatus();
-  std::optional<uint64_t> undo_window_ms;
-  const absl::Status status = CopyQuota(job, bucket, undo_window_ms);
-  if (undo_window_ms.has_value()) {
-    const absl::Status undo = CopyUndoWindow(job, bucket, *undo_window_ms);
+  NativeSettings native;
+  const absl::Status status = CopyQuota(job, bucket, native);
+  if (native.limits.any()) {
+    const absl::Status limits = CopyRateLimits(job, bucket, native.limits);
+    if (!limits.ok()) job.report.AddNote(bucket, "rate limits", std::string(limits.message()));
+  }
+  if (native.undo_window_ms.has_value()) {
+    const absl::Status undo = CopyUndoWindow(job, bucket, *native.undo_window_ms);
     if (!undo.ok()) job.report.AddNote(bucket, "undo window", std::string(undo.message()));
   }
   if (!status.ok()) job.report.AddNote(bucket, "quota", std::string(status.message()));

@@ -16,6 +16,7 @@
 #include "common/types/error.h"
 #include "gateway/admin/methods/effective_rights.h"
 #include "gateway/admin/methods/undo.h"
+#include "gateway/admin/rate_limits.h"
 #include "gateway/admin/request_checks.h"
 #include "gateway/s3/local_operations.h"
 #include "gateway/s3/model/buckets.h"
@@ -38,6 +39,7 @@ api::Bucket BucketMessage(const s3::Bucket& bucket, const v1::BucketUsage& usage
   message.set_default_encryption(!bucket.encryption.empty());
   message.set_public_(s3::IsPublicBucket(bucket, RealClock().WallNow()));
   message.set_quota_bytes(bucket.quota_bytes);
+  if (bucket.limits().any()) *message.mutable_limits() = LimitsMessage(bucket.limits());
   message.set_used_bytes(s3::UsedBytes(usage));
   message.set_objects(usage.objects());
   message.set_object_bytes(usage.object_bytes());
@@ -152,6 +154,18 @@ absl::StatusOr<api::Bucket> SetQuota(Call& call, const api::SetQuotaRequest& req
   return bucket;
 }
 
+absl::StatusOr<api::Bucket> SetBucketLimits(Call& call,
+                                            const api::SetBucketLimitsRequest& request) {
+  RETURN_IF_ERROR(CheckLimitsChange(request.limits()));
+  RETURN_IF_ERROR(ReadBucket(call, request.bucket()).status());
+  RETURN_IF_ERROR(s3::Buckets(call.client).Change(request.bucket(), [&](s3::Bucket& record) {
+    const RateLimits limits = MergeLimits(request.limits(), record.limits());
+    record.requests_per_second = limits.requests_per_second;
+    record.bytes_per_second = limits.bytes_per_second;
+  }));
+  return ReadBucket(call, request.bucket());
+}
+
 }  // namespace
 
 void AddBucketMethods(Handlers& handlers) {
@@ -159,6 +173,7 @@ void AddBucketMethods(Handlers& handlers) {
   handlers.Add(ListBuckets);
   handlers.Add(GetBucket);
   handlers.Add(SetQuota);
+  handlers.Add(SetBucketLimits);
 }
 
 }  // namespace ballast::admin

@@ -14,6 +14,7 @@
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/effective_rights.h"
 #include "gateway/admin/methods/identity_plan.h"
+#include "gateway/admin/rate_limits.h"
 #include "gateway/s3/api/rights.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
@@ -73,6 +74,7 @@ api::User UserMessage(const client::User& user) {
   message.mutable_groups()->Add(user.groups.begin(), user.groups.end());
   message.set_manages_keys(user.manages_keys);
   message.set_minio_rules(user.minio_rules);
+  if (user.limits.any()) *message.mutable_limits() = LimitsMessage(user.limits);
   if (!user.provider.empty()) {
     message.set_provider(user.provider);
     message.set_subject(user.subject);
@@ -118,6 +120,17 @@ absl::StatusOr<api::User> UpdateUser(Call& call, const api::UpdateUserRequest& r
   ASSIGN_OR_RETURN(const client::User user,
                    client::Users(call.client).Change(request.name(), change));
   if (request.has_secret()) RETURN_IF_ERROR(SetPrimaryKey(call, user.name, request.secret()));
+  return UserMessage(user);
+}
+
+absl::StatusOr<api::User> SetUserLimits(Call& call, const api::SetUserLimitsRequest& request) {
+  RETURN_IF_ERROR(CheckLimitsChange(request.limits()));
+  const auto change = [&](client::User& user) {
+    user.limits = MergeLimits(request.limits(), user.limits);
+    return absl::OkStatus();
+  };
+  ASSIGN_OR_RETURN(const client::User user,
+                   client::Users(call.client).Change(request.name(), change));
   return UserMessage(user);
 }
 
@@ -271,6 +284,7 @@ void AddIdentityMethods(Handlers& handlers) {
   handlers.Add(CreateUser);
   handlers.Add(GetUser);
   handlers.Add(UpdateUser);
+  handlers.Add(SetUserLimits);
   handlers.Add(ListUsers);
   handlers.Add(RemoveUser);
   handlers.Add(AssignBucket);

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/rate_limits.h"
 #include "gateway/s3/policy/account_ids.h"
 #include "gateway/s3/policy/grants.h"
 #include "gateway/s3/policy/policy.h"
@@ -244,6 +245,7 @@ void DescribeUser(const client::User& user, Identities::User& entry) {
   entry.set_email(user.email);
   entry.set_policy(user.policy);
   if (user.incarnation != 0) entry.set_incarnation(user.incarnation);
+  if (user.limits.any()) *entry.mutable_limits() = LimitsMessage(user.limits);
 }
 
 // Whether a user's `secret` says all about it.
@@ -294,6 +296,7 @@ void ApplyEntry(const Identities::User& entry, client::User& user) {
   if (entry.has_email()) user.email = entry.email();
   if (entry.has_policy()) user.policy = entry.policy();
   if (entry.has_incarnation()) user.incarnation = entry.incarnation();
+  user.limits = MergeLimits(entry.limits(), user.limits);
 }
 
 void ApplyEntry(const Identities::Key& entry, client::AccessKey& key) {

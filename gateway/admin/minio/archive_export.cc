@@ -143,6 +143,7 @@ class ArchiveWriter {
     if (!user.minio_rules())
       return Because("MinIO has no owners, and would read the user's policies differently");
     if (!user.policy().empty()) return Because("MinIO's users have no policy of their own");
+    if (user.has_limits()) return Because("MinIO has no rate limits for a user");
     if (user.has_manage_keys() && !user.manage_keys())
       return Because("MinIO would let the user create keys");
     if (user.name().size() < kMinioUserBytesMin || user.name() == root_user_)

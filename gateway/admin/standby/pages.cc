@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <set>
 
+#include "absl/strings/match.h"
 #include "common/base/byte_units.h"
 #include "common/types/key.h"
 #include "gateway/admin/message_json.h"
@@ -88,6 +89,25 @@ std::vector<api::ReceiveSettingsRequest> PlanPages(const std::string& source,
   }
   for (api::ReceiveSettingsRequest& page : pages) page.set_source(source);
   return pages;
+}
+
+bool RemoveRefusedLimits(const absl::Status& refusal, api::ReceiveSettingsRequest& page) {
+  if (!absl::StrContains(refusal.message(), "unknown field") &&
+      !absl::StrContains(refusal.message(), "requires feature level")) {
+    return false;
+  }
+  bool removed = false;
+  for (api::Identities::User& user : *page.mutable_identities()->mutable_users()) {
+    removed |= user.has_limits();
+    user.clear_limits();
+  }
+  for (api::BucketSettings& bucket : *page.mutable_buckets()) {
+    nlohmann::json others = ParseJson(bucket.others()).value_or(nlohmann::json::object());
+    removed |= others.erase("requests_per_second") + others.erase("bytes_per_second") > 0;
+    bucket.set_others(others.dump());
+    if (others.empty()) bucket.clear_others();
+  }
+  return removed;
 }
 
 }  // namespace ballast::admin::standby

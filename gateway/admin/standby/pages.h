@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "gateway/admin/contract.h"
 #include "gateway/admin/methods/identity_plan.h"
 #include "gateway/admin/standby/entries.h"
@@ -19,5 +20,9 @@ std::vector<api::ReceiveSettingsRequest> PlanPages(const std::string& source,
                                                    const StoredIdentities& stored,
                                                    const std::vector<api::BucketSettings>& buckets,
                                                    std::set<EntryName> skipped = {});
+
+// Returns whether `refusal` comes from a destination below feature level 12 and `page` had rate limits, which it then
+// removes. They must not hold up the other changes, such as a revoked key.
+bool RemoveRefusedLimits(const absl::Status& refusal, api::ReceiveSettingsRequest& page);
 
 }  // namespace ballast::admin::standby

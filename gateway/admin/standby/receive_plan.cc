@@ -9,8 +9,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/rate_limits.h"
 #include "gateway/admin/standby/bucket_settings.h"
-#include "gateway/s3/policy/account_ids.h"
+#include "gateway/admin/standby/namesakes.h"
+#include "gateway/s3/model/bucket_name.h"
 
 namespace ballast::admin::standby {
 namespace {
@@ -33,6 +35,7 @@ void Append(const Identities::User& user, Identities& to) {
   Identities::User& added = *to.add_users() = user;
   added.clear_secret();
   added.set_incarnation(user.incarnation());  // also 0, which the source omits
+  *added.mutable_limits() = LimitsMessage(MergeLimits(user.limits()));  // likewise
 }
 void Append(const Identities::Key& key, Identities& to) { *to.add_keys() = key; }
 
@@ -76,6 +79,7 @@ class ReceivePlanner {
     RETURN_IF_ERROR(PlanOthers());
     for (const api::BucketSettings& settings : request_.buckets()) PlanBucket(settings);
     RETURN_IF_ERROR(PlanAbsent());
+    ReportKeysOfNamesakes();
     return std::move(plan_);
   }
 
@@ -114,7 +118,11 @@ class ReceivePlanner {
     }
     for (const auto& [name, policy] : stored_.policies) {
       const EntryName entry{Kind::kPolicy, name};
-      if (!IsReceived(entry) && (!policy.built_in || held.contains(entry))) own_.insert(entry);
+      if (!IsReceived(entry) && !policy.built_in) own_.insert(entry);
+    }
+    // To create a missing policy would give its rights to those who still name it.
+    for (const EntryName& policy : held) {
+      if (!IsReceived(policy)) own_.insert(policy);
     }
     own_.merge(needed);
   }
@@ -132,6 +140,30 @@ class ReceivePlanner {
     return kept != stored_.keys.end() && kept->second.secret == key.secret();
   }
 
+  void RecordOwn(const EntryName& name, bool is_shared) {
+    const auto found = entries_.find(name);
+    Entry entry = found == entries_.end() ? Entry{.state = Entry::State::kLocal} : found->second;
+    if (is_shared) {
+      if (found == entries_.end() || (entry.conflicts && entry.is_own()))
+        plan_.records[name] = {.state = Entry::State::kShared, .generation = entry.generation};
+    } else if ((name.kind == Kind::kUser || name.kind == Kind::kGroup) && !entry.conflicts) {
+      entry.conflicts = true;
+      plan_.records[name] = std::move(entry);
+    }
+  }
+
+  // They are stored all the same, so that the conflict can be resolved after the source is lost.
+  void ReportKeysOfNamesakes() {
+    Entries after = plan_.records;
+    after.insert(entries_.begin(), entries_.end());
+    const Namesakes namesakes = FindNamesakes(stored_, after, request_.source());
+    for (const Identities::Key& key : request_.identities().keys()) {
+      if (!namesakes.users.contains(key.user())) continue;
+      LeaveOut(NameOf(key), absl::StrCat("the destination has its own user '", key.user(),
+                                         "', with other keys"));
+    }
+  }
+
   // An own entry that equals the source's is no conflict.
   absl::Status CompareOwn() {
     Identities own;
@@ -145,11 +177,7 @@ class ReceivePlanner {
         LeaveOut(name, kKeptReason);
       }
     }
-    ForEachEntry(own, [&](const auto& item) {
-      if (!entries_.contains(NameOf(item)) && IsShared(item)) {
-        plan_.records[NameOf(item)] = {.state = Entry::State::kShared};
-      }
-    });
+    ForEachEntry(own, [&](const auto& item) { RecordOwn(NameOf(item), IsShared(item)); });
     for (const Identities::Key& key : own.keys()) {
       const auto kept = stored_.keys.find(key.id());
       if (kept != stored_.keys.end() && kept->second.secret == key.secret() &&
@@ -209,6 +237,7 @@ class ReceivePlanner {
   void Accept(const EntryName& name, Entry entry) {
     accepted_.insert(name);
     if (const auto before = entries_.find(name); before != entries_.end()) {
+      entry.conflicts = before->second.conflicts && !before->second.is_own();
       if (EncodeEntry(before->second) == EncodeEntry(entry)) return;
       entry.generation = before->second.generation;
     }
@@ -221,11 +250,12 @@ class ReceivePlanner {
       return LeaveOut(name, "it has the settings of another source");
     }
     if (const absl::Status status = CheckSettings(settings); !status.ok()) {
+      if (s3::CheckBucketName(name.name).ok()) {
+        Accept(name, {.state = Entry::State::kAbsent,
+                      .source = request_.source(),
+                      .bucket = OnlyDenies(settings)});
+      }
       return LeaveOut(name, status.message());
-    }
-    const std::string owner(s3::iam::NameOfAccount(settings.owner()));
-    if (left_out_.contains({Kind::kUser, owner})) {
-      return LeaveOut(name, absl::StrCat("its owner '", owner, "' is left out"));
     }
     Accept(name, {.source = request_.source(), .bucket = settings});
     plan_.buckets.push_back(settings);
@@ -310,6 +340,11 @@ Entries PlanLocal(const StoredIdentities& stored, const Entries& entries) {
   Entries local = EntriesExceptKeys(stored);
   for (const auto& [id, key] : stored.keys) local[{Kind::kKey, id}];
   for (const auto& [name, entry] : entries) local.erase(name);
+  for (const std::string& user : FindNamesakes(stored, entries, "").users) {
+    const auto found = entries.find({Kind::kUser, user});
+    if (found != entries.end() && found->second.is_own())
+      local[found->first] = {.generation = found->second.generation, .conflicts = true};
+  }
   for (auto& [name, entry] : local) entry.state = Entry::State::kLocal;
   return local;
 }

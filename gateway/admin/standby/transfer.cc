@@ -80,6 +80,7 @@ absl::StatusOr<std::vector<api::BucketSettings>> ReadBuckets(client::Client& cli
                                                              const std::string& destination,
                                                              s3::importer::Store& remote,
                                                              std::set<EntryName>& unreadable,
+                                                             std::set<std::string>& incomplete,
                                                              std::vector<std::string>& warnings) {
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(client).List());
   const auto follows_rule = [&](const s3::ReplicationTarget& target) {
@@ -95,10 +96,16 @@ absl::StatusOr<std::vector<api::BucketSettings>> ReadBuckets(client::Client& cli
     if ((absl::IsUnavailable(status) && !client::IsUnreadableRecord(status)) ||
         absl::IsCancelled(status))
       return status;
-    status.Update(CheckSettings(settings));
     if (status.ok()) {
+      status = CheckSettings(settings);
+      if (!status.ok()) {
+        settings = OnlyDenies(settings);
+        settings.set_cors("<");  // invalid, so that every release leaves the bucket out
+        incomplete.insert(bucket.name);
+      }
       all.push_back(std::move(settings));
-    } else {
+    }
+    if (!status.ok()) {
       warnings.push_back(
           absl::StrCat("bucket '", bucket.name, "' is left out: ", status.message()));
     }
@@ -143,8 +150,9 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
   std::set<EntryName> unreadable;
   for (const std::string& name : lacking.policies) unreadable.insert({Kind::kPolicy, name});
   for (const std::string& name : lacking.groups) unreadable.insert({Kind::kGroup, name});
-  ASSIGN_OR_RETURN(const auto buckets,
-                   ReadBuckets(client, destination_name, store, unreadable, result.warnings));
+  std::set<std::string> incomplete;
+  ASSIGN_OR_RETURN(const auto buckets, ReadBuckets(client, destination_name, store, unreadable,
+                                                   incomplete, result.warnings));
   for (const EntryName& name : unreadable) {
     result.warnings.push_back(absl::StrCat(KindText(name.kind), " '", name.name,
                                            "' is left out: its record cannot be read"));
@@ -155,7 +163,12 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
        PlanPages(client.cluster().cluster_id(), stored, buckets, unreadable)) {
     RETURN_IF_ERROR(go_on());
     page.mutable_left_out()->Add(left_out.begin(), left_out.end());
-    const auto posted = Post(store, page);
+    auto posted = Post(store, page);
+    if (RemoveRefusedLimits(posted.status(), page)) {
+      constexpr char kWarning[] = "rate limits are left out: upgrade the destination";
+      if (!absl::c_linear_search(result.warnings, kWarning)) result.warnings.emplace_back(kWarning);
+      posted = Post(store, page);
+    }
     if (page.identities().has_removed_users() &&
         absl::StrContains(posted.status().message(), "removed_users")) {
       result.warnings.emplace_back(
@@ -168,6 +181,7 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
       return absl::UnavailableError("destination: the response is not that of the admin API");
     }
     for (const api::StandbyEntry& entry : response->left_out()) {
+      if (entry.kind() == "bucket" && incomplete.contains(entry.name())) continue;
       result.warnings.push_back(
           absl::StrCat(entry.kind(), " '", entry.name(), "' is left out: ", entry.detail()));
       if (entry.kind() != "key" && entry.kind() != "bucket") {

@@ -9,6 +9,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "gateway/s3/admission/rate_limiter.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/object_writes.h"
@@ -204,6 +205,8 @@ absl::Status DeleteObjects(Call& call) {
     return MakeError(kMalformedXml, "a Delete must name 1 to 1000 objects");
   }
   DeleteAll(call, deletions);
+  // Then no entry was authorized. Clients retry a request, but not its entries.
+  if (call.throttle != nullptr) RETURN_IF_ERROR(call.throttle->status());
   pugi::xml_document document;
   pugi::xml_node result = AddRoot(document, "DeleteResult");
   for (const Deletion& deletion : deletions) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/api/permissions.h"
 
-#include <limits>
 #include <string>
 #include <utility>
 
@@ -12,6 +11,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "gateway/s3/admission/rate_limiter.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/request_context.h"
@@ -47,6 +47,7 @@ iam::AccessRequest Question(const Call& call, const iam::Action& action,
       call.principal, in_view ? *iam::FindAction(action.name, /*names_version=*/true) : action,
       SettingsOf(target.bucket), target.bucket.name, target.key};
   request.in_view = in_view;
+  request.version_id = target.version_id;
   if (!iam::NeedsContext(call.principal, request.access)) return request;
   request.context = ContextOf(call);
   request.continues_upload =
@@ -76,9 +77,16 @@ bool IsDenied(const iam::Decision& decision) {
   return decision.statement != nullptr && !decision.statement->allows;
 }
 
+// Only after an action is allowed, so that a caller without rights cannot use up the allowance.
+absl::Status ThrottleBucket(const Call& call, const Bucket& bucket) {
+  if (call.throttle == nullptr) return absl::OkStatus();
+  return call.throttle->Admit(LimitScope::kBucket, bucket.name, bucket.limits());
+}
+
 absl::Status Check(const Call& call, const iam::Action& action, const ObjectTarget& target,
                    const Tags& new_tags = {}) {
-  return DenialOf(call.principal, Decide(call, action, target, new_tags));
+  RETURN_IF_ERROR(DenialOf(call.principal, Decide(call, action, target, new_tags)));
+  return ThrottleBucket(call, target.bucket);
 }
 
 // For an error about an object on which the action has not been checked. Only those who may list a key
@@ -105,9 +113,8 @@ absl::StatusOr<std::string> ImportedOwner(Call& call, const std::string& writer)
   absl::string_view name = call.arguments.Text(param::kImportedOwner);
   RequestedAcl named;
   named.entries.push_back({iam::DefaultGrants(name)[0]});
-  // No user reaches this incarnation, so the object stays nobody's.
   if (absl::ConsumePrefix(&name, iam::kRemovedUserPrefix) && client::CanBeUser(name))
-    return iam::AccountId(name, std::numeric_limits<uint32_t>::max());
+    return iam::NobodysId(name);
   ASSIGN_OR_RETURN(const iam::Grants found,
                    call.rights.Resolve(named, writer, call.bucket.access->owner));
   if (found.empty() || found[0].is_group())
@@ -255,7 +262,10 @@ absl::Status ConcealFailure(Call& call, absl::Status status) {
   const absl::Status allowed =
       CheckMayLearn(call, call.action, {call.bucket, call.name.key, call.version_id()},
                     code == 404 || code == 405);
-  if (allowed.ok()) return status;
+  if (allowed.ok()) {
+    RETURN_IF_ERROR(ThrottleBucket(call, call.bucket));
+    return status;
+  }
   for (const absl::string_view name : {"x-amz-delete-marker", "x-amz-version-id", "Allow"})
     call.response.RemoveHeader(name);
   return allowed;

@@ -114,6 +114,7 @@ absl::StatusOr<iam::Principal> Rights::IdentifySubject(const std::string& provid
     // Release 0.3 did not reserve such names.
     if (stored->user.provider != provider)
       return MakeError(kAccessDenied, "access denied: a local user has the subject's account name");
+    user.limits = stored->user.limits;
   }
   // An administrator can give the stored user a policy of its own, such as a Deny.
   return known_users_.PrincipalOf({std::move(user), stored == nullptr ? nullptr : stored->policy});

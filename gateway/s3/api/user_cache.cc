@@ -55,6 +55,7 @@ absl::StatusOr<iam::Principal> UserCache::PrincipalOf(const Entry& entry) {
   principal.claims = user.claims;
   principal.manages_keys = user.manages_keys;
   principal.minio_rules = user.minio_rules;
+  principal.limits = user.limits;
   principal.attached.reserve(user.policies.size() + user.groups.size());
   for (const std::string& name : user.policies) RETURN_IF_ERROR(Attach(name, "", principal));
   for (const std::string& name : user.groups) {

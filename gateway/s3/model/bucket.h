@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "common/types/rate_limits.h"
 #include "gateway/s3/model/lifecycle_rules.h"
 
 namespace ballast::s3 {
@@ -63,6 +64,14 @@ struct Bucket {
 
   // Stored. Set by `replicate promote`: the owners and grants that replicas arrived with are in force.
   bool promoted = false;
+  // Stored, as names with spaces between them; see iam::BucketAccess.
+  std::string namesakes = "";
+  std::string policy_strangers = "";
+  // Stored; either needs feature level 12.
+  uint64_t requests_per_second = 0;
+  uint64_t bytes_per_second = 0;
+
+  RateLimits limits() const { return {requests_per_second, bytes_per_second}; }
 };
 
 }  // namespace ballast::s3

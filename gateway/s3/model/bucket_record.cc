@@ -51,6 +51,12 @@ std::string EncodeBucket(const Bucket& bucket) {
                        .notifications = !bucket.notification.empty(),
                        .history = HasHistoryRules(bucket) || !bucket.view.empty()},
                       record);
+  if (bucket.limits().any()) {
+    client::RequireLevel(record, kRateLimitsLevel);
+  } else {
+    record.erase("requests_per_second");
+    record.erase("bytes_per_second");
+  }
   return client::RecordText(record);
 }
 

@@ -103,6 +103,20 @@ class ObjectRulesTest(AdminCase):
             self.assertEqual(alice.put("files/big", bytes(2 * MIB), **fields).code, "RESOURCE_EXHAUSTED QuotaExceeded")
         self.assertEqual(self.local.put("files/big", bytes(2 * MIB)).code, "OK")
 
+    def test_rate_limits_bind_keys_but_not_the_local_user(self):
+        alice = self.user("alice")
+        self.assertIn("at most", self.ballast("user", "limit", "alice", "--requests", "2000000000", status=2))
+        self.ballast("user", "limit", "alice", "--requests", "500")
+        self.assertIn("500 requests/s per endpoint", self.ballast("user", "show", "alice"))
+        self.ballast("bucket", "create", "slow")
+        self.ballast("user", "assign", "alice", "slow")
+        self.ballast("bucket", "limit", "slow", "--bandwidth", "1MiB")
+        data = os.urandom(MIB // 2)
+        self.assertEqual(alice.put("slow/a", data).code, "OK")
+        for caller, paced in ((alice, True), (self.local, False)):
+            pieces = [response.data for response in caller.ok("Get", key="slow/a")]
+            self.assertEqual((b"".join(pieces) == data, len(pieces) > 1), (True, paced))
+
     def test_the_service_encrypts_and_decrypts(self):
         self.encrypt_by_default()
         for size in (0, 5, MIB, MIB + 70_000):
@@ -125,6 +139,7 @@ class ObjectRulesTest(AdminCase):
 
     def test_an_object_that_is_closed_while_it_is_encrypted_stays_closed(self):
         name = {"Bucket": "files", "Key": "large"}
+        self.ballast("bucket", "undo", "files", "0s")
         self.client.put_object(**name, Body=bytes(48 * MIB), ACL="public-read")
         self.encrypt_by_default()
 
@@ -136,6 +151,7 @@ class ObjectRulesTest(AdminCase):
             self.client.put_object_acl(**name, ACL="private")
         self.assertEqual(process.returncode, 0)
         self.assertEqual(len(self.client.get_object_acl(**name)["Grants"]), 1)
+        self.assertEqual(self.client.head_object(**name)["ServerSideEncryption"], "AES256")
 
     def test_the_command_encrypts_decrypts_and_clears_the_finding(self):
         data = os.urandom(MIB + 9)

@@ -119,7 +119,7 @@ absl::Status CheckQuota(BucketFlags& flags, const std::set<std::string>& given) 
 
 void AddBucketVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<BucketFlags>();
-  verbs.Add("bucket", "Create and list S3 buckets, and set quotas and undo windows");
+  verbs.Add("bucket", "Create and list S3 buckets, and set quotas, limits and undo windows");
   verbs
       .Add("bucket create", "Create a private bucket, unless it exists",
            [flags](client::Command& command) { return RunBucketCreate(command, *flags); })

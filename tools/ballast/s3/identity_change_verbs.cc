@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/rate_limits.h"
 #include "protos/admin_s3.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/output/text_output.h"
@@ -60,6 +61,7 @@ std::string UserText(const api::User& user) {
   table.Row({"manages keys", answer(user.manages_keys())});
   table.Row({"MinIO's rules", answer(user.minio_rules())});
   table.Row({"owns", NamesText(user.buckets())});
+  if (user.has_limits()) table.Row({"limits", admin::LimitsText(user.limits())});
   if (user.has_provider())
     table.Row({"provider", absl::StrCat(user.provider(), ", subject ", user.subject())});
   return table.ToString();

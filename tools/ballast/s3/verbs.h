@@ -17,6 +17,8 @@ void AddAccessVerbs(client::Verbs& verbs);
 void AddIdentityChangeVerbs(client::Verbs& verbs);
 void AddNamedPolicyVerbs(client::Verbs& verbs);
 void AddUserGroupVerbs(client::Verbs& verbs);
+// Below the headings of AddBucketVerbs and AddAccessVerbs.
+void AddLimitVerbs(client::Verbs& verbs);
 void AddOpenIdVerbs(client::Verbs& verbs);
 void AddWebhookVerbs(client::Verbs& verbs);
 void AddStandbyVerbs(client::Verbs& verbs);

@@ -401,6 +401,13 @@ class AdminMethods(AdminCalls):
                           display_name=display_name, create_buckets=create_buckets, manage_keys=manage_keys,
                           minio_rules=minio_rules, secret=secret)
 
+    def set_user_limits(
+            self, *, name: str | None = None, limits: m.RateLimits | dict[str, Any] | None = None) -> m.User:
+        """Limits the requests and bandwidth of all keys and sessions of a user, at each S3 endpoint. NOT_FOUND.
+        `limits`: at least one of its fields is required."""
+        return self._call("SetUserLimits", "EFFECT_IDEMPOTENT", m.SetUserLimitsRequest, m.User, name=name,
+                          limits=limits)
+
     def list_users(self, *, omit_rights: bool | None = None) -> m.ListUsersResponse:
         """The users with their buckets and rights. `omit_rights`: much faster with many users or buckets."""
         return self._call("ListUsers", "EFFECT_READ", m.ListUsersRequest, m.ListUsersResponse, omit_rights=omit_rights)
@@ -586,6 +593,13 @@ class AdminMethods(AdminCalls):
         "none"."""
         return self._call("SetQuota", "EFFECT_IDEMPOTENT", m.SetQuotaRequest, m.Bucket, bucket=bucket,
                           quota_bytes=quota_bytes, quota=quota)
+
+    def set_bucket_limits(
+            self, *, bucket: str | None = None, limits: m.RateLimits | dict[str, Any] | None = None) -> m.Bucket:
+        """Limits the requests and bandwidth of a bucket and its views, at each S3 endpoint. NOT_FOUND. `limits`: at
+        least one of its fields is required."""
+        return self._call("SetBucketLimits", "EFFECT_IDEMPOTENT", m.SetBucketLimitsRequest, m.Bucket, bucket=bucket,
+                          limits=limits)
 
     def set_undo_window(
             self, *, bucket: str | None = None, window_ms: int | None = None, window: str | None = None) -> m.UndoState:

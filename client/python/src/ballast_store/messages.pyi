@@ -225,6 +225,9 @@ class Finding(_Message):
         CODE_RECORD_UNREADABLE: int
         CODE_JOB_FAILING: int
         CODE_PLAINTEXT_IN_ENCRYPTED_BUCKET: int
+        CODE_EVENT_BACKLOG: int
+        CODE_QUEUE_STUCK: int
+        CODE_OVERLOADED: int
     class Severity(_Enum):
         SEVERITY_UNSPECIFIED: int
         SEVERITY_NOTICE: int
@@ -303,6 +306,9 @@ class Finding(_Message):
     CODE_RECORD_UNREADABLE: int
     CODE_JOB_FAILING: int
     CODE_PLAINTEXT_IN_ENCRYPTED_BUCKET: int
+    CODE_EVENT_BACKLOG: int
+    CODE_QUEUE_STUCK: int
+    CODE_OVERLOADED: int
     SEVERITY_UNSPECIFIED: int
     SEVERITY_NOTICE: int
     SEVERITY_WARNING: int
@@ -419,7 +425,8 @@ class GetMaintenanceResponse(_Message):
     doomed_first_ms: int
     doomed_last_ms: int
     protection: ProtectionState
-    def __init__(self, *, repair: RepairState | dict[str, Any] | None = ..., rebalance: RebalanceState | dict[str, Any] | None = ..., drains: Sequence[DrainState | dict[str, Any]] | None = ..., trims: int | None = ..., doomed_bytes: int | None = ..., doomed_first_ms: int | None = ..., doomed_last_ms: int | None = ..., protection: ProtectionState | dict[str, Any] | None = ...) -> None: ...
+    stuck: Sequence[str]
+    def __init__(self, *, repair: RepairState | dict[str, Any] | None = ..., rebalance: RebalanceState | dict[str, Any] | None = ..., drains: Sequence[DrainState | dict[str, Any]] | None = ..., trims: int | None = ..., doomed_bytes: int | None = ..., doomed_first_ms: int | None = ..., doomed_last_ms: int | None = ..., protection: ProtectionState | dict[str, Any] | None = ..., stuck: Sequence[str] | None = ...) -> None: ...
 
 class GetMembersResponse(_Message):
     node_id: int
@@ -1008,7 +1015,8 @@ class Bucket(_Message):
     upload_bytes: int
     default_retention: str
     undo: UndoState
-    def __init__(self, *, name: str | None = ..., created_unix_ms: int | None = ..., versioning: str | None = ..., object_lock: bool | None = ..., default_encryption: bool | None = ..., public: bool | None = ..., quota_bytes: int | None = ..., used_bytes: int | None = ..., objects: int | None = ..., object_bytes: int | None = ..., noncurrent_versions: int | None = ..., noncurrent_bytes: int | None = ..., delete_markers: int | None = ..., uploads: int | None = ..., upload_bytes: int | None = ..., default_retention: str | None = ..., undo: UndoState | dict[str, Any] | None = ...) -> None: ...
+    limits: RateLimits
+    def __init__(self, *, name: str | None = ..., created_unix_ms: int | None = ..., versioning: str | None = ..., object_lock: bool | None = ..., default_encryption: bool | None = ..., public: bool | None = ..., quota_bytes: int | None = ..., used_bytes: int | None = ..., objects: int | None = ..., object_bytes: int | None = ..., noncurrent_versions: int | None = ..., noncurrent_bytes: int | None = ..., delete_markers: int | None = ..., uploads: int | None = ..., upload_bytes: int | None = ..., default_retention: str | None = ..., undo: UndoState | dict[str, Any] | None = ..., limits: RateLimits | dict[str, Any] | None = ...) -> None: ...
 
 class BucketRights(_Message):
     bucket: str
@@ -1373,7 +1381,8 @@ class Identities(_Message):
         email: str
         policy: builtins.bytes
         incarnation: int
-        def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., policies: Identities.Names | dict[str, Any] | None = ..., groups: Identities.Names | dict[str, Any] | None = ..., secret: str | None = ..., minio_rules: bool | None = ..., create_buckets: bool | None = ..., manage_keys: bool | None = ..., display_name: str | None = ..., email: str | None = ..., policy: builtins.bytes | None = ..., incarnation: int | None = ...) -> None: ...
+        limits: RateLimits
+        def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., policies: Identities.Names | dict[str, Any] | None = ..., groups: Identities.Names | dict[str, Any] | None = ..., secret: str | None = ..., minio_rules: bool | None = ..., create_buckets: bool | None = ..., manage_keys: bool | None = ..., display_name: str | None = ..., email: str | None = ..., policy: builtins.bytes | None = ..., incarnation: int | None = ..., limits: RateLimits | dict[str, Any] | None = ...) -> None: ...
     class Key(_Message):
         id: str
         user: str
@@ -1805,6 +1814,11 @@ class PutUserGroupRequest(_Message):
 class PutUserGroupResponse(_Message):
     def __init__(self) -> None: ...
 
+class RateLimits(_Message):
+    requests_per_second: int
+    bytes_per_second: int
+    def __init__(self, *, requests_per_second: int | None = ..., bytes_per_second: int | None = ...) -> None: ...
+
 class RebalanceReport(_Message):
     groups: Sequence[RebalanceState]
     def __init__(self, *, groups: Sequence[RebalanceState | dict[str, Any]] | None = ...) -> None: ...
@@ -2114,6 +2128,11 @@ class Server(_Message):
     status: ServerStatus
     def __init__(self, *, registered: RegisteredServer | dict[str, Any] | None = ..., status: ServerStatus | dict[str, Any] | None = ...) -> None: ...
 
+class SetBucketLimitsRequest(_Message):
+    bucket: str
+    limits: RateLimits
+    def __init__(self, *, bucket: str | None = ..., limits: RateLimits | dict[str, Any] | None = ...) -> None: ...
+
 class SetDestinationRequest(_Message):
     name: str
     settings: DestinationSettings
@@ -2160,6 +2179,11 @@ class SetUndoWindowRequest(_Message):
     window_ms: int
     window: str
     def __init__(self, *, bucket: str | None = ..., window_ms: int | None = ..., window: str | None = ...) -> None: ...
+
+class SetUserLimitsRequest(_Message):
+    name: str
+    limits: RateLimits
+    def __init__(self, *, name: str | None = ..., limits: RateLimits | dict[str, Any] | None = ...) -> None: ...
 
 class SettingsProgress(_Message):
     destination: str
@@ -2338,7 +2362,8 @@ class User(_Message):
     minio_rules: bool
     provider: str
     subject: str
-    def __init__(self, *, name: str | None = ..., display_name: str | None = ..., email: str | None = ..., creates_buckets: bool | None = ..., has_policy: bool | None = ..., created_unix_ms: int | None = ..., buckets: Sequence[str] | None = ..., rights: Sequence[BucketRights | dict[str, Any]] | None = ..., disabled: bool | None = ..., policies: Sequence[str] | None = ..., groups: Sequence[str] | None = ..., manages_keys: bool | None = ..., minio_rules: bool | None = ..., provider: str | None = ..., subject: str | None = ...) -> None: ...
+    limits: RateLimits
+    def __init__(self, *, name: str | None = ..., display_name: str | None = ..., email: str | None = ..., creates_buckets: bool | None = ..., has_policy: bool | None = ..., created_unix_ms: int | None = ..., buckets: Sequence[str] | None = ..., rights: Sequence[BucketRights | dict[str, Any]] | None = ..., disabled: bool | None = ..., policies: Sequence[str] | None = ..., groups: Sequence[str] | None = ..., manages_keys: bool | None = ..., minio_rules: bool | None = ..., provider: str | None = ..., subject: str | None = ..., limits: RateLimits | dict[str, Any] | None = ...) -> None: ...
 
 class UserGroup(_Message):
     name: str
@@ -2444,4 +2469,11 @@ class Webhook(_Message):
     backlog_events: int
     oldest_unix_ms: int
     full_shards: int
-    def __init__(self, *, name: str | None = ..., arn: str | None = ..., origin: str | None = ..., format: str | None = ..., buckets: Sequence[str] | None = ..., backlog_events: int | None = ..., oldest_unix_ms: int | None = ..., full_shards: int | None = ...) -> None: ...
+    backlog_bytes: int
+    used_percent: int
+    failing_keys: int
+    error: str
+    dropped_events: int
+    first_dropped_unix_ms: int
+    last_dropped_unix_ms: int
+    def __init__(self, *, name: str | None = ..., arn: str | None = ..., origin: str | None = ..., format: str | None = ..., buckets: Sequence[str] | None = ..., backlog_events: int | None = ..., oldest_unix_ms: int | None = ..., full_shards: int | None = ..., backlog_bytes: int | None = ..., used_percent: int | None = ..., failing_keys: int | None = ..., error: str | None = ..., dropped_events: int | None = ..., first_dropped_unix_ms: int | None = ..., last_dropped_unix_ms: int | None = ...) -> None: ...

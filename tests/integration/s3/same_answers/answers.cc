@@ -116,6 +116,10 @@ class Survey {
       const std::string target = absl::StrCat("/", kLargeBucket, setting);
       Note("root", "GET " + target, Document(root().Get(target)));
     }
+    for (const std::string& user : kUsers) {
+      Note("root", "rate limits of " + user,
+           root().Admin("GetUser", {{"name", user}}).json()["limits"].dump());
+    }
     AskAboutLocalRecords();
     return std::move(answers_);
   }
@@ -203,6 +207,7 @@ class Survey {
     }
     Json state = root().Admin("GetBucket", {{"bucket", bucket}}).json();
     Note("root", "quota of " + bucket, state["quota_bytes"].dump());
+    Note("root", "rate limits of " + bucket, state["limits"].dump());
     Note("root", "undo window of " + bucket, state["undo"]["window_ms"].dump());
   }
 

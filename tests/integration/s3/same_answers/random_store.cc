@@ -59,6 +59,9 @@ void RandomStore::AddUser(const std::string& name) {
                               {"minio_rules", name == "carol"},
                               {"create_buckets", name == "alice" || rng_.OneIn(2)}});
   callers_[name] = store_.As(name, secret);
+  if (rng_.OneIn(3)) {
+    store_.Admin("SetUserLimits", {{"name", name}, {"limits", {{"requests_per_second", 900'000}}}});
+  }
   if (rng_.OneIn(2)) store_.Admin("SetPolicy", {{"user", name}, {"policy", RandomPolicy(rng_)}});
   if (rng_.OneIn(2)) {
     const std::string policy = rng_.OneIn(4) ? "diagnostics" : Pick(rng_, kPolicyNames);
@@ -158,6 +161,10 @@ void RandomStore::ChangeBucket(const std::string& bucket) {
     root_.Put(absl::StrCat(path, "?", subresource), document).Must();
   }
   if (rng_.OneIn(3)) store_.Admin("SetQuota", {{"bucket", bucket}, {"quota", "1GiB"}});
+  if (rng_.OneIn(3)) {
+    store_.Admin("SetBucketLimits",
+                 {{"bucket", bucket}, {"limits", {{"bytes_per_second", 1 << 30}}}});
+  }
   if (rng_.OneIn(3)) store_.Admin("SetUndoWindow", {{"bucket", bucket}, {"window", "2d"}});
   root_.Delete(path + "?policy").Must();
   if (!rng_.OneIn(4)) root_.Put(path + "?policy", RandomPolicy(rng_, bucket)).Must();
