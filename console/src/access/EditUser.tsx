@@ -8,6 +8,7 @@ import { callAdmin } from "../api";
 import type { User } from "../api/admin_types";
 import { DialogButtons } from "./forms/DialogButtons";
 import { Form } from "./forms/Form";
+import { isEdited, LimitFields, type LimitsDraft, parseLimits } from "./forms/LimitFields";
 import { NamesField } from "./forms/NamesField";
 import { useAccessChange, useGroups, useNamedPolicies, without } from "./queries";
 
@@ -27,8 +28,10 @@ function EditUser({ stored }: { stored: User }) {
   const [groups, setGroups] = useState(stored.groups);
   const [createsBuckets, setCreatesBuckets] = useInputState(stored.creates_buckets);
   const [managesKeys, setManagesKeys] = useInputState(stored.manages_keys);
+  const [limits, setLimits] = useState<LimitsDraft>({});
   // Only differences are sent, so that what others have changed meanwhile stays.
   const save = useAccessChange(async () => {
+    if (isEdited(limits)) await callAdmin("SetUserLimits", { name, limits: parseLimits(limits) });
     const settings = {
       display_name: changed(displayName, stored.display_name),
       create_buckets: changed(createsBuckets, stored.creates_buckets),
@@ -63,6 +66,7 @@ function EditUser({ stored }: { stored: User }) {
       <NamesField label="Groups" from={useGroups()} disabled={provided} value={groups} onChange={setGroups} />
       <Checkbox label="May create buckets" checked={createsBuckets} onChange={setCreatesBuckets} />
       <Checkbox label="May manage their own keys" checked={managesKeys} onChange={setManagesKeys} />
+      <LimitFields stored={stored.limits} draft={limits} onChange={setLimits} />
       <DialogButtons action="Save" mutation={save} />
     </Form>
   );

@@ -58,7 +58,9 @@ export function Users() {
               )}
             </Group>
             <Text size="xs" c="dimmed">
-              {[user.display_name !== user.name && user.display_name, user.email].filter(Boolean).join(" · ")}
+              {[user.display_name !== user.name && user.display_name, user.email, user.limits && "Rate limited"]
+                .filter(Boolean)
+                .join(" · ")}
             </Text>
           </div>
         </Group>

@@ -143,6 +143,8 @@ export interface AdminMethods {
   GetUser: { request: GetUserRequest; response: User; streams: false };
   /** Changes or disables a user. NOT_FOUND; ALREADY_EXISTS if the id of the primary key is taken. */
   UpdateUser: { request: UpdateUserRequest; response: User; streams: false };
+  /** Limits the requests and bandwidth of all keys and sessions of a user, at each S3 endpoint. NOT_FOUND. */
+  SetUserLimits: { request: SetUserLimitsRequest; response: User; streams: false };
   /** The users with their buckets and rights. */
   ListUsers: { request: ListUsersRequest; response: ListUsersResponse; streams: false };
   /** Removes a user with all keys and sessions. FAILED_PRECONDITION while the user owns buckets. */
@@ -218,6 +220,8 @@ export interface AdminMethods {
   GetBucket: { request: GetBucketRequest; response: Bucket; streams: false };
   /** Sets the most that S3 clients may store in a bucket. */
   SetQuota: { request: SetQuotaRequest; response: Bucket; streams: false };
+  /** Limits the requests and bandwidth of a bucket and its views, at each S3 endpoint. NOT_FOUND. */
+  SetBucketLimits: { request: SetBucketLimitsRequest; response: Bucket; streams: false };
   /** Sets how long a bucket's deleted and replaced objects can be restored. It also applies to those that are kept. */
   SetUndoWindow: { request: SetUndoWindowRequest; response: UndoState; streams: false };
   /** One page of the deleted and replaced objects that can be restored. NOT_FOUND. */
@@ -489,6 +493,8 @@ export interface Bucket {
   default_retention?: string;
   /** absent below feature level 9, and for a view */
   undo?: UndoState;
+  /** absent: none */
+  limits?: RateLimits;
 }
 
 /** What a key or user may do in one bucket: any of "list", "read", "write" and "delete". */
@@ -1018,7 +1024,10 @@ export type FindingCode =
   | "CODE_FILES_HELD"
   | "CODE_RECORD_UNREADABLE"
   | "CODE_JOB_FAILING"
-  | "CODE_PLAINTEXT_IN_ENCRYPTED_BUCKET";
+  | "CODE_PLAINTEXT_IN_ENCRYPTED_BUCKET"
+  | "CODE_EVENT_BACKLOG"
+  | "CODE_QUEUE_STUCK"
+  | "CODE_OVERLOADED";
 
 export interface FindingRemedy {
   /** what to do; it leads up to the command, if there is one */
@@ -1229,6 +1238,8 @@ export interface GetMaintenanceResponse {
   doomed_last_ms: number;
   /** absent while no Protection has ever been set */
   protection?: ProtectionState;
+  /** one line for each kind of work that keeps failing for some chunks */
+  stuck: string[];
 }
 
 export interface GetMembersResponse {
@@ -1485,6 +1496,8 @@ export interface IdentitiesUser {
    * as this store counts. An import ignores it for an existing user.
    */
   incarnation?: number;
+  /** an export omits it if there are none */
+  limits?: RateLimits;
 }
 
 export interface IdentitiesUserInput {
@@ -1509,6 +1522,8 @@ export interface IdentitiesUserInput {
    * as this store counts. An import ignores it for an existing user.
    */
   incarnation?: number;
+  /** an export omits it if there are none */
+  limits?: RateLimitsInput;
 }
 
 export interface ImportIdentitiesRequest {
@@ -2302,6 +2317,28 @@ export interface PutUserGroupRequest {
 
 export type PutUserGroupResponse = Record<string, never>;
 
+/**
+ * What each S3 endpoint allows a user or a bucket (docs/operations/load.md). 0: unlimited. In a request, an absent
+ * field stays as it is.
+ */
+export interface RateLimits {
+  /** per endpoint; at most 1,000,000,000 */
+  requests_per_second?: number;
+  /** per endpoint, uploads and downloads together; 1 KiB to 1 TiB */
+  bytes_per_second?: number;
+}
+
+/**
+ * What each S3 endpoint allows a user or a bucket (docs/operations/load.md). 0: unlimited. In a request, an absent
+ * field stays as it is.
+ */
+export interface RateLimitsInput {
+  /** per endpoint; at most 1,000,000,000 */
+  requests_per_second?: number;
+  /** per endpoint, uploads and downloads together; 1 KiB to 1 TiB */
+  bytes_per_second?: number;
+}
+
 export interface RebalanceReport {
   groups: RebalanceState[];
 }
@@ -2927,6 +2964,12 @@ export interface ServerUtilization {
   utilization_pct: number;
 }
 
+export interface SetBucketLimitsRequest {
+  bucket?: string;
+  /** at least one of its fields is required */
+  limits?: RateLimitsInput;
+}
+
 export interface SetDestinationRequest {
   name?: string;
   settings?: DestinationSettings;
@@ -2988,6 +3031,12 @@ export interface SetUndoWindowRequest {
   window_ms?: number;
   /** such as "12h" or "7d", "0", or "default". One is required. Excludes `window_ms`. */
   window?: string;
+}
+
+export interface SetUserLimitsRequest {
+  name?: string;
+  /** at least one of its fields is required */
+  limits?: RateLimitsInput;
 }
 
 /** Cluster settings, one set for all. Masters and chunk servers get them by Watch. */
@@ -3308,6 +3357,8 @@ export interface User {
   provider?: string;
   /** the user's id there */
   subject?: string;
+  /** absent: none */
+  limits?: RateLimits;
 }
 
 export interface UserGroup {
@@ -3444,6 +3495,17 @@ export interface Webhook {
   buckets: string[];
   backlog_events: number;
   oldest_unix_ms: number;
-  /** which refuse changes */
+  /** which refuse changes; 0 from feature level 12 */
   full_shards: number;
+  backlog_bytes: number;
+  /** of the limit, in the fullest queue */
+  used_percent: number;
+  /** whose oldest event has failed */
+  failing_keys: number;
+  /** of a recent failure; empty without failing keys */
+  error: string;
+  /** since the webhook was added */
+  dropped_events: number;
+  first_dropped_unix_ms: number;
+  last_dropped_unix_ms: number;
 }

@@ -100,8 +100,10 @@ test("a named policy reaches a user through a group, until either is disabled", 
   await textbox(page, "Groups").press("Backspace");
   await textbox(page, "Policies").press("Backspace");
   await pick(textbox(page, "Policies"), "readwrite");
+  await textbox(page, "Requests per second").fill("500");
   await page.getByLabel("Display name").press("Enter");
   await expect(user).toContainText("readwrite");
+  await expect(user).toContainText("Rate limited");
   await expect(user).not.toContainText(/list|auditors/);
   await act(page, "gail", "Disable");
   await button(dialog(page, "Disable this user?"), "Disable").click();

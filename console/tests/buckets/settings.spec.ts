@@ -26,7 +26,14 @@ test("quota, versioning, lock, tags and policy are saved, and errors are shown",
   await expect(quota).toHaveValue("1.5 GB");
   await page.getByRole("textbox", { name: "Quota" }).fill("5 GiB");
   await save("Usage and quota", "Save quota");
-  expect(await store.ballast("bucket", "quota", "settings")).toMatchObject([{ quota_bytes: 5 * 2 ** 30 }]);
+  await page.getByLabel("Bandwidth per second").fill("50 Mbit");
+  await button(page, "Save limits").click();
+  await expect(panel(page, "Rate limits").getByRole("alert")).toContainText("such as 50 MiB");
+  await page.getByLabel("Bandwidth per second").fill("1.5mib/s");
+  await save("Rate limits", "Save limits");
+  expect(await store.ballast("bucket", "quota", "settings")).toMatchObject([
+    { quota_bytes: 5 * 2 ** 30, limits: { requests_per_second: 0, bytes_per_second: 1.5 * 2 ** 20 } },
+  ]);
 
   await page.getByRole("switch", { name: "Keep versions" }).click();
   await button(dialog(page, "Enable versioning?"), "Enable").click();

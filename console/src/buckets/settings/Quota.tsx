@@ -9,18 +9,9 @@ import { callAdmin, useSession } from "../../api";
 import type { Bucket } from "../../api/admin_types";
 import { formatBytes, formatCount, Panel } from "../../ui";
 import { Facts } from "../../ui/Facts";
+import { sizeText } from "../../ui/sizes";
 import { useChange, useUsage } from "../queries";
 import { QuotaBar } from "../UsageParts";
-
-const units = Object.entries({ TiB: 2 ** 40, TB: 1e12, GiB: 2 ** 30, GB: 1e9, MiB: 2 ** 20, MB: 1e6, KiB: 2 ** 10 });
-
-/** The exact size, in the largest unit in which it has at most two decimals. */
-function sizeText(bytes: number): string {
-  if (bytes === 0) return "";
-  const exact = (size: number) => bytes >= size && Number((bytes / size).toFixed(2)) * size === bytes;
-  const [unit, size] = units.find(([, size]) => exact(size)) ?? ["B", 1];
-  return `${bytes / size} ${unit}`;
-}
 
 export function Quota({ bucket }: { bucket: string }) {
   return (

@@ -12,6 +12,7 @@ import { BUCKETS } from "../queries";
 import { TagEditor } from "../TagEditor";
 import { DeleteBucket } from "./DeleteBucket";
 import { Lifecycle } from "./Lifecycle";
+import { Limits } from "./Limits";
 import { LockDefault } from "./LockDefault";
 import { Quota } from "./Quota";
 import { VersioningSetting } from "./VersioningSetting";
@@ -25,6 +26,7 @@ export function Settings({ bucket }: { bucket: string }) {
       <Grid.Col span={{ base: 12, md: 5 }}>
         <Stack>
           {role !== "user" && <Quota bucket={bucket} />}
+          {role !== "user" && <Limits bucket={bucket} />}
           <VersioningSetting bucket={bucket} />
           <LockDefault bucket={bucket} />
           <Panel title="Tags">
