@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdint>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -22,6 +23,7 @@
 #include "gateway/admin/standby/entries.h"
 #include "gateway/admin/standby/entry_records.h"
 #include "gateway/admin/standby/lease.h"
+#include "gateway/admin/standby/namesakes.h"
 #include "gateway/admin/standby/receive_plan.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/errors.h"
@@ -149,16 +151,23 @@ absl::StatusOr<api::ReceiveSettingsResponse> ReceiveSettings(
 // Makes the changes of one PromoteCopy, or only lists them.
 class Promotion {
  public:
-  Promotion(Call& call, bool dry_run)
-      : call_(call), dry_run_(dry_run), keys_(call.client), buckets_(call.client) {}
+  Promotion(Call& call, const StoredIdentities& stored, const Entries& entries, bool dry_run)
+      : call_(call),
+        stored_(stored),
+        entries_(entries),
+        dry_run_(dry_run),
+        keys_(call.client),
+        buckets_(call.client) {}
 
   absl::Status Apply(const EntryName& name, const Entry& entry) {
     if (entry.is_own()) return absl::OkStatus();
     absl::Status status;
     if (entry.key.has_value()) {
-      status = ApplyKey(name, *entry.key);
+      status = ApplyKey(name, *entry.key, entry.source);
     } else if (entry.bucket.has_value() && entry.state == Entry::State::kReceived) {
-      status = ApplyBucket(name, *entry.bucket);
+      status = ApplyBucket(name, WithLocalUsers(*entry.bucket, entry.source));
+    } else if (entry.bucket.has_value()) {
+      status = ApplyDenies(name, *entry.bucket, entry.source);
     }
     if (absl::IsNotFound(status) || IsNoSuchBucket(status)) {
       response.add_warnings(absl::StrCat(standby::KindText(name.kind), " '", name.name,
@@ -171,10 +180,22 @@ class Promotion {
                       {.state = Entry::State::kPromoted, .generation = entry.generation});
   }
 
+  absl::Status WarnOfBucketsWithoutSettings() {
+    ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, buckets_.List());
+    for (const s3::Bucket& bucket : buckets) {
+      if (entries_.contains({standby::Kind::kBucket, bucket.name})) continue;
+      response.add_warnings(
+          absl::StrCat("bucket '", bucket.name,
+                       "' has received no settings; only its own policy limits the source's keys"));
+    }
+    return absl::OkStatus();
+  }
+
   api::PromoteCopyResponse response;
 
  private:
-  absl::Status ApplyKey(const EntryName& name, const Entry::KeyRights& rights) {
+  absl::Status ApplyKey(const EntryName& name, const Entry::KeyRights& rights,
+                        const std::string& source) {
     const auto restore = [&rights](client::AccessKey& key) {
       if (!key.read_only) return absl::OkStatus();  // it is the store's own
       key.read_only = rights.read_only;
@@ -182,6 +203,7 @@ class Promotion {
       return absl::OkStatus();
     };
     ASSIGN_OR_RETURN(const client::AccessKey before, keys_.Get(name.name));
+    if (NamesakesFor(source).users.contains(before.user)) return absl::OkStatus();
     client::AccessKey after = before;
     RETURN_IF_ERROR(restore(after));
     if (after == before) return absl::OkStatus();
@@ -195,21 +217,49 @@ class Promotion {
     return dry_run_ ? absl::OkStatus() : keys_.Change(name.name, restore).status();
   }
 
-  // To skip the bucket would enable the keys without its policy.
-  absl::Status ReplaceMissingOwner(api::BucketSettings& settings) {
-    if (settings.owner().empty()) return absl::OkStatus();
-    const std::string owner(s3::iam::NameOfAccount(settings.owner()));
-    absl::Status found = client::Users(call_.client).Find(owner).status();
-    if (!absl::IsNotFound(found)) return found;
-    s3::Bucket moved;
-    standby::ApplyWithheld(settings, moved);
-    s3::SetOwner(moved, s3::iam::kStoreAccount);
-    settings.set_owner(moved.owner);
-    settings.set_acl(moved.acl);
-    response.add_warnings(absl::StrCat("bucket '", settings.name(),
-                                       "' goes to the store's own account: there is no user '",
-                                       owner, "'"));
-    return absl::OkStatus();
+  const standby::Namesakes& NamesakesFor(const std::string& source) {
+    const auto [found, is_new] = namesakes_.try_emplace(source);
+    if (!is_new) return found->second;
+    found->second = standby::FindNamesakes(stored_, entries_, source);
+    for (const std::string& user : found->second.users) {
+      response.add_warnings(absl::StrCat("user '", user,
+                                         "' is not the source's user of that name, and gets none "
+                                         "of that one's keys, buckets and grants"));
+    }
+    return found->second;
+  }
+
+  // To skip a bucket without its owner would enable the keys without its policy.
+  api::BucketSettings WithLocalUsers(const api::BucketSettings& settings,
+                                     const std::string& source) {
+    const standby::Namesakes& namesakes = NamesakesFor(source);
+    return standby::WithChange(settings, [&](s3::Bucket& bucket) {
+      const std::string owner(s3::iam::NameOfAccount(bucket.owner));
+      if (!owner.empty() && (!stored_.users.contains(owner) || namesakes.users.contains(owner))) {
+        s3::SetOwner(bucket, s3::iam::kStoreAccount);
+        response.add_warnings(absl::StrCat(
+            "bucket '", bucket.name,
+            "' goes to the store's own account: this store lacks the source's user '", owner, "'"));
+      }
+      standby::ExcludeNamesakes(namesakes, bucket);
+    });
+  }
+
+  // The source's keys are going to reach the objects of a bucket that was left out or deleted, too.
+  absl::Status ApplyDenies(const EntryName& name, const api::BucketSettings& sent,
+                           const std::string& source) {
+    if (!s3::MayDeny(sent.policy())) return absl::OkStatus();
+    const api::BucketSettings denies = WithLocalUsers(standby::OnlyDenies(sent), source);
+    ASSIGN_OR_RETURN(s3::Bucket bucket, buckets_.FindRecord(name.name, s3::Freshness::kCurrent));
+    const api::BucketSettings own = standby::SettingsOf(bucket);
+    if (!bucket.view.empty() || !standby::ApplyDenies(denies, bucket)) return absl::OkStatus();
+    has_new_deny_ = true;
+    *response.add_changes() =
+        standby::EntryMessage(name, "gets only the Denies of the source's policy");
+    if (dry_run_) return absl::OkStatus();
+    RETURN_IF_ERROR(SaveOwnSettings(call_.client, own));
+    return buckets_.Change(name.name,
+                           [&](s3::Bucket& current) { standby::ApplyDenies(denies, current); });
   }
 
   // It reads one page, so that the time of a promotion does not grow with the objects.
@@ -227,10 +277,9 @@ class Promotion {
     return absl::OkStatus();
   }
 
-  absl::Status ApplyBucket(const EntryName& name, api::BucketSettings settings) {
+  absl::Status ApplyBucket(const EntryName& name, const api::BucketSettings& settings) {
     ASSIGN_OR_RETURN(s3::Bucket bucket, buckets_.FindCurrent(name.name));
     if (!bucket.view.empty()) return absl::NotFoundError("it is a view");
-    RETURN_IF_ERROR(ReplaceMissingOwner(settings));
     has_new_deny_ |= settings.policy() != bucket.policy && s3::MayDeny(settings.policy());
     if (!dry_run_) RETURN_IF_ERROR(SaveOwnSettings(call_.client, standby::SettingsOf(bucket)));
     standby::ApplyHarmless(settings, bucket);
@@ -255,8 +304,11 @@ class Promotion {
   }
 
   Call& call_;
+  const StoredIdentities& stored_;
+  const Entries& entries_;
   const bool dry_run_;
   bool has_new_deny_ = false;
+  std::map<std::string, standby::Namesakes> namesakes_;  // by source
   client::AccessKeys keys_;
   s3::Buckets buckets_;
 };
@@ -264,7 +316,7 @@ class Promotion {
 absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
                                                      const api::PromoteCopyRequest& request) {
   if (call.reach != Reach::kStore) return StoreKeyDenied();
-  Promotion promotion(call, request.dry_run());
+  api::PromoteCopyResponse response;
   RETURN_IF_ERROR(WithLease(call, [&](Lease& lease) -> absl::Status {
     ASSIGN_OR_RETURN(const Entries entries, ReadEntries(call.client));
     if (entries.empty()) {
@@ -272,8 +324,9 @@ absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
           "this store has received no settings; only the destination of 'replicate add --all' "
           "needs a promotion");
     }
+    ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
+    Promotion promotion(call, stored, entries, request.dry_run());
     if (!request.dry_run() && lease.content()["promoted"] != true) {
-      ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
       RETURN_IF_ERROR(WriteEntries(call, lease, standby::PlanLocal(stored, entries)));
       lease.content()["promoted"] = true;
       RETURN_IF_ERROR(lease.Store());
@@ -283,9 +336,11 @@ absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
       RETURN_IF_ERROR(GoOn(call, lease));
       RETURN_IF_ERROR(promotion.Apply(entry->first, entry->second));
     }
+    RETURN_IF_ERROR(promotion.WarnOfBucketsWithoutSettings());
+    response = std::move(promotion.response);
     return s3::Buckets(call.client).InvalidateReads();
   }));
-  return std::move(promotion.response);
+  return response;
 }
 
 // A bucket that has never been in standby has no settings of its own to return to.

@@ -16,6 +16,7 @@
 #include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/setting_table.h"
+#include "gateway/s3/model/unreadable_records.h"
 #include "gateway/s3/policy/account_ids.h"
 #include "gateway/s3/policy/policy.h"
 
@@ -26,7 +27,7 @@ using google::protobuf::FieldDescriptor;
 using s3::setting::Row;
 using s3::setting::Standby;
 
-constexpr size_t kSettingsBytesMax = KiB(1001);  // as JSON; a bucket's record has 1000 KiB
+constexpr size_t kSettingsBytesMax = KiB(1001);  // as JSON; a request has 1 MiB
 constexpr char kStandbyBarrier[] = "BallastStandby";
 
 // Null if it travels in `others`.
@@ -82,6 +83,11 @@ std::vector<std::string> ApplySelected(const api::BucketSettings& settings, s3::
   return changed;
 }
 
+bool IsReadablePolicy(const std::string& text, const std::string& bucket) {
+  const auto policy = s3::iam::LoadPolicy(text, bucket);
+  return policy == nullptr || policy->statements.empty() || policy->statements[0].number != 0;
+}
+
 }  // namespace
 
 api::BucketSettings SettingsOf(const s3::Bucket& bucket) {
@@ -128,6 +134,40 @@ absl::Status CheckSettings(const api::BucketSettings& settings) {
                  (bucket.owner.empty() || client::CanBeUser(s3::iam::NameOfAccount(bucket.owner)))
              ? absl::OkStatus()
              : absl::InvalidArgumentError("its owner is invalid");
+}
+
+api::BucketSettings WithChange(const api::BucketSettings& settings,
+                               absl::FunctionRef<void(s3::Bucket&)> change) {
+  s3::Bucket bucket;
+  ReadSent(settings, bucket);
+  change(bucket);
+  return SettingsOf(bucket);
+}
+
+api::BucketSettings OnlyDenies(const api::BucketSettings& settings) {
+  api::BucketSettings denies;
+  denies.set_name(settings.name());
+  denies.set_policy_for_anonymous(settings.policy_for_anonymous());
+  denies.set_policy(IsReadablePolicy(settings.policy(), settings.name())
+                        ? s3::Intersection("", settings.policy())
+                        : s3::DenyAllBucketPolicy(settings.name()));
+  return denies;
+}
+
+bool ApplyDenies(const api::BucketSettings& settings, s3::Bucket& bucket) {
+  const std::string denies = OnlyDenies(settings).policy();
+  if (denies.empty() || !IsReadablePolicy(bucket.policy, bucket.name)) return false;
+  // One scope holds for the whole policy, and a wider one must not widen its Allows.
+  const bool widens = bucket.policy_for_anonymous && !settings.policy_for_anonymous();
+  std::string policy = s3::WithDenies(widens ? s3::Intersection("", bucket.policy) : bucket.policy,
+                                      denies, kStandbyBarrier);
+  if (!IsReadablePolicy(policy, bucket.name)) policy = s3::DenyAllBucketPolicy(bucket.name);
+  if (widens || bucket.policy.empty())
+    bucket.policy_for_anonymous = settings.policy_for_anonymous();
+  s3::Bucket sent;
+  ReadSent(settings, sent);
+  if (!sent.policy_strangers.empty()) bucket.policy_strangers = sent.policy_strangers;
+  return std::exchange(bucket.policy, policy) != policy || widens;
 }
 
 std::vector<std::string> ApplyHarmless(const api::BucketSettings& settings, s3::Bucket& bucket) {

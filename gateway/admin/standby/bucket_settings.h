@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "gateway/admin/contract.h"
 #include "gateway/s3/model/buckets.h"
@@ -18,6 +19,15 @@ api::BucketSettings SettingsOf(const s3::Bucket& bucket);
 
 // An error unless they fit into a record, and S3 would accept each document.
 absl::Status CheckSettings(const api::BucketSettings& settings);
+
+// The settings of the bucket that `change` makes of these.
+api::BucketSettings WithChange(const api::BucketSettings& settings,
+                               absl::FunctionRef<void(s3::Bucket&)> change);
+
+// Of settings that may be invalid: the name, and the Denies of the policy. An unreadable policy denies everything.
+api::BucketSettings OnlyDenies(const api::BucketSettings& settings);
+// Adds those to the bucket's own policy. Returns whether that has changed it.
+bool ApplyDenies(const api::BucketSettings& settings, s3::Bucket& bucket);
 
 // Each returns the names of the settings that it has changed.
 // Those that can neither delete nor publish objects, nor make a write fail.

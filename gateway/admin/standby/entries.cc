@@ -44,6 +44,7 @@ nlohmann::json EncodeEntry(const Entry& entry) {
     record["key"] = {{"read_only", entry.key->read_only}, {"disabled", entry.key->disabled}};
   }
   if (entry.bucket.has_value()) record["bucket"] = ToJson(*entry.bucket);
+  if (entry.conflicts) record["conflicts"] = true;
   return record;
 }
 
@@ -55,6 +56,7 @@ std::optional<Entry> DecodeEntry(absl::string_view text) {
   if (state == kStateTexts.end()) return std::nullopt;
   Entry entry{.state = static_cast<Entry::State>(state - kStateTexts.begin()),
               .source = record["source"]};
+  entry.conflicts = record.contains("conflicts");
   if (const auto key = record.find("key"); key != record.end()) {
     if (!client::HasShapeOf(*key, {{"read_only", false}, {"disabled", false}})) return std::nullopt;
     entry.key = Entry::KeyRights{.read_only = (*key)["read_only"], .disabled = (*key)["disabled"]};

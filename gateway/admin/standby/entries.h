@@ -38,7 +38,7 @@ struct Entry {
     kAbsent,    // the source no longer has it, and it has been disabled
     kPromoted,  // it is the store's own
     kShared,    // it is the store's own, and the source has it too
-    kLocal,     // at a promotion it was the store's own, and the source did not have it
+    kLocal,     // it is the store's own, and stays so after a demotion
   };
   // A key's values at the source.
   struct KeyRights {
@@ -54,6 +54,7 @@ struct Entry {
   std::optional<KeyRights> key = std::nullopt;
   std::optional<api::BucketSettings> bucket = std::nullopt;
   uint64_t generation = 0;  // of the record that was read
+  bool conflicts = false;   // a source has sent a different user or group of this name
 };
 
 using Entries = std::map<EntryName, Entry>;

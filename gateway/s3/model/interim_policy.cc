@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "gateway/s3/policy/policy.h"
 
@@ -58,6 +59,24 @@ std::string WithBarrier(const std::string& policy, absl::string_view bucket, con
   json::array_t statements = StatementsOf(WithoutStatement(policy, sid));
   statements.push_back(std::move(barrier));
   return WithStatements(policy, statements);
+}
+
+std::string WithDenies(const std::string& policy, const std::string& other, const std::string& sid,
+                       const std::vector<std::string>& accounts) {
+  json::array_t statements = StatementsOf(WithoutStatement(policy, sid));
+  for (json& statement : StatementsOf(other)) {
+    if (IsAllow(statement)) continue;
+    statement["Sid"] = sid;
+    for (const std::string& account : accounts) {
+      json& exempt = statement["Condition"]["StringNotEquals"]["aws:userid"];
+      if (!exempt.is_null() && !exempt.is_array()) exempt = json::array({exempt});
+      exempt.push_back(account);
+    }
+    statements.push_back(std::move(statement));
+  }
+  // Its Version decides whether the Denies have variables.
+  return WithStatements(absl::StrContains(other, "${") || policy.empty() ? other : policy,
+                        statements);
 }
 
 std::string WithoutStatement(const std::string& policy, const std::string& sid) {

@@ -3,10 +3,12 @@
 
 #include <utility>
 
+#include "absl/strings/str_split.h"
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/tags.h"
+#include "gateway/s3/policy/account_ids.h"
 
 namespace ballast::s3 {
 namespace {
@@ -28,7 +30,19 @@ std::shared_ptr<const iam::Policy> PolicyOf(const Bucket& bucket) {
   return policy;
 }
 
+std::map<std::string, std::string> NamesakesOf(const Bucket& bucket) {
+  std::map<std::string, std::string> ids;
+  for (const absl::string_view name : absl::StrSplit(bucket.namesakes, ' ', absl::SkipEmpty()))
+    ids[std::string(name)] = iam::NobodysId(name);
+  return ids;
+}
+
 }  // namespace
+
+absl::string_view LocalAccount(const iam::BucketAccess& bucket, absl::string_view sent) {
+  const auto found = bucket.namesakes.find(std::string(iam::NameOfAccount(sent)));
+  return found == bucket.namesakes.end() ? sent : found->second;
+}
 
 absl::string_view OwnerOf(const Bucket& bucket) {
   return bucket.owner.empty() ? absl::string_view(iam::kStoreAccount) : bucket.owner;
@@ -42,7 +56,9 @@ iam::BucketAccess ParseAccess(const Bucket& bucket) {
           .ownership = ParseOwnership(bucket.ownership),
           .block = LoadPublicAccessBlock(bucket.public_access_block),
           .policy = PolicyOf(bucket),
-          .promoted = bucket.promoted};
+          .promoted = bucket.promoted,
+          .namesakes = NamesakesOf(bucket),
+          .policy_strangers = absl::StrSplit(bucket.policy_strangers, ' ', absl::SkipEmpty())};
 }
 
 void SetGrants(Bucket& bucket, const iam::Grants& grants) {
@@ -72,6 +88,7 @@ absl::Status SetPolicy(Bucket& bucket, const std::string& text) {
     if (policy->is_public && LoadPublicAccessBlock(bucket.public_access_block).block_policy)
       return MakeError(kAccessDenied, "access denied: BlockPublicPolicy forbids a public policy");
   }
+  if (text != bucket.policy) bucket.policy_strangers.clear();
   bucket.policy = text;
   return absl::OkStatus();
 }
@@ -99,6 +116,10 @@ iam::ObjectAccess AccessOf(const iam::BucketAccess& bucket, const v1::ObjectInfo
   access.owner = std::string(OwnerOf(bucket, object));
   std::optional<iam::Grants> grants =
       iam::DecodeGrants(AccessEntry(bucket.promoted, object, kObjectGrantsName, kSentGrantsName));
+  if (grants.has_value() && MetadataOf(object, kObjectGrantsName).empty()) {
+    for (iam::Grant& grant : *grants)
+      grant.grantee = std::string(LocalAccount(bucket, grant.grantee));
+  }
   access.grants =
       grants.has_value() && bucket.ownership != iam::Ownership::kBucketOwnerEnforced
           ? *std::move(grants)

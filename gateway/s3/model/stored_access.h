@@ -49,11 +49,15 @@ absl::Status SetPolicy(Bucket& bucket, const std::string& text);
 // InvalidBucketAclWithObjectOwnership if it would disable an ACL that grants something to others.
 absl::Status SetOwnership(Bucket& bucket, absl::string_view name);
 
+// What an account of a promoted bucket's source is called here.
+absl::string_view LocalAccount(const iam::BucketAccess& bucket, absl::string_view sent);
+
 // Of an object or an upload.
 template <typename Facts>
 absl::string_view OwnerOf(const iam::BucketAccess& bucket, const Facts& facts) {
-  const absl::string_view owner =
-      AccessEntry(bucket.promoted, facts, kObjectOwnerName, kSentOwnerName);
+  absl::string_view owner = MetadataOf(facts, kObjectOwnerName);
+  if (owner.empty() && bucket.promoted)
+    owner = LocalAccount(bucket, MetadataOf(facts, kSentOwnerName));
   return owner.empty() || owner == kDefaultAccess ||
                  bucket.ownership == iam::Ownership::kBucketOwnerEnforced
              ? bucket.owner

@@ -42,6 +42,8 @@ std::string AccountId(absl::string_view name, uint32_t incarnation) {
   return incarnation == 0 ? std::string(name) : absl::StrCat(name, " ", incarnation);
 }
 
+std::string NobodysId(absl::string_view name) { return AccountId(name, UINT32_MAX); }
+
 absl::string_view NameOfAccount(absl::string_view id) { return id.substr(0, id.find(' ')); }
 
 uint32_t IncarnationOfAccount(absl::string_view id) {

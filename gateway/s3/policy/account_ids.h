@@ -17,6 +17,8 @@ inline constexpr absl::string_view kRemovedUserPrefix = "removed user ";
 
 // The name for its first user, and "NAME INCARNATION" for later ones.
 std::string AccountId(absl::string_view name, uint32_t incarnation);
+// An id with this name that no user ever has.
+std::string NobodysId(absl::string_view name);
 absl::string_view NameOfAccount(absl::string_view id);
 uint32_t IncarnationOfAccount(absl::string_view id);
 

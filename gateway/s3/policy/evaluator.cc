@@ -52,10 +52,10 @@ bool CoversAction(const Statement& statement, const AccessRequest& request, bool
   if (as_minio && !statement.not_action) {
     if (action.name == "s3:GetObject" && covers(action.for_version)) return true;
     if (action.name == "s3:DeleteObjectVersion" && statement.allows)
-      return covers(action.without_version());
+      return covers(action.without_version()) && (!request.hidden_version || covers(action.name));
   }
-  if (!statement.allows ||
-      (as_minio && !statement.not_action && action.backdates().empty() && !request.in_view)) {
+  if (!statement.allows || (as_minio && !statement.not_action && action.backdates().empty() &&
+                            !request.hidden_version)) {
     const absl::string_view plain = action.without_version();
     return covers(action.name) || (!plain.empty() && covers(plain));
   }
@@ -288,15 +288,47 @@ Decision JudgeAdmin(const Principal& principal, const Action& action, absl::stri
                                                                  : identity;
 }
 
-// Under MinIO's rules, a caller who can learn the id of a version can read it with s3:GetObject anyway.
-bool MayListVersions(const AccessRequest& request) {
-  AccessRequest list{request.principal, *FindAction("s3:ListBucketVersions"), request.access,
-                     request.bucket};
-  list.context = request.context;
-  list.context["s3:prefix"] = {std::string(request.key)};
-  return !CheckNarrowingPolicies(list).has_value() &&
-         Judge(list.access.policy.get(), list, /*as_minio=*/false).deny == nullptr &&
-         (list.principal.is_store() || JudgeIdentity(list).allowed);
+// Whether a caller under MinIO's rules may do this to the request's key.
+bool MayAlso(const AccessRequest& request, absl::string_view action) {
+  AccessRequest other{request.principal, *FindAction(action), request.access, request.bucket,
+                      request.key};
+  other.context = request.context;
+  other.context["s3:prefix"] = {std::string(request.key)};
+  return !CheckNarrowingPolicies(other).has_value() &&
+         Judge(other.access.policy.get(), other, /*as_minio=*/false).deny == nullptr &&
+         (other.principal.is_store() || JudgeIdentity(other).allowed);
+}
+
+// In MinIO a plain action reaches every version whose id the caller knows, but ids are random. Ours can
+// be guessed. This tells whether the caller could not have found out the id there.
+bool ReachesHiddenVersion(const AccessRequest& request) {
+  const bool has_id = request.version_id.value_or(0) != 0;
+  bool is_hidden = false;
+  if (request.action.scope == Action::Scope::kObject) {
+    is_hidden =
+        request.in_view || (has_id && request.object != nullptr && request.object->noncurrent);
+  } else if (has_id && request.action.name == "s3:DeleteObjectVersion") {
+    // A reader learns each id in turn by deleting the current version.
+    is_hidden = !MayAlso(request, "s3:GetObject");
+  }
+  return is_hidden && !MayAlso(request, "s3:ListBucketVersions");
+}
+
+// A stranger gets only what the policy also gives to a user of another name and without groups.
+Verdict JudgeBucketPolicy(const AccessRequest& request) {
+  const Policy* const policy = request.access.policy.get();
+  Verdict verdict = Judge(policy, request, /*as_minio=*/false);
+  if (!absl::c_linear_search(request.access.policy_strangers, request.principal.account))
+    return verdict;
+  Principal renamed = request.principal;
+  renamed.account = absl::StrCat(kRemovedUserPrefix, renamed.account);
+  AccessRequest other = request;
+  AddPrincipalKeys(renamed, other.context);
+  other.context.erase("aws:groups");
+  const Verdict for_others = Judge(policy, other, /*as_minio=*/false);
+  if (verdict.deny == nullptr) verdict.deny = for_others.deny;
+  if (for_others.allow == nullptr) verdict.allow = nullptr;
+  return verdict;
 }
 
 struct BasisText {
@@ -375,11 +407,10 @@ Decision Evaluate(AccessRequest request) {
     if (request.object != nullptr)
       AddTagKeys(kExistingTagPrefix, request.object->tags, request.context);
   }
-  if (request.in_view && principal.acts_as_in_minio())
-    request.in_view = request.action.scope == Action::Scope::kObject && !MayListVersions(request);
+  request.hidden_version = principal.acts_as_in_minio() && ReachesHiddenVersion(request);
   const Decision identity = JudgeIdentity(request);
   if (identity.forbidden()) return identity;
-  const Verdict bucket = Judge(access.policy.get(), request, /*as_minio=*/false);
+  const Verdict bucket = JudgeBucketPolicy(request);
   if (bucket.deny != nullptr && !RepairsPolicy(request))
     return {false, Basis::kBucketPolicy, bucket.deny};
   if (const auto denial = CheckNarrowingPolicies(request)) return *denial;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -8,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "common/types/rate_limits.h"
 #include "gateway/s3/policy/actions.h"
 #include "gateway/s3/policy/context.h"
 #include "gateway/s3/policy/grants.h"
@@ -49,6 +51,7 @@ struct Principal {
   // Narrows the access key, as a session's policy does.
   std::shared_ptr<const Policy> key_policy = nullptr;
   std::string account_id = "";  // see account_ids.h; empty: the same as `account`
+  RateLimits limits = {};       // of the user
 
   // What stored owners and grants call the account.
   const std::string& id() const { return account_id.empty() ? account : account_id; }
@@ -80,6 +83,10 @@ struct BucketAccess {
   PublicAccessBlock block;
   std::shared_ptr<const Policy> policy;
   bool promoted = false;  // replicas have the owners and grants of their source
+  // Users who only share their name with a user of that source, and an id that nobody has in place of each.
+  std::map<std::string, std::string> namesakes = {};
+  // Users whose name or groups meant somebody else where `policy` was written.
+  std::vector<std::string> policy_strangers = {};
 };
 
 struct ObjectAccess {
@@ -105,6 +112,9 @@ struct AccessRequest {
   // Needed only if NeedsContext(). The keys of the principal and the object are added here.
   Context context = {};
   bool in_view = false;  // the caller names no version, and gets an earlier one
+  std::optional<uint64_t> version_id = std::nullopt;  // that the caller names
+  // Set by Evaluate: even under MinIO's rules, it takes the action's form for versions.
+  bool hidden_version = false;
 };
 
 struct Decision {

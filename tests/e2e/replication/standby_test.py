@@ -152,6 +152,55 @@ class TransferTest(WholeStoreCase):
         self.assertTrue(self.admin(copy, "GetKey", id="key-removed")["disabled"])
         self.assertNotIn(SECRET, source.log() + copy.log())
 
+    def test_the_copys_own_users_get_nothing_that_was_meant_for_their_names(self):
+        source, copy = self.new_ballast("source"), self.new_ballast("copy")
+        names = ("different", "equal", "removed", "same")
+        secrets = {name: SECRET if name == "same" else "the-copys-secret" for name in (*names, "member")}
+        for name in names:
+            self.add_user(source, name, minio_rules=False, create_buckets=name == "different")
+        for name, secret in secrets.items():
+            self.add_user(copy, name, minio_rules=False, secret=secret)
+        self.admin(source, "CreateKey", id="second", secret=SECRET, user="equal")
+        self.admin(source, "PutUserGroup", name="staff", create=True)
+        self.admin(copy, "PutUserGroup", name="staff", create=True, add_members=["member"])
+        everybody = ",".join(f"id={name}" for name in names)
+        source.client("different", SECRET).create_bucket(Bucket="data", GrantRead=everybody, GrantWrite=everybody)
+        source.s3.put_object(Bucket="data", Key="granted", GrantRead=everybody)
+        for key in ("named", "group", "open", "denied", *(f"home/{name}" for name in names)):
+            source.s3.put_object(Bucket="data", Key=key)
+        for name in names:
+            source.client(name, SECRET).put_object(Bucket="data", Key=f"own/{name}")
+
+        def reading(key, **more):
+            return {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject",
+                    "Resource": f"arn:aws:s3:::data/{key}", **more}
+        source.s3.put_bucket_policy(Bucket="data", Policy=json.dumps({"Version": "2012-10-17", "Statement": [
+            reading("open"), reading("denied"), reading("home/${aws:username}"),
+            reading("named", Principal={"AWS": names}),
+            reading("group", Condition={"ForAnyValue:StringEquals": {"aws:groups": "staff"}}),
+            reading("denied", Effect="Deny", Condition={"StringNotEquals": {"aws:username": [*names, "ballast"]}})]}))
+        self.admin(source, "RemoveUser", name="removed")
+        self.connect(source, copy)
+        source.wait()
+        warnings = self.settings(source)["warnings"]
+        copy.run("replicate", "promote")
+
+        def readable(name):
+            client = RawClient(copy.url, name, secrets[name])
+            keys = ("", "granted", "named", "group", "open", "denied", f"home/{name}", f"own/{name}")
+            return [key for key in keys if client.send("GET", f"/data/{key}").status == 200]
+        self.assertEqual({name: readable(name) for name in secrets}, {
+            **dict.fromkeys(secrets, ["open"]),
+            "same": ["", "granted", "named", "open", "denied", "home/same", "own/same"]})
+        self.assertIn("its own user 'equal'", "".join(warnings))
+        self.assertTrue(self.admin(copy, "GetKey", id="second")["disabled"])
+        self.assertEqual(self.admin(copy, "GetUser", name="different")["buckets"], [])
+        # What is granted here means this store's users.
+        copy.s3.put_object_acl(Bucket="data", Key="granted", GrantRead="id=equal")
+        copy.s3.put_bucket_policy(Bucket="data", Policy=policy(
+            reading("named", Condition={"StringEquals": {"aws:username": "equal"}})))
+        self.assertEqual(readable("equal"), ["granted", "named"])
+
     def test_the_name_of_a_bucket_gives_a_user_nothing_at_the_copy(self):
         source, copy = self.new_ballast("source"), self.new_ballast("copy")
         copy.create_bucket("theirs")

@@ -56,6 +56,43 @@ TEST_F(LimitedRightsTest, AViewNeedsTheVersionActionOrAListing) {
   }
 }
 
+TEST_F(LimitedRightsTest, AGuessedVersionIdOpensNothingUnderMiniosRules) {
+  const std::string bucket = UniqueName("/guessed");
+  root_.Put(bucket).Must();
+  root_.Put(bucket + "/a", "x").Must();
+  root_
+      .Put(bucket + "?versioning",
+           "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+      .Must();
+  const std::string by_id = bucket + "/a?versionId=";
+  const std::string old = by_id + root_.Put(bucket + "/a", "x").Header("x-amz-version-id");
+  const std::string current = by_id + root_.Put(bucket + "/a", "x").Header("x-amz-version-id");
+  const auto user_with = [this](const std::string& policy) {
+    const std::string name = UniqueName("minio");
+    Actor user = store_.AddUser(name, policy);
+    store_.Admin("UpdateUser", {{"name", name}, {"minio_rules", true}});
+    return user;
+  };
+  for (const std::string more : {"s3:GetObject", "s3:GetObjectVersion*", "s3:ListBucket"}) {
+    SCOPED_TRACE(more);
+    const int status = more == "s3:GetObject" ? 403 : 200;
+    const std::string policy =
+        Allowing({"s3:GetObject", "s3:GetObjectTagging", "s3:PutObject", more});
+    for (const Actor& caller : {user_with(policy), store_.AddKey({{"policy", policy}})}) {
+      EXPECT_EQ(caller.Get(old).status, status);
+      EXPECT_EQ(caller.Head(old).status, status);
+      EXPECT_EQ(caller.Get(old + "&tagging").status, status);
+      EXPECT_EQ(caller.Get(old, {{"if-match", "other"}}).status, status == 200 ? 412 : 403);
+      EXPECT_EQ(caller.Put(bucket + "/b", "", {{"x-amz-copy-source", old}}).status, status);
+      EXPECT_EQ(caller.Get(current).status, 200);
+      EXPECT_EQ(caller.Get(by_id + "null").status, 200);
+    }
+  }
+  EXPECT_EQ(user_with(Allowing("s3:DeleteObject")).Delete(old).status, 403);
+  for (const char* more : {"s3:GetObject", "s3:ListBucket", "s3:DeleteObjectVersion"})
+    EXPECT_EQ(user_with(Allowing({"s3:DeleteObject", more})).Delete(old).status, 204) << more;
+}
+
 TEST_F(LimitedRightsTest, AResourceLimitsAdminMethodsToItsBucket) {
   const std::string own = BucketWithView();
   const Actor team = UserWith(Allowing("admin:*", own));
