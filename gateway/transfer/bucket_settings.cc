@@ -29,9 +29,12 @@ using setting::Import;
 // interruption, and disappear in the same write that sets it.
 constexpr char kNewBucketBarrier[] = "BallastImportOfNewBucket";
 constexpr char kImportBarrier[] = "BallastImport";
+constexpr char kImportedDenies[] = "BallastImportedDeny";
 
 std::string WithoutBarriers(const std::string& policy) {
-  return WithoutStatement(WithoutStatement(policy, kNewBucketBarrier), kImportBarrier);
+  return WithoutStatement(
+      WithoutStatement(WithoutStatement(policy, kImportedDenies), kNewBucketBarrier),
+      kImportBarrier);
 }
 
 // Empty if the bucket or the store has no such setting.
@@ -60,13 +63,18 @@ absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::st
 }
 
 // MinIO applies a bucket's policy to anonymous requests only. Its Deny must not lock out applications here.
+absl::StatusOr<bool> SourcePolicyBindsUsers(const BucketJob& job) {
+  ASSIGN_OR_RETURN(const StoreReply reply,
+                   job.source.CallWithRetries(job.Request().With("GET", {{"policy", ""}})));
+  return HeaderOf(reply.headers, "server") != "MinIO" &&
+         HeaderOf(reply.headers, std::string(param::kPolicyScope.name)) != "anonymous";
+}
+
 absl::StatusOr<Headers> PolicyHeaders(const BucketJob& job, const std::string& policy) {
   const std::string scope(param::kPolicyScope.name);
   if (!absl::StrContains(policy, "\"Deny\"")) return Headers();
-  ASSIGN_OR_RETURN(const StoreReply reply,
-                   job.source.CallWithRetries(job.Request().With("GET", {{"policy", ""}})));
-  if (HeaderOf(reply.headers, "server") != "MinIO" && HeaderOf(reply.headers, scope) != "anonymous")
-    return Headers();
+  ASSIGN_OR_RETURN(const bool binds_users, SourcePolicyBindsUsers(job));
+  if (binds_users) return Headers();
   job.report.AddNote(job.bucket, "policy",
                      "as in the source, it applies to anonymous requests only");
   return Headers{{scope, "anonymous"}};
@@ -231,17 +239,25 @@ absl::Status CreateDestination(BucketJob& job, const std::string& acl) {
   return absl::OkStatus();
 }
 
+// The store's account and that of the import's key, or the bucket's owner if the key may not list buckets.
+absl::StatusOr<std::vector<std::string>> ImportersAccounts(const BucketJob& job) {
+  absl::StatusOr<StoreReply> reply = job.destination.CallWithRetries({});
+  if (!reply.ok())
+    reply = job.destination.CallWithRetries(job.Request().With("GET", {{"acl", ""}}));
+  RETURN_IF_ERROR(reply.status());
+  pugi::xml_document document;
+  document.load_string(reply->body.c_str());
+  return std::vector<std::string>{iam::kStoreAccount,
+                                  TextOf(document.document_element().child("Owner"), "ID")};
+}
+
 // Public ACLs also admit signed requests, so a bucket that is not in use yet is closed to other accounts too.
 absl::Status WriteBarrier(const BucketJob& job, const std::string& policy, const char* sid,
                           bool is_unused) {
   bool is_closed = false;
   if (is_unused) {
-    ASSIGN_OR_RETURN(const std::string acl, ReadSetting(job, job.destination, "acl"));
-    pugi::xml_document document;
-    document.load_string(acl.c_str());
-    const std::string owner = TextOf(document.document_element().child("Owner"), "ID");
-    RETURN_IF_ERROR(WriteSetting(
-        job, "policy", WithBarrier(policy, job.bucket, sid, {iam::kStoreAccount, owner})));
+    ASSIGN_OR_RETURN(const auto accounts, ImportersAccounts(job));
+    RETURN_IF_ERROR(WriteSetting(job, "policy", WithBarrier(policy, job.bucket, sid, accounts)));
     // The import's own key may be that of another account.
     is_closed = !absl::IsPermissionDenied(ReadSetting(job, job.destination, "acl").status());
   }
@@ -326,6 +342,38 @@ absl::Status PrepareExistingBucket(const BucketJob& job, const std::optional<std
   return absl::OkStatus();
 }
 
+// Users with a policy of their own need no ACL, so the source's Denies precede the objects.
+absl::Status CopyDenies(const BucketJob& job) {
+  if (job.options.dry_run || job.source.is_on_disks()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::optional<std::string> policy, ReadSourcePolicy(job));
+  if (!policy.has_value() || !MayDeny(*policy)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool binds_users, SourcePolicyBindsUsers(job));
+  if (!binds_users) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::string stored, ReadSetting(job, job.destination, "policy"));
+  const std::string own = WithoutBarriers(stored);
+  if (!own.empty() && (!job.options.force_settings || IsSameSetting(*policy, own)))
+    return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto accounts, ImportersAccounts(job));
+  if (stored == WithBarrier("", job.bucket, kNewBucketBarrier, accounts)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool is_empty, IsBucketEmpty(job.destination, job.Request()));
+  if (!is_empty && stored.empty() && !job.options.force_settings) {
+    return absl::FailedPreconditionError(
+        "users could read objects that the source's policy denies; give the destination a policy, "
+        "or pass --force-settings");
+  }
+  std::string wanted;
+  if (iam::ParsePolicy(*policy, job.bucket).ok())
+    wanted = WithDenies(stored, *policy, kImportedDenies, accounts);
+  if (!iam::ParsePolicy(wanted, job.bucket).ok()) {
+    if (!is_empty) return absl::OkStatus();  // it is closed already, or the import is forced
+    wanted = WithBarrier(stored, job.bucket, kImportBarrier, accounts);
+  }
+  if (wanted == stored) return absl::OkStatus();
+  RETURN_IF_ERROR(WriteSetting(job, "policy", wanted));
+  client::CacheAge::AwaitExpiry();
+  return absl::OkStatus();
+}
+
 void NoteIfSet(const BucketJob& job, const char* subresource, const char* name,
                absl::string_view advice) {
   const absl::StatusOr<std::string> document = ReadSetting(job, job.source, subresource);
@@ -371,6 +419,13 @@ absl::Status PrepareBucket(BucketJob& job) {
   }
   RETURN_IF_ERROR(existed ? PrepareExistingBucket(job, acl)
                           : PrepareNewBucket(job, acl.value_or("private")));
+  if (const absl::Status denies = CopyDenies(job); !absl::IsPermissionDenied(denies)) {
+    RETURN_IF_ERROR(denies);
+  } else if (!job.options.force_settings) {
+    return absl::PermissionDeniedError(
+        absl::StrCat("the Denies of the source's policy cannot be set (", denies.message(),
+                     "); --force-settings imports without them"));
+  }
   // An existing bucket may be public. A restriction could refuse the objects' ACLs, but then disables none.
   const bool restricts = existed && !job.copies_acls && !job.options.dry_run;
   for (const setting::Row& row : setting::Rows()) {
@@ -432,7 +487,8 @@ void CopyRemainingSettings(const BucketJob& job, absl::string_view objection) {
   }
   NoteIfSet(job, "logging", "access logging", "Ballast does not have this feature");
   const std::string policy = ReadSetting(job, job.destination, "policy").value_or("");
-  if (!job.options.dry_run && WithoutBarriers(policy) != policy) {
+  if (!job.options.dry_run &&
+      WithoutBarriers(policy) != WithoutStatement(policy, kImportedDenies)) {
     job.report.AddNote(job.bucket, "access",
                        "the bucket stays closed until the source's policy is copied, or you set "
                        "one with 'ballast policy set'");

@@ -10,7 +10,7 @@
 namespace ballast::s3::importer {
 
 // Reads the state of both buckets into `job`, creates the destination's if it is missing, and
-// copies the settings that must precede the objects: the ACL and default encryption. Where objects could be
+// copies the settings that must precede the objects: the ACL, the policy's Denies and default encryption. Where objects could be
 // public before the source's policy applies, it closes the bucket until CopyRemainingSettings sets that policy.
 absl::Status PrepareBucket(BucketJob& job);
 

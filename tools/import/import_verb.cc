@@ -134,11 +134,16 @@ absl::Status CheckImport(ImportArguments& arguments, client::CliOptions& cli) {
 
 void SelectUnbucketed(RemoteStore& source, Report& report, Selection& selection) {
   const auto first = source.ListKeys(kUnbucketed, "", /*versions=*/false)->Next();
-  const char* const subject = "objects without a bucket, if any";
+  const auto fail = [&report](absl::string_view reason) {
+    report.AddFailure(kUnbucketed, "", "",
+                      absl::StrCat("objects without a bucket cannot be listed: ", reason,
+                                   "; name the buckets to import only those"),
+                      Report::Failure::kFinal);
+  };
   if (absl::IsPermissionDenied(first.status())) {
-    report.AddNote("", subject, "the source's key may not list them (s3:ReplicateObject)");
+    fail("the source's key lacks s3:ReplicateObject");
   } else if (ErrorCodeOf(first.status()) == "InvalidBucketName") {
-    report.AddNote("", subject, "upgrade the source, or use 'ballast get' and 'ballast put'");
+    fail("the source needs an upgrade");
   } else if (!first.ok() || first->has_value()) {
     selection[kUnbucketed] = {""};  // the import reports an error that persists
   }

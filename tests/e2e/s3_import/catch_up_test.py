@@ -50,7 +50,7 @@ class CatchUpTest(ImportCase):
         report = self.run_import("--prune", status=1)
         self.assertEqual((report["pruned"], list(self.failures(report))), (1, ["taken/x"]))
         self.assertEqual(self.call("ballast", "get", "own", "-"), text)
-        self.assertIn("s3:ReplicateObject", str(self.run_import("--source-key", "bob")["notes"]))
+        self.assertIn("s3:ReplicateObject", str(self.failures(self.run_import("--source-key", "bob", status=1))))
 
     def check_bucket_grants(self):
         self.alice.create_bucket(Bucket="alices", GrantWrite="id=bob")

@@ -56,6 +56,8 @@ Bucket Sample(const std::string& name) {
       "<DefaultRetention><Mode>GOVERNANCE</Mode><Days>1</Days></DefaultRetention></Rule>"
       "</ObjectLockConfiguration>";
   bucket.quota_bytes = 4096;
+  bucket.requests_per_second = 5000;
+  bucket.bytes_per_second = MiB(50);
   bucket.undo = R"({"window_ms":3600000})";
   bucket.tagging = "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>";
   bucket.cors =
@@ -79,6 +81,7 @@ Bucket Sample(const std::string& name) {
 
 Bucket CreateSample(TestStore& store) {
   Bucket sample = Sample(UniqueName("sample"));
+  sample.namesakes = sample.policy_strangers = "somebody";
   store.AddUser(sample.owner);
   EXPECT_EQ(s3::Buckets(store.client()).Create(sample), absl::OkStatus());
   return sample;
@@ -226,8 +229,33 @@ TEST_F(StandbySettingsTest, ADenyHoldsWithoutTheOwnerAndAfterADemotion) {
   }
 }
 
+TEST_F(StandbySettingsTest, ABucketThatIsLeftOutOrDeletedGetsItsDenies) {
+  const std::vector<std::string> names = {"deleted", "unknown", "unreadable"};
+  Json buckets;
+  for (const std::string& name : names) {
+    copy_.Root().Put("/" + name).Must();
+    for (const char* key : {"/page", "/secret"}) copy_.Root().Put("/" + name + key, "x").Must();
+    copy_.Root().Put("/" + name + "?policy", ReadPolicy("Allow", name + "/*")).Must();
+    Json policy = Json::parse(ReadPolicy("Deny", name + "/secret"));
+    policy["Statement"][1] = Json::parse(ReadPolicy("Deny", name + "/other"))["Statement"][0];
+    buckets.push_back({{"name", name}, {"policy", policy.dump()}});
+  }
+  buckets[1]["others"] = R"({"later":true})";
+  buckets[2]["policy"] = "{";
+  copy_.Admin("ReceiveSettings", {{"source", "other"}, {"buckets", buckets}});
+  buckets.erase(0);
+  copy_.Admin("ReceiveSettings", {{"source", "other"}, {"buckets", buckets}});
+  copy_.Admin("PromoteCopy");
+  for (const std::string& name : names) {
+    EXPECT_EQ(copy_.Root().Get("/" + name + "/secret").status, 403) << name;
+    EXPECT_EQ(copy_.Anonymous().Get("/" + name + "/page").ok(), name != "unreadable") << name;
+  }
+}
+
 TEST(SettingTableTest, StandbyRefusesASettingThatItDoesNotKnow) {
-  api::BucketSettings settings = admin::standby::SettingsOf(Sample("bucket"));
+  Bucket unlimited = Sample("bucket");
+  unlimited.requests_per_second = unlimited.bytes_per_second = 0;
+  api::BucketSettings settings = admin::standby::SettingsOf(unlimited);
   EXPECT_FALSE(admin::ToJson(settings).contains("others"))
       << "release 1.0 would refuse the request";
   settings.set_others(R"({"quota_bytes":7})");
@@ -333,6 +361,30 @@ TEST_F(ImportSettingsTest, PublishesNothingDeniedWhereverItIsInterrupted) {
   }
 }
 
+TEST_F(ImportSettingsTest, TheDeniesPrecedeTheObjectsOfABucketWithoutAcls) {
+  const Actor reader =
+      store_.AddUser(UniqueName("reader"),
+                     R"({"Statement":{"Effect":"Allow","Action":"s3:GetObject","Resource":"*"}})");
+  for (const std::string state : {"missing", "empty", "in use"}) {
+    SCOPED_TRACE(state);
+    const std::string name = CreateSite();
+    const std::string path = "/" + name;
+    source_->Root().Put(path + "?acl", "", {{"x-amz-acl", "private"}}).Must();
+    if (state != "missing") store_.Root().Put(path).Must();
+    if (state == "in use") {
+      store_.Root().Put(path + "/own", "text").Must();
+      EXPECT_THAT(Import(name), HasSubstr("--force-settings"));
+      options_.force_settings = true;
+    }
+    Import(name, [&](const auto&) { return !store_.Root().Head(path + "/secret").ok(); });
+    EXPECT_TRUE(store_.Root().Get(path + "/secret").ok());
+    EXPECT_EQ(reader.Get(path + "/secret").status, 403);
+    EXPECT_EQ(reader.Get(path + "/page").status, 200);
+    Import(name);
+    EXPECT_EQ(store_.Root().Get(path + "?policy").body, source_->Root().Get(path + "?policy").body);
+  }
+}
+
 TEST_F(ImportSettingsTest, ClosesABucketThatIsInUseOnlyIfForced) {
   const std::string name = CreateSite();
   store_.Root().Put("/" + name, "", PublicRead()).Must();
@@ -396,6 +448,7 @@ buckets:
     object_lock: true
     retention: {mode: governance, days: 1}
     quota: 4KiB
+    limits: {requests: 5000, bandwidth: 50MiB/s}
     undo: 1h
     tags: {a: b}
     cors: [{origins: ["*"], methods: [GET]}]
@@ -410,6 +463,20 @@ buckets:
               HasSubstr(":1: website"));
   ASSERT_EQ(Apply("buckets: [{name: NAME, website: none}]").status(), absl::OkStatus());
   EXPECT_EQ(store_.Root().Get("/" + name_ + "?website").code, "NoSuchWebsiteConfiguration");
+}
+
+TEST_F(ApplySettingsTest, ReplacesAndRemovesRateLimits) {
+  const auto expect = [&](const std::string& field, const Json& limits) {
+    const std::string entries = "[{name: NAME" + field + "}]";
+    ASSERT_EQ(Apply("{users: " + entries + ", buckets: " + entries + "}").status(),
+              absl::OkStatus());
+    EXPECT_EQ(store_.Admin("GetUser", {{"name", name_}})["limits"], limits) << field;
+    EXPECT_EQ(store_.Admin("GetBucket", {{"bucket", name_}})["limits"], limits) << field;
+  };
+  expect(", limits: {requests: 900}", {{"requests_per_second", 900}, {"bytes_per_second", 0}});
+  expect("", {{"requests_per_second", 900}, {"bytes_per_second", 0}});
+  expect(", limits: {bandwidth: 1MiB}", {{"requests_per_second", 0}, {"bytes_per_second", MiB(1)}});
+  expect(", limits: none", nullptr);
 }
 
 TEST_F(ApplySettingsTest, ClosesTheAclBeforeItRemovesADeny) {
