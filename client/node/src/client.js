@@ -25,13 +25,21 @@ class Client {
   #cluster;
   /** @type {api.Admin | undefined} */
   #admin;
+  #signs;
 
   /** @param {api.ClientOptions} options */
   constructor(options = {}) {
     this.#cluster = new Cluster(options);
+    this.#signs = Boolean(options.accessKeyId);
   }
 
   get admin() {
+    if (this.#signs) {
+      throw invalidArgument(
+        "client.admin and client.ring cannot use an access key; call createAdmin with the URL of the S3 port, " +
+          "or use a client without a key",
+      );
+    }
     this.#admin ??= adminOver(grpcTransport(this.#cluster));
     return this.#admin;
   }

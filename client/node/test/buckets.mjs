@@ -41,6 +41,9 @@ test("a key has only its rights, also beside a certificate", async () => {
   await assert.rejects(reader.put("files/k", data), denied);
   await assert.rejects(reader.delete("files/k"), denied);
   await assert.rejects(reader.createBucket("denied"), denied);
+  const refused = { name: "InvalidArgumentError", message: /createAdmin/ };
+  assert.throws(() => reader.admin, refused);
+  await assert.rejects(reader.ring("pool"), refused);
   const wrong = signing({ secretAccessKey: "wrong" });
   await assert.rejects(wrong.get("files/k"), { name: "UnauthenticatedError", s3Code: "SignatureDoesNotMatch" });
   await assert.rejects(plain.put("absent/k", "x"), { name: "NotFoundError", s3Code: "NoSuchBucket" });

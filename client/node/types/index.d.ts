@@ -12,7 +12,7 @@ export interface ClientOptions {
   endpoints?: string | readonly string[];
   /** The directory that `ballast credentials` wrote. Default: BALLAST_CREDENTIALS. Empty: no TLS. */
   credentials?: string;
-  /** Objects and buckets are used with this key's rights, as over S3. It has no default, and `admin` does not use it. */
+  /** Objects and buckets are used with this key's rights, as over S3. It has no default, and excludes `admin`. */
   accessKeyId?: string;
   secretAccessKey?: string;
   /** Only for a temporary access key. */

@@ -2,6 +2,7 @@
 """The client of a cluster."""
 
 import contextlib
+import functools
 import io
 import os
 from pathlib import Path
@@ -34,7 +35,7 @@ class Client:
     timeout      for how many seconds an operation is retried without progress
     discover     whether to fail over to the cluster's other machines too; turn it off behind a load balancer
     access_key   with `secret_key`, and `session_token` if it is temporary. Objects and buckets are then used with the
-                 key's rights, as over S3. It has no default, and `admin` does not use it.
+                 key's rights, as over S3. It has no default, and excludes `admin`.
     ca_file      the cluster's ca.pem, for TLS without `credentials`
 
     The first call connects. Failures are subclasses of BallastError, and OSError for local files.
@@ -53,7 +54,15 @@ class Client:
         signs = (access_key, secret_key, session_token) != (None, None, None)
         key = AccessKey(access_key, secret_key, session_token) if signs else None
         self._connection = Connection(cluster, credentials, timeout, discover, key, ca_file)
-        self.admin = Admin(GrpcTransport(self._connection))
+        self._signs = signs
+
+    @functools.cached_property
+    def admin(self) -> Admin:
+        """Administration with the client's certificate. InvalidArgument if the client has an access key."""
+        if self._signs:
+            raise invalid_argument("client.admin cannot use an access key; call Admin.with_access_key with the URL of "
+                                   "the S3 port, or use a client without a key")
+        return Admin(GrpcTransport(self._connection))
 
     def close(self) -> None:
         """Cancels the calls in flight."""

@@ -48,6 +48,7 @@ class BucketsTest(unittest.TestCase):
         key = self.admin.create_key(read_only=True)
         reader = self.signing(key.id, key.secret, credentials=None)  # with a certificate too
         self.assertEqual(reader.get("files/k"), b"one")
+        self.assertRaisesRegex(ballast.InvalidArgument, "with_access_key", lambda: reader.admin)
         for call in ((reader.put, "files/k", DATA), (reader.delete, "files/k"), (reader.create_bucket, "denied")):
             self.assert_refused(ballast.PermissionDenied, "AccessDenied", *call)
         self.assert_refused(ballast.Unauthenticated, "SignatureDoesNotMatch", self.signing(secret="x").get, "files/k")
