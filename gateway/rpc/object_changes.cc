@@ -3,12 +3,14 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/object/versions.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "common/types/object_call_names.h"
 #include "gateway/rpc/metadata_rules.h"
 #include "gateway/rpc/object_call.h"
 #include "gateway/s3/api/handlers.h"
@@ -30,8 +32,9 @@ constexpr size_t kSignedMetadataBytesMax = kUserMetadataBytesMax - KiB(2);
 // The content of a Put. It withholds its last bytes until the stream has been verified to its end.
 class RequestSource final : public client::Source, public s3::BufferedReader {
  public:
-  RequestSource(BlockingCall& call, wire::PutRequest first)
-      : call_(call), message_(std::move(first)) {
+  RequestSource(ObjectCall& call, wire::PutRequest first)
+      : call_(call.rpc), observer_(call.ticket), message_(std::move(first)) {
+    if (message_.last()) size_ = message_.data().size();
     if (message_.has_size_bytes()) size_ = message_.size_bytes();
   }
 
@@ -47,10 +50,14 @@ class RequestSource final : public client::Source, public s3::BufferedReader {
                                 const client::Cancellation& stop) override {
     size_t copied = 0;
     while (copied < bytes && !unread_.empty()) {
-      const size_t piece = unread_.copy(out + copied, bytes - copied);
+      const size_t piece =
+          unread_.copy(out + copied, std::min(bytes - copied, observer_.PieceBytesMax()));
       unread_.remove_prefix(piece);
       copied += piece;
-      RETURN_IF_ERROR(Refill(&stop));
+      observer_.OnClientWait();
+      const absl::Status refilled = Refill(&stop);
+      observer_.OnClientDone(refilled.ok() ? piece : 0);
+      RETURN_IF_ERROR(refilled);
     }
     return copied;
   }
@@ -110,6 +117,7 @@ class RequestSource final : public client::Source, public s3::BufferedReader {
   }
 
   BlockingCall& call_;
+  s3::ClientObserver& observer_;
   wire::PutRequest message_;
   absl::string_view unread_;  // of message_
   std::optional<uint64_t> size_;
@@ -145,6 +153,10 @@ absl::StatusOr<client::PutResult> StoreInBucket(s3::Call& call, const client::Pu
   ASSIGN_OR_RETURN(target.key, s3::PrepareNewObject(call, call.name.key, put));
   put.metadata.insert(put.metadata.end(), given.metadata.begin(), given.metadata.end());
   put.replicas = given.replicas;
+  if (given.new_version.has_value()) {
+    if (!put.new_version.has_value()) put.new_version.emplace();
+    put.new_version->MergeFrom(*given.new_version);
+  }
   // The masters know only the CRC32C of the ciphertext.
   if (target.key.has_value()) target.checksum = s3::ChecksumKind::kCrc32c;
   ASSIGN_OR_RETURN(s3::Content content, s3::Content::Open(call, target));
@@ -218,11 +230,26 @@ absl::Status HandlePut(ObjectCall& call) {
   put.replicas = first.replicas();
   put.cancel = &call.rpc.cancel();
   if (first.has_if_generation_match()) put.if_generation_match = first.if_generation_match();
+  if (const std::string text = call.rpc.Header(kIfChecksumMetadata); !text.empty()) {
+    uint32_t checksum = 0;
+    // It covers entries that an access key may not read.
+    if (call.is_signed() || !absl::SimpleAtoi(text, &checksum)) {
+      return InvalidArgument(
+          absl::StrCat(kIfChecksumMetadata, " must be a number, in a call without an access key"));
+    }
+    put.new_version.emplace().set_if_metadata_checksum(checksum);
+  }
   for (const wire::Metadata& entry : first.metadata())
     put.metadata.emplace_back(entry.name(), entry.value());
-  RequestSource source(call.rpc, std::move(first));
+  RequestSource source(call, std::move(first));
   RETURN_IF_ERROR(source.Begin());
-  ASSIGN_OR_RETURN(const bool in_bucket, IsInBucket(call));
+  bool in_bucket = false;
+  RETURN_IF_ERROR(call.ticket.Repeat([&]() -> absl::Status {
+    ASSIGN_OR_RETURN(in_bucket, IsInBucket(call));
+    if (!in_bucket) return call.ticket.Enter({s3::Work::Kind::kUpload, source.size_bytes()});
+    call.ticket.Finish(/*succeeded=*/false);  // the router admits it
+    return absl::OkStatus();
+  }));
   ASSIGN_OR_RETURN(const client::PutResult stored,
                    in_bucket ? PutIntoBucket(call, source, put)
                              : call.client.Put(call.summary.key, source, put));
@@ -262,7 +289,7 @@ absl::Status HandleCreateBucket(ObjectCall& call) {
   RETURN_IF_ERROR(call.rpc.ReadOnly(request, kMessageBytesMax));
   RETURN_IF_ERROR(call.SetSubject(request.bucket()));
   RETURN_IF_ERROR(s3::CheckBucketName(request.bucket()));
-  RequestSource empty(call.rpc, wire::PutRequest());
+  RequestSource empty(call, wire::PutRequest());
   return call.Serve({.body = &empty}, [&](s3::Call& admitted) -> absl::Status {
     wire::CreateBucketResponse response;
     response.set_created(!admitted.buckets.FindCurrent(request.bucket()).ok());

@@ -12,6 +12,8 @@
 #include "client/object/versions.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "common/types/metadata_checksum.h"
+#include "gateway/s3/admission/rate_limiter.h"
 #include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/notifications.h"
@@ -280,7 +282,11 @@ absl::StatusOr<v1::ObjectInfo> CopyToNewObject(Call& call, const FoundSource& so
   put.guard = GuardOfContent(call, target.key.has_value());
   ASSIGN_OR_RETURN(put.new_version, NewVersionOf(call, call.name.key));
   pin.ApplyTo(put);
-  if (replaces_source) put.if_generation_match = pin.generation.value_or(object.generation());
+  if (replaces_source) {
+    put.if_generation_match = pin.generation.value_or(object.generation());
+    if (!put.new_version.has_value()) put.new_version.emplace();
+    put.new_version->set_if_metadata_checksum(MetadataChecksum(object.metadata()));
+  }
   AddEventOrigin(call, put.new_version, v1::EVENT_TYPE_COPY);
   v1::ObjectInfo inherited;
   for (const v1::UserMetadata& entry : object.metadata()) {
@@ -317,6 +323,11 @@ absl::StatusOr<client::ByteRange> CopyRange(absl::string_view header, uint64_t s
                      "the range must be bytes=FIRST-LAST, within the source");
   }
   return *range;
+}
+
+absl::Status AwaitCopy(const Call& call, uint64_t bytes) {
+  if (call.throttle != nullptr) RETURN_IF_ERROR(call.throttle->AdmitCopy(bytes));
+  return call.AwaitTurn({Work::Kind::kCopy, bytes});
 }
 
 }  // namespace
@@ -358,6 +369,9 @@ absl::Status CopyObject(Call& call) {
     const bool postdated =
         source.object.modified_unix_ms() > NowUnixMs() + absl::ToInt64Milliseconds(kClockTolerance);
     const bool in_place = onto_itself && !postdated && KeepsStoredBytes(source, key);
+    if (!in_place || kind.has_value()) {
+      RETURN_IF_ERROR(AwaitCopy(call, source.object.size_bytes()));
+    }
     absl::StatusOr<v1::ObjectInfo> copy;
     if (in_place) copy = CopyOntoItself(call, source, changes, kind);
     if (!in_place || ReasonOf(copy.status()) == v1::REASON_VERSION_IMMUTABLE) {
@@ -380,6 +394,7 @@ absl::Status UploadPartCopy(Call& call) {
     const v1::ObjectInfo& object = source.object;
     ASSIGN_OR_RETURN(const client::ByteRange range,
                      CopyRange(call.arguments.Text(param::kCopyRange), PlainSizeOf(object)));
+    RETURN_IF_ERROR(AwaitCopy(call, range.length_bytes.value_or(object.size_bytes())));
     client::PutOptions put;
     if (StaysPrivate(from.bucket.promoted, object)) SetEntry(put.metadata, kAclName, kPrivate);
     const auto store = [&](client::Source& bytes, const client::PutOptions& options) {

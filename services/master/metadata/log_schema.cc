@@ -11,6 +11,9 @@ namespace {
 std::vector<GatedField> GatedFields() {
   // clang-format off
   return {
+      {"AcknowledgeEvents.discard_all", 12},
+      {"AcknowledgeEvents.error", 12},
+      {"AcknowledgeEvents.failed", 12},
       {"BucketRules.notifications", 6},
       {"BucketRules.replication", 9},
       {"BucketRules.snapshots", 9},
@@ -31,9 +34,11 @@ std::vector<GatedField> GatedFields() {
       {"Command.acknowledge_pending", 9},
       {"Command.convert_chunk", 5},
       {"Command.event_origin", 6},
+      {"Command.event_storage", 12},
       {"Command.expire_deleted", 9},
       {"Command.follow_default_replicas", 1},
       {"Command.if_modified_unix_ms", 1},
+      {"Command.maintain_events", 12},
       {"Command.raise_write_epoch", 1},
       {"Command.release_handles", 5},
       {"Command.reserve_handles", 5},
@@ -49,6 +54,7 @@ std::vector<GatedField> GatedFields() {
       {"Command.write_epoch", 1},
       {"SealedChunk.stripe", 5},
       {"VersionOptions.backdating", 7},
+      {"VersionOptions.if_metadata_checksum", 12},
       {"VersionOptions.if_newest_id", 9},
       {"VersionOptions.if_no_entry", 9},
       {"VersionOptions.unique_id", 7},

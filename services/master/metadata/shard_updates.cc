@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "common/types/buckets.h"
+#include "common/types/metadata_checksum.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/entry_notes.h"
 #include "services/master/metadata/lost_entries.h"
@@ -59,6 +60,7 @@ std::unique_ptr<mlog::Command> Shard::WaiveLostConditions(const mlog::Command& c
     waived->mutable_version()->clear_if_newest_id();
     waived->mutable_version()->clear_if_no_entry();
     waived->mutable_version()->clear_if_metadata();
+    waived->mutable_version()->clear_if_metadata_checksum();
   }
   if (waived->has_put_inline()) waived->mutable_put_inline()->clear_if_generation_match();
   if (waived->has_commit()) waived->mutable_commit()->clear_if_generation_match();
@@ -84,6 +86,13 @@ std::optional<mlog::Result> Shard::CheckCommandConditions(const mlog::Command& c
     const ObjectRecord* const object = TargetOf(key, options);
     if (object != nullptr && object->modified_unix_ms() != command.if_modified_unix_ms()) {
       failure = "if_modified_unix_ms does not hold";
+    }
+  }
+  if (options.has_if_metadata_checksum()) {
+    const ObjectRecord* const object = TargetOf(key, options);
+    if (object != nullptr &&
+        MetadataChecksum(object->metadata()) != options.if_metadata_checksum()) {
+      failure = "the object's metadata has changed";
     }
   }
   if (options.has_if_newest_id() || options.if_no_entry()) {

@@ -3,6 +3,7 @@
 
 #include "common/types/events.h"
 #include "common/types/history.h"
+#include "common/types/metadata_checksum.h"
 #include "services/master/metadata/entry_notes.h"
 #include "services/master/metadata/results.h"
 
@@ -77,6 +78,8 @@ void CopyNewVersion(const v1::NewVersion& version, mlog::Command& command) {
   if (version.has_if_newest_id())
     command.mutable_version()->set_if_newest_id(version.if_newest_id());
   if (version.if_no_entry()) command.mutable_version()->set_if_no_entry(true);
+  if (version.has_if_metadata_checksum())
+    command.mutable_version()->set_if_metadata_checksum(version.if_metadata_checksum());
   if (version.modified_unix_ms() != 0) {
     command.mutable_version()->set_modified_unix_ms(version.modified_unix_ms());
     command.mutable_version()->set_backdating(version.continues_history() ? mlog::BACKDATING_HISTORY
@@ -129,6 +132,8 @@ void FitVersionOptions(FeatureLevel level, mlog::Command& command) {
                                    command.has_delete_object() || command.has_restore_deleted())) {
     command.mutable_version()->set_unique_id(true);
   }
+  if (level < kMetadataConditionLevel && command.has_version())
+    command.mutable_version()->clear_if_metadata_checksum();
   if (level < kHistoryLevel) {
     command.clear_undo();
     if (command.has_shorten_grace()) {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "common/types/metadata_checksum.h"
 #include "services/master/maintenance/default_replicas_planner.h"
 #include "services/master/metadata/entry_notes.h"
 #include "services/master/metadata/image_records.h"
@@ -81,6 +82,25 @@ TEST_F(HistoryTest, AConditionOnTheNewestEntryTellsMarkersAndNoEntryApart) {
   EXPECT_THAT(after(first, StoreCommand("a")), refused);
   EXPECT_THAT(after(second, StoreCommand("b")), Succeeded());
   EXPECT_EQ(History(), "b* x x");
+}
+
+TEST_F(HistoryTest, AConditionOnTheMetadataHoldsFromItsLevel) {
+  const auto replace = [this](const MetadataList& expected, FeatureLevel level) {
+    v1::NewVersion version;
+    version.set_if_metadata_checksum(MetadataChecksum(expected));
+    mlog::Command command = StoreCommand("b");
+    mlog::Metadata& entry = *command.mutable_put_inline()->add_metadata();
+    entry.set_name("acl");
+    entry.set_value("private");
+    CopyNewVersion(version, command);
+    FitVersionOptions(level, command);
+    return Apply(command);
+  };
+  Store("a");
+  EXPECT_THAT(replace({}, 12), Succeeded());
+  EXPECT_THAT(replace({{"acl", "public"}}, 12), RefusedFor(v1::REASON_GENERATION_MISMATCH));
+  EXPECT_THAT(replace({{"acl", "private"}}, 12), Succeeded());
+  EXPECT_THAT(replace({}, 11), Succeeded());
 }
 
 TEST_F(HistoryTest, AFailedPutLeavesTheMarkerInPlace) {

@@ -6,13 +6,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/findings.h"
-#include "client/object/history.h"
 #include "client/object/object_lister.h"
-#include "client/object/versions.h"
+#include "client/records/storage.h"
 #include "common/base/printable.h"
 #include "common/types/buckets.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "common/types/metadata_checksum.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/plain_attributes.h"
@@ -22,38 +22,7 @@
 namespace ballast::client {
 namespace {
 
-// What S3 changes without a new generation.
-MetadataPairs AccessAndTagsOf(const v1::ObjectInfo& object) {
-  MetadataPairs entries;
-  for (const v1::UserMetadata& entry : object.metadata()) {
-    if (entry.name().starts_with(s3::kAclName) || entry.name() == s3::kTaggingName) {
-      entries.emplace_back(entry.name(), entry.value());
-    }
-  }
-  return entries;
-}
-
-// Gives `generation`, which has replaced `read`, the ACL and the tags that were set while it was written.
-absl::Status CarryLateChanges(Client& client, const v1::ObjectInfo& read, uint64_t generation) {
-  absl::StatusOr<v1::ObjectInfo> last = Versions(client).Stat(read.key(), read.version_id());
-  if (!last.ok() || last->generation() != read.generation()) {
-    v1::ListDeletedRequest request;
-    request.set_prefix(read.key());
-    request.set_start_after(read.key());
-    request.set_after_generation(read.generation() + 1);
-    request.set_limit(1);
-    ASSIGN_OR_RETURN(const v1::ListDeletedResponse deleted, History(client).ListDeleted(request));
-    if (deleted.entries().empty()) return absl::OkStatus();  // the bucket has no undo window
-    last = deleted.entries(0).object();
-  }
-  if (last->key() != read.key() || last->generation() != read.generation() ||
-      AccessAndTagsOf(*last) == AccessAndTagsOf(read)) {
-    return absl::OkStatus();
-  }
-  return client.UpdateMetadata(read.key(), {.remove_prefixes = {s3::kAclName, s3::kTaggingName},
-                                            .metadata = AccessAndTagsOf(*last),
-                                            .if_generation_match = generation});
-}
+constexpr int kRewriteAttemptsMax = 10;
 
 class EncryptingPath final : public ObjectPath {
  public:
@@ -96,23 +65,16 @@ class EncryptingPath final : public ObjectPath {
                                   const CopyOptions& copy) override {
     ASSIGN_OR_RETURN(const bool encrypts, Encrypts(target));
     if (!encrypts) return client_.Copy(source, target, copy);
-    ASSIGN_OR_RETURN(const v1::ObjectInfo object, client_.Stat(source, copy.cancel));
-    if (s3::IsEncrypted(object)) return client_.Copy(source, target, copy);
-    PutOptions put;
-    put.replicas = copy.replicas;
-    put.if_generation_match = copy.if_generation_match;
-    put.cancel = copy.cancel;
-    put.progress = copy.progress;
-    for (const v1::UserMetadata& entry : object.metadata()) {
-      const std::string& name = entry.name();
-      const bool of_parts = name == s3::kPartsName || name == s3::kPartSizesName ||
-                            name == s3::kPartChecksumsName || name == s3::kUploadName;
-      if (!of_parts) put.metadata.emplace_back(name, entry.value());
+    for (int attempt = 1;; ++attempt) {
+      ASSIGN_OR_RETURN(const v1::ObjectInfo object, client_.Stat(source, copy.cancel));
+      if (s3::IsEncrypted(object)) return client_.Copy(source, target, copy);
+      absl::StatusOr<CopyResult> result = CopyPlaintext(object, target, copy);
+      if (source != target || ReasonOf(result.status()) != v1::REASON_GENERATION_MISMATCH ||
+          copy.if_generation_match.value_or(object.generation()) != object.generation() ||
+          attempt == kRewriteAttemptsMax) {
+        return result;
+      }
     }
-    ASSIGN_OR_RETURN(const auto content, client_.OpenSource(object, {}, copy.cancel));
-    ASSIGN_OR_RETURN(const PutResult stored, Put(target, *content, put));
-    if (source == target) RETURN_IF_ERROR(CarryLateChanges(client_, object, stored.generation));
-    return CopyResult{object.generation(), stored};
   }
 
   v1::ObjectInfo Shown(const v1::ObjectInfo& stored) const override {
@@ -123,6 +85,29 @@ class EncryptingPath final : public ObjectPath {
   }
 
  private:
+  absl::StatusOr<CopyResult> CopyPlaintext(const v1::ObjectInfo& object, const std::string& target,
+                                           const CopyOptions& copy) {
+    PutOptions put;
+    put.replicas = copy.replicas;
+    put.if_generation_match = copy.if_generation_match;
+    if (object.key() == target) {
+      // The ACL and the tags change without a new generation.
+      put.if_generation_match = copy.if_generation_match.value_or(object.generation());
+      put.new_version.emplace().set_if_metadata_checksum(MetadataChecksum(object.metadata()));
+    }
+    put.cancel = copy.cancel;
+    put.progress = copy.progress;
+    for (const v1::UserMetadata& entry : object.metadata()) {
+      const std::string& name = entry.name();
+      const bool of_parts = name == s3::kPartsName || name == s3::kPartSizesName ||
+                            name == s3::kPartChecksumsName || name == s3::kUploadName;
+      if (!of_parts) put.metadata.emplace_back(name, entry.value());
+    }
+    ASSIGN_OR_RETURN(const auto content, client_.OpenSource(object, {}, copy.cancel));
+    ASSIGN_OR_RETURN(const PutResult stored, Put(target, *content, put));
+    return CopyResult{object.generation(), stored};
+  }
+
   absl::StatusOr<bool> Encrypts(const std::string& key) {
     const std::string name(BucketOfKey(key));
     ASSIGN_OR_RETURN(const bool exists, buckets_.HasRecord(name));
@@ -152,6 +137,13 @@ absl::Status RunEncryptionApply(Command& command) {
     return absl::FailedPreconditionError(
         "the bucket has no default encryption; set it first, as with 'mc encrypt set sse-s3'");
   }
+  absl::Status level = CheckRecordLevel(*command.client, kMetadataConditionLevel, &command.cancel);
+  if (ReasonOf(level) == v1::REASON_NOT_SUPPORTED_YET) {
+    return absl::FailedPreconditionError(absl::StrCat("this subcommand requires feature level ",
+                                                      kMetadataConditionLevel,
+                                                      "; finish the upgrade first"));
+  }
+  RETURN_IF_ERROR(level);
   EncryptingPath path(command);
   ObjectLister lister =
       command.client->Lister({bucket.name + "/", "", "", kListPageMax, &command.cancel});

@@ -145,9 +145,12 @@ absl::Status ObjectServiceClient::Repeat(
 
 absl::StatusOr<PutResult> ObjectServiceClient::Put(const std::string& key, Source& source,
                                                    const PutOptions& put) {
+  MetadataPairs conditions;
+  if (put.new_version.has_value() && put.new_version->has_if_metadata_checksum())
+    conditions = {{kIfChecksumMetadata, absl::StrCat(put.new_version->if_metadata_checksum())}};
   PutResult result;
   const auto attempt = [&](grpc::Channel& server, bool& repeatable) -> absl::Status {
-    ServiceStream stream(command_, server, "Put");
+    ServiceStream stream(command_, server, "Put", conditions);
     v1::objects::PutRequest request = FirstPutRequest(key, source, put);
     const std::optional<uint64_t> size = source.size_bytes();
     result = {};
