@@ -68,6 +68,7 @@ nav:
       - Monitoring:
           - operations/status.md
           - operations/monitoring.md
+          - operations/load.md
           - operations/logging.md
       - The separate programs:
           - operations/separate_programs.md
@@ -189,7 +190,10 @@ nav:
           - internals/decisions/0042-key-rotation.md
           - internals/decisions/0043-write-safety.md
           - internals/decisions/0044-one-record-store.md
+          - internals/decisions/0045-admission.md
+          - internals/decisions/0046-memory-budget.md
           - internals/decisions/0047-observed-delays.md
+          - internals/decisions/0048-events-on-disk.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

@@ -5,7 +5,7 @@ ballast_library(client_upload SOURCES chunk/chunk_upload.cc DEPS common_types)
 
 # The stored forms of system records.
 ballast_library(client_record_format
-  SOURCES records/envelope.cc records/kinds.cc records/legacy_forms.cc DEPS common_types)
+  SOURCES records/envelope.cc records/kinds.cc records/legacy_forms.cc DEPS common_types ZLIB::ZLIB)
 
 # The client over the seams MasterApi, ChunkTransport and ClusterSource: no gRPC.
 ballast_library(client_logic
@@ -15,7 +15,7 @@ ballast_library(client_logic
           object/chunk_reader_stripes.cc object/read_ahead.cc object/read_shape.cc object/stripe_writer.cc file_sink.cc master/gathering_master_api.cc
           admin/maintenance_client.cc admin/member_status.cc master/metadata_batch.cc master/metadata_client.cc master/metadata_moves.cc master/metadata_sessions.cc object/object_copier.cc object/object_lister.cc object/object_reader.cc object/object_source.cc object/object_writer.cc pool/pool_ring.cc
           admin/disk_states.cc admin/machine_losses.cc admin/machines.cc admin/redundancy.cc admin/redundancy_rules.cc object/replica_counts.cc object/space_wait.cc object/write_guard.cc
-          master/request_identity.cc master/retry_loop.cc master/retry_policy.cc master/routing_cache.cc admin/shard_arrival.cc master/shardctl_source.cc sink.cc source.cc object/uploads.cc
+          master/request_identity.cc master/retry_loop.cc master/retry_policy.cc master/routing_cache.cc admin/shard_arrival.cc master/shardctl_source.cc sink.cc source.cc object/transfer_memory.cc object/uploads.cc
           admin/capacity.cc admin/findings.cc admin/maintenance_findings.cc admin/metadata_findings.cc
           admin/key_findings.cc admin/node_findings.cc
           admin/protection.cc admin/new_objects.cc admin/savings.cc admin/server_names.cc admin/status_words.cc object/versions.cc
@@ -40,7 +40,7 @@ if(BALLAST_GRPC)
   ballast_library(client_chunk_io
     SOURCES chunk/bulk_chunks.cc chunk/chunk_io.cc chunk/chunk_route.cc chunk/grpc_chunks.cc
             chunk/in_process_transport.cc chunk/lent_chunk.cc chunk/local_io.cc chunk/range_receiver.cc
-            chunk/small_writes.cc chunk/transport_selector.cc
+            chunk/connection_slots.cc chunk/network_transport.cc chunk/small_writes.cc chunk/transport_selector.cc
     DEPS client_upload common_rpc)
 
   # What callers link: the logic with its adapters.

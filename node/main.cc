@@ -15,6 +15,7 @@
 #include "common/cli/descriptors.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
+#include "common/env/process_memory.h"
 #include "common/metrics/exporter.h"
 #include "common/rpc/bulk_channel.h"
 #include "common/types/lost_content.h"
@@ -276,9 +277,10 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
                  options.console.ServesAdminApi(options.s3));
   const absl::Cleanup stop_services = [&services] { services.Stop(absl::ZeroDuration()); };
   if (!secret_supplied) {
-    const absl::StatusOr<ProvisionedKey> own = ProvisionOwnKey(store, options, first);
-    RETURN_IF_ERROR(unless_lost(own.status()));
-    key = own.value_or(key);
+    RETURN_IF_ERROR(run([&]() -> absl::Status {
+      ASSIGN_OR_RETURN(key, ProvisionOwnKey(store, options, first));
+      return absl::OkStatus();
+    }));
     conversion.OnFirstKey(store.client()).IgnoreError();  // the next start generates another key
   }
   const OptionalConsole console =
@@ -295,6 +297,7 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
   const HealthMetrics health_metrics(store.client());
   const int exit_code = WaitForStop([&] { Reload(store, options); });
   WatchStop(store, options, exit_code);
+  endpoint->StopQueueing();
   services.Stop(kStopGrace);
   if (console.ok() && *console != nullptr) (*console)->Stop(kStopGrace);
   endpoint->Stop(kStopGrace);
@@ -397,6 +400,7 @@ int main(int argc, char** argv) {
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
   ballast::TuneBulkMemory();
+  ballast::AdoptMemoryBudget(options.memory_bytes);
   absl::StatusOr<int> ended = ballast::standalone::Run(options);
   if (absl::IsCancelled(ended.status())) {
     // Stopped while it waited for other nodes. If a failure did that, it has its own exit code.

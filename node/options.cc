@@ -19,6 +19,7 @@
 #include "common/cli/command_line.h"
 #include "common/cli/descriptors.h"
 #include "common/cli/inherited_state.h"
+#include "common/cli/memory_flag.h"
 #include "common/cli/metrics_flag.h"
 #include "common/types/error.h"
 #include "common/types/node_names.h"
@@ -109,6 +110,7 @@ absl::Status Resolve(const CommandLine::Outcome& parsed, const MinioFlags& minio
   RETURN_IF_ERROR(FillFromVariable("BALLASTD_SECRET_KEY", options.first_key.secret));
   RETURN_IF_ERROR(ResolveMinioKey(minio_form, parsed, variables, options));
   RETURN_IF_ERROR(ResolveMinioProtections(variables, options));
+  RETURN_IF_ERROR(ResolveMinioAdmission(parsed, variables, options));
   RETURN_IF_ERROR(ResolveMinioDisks(minio_form, variables, options));
   RETURN_IF_ERROR(ResolveCluster(options));
   if (options.store.pack_bytes > chunkserver::kLargeChunkBytesMax) {
@@ -246,6 +248,7 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
           "To add a machine, run 'ballast invite' on a node, and the line that it prints on the "
           "new one.\n"
           "MinIO syntax is also accepted: ballastd server --address :9000 /srv/disk{1...4}");
+  AddMemoryFlag(flags, &options.memory_bytes);
   AddMetricsAddressFlag(flags, &options.metrics_address);
   if (minio != nullptr) minio->AddTo(flags);
 }

@@ -38,6 +38,7 @@ struct Options {
   std::vector<std::string> buckets;  // created if missing
   std::vector<std::string> notes;    // for the operator, about options that have no effect
   bool converted = false;            // this start has converted MinIO's data
+  uint64_t memory_bytes = 0;         // for AdoptMemoryBudget
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

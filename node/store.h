@@ -48,7 +48,7 @@ struct StoreOptions {
   std::string name;     // of the node; empty: the host name
   std::string zone;     // empty: as it was; in a secured cluster at first the node's name
   std::string recover;  // the cluster id, to confirm RecoverNode; empty: a normal start
-  uint64_t cache_bytes = master::kCacheBytesDefault;
+  uint64_t cache_bytes = 0;  // as in master::Options
   absl::Duration election_timeout = kElectionTimeoutDefault;
   BackupOptions backups;
   // Called now and then, on the starting thread, while no majority of the voters responds.
@@ -100,8 +100,8 @@ class Store {
   std::string NodeKey() const { return std::to_string(shardctl_->identity().node.value()); }
   // For a failure of client(): see TrustAgent::NoteFailure.
   absl::Status NoteFailure(const absl::Status& status) { return trust_->NoteFailure(status); }
-  // Runs a repeatable step of the start that needs the cluster. A node of a secured cluster repeats it
-  // while its failure is transient, and tells `observer`. CANCELLED: a stop signal is pending.
+  // Runs a repeatable step of the start that needs the cluster. It is repeated while its
+  // failure is transient, which is reported to `observer`. CANCELLED: a stop signal is pending.
   absl::Status RunStartStep(const WaitObserver& observer, absl::FunctionRef<absl::Status()> step);
   size_t disks() const { return WorkingServers().size(); }
   std::vector<NodeDisk> Directories() const { return keeper_->DescribeAll().disks; }

@@ -11,6 +11,7 @@
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
+#include "common/env/process_memory.h"
 #include "common/metrics/exporter.h"
 
 namespace ballast {
@@ -49,6 +50,7 @@ int ExitCodeOf(const std::string& program, const absl::Status& status) {
 int ServeUntilStopped(const ServerProcess& process) {
   BlockStopSignals();
   AllowManyDescriptors();
+  AdoptMemoryBudget(process.memory_bytes);
   const absl::StatusOr<int> exit_code = Serve(process);
   return exit_code.ok() ? *exit_code : ExitCodeOf(process.program, exit_code.status());
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -29,6 +30,7 @@ struct ServerProcess {
   std::string credentials;
   std::string metrics_address;
   std::function<absl::StatusOr<RunningServer>(TrustAgent&, const OnFailure&)> start;
+  uint64_t memory_bytes = 0;  // for AdoptMemoryBudget
 };
 
 // Runs the server until a signal or a failure stops it, and returns the exit code.

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/master/cache_age.h"
+#include "common/env/memory_budget.h"
 #include "common/types/reserved_keys.h"
 
 namespace ballast::client {
@@ -14,7 +15,8 @@ namespace {
 
 // Leaves a listing the time to end before the entries expire.
 constexpr absl::Duration kConfirmPeriod = absl::Milliseconds(900);
-constexpr size_t kCachedRecordsMax = 100'000;
+// A cache holds one record for so many bytes of the metadata cache: about 100,000 at most.
+constexpr size_t kCacheBytesPerRecord = 2000;
 constexpr size_t kUsedRecordsForListingMin = 200;
 // About how many listed records cost as much as one that is read.
 constexpr size_t kListedPerRead = 16;
@@ -50,7 +52,9 @@ absl::StatusOr<RecordCache::Shared> RecordCache::FindShared(
   const absl::StatusOr<Shared> value = load(generation);
   if (!absl::IsNotFound(value.status())) RETURN_IF_ERROR(value.status());
   const absl::MutexLock lock(&mu_);
-  if (entries_.size() >= kCachedRecordsMax) entries_.clear();
+  if (entries_.size() >= ProcessMemoryBudget().metadata_cache_bytes / kCacheBytesPerRecord) {
+    entries_.clear();
+  }
   Entry& entry = entries_[name];
   entry = {value.value_or(nullptr), value.ok() ? generation : 0, now + CacheAge::kMax, resets,
            entry.used_in};

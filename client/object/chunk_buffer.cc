@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -12,12 +13,15 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/env/process_memory.h"
 
 namespace ballast::client {
 namespace {
 
 constexpr uint64_t kUncountedBytesMax = MiB(1) + kBlockBytes;
 constexpr uint64_t kFillStepBytes = KiB(128);
+
+std::atomic<uint64_t> spooled_chunk_bytes{0};
 
 const char* TemporaryFolder() {
   const char* const folder = std::getenv("TMPDIR");
@@ -45,39 +49,96 @@ absl::Status BufferFileError(int error) {
 ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes, uint64_t memory_bytes_max)
     : capacity_bytes_(capacity_bytes) {
   if (capacity_bytes > kUncountedBytesMax && !counted_.TryTake(capacity_bytes, memory_bytes_max)) {
-    file_ = OpenTemporaryFile();
-    if (posix_fallocate(file_.get(), 0, static_cast<off_t>(capacity_bytes)) != 0) {
-      file_ = OwnedDescriptor();
-    }
+    OpenFile();
   }
   // Not zeroed: pages are touched as they fill.
   memory_.emplace(file_.get() < 0 ? capacity_bytes : kFillStepBytes);
 }
 
-ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes)
-    : capacity_bytes_(capacity_bytes), memory_(std::in_place, capacity_bytes) {}
+ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes) : ChunkBuffer(capacity_bytes, StreamMemory()) {}
+
+ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes, StreamMemory counted)
+    : capacity_bytes_(capacity_bytes),
+      counted_(std::move(counted)),
+      memory_(std::in_place, capacity_bytes) {}
 
 ChunkBuffer::~ChunkBuffer() = default;
 
-absl::StatusOr<uint64_t> ChunkBuffer::Fill(ChunkSource source) {
-  if (file_.get() < 0) {
-    if (memory_->shared()) memory_.emplace(capacity_bytes_);
-    return source(memory_->data(), capacity_bytes_);
-  }
-  crc32c_ = Crc32c();
-  for (uint64_t filled = 0;;) {
+uint64_t ChunkBuffer::spooled_bytes() { return spooled_chunk_bytes; }
+
+bool ChunkBuffer::OpenFile() {
+  OwnedDescriptor file = OpenTemporaryFile();
+  if (posix_fallocate(file.get(), 0, static_cast<off_t>(capacity_bytes_)) != 0) return false;
+  file_ = std::move(file);
+  return true;
+}
+
+absl::Status ChunkBuffer::AppendToFile(uint64_t offset, absl::string_view bytes) {
+  const ssize_t written =
+      pwrite(file_.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
+  if (written != std::ssize(bytes)) return BufferFileError(written < 0 ? errno : ENOSPC);
+  crc32c_ = ExtendCrc32c(crc32c_.value_or(Crc32c()), bytes);
+  spooled_chunk_bytes += bytes.size();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<uint64_t> ChunkBuffer::Fill(ChunkSource source, TransferMemory* transfer) {
+  crc32c_.reset();
+  if (file_.get() >= 0) return FillFile(source, 0);
+  if (memory_->shared()) memory_.emplace(capacity_bytes_);
+  return transfer == nullptr || capacity_bytes_ <= kFillStepBytes
+             ? source(memory_->data(), capacity_bytes_)
+             : FillReleasably(source, *transfer);
+}
+
+absl::StatusOr<uint64_t> ChunkBuffer::FillFile(ChunkSource source, uint64_t filled) {
+  while (filled < capacity_bytes_) {
     const uint64_t wanted = std::min(kFillStepBytes, capacity_bytes_ - filled);
     ASSIGN_OR_RETURN(const size_t got, source(memory_->data(), wanted));
-    crc32c_ = ExtendCrc32c(*crc32c_, {memory_->data(), got});
-    const ssize_t written = pwrite(file_.get(), memory_->data(), got, static_cast<off_t>(filled));
-    if (written != static_cast<ssize_t>(got)) {
-      return BufferFileError(written < 0 ? errno : ENOSPC);
-    }
+    RETURN_IF_ERROR(AppendToFile(filled, {memory_->data(), got}));
     filled += got;
-    if (got < wanted || filled == capacity_bytes_) {
-      return filled;
-    }
+    if (got < wanted) break;
   }
+  return filled;
+}
+
+absl::StatusOr<uint64_t> ChunkBuffer::FillReleasably(ChunkSource source, TransferMemory& transfer) {
+  const uint64_t step_bytes = PlanTransferShape(ProcessMemoryBudget()).step_bytes;
+  uint64_t filled = 0;
+  while (filled < capacity_bytes_ && file_.get() < 0) {
+    const uint64_t wanted = std::min(step_bytes, capacity_bytes_ - filled);
+    char* const step = memory_->data() + filled;
+    absl::StatusOr<size_t> got = size_t{0};
+    bool released = false;
+    transfer.set_release_spools(filled > 0);
+    transfer.WhileExchanging([&] { return released = Spool(filled, wanted); },
+                             [&] { got = source(step, wanted); });
+    transfer.set_release_spools(false);
+    RETURN_IF_ERROR(got.status());
+    if (file_.get() >= 0) {
+      RETURN_IF_ERROR(AppendToFile(filled, {step, *got}));
+      memory_.emplace(kFillStepBytes);
+    } else if (released) {
+      counted_.TryTake(capacity_bytes_, UINT64_MAX);  // the transfer has been admitted again
+    }
+    filled += *got;
+    if (*got < wanted) return filled;
+  }
+  return FillFile(source, filled);
+}
+
+bool ChunkBuffer::Spool(uint64_t filled, uint64_t step_bytes) {
+  if (filled > 0) {
+    if (!OpenFile() || !AppendToFile(0, {memory_->data(), filled}).ok()) {
+      file_ = OwnedDescriptor();
+      return false;
+    }
+    // Dirty pages count against the control group's limit until they are written.
+    sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
+  }
+  DiscardPagesAround({memory_->data(), capacity_bytes_}, {memory_->data() + filled, step_bytes});
+  counted_.Return();
+  return true;
 }
 
 absl::Status ChunkBuffer::Read(uint64_t offset, char* out, size_t bytes) const {

@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "client/chunk/chunk_io.h"
 #include "client/object/stream_memory.h"
+#include "client/object/transfer_memory.h"
 #include "client/object/write_memory.h"
 #include "common/env/local_socket.h"
 
@@ -23,10 +24,12 @@ class ChunkBuffer {
   ChunkBuffer(uint64_t capacity_bytes, uint64_t memory_bytes_max);
   // In memory that the caller has counted.
   explicit ChunkBuffer(uint64_t capacity_bytes);
+  ChunkBuffer(uint64_t capacity_bytes, StreamMemory counted);
   ~ChunkBuffer();
 
   // Replaces what it holds by what `source` gives, up to the capacity; returns how much that is.
-  absl::StatusOr<uint64_t> Fill(ChunkSource source);
+  // If `transfer` is released meanwhile, the chunk continues in a file.
+  absl::StatusOr<uint64_t> Fill(ChunkSource source, TransferMemory* transfer = nullptr);
   // Requires: it holds these bytes.
   absl::Status Read(uint64_t offset, char* out, size_t bytes) const;
   // What it holds, unless that is in a file. Fill leaves these bytes alone while they are shared.
@@ -38,7 +41,17 @@ class ChunkBuffer {
   // Of what went into a file, for what comes out of it to be compared with; absent in memory.
   std::optional<Crc32c> crc32c() const { return crc32c_; }
 
+  // Of the whole process: what has been written to files.
+  static uint64_t spooled_bytes();
+
  private:
+  bool OpenFile();
+  absl::Status AppendToFile(uint64_t offset, absl::string_view bytes);
+  absl::StatusOr<uint64_t> FillFile(ChunkSource source, uint64_t filled);
+  absl::StatusOr<uint64_t> FillReleasably(ChunkSource source, TransferMemory& transfer);
+  // Moves the first `filled` bytes to a file, and frees all memory but the `step_bytes` after them.
+  bool Spool(uint64_t filled, uint64_t step_bytes);
+
   const uint64_t capacity_bytes_;
   StreamMemory counted_;
   OwnedDescriptor file_;

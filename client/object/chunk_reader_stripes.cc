@@ -8,6 +8,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/object/chunk_reader.h"
+#include "client/object/transfer_memory.h"
 #include "common/base/reed_solomon.h"
 #include "common/env/clock.h"
 #include "common/types/decode_sets.h"
@@ -245,7 +246,9 @@ class ChunkReader::StripeRead {
     }
   }
 
-  uint64_t StepBytes() const { return geometry_.profile.data <= 4 ? MiB(1) : KiB(512); }
+  uint64_t StepBytes() const {
+    return geometry_.profile.data <= 4 ? step_bytes_max_ : step_bytes_max_ / 2;
+  }
 
   // Buffers 0..k-1 are for inputs, and buffer k for the output.
   char* Buffer(size_t number) {
@@ -257,6 +260,8 @@ class ChunkReader::StripeRead {
   const v1::Stripe& stripe_;
   const StripeGeometry geometry_;
   const Leave leave_;
+  const uint64_t step_bytes_max_ =
+      std::min(MiB(1), 2 * PlanTransferShape(ProcessMemoryBudget()).step_bytes);
   Rng& rng_;
   DecodeSets sets_;
   std::vector<uint32_t> usable_;  // fragments that have a replica and have not failed

@@ -12,6 +12,7 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/env/optional_thread.h"
+#include "common/env/process_memory.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 
@@ -138,8 +139,11 @@ absl::Status DraftWriter::RunWorkers() {
     count = std::min(count, ChunksLeftAtMost());
     extra = std::min(extra, ChunksLeftAtMost() - count);
   }
+  while (extra > 0 && !StreamMemory().TryTakeExtra(extra * chunk_bytes_, MemoryForExtraWorkers())) {
+    --extra;
+  }
   std::vector<std::thread> threads;
-  const bool needs_threads = count > 1 || renew_every_ <= kChunkTimeout;
+  const bool needs_threads = count + extra > 1 || renew_every_ <= kChunkTimeout;
   while (needs_threads && threads.size() < count &&
          TryStartThread(threads, [this] { WorkerMain(); })) {
   }
@@ -170,20 +174,17 @@ uint64_t DraftWriter::MemoryForExtraWorkers() const {
 
 void DraftWriter::StartExtraWorkers(uint64_t count, std::vector<std::thread>& threads) {
   for (uint64_t i = 0; i < count; ++i) {
-    auto memory = std::make_shared<StreamMemory>();
-    if (!memory->TryTakeExtra(chunk_bytes_, MemoryForExtraWorkers()) ||
-        !TryStartThread(threads,
-                        [this, memory = std::move(memory)] { WorkerMain(memory.get()); })) {
-      return;
-    }
+    if (!TryStartThread(threads, [this] { WorkerMain(/*extra=*/true); })) return;
   }
 }
 
-void DraftWriter::WorkerMain(const StreamMemory* memory) {
+void DraftWriter::WorkerMain(bool extra) {
+  LimitThreadCache();
   std::optional<ChunkBuffer> buffer;
-  if (memory != nullptr) buffer.emplace(chunk_bytes_);
-  while (memory == nullptr || StreamMemory::in_use_bytes() <= MemoryForExtraWorkers()) {
-    auto job = NextJob(buffer);
+  while (true) {
+    // The next chunk may have to wait for a client that has paused.
+    if (extra || transfer_ != nullptr) buffer.reset();
+    auto job = NextJob(buffer, extra);
     if (!job.ok()) {
       Fail(job.status());
       break;

@@ -91,16 +91,18 @@ class DraftWriter {
   void Describe(const PutResult& result, Request& request) const;
   void Abort();
 
-  // An extra worker has its `memory` in advance, and ends when the process is short of it.
-  void WorkerMain(const StreamMemory* memory = nullptr);
+  // An extra worker ends when the process has no memory to spare for its next chunk.
+  void WorkerMain(bool extra = false);
   void StartExtraWorkers(uint64_t count, std::vector<std::thread>& threads);
   uint64_t MemoryForExtraWorkers() const;
+  // For the ChunkBuffer of so many bytes; 0 if it belongs in a file.
+  uint64_t MemoryLimitFor(uint64_t bytes) const;
   uint64_t ChunkBytes() const;
   // The next chunk, or nothing at the end or after a failure. `buffer` is this worker's.
-  absl::StatusOr<std::unique_ptr<Job>> NextJob(std::optional<ChunkBuffer>& buffer);
+  absl::StatusOr<std::unique_ptr<Job>> NextJob(std::optional<ChunkBuffer>& buffer, bool extra);
   // Says where the bytes at the job's offset are, and how many; none at the end.
   absl::Status Locate(Job& job);
-  absl::Status ReadStream(std::optional<ChunkBuffer>& buffer, Job& job)
+  absl::Status ReadStream(std::optional<ChunkBuffer>& buffer, bool extra, Job& job)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(source_mu_);
 
   // Writes one chunk and seals it, on other servers again and again if need be.
@@ -165,6 +167,7 @@ class DraftWriter {
   const PutOptions& put_;
   const UploadPart part_;
   const uint64_t chunk_bytes_;
+  TransferMemory* const transfer_ = TransferMemory::Current();  // may be null
 
   Cancellation stop_;  // the caller's cancellation, or the first failure
   uint64_t draft_id_ = 0;

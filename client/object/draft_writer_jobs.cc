@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // How a DraftWriter cuts its source into chunks.
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/object/draft_writer.h"
@@ -31,14 +32,14 @@ uint64_t DraftWriter::ChunkBytes() const {
 }
 
 absl::StatusOr<std::unique_ptr<DraftWriter::Job>> DraftWriter::NextJob(
-    std::optional<ChunkBuffer>& buffer) {
+    std::optional<ChunkBuffer>& buffer, bool extra) {
   if (stop_.cancelled()) {
     return absl::CancelledError("cancelled");
   }
   absl::MutexLock source_lock(&source_mu_);
   auto job = std::make_unique<Job>();
   job->offset_bytes = next_offset_;
-  RETURN_IF_ERROR(source_.rereadable() ? Locate(*job) : ReadStream(buffer, *job));
+  RETURN_IF_ERROR(source_.rereadable() ? Locate(*job) : ReadStream(buffer, extra, *job));
   if (job->length_bytes == 0) {
     return nullptr;
   }
@@ -83,7 +84,17 @@ absl::Status DraftWriter::Locate(Job& job) {
   return absl::OkStatus();
 }
 
-absl::Status DraftWriter::ReadStream(std::optional<ChunkBuffer>& buffer, Job& job) {
+uint64_t DraftWriter::MemoryLimitFor(uint64_t bytes) const {
+  if (options_.stream_memory_bytes == UINT64_MAX) return UINT64_MAX;
+  const MemoryBudget budget = ProcessMemoryBudget();
+  const bool disk_stalls =
+      WriteMemory::abandoned_bytes() > std::max(budget.pipeline_bytes / 2, MiB(16));
+  return disk_stalls || bytes > PlanTransferShape(budget).memory_chunk_bytes_max
+             ? 0
+             : options_.stream_memory_bytes;
+}
+
+absl::Status DraftWriter::ReadStream(std::optional<ChunkBuffer>& buffer, bool extra, Job& job) {
   if (stream_ended_) {
     return absl::OkStatus();
   }
@@ -92,7 +103,16 @@ absl::Status DraftWriter::ReadStream(std::optional<ChunkBuffer>& buffer, Job& jo
     // One byte more than there should be shows the end.
     const uint64_t all =
         std::max<uint64_t>(source_.size_bytes().value_or(chunk_bytes_), head_.size()) + 1;
-    buffer.emplace(std::min(chunk_bytes_, all), options_.stream_memory_bytes);
+    const uint64_t capacity = std::min(chunk_bytes_, all);
+    const uint64_t limit = MemoryLimitFor(capacity);
+    if (!extra) {
+      buffer.emplace(capacity, limit);
+    } else if (StreamMemory memory;
+               memory.TryTakeExtra(capacity, std::min(limit, MemoryForExtraWorkers()))) {
+      buffer.emplace(capacity, std::move(memory));
+    } else {
+      return absl::OkStatus();  // the other workers continue
+    }
   }
   uint64_t offset = job.offset_bytes;
   const auto read = [&](char* out, size_t bytes) -> absl::StatusOr<size_t> {
@@ -108,7 +128,7 @@ absl::Status DraftWriter::ReadStream(std::optional<ChunkBuffer>& buffer, Job& jo
     offset += got;
     return got;
   };
-  ASSIGN_OR_RETURN(job.length_bytes, buffer->Fill(read));
+  ASSIGN_OR_RETURN(job.length_bytes, buffer->Fill(read, transfer_));
   if (offset > source_.size_bytes().value_or(offset)) {
     RETURN_IF_ERROR(source_.CheckUnchanged());  // it may know why
     return absl::FailedPreconditionError(

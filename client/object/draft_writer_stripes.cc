@@ -13,7 +13,7 @@
 namespace ballast::client {
 namespace {
 
-// Chunks of another object wait in files beyond this much memory.
+// Chunks of another object wait in files beyond this much memory, unless a server admitted the copy.
 constexpr uint64_t kCopyMemoryBytesMax = MiB(32);
 
 }  // namespace
@@ -38,8 +38,9 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryStripe(const Job& job, v1::Stri
   Job held = job;
   std::optional<ChunkBuffer> fetched;
   if (source_.in_chunks() != nullptr) {  // encoding would fetch it in many small reads
-    held.buffer = &fetched.emplace(job.length_bytes,
-                                   std::min(options_.stream_memory_bytes, kCopyMemoryBytesMax));
+    const uint64_t limit = MemoryLimitFor(job.length_bytes);
+    held.buffer = &fetched.emplace(
+        job.length_bytes, transfer_ != nullptr ? limit : std::min(limit, kCopyMemoryBytesMax));
     uint64_t offset = 0;
     *source_status =
         fetched

@@ -2,8 +2,10 @@
 #include "client/object/object_reader.h"
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <memory>
+#include <optional>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -13,8 +15,10 @@
 #include "client/object/chunk_reader.h"
 #include "client/object/object_source.h"
 #include "client/object/read_shape.h"
+#include "client/object/transfer_memory.h"
 #include "common/base/status_macros.h"
 #include "common/env/optional_thread.h"
+#include "common/env/process_memory.h"
 #include "common/types/error.h"
 
 namespace ballast::client {
@@ -22,6 +26,8 @@ namespace {
 
 // One Get of an object with chunks: workers fetch pieces, in any order into an unordered sink, or
 // into buffers that the calling thread hands to an ordered one.
+//
+// After TransferMemory::Release it holds one piece at a time, of the usual length.
 //
 // Lock order: plan_mu_, then mu_.
 class RangeReader {
@@ -33,6 +39,7 @@ class RangeReader {
                    ? ReadShape{kChunkBytesMax,
                                static_cast<uint64_t>(std::max(options.gets_in_flight, 1))}
                    : ChooseOrderedShape(options, transport, object, end - begin, memory_)),
+        usual_piece_bytes_(options.ordered_piece_bytes),
         sink_(sink),
         get_(get),
         end_(end),
@@ -71,13 +78,13 @@ class RangeReader {
 
  private:
   struct Buffer {
-    std::unique_ptr<char[]> bytes;
+    std::unique_ptr<char[]> bytes;  // null: dropped, and to be read again
     uint64_t length = 0;
     Piece piece;
     Crc32c crc32c;
   };
 
-  uint64_t PieceBytes() const { return shape_.piece_bytes; }
+  uint64_t PieceBytes() const { return released_ ? usual_piece_bytes_ : shape_.piece_bytes; }
 
   // The next piece in order and its number; false at the end or after a failure.
   absl::StatusOr<bool> NextPiece(Piece* piece, uint64_t* index) {
@@ -93,7 +100,8 @@ class RangeReader {
     read_ahead_.MoveTo(next_);
     piece->begin = next_ - piece->chunk.offset_bytes();
     // Pieces end at multiples of their size in the chunk, so that they are whole blocks.
-    const uint64_t boundary = (piece->begin / PieceBytes() + 1) * PieceBytes();
+    const uint64_t piece_bytes = PieceBytes();
+    const uint64_t boundary = (piece->begin / piece_bytes + 1) * piece_bytes;
     piece->end = std::min(
         {boundary, uint64_t{piece->chunk.length_bytes()}, end_ - piece->chunk.offset_bytes()});
     piece->out_offset = next_ - begin_;
@@ -107,7 +115,7 @@ class RangeReader {
     absl::MutexLock lock(&mu_);
     const uint64_t window = shape_.in_flight + 1;
     const auto room = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-      return !failure_.ok() || index < next_delivery_ + window;
+      return !failure_.ok() || index < next_delivery_ + (released_ ? 1 : window);
     };
     mu_.Await(absl::Condition(&room));
     return failure_.ok();
@@ -131,6 +139,7 @@ class RangeReader {
   }
 
   void WorkerMain() {
+    LimitThreadCache();
     while (FetchNext()) {
     }
     absl::MutexLock lock(&mu_);
@@ -152,18 +161,22 @@ class RangeReader {
         .status();
   }
 
+  absl::StatusOr<Crc32c> ReadIntoDestination(const Piece& piece) {
+    return reader_.Read(piece, [&](uint64_t offset, absl::string_view bytes) {
+      if (bytes.data() != piece.destination + offset) {
+        std::copy(bytes.begin(), bytes.end(), piece.destination + offset);
+      }
+      return absl::OkStatus();
+    });
+  }
+
   absl::Status ReadIntoBuffer(Piece piece, uint64_t index) {
     Buffer buffer = TakeBuffer(piece.length());
     piece.destination = buffer.bytes.get();
-    ASSIGN_OR_RETURN(buffer.crc32c,
-                     reader_.Read(piece, [&](uint64_t offset, absl::string_view bytes) {
-                       if (bytes.data() != piece.destination + offset) {
-                         std::copy(bytes.begin(), bytes.end(), piece.destination + offset);
-                       }
-                       return absl::OkStatus();
-                     }));
+    ASSIGN_OR_RETURN(buffer.crc32c, ReadIntoDestination(piece));
     buffer.piece = std::move(piece);
     absl::MutexLock lock(&mu_);
+    if (released_ && index > next_delivery_) buffer.bytes.reset();
     ready_[index] = std::move(buffer);
     return absl::OkStatus();
   }
@@ -178,7 +191,8 @@ class RangeReader {
       }
     }
     if (buffer.bytes == nullptr) {
-      buffer.bytes.reset(new char[std::min(PieceBytes(), end_ - begin_)]);
+      buffer.bytes.reset(
+          new char[released_ ? length : std::min(shape_.piece_bytes, end_ - begin_)]);
     }
     buffer.length = length;
     return buffer;
@@ -221,16 +235,70 @@ class RangeReader {
                 " does not have its checksum; read into a file, which tries all replicas")));
       }
       const absl::Status written =
-          sink_.WriteAt(buffer.piece.out_offset, {buffer.bytes.get(), buffer.length});
+          transfer_ != nullptr
+              ? DeliverReleasably(buffer)
+              : sink_.WriteAt(buffer.piece.out_offset, {buffer.bytes.get(), buffer.length});
       if (!written.ok()) {
         return Fail(written);
       }
       Progressed(buffer.length);
       offset += buffer.length;
       absl::MutexLock lock(&mu_);
-      spare_.push_back(std::move(buffer.bytes));
+      if (!released_) spare_.push_back(std::move(buffer.bytes));
       ++next_delivery_;
     }
+  }
+
+  absl::Status DeliverReleasably(Buffer& buffer) {
+    if (buffer.bytes == nullptr) return DeliverAgain(buffer, 0, Crc32c());
+    char* const bytes = buffer.bytes.get();
+    for (uint64_t at = 0; at < buffer.length; at += step_bytes_) {
+      const absl::string_view step(bytes + at, std::min(step_bytes_, buffer.length - at));
+      std::optional<Crc32c> delivered;  // with this step; set by a release
+      const auto release = [&] {
+        delivered = ComputeCrc32c({bytes, at + step.size()});
+        DiscardPagesAround({bytes, buffer.length}, {step.data(), step.size()});
+        DropOtherBuffers();
+        return true;
+      };
+      absl::Status written;
+      transfer_->WhileExchanging(
+          release, [&] { written = sink_.WriteAt(buffer.piece.out_offset + at, step); });
+      RETURN_IF_ERROR(written);
+      if (delivered.has_value()) {
+        buffer.bytes.reset();
+        return DeliverAgain(buffer, at + step.size(), *delivered);
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  void DropOtherBuffers() {
+    absl::MutexLock lock(&mu_);
+    released_ = true;
+    spare_.clear();
+    for (auto& [index, buffer] : ready_) buffer.bytes.reset();
+    memory_.Return();
+  }
+
+  // Reads and delivers a dropped piece step by step from `at`. `crc32c` covers what came before.
+  absl::Status DeliverAgain(const Buffer& dropped, uint64_t at, Crc32c crc32c) {
+    const auto bytes = std::make_unique_for_overwrite<char[]>(step_bytes_);
+    for (Piece step = dropped.piece; at < dropped.length; at += step.length()) {
+      step.begin = dropped.piece.begin + at;
+      step.end = std::min(step.begin + step_bytes_, dropped.piece.end);
+      step.destination = bytes.get();
+      ASSIGN_OR_RETURN(const Crc32c of_step, ReadIntoDestination(step));
+      crc32c = ConcatCrc32c(crc32c, of_step, step.length());
+      // The chunk's checksum was computed from the first read.
+      if (step.end == dropped.piece.end && crc32c != dropped.crc32c) {
+        return MakeError(v1::REASON_CHECKSUM_MISMATCH,
+                         absl::StrCat("two reads of chunk ",
+                                      ChunkHandle(step.chunk.handle()).ToString(), " differ"));
+      }
+      RETURN_IF_ERROR(sink_.WriteAt(dropped.piece.out_offset + at, {bytes.get(), step.length()}));
+    }
+    return absl::OkStatus();
   }
 
   void Progressed(uint64_t bytes) {
@@ -251,6 +319,10 @@ class RangeReader {
 
   StreamMemory memory_;
   const ReadShape shape_;
+  const uint64_t usual_piece_bytes_;
+  const uint64_t step_bytes_ = PlanTransferShape(ProcessMemoryBudget()).step_bytes;
+  TransferMemory* const transfer_ = TransferMemory::Current();  // may be null
+  std::atomic<bool> released_{false};                           // written under mu_
   Sink& sink_;
   const GetOptions& get_;
   const uint64_t end_;  // of the range, in the object

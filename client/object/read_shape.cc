@@ -53,7 +53,7 @@ ReadShape ChooseOrderedShape(const ClientOptions& options, ChunkTransport& trans
   const uint64_t limit =
       std::min(options.stream_memory_bytes / 2 + StreamMemory::extra_in_use_bytes(),
                options.stream_memory_bytes);
-  return memory.TryTake(bytes, limit) ? wide : usual;
+  return memory.TryTakeExtra(bytes, limit) ? wide : usual;
 }
 
 }  // namespace ballast::client

@@ -3,6 +3,9 @@
 
 #include <atomic>
 #include <cstdint>
+#include <utility>
+
+#include "common/env/memory_budget.h"
 
 namespace ballast::client {
 
@@ -11,10 +14,10 @@ namespace ballast::client {
 class StreamMemory {
  public:
   StreamMemory() = default;
-  ~StreamMemory() {
-    in_use_ -= bytes_;
-    extra_in_use_ -= extra_bytes_;
-  }
+  ~StreamMemory() { Return(); }
+  StreamMemory(StreamMemory&& other) noexcept
+      : bytes_(std::exchange(other.bytes_, 0)),
+        extra_bytes_(std::exchange(other.extra_bytes_, 0)) {}
   StreamMemory(const StreamMemory&) = delete;
   StreamMemory& operator=(const StreamMemory&) = delete;
 
@@ -28,12 +31,20 @@ class StreamMemory {
     return true;
   }
 
-  // The same for memory that its user can do without, and returns soon after the limit is exceeded.
+  // The same for memory that its user can do without. MemoryBudget::pipeline_bytes limits it too.
   bool TryTakeExtra(uint64_t bytes, uint64_t limit_bytes) {
-    if (!TryTake(bytes, limit_bytes)) return false;
-    extra_in_use_ += bytes;
+    if ((extra_in_use_ += bytes) > ProcessMemoryBudget().pipeline_bytes ||
+        !TryTake(bytes, limit_bytes)) {
+      extra_in_use_ -= bytes;
+      return false;
+    }
     extra_bytes_ += bytes;
     return true;
+  }
+
+  void Return() {
+    in_use_ -= std::exchange(bytes_, 0);
+    extra_in_use_ -= std::exchange(extra_bytes_, 0);
   }
 
   // By the whole process. The first includes the second.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 
@@ -19,7 +20,10 @@ class WriteMemory {
     block_->data.reset(new char[bytes]);
   }
   ~WriteMemory() {
-    if (shared()) block_->counted.TryTake(bytes_, UINT64_MAX);
+    if (!shared()) return;
+    block_->counted.TryTake(bytes_, UINT64_MAX);
+    block_->abandoned_bytes = bytes_;
+    abandoned_ += bytes_;
   }
   WriteMemory(const WriteMemory&) = delete;
   WriteMemory& operator=(const WriteMemory&) = delete;
@@ -28,12 +32,19 @@ class WriteMemory {
   std::shared_ptr<const char> Share(uint64_t offset) const { return {block_, data() + offset}; }
   bool shared() const { return block_.use_count() > 1; }
 
+  // Of the whole process: the bytes that have outlived their WriteMemory.
+  static uint64_t abandoned_bytes() { return abandoned_; }
+
  private:
   struct Block {
+    ~Block() { abandoned_ -= abandoned_bytes; }
+
+    uint64_t abandoned_bytes = 0;
     StreamMemory counted;
     std::unique_ptr<char[]> data;
   };
 
+  static inline std::atomic<uint64_t> abandoned_{0};
   const uint64_t bytes_;
   const std::shared_ptr<Block> block_;
 };

@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/env/usable_memory.h"
 
+#include <sched.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <fstream>
+#include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 
 namespace ballast {
 namespace {
@@ -19,13 +23,35 @@ uint64_t MemoryLimitIn(const std::string& path) {
   return std::ifstream(path) >> bytes ? bytes : UINT64_MAX;
 }
 
-// In the unified hierarchy; empty for its root.
-std::string ControlGroup(const std::string& root) {
+// The directories of the process's group and its ancestors, in the version 1 hierarchy of
+// `controller` and in the unified one. Not all exist: a container has its own group mounted as the root.
+std::vector<std::string> ControlGroupDirectories(const std::string& root,
+                                                 const std::string& controller) {
+  const std::string unified = root + "/sys/fs/cgroup";
+  const std::string separate = absl::StrCat(unified, "/", controller);
+  std::vector<std::string> directories = {unified, separate};
   std::ifstream groups(root + "/proc/self/cgroup");
   for (std::string line; std::getline(groups, line);) {
-    if (absl::StartsWith(line, "0::/")) return line.substr(3);
+    const std::vector<std::string> fields = absl::StrSplit(line, absl::MaxSplits(':', 2));
+    if (fields.size() != 3 || !absl::StartsWith(fields[2], "/")) continue;
+    const std::vector<std::string> controllers = absl::StrSplit(fields[1], ',');
+    if (!fields[1].empty() && !absl::c_linear_search(controllers, controller)) continue;
+    for (std::string group = fields[2]; !group.empty(); group.resize(group.rfind('/'))) {
+      directories.push_back((fields[1].empty() ? unified : separate) + group);
+    }
   }
-  return "";
+  return directories;
+}
+
+// Unlimited if the files are missing, or the quota is "max" or -1.
+int64_t CpuLimitIn(const std::string& directory) {
+  int64_t quota = 0;
+  int64_t period = 0;
+  if (!(std::ifstream(directory + "/cpu.max") >> quota >> period)) {
+    std::ifstream(directory + "/cpu.cfs_quota_us") >> quota;
+    std::ifstream(directory + "/cpu.cfs_period_us") >> period;
+  }
+  return quota > 0 && period > 0 ? (quota - 1) / period + 1 : INT64_MAX;
 }
 
 }  // namespace
@@ -36,12 +62,22 @@ uint64_t UsableMemoryBytes(const std::string& root) {
     rlimit limit = {};
     if (getrlimit(resource, &limit) == 0) bytes = std::min<uint64_t>(bytes, limit.rlim_cur);
   }
-  const std::string groups = root + "/sys/fs/cgroup";
-  bytes = std::min(bytes, MemoryLimitIn(groups + "/memory/memory.limit_in_bytes"));  // version 1
-  for (std::string group = ControlGroup(root);; group.resize(group.rfind('/'))) {
-    bytes = std::min(bytes, MemoryLimitIn(absl::StrCat(groups, group, "/memory.max")));
-    if (group.empty()) return bytes;
+  for (const std::string& directory : ControlGroupDirectories(root, "memory")) {
+    for (const char* file : {"/memory.max", "/memory.high", "/memory.limit_in_bytes"}) {
+      bytes = std::min(bytes, MemoryLimitIn(directory + file));
+    }
   }
+  return bytes;
+}
+
+int UsableCpuCount(const std::string& root) {
+  cpu_set_t mask;
+  int64_t count = sched_getaffinity(0, sizeof(mask), &mask) == 0 ? CPU_COUNT(&mask)
+                                                                 : sysconf(_SC_NPROCESSORS_ONLN);
+  for (const std::string& directory : ControlGroupDirectories(root, "cpu")) {
+    count = std::min(count, CpuLimitIn(directory));
+  }
+  return static_cast<int>(std::max<int64_t>(count, 1));
 }
 
 }  // namespace ballast

@@ -10,4 +10,8 @@ namespace ballast {
 // and that group's ancestors, RLIMIT_DATA and RLIMIT_AS. /proc and /sys are read below `root`.
 uint64_t UsableMemoryBytes(const std::string& root = "");
 
+// The CPUs that this process may use: the least of its affinity mask and the quotas of the same
+// groups, rounded up.
+int UsableCpuCount(const std::string& root = "");
+
 }  // namespace ballast

@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "absl/time/time.h"
+#include "common/env/memory_budget.h"
 
 namespace ballast::metrics {
 namespace {
@@ -49,6 +50,15 @@ void CollectProcessMetrics(Samples& samples) {
   if (rlimit limit = {}; getrlimit(RLIMIT_NOFILE, &limit) == 0) {
     samples.Gauge("process_max_fds", "Limit of open file descriptors.", limit.rlim_cur);
   }
+  const MemoryBudget budget = ProcessMemoryBudget();
+  samples.Gauge("ballast_memory_limit_bytes", "Memory from which the budget is derived.",
+                budget.usable_bytes);
+  for (const auto& [share, bytes] : budget.Shares()) {
+    samples.Gauge("ballast_memory_budget_bytes", "Shares of the memory budget.", bytes,
+                  {{"share", share}});
+  }
+  samples.Gauge("ballast_usable_cpus", "CPUs from which thread counts are derived.",
+                ProcessCpuCount());
 }
 
 }  // namespace ballast::metrics

@@ -6,9 +6,11 @@
 #include "absl/time/time.h"
 #include "common/base/uuid.h"
 #include "common/env/executor.h"
+#include "common/env/memory_budget.h"
 #include "common/raft/grpc_raft_transport.h"
 #include "common/raft/member_folder.h"
 #include "common/raft/raft_log.h"
+#include "common/rpc/patience.h"
 
 namespace ballast {
 
@@ -27,6 +29,9 @@ inline RaftLogOptions LogOptionsOf(const MemberIdentity& identity, const std::st
   options.shard_count = identity.shard_count;
   options.folder = log_folder;
   options.seed = MakeSeed();
+  const uint64_t log_bytes = ProcessMemoryBudget().log_bytes;
+  options.snapshot_log_bytes = options.proposal_bytes_max = log_bytes;
+  options.trailing_bytes_max = log_bytes / 4;
   options.feature_level_supported = kFeatureLevelSupported;
   options.mark_format = [folder = ParentPath(log_folder)](FileSystem& fs) {
     return MarkCurrentFormat(fs, folder);
@@ -40,6 +45,7 @@ inline RaftLogOptions LogOptionsOf(const MemberIdentity& identity, const std::st
 inline void SetElectionTimeout(RaftLogOptions& options, absl::Duration timeout) {
   options.election_timeout = timeout;
   options.heartbeat_interval = timeout / 6;
+  options.process_delay = ProcessDelay;
 }
 
 inline GrpcRaftTransportOptions TransportOptionsOf(const MemberIdentity& identity) {
@@ -49,6 +55,7 @@ inline GrpcRaftTransportOptions TransportOptionsOf(const MemberIdentity& identit
   options.self = identity.node;
   options.peers = identity.Addresses();
   options.peers.erase(identity.node);
+  options.queue_bytes_max = ProcessMemoryBudget().log_bytes;
   return options;
 }
 

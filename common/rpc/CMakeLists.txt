@@ -16,8 +16,8 @@ if(BALLAST_GRPC)
     target_link_libraries(common_rpc PRIVATE absl::log_globals absl::log_internal_globals absl::log_sink_registry)
   endif()
 
-  # Replaces getaddrinfo, so it is for the servers' programs, and not for a library that others link.
+  # Replaces getaddrinfo and gRPC's CPU count, so it is for the servers' programs, and not for a library that others link.
   add_library(grpc_lookups OBJECT)
-  ballast_sources(grpc_lookups SOURCES grpc_lookups.cc)
+  ballast_sources(grpc_lookups SOURCES grpc_cpus.cc grpc_lookups.cc)
   target_link_libraries(grpc_lookups PUBLIC ballast_flags common_rpc ${CMAKE_DL_LIBS})
 endif()

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
-#include "common/env/usable_memory.h"
+#include "common/env/memory_budget.h"
 #include "common/rpc/bulk_listener.h"
 #include "common/rpc/call_gate.h"
 #include "common/rpc/deadline.h"
@@ -26,11 +26,15 @@ namespace ballast {
 namespace {
 
 // Beyond it, gRPC closes idle connections and then cancels calls. A flood overshoots the quota
-// severalfold before that frees memory, so the quota is derived from half of the memory.
-const grpc::ResourceQuota& ReceiveBuffersOfProcess() {
-  static const auto* const quota =
-      &(new grpc::ResourceQuota("servers"))->Resize(ReceiveBufferBytesMax(UsableMemoryBytes() / 2));
-  return *quota;
+// severalfold before that frees memory, so the quota is a small share.
+// The ports for chunks have their own, so that data cancels no stream of consensus or heartbeats.
+const grpc::ResourceQuota& ReceiveBuffersOfProcess(bool for_chunks) {
+  const auto make = [](const char* name) {
+    return &(new grpc::ResourceQuota(name))->Resize(ProcessMemoryBudget().rpc_buffer_bytes);
+  };
+  static const auto* const chunks = make("chunks");
+  static const auto* const others = make("servers");
+  return for_chunks ? *chunks : *others;
 }
 
 }  // namespace
@@ -74,7 +78,7 @@ absl::StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(
   PortListener::Handler serve_connection = InstallCallGate(builder, *server->listener_);
   builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
                              static_cast<int>(absl::ToInt64Milliseconds(kHandshakeTimeout)));
-  builder.SetResourceQuota(ReceiveBuffersOfProcess());
+  builder.SetResourceQuota(ReceiveBuffersOfProcess(/*for_chunks=*/tune != nullptr));
   builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, kMetadataBytesMax);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kStreamsPerConnectionMax);
   // Well below what clients keep to (bulk_channel.cc), who may be late with one ping and not the next.

@@ -8,6 +8,7 @@
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <memory>
@@ -16,6 +17,7 @@
 #include <utility>
 
 #include "common/base/byte_units.h"
+#include "common/env/memory_budget.h"
 
 namespace ballast::store {
 namespace {
@@ -117,8 +119,10 @@ rocksdb::Options RocksOptions(std::shared_ptr<rocksdb::Cache> cache) {
   options.allow_concurrent_memtable_write = false;
 
   options.max_background_jobs = 2;  // one flush and one compaction
+  options.max_file_opening_threads = std::min(16, 4 * ProcessCpuCount());
   options.level_compaction_dynamic_level_bytes = true;
-  options.target_file_size_base = MiB(32);  // a repair holds a table's copies in memory
+  // A repair holds a table's copies in memory.
+  options.target_file_size_base = std::min(MiB(32), ProcessMemoryBudget().metadata_cache_bytes / 4);
   options.max_compaction_bytes = MiB(512);
   options.compaction_readahead_size = KiB(512);
   // Runs of tombstones, which a listing would have to skip, are compacted early.

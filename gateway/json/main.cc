@@ -7,6 +7,7 @@
 #include "common/cli/descriptors.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/clock.h"
+#include "common/env/process_memory.h"
 #include "common/metrics/exporter.h"
 #include "gateway/json/backend_starter.h"
 #include "gateway/json/backends.h"
@@ -24,6 +25,7 @@ int main(int argc, char** argv) {
   }
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
+  ballast::AdoptMemoryBudget(options.memory_bytes);
   // Before the log level is set, so that its address is always logged.
   if (const absl::Status status =
           ballast::metrics::StartExporter("gateway", options.metrics_address);

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/cli/command_line.h"
+#include "common/cli/memory_flag.h"
 #include "common/cli/metrics_flag.h"
 #include "common/types/limits.h"
 
@@ -93,6 +94,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
              "move only on request");
   flags.Bool("--verbose", &options.verbose,
              "Log informational messages as well as warnings and errors");
+  AddMemoryFlag(flags, &options.memory_bytes);
   AddMetricsAddressFlag(flags, &options.metrics_address);
   command_line.ParseOrExit(argc, argv);
   options.remote.pool = options.embedded.pool;

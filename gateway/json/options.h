@@ -15,6 +15,7 @@ struct Options {
   EmbeddedBackendOptions embedded;
   bool verbose = false;         // log lines of information, too
   std::string metrics_address;  // empty: none
+  uint64_t memory_bytes = 0;    // for AdoptMemoryBudget
 
   bool IsRemote() const { return !remote.cluster.empty(); }
 };

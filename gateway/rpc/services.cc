@@ -12,7 +12,7 @@
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
-#include "common/env/usable_memory.h"
+#include "common/env/memory_budget.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/rpc_roles.h"
@@ -35,7 +35,7 @@ constexpr size_t kAdminThreadsMax = 256;
 // A call can hold three messages of the largest size besides what its transfer buffers.
 size_t ObjectCallsMax() {
   constexpr uint64_t kBytesPerCall = MiB(32);
-  return std::clamp<uint64_t>(UsableMemoryBytes() / kBytesPerCall, 16, 1024);
+  return std::clamp<uint64_t>(ProcessMemoryBudget().usable_bytes / kBytesPerCall, 8, 1024);
 }
 
 absl::Status CheckOptionalClusterId(BlockingCall& call, const client::Client& client) {

@@ -4,7 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "client/object/chunk_buffer.h"
 #include "client/object/space_wait.h"
+#include "client/object/transfer_memory.h"
 #include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/env/periodic_job.h"
@@ -55,17 +57,22 @@ class RecordMigration {
 void PrepareClient(client::ClientOptions& options) {
   constexpr absl::Duration kHeldMax = absl::Seconds(10);
   options.retry.total = options.chunk_read_retry.total = options.chunk_write_retry.total = kHeldMax;
+  options.retry.total_if_slow = options.chunk_read_retry.total_if_slow =
+      options.chunk_write_retry.total_if_slow = absl::Minutes(2);
   options.retry.space_wait =
       client::SpaceWait::kTimeout;  // masters free space in steps that need it
-  options.stream_chunk_bytes = MiB(8);
-  options.stream_memory_bytes = MiB(128);
+  const MemoryBudget budget = ProcessMemoryBudget();
+  const client::TransferShape shape = client::PlanTransferShape(budget);
+  options.stream_chunk_bytes = shape.chunk_bytes;
+  // Admitted uploads stay below this, since a third of their cost is for parity.
+  options.stream_memory_bytes = budget.transfer_bytes / 4 * 3 + budget.pipeline_bytes;
   options.allocate_ahead_bytes = MiB(64);
-  options.puts_in_flight = 2;
-  options.extra_puts_in_flight = 2;
+  options.puts_in_flight = shape.chunks_in_flight;
+  options.extra_puts_in_flight = static_cast<uint32_t>(4 - shape.chunks_in_flight);
   options.prefer_local_replicas = true;
   options.widen_pieces = true;
   options.bulk_transport = true;
-  options.ordered_piece_bytes = MiB(1);
+  options.ordered_piece_bytes = shape.piece_bytes;
   options.gets_in_flight = 1;  // the socket's buffer is sent while the next piece is read
 }
 
@@ -97,9 +104,14 @@ struct Endpoint::State {
   Notifier notifier;
   Router router;
   Lifecycle lifecycle;
+  metrics::Source admission_metrics{[this](metrics::Samples& samples) {
+    if (!options.request_metrics) return;
+    router.admission().Collect(samples);
+    router.rate_limiter().Collect(samples);
+  }};
   std::unique_ptr<Server> server;  // its threads use all of the above
   std::unique_ptr<Server> website_server;
-  std::optional<metrics::Source> certificate_metrics;
+  std::optional<metrics::Source> metrics_source;
 };
 
 absl::StatusOr<std::unique_ptr<Endpoint>> Endpoint::Start(const EndpointOptions& options,
@@ -120,7 +132,12 @@ absl::StatusOr<std::unique_ptr<Endpoint>> Endpoint::Start(const EndpointOptions&
     };
     ASSIGN_OR_RETURN(state->website_server, Server::Start(*options.website_http, handle));
   }
-  state->certificate_metrics.emplace([server = state->server.get()](metrics::Samples& samples) {
+  state->metrics_source.emplace([server = state->server.get()](metrics::Samples& samples) {
+    samples.Gauge("ballast_transfer_buffer_bytes", "Large buffers that transfers hold.",
+                  client::StreamMemory::in_use_bytes());
+    samples.Counter("ballast_transfer_spooled_bytes_total",
+                    "Uploaded bytes that were kept in temporary files.",
+                    client::ChunkBuffer::spooled_bytes());
     if (const auto expiry = server->CertificateExpiry())
       AddCertificateExpiry(samples, "s3", *expiry);
   });
@@ -137,7 +154,10 @@ int Endpoint::website_port() const {
 Router& Endpoint::router() { return state_->router; }
 TrafficHistory& Endpoint::traffic() { return state_->traffic; }
 
+void Endpoint::StopQueueing() { state_->router.admission().Stop(); }
+
 void Endpoint::Stop(absl::Duration grace) {
+  StopQueueing();
   state_->router.tracer().Stop();
   if (state_->website_server != nullptr) state_->website_server->Stop(grace);
   state_->server->Stop(grace);

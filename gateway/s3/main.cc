@@ -13,8 +13,10 @@
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
 #include "common/cli/descriptors.h"
+#include "common/cli/memory_flag.h"
 #include "common/cli/metrics_flag.h"
 #include "common/cli/stop_signal.h"
+#include "common/env/process_memory.h"
 #include "common/metrics/exporter.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/process_security.h"
@@ -98,6 +100,7 @@ absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags&
   const bool has_console = web.ok() && *web != nullptr;
   if (has_console) LogInfo("s3gateway.console", {{"url", (*web)->url()}});
   const int exit_code = WaitForStop();
+  endpoint->StopQueueing();
   services.Stop(kStopGrace);
   if (has_console) (*web)->Stop(kStopGrace);
   endpoint->Stop(kStopGrace);
@@ -129,11 +132,14 @@ int main(int argc, char** argv) {
   command_line.global().Address(
       "--grpc-address", &grpc_address,
       "HOST:PORT on which to serve the gRPC services Objects and Admin (default: none)");
+  uint64_t memory_bytes = 0;
+  ballast::AddMemoryFlag(command_line.global(), &memory_bytes);
   std::string metrics_address;
   ballast::AddMetricsAddressFlag(command_line.global(), &metrics_address);
   command_line.ParseOrExit(argc, argv);
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
+  ballast::AdoptMemoryBudget(memory_bytes);
   const absl::StatusOr<int> ended =
       ballast::s3::Run(flags, console, cluster, credentials, metrics_address, grpc_address);
   if (ended.ok()) {

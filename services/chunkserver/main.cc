@@ -46,8 +46,8 @@ int Main(const Options& options) {
   const auto start = [&](TrustAgent&, const ServerProcess::OnFailure& on_failure) {
     return Start(options, on_failure);
   };
-  return ServeUntilStopped(
-      {kProgram, options.folder, options.credentials, options.metrics_address, start});
+  return ServeUntilStopped({kProgram, options.folder, options.credentials, options.metrics_address,
+                            start, options.memory_bytes});
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 #include "services/chunkserver/options.h"
 
 #include "common/cli/command_line.h"
+#include "common/cli/memory_flag.h"
 #include "common/cli/metrics_flag.h"
 #include "services/chunkserver/core/container_format.h"
 
@@ -35,6 +36,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   run.Uint("--disk-threads", &options.disk_threads, "Number of disk I/O threads, 1 to 256");
   run.Bytes("--pack-bytes", &options.pack_bytes,
             "Pack chunks up to this size, at most 4 MiB, into container files; 0: none");
+  AddMemoryFlag(run, &options.memory_bytes);
   AddMetricsAddressFlag(run, &options.metrics_address);
   for (FlagSet* verb : {&format, &run}) {
     verb->String("--credentials", &options.credentials,

@@ -38,6 +38,7 @@ struct Options {
   std::string metrics_address;  // for the program's exporter; empty: none
   // Whether another user of the disk has found that it hangs now; may be null. Must not block.
   std::function<bool()> disk_hangs = nullptr;
+  uint64_t memory_bytes = 0;  // for AdoptMemoryBudget
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -20,6 +20,8 @@
 #include "common/rpc/bulk_channel.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/own_address.h"
+#include "common/rpc/patience.h"
+#include "common/rpc/retry_policy.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/rpc/shardctl_watcher.h"
 #include "common/types/error.h"
@@ -347,8 +349,7 @@ void Server::State::Register() {
   if (stopping_) {
     return;
   }
-  if (IsDefinite(registered.status()) && ReasonOf(registered.status()) != v1::REASON_NOT_LEADER &&
-      ReasonOf(registered.status()) != v1::REASON_NOT_READY) {
+  if (IsDefinite(registered.status()) && !IsRetryable(registered.status())) {
     Fail(registered.status());
     return;
   }
@@ -407,7 +408,7 @@ void Server::State::SaveIndex() {
 
 // Masters are not told: callers that have no other server to turn to must be able to wait.
 void Server::State::CheckStallLater() {
-  pacer_->RunAfter(StallMonitor::kTick, [this] {
+  pacer_->RunUrgentAfter(StallMonitor::kTick * PatienceFactor(), [this] {
     const StallMonitor::State state = stalls_->Tick(RealClock().SteadyNow());
     const bool stalled = state == StallMonitor::State::kStalled ||
                          (state == StallMonitor::State::kBusy && disk_hangs_ && disk_hangs_());

@@ -2,14 +2,16 @@
 #include "services/master/options.h"
 
 #include "common/cli/command_line.h"
+#include "common/cli/memory_flag.h"
 #include "common/cli/metrics_flag.h"
 #include "common/types/error.h"
 
 namespace ballast::master {
 
 absl::Status ValidateCacheBytes(uint64_t bytes) {
-  return bytes >= kCacheBytesMin ? absl::OkStatus()
-                                 : InvalidArgument("--cache-bytes must be at least 8MiB");
+  return bytes == 0 || bytes >= kCacheBytesMin
+             ? absl::OkStatus()
+             : InvalidArgument("--cache-bytes must be at least 8MiB");
 }
 
 Options ParseOptionsOrExit(int argc, char** argv) {
@@ -59,6 +61,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   run.Addresses("--shardctl", &options.shardctl,
                 "Shard controller addresses (HOST:PORT), separated by commas");
   run.Bytes("--cache-bytes", &options.cache_bytes, kCacheBytesHelp);
+  AddMemoryFlag(run, &options.memory_bytes);
   AddMetricsAddressFlag(run, &options.metrics_address);
   const std::string verb = command_line.ParseOrExit(argc, argv);
   options.verb = verb == "format"    ? Options::Verb::kFormat

@@ -18,7 +18,8 @@ namespace ballast::master {
 inline constexpr uint64_t kCacheBytesDefault = MiB(192);
 inline constexpr uint64_t kCacheBytesMin = MiB(8);
 inline constexpr char kCacheBytesHelp[] =
-    "Memory for cached metadata and small objects, and for their write buffers; at least 8MiB";
+    "Memory for cached metadata and small objects, and for their write buffers, at least 8MiB; "
+    "0: an eighth of --memory-bytes, at most 192MiB";
 absl::Status ValidateCacheBytes(uint64_t bytes);
 
 // What the master program was told. Values are validated where they are used: by
@@ -45,13 +46,14 @@ struct Options {
   absl::Duration election_timeout = kElectionTimeoutDefault;
   std::vector<std::string> shardctl = {"127.0.0.1:7400"};
   NodeStorageSource node_storage;  // set by ballastd only; valid until the server is destroyed
-  uint64_t cache_bytes = kCacheBytesDefault;
+  uint64_t cache_bytes = 0;        // 0: from the memory budget
   store::TableRepairer repair_table;  // set by ballastd only, likewise
   // Likewise: whether a scrub has found damage in every copy, and that the database is intact again.
   std::function<bool()> scrub_failed;
   std::function<void()> on_salvaged;
   std::string metrics_address;  // for the program's exporter; empty: none
   bool exports_metrics = true;  // false for all but one of the masters of a process
+  uint64_t memory_bytes = 0;    // for AdoptMemoryBudget
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -14,6 +14,7 @@
 #include "common/env/clock.h"
 #include "common/env/device_id.h"
 #include "common/env/executor.h"
+#include "common/env/memory_budget.h"
 #include "common/env/run_and_wait.h"
 #include "common/env/stop_executor.h"
 #include "common/metrics/log_metrics.h"
@@ -51,18 +52,21 @@ constexpr char kService[] = "master";
 constexpr absl::Duration kShutdownGrace = absl::Seconds(1);
 constexpr absl::Duration kHandOverPatience = absl::Seconds(1);
 constexpr int kReadThreads = 8;
-// A start replays at most about this much, and the log keeps as much in memory.
-constexpr uint64_t kCheckpointLogBytes = MiB(32);
 constexpr absl::Duration kHeirTimeout = absl::Seconds(1);
 constexpr absl::Duration kHandOverTime = absl::Seconds(5);
 constexpr absl::Duration kHandOverInterval = absl::Seconds(30);
 constexpr absl::Duration kSweepPause = absl::Milliseconds(5);
 constexpr absl::Duration kSweepCheck = absl::Seconds(1);
 
+uint64_t CacheBytesOf(const Options& options) {
+  return options.cache_bytes != 0 ? options.cache_bytes
+                                  : ProcessMemoryBudget().metadata_cache_bytes;
+}
+
 std::unique_ptr<StateMachine> MakeOfflineMachine(const MemberIdentity& identity) {
   return std::make_unique<MasterMachine>(
       identity.group, identity.shard_count,
-      store::RocksOpener(kCacheBytesDefault, nullptr, kSpacerKeys));
+      store::RocksOpener(ProcessMemoryBudget().metadata_cache_bytes, nullptr, kSpacerKeys));
 }
 
 }  // namespace
@@ -147,9 +151,10 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
       executor_(MakeThreadExecutor(kService)),
       disk_(MakeThreadExecutor("master-disk")),
       snapshots_(MakeThreadExecutor("master-images")),
-      readers_(std::make_unique<ThreadPool>("master-read", kReadThreads)),
+      readers_(std::make_unique<ThreadPool>("master-read",
+                                            std::min(kReadThreads, 4 * ProcessCpuCount()))),
       machine_(identity().group, identity().shard_count,
-               store::RocksOpener(options.cache_bytes, RunOfDatabaseKey, kSpacerKeys)),
+               store::RocksOpener(CacheBytesOf(options), RunOfDatabaseKey, kSpacerKeys)),
       peers_(std::make_unique<GrpcShardPeers>(*executor_, identity().cluster_id, options.shardctl)),
       member_(*executor_, RealClock(), machine_,
               {.cluster_id = identity().cluster_id,
@@ -256,7 +261,8 @@ absl::Status Server::State::OpenLog(const Options& own,
   SetElectionTimeout(options, own.election_timeout);
   options.advertise = own.advertise;
   options.on_failure = std::move(on_failure);
-  options.snapshot_log_bytes = kCheckpointLogBytes;
+  // A start replays at most about this much, and the log keeps as much in memory.
+  options.snapshot_log_bytes = ProcessMemoryBudget().log_bytes / 2;
   options.repair_table = own.repair_table;
   options.has_room_at = HasRoomAt;
   options.on_room = [this](bool has_room) { port_->SetHasRoom(has_room); };

@@ -76,8 +76,8 @@ int Main(const Options& options) {
   const auto start = [&](TrustAgent& trust, const ServerProcess::OnFailure& on_failure) {
     return Start(options, trust, on_failure);
   };
-  return ServeUntilStopped(
-      {kProgram, options.folder, options.credentials, options.metrics_address, start});
+  return ServeUntilStopped({kProgram, options.folder, options.credentials, options.metrics_address,
+                            start, options.memory_bytes});
 }
 
 }  // namespace

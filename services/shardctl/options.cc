@@ -2,6 +2,7 @@
 #include "services/shardctl/options.h"
 
 #include "common/cli/command_line.h"
+#include "common/cli/memory_flag.h"
 #include "common/cli/metrics_flag.h"
 
 namespace ballast::shardctl {
@@ -48,6 +49,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   run.Duration("--election-timeout", &options.election_timeout,
                "Time without contact with the leader before a new election; use the same value on "
                "all nodes, longer than a write to the slowest disk");
+  AddMemoryFlag(run, &options.memory_bytes);
   AddMetricsAddressFlag(run, &options.metrics_address);
   const std::string verb = command_line.ParseOrExit(argc, argv);
   options.verb = verb == "format"    ? Options::Verb::kFormat

@@ -45,6 +45,7 @@ struct Options {
   std::string metrics_address;  // for the program's exporter; empty: none
   // Of ballastd, on the same port; they outlive the server.
   std::vector<grpc::Service*> node_services = {};
+  uint64_t memory_bytes = 0;  // for AdoptMemoryBudget
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

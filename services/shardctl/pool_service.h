@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "common/env/memory_budget.h"
 #include "protos/pool_service.grpc.pb.h"
 #include "services/shardctl/control/watch_calls.h"
 #include "services/shardctl/core/config_machine.h"
@@ -51,7 +52,7 @@ class PoolService final : public v1::Pools::CallbackService {
   LogCalls& calls_;
   const ConfigMachine& machine_;
   PoolWatches& watches_;
-  PoolRings rings_;  // used on the executor
+  PoolRings rings_{ProcessMemoryBudget().metadata_cache_bytes};  // used on the executor
 };
 
 }  // namespace ballast::shardctl

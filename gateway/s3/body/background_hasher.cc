@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/base/byte_units.h"
+#include "common/env/memory_budget.h"
 #include "common/env/optional_thread.h"
 #include "gateway/s3/body/md5.h"
 
@@ -21,7 +22,6 @@ namespace {
 
 constexpr size_t kSliceBytes = KiB(128);
 constexpr size_t kSlicesPerInputMax = 32;
-constexpr size_t kSlicesMax = 256;
 // Hashing several inputs together takes little longer than hashing one. While there are more inputs than
 // threads, the pool therefore waits for so many to have a slice, unless one has a backlog or its caller waits.
 constexpr size_t kInputsGathered = 4;
@@ -52,7 +52,7 @@ class HashPool {
     std::unique_lock lock(mu_);
     if (threads_.empty() && !StartThread()) return nullptr;
     if (input.slices.size() >= kSlicesPerInputMax) Await(lock, input, kSlicesPerInputMax * 3 / 4);
-    while (taken_ == kSlicesMax) {
+    while (taken_ == slices_max_) {
       if (input.slices.empty()) return nullptr;
       Await(lock, input, input.slices.size() / 2);
     }
@@ -158,7 +158,8 @@ class HashPool {
     if (input.slices.size() == input.wakes_at) input.progressed.notify_one();
   }
 
-  const size_t threads_max_ = std::clamp<size_t>(std::thread::hardware_concurrency() / 2, 1, 16);
+  const size_t threads_max_ = std::clamp<size_t>(ProcessCpuCount() / 2, 1, 16);
+  const size_t slices_max_ = ProcessMemoryBudget().hash_bytes / kSliceBytes;
   std::mutex mu_;  // guards the rest
   std::condition_variable has_work_;
   std::deque<HashInput*> ready_;  // those with slices that no thread has

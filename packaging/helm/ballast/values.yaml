@@ -40,6 +40,7 @@ antiAffinity: required
 topologyKey: kubernetes.io/hostname
 
 clusterDomain: cluster.local
+# Buffers and caches follow limits.memory (at least 256Mi), and threads limits.cpu. Without limits they follow the node.
 resources:
   requests:
     cpu: 250m

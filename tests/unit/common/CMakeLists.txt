@@ -10,7 +10,7 @@ ballast_test(types_test LABEL unit
 ballast_test(env_test LABEL unit
   SOURCES env/device_id_test.cc env/disk_reserve_test.cc env/executor_test.cc env/file_system_contract_test.cc env/local_socket_test.cc env/posix_file_system_test.cc
           env/peer_user_test.cc env/semaphore_test.cc env/system_authorities_test.cc env/tcp_socket_test.cc
-          env/usable_memory_test.cc
+          env/memory_budget_test.cc env/usable_memory_test.cc
   DEPS common_env test_support)
 ballast_test(periodic_job_test LABEL unit SOURCES env/periodic_job_test.cc DEPS common_env)
 ballast_test(metrics_test LABEL unit SOURCES metrics/source_test.cc DEPS common_metrics)

@@ -110,6 +110,7 @@ spec:
           startupProbe:
             httpGet: {path: /minio/health/live, port: s3, scheme: {{ $scheme }}}
             periodSeconds: 5
+            timeoutSeconds: 5
             failureThreshold: 720
           livenessProbe:
             httpGet: {path: /minio/health/live, port: s3, scheme: {{ $scheme }}}
@@ -135,7 +136,7 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
-        # Uploads beyond the memory budget are buffered here. It is on the node's disk: a tmpfs would count as memory.
+        # Paused uploads are buffered here. It is on the node's disk: a tmpfs would count as memory.
         - {name: tmp, emptyDir: {}}
         {{- if .Values.provision }}
         - name: provision

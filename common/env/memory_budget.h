@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace ballast {
+
+// A server with less memory warns at its start.
+inline constexpr uint64_t kMemoryBytesMin = uint64_t{256} << 20;
+
+// How a process divides its memory. Each share is a limit for the whole process, not a reservation.
+// The shares add up to at most 75 % of `usable_bytes`; the rest is for code, threads, and the tables
+// that grow with buckets and chunks. The figures in parentheses are for 256 MiB.
+struct MemoryBudget {
+  uint64_t usable_bytes = 0;
+
+  uint64_t transfer_bytes = 0;  // admitted requests, by client/object/transfer_memory.h (48 MiB)
+  uint64_t pipeline_bytes = 0;  // further buffers that only make a transfer faster (8 MiB)
+  uint64_t hash_bytes = 0;      // bodies that wait to be hashed (4 MiB)
+  uint64_t waiting_connection_bytes = 0;  // requests that are queued or paused (40 MiB)
+  uint64_t bulk_connection_bytes = 0;     // buffers and pools of the bulk transport (16 MiB)
+  uint64_t rpc_buffer_bytes = 0;          // messages that gRPC servers are receiving (32 MiB)
+  uint64_t metadata_cache_bytes = 0;      // block cache and memtables (32 MiB)
+  uint64_t log_bytes = 0;                 // consensus log entries (8 MiB)
+  uint64_t queue_bytes = 0;               // log lines, events and other queued items (4 MiB)
+
+  // Each share with its name in metrics.
+  std::vector<std::pair<const char*, uint64_t>> Shares() const;
+};
+
+// Below half of kMemoryBytesMin the shares shrink no further.
+MemoryBudget PlanMemoryBudget(uint64_t usable_bytes);
+
+// The budget for UsableMemoryBytes(), or for what SetProcessMemoryBytes was given. Thread-safe and
+// cheap. Flags may change it, so do not use it for the default value of an option.
+MemoryBudget ProcessMemoryBudget();
+// Affects what is created afterwards. 0 restores the detected limit.
+void SetProcessMemoryBytes(uint64_t bytes);
+
+// UsableCpuCount() at the first call: the CPU quota, rounded up, or the affinity mask. At least 1.
+int ProcessCpuCount();
+
+}  // namespace ballast

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/types/span.h"
+
+namespace ballast {
+
+// For the beginning of a server's main, after TuneBulkMemory: SetProcessMemoryBytes, and limits on
+// the free memory that the allocator keeps. Logs MemoryWarning.
+void AdoptMemoryBudget(uint64_t configured_bytes);
+
+// Empty if `usable_bytes` is at least the minimum.
+std::string MemoryWarning(uint64_t usable_bytes);
+
+// With a small budget, returns the free blocks that the allocator keeps for this thread, and keeps
+// none from then on. For threads of which there may be hundreds.
+void LimitThreadCache();
+
+// Returns the whole pages of `buffer` that lie outside `kept`, a part of it, to the system. They
+// stay allocated, and lose their content.
+void DiscardPagesAround(absl::Span<char> buffer, absl::Span<const char> kept);
+
+}  // namespace ballast

@@ -1,0 +1,42 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Control groups below the test's own, in version 1 or 2."""
+
+import os
+import re
+import unittest
+from pathlib import Path
+
+ROOT = Path("/sys/fs/cgroup")
+
+
+class ControlGroup:
+    """Skips the test if it cannot be made. `prefix` runs a command in it; end that before `remove`."""
+
+    def __init__(self, controller: str) -> None:
+        own = {name: path for line in Path("/proc/self/cgroup").read_text().splitlines()
+               for _, names, path in [line.split(":", 2)] for name in names.split(",")}
+        self.unified = controller not in own
+        parent = ROOT / own.get("", "/")[1:] if self.unified else ROOT / controller / own[controller][1:]
+        self.path = parent / f"ballast-test-{os.urandom(4).hex()}"
+        try:
+            self.path.mkdir()
+        except OSError as error:
+            raise unittest.SkipTest(f"needs a control group of its own: {error}") from None
+        if self.unified and not (self.path / f"{controller}.max").exists():
+            self.remove()
+            raise unittest.SkipTest(f"the {controller} controller is not delegated")
+        self.prefix: list[str | Path] = ["sh", "-c", 'echo $$ > "$0" && exec "$@"', self.path / "cgroup.procs"]
+
+    def limit_memory(self, limit_bytes: int) -> None:
+        (self.path / ("memory.max" if self.unified else "memory.limit_in_bytes")).write_text(str(limit_bytes))
+        if (swap := self.path / ("memory.swap.max" if self.unified else "memory.swappiness")).exists():
+            swap.write_text("0")
+
+    def limit_cpu(self, cores: float) -> None:
+        (self.path / ("cpu.max" if self.unified else "cpu.cfs_quota_us")).write_text(str(int(cores * 100_000)))
+
+    def anonymous_bytes(self) -> int:
+        return int(re.findall(r"^(?:anon|rss) (\d+)", (self.path / "memory.stat").read_text(), re.M)[0])
+
+    def remove(self) -> None:
+        self.path.rmdir()
