@@ -17,6 +17,7 @@
 #include "gateway/s3/model/missing_keys.h"
 #include "gateway/s3/model/stored_access.h"
 #include "node/root_key.h"
+#include "node/start_wait.h"
 
 namespace ballast::standalone {
 namespace {
@@ -40,6 +41,19 @@ std::string UndecryptableNote(client::Client& client, const std::string& id) {
   return absl::StrCat("the secret of the key '", id, "' cannot be decrypted; ",
                       finding.has_value() ? finding->remedy().text() + ". " : "",
                       "--access-key and --secret-key set a new secret");
+}
+
+// A write that timed out may have happened, and no later start could show its secret.
+absl::StatusOr<client::AccessKey> CreateFirstKey(client::AccessKeys& keys,
+                                                 const client::AccessKey& wanted) {
+  const client::AccessKey key = client::AccessKeys::GenerateMissing(wanted);
+  RETURN_IF_ERROR(RetryTimeouts(nullptr, [&]() -> absl::Status {
+    absl::Status status = keys.Adopt(key).status();
+    if (!absl::IsAlreadyExists(status)) return status;
+    ASSIGN_OR_RETURN(const client::AccessKey stored, keys.Get(key.id));
+    return stored.secret == key.secret ? absl::OkStatus() : status;
+  }));
+  return key;
 }
 
 struct BucketEntry {
@@ -107,7 +121,7 @@ absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client, const client
     result.note = absl::StrCat(found.message(), "; see 'ballast status'");
   } else if (stored.empty() || first) {
     RETURN_IF_ERROR(BeginRootKeyRecord(client));
-    ASSIGN_OR_RETURN(const client::AccessKey created, keys.Adopt(wanted));
+    ASSIGN_OR_RETURN(const client::AccessKey created, CreateFirstKey(keys, wanted));
     result.id = created.id;
     result.generated_secret = wanted.secret.empty() ? created.secret : "";
   } else if (!wanted.id.empty()) {

@@ -10,6 +10,7 @@
 
 #include "client/public/cancellation.h"
 #include "common/base/log.h"
+#include "common/base/status_macros.h"
 #include "common/cli/stop_signal.h"
 #include "common/rpc/retry_policy.h"
 #include "common/types/error.h"
@@ -19,6 +20,7 @@ namespace {
 
 constexpr absl::Duration kStartRetryPause = absl::Milliseconds(200);
 constexpr absl::Duration kWaitReportInterval = absl::Seconds(10);
+constexpr absl::Duration kCallTimeoutMin = absl::Seconds(2);
 
 // Repeats `attempt` while its failure is transient and `time_left` for that failure is positive.
 absl::Status Retry(absl::FunctionRef<absl::Duration(const absl::Status&)> time_left,
@@ -99,6 +101,33 @@ absl::Status RetryWhileClusterResponds(absl::Duration silence_max,
     return silence_max - (now - *silent_since);
   };
   return Retry(time_left, attempt);
+}
+
+bool IsStartTimeout(const absl::Status& failure, absl::Duration took) {
+  switch (ReasonOf(failure)) {
+    case v1::REASON_NOT_LEADER:
+    case v1::REASON_NOT_READY:
+    case v1::REASON_OUTCOME_UNKNOWN:
+    case v1::REASON_OVERLOADED:
+    case v1::REASON_SHARDS_MOVING:
+      return true;
+    case v1::REASON_UNSPECIFIED:  // a port that is in use is UNAVAILABLE too, but at once
+      return absl::IsDeadlineExceeded(failure) ||
+             (absl::IsUnavailable(failure) && took >= kCallTimeoutMin);
+    default:
+      return false;
+  }
+}
+
+absl::Status RetryTimeouts(const WaitObserver& observer,
+                           absl::FunctionRef<absl::Status()> attempt) {
+  absl::Status last;
+  RETURN_IF_ERROR(AwaitCluster(observer, [&] {
+    const SteadyTime begin = client::RealPacer().Now();
+    last = attempt();
+    return IsStartTimeout(last, client::RealPacer().Now() - begin) ? last : absl::OkStatus();
+  }));
+  return last;
 }
 
 absl::Status AwaitCluster(const WaitObserver& observer, absl::FunctionRef<absl::Status()> attempt) {

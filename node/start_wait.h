@@ -28,6 +28,11 @@ absl::Status AwaitCluster(const WaitObserver& observer, absl::FunctionRef<absl::
 absl::Status RetryWhileClusterResponds(absl::Duration silence_max,
                                        absl::FunctionRef<absl::Status()> attempt);
 
+// Whether a step that failed after `took` has only given up waiting for the store's own servers.
+bool IsStartTimeout(const absl::Status& failure, absl::Duration took);
+// Like AwaitCluster, but only for such failures: on a single machine no other one goes away.
+absl::Status RetryTimeouts(const WaitObserver& observer, absl::FunctionRef<absl::Status()> attempt);
+
 // From now on, a thread that cannot be started and is not optional ends the process with status 1 and
 // a message that names the limits.
 void ExplainThreadShortage();

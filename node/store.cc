@@ -23,6 +23,7 @@
 #include "common/types/limits.h"
 #include "common/types/shard_config.h"
 #include "gateway/s3/endpoint.h"
+#include "gateway/s3/model/overload.h"
 #include "node/addresses.h"
 #include "node/clone_check.h"
 #include "node/cloned_files.h"
@@ -226,7 +227,7 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
                                                     .adapts_replicas = options.replicas == 0,
                                                     .standing_secret = options.standing_secret},
                                    *trust_, *shardctl_, *client_, *keeper_);
-  if (stored.has_certificate()) RETURN_IF_ERROR(AwaitMasters(options));
+  RETURN_IF_ERROR(AwaitMasters(options));
   AwaitDisks();
   return absl::OkStatus();
 }
@@ -428,6 +429,10 @@ void Store::SetReporter(const std::string& name, Reporter reporter) {
 NodeStorage Store::DescribeStorage() {
   NodeStorage storage = keeper_->DescribeAll();
   ReportStaleCopies(*mirror_, storage);
+  if (const auto load = s3::AssessOverload(RealClock().SteadyNow())) {
+    storage.reports.push_back(
+        {.code = v1::Finding::CODE_OVERLOADED, .text = load->text, .remedy = load->remedy});
+  }
   for (const JobProblem& job : AssessJobs(ListJobs(), RealClock().SteadyNow())) {
     storage.reports.push_back({.code = v1::Finding::CODE_JOB_FAILING, .text = job.text, .remedy = job.remedy});
   }
@@ -458,12 +463,6 @@ absl::Status Store::Connect() {
   };
   ASSIGN_OR_RETURN(client_, client::Client::Connect(connect));
   return absl::OkStatus();
-}
-
-ErasureProfile Store::Profile() const {
-  const auto status = client::GetProtection(*client_, nullptr);
-  if (!status.ok() || status->state.profiles().empty()) return {};
-  return ErasureProfile::Of(status->state.profiles(0));
 }
 
 absl::Status Store::JoinMasters() {

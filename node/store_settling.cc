@@ -7,6 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/admin/protection.h"
 #include "client/public/cancellation.h"
 #include "common/rpc/retry_policy.h"
 #include "node/store.h"
@@ -25,11 +26,11 @@ constexpr absl::Duration kLookAgainAfter = absl::Milliseconds(5);
 
 absl::Status Store::RunStartStep(const WaitObserver& observer,
                                  absl::FunctionRef<absl::Status()> step) {
-  if (!trust_->store().Get().has_certificate()) return step();
+  if (!trust_->store().Get().has_certificate()) return RetryTimeouts(observer, step);
   return AwaitCluster(observer, [&] { return trust_->NoteFailure(step()); });
 }
 
-// They can take longer than the controllers, for example while their new addresses are being recorded.
+// They can take longer than the controllers, for example to load much metadata or record new addresses.
 absl::Status Store::AwaitMasters(const StoreOptions& options) {
   const client::CallControl control{nullptr, client::RetryLimits{.total = kAwaitMajorityStep}};
   return AwaitCluster(options.on_waiting, [&] {
@@ -76,6 +77,12 @@ client::Redundancy Store::AwaitRedundancy() const {
     redundancy = client::GetRedundancy(*client_);
   }
   return redundancy;
+}
+
+ErasureProfile Store::Profile() const {
+  const auto status = client::GetProtection(*client_, nullptr);
+  if (!status.ok() || status->state.profiles().empty()) return {};
+  return ErasureProfile::Of(status->state.profiles(0));
 }
 
 void Store::AwaitDisks() {

@@ -13,6 +13,7 @@
 #include "client/admin/records.h"
 #include "client/records/identity_checks.h"
 #include "client/records/legacy_forms.h"
+#include "client/records/reseal.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/security/crypto.h"
@@ -180,13 +181,18 @@ absl::StatusOr<AccessKey> AccessKeys::Create(AccessKey wanted) {
   return Adopt(std::move(wanted));
 }
 
-absl::StatusOr<AccessKey> AccessKeys::Adopt(AccessKey wanted) {
+AccessKey AccessKeys::GenerateMissing(AccessKey wanted) {
   if (wanted.id.empty()) {
     wanted.id = Draw(kDrawnIdLength, kCapitals);
   }
   if (wanted.secret.empty()) {
     wanted.secret = Draw(kDrawnSecretLength, kLetters.size());
   }
+  return wanted;
+}
+
+absl::StatusOr<AccessKey> AccessKeys::Adopt(AccessKey wanted) {
+  wanted = GenerateMissing(std::move(wanted));
   RETURN_IF_ERROR(ValidateAdoptedKey(wanted));
   wanted.created_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(clock_.WallNow()));
   const absl::Status status = Write(wanted, 0);
@@ -318,7 +324,7 @@ absl::Status AccessKeys::SealAll() {
       return Write(stored.key, stored.generation);
     });
     if (absl::IsNotFound(status) || absl::IsDataLoss(status)) continue;
-    if (!IsUnreadableRecord(status)) RETURN_IF_ERROR(status);
+    if (EndsResealing(status)) RETURN_IF_ERROR(status);
     first.Update(status);
   }
   return first;

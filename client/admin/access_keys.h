@@ -53,6 +53,8 @@ class AccessKeys {
   absl::StatusOr<AccessKey> Create(AccessKey wanted);
   // The same with the rules of ValidateAdoptedKey.
   absl::StatusOr<AccessKey> Adopt(AccessKey wanted);
+  // `wanted`, with a random id and secret where it has none. Stores nothing.
+  static AccessKey GenerateMissing(AccessKey wanted);
   // Reads the key, lets `change` edit all but its id and user, and writes it if it differs. Repeats that if
   // the key was changed meanwhile. NOT_FOUND, INVALID_ARGUMENT, and the error of `change`.
   absl::StatusOr<AccessKey> Change(const std::string& id,
