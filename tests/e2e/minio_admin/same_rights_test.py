@@ -68,6 +68,10 @@ DENIED_ONLY_BY_BALLAST = {
     ("deny-prefix", "GetObjectAcl own"), ("deny-prefix", "PutObjectAcl own"),
     *((user, name) for user in ("deny-version", "deny-list")
       for name in ("ListObjectVersions", "ListObjectVersions own")),
+    # Its version ids can be guessed, so a plain action reaches old versions only with the right to list them.
+    ("tagging", "GetObjectTagging version"), ("tagging", "PutObjectTagging version"),
+    *((user, "GetObject version")
+      for user in ("readonly", "objects-crud", "root-key-objects-crud", "user-key-objects-crud")),
 }
 
 TAGS = b"<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>"
