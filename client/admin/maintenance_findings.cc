@@ -23,6 +23,10 @@ void AssessRepair(const Groups& groups, bool all_readable, Findings& findings) {
     limited |= repair.only_last_copies();
     quarantined |= !repair.quarantined().empty();
     blocked.insert(repair.blocked().begin(), repair.blocked().end());
+    for (const std::string& text : group.maintenance.stuck()) {
+      findings.push_back(MakeFinding(Finding::CODE_QUEUE_STUCK, Finding::SEVERITY_WARNING, {}, text,
+                                     {"correct the cause, and they are tried again"}));
+    }
   }
   if (limited) {
     findings.push_back(

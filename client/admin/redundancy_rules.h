@@ -39,6 +39,7 @@ inline constexpr v1::Finding::Code kAssessedCodes[] = {
     v1::Finding::CODE_DRAIN_BLOCKED,
     v1::Finding::CODE_REPAIR_LIMITED,
     v1::Finding::CODE_REPAIR_BLOCKED,
+    v1::Finding::CODE_QUEUE_STUCK,
     v1::Finding::CODE_REBALANCE_BLOCKED,
     v1::Finding::CODE_DATA_QUARANTINED,
     v1::Finding::CODE_NOT_REDUNDANT,

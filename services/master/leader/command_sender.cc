@@ -39,6 +39,11 @@ uint64_t CommandSender::Verify(ServerIndex server, ChunkHandle handle, size_t un
 
 uint64_t CommandSender::Delete(ServerIndex server, ChunkHandle handle, uint32_t length_bytes,
                                v1::Command::Delete::Cause cause) {
+  const auto failing = failing_deletes_.find(server);
+  if (cause == v1::Command::Delete::CAUSE_GARBAGE && failing != failing_deletes_.end() &&
+      failing->second.IsPaused(handle, leader_.Now())) {
+    return 0;
+  }
   v1::Command command;
   command.mutable_delete_replica()->set_length_bytes(length_bytes);
   command.mutable_delete_replica()->set_cause(cause);
@@ -47,7 +52,24 @@ uint64_t CommandSender::Delete(ServerIndex server, ChunkHandle handle, uint32_t 
               cause == v1::Command::Delete::CAUSE_TRIM);
 }
 
+void CommandSender::OnDeleteResult(ServerIndex server, ChunkHandle handle,
+                                   const absl::Status& status) {
+  FailingChunks& failing = failing_deletes_[server];
+  if (status.ok()) return failing.OnSuccess(handle);
+  failing.OnFailure(handle, status, leader_.fleet.liveness.limits().interval, leader_.Now());
+}
+
+void CommandSender::Tick() {
+  ledger.Tick(leader_.Now());
+  for (auto& entry : failing_deletes_) {
+    entry.second.Prune([&](ChunkHandle handle) {
+      return leader_.fleet.replicas.HeldFacts(entry.first, handle).has_value();
+    });
+  }
+}
+
 uint64_t CommandSender::Keep(ServerIndex server, ChunkHandle handle) {
+  OnDeleteResult(server, handle, absl::OkStatus());  // its deletion is no longer wanted
   if (const auto session = sessions_.find(server); session != sessions_.end()) {
     std::erase_if(session->second.waiting, [&](const v1::Command& command) {
       return command.has_delete_replica() && command.handle() == handle.value();
@@ -95,6 +117,7 @@ void CommandSender::OnSessionBegan(ServerIndex server, HeartbeatSink* stream) {
 void CommandSender::OnSessionEnded(ServerIndex server) {
   ledger.ForgetServer(server);
   sessions_.erase(server);
+  failing_deletes_.erase(server);
 }
 
 void CommandSender::TakeWaiting(ServerIndex server, v1::HeartbeatReply& reply) {

@@ -12,6 +12,7 @@
 #include "common/types/ids.h"
 #include "protos/chunkserver_control_service.pb.h"
 #include "services/master/maintenance/command_ledger.h"
+#include "services/master/maintenance/failing_chunks.h"
 
 namespace ballast::master {
 
@@ -54,6 +55,11 @@ class CommandSender {
   // Sends what waits to servers with a stream.
   void Flush();
 
+  // Garbage that a server has failed to delete is ordered again after a growing pause.
+  void OnDeleteResult(ServerIndex server, ChunkHandle handle, const absl::Status& status);
+  const std::map<ServerIndex, FailingChunks>& failing_deletes() const { return failing_deletes_; }
+  void Tick();
+
   // --- for HeartbeatHandler ---
   // `stream`: null for unary callers. Ends an earlier session.
   void OnSessionBegan(ServerIndex server, HeartbeatSink* stream);
@@ -74,6 +80,7 @@ class CommandSender {
 
   Leader& leader_;
   std::map<ServerIndex, Session> sessions_;
+  std::map<ServerIndex, FailingChunks> failing_deletes_;
   std::set<ServerIndex> waiting_;  // every server that commands wait for, and others
 };
 

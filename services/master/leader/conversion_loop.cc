@@ -56,6 +56,7 @@ void ConversionLoop::UpdatePolicy() {
   retry_at_ = leader_.Now();
   last_error_.clear();
   planner_ = {};
+  failing_ = {};
   for (const ShardId shard : leader_.catalog().owned_shards()) planner_.Scan(shard);
 }
 
@@ -68,6 +69,9 @@ void ConversionLoop::Tick() {
     for (const ShardId shard : std::exchange(to_retry_, {})) planner_.Scan(shard);
     retry_at_ = leader_.Now() + leader_.fleet.liveness.limits().interval * kRetryIntervals;
   }
+  const bool has_work = !planner_.idle() || !queue_.empty() || !attempts_.empty() ||
+                        !to_retry_.empty() || !to_recode_.empty();
+  failing_.Prune([&](ChunkHandle chunk) { return has_work && TableOf(chunk) != nullptr; });
   BeginRecodes();
   Step();
   ReleaseAbandoned();
@@ -173,7 +177,7 @@ void ConversionLoop::BeginRecodes() {
       continue;
     }
     ++it;
-    if (attempts_.contains(chunk)) continue;
+    if (attempts_.contains(chunk) || failing_.IsPaused(chunk, leader_.Now())) continue;
     recode_at_ = leader_.Now() + leader_.fleet.liveness.limits().interval;
     auto task = Plan({chunk, record->stripe()->profile, record->wanted_replicas()}, *table);
     if (!task.ok()) continue;
@@ -196,6 +200,10 @@ void ConversionLoop::BeginSome() {
     }
     if (const auto running = attempts_.find(chunk.handle); running != attempts_.end()) {
       if (running->second.profile != chunk.profile) to_retry_.insert(chunk.handle.shard());
+      continue;
+    }
+    if (failing_.IsPaused(chunk.handle, leader_.Now())) {
+      to_retry_.insert(chunk.handle.shard());
       continue;
     }
     absl::StatusOr<ConversionTask> task = Plan(chunk, *table);
@@ -340,12 +348,14 @@ void ConversionLoop::End(ChunkHandle chunk, const absl::Status& status) {
     totals_.set_chunks_converted(totals_.chunks_converted() + 1);
     totals_.set_bytes_converted(totals_.bytes_converted() + task.facts.length_bytes);
     last_error_.clear();
+    failing_.OnSuccess(chunk);
     if (ended.mapped().policy_changes != policy_changes_) to_retry_.insert(chunk.shard());
     LogInfo("master.chunk_converted",
             {{"chunk", chunk.ToString()}, {"profile", task.profile.ToString()}});
     step_.Soon();
     return;
   }
+  failing_.OnFailure(chunk, status, leader_.fleet.liveness.limits().interval, leader_.Now());
   totals_.set_conversions_failed(totals_.conversions_failed() + 1);
   last_error_ = absl::StrCat("a conversion failed and will be repeated; the chunk is unchanged (",
                              status.message(), ")");

@@ -12,6 +12,7 @@
 #include "services/master/leader/policy_tracker.h"
 #include "services/master/maintenance/conversion.h"
 #include "services/master/maintenance/conversion_planner.h"
+#include "services/master/maintenance/failing_chunks.h"
 
 namespace ballast::master {
 
@@ -41,6 +42,7 @@ class ConversionLoop {
 
   bool IsConverting(ChunkHandle chunk) const { return attempts_.contains(chunk); }
   v1::ProtectionState State() const;
+  const FailingChunks& failing() const { return failing_; }
 
  private:
   struct Attempt {
@@ -69,6 +71,7 @@ class ConversionLoop {
   PolicyTracker tracker_;
   uint64_t policy_changes_ = 0;
   ConversionPlanner planner_;
+  FailingChunks failing_;
   std::deque<MisstoredChunk> queue_;
   std::map<ChunkHandle, Attempt> attempts_;
   std::set<ShardId> to_retry_;  // scanned again at retry_at_

@@ -218,8 +218,9 @@ void CopyDriver::OnCommandResult(ServerIndex server, const v1::CommandResult& re
   } else if (command.has_value() && command->kind == CommandKind::kKeep && status.ok()) {
     trims.OnKept(server, command->handle);
     leader_.commands.ledger.Cancel(server, CommandKind::kDelete, command->handle);
-  } else if (command.has_value() && command->kind == CommandKind::kDelete && status.ok()) {
-    trims.OnDeleted(server, command->handle);
+  } else if (command.has_value() && command->kind == CommandKind::kDelete) {
+    leader_.commands.OnDeleteResult(server, command->handle, status);
+    if (status.ok()) trims.OnDeleted(server, command->handle);
   }
   step_.Soon();
 }
@@ -265,6 +266,12 @@ void CopyDriver::SendReplicate(const CopyEffects::Replicate& order) {
                             ? v1::TRAFFIC_CLASS_REPAIR
                             : v1::TRAFFIC_CLASS_REBALANCE);
   replicate.set_total_share_ppm(order.share_ppm);
+  if (const std::optional<ChunkStatus> chunk = leader_.fleet.FindChunk(task.handle)) {
+    const auto at_hand = [](const ReplicaStatus& replica) { return replica.at_hand(); };
+    const int copies =
+        chunk->stripe.has_value() ? chunk->stripe->Copies(at_hand) : chunk->at_hand();
+    replicate.set_deferrable(task.purpose == CopyPurpose::kRepair && copies > 1);
+  }
   if (order.rebuilds) {
     const StripeStatus stripe = *leader_.fleet.FindChunk(task.handle)->stripe;
     v1::Command::Derivation& derivation = *replicate.mutable_derivation();

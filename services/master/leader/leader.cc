@@ -134,7 +134,7 @@ v1::Fence Leader::FenceOf(ShardId shard) const {
 void Leader::Tick() {
   tick_.After(fleet.liveness.limits().tick());
   SeeLiveness();
-  commands.ledger.Tick(Now());
+  commands.Tick();
   fleet.ExpirePromises(Now());
   safety.Expire(
       [this](DraftId id) {

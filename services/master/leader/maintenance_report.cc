@@ -45,6 +45,18 @@ v1::GetMaintenanceResponse MaintenanceReport::State(uint32_t moves_shown) {
     leader_.conversions.UpdatePolicy();
     *response.mutable_protection() = leader_.conversions.State();
   }
+  const auto add_stuck = [&response](const std::string& work, const FailingChunks& failing) {
+    const std::string chunks = failing.DescribeStuck();
+    if (!chunks.empty()) response.add_stuck(absl::StrCat(work, " keeps failing for ", chunks));
+  };
+  add_stuck("repair or draining", leader_.repair.failing());
+  add_stuck("rebalancing", leader_.rebalance.failing());
+  add_stuck("conversion", leader_.conversions.failing());
+  for (const auto& [index, failing] : leader_.commands.failing_deletes()) {
+    if (const v1::RegisteredServer* const server = leader_.fleet.directory().Find(index)) {
+      add_stuck("deletion on " + server->name(), failing);
+    }
+  }
   return response;
 }
 

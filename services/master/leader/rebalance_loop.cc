@@ -17,6 +17,8 @@ constexpr size_t kPlannedMovesMax = 1 << 18;  // of one plan
 constexpr size_t kTriesMax = 256;             // moves tried in one step that must wait for limits
 // After an episode that ended out of balance, before the next one.
 constexpr int kPauseIntervals = 24;
+// A chunk whose move has failed is left out of the next few episodes.
+constexpr int kExcludedIntervals = 4 * kPauseIntervals;
 // Servers' reports must be this many heartbeats, and an interval, younger than the last move and
 // the deletes that belong to it, before they are judged. Deletes are awaited for so many intervals.
 constexpr uint64_t kSettleHeartbeats = 2;
@@ -102,6 +104,7 @@ void RebalanceLoop::SeeOverfull() {
 
 void RebalanceLoop::Start() {
   asked_ = true;
+  failing_.EndPauses();
   stopping_.reset();
   Tick();
 }
@@ -115,6 +118,10 @@ void RebalanceLoop::Stop() {
 
 void RebalanceLoop::Tick() {
   held_ = leader_.repair.WhyNotRebalance();
+  const bool has_work = IsRunning() || IsWanted() || !overfull_.empty();
+  failing_.Prune([&](ChunkHandle handle) {
+    return has_work && leader_.machine().FindChunk(handle) != nullptr;
+  });
   if (!IsRunning()) {
     MaybeBegin();
     return;
@@ -145,6 +152,8 @@ void RebalanceLoop::MaybeBegin() {
   limits.only_overfull = !level;
   BalanceGoal goal = PlanBalanceGoal(leader_.fleet.Servers(), limits);
   if (goal.bytes() == 0 || (!goal.triggered && !asked_)) {
+    // The space promised to failed moves makes the servers look balanced for a while.
+    if (failing_.ListPaused(leader_.Now()).empty()) failing_ = {};
     if (std::exchange(asked_, false)) {
       note_ = "nothing to do: all servers are within the settling distance";
     }
@@ -161,6 +170,8 @@ void RebalanceLoop::MaybeBegin() {
   settling_ = false;
   only_overfull_ = !level;
   episode_.emplace(MakeEpisode(std::move(goal)));
+  // Plans are deterministic, so each episode would otherwise begin with the same failures.
+  for (const ChunkHandle handle : failing_.ListPaused(leader_.Now())) episode_->Exclude(handle);
   plan_.Soon();
 }
 
@@ -203,10 +214,9 @@ void RebalanceLoop::MoveOn() {
     }
     const absl::Status offered =
         leader_.copies.OfferNow({move->handle, move->to, move->from, CopyPurpose::kRebalance},
-                                life_.Guard([this](const absl::StatusOr<CopyOutcome>& outcome) {
-                                  const bool moved = outcome.ok() && outcome->status.ok();
-                                  episode_->OnMoveEnded(moved, moved ? outcome->bytes_copied : 0);
-                                  move_.Soon();
+                                life_.Guard([this, handle = move->handle](const absl::StatusOr<CopyOutcome>& outcome) {
+                                  if (!outcome.ok()) return OnMoveEnded(handle, outcome.status(), 0);
+                                  OnMoveEnded(handle, outcome->status, outcome->bytes_copied);
                                 }));
     if (ReasonOf(offered) == v1::REASON_OVERLOADED) {
       waiting.push_back(*move);
@@ -214,15 +224,29 @@ void RebalanceLoop::MoveOn() {
       episode_->OnMoveEnded(false, 0);
     }
   }
-  // In reverse, so that the coldest is tried first again.
-  for (auto it = waiting.rbegin(); it != waiting.rend(); ++it) {
-    episode_->PutBack(*it);
+  if (waiting.size() == kTriesMax) {
+    // They may all wait for one slow server, and must not hide the moves of the others.
+    for (const PlannedMove& move : waiting) episode_->Defer(move);
+  } else {
+    // In reverse, so that the coldest is tried first again.
+    for (auto it = waiting.rbegin(); it != waiting.rend(); ++it) episode_->PutBack(*it);
   }
   const SteadyTime now = leader_.Now();
   const auto free = leader_.copies.scheduler.NextFree(CopyBudget::kRebalance, now);
   if (!waiting.empty() && free.has_value()) {
     move_.After(*free - now);
   }
+}
+
+void RebalanceLoop::OnMoveEnded(ChunkHandle handle, const absl::Status& status, uint64_t bytes) {
+  episode_->OnMoveEnded(status.ok(), bytes);
+  if (status.ok()) {
+    failing_.OnSuccess(handle);
+  } else {
+    failing_.OnFailure(handle, status, leader_.fleet.liveness.limits().interval * kExcludedIntervals,
+                       leader_.Now());
+  }
+  move_.Soon();
 }
 
 bool RebalanceLoop::HeartbeatsAreFresh() {

@@ -12,6 +12,7 @@
 #include "common/base/steady_time.h"
 #include "common/env/later.h"
 #include "services/master/maintenance/balance_goal.h"
+#include "services/master/maintenance/failing_chunks.h"
 #include "services/master/maintenance/rebalance_episode.h"
 
 namespace ballast::master {
@@ -50,6 +51,7 @@ class RebalanceLoop {
   BalanceGoal GoalNow();
   // What holds it up, or how the last episode ended; may be empty.
   std::string note() const;
+  const FailingChunks& failing() const { return failing_; }
 
  private:
   struct DryRun {
@@ -72,6 +74,7 @@ class RebalanceLoop {
   void MaybeBegin();
   void PlanOn();
   void MoveOn();
+  void OnMoveEnded(ChunkHandle handle, const absl::Status& status, uint64_t bytes);
   void Settle();
   // What was moved lies at its sources still.
   bool AnyTrims();
@@ -88,6 +91,7 @@ class RebalanceLoop {
   SteadyTime not_before_;           // no new episode by itself
   std::set<ServerIndex> overfull_;  // servers that the last plan saw so
   bool only_overfull_ = false;      // the episode levels nothing
+  FailingChunks failing_;
   std::string note_;
   std::string held_;                  // why nothing may begin now, as of the last tick
   std::vector<uint64_t> heartbeats_;  // of the episode's servers when its last move ended

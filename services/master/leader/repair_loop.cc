@@ -61,6 +61,7 @@ RepairLoop::RepairLoop(Leader& leader, const RepairLimits& limits)
 
 void RepairLoop::BeginRound() {
   fresh_since_ = leader_.Now();
+  failing_.EndPauses();
   queue_.BeginRound();
 }
 
@@ -184,6 +185,7 @@ void RepairLoop::QueueShortWrites(size_t receivers) {
 
 void RepairLoop::ReleaseBreaker() {
   released_ = true;
+  failing_.EndPauses();
   awaited_until_.clear();
   breaker_.Release();
   lost_.GiveUpUntil(leader_.Now());
@@ -227,6 +229,10 @@ void RepairLoop::Tick() {
   QueueShortWrites(receivers);
   Walk(limits_.examined_max);
   SeeReported();
+  failing_.Prune([this](ChunkHandle handle) {
+    const std::optional<ChunkStatus> chunk = leader_.fleet.FindChunk(handle);
+    return chunk.has_value() && ClassOf(Assess(leader_.fleet.Servers(), *chunk)).has_value();
+  });
   Repair();
 }
 
@@ -255,7 +261,7 @@ void RepairLoop::Walk(size_t examine_max) {
 void RepairLoop::SeeRound() {
   for (auto it = blocked_.begin(); it != blocked_.end();) {
     const bool old = it->second.round + 1 < round_ && it->second.until <= leader_.Now();
-    it = old ? blocked_.erase(it) : std::next(it);
+    it = old && !failing_.IsPaused(it->first, leader_.Now()) ? blocked_.erase(it) : std::next(it);
   }
   const auto& draining = queue_.counts().draining;
   for (const ServerView& server : leader_.fleet.Servers().servers()) {
@@ -320,7 +326,8 @@ RepairQueue::Verdict RepairLoop::Take(ChunkHandle handle) {
     return RepairQueue::Verdict::kTaken;
   }
   const auto blocked = blocked_.find(handle);
-  if (blocked != blocked_.end() && leader_.Now() < blocked->second.until) {
+  if (failing_.IsPaused(handle, leader_.Now()) ||
+      (blocked != blocked_.end() && leader_.Now() < blocked->second.until)) {
     return RepairQueue::Verdict::kBlocked;
   }
   const std::optional<ChunkStatus> chunk = leader_.fleet.FindSettledChunk(handle);
@@ -393,8 +400,11 @@ RepairQueue::Verdict RepairLoop::Copy(const ChunkStatus& chunk, ChunkNeed need) 
           const absl::Status status = outcome.ok() ? outcome->status : outcome.status();
           if (status.ok()) {
             blocked_.erase(handle);
+            failing_.OnSuccess(handle);
           } else {
-            Block(handle, status, leader_.fleet.liveness.limits().interval);
+            const absl::Duration pause = leader_.fleet.liveness.limits().interval;
+            Block(handle, status, pause);
+            failing_.OnFailure(handle, status, pause, leader_.Now());
           }
           queue_.Note({handle});
           repair_.Soon();

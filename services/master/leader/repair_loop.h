@@ -15,6 +15,7 @@
 #include "common/env/later.h"
 #include "services/master/fleet/liveness.h"
 #include "services/master/fleet/replica_status.h"
+#include "services/master/maintenance/failing_chunks.h"
 #include "services/master/maintenance/loss_breaker.h"
 #include "services/master/maintenance/lost_servers.h"
 #include "services/master/maintenance/repair_planner.h"
@@ -45,8 +46,7 @@ struct RepairLimits {
   int rebuild_hold_intervals = 60;
   size_t trims_proposed_max = 64;  // of damaged and surplus replicas, not answered yet
   // Chunks of which it is remembered why nothing can be done for them; and, with these, chunks
-  // whose copy has failed and is not tried again at once. There must be room for the latter,
-  // however many of the former there are: else such a copy would be made over and over.
+  // whose copy has failed.
   size_t reasons_max = 4096;
   size_t back_offs_max = 65536;
 };
@@ -90,6 +90,7 @@ class RepairLoop {
     absl::InlinedVector<ServerIndex, 1> draining;  // servers with it that wait to be emptied
   };
   const RepairQueue& queue() const { return queue_; }
+  const FailingChunks& failing() const { return failing_; }
   const LossBreaker& breaker() const { return breaker_; }
   // Why chunks cannot be repaired now; those not found so again for a round are forgotten. Bounded.
   const std::map<ChunkHandle, Blocked>& blocked() const { return blocked_; }
@@ -131,6 +132,7 @@ class RepairLoop {
   RepairQueue queue_;
   LossBreaker breaker_;
   LostServers lost_;
+  FailingChunks failing_;
   bool logging_lost_ = false;
   bool released_ = false;  // by an operator, in this term
   SteadyTime fresh_since_;

@@ -11,6 +11,7 @@ ballast_library(master_maintenance
     copy_scheduler.cc
     copy_task.cc
     default_replicas_planner.cc
+    failing_chunks.cc
     garbage_planner.cc
     loss_breaker.cc
     move_chooser.cc

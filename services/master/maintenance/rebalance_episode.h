@@ -71,6 +71,14 @@ class RebalanceEpisode {
     ++waiting_count_;
     --progress_.under_way;
   }
+  // The same, but it follows the other moves of its heat.
+  void Defer(const PlannedMove& move) {
+    waiting_[move.heat].push_back(move);
+    ++waiting_count_;
+    --progress_.under_way;
+  }
+  // Before the first step: no plan of this episode moves the chunk.
+  void Exclude(ChunkHandle handle) { chosen_.Add(handle); }
   // A move that was handed out has ended.
   void OnMoveEnded(bool moved, uint64_t bytes);
 

@@ -40,7 +40,7 @@ ballast_test(master_leader_test LABEL unit FAST_HEAP
     leader/batch_call_test.cc leader/copy_driver_test.cc leader/expiry_loop_test.cc
     leader/frozen_shard_test.cc leader/healing_liveness_test.cc leader/healing_races_test.cc
     leader/healing_rules_test.cc leader/healing_test.cc leader/leader_test.cc
-    leader/lost_servers_test.cc leader/machines_test.cc
+    leader/failing_chunks_test.cc leader/lost_servers_test.cc leader/machines_test.cc
     leader/proposer_test.cc leader/registry_file_test.cc
     leader/relayed_heartbeat_test.cc leader/write_safety_test.cc
   DEPS master_leader test_support)

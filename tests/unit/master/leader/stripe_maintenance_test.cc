@@ -44,6 +44,10 @@ class StripeMaintenanceTest : public StripeWorld {
         result.set_code(static_cast<uint32_t>(absl::StatusCode::kDataLoss));
         result.set_reason(v1::REASON_CHECKSUM_MISMATCH);
       }
+    } else if (derivation.is_new() &&
+               unconvertible_.contains(derivation.source().fragments(0).handle())) {
+      result.set_code(static_cast<uint32_t>(CodeOf(v1::REASON_COPY_FAILED)));
+      result.set_reason(v1::REASON_COPY_FAILED);
     } else if (derivation.is_new()) {
       disk.Put(handle, FactsOfFragment(derivation.index()));
     } else {
@@ -73,9 +77,24 @@ class StripeMaintenanceTest : public StripeWorld {
   }
 
   std::map<ChunkHandle, v1::StripeLabel> labels_;
-  std::vector<uint64_t> checked_;  // the first fragments of the stripes whose parity was checked
-  uint64_t wrong_parity_ = 0;      // likewise
+  std::set<uint64_t> unconvertible_;  // handles of replicated chunks
+  std::vector<uint64_t> checked_;     // the first fragments of the stripes whose parity was checked
+  uint64_t wrong_parity_ = 0;         // likewise
 };
+
+TEST_F(StripeMaintenanceTest, ConversionsThatKeepFailingBackOffAndAreReported) {
+  Start(6);
+  for (int i = 0; i < 8; ++i) unconvertible_.insert(StoreReplicated().value());
+  const ChunkHandle good = StoreReplicated();
+  sim_.RunFor(absl::Minutes(5));
+  EXPECT_TRUE(LayoutOf(good).profile.coded());
+  EXPECT_LE(leader().conversions.State().conversions_failed(), 8 * 12u);
+  EXPECT_THAT(leader().report.State(0).stuck(),
+              ElementsAre(::testing::HasSubstr("conversion keeps failing for 8 chunks")));
+  unconvertible_.clear();
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_THAT(leader().report.State(0).stuck(), IsEmpty());
+}
 
 TEST_F(StripeMaintenanceTest, ANewLeaderConvertsAndDrainsBesideADiskThatHadReadErrors) {
   Start(8);
