@@ -25,6 +25,12 @@ void Availability::OnFailure(const absl::Status& error) {
        {"retry_in", absl::FormatDuration(pause)}});
 }
 
+void Availability::OnLoggedFailure() {
+  const SteadyTime now = RealClock().SteadyNow();
+  const absl::MutexLock lock(&mu_);
+  backoff_.OnFailure(now);
+}
+
 void Availability::OnSuccess() {
   const absl::MutexLock lock(&mu_);
   backoff_.OnSuccess();

@@ -21,6 +21,8 @@ class Availability {
   explicit Availability(std::string name) : name_(std::move(name)) {}
 
   void OnFailure(const absl::Status& error);
+  // The same for an error that is logged elsewhere.
+  void OnLoggedFailure();
   void OnSuccess();
 
   bool failing() const;

@@ -46,8 +46,15 @@ BucketNeeds NeedsOf(const s3::Bucket& source) {
 
 bool TargetState::BlamesKey(const std::string& key) {
   const absl::MutexLock lock(&mu_);
+  if (blames_keys_) return true;
   if (transient_failures_.size() >= kRememberedKeysMax) transient_failures_.clear();
-  return ++transient_failures_[key] >= kTransientFailuresMax;
+  blames_keys_ = ++transient_failures_[key] >= kTransientFailuresMax;
+  return blames_keys_;
+}
+
+void TargetState::EndBlame() {
+  const absl::MutexLock lock(&mu_);
+  blames_keys_ = false;
 }
 
 void TargetState::OnDelivered(const std::string& key) {
@@ -66,14 +73,16 @@ KeySender::KeySender(const Context& context, const s3::Destination& destination,
       link_(destination, binding.target.remote_bucket,
             BucketIdOf(context.client.cluster().cluster_id(), binding.bucket.name), cancel) {}
 
-absl::Duration KeySender::Pause() const {
-  return std::max(context_.load.availability.Pause(), context_.state.availability.Pause());
-}
+absl::Duration KeySender::Pause() const { return context_.state.availability.Pause(); }
 
 void KeySender::OnOutage(const absl::Status& error) {
   if (cancel_.cancelled()) return;
-  (absl::IsUnavailable(error) ? context_.load.availability : context_.state.availability)
-      .OnFailure(error);
+  if (absl::IsUnavailable(error)) {
+    context_.load.availability.OnFailure(error);
+    context_.state.availability.OnLoggedFailure();
+  } else {
+    context_.state.availability.OnFailure(error);
+  }
   const absl::MutexLock lock(&mu_);
   traits_until_ = {};
 }
@@ -126,7 +135,10 @@ std::optional<RemoteTraits> KeySender::Traits(const Binding& binding) {
     idle_ = false;
   }
   const absl::StatusOr<RemoteTraits> traits = Probe(binding, needs);
-  if (!traits.ok()) OnOutage(traits.status());
+  if (!traits.ok()) {
+    context_.state.EndBlame();
+    OnOutage(traits.status());
+  }
   const absl::MutexLock lock(&mu_);
   idle_ = true;
   if (!traits.ok()) return std::nullopt;
@@ -160,6 +172,7 @@ std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& 
     ++context_.load.sent_keys;
     context_.load.availability.OnSuccess();
     context_.state.OnDelivered(key.key());
+    if (key.failures() > 0) context_.state.EndBlame();
     return std::move(acknowledgement);
   }
   if (cancel_.cancelled()) return std::nullopt;
@@ -173,6 +186,9 @@ std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& 
   if (absl::IsUnavailable(error) && context_.state.BlamesKey(key.key())) {
     acknowledgement.set_retry_after_ms(
         std::min(acknowledgement.retry_after_ms(), kBlamedRetryMsMax));
+    // While nothing gets through, the destination may be overloaded.
+    if (context_.state.availability.failing())
+      cancel_.WaitFor(absl::Milliseconds(kTransientRetryMs));
     return std::move(acknowledgement);
   }
   OnOutage(error);

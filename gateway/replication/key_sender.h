@@ -43,7 +43,9 @@ struct TargetState {
   explicit TargetState(const std::string& name) : availability(name) {}
 
   // Whether a key has failed like this so often that it is to blame, rather than the destination.
+  // From then on every key is, until EndBlame, so that many such keys do not each pause the target.
   bool BlamesKey(const std::string& key);
+  void EndBlame();
   void OnDelivered(const std::string& key);
 
   Availability availability;
@@ -52,6 +54,7 @@ struct TargetState {
  private:
   absl::Mutex mu_;
   std::map<std::string, uint32_t> transient_failures_ ABSL_GUARDED_BY(mu_);
+  bool blames_keys_ ABSL_GUARDED_BY(mu_) = false;
 };
 
 // Sends the keys of one target, and tells failures of a key from those of the destination. Thread-safe.

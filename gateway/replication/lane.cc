@@ -15,10 +15,13 @@ namespace {
 
 constexpr size_t kSmall = 0;
 constexpr size_t kLarge = 1;
+constexpr size_t kRetried = 2;  // is added to either
 constexpr uint64_t kLargeBytesMin = MiB(4);
-constexpr size_t kSendersMax[] = {48, 8};  // of all lanes to a destination; each lane may have one
+// By queue, of all lanes to a destination; each lane may have one.
+constexpr size_t kSendersMax[] = {48, 8, 24, 4};
 
 constexpr size_t kQueuedSmallKeys = 512;
+constexpr size_t kQueuedRetries = 256;  // further ones stay with the masters
 constexpr size_t kKeysMax = 2048;
 constexpr size_t kTrialKeys = 32;  // until the destination has shown that it works
 constexpr size_t kBatchKeys = 192;
@@ -42,7 +45,7 @@ size_t QueueOf(const v1::PendingKey& key) {
   for (const v1::PendingKey::Entry& entry : key.entries()) {
     if (!entry.only_attributes()) bytes += entry.object().size_bytes();
   }
-  return bytes >= kLargeBytesMin ? kLarge : kSmall;
+  return (bytes >= kLargeBytesMin ? kLarge : kSmall) + (key.failures() > 0 ? kRetried : 0);
 }
 
 }  // namespace
@@ -94,7 +97,7 @@ void Lane::Run() {
 size_t Lane::FetchLimit(bool may_begin_keys) {
   const KeySender::Context& shared = context_.sender;
   if (!may_begin_keys || sender_.Pause() > absl::ZeroDuration()) return 0;
-  const bool is_trial = shared.load.availability.failing() || shared.state.availability.failing();
+  const bool is_trial = shared.state.availability.failing();
   const size_t wanted = is_trial ? kTrialKeys : kQueuedSmallKeys;
   const absl::MutexLock lock(&mu_);
   const size_t queued = queues_[kSmall].tasks.size();
@@ -123,9 +126,10 @@ bool Lane::Fetch(size_t limit) {
   writable_until_ = reservation_.writable_until();
   reserved_.NotifyAll();
   for (v1::PendingKey& key : *response->mutable_keys()) {
+    const size_t queue = QueueOf(key);
+    if (queue >= kRetried && queues_[queue].tasks.size() >= kQueuedRetries) continue;
     if (reservation_.key_count() >= kKeysMax || !reservation_.Add(key)) continue;
     fetched_keys_ = asked;
-    const size_t queue = QueueOf(key);
     queues_[queue].tasks.push_back({std::move(key), binding_});
   }
   return true;
@@ -189,7 +193,7 @@ void Lane::StartSenders() {
     sender.thread.join();
     return true;
   });
-  for (const size_t queue : {kSmall, kLarge}) {
+  for (const size_t queue : {kSmall, kLarge, kSmall + kRetried, kLarge + kRetried}) {
     size_t count = 0;
     {
       const absl::MutexLock lock(&mu_);

@@ -30,8 +30,8 @@
 namespace ballast::replication {
 
 // Delivers the pending keys that one master group has for one target. Its own thread fetches and acknowledges
-// them in batches and renews the reservation, while other threads send them. Large keys have threads of their own,
-// so they delay no small one.
+// them in batches and renews the reservation, while other threads send them. Large keys and keys that have
+// failed have threads of their own, so they delay no others.
 //
 // Guarantees: a key is sent under rules that were read after it was fetched, and by one thread at a time. No write
 // is begun or continued unless the reservation was renewed in the last seconds.
@@ -58,7 +58,7 @@ class Lane {
     v1::PendingKey key;
     std::shared_ptr<const Binding> binding;
   };
-  // Of small keys, or of large ones.
+  // Of small or large keys, at their first attempt or a later one.
   struct Queue {
     std::deque<Task> tasks;
     size_t senders = 0;
@@ -99,7 +99,7 @@ class Lane {
   absl::Mutex mu_;
   SteadyCondition progressed_;
   SteadyCondition reserved_;
-  std::array<Queue, 2> queues_ ABSL_GUARDED_BY(mu_);
+  std::array<Queue, 4> queues_ ABSL_GUARDED_BY(mu_);
   std::vector<Finished> finished_ ABSL_GUARDED_BY(mu_);
   SteadyTime writable_until_ ABSL_GUARDED_BY(mu_);
   std::atomic<bool> interrupted_ = false;  // a request may still be in flight

@@ -85,6 +85,7 @@ class Replicator::Poller {
   // What one round has read of a destination.
   struct Opened {
     absl::StatusOr<s3::Destination> destination;
+    absl::Duration pause;
     bool is_crowded = false;
   };
 
@@ -167,7 +168,9 @@ class Replicator::Poller {
     const bool prepares = binding.target.from_all && binding.bucket.name != kUnbucketed &&
                           target.state->prepared < NeedsOf(binding.bucket);
     if (!work.has_keys && (!prepares || target.started_round == round_)) return;
-    if (!opened.contains(name)) opened[name].destination = s3::Destinations(client_).Open(name);
+    if (!opened.contains(name)) {
+      opened[name] = {s3::Destinations(client_).Open(name), load.availability.Pause()};
+    }
     const absl::StatusOr<s3::Destination>& destination = opened[name].destination;
     if (!destination.ok()) return load.availability.OnFailure(destination.status());
     if (const uint64_t before =
@@ -178,8 +181,9 @@ class Replicator::Poller {
       target.state->prepared = BucketNeeds::kNothing;
     }
     load.bytes_per_second = destination->bandwidth_bytes_per_second;
-    if (load.availability.Pause() + target.state->availability.Pause() > absl::ZeroDuration())
-      return;
+    // The destination's failures may be those of another bucket, so each target gets its own attempt.
+    const Availability& own = target.state->availability;
+    if (own.failing() && own.Pause() + opened[name].pause > absl::ZeroDuration()) return;
     if (load.lanes >= kLanesMax) {
       opened[name].is_crowded = true;
       return;

@@ -2,6 +2,8 @@
 #include "gateway/admin/standby/sender.h"
 
 #include <algorithm>
+#include <chrono>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -38,6 +40,7 @@ Sender::Sender(client::Client& client) : client_(client) {
 Sender::~Sender() {
   stop_.Cancel();
   job_.Stop();
+  peers_.clear();  // waits for the transfers
 }
 
 // A failed transfer is no failure of the job: its record has the error, which the status shows.
@@ -57,14 +60,20 @@ JobResult Sender::Poll() {
       std::clamp((RealClock().SteadyNow() - begin) * kPollCostFactor, kPollMin, kPollMax);
   absl::Status status;
   for (const s3::StoreRule& rule : *rules) {
-    const Peer fresh{.lease = Lease(client_, kTransferDirectory, rule.destination),
-                     .attempted = begin};
-    status.Update(Serve(rule, *digest, peers_.try_emplace(rule.destination, fresh).first->second));
+    Peer fresh{.lease = Lease(client_, kTransferDirectory, rule.destination), .attempted = begin};
+    status.Update(
+        Serve(rule, *digest, peers_.try_emplace(rule.destination, std::move(fresh)).first->second));
   }
   return s3::ResultOfRecordJob(status, pause);
 }
 
 absl::Status Sender::Serve(const s3::StoreRule& rule, const std::string& digest, Peer& peer) {
+  absl::Status sent;
+  if (peer.sending.valid()) {
+    if (peer.sending.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return sent;
+    sent = peer.sending.get();
+    peer.must_send = !sent.ok();
+  }
   RETURN_IF_ERROR(peer.lease.Read());
   const Transfer last = DecodeTransfer(peer.lease.content(), rule.id);
   const absl::Duration age = RealClock().SteadyNow() - peer.attempted;
@@ -73,13 +82,17 @@ absl::Status Sender::Serve(const s3::StoreRule& rule, const std::string& digest,
   const bool is_due =
       peer.must_send || last.digest != digest || is_held ||
       age >= (last.warnings.empty() ? kRefreshInterval : kRefreshIntervalWithWarnings);
-  if (!is_due || (digest == peer.attempted_digest && age < peer.backoff)) return absl::OkStatus();
+  if (!is_due || (digest == peer.attempted_digest && age < peer.backoff)) return sent;
   const absl::Status acquired = peer.lease.Acquire();
-  if (is_held && absl::IsUnavailable(acquired)) return absl::OkStatus();  // another endpoint sends
+  if (is_held && absl::IsUnavailable(acquired)) return sent;  // another endpoint sends
   RETURN_IF_ERROR(acquired);
-  const absl::Status status = Send(rule, digest, peer);
-  peer.must_send = !status.ok();
-  return status;
+  try {
+    peer.sending = std::async(std::launch::async,
+                              [this, rule, digest, &peer] { return Send(rule, digest, peer); });
+  } catch (const std::system_error& error) {
+    sent.Update(absl::ResourceExhaustedError(error.what()));
+  }
+  return sent;
 }
 
 // Requires: the lease is held.
@@ -87,10 +100,7 @@ absl::Status Sender::Send(const s3::StoreRule& rule, const std::string& digest, 
   Transfer transfer = DecodeTransfer(peer.lease.content(), rule.id);
   const absl::StatusOr<v1::ObjectInfo> acquired =
       client_.Stat(absl::StrCat(kReservedPrefix, kTransferDirectory, "/", rule.destination));
-  const auto renew = [&] {
-    job_.NoteProgress();
-    return peer.lease.Renew();
-  };
+  const auto renew = [&] { return peer.lease.Renew(); };
   absl::StatusOr<TransferResult> result =
       acquired.ok() ? TransferSettings(client_, rule.destination, stop_, renew) : acquired.status();
   peer.attempted = RealClock().SteadyNow();

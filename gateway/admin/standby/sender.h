@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <future>
 #include <map>
 #include <string>
 
@@ -32,6 +33,8 @@ class Sender {
     absl::Duration backoff = absl::ZeroDuration();
     // The record may be wrong: it was restored from a backup, or a transfer of this sender has overtaken a newer one.
     bool must_send = true;
+    // Each transfer has a thread, so that a slow destination delays no other. It owns the fields above.
+    std::future<absl::Status> sending = {};
   };
 
   JobResult Poll();
