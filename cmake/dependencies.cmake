@@ -21,6 +21,7 @@ find_package(Boost CONFIG REQUIRED)   # HTTP heads, sockets and byte order (gate
 find_package(nlohmann_json REQUIRED)  # JSON
 find_package(pugixml REQUIRED)        # the documents of S3
 find_package(OpenSSL REQUIRED)        # TLS, hashes and signatures there
+find_package(ZLIB REQUIRED)           # large system records (client/records only)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)      # CRC32C and Reed-Solomon (common/base only)
 pkg_check_modules(ROCKSDB REQUIRED IMPORTED_TARGET rocksdb)   # objects on disk (common/store only)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)  # stable hashes (common/routing), checksums of S3

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/records/envelope.h"
 
+#include <zlib.h>
+
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -10,11 +12,13 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "client/records/legacy_forms.h"
+#include "common/base/status_macros.h"
 
 namespace ballast::client {
 namespace {
 
 constexpr absl::string_view kEnvelopeMagic = "ballast-record ";
+constexpr absl::string_view kCompressedMagic = "ballast-record 12 zlib ";
 constexpr char kNeededLevelField[] = "needs_level";
 
 FeatureLevel OwnLevel(const nlohmann::json& value) {
@@ -45,6 +49,23 @@ bool AddUnknownFields(const RecordKind& kind, const nlohmann::json& previous,
   return fields.size() > known;
 }
 
+// `rest` follows kCompressedMagic.
+absl::StatusOr<std::string> DecompressRecord(absl::string_view rest) {
+  const size_t end = rest.find('\n');
+  uLongf size = 0;
+  if (end == rest.npos || !absl::SimpleAtoi(rest.substr(0, end), &size) ||
+      size > kStoredRecordBytesMax) {
+    return absl::DataLossError("its envelope is damaged");
+  }
+  rest.remove_prefix(end + 1);
+  std::string plain(size, '\0');
+  const int result = uncompress(reinterpret_cast<Bytef*>(plain.data()), &size,
+                                reinterpret_cast<const Bytef*>(rest.data()), rest.size());
+  if (result != Z_OK || size != plain.size())
+    return absl::DataLossError("it cannot be decompressed");
+  return plain;
+}
+
 }  // namespace
 
 void RequireLevel(nlohmann::json& record, FeatureLevel level) {
@@ -56,7 +77,23 @@ std::string EncodeEnvelope(const Envelope& envelope) {
   return absl::StrCat(kEnvelopeMagic, envelope.level, "\n", envelope.body);
 }
 
+absl::StatusOr<std::string> CompressRecord(absl::string_view stored) {
+  uLongf size = compressBound(stored.size());
+  std::string packed(size, '\0');
+  if (compress(reinterpret_cast<Bytef*>(packed.data()), &size,
+               reinterpret_cast<const Bytef*>(stored.data()), stored.size()) != Z_OK) {
+    return absl::ResourceExhaustedError("out of memory while compressing a record");
+  }
+  packed.resize(size);
+  return absl::StrCat(kCompressedMagic, stored.size(), "\n", packed);
+}
+
 absl::StatusOr<Envelope> DecodeEnvelope(absl::string_view stored) {
+  std::string plain;
+  if (absl::ConsumePrefix(&stored, kCompressedMagic)) {
+    ASSIGN_OR_RETURN(plain, DecompressRecord(stored));
+    stored = plain;
+  }
   Envelope envelope;
   if (absl::ConsumePrefix(&stored, kEnvelopeMagic)) {
     const size_t end = stored.find('\n');

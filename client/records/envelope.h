@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstddef>
 #include <nlohmann/json.hpp>
 #include <string>
 
@@ -30,8 +31,14 @@ struct Envelope {
 };
 
 std::string EncodeEnvelope(const Envelope& envelope);
-// DATA_LOSS.
+// Also takes the result of CompressRecord. DATA_LOSS.
 absl::StatusOr<Envelope> DecodeEnvelope(absl::string_view stored);
+
+inline constexpr FeatureLevel kCompressedRecordsLevel = 12;
+inline constexpr size_t kStoredRecordBytesMax = size_t{10} << 20;  // version 1.0 wrote up to 9 MiB
+
+// Another form of an encoded record, for one that would not fit into the metadata.
+absl::StatusOr<std::string> CompressRecord(absl::string_view stored);
 
 // What replaces `previous`: `body`, with the level that it requires and the fields that its encoder does not know.
 Envelope PlanRecord(const RecordKind& kind, std::string body, const Envelope& previous);

@@ -12,6 +12,7 @@
 #include "client/object/space_wait.h"
 #include "client/public/sink.h"
 #include "client/public/source.h"
+#include "client/records/envelope.h"
 #include "client/records/kinds.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
@@ -21,7 +22,6 @@
 namespace ballast::client {
 namespace {
 
-constexpr uint64_t kChunkedRecordBytesMax = MiB(10);  // version 1.0 wrote up to 9 MiB
 constexpr absl::Duration kReplicaPollInterval = absl::Milliseconds(100);
 constexpr int kReplicaPollsMax = 20;
 
@@ -43,8 +43,12 @@ absl::StatusOr<v1::GetObjectResponse> LocateRecord(Client& client, const std::st
   }
 }
 
-absl::StatusOr<uint64_t> PutInlineRecord(Client& client, const std::string& key,
-                                         const std::string& bytes, const PutOptions& options) {
+absl::StatusOr<uint64_t> PutInlineRecord(Client& client, const std::string& key, std::string bytes,
+                                         const PutOptions& options) {
+  if (bytes.size() > kInlineRecordBytesMax) {
+    RETURN_IF_ERROR(CheckRecordLevel(client, kCompressedRecordsLevel, options.cancel));
+    ASSIGN_OR_RETURN(bytes, CompressRecord(bytes));
+  }
   if (bytes.size() > kInlineRecordBytesMax) return InvalidArgument("the record is too large");
   v1::PutInlineRequest request;
   request.set_key(key);
@@ -78,12 +82,12 @@ absl::StatusOr<StoredRecord> FetchRecord(Client& client, const std::string& key,
     if (ComputeCrc32c(stored.bytes).value == stored.object.crc32c()) return stored;
     return absl::DataLossError("its checksum does not match");
   }
-  if (stored.object.size_bytes() > kChunkedRecordBytesMax)
+  if (stored.object.size_bytes() > kStoredRecordBytesMax)
     return absl::DataLossError("it is too large");
   GetOptions get;
   get.cancel = cancel;
   ASSIGN_OR_RETURN(GetResult got,
-                   client.Get(key, *MakeStringSink(&stored.bytes, kChunkedRecordBytesMax), get));
+                   client.Get(key, *MakeStringSink(&stored.bytes, kStoredRecordBytesMax), get));
   stored.object = std::move(got.object);
   return stored;
 }
@@ -107,11 +111,14 @@ absl::StatusOr<size_t> MigrateRecords(Client& client, Cancellation* cancel) {
   while (true) {
     ASSIGN_OR_RETURN(const auto page, lister.Next(kListPageMax));
     for (const v1::ObjectInfo& object : page) {
-      if (object.is_inline() || object.size_bytes() > kInlineRecordBytesMax ||
+      if (object.is_inline() || object.size_bytes() > kStoredRecordBytesMax ||
           KindOfRecord(object.key()) == nullptr) {
         continue;
       }
-      if (!MigrateRecord(client, object.key(), cancel).ok()) ++waiting;
+      const absl::Status moved = MigrateRecord(client, object.key(), cancel);
+      const bool never_fits =
+          object.size_bytes() > kInlineRecordBytesMax && absl::IsInvalidArgument(moved);
+      if (!moved.ok() && !never_fits) ++waiting;
     }
     if (page.size() < kListPageMax) return waiting;
   }

@@ -26,7 +26,8 @@ struct StoredRecord {
 absl::StatusOr<StoredRecord> FetchRecord(Client& client, const std::string& key,
                                          Cancellation* cancel);
 
-// Returns the generation. Writes chunks if the masters cannot hold the value yet.
+// Returns the generation. Compresses a value that is too large for the masters, and writes chunks if
+// they cannot hold it even so, or not yet.
 absl::StatusOr<uint64_t> PutRecord(Client& client, const std::string& key, const std::string& bytes,
                                    const PutOptions& options);
 

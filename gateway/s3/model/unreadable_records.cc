@@ -3,6 +3,7 @@
 
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -116,6 +117,14 @@ absl::StatusOr<std::string> ResetLostRemoval(const LostRecord& lost) {
   return "can be created again";
 }
 
+// Without its record, a store that has been emptied would convert MinIO's files again.
+absl::StatusOr<std::string> ResetLostStartStep(const LostRecord& lost) {
+  if (lost.name != "minio_conversion") return RemoveLostRecord(lost);
+  RETURN_IF_ERROR(
+      client::Records(lost.client).Write(lost.key, {{"state", "unknown"}}, lost.generation));
+  return "is not repeated";
+}
+
 bool IsJsonObjectRecord(const std::string& text) {
   return nlohmann::json::parse(text, nullptr, false).is_object();
 }
@@ -135,6 +144,7 @@ RecordRepair RepairOf(const client::RecordKind& kind) {
       {"s3/users/", client::IsUserRecord, ResetLostUser},
       {"s3/standby/entries/", IsJsonObjectRecord, ResetLostEntry},
       {"s3/removed_users/", IsJsonObjectRecord, ResetLostRemoval},
+      {"start/", IsJsonObjectRecord, ResetLostStartStep},
       {"access_keys/", client::IsAccessKeyRecord, RemoveLostRecord},
       {"s3/replicate_all", [](const std::string& text) { return ParseStoreRules(text).ok(); },
        RemoveLostRecord},
@@ -187,7 +197,9 @@ std::vector<v1::Finding> FindUnreadableRecords(client::Client& client,
                                            v1::Finding::SEVERITY_WARNING, {}, text, remedy));
   };
   std::map<const client::RecordKind*, size_t> counts;
-  const auto wanted = [&counts](const v1::ObjectInfo& object) {
+  std::set<std::string> oversized;
+  const auto wanted = [&](const v1::ObjectInfo& object) {
+    if (object.size_bytes() > kInlineRecordBytesMax) oversized.insert(object.key());
     const client::RecordKind* const kind = client::KindOfRecord(object.key());
     return kind != nullptr &&
            (++counts[kind] <= kRecordsAlwaysReadMax || IsSuspiciousRecord(object));
@@ -207,9 +219,10 @@ std::vector<v1::Finding> FindUnreadableRecords(client::Client& client,
     problem.Update(CheckRecordText(*client::KindOfRecord(key), key, record.text));
     if (!problem.ok()) {
       add(problem.message(), RecordRemedy(key, problem));
-    } else if (record.text.size() > kInlineRecordBytesMax) {
+    } else if (oversized.contains(key)) {
       add(absl::StrCat("the record of ", client::RecordSubject(key), " is too large for backups"),
-          {"shorten its settings to 1000 KiB; that of a deleted bucket expires by itself"});
+          {"finish any upgrade, which compresses it; otherwise shorten its settings. That of a "
+           "deleted bucket expires by itself"});
     }
   }
   return findings;

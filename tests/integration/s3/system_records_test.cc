@@ -10,6 +10,8 @@
 #include "client/records/kinds.h"
 #include "client/records/legacy_forms.h"
 #include "client/records/storage.h"
+#include "common/base/byte_units.h"
+#include "common/base/rng.h"
 #include "tests/integration/s3/store_harness.h"
 
 namespace ballast::harness {
@@ -17,6 +19,13 @@ namespace {
 
 using ::testing::HasSubstr;
 using ::testing::Not;
+
+std::string RandomLetters(size_t count) {
+  Rng rng(1);
+  std::string text(count, ' ');
+  for (char& letter : text) letter = static_cast<char>('#' + rng.Below(57));
+  return text;
+}
 
 class SystemRecordsTest : public ::testing::Test {
  protected:
@@ -87,17 +96,41 @@ TEST_F(SystemRecordsTest, ABackupFirstMovesRecordsOutOfChunks) {
   EXPECT_TRUE(Raw(key) == text);
 }
 
-TEST_F(SystemRecordsTest, AnOversizedRecordOfVersion1StillWorksAndIsReported) {
+TEST_F(SystemRecordsTest, TheLargestBucketOfVersion1MovesIntoTheMetadata) {
   const std::string key = ".ballast/s3/buckets/old";
   root_.Put("/old").Must();
   Json record = Json::parse(Raw(key));
-  record["cors"] = std::string(1'040'000, ' ');
+  record["cors"] = "";
+  record["cors"] = RandomLetters(MiB(1) - record.dump().size());
   PutRaw(key, record.dump());
+  store_.Admin("Backup");
+  EXPECT_TRUE(IsInline(key));
+  EXPECT_TRUE(records_.Read(key).value().text == record.dump());
   store_.Admin("SetQuota", {{"bucket", "old"}, {"quota_bytes", 1000}});
+  EXPECT_TRUE(IsInline(key));
+  EXPECT_THAT(Findings(), Not(HasSubstr("too large for backups")));
+}
+
+TEST_F(SystemRecordsTest, ARecordThatCompressionCannotFitStillWorksAndIsReported) {
+  const std::string key = ".ballast/s3/destinations/large";
+  const Json record = {{"future", RandomLetters(KiB(1500))}};
+  ASSERT_TRUE(records_.Write(key, record, 0).ok());
+  EXPECT_TRUE(records_.Read(key).value().text == record.dump());
+  EXPECT_EQ(client::MigrateRecords(store_.client(), nullptr).value(), 0u);
   EXPECT_TRUE(
       Eventually([&] { return Findings().find("too large for backups") != std::string::npos; }));
-  root_.Delete("/old?cors").Must();
-  EXPECT_TRUE(IsInline(key));
+}
+
+TEST(CompressedRecordTest, TheDocumentedExampleOpensAndDamageIsDetected) {
+  const std::string stream("\x78\x9c\xab\xae\x05\x00\x01\x75\x00\xf9", 10);
+  EXPECT_EQ(client::DecodeEnvelope("ballast-record 12 zlib 2\n" + stream).value().body, "{}");
+  for (const std::string& rest : {"1\n" + stream, "3\n" + stream, "99999999999\n" + stream,
+                                  "2\n" + stream.substr(0, 9), std::string("2")}) {
+    EXPECT_TRUE(
+        absl::IsDataLoss(client::DecodeEnvelope("ballast-record 12 zlib " + rest).status()));
+  }
+  const std::string newer = client::CompressRecord("ballast-record 99\n{}").value();
+  EXPECT_EQ(client::DecodeEnvelope(newer).value().level, 99u);
 }
 
 TEST_F(SystemRecordsTest, UnknownFieldsSurviveChangesWrappingAndUndelete) {

@@ -58,7 +58,10 @@ void ChangeRecord(TestStore& store, const v1::ObjectInfo& object,
 
 }  // namespace
 
-size_t FullSize(const client::RecordKind& kind) { return kind.bytes_max - KiB(2); }
+// Larger records are compressed, which system_records_test.cc covers.
+size_t FullSize(const client::RecordKind& kind) {
+  return std::min<size_t>(kind.bytes_max, KiB(1000)) - KiB(2);
+}
 
 void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
   RequireOk(client::RecordSealingKeyCopy(store.client(), "0123456789abcdef"));
