@@ -42,6 +42,7 @@ constexpr char kConversionState[] = "state";
 constexpr char kStateCopying[] = "copying";
 constexpr char kStateCopied[] = "copied";
 constexpr char kStateDone[] = "done";
+constexpr char kStateUnknown[] = "unknown";
 constexpr char kDeploymentField[] = "deployment";
 constexpr char kLastWriteField[] = "last_write_unix_ns";
 constexpr char kConsumedField[] = "consumed";
@@ -191,7 +192,7 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
     NoteUnusedData("was not converted on a node that joined a cluster");
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(record_, ReadStartRecord(client, kConversionRecord));
+  RETURN_IF_ERROR(LoadRecord(client));
   const std::string state = record_.Field(kConversionState);
   if (state.empty()) {
     ASSIGN_OR_RETURN(is_new_store_, IsUnused(client));
@@ -214,6 +215,18 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
         "with --minio-data ignore to serve what was converted");
   }
   return Convert(store, endpoint);
+}
+
+// Without a readable state nothing is converted, because the store may have newer data than MinIO.
+absl::Status MinioConversion::LoadRecord(client::Client& client) {
+  ASSIGN_OR_RETURN(record_, ReadStartRecordOrBlank(client, kConversionRecord));
+  if (record_.generation == 0 || !record_.Field(kConversionState).empty()) return absl::OkStatus();
+  const bool interrupted = client::AccessKeys(client).Get(kConversionKeyId).ok();
+  record_.fields[kConversionState] = interrupted ? kStateCopying : kStateUnknown;
+  if (!interrupted || flags_.mode == "ignore") return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the conversion of MinIO's data is incomplete, and its record is unreadable; start with "
+      "--minio-data ignore to serve what was converted, and copy the rest with 'ballast import'");
 }
 
 absl::Status MinioConversion::Convert(Store& store, const s3::EndpointOptions& endpoint) {
@@ -289,6 +302,8 @@ std::unique_ptr<SkippedDataWatch> MinioConversion::WatchSkippedData(Store& store
                      ImportAdvice(source_.paths),
                      ", which also brings back the objects that you have deleted here"));
     LogWarning("ballastd.conversion_note", {{"what", notes_.back()}});
+  } else if (record_.Field(kConversionState) == kStateUnknown && !disks.empty()) {
+    notes_.emplace_back("keep MinIO's files: the record of their conversion was lost");
   } else if (caution.empty() && !disks.empty()) {
     notes_.push_back(absl::StrCat("MinIO's files in ", disks,
                                   " are no longer read; Ballast needs only ",

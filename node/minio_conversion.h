@@ -71,6 +71,7 @@ class MinioConversion {
   const std::vector<std::string>& notes() const { return notes_; }
 
  private:
+  absl::Status LoadRecord(client::Client& client);
   absl::Status Convert(Store& store, const s3::EndpointOptions& endpoint);
   std::optional<RootRestriction> ReadRootRestriction();
   absl::Status Survey();

@@ -41,6 +41,14 @@ absl::StatusOr<StartRecord> ReadStartRecord(client::Client& client, const std::s
   return record;
 }
 
+absl::StatusOr<StartRecord> ReadStartRecordOrBlank(client::Client& client,
+                                                   const std::string& name) {
+  absl::StatusOr<StartRecord> record = ReadStartRecord(client, name);
+  if (!client::IsUnreadableRecord(record.status())) return record;
+  ASSIGN_OR_RETURN(const v1::ObjectInfo object, client.Stat(StartRecordKey(name)));
+  return StartRecord{.name = name, .fields = {}, .generation = object.generation()};
+}
+
 absl::Status WriteStartRecord(client::Client& client, StartRecord& record) {
   ASSIGN_OR_RETURN(record.generation, client::Records(client).Replace(StartRecordKey(record.name),
                                                                       nlohmann::json(record.fields),

@@ -25,6 +25,8 @@ struct StartRecord {
 // DATA_LOSS if it has another format.
 absl::StatusOr<StartRecord> ReadStartRecord(client::Client& client, const std::string& name,
                                             client::Cancellation* cancel = nullptr);
+// The same, but one that is unreadable has its generation and no fields.
+absl::StatusOr<StartRecord> ReadStartRecordOrBlank(client::Client& client, const std::string& name);
 // Durable on return, and updates the generation. GENERATION_MISMATCH if it was changed meanwhile.
 absl::Status WriteStartRecord(client::Client& client, StartRecord& record);
 // The same in place of whatever is stored, even if that is unreadable.

@@ -11,7 +11,7 @@ import urllib3
 from conda_tools import find, needs
 from local_cluster import free_ports
 from store_case import BALLASTD
-from switch_case import ROOT, SwitchCase, root_variables
+from switch_case import ROOT, SwitchCase, foreign_files, root_variables
 
 ALICE, OF_ROOT, RETIRED, OWN = ((name, f"{name}-secret") for name in ("alice", "of-root", "retired", "own"))
 ALL = (ROOT, ALICE, OF_ROOT, RETIRED, OWN)
@@ -37,6 +37,30 @@ class SafeguardCase(SwitchCase):
     def put_record(self, name, text):
         (self.scratch / "record").write_text(text)
         self.call("ballast", "put", "record", f".ballast/start/{name}")
+
+
+class ConversionRecordTest(SafeguardCase):
+
+    def test_an_unreadable_record_stops_no_start_and_repeats_no_conversion(self):
+        record = ".ballast/start/minio_conversion"
+        self.use("closed")
+        files = foreign_files(self.scratch / "closed")
+        self.run_ballastd(*self.command)
+        self.client(ALICE).delete_object(Bucket="files", Key="plain")
+        self.put_record("minio_conversion", "damaged")
+        for is_reset in (False, True):
+            self.assertIn("their conversion was lost", self.restart("--minio-data", "consume"))
+            self.assertEqual(self.client(ALICE).list_objects_v2(Bucket="files")["KeyCount"], 0)
+            self.assertEqual(foreign_files(self.scratch / "closed"), files)
+            if not is_reset:
+                self.wait_until(lambda: record in self.call("ballast", "status"), "the record is reported")
+                self.call("ballast", "record", "reset", record)
+
+        self.call("ballast", "key", "create", "--id", "ballastd-minio-conversion")  # as an interruption leaves it
+        self.put_record("minio_conversion", "damaged")
+        self.stop()
+        self.assertIn("--minio-data ignore", self.call(BALLASTD, *self.command, status=1))
+        self.assertIn("buckets may be incomplete", self.run_ballastd(*self.command, "--minio-data", "ignore"))
 
 
 class RootAccessTest(SafeguardCase):
