@@ -10,6 +10,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/optional_thread.h"
+#include "common/rpc/retry_policy.h"
 #include "node/addresses.h"
 #include "node/node_metrics.h"
 #include "services/chunkserver/control/neighbors.h"
@@ -184,10 +185,7 @@ void DiskKeeper::StartMaintenance(client::Client& client, std::function<void()> 
                       .interval = kTickInterval,
                       .first_delay = kTickInterval,
                       .timeout = kTickTimeout},
-                     [this, &client] {
-                       Tick(client);
-                       return absl::OkStatus();
-                     });
+                     [this, &client] { return Tick(client); });
   absl::MutexLock lock(&mu_);
   controller_ = &client.controller();
 }
@@ -215,7 +213,7 @@ void DiskKeeper::StopServersIf(bool only_failed) {
 }
 
 // While no controller responds, the last known registry holds.
-void DiskKeeper::RefreshRegistry(ShardctlClient& controller) {
+absl::Status DiskKeeper::RefreshRegistry(ShardctlClient& controller) {
   v1::WatchRequest request;
   request.set_after_config_version(config_version_);
   {
@@ -223,14 +221,17 @@ void DiskKeeper::RefreshRegistry(ShardctlClient& controller) {
     request.set_registry_version(survey_.registry.version());
   }
   const absl::StatusOr<v1::WatchResponse> response = controller.Watch(request, 2 * kTickInterval);
-  if (!response.ok()) return;
+  RETURN_IF_ERROR(response.status());
   config_version_ = response->config_version();
   absl::MutexLock lock(&mu_);
   if (response->has_registry()) survey_.SetRegistry(response->registry());
+  return absl::OkStatus();
 }
 
-void DiskKeeper::Tick(client::Client& client) {
-  RefreshRegistry(client.controller());
+// What fails on a single disk is that disk's problem, which has its own finding.
+JobResult DiskKeeper::Tick(client::Client& client) {
+  JobResult result(RefreshRegistry(client.controller()));
+  result.has_own_finding = IsRetryable(result.status);  // of the member that does not respond
   each_round_();
   ReportChanges();
   TakeBackReturnedDisks();
@@ -248,6 +249,7 @@ void DiskKeeper::Tick(client::Client& client) {
     scrubbed_at_ = ticks_;
     scrub_rest_ticks_ = kScrubRestFactor * ((RealClock().SteadyNow() - begun) / kTickInterval);
   }
+  return result;
 }
 
 // The master counts the copies on a disk that can be read but not written, and so repairs nothing.

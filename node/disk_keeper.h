@@ -112,8 +112,8 @@ class DiskKeeper : public OwnChunkServers {
   absl::StatusOr<v1::AddDiskResponse> ReplaceMetadataDirectory(const mirror::Place& place);
 
   void OnFailure(size_t index, const absl::Status& status);
-  void RefreshRegistry(ShardctlClient& controller);
-  void Tick(client::Client& client);
+  absl::Status RefreshRegistry(ShardctlClient& controller);
+  JobResult Tick(client::Client& client);
   void StopServersIf(bool only_failed);
   mirror::Goal MirrorGoal() const;
   static void DescribeCopy(const mirror::DiskState& copy, NodeDisk& disk, absl::Status& problem);

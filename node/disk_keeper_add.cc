@@ -59,7 +59,7 @@ void DiskKeeper::AddDisk(v1::AddDiskRequest request, bool named, OnAdded done) {
     maintenance_.Post([this, controller = controller_, request = std::move(request), named,
                        done = std::move(done)]() mutable {
       // The operator may just have removed the disk, or taken it back.
-      RefreshRegistry(*controller);
+      RefreshRegistry(*controller).IgnoreError();
       absl::StatusOr<v1::AddDiskResponse> added = Add(request, named);
       // The response does not depend on whether the operator or the keeper was faster.
       if (added.ok() && taken_back_.erase(added->path()) > 0 &&

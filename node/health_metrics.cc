@@ -48,10 +48,7 @@ HealthMetrics::HealthMetrics(client::Client& client)
   job_.Start({.name = "health_metrics",
               .interval = absl::InfiniteDuration(),
               .first_delay = absl::InfiniteDuration()},
-             [this] {
-               Assess();
-               return absl::OkStatus();
-             });
+             [this] { return Assess(); });
   source_.emplace([this](metrics::Samples& samples) { Collect(samples); });
 }
 
@@ -70,7 +67,7 @@ void HealthMetrics::Collect(metrics::Samples& samples) {
   }
 }
 
-void HealthMetrics::Assess() {
+JobResult HealthMetrics::Assess() {
   const SteadyTime begin = RealClock().SteadyNow();
   client::Redundancy redundancy = client::GetRedundancy(client_, &cancel_);
   if (redundancy.known) {
@@ -94,9 +91,14 @@ void HealthMetrics::Assess() {
   // Timeouts of members that are down take time too, and must not hide the recovery for long.
   const absl::Duration pause = std::clamp((end - begin) * kPauseFactor, kPauseMin,
                                           std::max(absl::Minutes(1), (end - begin) * 10));
+  JobResult result(redundancy.known ? absl::OkStatus()
+                                    : absl::UnavailableError("the store could not be assessed"),
+                   absl::InfiniteDuration());
+  result.has_own_finding = true;
   const absl::MutexLock lock(&mu_);
   latest_ = std::move(redundancy);
   due_ = end + pause;
+  return result;
 }
 
 }  // namespace ballast::standalone

@@ -22,7 +22,7 @@ class HealthMetrics {
 
  private:
   void Collect(metrics::Samples& samples);
-  void Assess();
+  JobResult Assess();
 
   client::Client& client_;
   client::Cancellation cancel_;

@@ -9,6 +9,8 @@
 #include "client/admin/cluster_nodes.h"
 #include "common/base/log.h"
 #include "common/env/clock.h"
+#include "common/rpc/patience.h"
+#include "common/rpc/retry_policy.h"
 #include "common/rpc/server_call.h"
 #include "node/addresses.h"
 #include "node/former_member.h"
@@ -71,8 +73,8 @@ JobResult PeerMonitor::Tick() {
     if (led && !masters_led) IntroduceMovedMasters();
     if (controller_.members().members_size() > 1) RememberMembership(options_.disks, true);
     if (RealClock().SteadyNow() >= next_test_) {
-      if (led) RefreshPorts();
-      closed_ = shardctl::FindUnreachable(ports_.Next(closed_), kMonitorTimeout);
+      refreshed_ = led ? RefreshPorts() : absl::UnavailableError("the controllers have no leader");
+      closed_ = shardctl::FindUnreachable(ports_.Next(closed_), AdaptedTimeout(kMonitorTimeout));
       std::vector<std::string> confirmed = ports_.Confirm(closed_, RealClock().SteadyNow());
       next_test_ = RealClock().SteadyNow() + kPortTestInterval;
       absl::MutexLock lock(&mu_);
@@ -95,7 +97,9 @@ JobResult PeerMonitor::Tick() {
       next_test_ = SteadyTime();
     }
   }
-  return {absl::OkStatus(), secured ? kMonitorInterval : kMonitorTimeout};
+  JobResult result(refreshed_, secured ? kMonitorInterval : kMonitorTimeout);
+  result.has_own_finding = IsRetryable(refreshed_);  // of the member that does not respond
+  return result;
 }
 
 // A start reports its own wait, so this begins with the first leader.
@@ -152,16 +156,16 @@ void PeerMonitor::IntroduceMovedMasters() {
 }
 
 // The cluster's lists grow with it, so they are read only after a change and once per rotation.
-void PeerMonitor::RefreshPorts() {
+absl::Status PeerMonitor::RefreshPorts() {
   const auto known = cluster_.Watch(watch_);
   if (!known.ok()) {
     watch_.Clear();
-    return;
+    return known.status();
   }
   if (known->has_registry()) registry_ = known->registry();
   if (known->has_registry() || ports_.ends_rotation()) {
     const auto cluster = cluster_.Call<v1::ListNodesResponse>(v1::ListNodesRequest());
-    if (!cluster.ok()) return;
+    if (!cluster.ok()) return cluster.status();
     ports_.SetCluster(*cluster, registry_, controller_.identity().node.value());
   }
   watch_.set_after_config_version(known->config_version());
@@ -169,6 +173,7 @@ void PeerMonitor::RefreshPorts() {
   if (ports_.empty() && controller_.members().members_size() == 1) {
     RememberMembership(options_.disks, false);
   }
+  return absl::OkStatus();
 }
 
 }  // namespace ballast::standalone

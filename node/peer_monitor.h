@@ -44,7 +44,7 @@ class PeerMonitor {
   void ReportMajority(bool led);
   void IntroduceMembers();
   void IntroduceMovedMasters();
-  void RefreshPorts();
+  absl::Status RefreshPorts();
 
   const Options options_;
   const security::SecurityStore& security_;
@@ -58,6 +58,7 @@ class PeerMonitor {
   v1::WatchRequest watch_;                 // names what has been read
   v1::Registry registry_;
   PortRotation ports_;
+  absl::Status refreshed_;           // the outcome of the last attempt to update `ports_`
   std::vector<std::string> closed_;  // at the last test
 
   mutable absl::Mutex mu_;

@@ -44,7 +44,7 @@ absl::Status ResealKind(Client& client, const RecordKind& kind) {
     const absl::Status status =
         RepeatOnConflict([&] { return ResealRecord(Records(client), entry.second.key(), keys); });
     if (absl::IsNotFound(status) || absl::IsDataLoss(status)) continue;
-    if (!IsUnreadableRecord(status)) RETURN_IF_ERROR(status);
+    if (EndsResealing(status)) RETURN_IF_ERROR(status);
     first.Update(status);
   }
   return first;
@@ -52,13 +52,19 @@ absl::Status ResealKind(Client& client, const RecordKind& kind) {
 
 }  // namespace
 
+bool EndsResealing(const absl::Status& status) {
+  return !IsUnreadableRecord(status) &&
+         (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+          absl::IsCancelled(status));
+}
+
 absl::Status ResealRecords(Client& client, absl::string_view prefix) {
   absl::Status first;
   for (const RecordKind& kind : RecordKinds()) {
     if (kind.secrets == RecordKind::Secrets::kNone || (!prefix.empty() && prefix != kind.prefix()))
       continue;
     const absl::Status status = ResealKind(client, kind);
-    if (!IsUnreadableRecord(status)) RETURN_IF_ERROR(status);
+    if (EndsResealing(status)) RETURN_IF_ERROR(status);
     first.Update(status);
   }
   return first;

@@ -43,6 +43,14 @@ bool IsSuperseded(const absl::Status& status) {
   return code == kOperationAborted.name || code == kNoSuchBucket.name;
 }
 
+// The failure of one object or upload goes into `first`, and the sweep continues. Returns one that
+// concerns the rest too.
+absl::Status DeferItemFailure(const absl::Status& status, absl::Status& first) {
+  if (status.ok() || IsSuperseded(status) || absl::IsCancelled(status)) return status;
+  first.Update(status);
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 Lifecycle::Lifecycle(client::Client& client, Buckets& buckets, absl::Duration interval)
@@ -208,13 +216,14 @@ absl::Status Lifecycle::ExpireObjects(const Bucket& bucket, const LifecycleRule&
     return CheckSameRules(bucket, buckets_.Find(bucket.name, epoch_min));
   };
   std::vector<client::Deletion> due;
+  absl::Status first;
   const auto delete_due = [&]() -> absl::Status {
     for (const auto& result : versions.DeleteAll(std::exchange(due, {}), guard)) {
       // What has changed since it was listed, is locked, or has yet to be replicated, stays.
       const v1::Reason reason = ReasonOf(result.status());
       if (reason != v1::REASON_OBJECT_NOT_FOUND && reason != v1::REASON_GENERATION_MISMATCH &&
           reason != v1::REASON_OBJECT_LOCKED) {
-        RETURN_IF_ERROR(result.status());
+        RETURN_IF_ERROR(DeferItemFailure(result.status(), first));
       }
     }
     return absl::OkStatus();
@@ -226,7 +235,8 @@ absl::Status Lifecycle::ExpireObjects(const Bucket& bucket, const LifecycleRule&
         return delete_due();
       }));
   planner.Finish(due);
-  return delete_due();
+  RETURN_IF_ERROR(delete_due());
+  return first;
 }
 
 absl::Status Lifecycle::ExpireUploads(const Bucket& bucket, const LifecycleRule& rule,
@@ -235,6 +245,7 @@ absl::Status Lifecycle::ExpireUploads(const Bucket& bucket, const LifecycleRule&
   const std::string prefix = absl::StrCat(bucket.name, "/", rule.prefix);
   std::string after;
   uint64_t after_id = 0;
+  absl::Status first;
   while (true) {
     ASSIGN_OR_RETURN(const client::UploadPage page,
                      client_.uploads().List(prefix, after, after_id, kListPageMax, &stop_));
@@ -245,10 +256,12 @@ absl::Status Lifecycle::ExpireUploads(const Bucket& bucket, const LifecycleRule&
       const uint64_t since = round.clocks.AgeStart(upload.begun_unix_ms(), round.now);
       if (round.now < rule.UploadExpiry(after.substr(bucket.name.size() + 1), since)) continue;
       RETURN_IF_ERROR(CheckSameRules(bucket, buckets_.FindCurrent(bucket.name)).status());
-      RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id(), &stop_));
+      absl::Status aborted = client_.uploads().Abort(upload.upload_id(), &stop_);
+      if (absl::IsUnavailable(aborted)) return aborted;  // each would wait for the same timeout
+      RETURN_IF_ERROR(DeferItemFailure(aborted, first));
       job_.NoteProgress();
     }
-    if (!page.more || page.uploads.empty()) return absl::OkStatus();
+    if (!page.more || page.uploads.empty()) return first;
   }
 }
 

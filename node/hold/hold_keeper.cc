@@ -209,8 +209,10 @@ JobResult HoldKeeper::Watch() {
   BreakIfDiskIsGone();
   const std::vector<std::string> directories = WorkingDirectories();
   std::string shortage;
+  absl::Status status;
   for (const std::string& path : directories) {
     const absl::StatusOr<SpaceInfo> space = fs_.Space(path);
+    status.Update(space.status());
     if (space.ok() &&
         IsShortOfSpace(space->capacity_bytes, space->free_bytes, fs_.HiddenBytes(path))) {
       shortage = path + " is short of space";
@@ -229,7 +231,8 @@ JobResult HoldKeeper::Watch() {
       End(hold, absl::StrCat("its lease of ", absl::FormatDuration(hold->lease), " expired"));
     }
   }
-  return {absl::OkStatus(), holds_.empty() ? absl::InfiniteDuration() : kWatchInterval};
+  if (holds_.empty()) return {absl::OkStatus(), absl::InfiniteDuration()};
+  return status;
 }
 
 void HoldKeeper::Prepare(uint64_t id, int attempts_left) {

@@ -7,12 +7,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/admin/records.h"
+#include "client/master/retry_loop.h"
 #include "client/object/history.h"
 #include "common/base/rng.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
+#include "common/types/history.h"
 #include "common/types/reserved_keys.h"
 #include "common/types/unbucketed.h"
 #include "gateway/s3/model/errors.h"
@@ -39,6 +41,37 @@ absl::Status SetReplication(Replication replication, Bucket& bucket) {
   AssignTargetIds(rng, absl::ToUnixMillis(RealClock().WallNow()), replication);
   RETURN_IF_ERROR(ShardTargetsOf(replication).status());
   bucket.replication = EncodeReplication(replication);
+  return absl::OkStatus();
+}
+
+// False for a bucket that is gone, and for causes that the status of replication names.
+bool IsUnexplained(const absl::Status& status) {
+  if (status.ok() || client::IsUnreadableRecord(status)) return false;
+  const std::string code = ErrorOf(status).name;
+  return code != kNoSuchBucket.name && code != kInvalidBucketState.name &&
+         ReasonOf(status) != v1::REASON_NOT_SUPPORTED_YET;
+}
+
+absl::Status ApplyRulesToBucket(client::Client& client, Buckets& buckets,
+                                const std::vector<StoreRule>& rules, Bucket& bucket) {
+  if (!bucket.view.empty() || bucket.state != Bucket::State::kOpen) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const Replication stored, ParseReplication(bucket.replication));
+  Replication wanted = stored;
+  FollowStoreRules(rules, bucket.name, wanted);
+  if (wanted.targets.size() > kReplicationTargetsMax)
+    return absl::OkStatus();  // the status says so
+  if (wanted != stored) {
+    // The rules are read after the bucket, so that older ones cannot undo what newer ones have done.
+    const auto follow = [&](const Bucket&, Replication& replication) -> absl::Status {
+      ASSIGN_OR_RETURN(const std::vector<StoreRule> current, LoadStoreRules(client));
+      FollowStoreRules(current, bucket.name, replication);
+      return absl::OkStatus();
+    };
+    RETURN_IF_ERROR(ChangeReplication(buckets, bucket.name, follow));
+  } else if (!bucket.rules_pending || bucket.replication.empty()) {
+    return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(bucket, buckets.SettleRules(bucket.name));
   return absl::OkStatus();
 }
 
@@ -91,26 +124,17 @@ absl::StatusOr<std::vector<Bucket>> ApplyStoreRules(client::Client& client, Buck
   ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, std::move(loaded));
   ASSIGN_OR_RETURN(std::vector<Bucket> all, buckets.List());
   // Last, because its targets take the keys of any bucket that has no rules yet.
-  if (auto rest = buckets.FindCurrent(kUnbucketed); rest.ok()) all.push_back(*std::move(rest));
+  absl::StatusOr<Bucket> rest = buckets.FindCurrent(kUnbucketed);
+  absl::Status first = IsUnexplained(rest.status()) ? rest.status() : absl::OkStatus();
+  if (rest.ok()) all.push_back(*std::move(rest));
   for (Bucket& bucket : all) {
-    const absl::StatusOr<Replication> stored = ParseReplication(bucket.replication);
-    if (!stored.ok() || !bucket.view.empty() || bucket.state != Bucket::State::kOpen) continue;
-    Replication wanted = *stored;
-    FollowStoreRules(rules, bucket.name, wanted);
-    if (wanted != *stored) {
-      // The rules are read after the bucket, so that older ones cannot undo what newer ones have done.
-      const absl::Status changed = ChangeReplication(
-          buckets, bucket.name, [&](const Bucket&, Replication& replication) -> absl::Status {
-            ASSIGN_OR_RETURN(const std::vector<StoreRule> current, LoadStoreRules(client));
-            FollowStoreRules(current, bucket.name, replication);
-            return absl::OkStatus();
-          });
-      if (!changed.ok()) continue;
-    } else if (!bucket.rules_pending || bucket.replication.empty()) {
-      continue;
-    }
-    if (auto settled = buckets.SettleRules(bucket.name); settled.ok()) bucket = *std::move(settled);
+    const absl::Status status = ApplyRulesToBucket(client, buckets, rules, bucket);
+    if (!IsUnexplained(status)) continue;
+    first.Update(client::Annotate(
+        status, absl::StrCat("bucket '", bucket.name,
+                             "' does not follow the rules for all buckets yet: ")));
   }
+  RETURN_IF_ERROR(first);
   std::erase_if(all, [](const Bucket& bucket) { return bucket.name == kUnbucketed; });
   return all;
 }

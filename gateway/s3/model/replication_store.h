@@ -31,7 +31,8 @@ absl::Status ChangeReplication(Buckets& buckets, const std::string& name,
                                const ReplicationChange& change);
 
 // Returns all buckets, after it has made them follow the store's rules and finished interrupted changes of
-// replication. It writes nothing if they already do. A bucket that cannot be changed is returned as it is.
+// replication. It writes nothing if they already do. A bucket that cannot have the rules is returned as it is.
+// Any other failure of a bucket is returned after the others are done.
 absl::StatusOr<std::vector<Bucket>> ApplyStoreRules(client::Client& client, Buckets& buckets);
 
 // Gives a bucket that is about to be created the targets of the store's rules, and no others.

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
+#include "common/env/memory_budget.h"
 #include "gateway/s3/observe/line_queue.h"
 #include "gateway/s3/observe/log_file.h"
 #include "gateway/s3/observe/request_lines.h"
@@ -18,7 +19,6 @@
 namespace ballast::s3 {
 namespace {
 
-constexpr size_t kLogQueueBytesMax = MiB(8);
 constexpr absl::Duration kLogBatchInterval = absl::Milliseconds(20);
 constexpr absl::Duration kLogRetryInterval = absl::Seconds(1);
 constexpr absl::Duration kLogFlushTimeout = absl::Seconds(3);
@@ -48,6 +48,13 @@ class RequestLog::Writer {
     finished_changed_.NotifyAll();
   }
 
+  // The error of the last write, or that the current one was already in progress at the last call.
+  absl::Status Check() {
+    const absl::MutexLock lock(&mu_);
+    const bool blocks = std::exchange(write_was_seen_, writing_);
+    return blocks ? absl::DeadlineExceededError("the file blocks") : written_;
+  }
+
   // Returns whether Run has finished.
   bool Stop() {
     queue_.Close();
@@ -57,9 +64,21 @@ class RequestLog::Writer {
   }
 
  private:
+  absl::Status Append(absl::string_view& lines) {
+    {
+      const absl::MutexLock lock(&mu_);
+      writing_ = true;
+    }
+    absl::Status status = file_->Append(lines);
+    const absl::MutexLock lock(&mu_);
+    writing_ = write_was_seen_ = false;
+    written_ = status;
+    return status;
+  }
+
   void WriteWithRetries(absl::string_view lines) {
     for (bool warned = false, closed = false; !lines.empty();) {
-      const absl::Status status = file_->Append(lines);
+      const absl::Status status = Append(lines);
       if (status.ok()) return;
       if (closed) {
         LogError("request_log.incomplete", {{"log", flag_},
@@ -82,9 +101,12 @@ class RequestLog::Writer {
 
   const char* const flag_;
   const std::unique_ptr<LogFile> file_;
-  LineQueue queue_{kLogQueueBytesMax};
+  LineQueue queue_{ProcessMemoryBudget().queue_bytes / 4};
   absl::Mutex mu_;
   SteadyCondition finished_changed_;
+  bool writing_ ABSL_GUARDED_BY(mu_) = false;
+  bool write_was_seen_ ABSL_GUARDED_BY(mu_) = false;
+  absl::Status written_ ABSL_GUARDED_BY(mu_);
   bool finished_ ABSL_GUARDED_BY(mu_) = false;
 };
 
@@ -98,7 +120,12 @@ absl::StatusOr<std::unique_ptr<RequestLog>> RequestLog::Open(Kind kind, const st
 }
 
 RequestLog::RequestLog(Kind kind, std::shared_ptr<Writer> writer)
-    : kind_(kind), writer_(std::move(writer)), thread_([shared = writer_] { shared->Run(); }) {}
+    : kind_(kind), writer_(std::move(writer)), thread_([shared = writer_] { shared->Run(); }) {
+  health_.Start({.name = kind == Kind::kAudit ? "audit_log" : "access_log",
+                 .interval = kLogRetryInterval,
+                 .remedy = "correct the cause; lines that do not fit into the queue are lost"},
+                [this] { return writer_->Check(); });
+}
 
 RequestLog::~RequestLog() {
   if (writer_->Stop()) {

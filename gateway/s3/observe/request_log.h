@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "absl/status/statusor.h"
+#include "common/env/periodic_job.h"
 #include "gateway/s3/observe/request_record.h"
 
 namespace ballast::s3 {
@@ -31,6 +32,7 @@ class RequestLog final : public RequestObserver {
   const Kind kind_;
   const std::shared_ptr<Writer> writer_;  // shared with `thread_`, which outlives this if it blocks
   std::thread thread_;
+  PeriodicJob health_;  // fails while the file does
 };
 
 }  // namespace ballast::s3

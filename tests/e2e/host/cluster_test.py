@@ -2,6 +2,7 @@
 """Three machines that are firewalled, die, wait for each other and exchange their addresses."""
 
 import json
+import re
 import shutil
 
 import machines_case
@@ -11,6 +12,7 @@ from s3_load import ACCESS_KEY, SECRET_KEY
 from store_case import http_status
 
 BACKUPS = ("--backup-interval", "1s", "--backup-keep", "2")
+FLAGS = (*BACKUPS, "--metrics-address", ":9740")
 ABOUT_MACHINES = {"CODE_MACHINE_DOWN", "CODE_PORT_UNREACHABLE", "CODE_VOTER_DOWN"}
 
 
@@ -37,8 +39,8 @@ class ClusterTest(MachinesCase):
         self.load.advance(3)
 
     def test_1_each_voter_takes_and_rotates_backups(self):
-        a = self.found("a", *BACKUPS)
-        machines = [a, self.join("b", a, *BACKUPS), self.join("c", a, *BACKUPS)]
+        a = self.found("a", *FLAGS)
+        machines = [a, self.join("b", a, *FLAGS), self.join("c", a, *FLAGS)]
         self.wait_for_voters(machines)
         self.load.finish()
         for machine in machines:
@@ -77,6 +79,11 @@ class ClusterTest(MachinesCase):
                       lambda status: sorted(machine_findings(status)) == down and
                       "CODE_NO_LEADER" in [finding["code"] for finding in status["findings"]])
         self.wait_for("it says so", asked.log, lambda log: "start them, or check the network" in log)
+
+        def failed_jobs():
+            metrics = fetch(f"http://{asked.host}:9740/metrics", source="").body.decode()
+            return set(re.findall(r'ballast_job_failures_total{name="(\w+)"} [1-9]', metrics))
+        self.wait_for("its jobs count failures", failed_jobs, {"disks", "health_metrics", "peers"}.issubset)
 
     def test_4_a_node_without_a_majority_says_so_and_can_be_stopped(self):
         a = self.machines["a"]

@@ -7,10 +7,14 @@ add_subdirectory(same_answers)
 ballast_test(s3_rules_test LABEL integration
   ALONE
     bucket_settings_test.cc
+    failing_items_test.cc
     limited_rights_test.cc
     object_attributes_test.cc
+    rate_limits_test.cc
     removed_users_test.cc
     plaintext_scan_test.cc
     store_harness_test.cc
     system_records_test.cc
   DEPS apply_provision disk_conversion store_harness test_support)
+# A process of its own, because the finding OVERLOADED is the whole process's.
+ballast_test(s3_admission_test LABEL integration SOURCES admission_test.cc DEPS store_harness)
