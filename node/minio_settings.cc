@@ -14,6 +14,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
@@ -205,6 +206,23 @@ absl::Status ResolveMinioProtections(MinioVariables& variables, Options& options
     options.notes.emplace_back(
         "new objects are encrypted with SSE-S3 under this store's sealing key, not under MinIO's "
         "key. The sealing key is on the disks; to protect stolen disks, use --encryption-key-file");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ResolveMinioAdmission(const CommandLine::Outcome& parsed, MinioVariables& variables,
+                                   Options& options) {
+  const auto take = [&](const char* flag, const char* name) {
+    return parsed.given.contains(flag) ? std::string() : variables.Take(name);
+  };
+  s3::AdmissionOptions& admission = options.s3.admission;
+  const std::string count = take("--requests-max", "MINIO_API_REQUESTS_MAX");
+  if (!count.empty() && !absl::SimpleAtoi(count, &admission.requests_max)) {
+    return InvalidArgument("MINIO_API_REQUESTS_MAX must be a number, or 0 for automatic");
+  }
+  const std::string wait = take("--requests-deadline", "MINIO_API_REQUESTS_DEADLINE");
+  if (!wait.empty() && (wait[0] == '-' || !absl::ParseDuration(wait, &admission.deadline))) {
+    return InvalidArgument("MINIO_API_REQUESTS_DEADLINE must be a duration, such as 30s");
   }
   return absl::OkStatus();
 }

@@ -37,6 +37,10 @@ absl::Status ResolveMinioKey(bool minio_form, const CommandLine::Outcome& parsed
 // Root access and automatic encryption. They count in any form of the command line.
 absl::Status ResolveMinioProtections(MinioVariables& variables, Options& options);
 
+// The limit and the deadline of requests, unless flags give them.
+absl::Status ResolveMinioAdmission(const CommandLine::Outcome& parsed, MinioVariables& variables,
+                                   Options& options);
+
 // Turns the positional arguments into disks, with ranges expanded.
 absl::Status ResolveMinioDisks(bool minio_form, MinioVariables& variables, Options& options);
 

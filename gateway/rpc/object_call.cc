@@ -118,7 +118,8 @@ absl::Status ObjectCall::Serve(S3Equivalent equivalent,
                                       .body = equivalent.body},
                           .name = name_,
                           .caller = is_signed() ? &*caller_ : nullptr,
-                          .names_bucket = is_signed() || equivalent.names_bucket},
+                          .names_bucket = is_signed() || equivalent.names_bucket,
+                          .ticket = &ticket},
                          std::move(handler));
 }
 

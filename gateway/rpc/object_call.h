@@ -46,6 +46,7 @@ class ObjectCall {
   s3::Router& router;
   BlockingCall& rpc;
   ObjectCallSummary& summary;
+  s3::AdmissionTicket ticket{router.admission(), [this] { return rpc.cancel().cancelled(); }};
 
  private:
   std::optional<s3::Caller> caller_;

@@ -124,6 +124,7 @@ class Download {
     }
     const uint64_t length = std::min<uint64_t>(
         request_.has_length_bytes() ? request_.length_bytes() : size_, size_ - offset);
+    RETURN_IF_ERROR(admitted_.AwaitTurn({s3::Work::Kind::kDownload, length}));
     summing_ = response_.object().crc32c_unknown() && length == size_ &&
                (IsOnePiece() || call_.rpc.Header(kCrc32cMetadata) != kCrc32cOptional);
     crc_ = {};
@@ -141,11 +142,14 @@ class Download {
     if (summing_) crc_ = ExtendCrc32c(crc_, bytes);
     if (summing_ && !IsOnePiece()) return absl::OkStatus();
     while (!bytes.empty()) {
-      const absl::string_view piece = bytes.substr(0, kPieceBytes - data_.size());
-      if (data_.empty() && !IsOnePiece()) data_.reserve(kPieceBytes);
+      const size_t full = summing_
+                              ? kPieceBytes
+                              : std::clamp(call_.ticket.PieceBytesMax(), data_.size(), kPieceBytes);
+      const absl::string_view piece = bytes.substr(0, full - data_.size());
+      if (data_.empty() && !IsOnePiece()) data_.reserve(full);
       data_.append(piece.data(), piece.size());
       bytes.remove_prefix(piece.size());
-      if (data_.size() == kPieceBytes) RETURN_IF_ERROR(Flush());
+      if (data_.size() == full) RETURN_IF_ERROR(Flush());
     }
     return absl::OkStatus();
   }
@@ -153,9 +157,12 @@ class Download {
   absl::Status Flush() {
     // This keeps the router from running the handler again.
     if (!admitted_.response.begun()) RETURN_IF_ERROR(admitted_.response.Send(200));
-    call_.summary.sent_bytes += data_.size();
+    const size_t bytes = data_.size();
+    call_.summary.sent_bytes += bytes;
+    call_.ticket.OnClientWait();
     absl::Status sent = call_.rpc.WriteWithData(response_, wire::GetResponse::kDataFieldNumber,
                                                 std::exchange(data_, {}));
+    call_.ticket.OnClientDone(sent.ok() ? bytes : 0);
     response_.Clear();
     return sent;
   }

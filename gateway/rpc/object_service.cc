@@ -61,6 +61,7 @@ constexpr absl::string_view kCredentialErrors[] = {"InvalidAccessKeyId", "Signat
 absl::Status RpcErrorOf(const s3::S3Error& error, const absl::Status& status) {
   const absl::string_view text = status.message();
   if (absl::c_linear_search(kCredentialErrors, error.name)) return absl::UnauthenticatedError(text);
+  if (error.name == s3::kSlowDown.name) return MakeError(v1::REASON_OVERLOADED, text);
   if (error.name == s3::kQuotaExceeded.name) return MakeError(v1::REASON_NO_SPACE, text);
   if (absl::StartsWith(error.name, "BucketAlready")) return absl::AlreadyExistsError(text);
   if (error.name == s3::kOperationAborted.name) return absl::AbortedError(text);
@@ -85,6 +86,7 @@ absl::Status HandleObjectCall(client::Client& client, s3::Router& router, Blocki
   ObjectCall call(client, router, rpc, summary);
   absl::Status status = call.Authenticate();
   if (status.ok()) status = method->handler(call);
+  call.ticket.Finish(status.ok());
   const s3::S3Error error = s3::ErrorOf(status);
   if (error.http_status == 500) return status;
   rpc.context().AddTrailingMetadata(kS3ErrorTrailer, error.name);

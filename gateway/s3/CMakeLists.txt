@@ -9,7 +9,7 @@ ballast_library(s3_http
           http/body_reader.cc http/chunked_reader.cc http/client_stream.cc http/connection.cc
           http/connection_table.cc http/forwarded.cc http/message_body.cc http/request_head.cc http/response.cc
           http/s3_error.cc http/server.cc http/tls_context.cc http/transport.cc http/uri_coding.cc
-          model/target.cc
+          http/socket_budget.cc model/target.cc
   DEPS common_base common_env common_types Boost::headers OpenSSL::SSL PkgConfig::XXHASH)
 
 # Keys and the stored form of encrypted objects. No cluster and no gRPC.
@@ -32,7 +32,12 @@ ballast_library(s3_documents
 
 ballast_library(s3_replication_rules SOURCES model/replication_document.cc model/replication_rules.cc DEPS s3_documents)
 ballast_library(s3_traffic SOURCES observe/traffic_history.cc DEPS common_base)
+ballast_library(s3_rate_limiter SOURCES admission/rate_limiter.cc DEPS common_metrics s3_http)
 ballast_library(s3_metrics SOURCES observe/request_metrics.cc DEPS common_metrics)
+
+# Which requests run when. Pure.
+ballast_library(s3_admission_core
+  SOURCES admission/core/adaptive_limit.cc admission/core/fair_queue.cc admission/core/lane.cc DEPS common_base)
 
 # The access log, the audit log and traces.
 ballast_library(s3_request_log
@@ -42,12 +47,14 @@ ballast_library(s3_request_log
 
 if(BALLAST_GRPC)
   ballast_library(s3_curl SOURCES http/curl_handles.cc DEPS common_env PkgConfig::CURL)
+  ballast_library(s3_admission SOURCES admission/admission.cc model/overload.cc
+    DEPS client common_metrics s3_admission_core s3_http)
   ballast_library(s3_endpoint
     SOURCES api/access.cc api/arguments.cc api/bucket.cc api/call.cc api/copy.cc api/delete.cc api/get.cc api/list.cc
             api/multipart.cc api/multipart_complete.cc api/object_writes.cc api/put.cc api/rights.cc api/streams.cc
             api/tagging.cc api/uploads.cc model/buckets.cc model/errors.cc model/object_facts.cc
             api/versioning.cc api/versions.cc model/expiry_planner.cc model/quotas.cc model/rewind_planner.cc
-            endpoint.cc health.cc lifecycle.cc operations.cc router.cc router_delegation.cc
+            endpoint.cc health.cc lifecycle.cc operations.cc router.cc router_admission.cc router_delegation.cc
             model/replica_entries.cc model/unbucketed_objects.cc
             api/purge.cc api/replicas.cc error_response.cc model/expiry_clock.cc model/job_reports.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
     ALONE
@@ -63,7 +70,7 @@ if(BALLAST_GRPC)
             model/bucket_record.cc model/deleted_buckets.cc model/undelete_planner.cc model/undo_window.cc
 
             local_operations.cc model/auto_encryption.cc model/snapshots.cc model/plain_attributes.cc model/plaintext_scan.cc model/view_name.cc model/views.cc
-    DEPS common_replica_origin s3_crypto s3_documents s3_metrics s3_replication_rules
+    DEPS common_replica_origin s3_admission s3_crypto s3_documents s3_metrics s3_rate_limiter s3_replication_rules
          s3_request_log s3_traffic client s3_curl s3_oidc)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
   ballast_library(s3_openid_settings SOURCES openid_settings.cc DEPS s3_oidc)

@@ -32,6 +32,8 @@ class Endpoint {
   // For the console.
   Router& router();
   TrafficHistory& traffic();
+  // Refuses the requests that wait for admission, so that no port waits for them when it stops.
+  void StopQueueing();
   // Lets requests under way end for so long.
   void Stop(absl::Duration grace);
 

@@ -106,6 +106,10 @@ void EndpointFlags::AddTo(FlagSet& flags) {
                 "Close a download if the client reads nothing for this long")
       .Duration("--receive-timeout", &receive_timeout,
                 "Close an upload if the client sends nothing for this long")
+      .Duration("--requests-deadline", &admission.deadline,
+                "Respond with SlowDown to a request that has waited this long for its turn")
+      .Uint("--requests-max", &admission.requests_max,
+            "Run at most this many small requests, and as many transfers, at once; 0: automatic")
       .Duration("--lifecycle-interval", &lifecycle_interval,
                 "Time between two runs of the lifecycle rules")
       .String("--access-log", &access_log,
@@ -146,6 +150,7 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
   options.access_log = access_log;
   options.audit_log = audit_log;
   options.region = region;
+  options.admission = admission;
   options.allow_v2 = allow_v2;
   options.request_metrics = !no_request_metrics;
   for (const std::string& domain : website_domains) {

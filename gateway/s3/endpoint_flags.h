@@ -29,6 +29,7 @@ struct EndpointFlags {
   std::string website_address = "";
   std::vector<std::string> website_domains = {};
   std::string admin_api = "";  // "on", "off", or empty: as the console
+  AdmissionOptions admission = {};
 
   void AddTo(FlagSet& flags);
   // INVALID_ARGUMENT with one line that names the flag.

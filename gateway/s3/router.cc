@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -14,7 +13,6 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/env/usable_memory.h"
 #include "common/types/error.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
@@ -26,6 +24,7 @@
 #include "gateway/s3/body/payload.h"
 #include "gateway/s3/error_response.h"
 #include "gateway/s3/http/counting_reader.h"
+#include "gateway/s3/http/socket_budget.h"
 #include "gateway/s3/model/cors.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -71,6 +70,11 @@ absl::Status RunHandler(const Operation& operation, Call& call) {
     RETURN_IF_ERROR(DiscardBody(operation, call.request, call.caller));
   }
   return operation.handler(call);
+}
+
+// For reading the credentials in a body. All such requests have one share.
+absl::Status EnterUnauthenticated(AdmissionTicket& ticket) {
+  return ticket.Repeat([&ticket] { return ticket.Enter({}); });
 }
 
 // MinIO's admin clients sign with an empty region. Any other request can be for a bucket named "minio".
@@ -141,13 +145,18 @@ void Router::Run(const Request& received, const Caller* console_caller, bool of_
   response.AddHeader("Server", "Ballast");
   response.AddHeader("x-amz-request-id", id);
   response.AddHeader("x-amz-id-2", id);
-  CountingReader body(received.body);
+  AdmissionTicket ticket(admission_, [socket = received.socket] { return HasPeerClosed(socket); });
+  Throttle throttle(rate_limiter_, [&ticket](absl::Duration delay) { return ticket.Delay(delay); });
+  response.SetObserver(&ticket);
+  CountingReader body(received.body, &ticket);
   Request request = received;
   request.body = &body;
-  Exchange exchange{request, response, RealClock().WallNow(), console_caller};
+  Exchange exchange{request, response, RealClock().WallNow(), console_caller, ticket, &throttle};
   std::string error;
-  if (const absl::Status status = of_website ? DispatchWebsite(exchange) : Dispatch(exchange);
-      !status.ok()) {
+  const absl::Status status = of_website ? DispatchWebsite(exchange) : Dispatch(exchange);
+  ticket.Finish(status.ok());
+  response.SetObserver(nullptr);
+  if (!status.ok()) {
     SendError(request, status, id, exchange.format, response);
     if (response.status() != kNotModified.http_status) error = ErrorOf(ToS3(status)).name;
   }
@@ -195,39 +204,21 @@ void Router::StreamTrace(Exchange& exchange) {
   });
 }
 
-// Leaves threads for refusals and health checks.
-uint64_t Router::RequestsInFlightMax() const {
-  constexpr uint64_t kBytesPerRequest = MiB(4);
-  constexpr uint64_t kRequestsMin = 64;
-  const auto threads = static_cast<uint64_t>(options_.http.threads_max);
-  return std::min(threads - threads / 32,
-                  std::max(kRequestsMin, UsableMemoryBytes() / kBytesPerRequest));
-}
-
-// The caller decrements the count, also after a failure.
-absl::Status Router::CountRequest() {
-  return ++requests_in_flight_ > requests_max_
-             ? MakeError(kSlowDown, "too many requests in flight; retry later")
-             : absl::OkStatus();
-}
-
 absl::Status Router::DispatchWebsite(Exchange& exchange) {
   exchange.operation = kWebsiteOperation;
   exchange.format = ErrorFormat::kWebsite;
   const Request& request = exchange.request;
   ASSIGN_OR_RETURN(exchange.name, ParseWebsiteName(request, options_));
-  const absl::Cleanup done = [this] { --requests_in_flight_; };
-  RETURN_IF_ERROR(CountRequest());
   const absl::Status cors = AddCorsHeaders(exchange);
   if (request.method == "OPTIONS") return cors.ok() ? exchange.response.Send(200) : cors;
   ASSIGN_OR_RETURN(const Bucket bucket, buckets_.Find(exchange.name.bucket));
   const auto read = [&](const Request& inner, const std::string& key,
                         Response& response) -> absl::Status {
-    Exchange one{inner, response, exchange.begun, nullptr};
+    Exchange one{inner, response, exchange.begun, nullptr, exchange.ticket, exchange.throttle};
     one.name = {bucket.name, key};
     RETURN_IF_ERROR(CheckObjectName(one.name));
     ASSIGN_OR_RETURN(const Operation* const operation, Route(inner, one.name, one.query));
-    return Serve(one, *operation, Caller());
+    return one.ticket.Repeat([&] { return Serve(one, *operation, Caller()); });
   };
   return ServeWebsitePage(request, bucket, exchange.name.key, OriginOf(request), read,
                           exchange.response);
@@ -245,8 +236,6 @@ absl::Status Router::Dispatch(Exchange& exchange) {
     exchange.operation = "Health";
     return health_.Respond(*check, exchange.query, exchange.response);
   }
-  const absl::Cleanup done = [this] { --requests_in_flight_; };
-  RETURN_IF_ERROR(CountRequest());
   if (!of_console && IsTraceRequest(request, exchange.name)) {
     exchange.operation = kTraceOperation;
     exchange.name = {};
@@ -271,12 +260,15 @@ absl::Status Router::Dispatch(Exchange& exchange) {
                                             : ServeSts(exchange, **operation);
     }
   }
-  ASSIGN_OR_RETURN(const Caller caller, of_console
-                                            ? absl::StatusOr<Caller>(*exchange.console_caller)
-                                            : authenticator_.Authenticate(request, exchange.begun));
-  RETURN_IF_ERROR(operation.status());
-  RETURN_IF_ERROR(CheckObjectName(exchange.name));
-  return Serve(exchange, **operation, caller);
+  // After a wait, keys and buckets are read again, but times are still judged by `begun`.
+  return exchange.ticket.Repeat([&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const Caller caller,
+                     of_console ? absl::StatusOr<Caller>(*exchange.console_caller)
+                                : authenticator_.Authenticate(request, exchange.begun));
+    RETURN_IF_ERROR(operation.status());
+    RETURN_IF_ERROR(CheckObjectName(exchange.name));
+    return Serve(exchange, **operation, caller);
+  });
 }
 
 // The status matters only to a preflight request: browsers enforce CORS on all others.
@@ -308,6 +300,7 @@ absl::Status Router::Admit(Exchange& exchange, const Operation& operation, const
   exchange.access_key_id = caller.access_key_id;
   ASSIGN_OR_RETURN(exchange.principal,
                    rights_.Identify(caller.access_key_id, caller.session_token, exchange.begun));
+  RETURN_IF_ERROR(ThrottleUser(exchange));
   exchange.action = iam::FindAction(operation.action);
   CHECK(exchange.action != nullptr) << operation.action;
   const auto check_limits = [&](const std::string& bucket) {
@@ -360,6 +353,7 @@ absl::Status Router::Serve(Exchange& exchange, const Operation& operation, const
 absl::Status Router::ServeSts(Exchange& exchange, const Operation& operation) {
   exchange.format = ErrorFormat::kSts;
   const Request& request = exchange.request;
+  RETURN_IF_ERROR(EnterUnauthenticated(exchange.ticket));
   ASSIGN_OR_RETURN(const std::string body, ReadAll(*request.body, kStsBodyBytesMax));
   const absl::StatusOr<Query> given =
       ParseQuery(absl::StrCat(SplitTarget(request.target).query, "&", body));
@@ -368,32 +362,40 @@ absl::Status Router::ServeSts(Exchange& exchange, const Operation& operation) {
     return AssumeRoleWithWebIdentity(request, *given, exchange.begun, rights_, exchange.principal,
                                      exchange.detail, exchange.response);
   }
-  ASSIGN_OR_RETURN(const Caller caller,
-                   authenticator_.AuthenticateSts(request, body, exchange.begun));
-  ASSIGN_OR_RETURN(exchange.query, given);
-  RETURN_IF_ERROR(Admit(exchange, operation, caller));
-  if (exchange.query.Get("Action") == kGetCallerIdentity) {
-    exchange.operation = kGetCallerIdentity;
-    return GetCallerIdentity(exchange.principal, exchange.response);
-  }
-  return Invoke(exchange, operation, FormCaller{caller}, Arguments(), nullptr);
+  exchange.ticket.Finish(/*succeeded=*/false);
+  return exchange.ticket.Repeat([&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const Caller caller,
+                     authenticator_.AuthenticateSts(request, body, exchange.begun));
+    ASSIGN_OR_RETURN(exchange.query, given);
+    RETURN_IF_ERROR(Admit(exchange, operation, caller));
+    if (exchange.query.Get("Action") == kGetCallerIdentity) {
+      exchange.operation = kGetCallerIdentity;
+      return GetCallerIdentity(exchange.principal, exchange.response);
+    }
+    return Invoke(exchange, operation, FormCaller{caller}, Arguments(), nullptr);
+  });
 }
 
 absl::Status Router::ServeForm(Exchange& exchange, const Operation& operation) {
   // The headers describe the form as a whole, and its fields describe the object.
   ASSIGN_OR_RETURN(const Arguments envelope, Arguments::Parse(BodyParameters(), exchange.request,
                                                               exchange.query, "", /*lists=*/false));
+  RETURN_IF_ERROR(EnterUnauthenticated(exchange.ticket));
   const Caller nobody;
   ASSIGN_OR_RETURN(const auto body, Payload::Open(envelope.AsHeadersOf(exchange.request), nobody));
   ASSIGN_OR_RETURN(const auto form, FormUpload::Open(exchange.request, *body));
-  ASSIGN_OR_RETURN(
-      const FormCaller caller,
-      authenticator_.AuthenticateForm(form->fields(), exchange.name.bucket, exchange.begun));
-  RETURN_IF_ERROR(Admit(exchange, operation, caller.caller));
-  const auto arguments = Arguments::ParseForm(operation.parameters, form->fields());
-  absl::Status status = Invoke(exchange, operation, caller, arguments, form.get());
-  if (arguments.ok()) exchange.name.key = std::string(arguments->Text(param::kFormKey));  // to log
-  return status;
+  exchange.ticket.Finish(/*succeeded=*/false);
+  return exchange.ticket.Repeat([&]() -> absl::Status {
+    ASSIGN_OR_RETURN(
+        const FormCaller caller,
+        authenticator_.AuthenticateForm(form->fields(), exchange.name.bucket, exchange.begun));
+    RETURN_IF_ERROR(Admit(exchange, operation, caller.caller));
+    const auto arguments = Arguments::ParseForm(operation.parameters, form->fields());
+    absl::Status status = Invoke(exchange, operation, caller, arguments, form.get());
+    if (arguments.ok())
+      exchange.name.key = std::string(arguments->Text(param::kFormKey));  // to log
+    return status;
+  });
 }
 
 // A caller without permission gets AccessDenied even if the parameters are invalid.
@@ -428,12 +430,17 @@ absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
             .file = file,
             .file_limits = {caller.file_bytes_min, caller.file_bytes_max},
             .sts_parameters = exchange.format == ErrorFormat::kSts ? &exchange.query : nullptr};
+  call.throttle = exchange.throttle;
   // Policies can depend on what the bodies of these operations say.
   const bool by_body = operation.subresource == "delete" ||
                        (operation.method == "PUT" && (operation.subresource == "retention" ||
                                                       operation.subresource == "legal-hold"));
   RETURN_IF_ERROR(AuthorizeOperation(call, by_body));
+  if (parsed.ok()) RETURN_IF_ERROR(AwaitTurn(exchange, operation, call));
   const absl::Status status = parsed.ok() ? RunHandler(operation, call) : parsed.status();
+  if (!status.ok() && call.throttle != nullptr && ErrorOf(status).name == kAccessDenied.name) {
+    call.throttle->RefundBuckets();
+  }
   exchange.entries = std::move(call.entries);
   return ConcealFailure(call, status);
 }

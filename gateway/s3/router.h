@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "client/client_parts.h"
+#include "gateway/s3/admission/admission.h"
+#include "gateway/s3/admission/rate_limiter.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/options.h"
 #include "gateway/s3/api/rights.h"
@@ -23,7 +25,7 @@ namespace ballast::s3 {
 inline constexpr absl::string_view kWebsiteOperation = "Website";
 
 // Takes each request through the same steps: find its operation, authenticate, authorize, parse the
-// parameters, call the handler, and report any failure as an S3 error.
+// parameters, wait for its turn, call the handler, and report any failure as an S3 error.
 //
 // Thread-safe. Everything that it is given outlives it.
 class Router {
@@ -42,10 +44,12 @@ class Router {
     absl::string_view request_id;
     Request request;  // its target is only a query string
     ObjectName name;
-    const Caller* caller = nullptr;  // null: the store itself, which no policy or quota binds
-    bool names_bucket = true;        // false, only without a caller: `name` is not looked up
+    const Caller* caller = nullptr;     // null: the store itself, which no policy or quota binds
+    bool names_bucket = true;           // false, only without a caller: `name` is not looked up
+    AdmissionTicket* ticket = nullptr;  // for a caller that reports its waits for the client
   };
   // Admits and authorizes it like any other, and then runs `handler` in place of the operation's own.
+  // A handler that calls Call::AwaitTurn may be run again.
   absl::Status Delegate(const Delegated& delegated, std::function<absl::Status(Call&)> handler);
 
   // `handler` gets the requests below /.ballast/admin/ from now on. It outlives the last request.
@@ -57,6 +61,8 @@ class Router {
   void Observe(const RequestRecord& record);
   std::string NextRequestId();
   const std::string& region() const { return options_.region; }
+  Admission& admission() { return admission_; }
+  const RateLimiter& rate_limiter() const { return rate_limiter_; }
   Buckets& buckets() { return buckets_; }
   Rights& rights() { return rights_; }
   Encryption& encryption() { return encryption_; }
@@ -66,10 +72,8 @@ class Router {
  private:
   struct Exchange;
 
-  uint64_t RequestsInFlightMax() const;
   void Run(const Request& received, const Caller* console_caller, bool of_website,
            Response& response);
-  absl::Status CountRequest();
   absl::Status DispatchWebsite(Exchange& exchange);
   absl::Status Dispatch(Exchange& exchange);
   absl::Status AdmitTrace(Exchange& exchange);
@@ -79,6 +83,11 @@ class Router {
   absl::Status Serve(Exchange& exchange, const Operation& operation, const Caller& caller);
   absl::Status ServeForm(Exchange& exchange, const Operation& operation);
   absl::Status ServeSts(Exchange& exchange, const Operation& operation);
+  RateLimiter::Options RateLimiterOptions();
+  // Applies the user's rate limits. Those of a bucket apply once an action on it is allowed.
+  static absl::Status ThrottleUser(Exchange& exchange);
+  // The one place where a request waits before its body is read. It has been authorized.
+  absl::Status AwaitTurn(Exchange& exchange, const Operation& operation, Call& call);
   absl::Status Invoke(Exchange& exchange, const Operation& operation, const FormCaller& caller,
                       const absl::StatusOr<Arguments>& parsed, BodyReader* file);
 
@@ -94,8 +103,8 @@ class Router {
   std::vector<RequestObserver*> observers_ = {&tracer_};
   std::atomic<const Handler*> admin_ = nullptr;
   std::atomic<uint64_t> next_request_id_;
-  const uint64_t requests_max_ = RequestsInFlightMax();
-  std::atomic<uint64_t> requests_in_flight_ = 0;
+  Admission admission_{options_.admission, static_cast<size_t>(options_.http.threads_max)};
+  RateLimiter rate_limiter_{RateLimiterOptions(), *options_.rate_limit_clock};
 };
 
 }  // namespace ballast::s3

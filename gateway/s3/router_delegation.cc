@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/cleanup/cleanup.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -38,20 +40,29 @@ absl::Status Router::Delegate(const Delegated& delegated,
   UnsentResponse sink;
   Response response(sink, {});
   response.AddHeader("x-amz-request-id", delegated.request_id);
-  Exchange exchange{delegated.request, response, RealClock().WallNow(), nullptr};
+  std::optional<AdmissionTicket> own;
+  AdmissionTicket& ticket =
+      delegated.ticket != nullptr ? *delegated.ticket : own.emplace(admission_, nullptr);
+  Exchange exchange{delegated.request, response, RealClock().WallNow(), nullptr, ticket};
   exchange.name = delegated.name;
   if (delegated.caller != nullptr) {
     ASSIGN_OR_RETURN(exchange.query, ParseQuery(delegated.request.target));
-    return Serve(exchange, operation, *delegated.caller);
+    Throttle throttle(rate_limiter_,
+                      [&ticket](absl::Duration delay) { return ticket.Delay(delay); });
+    exchange.throttle = &throttle;
+    const absl::Cleanup detach = [&ticket] { ticket.SetPacer(nullptr); };
+    return ticket.Repeat([&] { return Serve(exchange, operation, *delegated.caller); });
   }
   exchange.principal.account = std::string(iam::kStoreAccount);
   exchange.action = iam::FindAction(operation.action);
-  if (delegated.names_bucket) {
-    ASSIGN_OR_RETURN(exchange.bucket,
-                     FindReadable(buckets_, exchange.name.bucket, Freshness::kRecent));
-    RemovePolicyAndQuota(exchange.bucket);
-  }
-  return Invoke(exchange, operation, FormCaller(), Arguments(), nullptr);
+  return ticket.Repeat([&]() -> absl::Status {
+    if (delegated.names_bucket) {
+      ASSIGN_OR_RETURN(exchange.bucket,
+                       FindReadable(buckets_, exchange.name.bucket, Freshness::kRecent));
+      RemovePolicyAndQuota(exchange.bucket);
+    }
+    return Invoke(exchange, operation, FormCaller(), Arguments(), nullptr);
+  });
 }
 
 }  // namespace ballast::s3

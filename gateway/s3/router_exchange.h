@@ -16,6 +16,8 @@ struct Router::Exchange {
   Response& response;
   const absl::Time begun;
   const Caller* const console_caller;  // null unless the console sent the request
+  AdmissionTicket& ticket;
+  Throttle* throttle = nullptr;  // null for the store itself
   absl::string_view operation = "Unknown";
   ObjectName name = {};
   Query query = {};

@@ -22,14 +22,15 @@ ANY = r""
 # Rooms of services/master, lowest first; `leader/`, which drives them, comes after them.
 MASTER_ROOMS = ("metadata", "fleet", "maintenance")
 # Directories of gateway/s3, lowest first.
-S3_LAYERS = ("http", "policy", "crypto", "model", "auth", "body", "oidc", "api")
+S3_LAYERS = ("http", "policy", "crypto", "model", "auth", "body", "oidc", "admission", "api")
 S3_CORE = r"gateway/s3/(?!console/)"
 # The gateway's messages but for what waits and reads; what its clusters only remember or translate.
 GATEWAY_PURE = (r"gateway/json/(protocol/(?!dispatcher|message_queue|standard_streams)|"
                 r"embedded/(adopted_chunks|config_history|reported_usage|shard_owners)|"
                 r"remote/(cluster_views|replica_lists|server_id))")
 # What only decides.
-PURE = rf"(services/\w+|gateway/replication)/core/|services/master/({'|'.join(MASTER_ROOMS)})/|{GATEWAY_PURE}"
+PURE = (r"(services/\w+|gateway/replication|gateway/s3/admission)/core/|"
+        rf"services/master/({'|'.join(MASTER_ROOMS)})/|{GATEWAY_PURE}")
 
 # What a core must not touch: threads, clocks, files, chance, the log, the network.
 IMPURE = re.compile(

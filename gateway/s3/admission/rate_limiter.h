@@ -13,7 +13,6 @@
 
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "common/env/clock.h"
 #include "common/types/rate_limits.h"
@@ -37,8 +36,8 @@ class RateLimiter {
     size_t waiters_max = 512;                      // one user or bucket may have half of them
     // The current limits, for transfers that outlast a change. Absent: unknown. It may block.
     std::function<std::optional<RateLimits>(LimitScope, const std::string&)> look_up = nullptr;
-    // Pauses a transfer, for a fraction of a second as a rule.
-    std::function<void(absl::Duration)> sleep = absl::SleepFor;
+    // Pauses a transfer, for a fraction of a second as a rule. Required.
+    std::function<void(absl::Duration)> sleep = nullptr;
   };
 
   RateLimiter(Options options, Clock& clock) : options_(std::move(options)), clock_(clock) {}

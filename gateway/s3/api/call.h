@@ -10,6 +10,7 @@
 #include "client/client_parts.h"
 #include "common/types/buckets.h"
 #include "common/types/unbucketed.h"
+#include "gateway/s3/admission/admission.h"
 #include "gateway/s3/api/arguments.h"
 #include "gateway/s3/api/entry_outcome.h"
 #include "gateway/s3/api/options.h"
@@ -26,6 +27,7 @@
 namespace ballast::s3 {
 
 class Encryption;
+class Throttle;
 
 // A request that was routed, authorized and parsed, and what its handler needs.
 struct Call {
@@ -56,6 +58,13 @@ struct Call {
   bool checks_object = false;
   bool object_checked = false;
   std::vector<EntryOutcome> entries = {};  // set by DeleteObjects, for the logs
+  Throttle* throttle = nullptr;            // null: no rate limit applies
+  AdmissionTicket* ticket = nullptr;       // null: it does not queue
+
+  // For work that a lookup has shown; see AdmissionTicket::Enter.
+  absl::Status AwaitTurn(const Work& work) const {
+    return ticket == nullptr ? absl::OkStatus() : ticket->Enter(work);
+  }
 
   // The same request under newer rights, for one that lasts long.
   Call Renewed(const iam::Principal& new_principal, const Bucket& new_bucket,

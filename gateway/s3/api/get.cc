@@ -99,6 +99,7 @@ class ObjectResponse {
   absl::StatusOr<client::ByteRange> SelectStored(const v1::ObjectInfo& object) {
     RETURN_IF_ERROR(Select(object, KeyUse::kContent));
     const client::ByteRange range = range_.value_or(client::ByteRange{});
+    RETURN_IF_ERROR(call_.AwaitTurn({Work::Kind::kDownload, range.length_bytes.value_or(size_)}));
     decryptor_ = nullptr;
     if (!key_.has_value()) return range;
     ASSIGN_OR_RETURN(decryptor_, OpenDecryptor(call_.client, object, *key_, range));

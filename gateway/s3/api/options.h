@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "common/env/clock.h"
+#include "gateway/s3/admission/options.h"
 #include "gateway/s3/http/server.h"
 
 namespace ballast::s3 {
@@ -24,6 +26,8 @@ struct EndpointOptions {
   std::vector<std::string> website_domains =
       {};  // BUCKET.DOMAIN serves the bucket's website; lower case
   std::optional<ServerOptions> website_http = std::nullopt;  // of a port that serves only websites
+  AdmissionOptions admission = {};
+  Clock* rate_limit_clock = &RealClock();
 };
 
 }  // namespace ballast::s3

@@ -17,6 +17,11 @@ namespace {
 
 using Error = boost::system::error_code;
 
+// Smaller bodies do not make socket buffers grow.
+constexpr uint64_t kLargeBodyBytes = KiB(64);
+// Many clients read a response only after they have sent the whole body.
+constexpr absl::Duration kRefusedBodyTimeout = absl::Minutes(10);
+
 // An IPv4 client of an IPv6 socket has its IPv4 address.
 std::string PeerOf(Transport::Socket& socket) {
   const std::optional<TcpEndpoint> peer = PeerEndpointOf(socket.native_handle());
@@ -107,6 +112,7 @@ void Connection::WaitForMore() {
 bool Connection::Serve() {
   MessageBody body(*head_, stream_, [this] { return Write({"HTTP/1.1 100 Continue\r\n\r\n"}); });
   body_ = &body;
+  if (head_->chunked() || head_->content_length() > kLargeBodyBytes) buffers_.LimitReceiving();
   Request request{head_->method(),
                   head_->target(),
                   head_->headers(),
@@ -144,6 +150,7 @@ bool Connection::Serve() {
     return false;
   }
   if (response.closes()) {
+    if (response.status() == 503) discards_until_ = RealClock().SteadyNow() + kRefusedBodyTimeout;
     Linger();
     return false;
   }
@@ -170,7 +177,10 @@ void Connection::Linger() {
 
 void Connection::DiscardUntilGone() {
   // From the socket itself: TLS has ended.
-  discarded_.resize(KiB(4));
+  discarded_.resize(KiB(16));
+  if (const SteadyTime now = RealClock().SteadyNow(); now < discards_until_) {
+    entry_.Wait(now + context_.options.head_timeout, true);
+  }
   stream_.transport().socket().async_read_some(
       boost::asio::buffer(discarded_), [self = shared_from_this()](const Error& error, size_t) {
         if (!error) {
@@ -180,6 +190,9 @@ void Connection::DiscardUntilGone() {
 }
 
 absl::Status Connection::Write(absl::Span<const absl::string_view> pieces) {
+  for (const absl::string_view piece : pieces) {
+    if (piece.size() >= kLargeBodyBytes) buffers_.LimitSending();
+  }
   return stream_.Write(pieces);
 }
 

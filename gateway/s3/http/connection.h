@@ -8,12 +8,14 @@
 #include <optional>
 #include <string>
 
+#include "common/env/memory_budget.h"
 #include "gateway/s3/http/client_stream.h"
 #include "gateway/s3/http/connection_table.h"
 #include "gateway/s3/http/message_body.h"
 #include "gateway/s3/http/request_head.h"
 #include "gateway/s3/http/response.h"
 #include "gateway/s3/http/server.h"
+#include "gateway/s3/http/socket_budget.h"
 #include "gateway/s3/http/transport.h"
 
 namespace ballast::s3 {
@@ -26,6 +28,8 @@ struct ConnectionContext {
   std::atomic<bool> stopping{false};
   std::atomic<int> idle_threads{0};  // those that no client can hold up now
   std::function<void()> add_thread;  // for when there is none
+  // The other half is for threads, and for what paused transfers keep.
+  SocketBudget sockets{ProcessMemoryBudget().waiting_connection_bytes / 2};
 };
 
 // One client's connection: reads heads without a thread, has requests handled on the thread on
@@ -65,6 +69,8 @@ class Connection : public std::enable_shared_from_this<Connection>, private Resp
   MessageBody* body_ = nullptr;  // while a request is handled
   uint64_t unread_ = 0;          // bytes of the last body that come before the next head
   std::string discarded_;
+  SteadyTime discards_until_;  // as long as the client keeps sending
+  SocketBudget::Member buffers_{context_.sockets, stream_.transport().socket().native_handle()};
 };
 
 }  // namespace ballast::s3

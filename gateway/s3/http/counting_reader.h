@@ -8,20 +8,31 @@
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "gateway/s3/http/body_reader.h"
+#include "gateway/s3/http/client_observer.h"
 
 namespace ballast::s3 {
 
-// Counts the bytes that are taken from another reader, which outlives it.
+// Counts the bytes that are taken from another reader, and reports them to `observer` unless that
+// is null. Both outlive it.
 class CountingReader final : public BufferedReader {
  public:
-  explicit CountingReader(BufferedReader* source) : source_(source) {}
+  explicit CountingReader(BufferedReader* source, ClientObserver* observer = nullptr)
+      : source_(source), observer_(observer) {}
 
   absl::StatusOr<size_t> Read(absl::Span<char> into) override {
+    if (observer_ != nullptr) into = into.subspan(0, observer_->PieceBytesMax());
+    BeginWait();
     absl::StatusOr<size_t> got = source_->Read(into);
     if (got.ok()) bytes_ += *got;
+    EndWait();
     return got;
   }
-  absl::StatusOr<absl::string_view> Peek() override { return source_->Peek(); }
+  absl::StatusOr<absl::string_view> Peek() override {
+    BeginWait();
+    absl::StatusOr<absl::string_view> next = source_->Peek();
+    EndWait();
+    return next;
+  }
   void Skip(size_t bytes) override {
     bytes_ += bytes;
     source_->Skip(bytes);
@@ -30,7 +41,17 @@ class CountingReader final : public BufferedReader {
   uint64_t bytes() const { return bytes_; }
 
  private:
+  void BeginWait() {
+    if (observer_ != nullptr) observer_->OnClientWait();
+  }
+  void EndWait() {
+    if (observer_ != nullptr) observer_->OnClientDone(bytes_ - reported_bytes_);
+    reported_bytes_ = bytes_;
+  }
+
   BufferedReader* const source_;
+  ClientObserver* const observer_;
+  uint64_t reported_bytes_ = 0;
   uint64_t bytes_ = 0;
 };
 

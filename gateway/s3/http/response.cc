@@ -123,6 +123,18 @@ absl::Status Response::Write(absl::Span<const absl::string_view> pieces) {
   if (bodiless_ || bytes == 0) {
     return absl::OkStatus();
   }
+  if (observer_ == nullptr || bytes <= observer_->PieceBytesMax()) return WriteBody(pieces, bytes);
+  for (absl::string_view rest : pieces) {
+    while (!rest.empty()) {
+      const absl::string_view part = rest.substr(0, observer_->PieceBytesMax());
+      RETURN_IF_ERROR(WriteBody({part}, part.size()));
+      rest.remove_prefix(part.size());
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Response::WriteBody(absl::Span<const absl::string_view> pieces, uint64_t bytes) {
   if (left_.has_value()) {
     CHECK_LE(bytes, *left_);
     *left_ -= bytes;
@@ -133,10 +145,18 @@ absl::Status Response::Write(absl::Span<const absl::string_view> pieces) {
   all.push_back(size_line);
   all.insert(all.end(), pieces.begin(), pieces.end());
   all.push_back(chunked_ ? "\r\n" : "");
-  absl::Status written = sink_.Write(all);
+  absl::Status written = WriteToSink(all, bytes);
   failed_ = !written.ok();
   if (!failed_) sent_body_bytes_ += bytes;
   head_.clear();
+  return written;
+}
+
+absl::Status Response::WriteToSink(absl::Span<const absl::string_view> pieces,
+                                   uint64_t body_bytes) {
+  if (observer_ != nullptr) observer_->OnClientWait();
+  absl::Status written = sink_.Write(pieces);
+  if (observer_ != nullptr) observer_->OnClientDone(written.ok() ? body_bytes : 0);
   return written;
 }
 
@@ -145,7 +165,7 @@ absl::Status Response::End() {
   CHECK(bodiless_ || left_.value_or(0) == 0) << *left_;
   const absl::string_view last = chunked_ && !bodiless_ ? "0\r\n\r\n" : "";
   if (!head_.empty() || !last.empty()) {
-    RETURN_IF_ERROR(sink_.Write({head_, last}));
+    RETURN_IF_ERROR(WriteToSink({head_, last}, 0));
   }
   complete_ = true;
   return absl::OkStatus();

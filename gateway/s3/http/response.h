@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
+#include "gateway/s3/http/client_observer.h"
 
 namespace ballast::s3 {
 
@@ -60,6 +61,8 @@ class Response {
   // `filter` is called once, just before the head is made, and may change the added headers.
   using Headers = std::vector<std::pair<std::string, std::string>>;
   void FilterHeaders(std::function<void(Headers&)> filter) { filter_ = std::move(filter); }
+  // Sees the writes from now on; null: nobody.
+  void SetObserver(ClientObserver* observer) { observer_ = observer; }
   // For an error page that is sent like any other content.
   void ReplaceOkWith(int status) { ok_status_ = status; }
 
@@ -88,12 +91,15 @@ class Response {
   // Makes the head; `length_line` tells the length of the body, or is empty.
   void MakeHead(int status, absl::string_view length_line);
   void ApplyFilter();
+  absl::Status WriteBody(absl::Span<const absl::string_view> pieces, uint64_t bytes);
+  absl::Status WriteToSink(absl::Span<const absl::string_view> pieces, uint64_t body_bytes);
 
   ResponseSink& sink_;
   const ResponseForm form_;
   std::string fields_;  // lines of the head
   std::string head_;    // made and not yet written
   std::function<void(Headers&)> filter_;
+  ClientObserver* observer_ = nullptr;
   int status_ = 0;
   int ok_status_ = 200;
   uint64_t sent_body_bytes_ = 0;

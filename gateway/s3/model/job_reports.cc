@@ -12,6 +12,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/reserved_keys.h"
+#include "gateway/s3/model/overload.h"
 
 namespace ballast::s3 {
 namespace {
@@ -61,12 +62,15 @@ absl::Status JobReporter::Update() {
   if (!is_clean_) RETURN_IF_ERROR(RemoveLeftovers());
   const SteadyTime now = RealClock().SteadyNow();
   std::vector<JobProblem> problems = AssessJobs(ListJobs(), now);
+  const std::optional<JobProblem> overload = AssessOverload(now);
+  if (overload.has_value()) problems.push_back(*overload);
   if (problems.empty()) return stored_.empty() ? absl::OkStatus() : RemoveLeftovers();
   if (problems.size() == stored_.size() && now < next_refresh_) return absl::OkStatus();
   nlohmann::json record;
   for (const JobProblem& problem : problems) {
     record["problems"].push_back({{"text", problem.text}, {"remedy", problem.remedy}});
   }
+  if (overload.has_value()) record["problems"].back()["overloaded"] = true;
   is_clean_ = false;
   const client::Records records(client_, kJobReportDirectory);
   RETURN_IF_ERROR(
@@ -108,8 +112,10 @@ client::Findings FindFailingEndpointJobs(client::Client& client, client::Cancell
     const client::Subject subject{v1::Finding::Subject::KIND_MEMBER, "s3gateway " + name};
     for (const nlohmann::json& problem : report["problems"]) {
       if (!client::HasShapeOf(problem, {{"text", ""}, {"remedy", ""}})) continue;
+      const auto code = problem.contains("overloaded") ? v1::Finding::CODE_OVERLOADED
+                                                       : v1::Finding::CODE_JOB_FAILING;
       findings.push_back(
-          client::MakeFinding(v1::Finding::CODE_JOB_FAILING, v1::Finding::SEVERITY_WARNING, subject,
+          client::MakeFinding(code, v1::Finding::SEVERITY_WARNING, subject,
                               absl::StrCat(subject.name, ": ", problem["text"].get<std::string>()),
                               {problem["remedy"].get<std::string>()}));
     }

@@ -2,6 +2,7 @@
 """A ballastd under a memory cap refuses what exceeds its limits, survives, and serves afterwards."""
 
 import contextlib
+import http.client
 import resource
 import select
 import socket
@@ -133,21 +134,50 @@ class OverloadTest(StoreCase):
         self.assertTrue(UnfinishedCall(self.connect(self.controller), 2 * MEMORY_CAP - 8).refused)
         self.assert_recovers()
 
-    def test_s3_requests(self):
+
+class AdmissionTest(StoreCase):
+
+    def begin_upload(self, size):
+        url = urlsplit(self.upload_url)
+        connection = self.enterContext(socket.create_connection((url.hostname, url.port), CALL_SECONDS))
+        connection.sendall(f"PUT {url.path}?{url.query} HTTP/1.1\r\nHost: {url.netloc}\r\n"
+                           f"Content-Length: {size}\r\nExpect: 100-continue\r\n\r\n".encode())
+        return connection
+
+    def start_with_one_slot(self, **variables):
+        """Returns an upload that has the slot and has sent nothing."""
+        self.start(BALLASTD, "disk", MINIO_API_REQUESTS_MAX="1", **variables)
         s3 = self.s3()
-        s3.create_bucket(Bucket="stalled")
-        url = urlsplit(s3.generate_presigned_url("put_object", {"Bucket": "stalled", "Key": "key"}))
-        head = f"PUT {url.path}?{url.query} HTTP/1.1\r\nHost: {url.netloc}\r\nContent-Length: 9000000\r\n\r\n"
-        uploads = [self.connect(url.netloc) for _ in range(300)]
-        for upload in uploads:
-            upload.sendall(head.encode())
-        poll_until(lambda: len(readable(uploads)) >= 300 - 256, 5, "the excess is refused")
-        response = readable(uploads)[0].makefile("rb").read()
-        self.assertRegex(response, rb"(?s)^HTTP/1.1 503 .*Retry-After: 1.*<Code>SlowDown</Code>")
+        s3.create_bucket(Bucket="load")
+        self.upload_url = s3.generate_presigned_url("put_object", {"Bucket": "load", "Key": "key"})
+        paused = self.begin_upload(MIB)
+        self.assertIn(b"100 Continue", paused.recv(100))
+        return paused
+
+    def finish_upload(self, connection):
+        connection.sendall(bytes(MIB))
+        with http.client.HTTPResponse(connection) as response:
+            response.begin()
+            self.assertEqual(response.status, 200)
+
+    def test_a_paused_upload_gives_way_and_continues(self):
+        paused = self.start_with_one_slot()
+        self.finish_upload(self.begin_upload(MIB))
+        self.finish_upload(paused)
+
+    def test_slow_down_reaches_a_client_that_is_still_sending(self):
+        self.start_with_one_slot(MINIO_API_REQUESTS_DEADLINE="0s")
+        # Each is admitted only if the one before it already counts as paused.
+        uploads = (self.begin_upload(32 * MIB) for _ in range(50))
+        refused = next(one for one in uploads if b"100 Continue" not in one.recv(100, socket.MSG_PEEK))
+        refused.sendall(bytes(32 * MIB))
+        with refused.makefile("rb") as response:
+            self.assertRegex(response.read(), rb"(?s)^HTTP/1.1 503 .*Retry-After: 1.*<Code>SlowDown</Code>")
         self.assertEqual(http_status(self.url, "/minio/health/live"), 200)
-        for upload in uploads:
-            upload.close()
-        self.assert_recovers()
+
+    def test_invalid_variables(self):
+        for name in ("MINIO_API_REQUESTS_MAX", "MINIO_API_REQUESTS_DEADLINE"):
+            self.assertIn(name + " must be", self.call(BALLASTD, "disk", status=2, **{name: "-1s"}))
 
 
 if __name__ == "__main__":

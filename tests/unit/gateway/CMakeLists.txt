@@ -22,6 +22,7 @@ ballast_test(s3_policy_test LABEL unit
   SOURCES s3/evaluator_test.cc s3/named_policy_test.cc s3/policy_test.cc s3/sessions_test.cc
   DEPS s3_http s3_policy)
 ballast_test(s3_metrics_test LABEL unit SOURCES s3/request_metrics_test.cc DEPS s3_metrics)
+ballast_test(s3_rate_limiter_test LABEL unit SOURCES s3/rate_limiter_test.cc DEPS s3_rate_limiter)
 ballast_test(s3_console_test LABEL unit SOURCES s3/console_test.cc DEPS s3_console_rules s3_traffic)
 ballast_test(s3_crypto_test LABEL unit SOURCES s3/frames_test.cc s3/key_ring_test.cc DEPS s3_crypto)
 ballast_test(s3_http_test LABEL unit
@@ -50,3 +51,5 @@ if(BALLAST_GRPC)
             ../client/fake_master.cc ../client/fake_master_writes.cc replicator_test.cc
     DEPS admin_methods test_support)
 endif()
+ballast_test(s3_admission_core_test LABEL unit
+  SOURCES s3/admission_lane_test.cc s3/admission_simulation_test.cc DEPS s3_admission_core)

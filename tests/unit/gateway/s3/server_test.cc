@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
 #include "gateway/s3/http/s3_error.h"
+#include "gateway/s3/http/socket_budget.h"
 #include "tests/unit/gateway/s3/wire_request.h"
 
 namespace ballast::s3 {
@@ -126,6 +127,26 @@ class ServerTest : public testing::Test {
   absl::Notification released_;
   std::unique_ptr<Server> server_;
 };
+
+TEST(SocketBudgetTest, ConnectionsDivideTheBudget) {
+  SocketBudget budget(KiB(256));
+  const int socket = ::socket(AF_INET, SOCK_STREAM, 0);
+  const auto limit = [socket](SocketBudget::Member& member) {
+    member.LimitReceiving();
+    int bytes = 0;
+    socklen_t size = sizeof(bytes);
+    getsockopt(socket, SOL_SOCKET, SO_RCVBUF, &bytes, &size);
+    return static_cast<uint64_t>(bytes);
+  };
+  SocketBudget::Member member(budget, socket);
+  {
+    SocketBudget::Member other(budget, -1);
+    other.LimitSending();
+    EXPECT_EQ(limit(member), KiB(128));
+  }
+  EXPECT_EQ(limit(member), KiB(256));
+  close(socket);
+}
 
 TEST_F(ServerTest, ClientsThatAreSlowKeepNobodyElseWaiting) {
   Start({.threads = 2, .progress_timeout = absl::Minutes(5)});

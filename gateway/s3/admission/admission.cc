@@ -1,0 +1,396 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/admission/admission.h"
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cmath>
+#include <condition_variable>
+#include <list>
+#include <mutex>
+#include <utility>
+
+#include "client/object/transfer_memory.h"
+#include "common/env/clock.h"
+#include "common/env/congestion.h"
+#include "common/env/memory_budget.h"
+#include "common/metrics/samples.h"
+#include "gateway/s3/admission/core/lane.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/overload.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr uint64_t kSmallRequestBytesMax = KiB(256);
+// A thread's stack and the smallest socket buffer.
+constexpr uint64_t kPlaceBytes = KiB(160);
+constexpr absl::Duration kClientPoll = absl::Seconds(1);
+// Far less than the time for which keys and buckets are cached.
+constexpr absl::Duration kChecksValidFor = absl::Milliseconds(100);
+
+struct AdmissionRefusal {
+  size_t index;
+  const char* label;
+  const char* message;
+  bool is_overload;
+};
+constexpr AdmissionRefusal kQueueFull{0, "queue_full", "too many requests are waiting; retry later",
+                                      true};
+constexpr AdmissionRefusal kPastDeadline{1, "deadline",
+                                         "the request has waited too long; retry later", true};
+constexpr AdmissionRefusal kClientGone{2, "client_gone", "the client has closed the connection",
+                                       false};
+constexpr AdmissionRefusal kStopping{3, "stopping", "the server is stopping; retry later", false};
+constexpr std::array kAdmissionRefusals = {kQueueFull, kPastDeadline, kClientGone, kStopping};
+
+// The queue and the lanes together leave threads for refusals and health checks.
+size_t PlacesMax(const AdmissionOptions& options, size_t threads_max, const MemoryBudget& budget) {
+  if (options.queued_max != 0) return options.queued_max;
+  return std::min<size_t>(threads_max / 2 + 1, budget.waiting_connection_bytes / kPlaceBytes);
+}
+
+LaneOptions PlanLane(const AdmissionOptions& options, size_t threads_max,
+                     const MemoryBudget& budget, bool bulk) {
+  const double scale = std::max(1, ProcessCpuCount() / 4);
+  LaneOptions lane;
+  lane.running_max = threads_max / 8 + 1;
+  if (options.requests_max != 0)
+    lane.running_max = std::min<size_t>(lane.running_max, options.requests_max);
+  if (bulk) {
+    lane.limit = {.min = 4, .initial = 8 * scale, .latency_accepted = absl::Milliseconds(150)};
+    lane.memory_bytes = budget.transfer_bytes - budget.transfer_bytes / 8;
+    lane.released_extra_places = client::PlanTransferShape(budget).step_bytes *
+                                 PlacesMax(options, threads_max, budget) /
+                                 budget.waiting_connection_bytes;
+  } else {
+    // Small writes need company to share a log write.
+    lane.limit = {.min = 32, .initial = 64 * scale, .latency_accepted = absl::Milliseconds(100)};
+    lane.memory_bytes = budget.transfer_bytes / 8;
+  }
+  return lane;
+}
+
+client::TransferKind TransferKindOf(Work::Kind kind) {
+  switch (kind) {
+    case Work::Kind::kUpload:
+      return client::TransferKind::kUpload;
+    case Work::Kind::kUploadPart:
+      return client::TransferKind::kUploadPart;
+    case Work::Kind::kCopy:
+      return client::TransferKind::kCopy;
+    default:
+      return client::TransferKind::kDownload;
+  }
+}
+
+double BulkWeightOf(uint64_t bytes) {
+  return std::ceil(8 * static_cast<double>(std::min(bytes, kWorkUnitBytes)) / kWorkUnitBytes) / 8;
+}
+
+}  // namespace
+
+struct MeteredLane : Lane {
+  using Lane::Lane;
+
+  uint64_t waits = 0;
+  absl::Duration waited;
+  std::array<uint64_t, kAdmissionRefusals.size()> refusals = {};
+};
+
+struct AdmissionTicket::State : LaneEntry {
+  State(Admission::State& admission_in, std::function<bool()> client_gone_in)
+      : admission(admission_in), client_gone(std::move(client_gone_in)) {}
+
+  Admission::State& admission;
+  const std::function<bool()> client_gone;
+  std::function<void(uint64_t)> pace;
+  std::function<size_t()> piece_bytes_max;
+  Work work;
+  client::TransferMemory buffers;
+  std::condition_variable woken;
+  MeteredLane* lane = nullptr;  // from admission to departure
+  absl::Duration waited;
+  bool is_open = false;
+  bool restarts = false;
+  bool outdated = false;  // its checks, by Delay
+  bool listens = false;
+};
+
+// There is no thread of its own: the waiter that is `timekeeper` ticks the lanes. The mutex is the
+// standard one because every request needs a timed wait on the steady clock that allocates nothing.
+struct Admission::State {
+  using Ticket = AdmissionTicket::State;
+  using Lock = std::unique_lock<std::mutex>;
+
+  State(const AdmissionOptions& options_in, size_t threads_max_in)
+      : options(options_in), threads_max(threads_max_in) {}
+
+  // It has the wall clock's origin, so that endpoints probe at the same time.
+  SteadyTime Now() const { return RealClock().SteadyNow() + origin; }
+  static void Wake(Lane& lane);
+  void Tick(Lock& lock);
+  bool AwaitStop(absl::Duration timeout) {
+    Lock lock(mu);
+    return stopping.wait_for(lock, absl::ToChronoNanoseconds(timeout),
+                             [this] { return stopped.load(); });
+  }
+  const AdmissionRefusal* Await(Ticket& ticket, Lock& lock);
+
+  const AdmissionOptions options;
+  const size_t threads_max;
+  const MemoryBudget budget = ProcessMemoryBudget();
+  const size_t places_max = PlacesMax(options, threads_max, budget);
+  const absl::Duration origin =
+      RealClock().WallNow() - absl::UnixEpoch() - RealClock().SteadyNow().SinceOrigin();
+  std::atomic<bool> stopped = false;
+  std::condition_variable stopping;
+  std::atomic<size_t> listeners = 0;
+
+  std::mutex mu;  // guards the rest, and the LaneEntry of every ticket that is in a lane
+  MeteredLane small{PlanLane(options, threads_max, budget, /*bulk=*/false)};
+  MeteredLane bulk{PlanLane(options, threads_max, budget, /*bulk=*/true)};
+  std::list<Ticket*> waiters;
+  Ticket* timekeeper = nullptr;
+  SteadyTime next_tick;
+};
+
+void Admission::State::Wake(Lane& lane) {
+  for (LaneEntry* const entry : lane.TakeWoken()) static_cast<Ticket*>(entry)->woken.notify_one();
+}
+
+void Admission::State::Tick(Lock& lock) {
+  const SteadyTime end = next_tick = Now() + kLaneTick;
+  for (Lane* const lane : {&small, &bulk}) {
+    lane->OnTick(Now());
+    Wake(*lane);
+    while (LaneEntry* const entry = lane->BeginRelease(Now())) {
+      lock.unlock();
+      const bool freed = static_cast<Ticket*>(entry)->buffers.Release();
+      lock.lock();
+      lane->OnReleased(*entry, freed, Now());
+      Wake(*lane);
+      if (Now() >= end) break;  // this thread has a request of its own
+    }
+  }
+}
+
+// Returns why a queued ticket gives up, or null.
+const AdmissionRefusal* Admission::State::Await(Ticket& ticket, Lock& lock) {
+  if (!Lane::MustWait(ticket)) return nullptr;
+  const auto place = waiters.insert(waiters.end(), &ticket);
+  const SteadyTime begun = Now();
+  const SteadyTime deadline = begun + (options.deadline - ticket.waited);
+  SteadyTime next_poll = begun + kClientPoll;
+  bool gone = false;
+  bool first = true;
+  const AdmissionRefusal* refusal = nullptr;
+  while (Lane::MustWait(ticket)) {
+    const SteadyTime now = Now();
+    const bool queued = ticket.phase == LaneEntry::Phase::kQueued;
+    // Even the shortest deadline must find the slots of paused clients.
+    if (std::exchange(first, false) && now >= next_tick) {
+      Tick(lock);
+      continue;
+    }
+    if (queued && (stopped || gone || now >= deadline)) {
+      refusal = stopped ? &kStopping : gone ? &kClientGone : &kPastDeadline;
+      break;
+    }
+    if (timekeeper == nullptr) timekeeper = &ticket;
+    if (now >= next_poll) {
+      next_poll = now + kClientPoll;
+      lock.unlock();
+      gone = ticket.client_gone && ticket.client_gone();
+      lock.lock();
+    } else if (now >= next_tick) {
+      Tick(lock);
+    } else {
+      const SteadyTime until = timekeeper == &ticket ? next_tick : next_poll;
+      ticket.woken.wait_for(
+          lock, absl::ToChronoNanoseconds((queued ? std::min(until, deadline) : until) - now));
+    }
+  }
+  waiters.erase(place);
+  if (timekeeper == &ticket) {
+    timekeeper = waiters.empty() ? nullptr : waiters.back();
+    if (timekeeper != nullptr) timekeeper->woken.notify_one();
+  }
+  const absl::Duration waited = Now() - begun;
+  NoteQueueDelay(waited);
+  ticket.waited += waited;
+  ticket.lane->waited += waited;
+  ++ticket.lane->waits;
+  return refusal;
+}
+
+Admission::Admission(const AdmissionOptions& options, size_t threads_max)
+    : state_(std::make_unique<State>(options, threads_max)) {}
+Admission::~Admission() = default;
+
+void Admission::Stop() {
+  const State::Lock lock(state_->mu);
+  state_->stopped = true;
+  state_->stopping.notify_all();
+  for (State::Ticket* const ticket : state_->waiters) ticket->woken.notify_one();
+}
+
+bool Admission::stopped() const { return state_->stopped; }
+void Admission::AwaitStop(absl::Duration timeout) const { state_->AwaitStop(timeout); }
+
+Admission::Counts Admission::counts() const {
+  const State::Lock lock(state_->mu);
+  const Lane& small = state_->small;
+  const Lane& bulk = state_->bulk;
+  return {small.running() + bulk.running(), small.paused() + bulk.paused(),
+          small.waiting() + bulk.waiting()};
+}
+
+void Admission::Collect(metrics::Samples& samples) const {
+  const State::Lock lock(state_->mu);
+  for (const MeteredLane* const lane : {&state_->small, &state_->bulk}) {
+    const metrics::Labels labels = {{"lane", lane == &state_->bulk ? "bulk" : "small"}};
+    samples.Gauge("ballast_s3_admission_limit", "The adaptive concurrency limit.", lane->limit(),
+                  labels);
+    samples.Gauge("ballast_s3_admission_in_flight", "Requests that hold a slot.", lane->running(),
+                  labels);
+    samples.Gauge("ballast_s3_admission_queued", "Requests that wait for a slot.", lane->waiting(),
+                  labels);
+    samples.Gauge("ballast_s3_admission_paused", "Requests that wait for a slow client.",
+                  lane->paused(), labels);
+    samples.Counter("ballast_s3_admission_waits_total", "Finished waits for a slot.", lane->waits,
+                    labels);
+    samples.Counter("ballast_s3_admission_wait_seconds_total", "Time spent waiting for a slot.",
+                    absl::ToDoubleSeconds(lane->waited), labels);
+    for (const AdmissionRefusal& refusal : kAdmissionRefusals) {
+      samples.Counter("ballast_s3_admission_refused_total", "Requests that were not admitted.",
+                      lane->refusals[refusal.index], {labels.front(), {"reason", refusal.label}});
+    }
+  }
+}
+
+AdmissionTicket::AdmissionTicket(Admission& admission, std::function<bool()> client_gone)
+    : state_(std::make_unique<State>(*admission.state_, std::move(client_gone))) {}
+
+AdmissionTicket::~AdmissionTicket() { Finish(/*succeeded=*/false); }
+
+void AdmissionTicket::Open(std::string share) {
+  state_->share = std::move(share);
+  state_->is_open = true;
+}
+
+bool AdmissionTicket::is_open() const { return state_->is_open; }
+bool AdmissionTicket::IsClientGone() const { return state_->client_gone && state_->client_gone(); }
+void AdmissionTicket::SetPacer(std::function<void(uint64_t)> pace,
+                               std::function<size_t()> piece_bytes_max) {
+  state_->pace = std::move(pace);
+  state_->piece_bytes_max = std::move(piece_bytes_max);
+}
+
+size_t AdmissionTicket::PieceBytesMax() const {
+  return state_->piece_bytes_max ? state_->piece_bytes_max() : SIZE_MAX;
+}
+
+absl::Status AdmissionTicket::Delay(absl::Duration delay) {
+  const bool admitted = state_->lane != nullptr;
+  if (admitted) Finish(/*succeeded=*/false);
+  for (absl::Duration left = delay; left > absl::ZeroDuration(); left -= kClientPoll) {
+    if (state_->admission.AwaitStop(std::min(left, kClientPoll)))
+      return MakeError(kSlowDown, kStopping.message);
+    if (IsClientGone()) return MakeError(kSlowDown, kClientGone.message);
+  }
+  state_->waited += delay;
+  if (admitted) return Repeat([this] { return Enter(state_->work); });
+  state_->outdated |= delay > kChecksValidFor;
+  return absl::OkStatus();
+}
+
+absl::Status AdmissionTicket::Enter(const Work& work) {
+  State& ticket = *state_;
+  Admission::State& admission = ticket.admission;
+  const uint64_t bytes = work.bytes.value_or(UINT64_MAX);
+  const bool bulk = bytes > kSmallRequestBytesMax;
+  if (ticket.lane == &admission.bulk || (ticket.lane != nullptr && !bulk)) return absl::OkStatus();
+  Finish(/*succeeded=*/false);
+  if (work.kind == Work::Kind::kListener) {
+    ticket.listens = true;
+    return admission.listeners++ <= admission.places_max / 4
+               ? absl::OkStatus()
+               : MakeError(kSlowDown, "too many clients are listening for events");
+  }
+  LaneEntry fresh;
+  fresh.share.swap(ticket.share);
+  static_cast<LaneEntry&>(ticket) = std::move(fresh);
+  ticket.work = work;
+  ticket.bytes = bytes;
+  ticket.is_upload = work.kind == Work::Kind::kUpload || work.kind == Work::Kind::kUploadPart;
+  ticket.weight = bulk ? BulkWeightOf(bytes) : 1;
+  ticket.memory_bytes =
+      client::TransferCostBytes(admission.budget, TransferKindOf(work.kind), work.bytes);
+  MeteredLane& lane = bulk ? admission.bulk : admission.small;
+  ticket.lane = &lane;
+  const absl::Duration waited_before = ticket.waited;
+
+  Admission::State::Lock lock(admission.mu);
+  // The other lane cannot take the last eighth.
+  const size_t all = admission.places_max;
+  const size_t taken = std::min((bulk ? admission.small : admission.bulk).places(), all * 7 / 8);
+  lane.OnArrival(ticket, all - taken, admission.Now());
+  Admission::State::Wake(lane);
+  const AdmissionRefusal* refusal = admission.Await(ticket, lock);
+  if (ticket.phase == LaneEntry::Phase::kOutside) refusal = &kQueueFull;
+  if (refusal != nullptr) {
+    ++lane.refusals[refusal->index];
+    lane.OnDeparture(ticket, /*succeeded=*/false, admission.Now());
+    Admission::State::Wake(lane);
+  }
+  lock.unlock();
+
+  if (refusal != nullptr) {
+    ticket.lane = nullptr;
+    if (refusal->is_overload) NoteOverload(RealClock().SteadyNow());
+    return MakeError(kSlowDown, refusal->message);
+  }
+  // Repeating the checks would be much of a small request's cost.
+  ticket.restarts = ticket.waited - waited_before > (bulk ? absl::ZeroDuration() : kChecksValidFor);
+  ticket.restarts |= std::exchange(ticket.outdated, false);
+  return ticket.restarts ? MakeError(kSlowDown, "the request must be repeated") : absl::OkStatus();
+}
+
+absl::Status AdmissionTicket::Repeat(absl::FunctionRef<absl::Status()> attempt) {
+  while (true) {
+    absl::Status status = attempt();
+    if (!std::exchange(state_->restarts, false)) return status;
+  }
+}
+
+void AdmissionTicket::Finish(bool succeeded) {
+  if (std::exchange(state_->listens, false)) --state_->admission.listeners;
+  Lane* const lane = std::exchange(state_->lane, nullptr);
+  if (lane == nullptr) return;
+  Admission::State& admission = state_->admission;
+  const Admission::State::Lock lock(admission.mu);
+  lane->OnDeparture(*state_, succeeded, admission.Now());
+  Admission::State::Wake(*lane);
+}
+
+void AdmissionTicket::OnClientWait() {
+  if (state_->lane == nullptr) return;
+  Admission::State& admission = state_->admission;
+  const Admission::State::Lock lock(admission.mu);
+  state_->lane->OnClientWait(*state_, admission.Now());
+  Admission::State::Wake(*state_->lane);
+}
+
+void AdmissionTicket::OnClientDone(uint64_t bytes) {
+  if (state_->lane == nullptr) return;
+  if (state_->pace && bytes > 0) state_->pace(bytes);
+  Admission::State& admission = state_->admission;
+  Admission::State::Lock lock(admission.mu);
+  state_->release_spools = state_->buffers.release_spools();
+  state_->lane->OnClientDone(*state_, bytes, admission.Now());
+  Admission::State::Wake(*state_->lane);
+  admission.Await(*state_, lock);
+}
+
+}  // namespace ballast::s3

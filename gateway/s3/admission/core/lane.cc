@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/admission/core/lane.h"
+
+#include <algorithm>
+
+namespace ballast::s3 {
+namespace {
+
+using Phase = LaneEntry::Phase;
+using Memory = LaneEntry::Memory;
+
+// A client is slow if a step waits this long for it.
+constexpr uint64_t kStepBytes = MiB(1);
+constexpr absl::Duration kStepWaitMax = absl::Milliseconds(100);
+// A release costs a file or a repeated read, so memory is kept for at least this long.
+constexpr absl::Duration kMemoryKeptMin = absl::Milliseconds(250);
+// Without progress for this long, a request is a long copy or waits for something that hangs.
+constexpr absl::Duration kStalledAfter = absl::Seconds(5);
+constexpr absl::Duration kTurnMin = absl::Seconds(1);
+// After this long, a transfer that has begun goes before all that have not.
+constexpr absl::Duration kUrgentAfter = absl::Seconds(10);
+constexpr size_t kReservedPlacesPerShare = 8;
+
+bool CountsAsHeld(Memory memory) { return memory == Memory::kHeld || memory == Memory::kReleasing; }
+
+}  // namespace
+
+bool Lane::MustWait(const LaneEntry& entry) {
+  return entry.phase == Phase::kQueued || entry.phase == Phase::kResuming ||
+         entry.memory == Memory::kReleasing;
+}
+
+void Lane::OnArrival(LaneEntry& entry, size_t places_max, SteadyTime now) {
+  limit_.OnTime(now);
+  if (!MakePlace(entry, places_max)) return;
+  if (waiting() == 0 && HasSlot(entry) && HasMemory(entry)) return Run(entry, now);
+  SetPhase(entry, Phase::kQueued);
+  queue_.Push(entry);
+  Dispatch(now);
+}
+
+bool Lane::MakePlace(const LaneEntry& entry, size_t places_max) {
+  if (places() < places_max) return true;
+  const size_t own = queue_.LengthOf(entry.share) +
+                     std::count_if(begun_.begin(), begun_.end(), [&](const LaneEntry* one) {
+                       return one->phase == Phase::kPaused && one->share == entry.share;
+                     });
+  LaneEntry* const excess = queue_.FindExcess(own + 1);
+  if (excess == nullptr) {
+    return own < kReservedPlacesPerShare && places() < places_max + places_max / 8;
+  }
+  queue_.Remove(*excess);
+  SetPhase(*excess, Phase::kOutside);
+  woken_.push_back(excess);
+  return true;
+}
+
+void Lane::OnClientWait(LaneEntry& entry, SteadyTime now) {
+  entry.sample_service += now - std::exchange(entry.changed, now);
+  entry.awaits_client = true;
+  if (entry.slow && entry.phase == Phase::kRunning) {
+    SetPhase(entry, Phase::kPaused);
+    Dispatch(now);
+  }
+}
+
+void Lane::OnClientDone(LaneEntry& entry, uint64_t bytes, SteadyTime now) {
+  entry.step_wait += now - std::exchange(entry.changed, now);
+  entry.awaits_client = false;
+  if (bytes == 0) return;
+  if (std::exchange(entry.stalled, false)) load_ += entry.weight;
+  entry.moved_bytes += bytes;
+  entry.sample_bytes += bytes;
+  entry.step_bytes += bytes;
+  const bool complete = entry.moved_bytes >= entry.bytes;
+  if (complete && !entry.is_upload) return;
+  const bool ends_step = entry.step_bytes >= kStepBytes;
+  if (ends_step) {
+    entry.step_bytes = 0;
+    entry.slow = std::exchange(entry.step_wait, absl::ZeroDuration()) >= kStepWaitMax;
+  }
+  if (complete) {  // storing it is all that remains
+    entry.slow = false;
+    entry.step_wait = absl::ZeroDuration();
+  }
+  const bool ends_sample = !complete && entry.sample_bytes >= kTurnBytes;
+  if (ends_sample) Sample(entry, entry.sample_bytes, now);
+  entry.turn_due |= ends_sample;
+  const bool ends_turn = !complete && !entry.release_spools &&
+                         std::exchange(entry.turn_due, false) && waiting() > 0 &&
+                         now - entry.turn_begun >= kTurnMin;
+  if (entry.memory != Memory::kHeld || ends_turn) {
+    queue_.Push(entry);
+  } else if (entry.phase == Phase::kPaused && (ends_step || complete)) {
+    urgent_.push_back(&entry);
+  } else {
+    return;
+  }
+  SetPhase(entry, Phase::kResuming);
+  Dispatch(now);
+}
+
+void Lane::OnDeparture(LaneEntry& entry, bool succeeded, SteadyTime now) {
+  if (succeeded) {
+    entry.sample_service += now - entry.changed;
+    // The bytes of a copy pass no client.
+    const bool unseen = !entry.is_upload && entry.moved_bytes < entry.bytes;
+    Sample(entry, unseen ? entry.bytes : entry.sample_bytes, now);
+  }
+  if (MustWait(entry) && !queue_.Remove(entry)) std::erase(urgent_, &entry);
+  std::erase(begun_, &entry);
+  SetPhase(entry, Phase::kOutside);
+  SetMemory(entry, Memory::kNone);
+  Dispatch(now);
+}
+
+void Lane::OnTick(SteadyTime now) {
+  for (LaneEntry* const entry : begun_) {
+    const absl::Duration unchanged = now - entry->changed;
+    if (entry->phase == Phase::kResuming) {
+      if (unchanged >= kUrgentAfter && queue_.Remove(*entry)) urgent_.push_back(entry);
+    } else if (entry->awaits_client) {
+      if (entry->step_wait + unchanged >= kStepWaitMax) SetPhase(*entry, Phase::kPaused);
+    } else if (entry->phase == Phase::kRunning && unchanged >= kStalledAfter) {
+      if (!std::exchange(entry->stalled, true)) load_ -= entry->weight;
+    }
+  }
+  Dispatch(now);
+}
+
+LaneEntry* Lane::BeginRelease(SteadyTime now) {
+  const LaneEntry* const next = Next();
+  if (next == nullptr || !HasSlot(*next) || HasMemory(*next)) return nullptr;
+  LaneEntry* idlest = nullptr;
+  for (LaneEntry* const entry : begun_) {
+    const bool blocked = entry->phase == Phase::kResuming ||
+                         (entry->phase == Phase::kPaused && entry->awaits_client);
+    if (blocked && entry->memory == Memory::kHeld && !entry->release_failed &&
+        now - entry->memory_taken >= kMemoryKeptMin &&
+        (idlest == nullptr || entry->changed < idlest->changed)) {
+      idlest = entry;
+    }
+  }
+  if (idlest != nullptr) SetMemory(*idlest, Memory::kReleasing);
+  return idlest;
+}
+
+void Lane::OnReleased(LaneEntry& entry, bool freed, SteadyTime now) {
+  SetMemory(entry, freed ? Memory::kReleased : Memory::kHeld);
+  entry.release_failed = !freed;
+  woken_.push_back(&entry);
+  Dispatch(now);
+}
+
+bool Lane::HasSlot(const LaneEntry& entry) const {
+  return running_ < options_.running_max && load_ + entry.weight <= limit_.value();
+}
+
+bool Lane::HasMemory(const LaneEntry& entry) const {
+  if (CountsAsHeld(entry.memory)) return entry.memory == Memory::kHeld;
+  return memory_bytes_ == 0 || memory_bytes_ + entry.memory_bytes <= options_.memory_bytes;
+}
+
+void Lane::SetPhase(LaneEntry& entry, Phase phase) {
+  if (entry.phase == Phase::kPaused) --paused_;
+  if (entry.phase == Phase::kRunning) {
+    --running_;
+    if (!std::exchange(entry.stalled, false)) load_ -= entry.weight;
+  }
+  entry.phase = phase;
+  if (phase == Phase::kPaused) ++paused_;
+  if (phase == Phase::kRunning) {
+    ++running_;
+    load_ += entry.weight;
+  }
+}
+
+void Lane::SetMemory(LaneEntry& entry, Memory memory) {
+  if (CountsAsHeld(entry.memory)) memory_bytes_ -= entry.memory_bytes;
+  if (entry.memory == Memory::kReleased) --released_;
+  entry.memory = memory;
+  if (CountsAsHeld(memory)) memory_bytes_ += entry.memory_bytes;
+  if (memory == Memory::kReleased) ++released_;
+}
+
+void Lane::Run(LaneEntry& entry, SteadyTime now) {
+  if (entry.phase != Phase::kResuming) begun_.push_back(&entry);
+  if (entry.memory != Memory::kHeld) entry.memory_taken = now;
+  if (entry.sample_bytes == 0) entry.sample_begun = now;
+  entry.changed = entry.turn_begun = now;
+  SetMemory(entry, Memory::kHeld);
+  SetPhase(entry, Phase::kRunning);
+  limit_.OnAdmitted(load_);
+}
+
+void Lane::Sample(LaneEntry& entry, uint64_t bytes, SteadyTime now) {
+  const double units = std::max(1.0, static_cast<double>(bytes) / kWorkUnitBytes);
+  limit_.OnTime(now);
+  limit_.OnSample(entry.sample_begun, entry.sample_service / units, load_, now);
+  entry.sample_begun = now;
+  entry.sample_bytes = 0;
+  entry.sample_service = absl::ZeroDuration();
+}
+
+void Lane::Dispatch(SteadyTime now) {
+  if (waiting() == 0) return;
+  limit_.OnTime(now);
+  while (LaneEntry* next = Next()) {
+    if (!HasMemory(*next)) {
+      // Those that cannot give up their memory must finish, or it never becomes free.
+      const auto holder = std::find_if(begun_.begin(), begun_.end(), [&](const LaneEntry* one) {
+        return one->phase == Phase::kResuming && one->memory == Memory::kHeld &&
+               (one->release_failed || std::count(urgent_.begin(), urgent_.end(), one) > 0);
+      });
+      if (holder == begun_.end()) return;
+      next = *holder;
+    }
+    if (!HasSlot(*next)) return limit_.OnLimited();
+    if (next == queue_.Front()) {
+      queue_.Pop();
+    } else if (std::erase(urgent_, next) == 0) {
+      queue_.Remove(*next);
+    }
+    Run(*next, now);
+    woken_.push_back(next);
+  }
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/http/socket_budget.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "common/base/byte_units.h"
+#include "common/env/tcp_socket.h"
+
+namespace ballast::s3 {
+namespace {
+
+// With less than two of loopback's segments, TCP stalls.
+constexpr uint64_t kSocketShareBytesMin = KiB(128);
+// A share of this size is not enforced.
+constexpr uint64_t kSocketShareBytesAmple = MiB(4);
+// SO_BUF_LOCK. Before Linux 5.14, a limited connection stays so.
+constexpr int kBufferLockOption = 72;
+
+void SetIntOption(int socket, int level, int name, int value) {
+  setsockopt(socket, level, name, &value, sizeof(value));
+}
+
+}  // namespace
+
+bool HasPeerClosed(int socket) {
+  pollfd closed = {socket, POLLRDHUP, 0};
+  return poll(&closed, 1, 0) > 0;
+}
+
+SocketBudget::Member::~Member() {
+  if (counted_) --budget_.members_;
+}
+
+int SocketBudget::Member::ShareBytes() {
+  if (!std::exchange(counted_, true)) ++budget_.members_;
+  const uint64_t share = std::bit_floor(budget_.bytes_ / budget_.members_);
+  return share >= kSocketShareBytesAmple ? 0
+                                         : static_cast<int>(std::max(share, kSocketShareBytesMin));
+}
+
+void SocketBudget::Member::LimitReceiving() {
+  const int bytes = ShareBytes();
+  if (std::exchange(receive_bytes_, bytes) == bytes) return;
+  // The kernel doubles the size.
+  SetIntOption(socket_, SOL_SOCKET, bytes == 0 ? kBufferLockOption : SO_RCVBUF, bytes / 2);
+}
+
+void SocketBudget::Member::LimitSending() {
+  const int bytes = ShareBytes();
+  if (std::exchange(unsent_bytes_, bytes) == bytes) return;
+  // A loopback connection always has the smallest limit.
+  if (const auto peer = PeerEndpointOf(socket_); peer.has_value() && !peer->IsLoopback()) {
+    SetIntOption(socket_, IPPROTO_TCP, TCP_NOTSENT_LOWAT, bytes);
+  }
+}
+
+}  // namespace ballast::s3

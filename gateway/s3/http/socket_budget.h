@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+namespace ballast::s3 {
+
+// Whether the peer has closed or reset the connection. False for -1. Does not block.
+bool HasPeerClosed(int socket);
+
+// Divides memory among the kernel buffers of connections that carry large bodies. The kernel grows
+// each to megabytes, which a request that waits or a client that pauses then fills. Thread-safe.
+class SocketBudget {
+ public:
+  explicit SocketBudget(uint64_t bytes) : bytes_(bytes) {}
+
+  // One connection, which counts from its first Limit call. The budget and the socket outlive it.
+  class Member {
+   public:
+    Member(SocketBudget& budget, int socket) : budget_(budget), socket_(socket) {}
+    ~Member();
+    Member(const Member&) = delete;
+    Member& operator=(const Member&) = delete;
+
+    // Call it before a body is read: a window that has been offered cannot be withdrawn.
+    void LimitReceiving();
+    // Bytes in flight are not limited.
+    void LimitSending();
+
+   private:
+    int ShareBytes();
+
+    SocketBudget& budget_;
+    const int socket_;
+    bool counted_ = false;
+    int receive_bytes_ = 0;  // 0: the kernel decides
+    int unsent_bytes_ = 0;
+  };
+
+ private:
+  const uint64_t bytes_;
+  std::atomic<uint64_t> members_ = 0;
+};
+
+}  // namespace ballast::s3
