@@ -14,6 +14,7 @@
 namespace ballast {
 
 inline constexpr FeatureLevel kEventsLevel = 6;
+inline constexpr FeatureLevel kStoredEventsLevel = 12;
 
 // Of one bucket. Part of what the log means.
 inline constexpr size_t kSubscriptionsMax = 100;
@@ -22,6 +23,7 @@ inline constexpr size_t kSubscriptionIdBytesMax = 255;
 
 inline constexpr size_t kEventOriginBytesMax = 128;  // of each text
 inline constexpr size_t kAcknowledgedEventsMax = 1024;
+inline constexpr size_t kEventErrorBytesMax = 256;
 
 // Objects below this describe the targets. Role client may not read them.
 inline constexpr absl::string_view kWebhooksPrefix = ".ballast/s3/webhooks/";

@@ -127,6 +127,29 @@ groups:
           summary: The background job {{ $labels.name }} of {{ $labels.instance }} keeps failing or hangs
           action: Run `ballast status` for the error, and read the log of that process.
 
+      - alert: BallastEventBacklog
+        expr: max by (job) (ballast_master_event_queue_used_ratio) >= 0.25
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A webhook's backlog is approaching its limit
+          action: Run `ballast webhook list`. Repair the receiver, or replace or remove the webhook.
+
+      - alert: BallastWebhookFailing
+        expr: sum by (job) (ballast_master_event_failing_keys) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A webhook keeps failing
+          action: Run `ballast webhook list` for the error, and repair the receiver.
+
+      - alert: BallastEventsDropped
+        expr: time() - max by (job) (ballast_master_event_dropped_timestamp_seconds > 0) < 3600
+        labels: {severity: critical}
+        annotations:
+          summary: Notifications were dropped
+          action: Run `ballast webhook list`. Repair the receiver, and resynchronize it from a listing.
+
       - alert: BallastEventQueueFull
         expr: sum by (job) (ballast_master_full_event_queues) > 0
         for: 1m

@@ -320,6 +320,54 @@ tests:
               action: Run `ballast status` for the error, and read the log of that process.
       - {alertname: BallastJobFailing, eval_time: 20m, exp_alerts: []}
 
+  - name: a webhook's backlog is approaching its limit
+    interval: 1m
+    input_series:
+      - series: 'ballast_master_event_queue_used_ratio{job="ballast", instance="a", group="1"}'
+        values: 0.1 0.3x10 0
+    alert_rule_test:
+      - {alertname: BallastEventBacklog, eval_time: 2m, exp_alerts: []}
+      - alertname: BallastEventBacklog
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ballast}
+            exp_annotations:
+              summary: A webhook's backlog is approaching its limit
+              action: Run `ballast webhook list`. Repair the receiver, or replace or remove the webhook.
+      - {alertname: BallastEventBacklog, eval_time: 12m, exp_alerts: []}
+
+  - name: a webhook keeps failing
+    interval: 1m
+    input_series:
+      - series: 'ballast_master_event_failing_keys{job="ballast", instance="a", group="1"}'
+        values: 0 1x20 0
+    alert_rule_test:
+      - {alertname: BallastWebhookFailing, eval_time: 10m, exp_alerts: []}
+      - alertname: BallastWebhookFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ballast}
+            exp_annotations:
+              summary: A webhook keeps failing
+              action: Run `ballast webhook list` for the error, and repair the receiver.
+      - {alertname: BallastWebhookFailing, eval_time: 22m, exp_alerts: []}
+
+  - name: notifications were dropped
+    interval: 1m
+    input_series:
+      - series: 'ballast_master_event_dropped_timestamp_seconds{job="ballast", instance="a", group="1"}'
+        values: 0 0 120x70
+    alert_rule_test:
+      - {alertname: BallastEventsDropped, eval_time: 1m, exp_alerts: []}
+      - alertname: BallastEventsDropped
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ballast}
+            exp_annotations:
+              summary: Notifications were dropped
+              action: Run `ballast webhook list`. Repair the receiver, and resynchronize it from a listing.
+      - {alertname: BallastEventsDropped, eval_time: 65m, exp_alerts: []}
+
   - name: a full event queue, until it drains
     interval: 1m
     input_series:

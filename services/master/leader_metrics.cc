@@ -117,13 +117,34 @@ void CollectMigrations(Leader& leader, metrics::Samples& samples) {
 
 void CollectEvents(Leader& leader, metrics::Samples& samples) {
   v1::GetEventBacklogResponse response;
-  ReadEventBacklog(leader.machine(), response);
+  ReadEventBacklog(leader.machine(), response, leader.proposer().event_limit_bytes());
   uint64_t full_queues = 0;
-  for (const auto& backlog : response.backlogs()) full_queues += backlog.full_shards();
+  uint64_t failing_keys = 0;
+  uint32_t used_percent = 0;
+  for (const auto& backlog : response.backlogs()) {
+    full_queues += backlog.full_shards();
+    failing_keys += backlog.failing_keys();
+    used_percent = std::max(used_percent, backlog.used_percent());
+  }
   samples.Gauge("ballast_master_queued_events", "Bucket notifications that await delivery.",
                 CountHeldEvents(leader.machine()));
   samples.Gauge("ballast_master_full_event_queues",
                 "Queues of notifications that are full and refuse changes.", full_queues);
+  samples.Gauge("ballast_master_event_queue_used_ratio",
+                "Part of its limit that the fullest queue of notifications takes.",
+                used_percent / 100.0);
+  samples.Gauge("ballast_master_event_failing_keys", "Keys whose oldest notification has failed.",
+                failing_keys);
+  uint64_t dropped = 0;
+  uint64_t dropped_unix_ms = 0;
+  for (const auto& loss : response.losses()) {
+    dropped += loss.events();
+    dropped_unix_ms = std::max(dropped_unix_ms, loss.last_unix_ms());
+  }
+  samples.Gauge("ballast_master_dropped_events",
+                "Notifications that the present webhooks have lost.", dropped);
+  samples.Gauge("ballast_master_event_dropped_timestamp_seconds",
+                "When a notification was last lost; 0 if none was.", dropped_unix_ms / 1000);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <utility>
 
+#include "common/types/events.h"
 #include "services/master/leader/object_reads.h"
 #include "services/master/leader/propose_all.h"
 #include "services/master/master_service_calls.h"
@@ -15,7 +16,7 @@ grpc::ServerUnaryReactor* MasterService::GetEventBacklog(Context* context,
                                                          const v1::GetEventBacklogRequest* request,
                                                          v1::GetEventBacklogResponse* response) {
   const auto read = [this, request, response] {
-    ReadEventBacklog(machine_, *response);
+    ReadEventBacklog(machine_, *response, proposer_.event_limit_bytes(), proposer_.NowMs());
     if (request->exact()) response->set_shards(ListedShards(machine_));
     return absl::OkStatus();
   };
@@ -26,18 +27,26 @@ grpc::ServerUnaryReactor* MasterService::GetEventBacklog(Context* context,
 grpc::ServerUnaryReactor* MasterService::FetchEvents(Context* context,
                                                      const v1::FetchEventsRequest* request,
                                                      v1::FetchEventsResponse* response) {
-  return AskLeader(context, absl::OkStatus(), [this, request, response] {
-    if (request->has_watch())
+  if (request->has_watch()) {
+    return AskLeader(context, absl::OkStatus(), [this, request, response] {
       return leader().change_feed.Fetch(*request, clock_.SteadyNow(), *response);
-    ReadEvents(machine_, request->target(), *response);
-    if (request->caller() == 0) return absl::OkStatus();
-    if (response->events().empty()) {
-      event_reservations_.Release(request->target(), request->caller());
-    } else if (!event_reservations_.Reserve(request->target(), request->caller(),
-                                            clock_.SteadyNow())) {
-      response->Clear();
+    });
+  }
+  const auto read = [this, request, response](UnaryAnswer answer) {
+    // Again, since the reservation counts from the response.
+    if (event_reservations_.Reserve(*request, clock_.SteadyNow())) {
+      ReadEvents(machine_, *request, proposer_.NowMs(), *response);
     }
-    return absl::OkStatus();
+    response->set_records_failures(proposer_.feature_level() >= kStoredEventsLevel);
+    if (response->events().empty()) event_reservations_.Release(*request);
+    answer.Finish(absl::OkStatus());
+  };
+  return AsLeader(context, absl::OkStatus(), [this, request, read](UnaryAnswer answer) {
+    if (!event_reservations_.Reserve(*request, clock_.SteadyNow())) {
+      return answer.Finish(absl::OkStatus());
+    }
+    AfterPrefetch(PlanEventPrefetch(machine_, *request, proposer_.NowMs()), std::move(answer),
+                  read);
   });
 }
 
@@ -45,6 +54,10 @@ grpc::ServerUnaryReactor* MasterService::AcknowledgeEvents(
     Context* context, const v1::AcknowledgeEventsRequest* request,
     v1::AcknowledgeEventsResponse* /*response*/) {
   return AsLeader(context, CheckAcknowledgement(*request), [this, request](UnaryAnswer answer) {
+    if ((request->discard_all() || !request->failed().empty()) &&
+        proposer_.feature_level() < kStoredEventsLevel) {
+      return answer.Finish(InvalidArgument("failed and discard_all require feature level 12"));
+    }
     ProposeAll(proposer_, PlanAcknowledgement(machine_, *request),
                [this, answer = std::move(answer)](const ProposedResults& results) mutable {
                  for (const absl::StatusOr<mlog::Result>& result : results) {

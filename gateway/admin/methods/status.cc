@@ -28,6 +28,7 @@
 #include "gateway/admin/methods/bucket_status.h"
 #include "gateway/admin/methods/master_groups.h"
 #include "gateway/admin/methods/rotation.h"
+#include "gateway/admin/methods/webhooks.h"
 #include "gateway/admin/views.h"
 #include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/plaintext_scan.h"
@@ -95,6 +96,9 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   if (!response.has_outage()) AddBucketStatus(call, absl::Seconds(10), response);
   if (status.controller.ok()) AddRotationStatus(call, response);
   if (status.controller.ok() && !response.has_outage() && redundancy.known) {
+    RunBriefly(call, absl::Seconds(5), [&response](Call& brief) {
+      AddWarningFindings(FindEventBacklogs(brief), response);
+    });
     RunBriefly(call, absl::Seconds(2), [&response](Call& brief) {
       AddWarningFindings(s3::FindFailingEndpointJobs(brief.client, &brief.cancel), response);
     });

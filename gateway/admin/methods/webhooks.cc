@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/webhooks.h"
 
 #include <algorithm>
 #include <map>
@@ -18,7 +18,9 @@
 #include "client/object/all_shards.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
 #include "common/types/ids.h"
+#include "gateway/admin/event_report.h"
 #include "gateway/admin/request_checks.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/notification_rules.h"
@@ -35,9 +37,7 @@ constexpr size_t kWebhookTokenBytesMax = 8192;
 
 struct WebhookUse {
   std::set<std::string> buckets;
-  uint64_t events = 0;
-  uint64_t oldest_unix_ms = 0;
-  uint32_t full_shards = 0;
+  api::Webhook backlog;
 };
 
 // The responses count each shard once, unless a master runs an older release.
@@ -74,26 +74,25 @@ absl::StatusOr<std::map<std::string, WebhookUse>> FindWebhookUses(Call& call) {
     }
   }
   ASSIGN_OR_RETURN(const auto responses, ReadEventBacklogs(call));
-  for (const v1::GetEventBacklogResponse& response : responses) {
-    for (const auto& backlog : response.backlogs()) {
-      WebhookUse& use = uses[backlog.target()];
-      use.oldest_unix_ms = use.events == 0 ? backlog.oldest_unix_ms()
-                                           : std::min(use.oldest_unix_ms, backlog.oldest_unix_ms());
-      use.events += backlog.events();
-      use.full_shards += backlog.full_shards();
-    }
-  }
+  for (const auto& [name, backlog] : SumEventBacklogs(responses)) uses[name].backlog = backlog.sum;
   return uses;
 }
 
-// Returns their number. s3::Buckets may go on adding events, so it gives up after twice `expected`.
+// From feature level 12 the masters erase them in the background. Below it they are fetched, and their number is
+// returned. Buckets may go on adding events, so that gives up after twice `expected`.
 absl::StatusOr<uint64_t> DiscardEvents(Call& call, const std::string& name, uint64_t expected) {
   client::MetadataClient& metadata = call.client.metadata();
   v1::FetchEventsRequest fetch;
   fetch.set_target(name);
+  v1::AcknowledgeEventsRequest discard;
+  discard.set_target(name);
+  discard.set_discard_all(true);
   uint64_t total = 0;
   RETURN_IF_ERROR(metadata.ForEachGroup([&](GroupId group) -> absl::Status {
     const client::Target target(group);
+    absl::Status all =
+        metadata.Ask<v1::AcknowledgeEventsResponse>(target, discard, call.control()).status();
+    if (!absl::IsInvalidArgument(all) && !absl::IsUnimplemented(all)) return all;
     for (const uint64_t limit = total + 2 * expected; total < limit;) {
       ASSIGN_OR_RETURN(const auto fetched,
                        metadata.Ask<v1::FetchEventsResponse>(target, fetch, call.control()));
@@ -150,14 +149,12 @@ absl::StatusOr<api::ListWebhooksResponse> ListWebhooks(Call& call,
     }
     const WebhookUse& use = uses[name];
     api::Webhook& webhook = *response.add_webhooks();
+    webhook = use.backlog;
     webhook.set_name(name);
     webhook.set_arn(s3::WebhookArn(name));
     webhook.set_origin(read->origin);
     webhook.set_format(read->aws_format ? "aws" : "minio");
     for (const std::string& bucket : use.buckets) webhook.add_buckets(bucket);
-    webhook.set_backlog_events(use.events);
-    webhook.set_oldest_unix_ms(use.oldest_unix_ms);
-    webhook.set_full_shards(use.full_shards);
   }
   return response;
 }
@@ -167,24 +164,36 @@ absl::StatusOr<api::RemoveWebhookResponse> RemoveWebhook(Call& call,
   const std::string& name = request.name();
   ASSIGN_OR_RETURN(auto uses, FindWebhookUses(call));
   const WebhookUse& use = uses[name];
-  if (!request.force() && (!use.buckets.empty() || use.events > 0)) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "webhook '", name, "' has ", use.events, " undelivered event(s) and is used by ",
-        use.buckets.empty() ? "no bucket" : absl::StrJoin(use.buckets, ", "),
-        "; --force removes it and discards its events"));
+  const uint64_t events = use.backlog.backlog_events();
+  if (!request.force() && (!use.buckets.empty() || events > 0)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("webhook '", name, "' has ", events, " undelivered event(s) and is used by ",
+                     use.buckets.empty() ? "no bucket" : absl::StrJoin(use.buckets, ", "),
+                     "; --force removes it and discards its events"));
   }
   const absl::Status removed = s3::Webhooks(call.client).Remove(name);
   // With its reason, the error would be printed as that of a missing object.
   RETURN_IF_ERROR(absl::IsNotFound(removed) ? absl::NotFoundError(removed.message()) : removed);
   // An endpoint may have discarded some of them meanwhile.
-  ASSIGN_OR_RETURN(const uint64_t here, DiscardEvents(call, name, use.events));
+  ASSIGN_OR_RETURN(const uint64_t here, DiscardEvents(call, name, events));
   api::RemoveWebhookResponse response;
   response.set_removed(name);
-  response.set_discarded_events(std::max(here, use.events));
+  response.set_discarded_events(std::max(here, events));
   return response;
 }
 
 }  // namespace
+
+client::Findings FindEventBacklogs(Call& call) {
+  client::MetadataClient& metadata = call.client.metadata();
+  std::vector<v1::GetEventBacklogResponse> responses;
+  for (const GroupId group : metadata.routing().Groups().value_or(std::vector<GroupId>())) {
+    auto response = metadata.Ask<v1::GetEventBacklogResponse>(
+        client::Target(group), v1::GetEventBacklogRequest(), call.control());
+    if (response.ok()) responses.push_back(*std::move(response));
+  }
+  return EventFindings(SumEventBacklogs(responses), RealClock().WallNow());
+}
 
 void AddWebhookMethods(Handlers& handlers) {
   handlers.Add(AddWebhook);

@@ -15,5 +15,10 @@ namespace ballast::s3 {
 absl::Status AcknowledgeEvents(client::Client& client, GroupId group, const std::string& target,
                                const std::vector<const v1::Event*>& events,
                                const client::CallControl& control);
+// Also moves the keys of the `failed` events to the lane of retries, which requires feature level 12.
+absl::Status AcknowledgeEvents(client::Client& client, GroupId group, const std::string& target,
+                               const std::vector<const v1::Event*>& events,
+                               const std::vector<const v1::Event*>& failed, absl::string_view error,
+                               const client::CallControl& control);
 
 }  // namespace ballast::s3

@@ -3,12 +3,14 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <utility>
 
 namespace ballast::s3 {
 
-DeliveryRound::DeliveryRound(std::vector<v1::Event> events) : events_(std::move(events)) {
+DeliveryRound::DeliveryRound(std::vector<v1::Event> events, bool records_failures)
+    : events_(std::move(events)), records_failures_(records_failures) {
   // Oldest first, so that a slow receiver starves no shard. A shard keeps its order even if its leader's
   // clock went back.
   std::multimap<uint64_t, const v1::Event*> by_time;
@@ -19,6 +21,12 @@ DeliveryRound::DeliveryRound(std::vector<v1::Event> events) : events_(std::move(
     by_time.emplace(unix_ms, &event);
   }
   for (const auto& [unix_ms, event] : by_time) waiting_.push_back(event);
+}
+
+void DeliveryRound::StartAt(uint64_t position) {
+  if (waiting_.empty()) return;
+  const auto skipped = static_cast<std::ptrdiff_t>(position % waiting_.size());
+  std::rotate(waiting_.begin(), std::next(waiting_.begin(), skipped), waiting_.end());
 }
 
 const v1::Event* DeliveryRound::Next(absl::Duration elapsed) {
@@ -39,7 +47,11 @@ void DeliveryRound::OnResponse(const v1::Event& event, int http_status) {
   if (AcceptsEvent(http_status)) {
     delivered_.push_back(&event);
     blocked_keys_.erase(event.key());
-  } else if (http_status == 0 || http_status == 429 || (http_status >= 502 && http_status <= 504)) {
+    return;
+  }
+  if (records_failures_) failed_.push_back(&event);
+  if (http_status == 0 || http_status == 429 ||
+      (!records_failures_ && http_status >= 502 && http_status <= 504)) {
     unavailable_ = true;
   }
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <list>
 #include <set>
 #include <string>
@@ -24,23 +25,34 @@ class DeliveryRound {
   static constexpr absl::Duration kStartsWithin = absl::Seconds(5);
   static constexpr absl::Duration kRequestTimeout = absl::Seconds(10);
 
-  // `events` are by shard and sequence.
-  explicit DeliveryRound(std::vector<v1::Event> events);
+  // `events` are by shard and sequence. If the masters record failures, they delay each key's retry, so
+  // a status of 502 to 504 need not end the round: one event may be its cause.
+  explicit DeliveryRound(std::vector<v1::Event> events, bool records_failures = false);
+
+  // Starts at this event, modulo their number, so that those which use up a round's time are not
+  // always first. Requires: no key has two events.
+  void StartAt(uint64_t position);
 
   // The event to send now, if any. It lives as long as the round, which is over when this returns null
   // and nothing is in flight.
   const v1::Event* Next(absl::Duration elapsed);
-  // `http_status` is 0 if there was no response.
+  // `http_status` is 0 if the receiver was not reached.
   void OnResponse(const v1::Event& event, int http_status);
 
   size_t in_flight() const { return in_flight_; }
   const std::vector<const v1::Event*>& delivered() const { return delivered_; }
+  // Empty unless failures are recorded.
+  const std::vector<const v1::Event*>& failed() const { return failed_; }
+  // Whether the next fetch of fresh keys has other events, which the receiver may accept.
+  bool SetsFailuresAside() const { return !failed_.empty() && !unavailable_; }
 
  private:
   const std::vector<v1::Event> events_;
+  const bool records_failures_;
   std::list<const v1::Event*> waiting_;
   std::set<std::string> blocked_keys_;
   std::vector<const v1::Event*> delivered_;
+  std::vector<const v1::Event*> failed_;
   size_t in_flight_ = 0;
   bool unavailable_ = false;
 };

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/base/log.h"
+#include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/types/error.h"
 #include "gateway/s3/notify/acknowledge.h"
@@ -56,32 +57,46 @@ absl::Status Notifier::StartWorkers(GroupId group) {
       client::Target(group), v1::GetEventBacklogRequest(), BriefControl(&stop_));
   if (!response.ok()) return response.status();
   for (const auto& backlog : response->backlogs()) {
-    Worker& worker = workers_[{group, backlog.target()}];
-    if (worker.thread.joinable()) continue;
-    try {
-      worker.thread = std::thread([this, &worker, group, target = backlog.target()] {
-        RunWorker(group, target);
-        worker.done = true;
-      });
-    } catch (const std::system_error&) {  // out of threads: the events wait for the next round
-      workers_.erase({group, backlog.target()});
-      return absl::ResourceExhaustedError("cannot start a thread");
+    if (!backlog.all_failing()) {
+      RETURN_IF_ERROR(StartWorker(group, backlog.target(), v1::FetchEventsRequest::LANE_FRESH));
+    }
+    if (backlog.retry_due()) {
+      RETURN_IF_ERROR(StartWorker(group, backlog.target(), v1::FetchEventsRequest::LANE_RETRIES));
     }
   }
   return absl::OkStatus();
 }
 
-void Notifier::RunWorker(GroupId group, const std::string& target) {
+absl::Status Notifier::StartWorker(GroupId group, const std::string& target, Lane lane) {
+  Worker& worker = workers_[{group, target, lane}];
+  if (worker.thread.joinable()) return absl::OkStatus();
+  try {
+    worker.thread = std::thread([this, &worker, group, target, lane] {
+      RunWorker(group, target, lane);
+      worker.done = true;
+    });
+  } catch (const std::system_error&) {  // out of threads: the events wait for the next round
+    workers_.erase({group, target, lane});
+    return absl::ResourceExhaustedError("cannot start a thread");
+  }
+  return absl::OkStatus();
+}
+
+void Notifier::RunWorker(GroupId group, const std::string& target, Lane lane) {
   v1::FetchEventsRequest fetch;
   fetch.set_target(target);
   fetch.set_caller(caller_);
+  fetch.set_lane(lane);
+  const bool retries = lane == v1::FetchEventsRequest::LANE_RETRIES;
   WebhookSender sender;
   int failed_rounds = 0;
-  do {
+  for (absl::Duration pause; !stop_.WaitFor(pause);) {
     const auto fetched = client_.metadata().Ask<v1::FetchEventsResponse>(
         client::Target(group), fetch, BriefControl(&stop_));
     if (!fetched.ok() || fetched->events().empty()) return;
-    DeliveryRound round({fetched->events().begin(), fetched->events().end()});
+    DeliveryRound round({fetched->events().begin(), fetched->events().end()},
+                        fetched->records_failures());
+    if (retries) round.StartAt(MakeSeed());
     const absl::StatusOr<Webhook> webhook = webhooks_.Open(target);
     absl::Status status = webhook.status();
     std::vector<const v1::Event*> finished;
@@ -94,20 +109,21 @@ void Notifier::RunWorker(GroupId group, const std::string& target) {
       status = absl::OkStatus();
     }
     // Not cancellable, so that a clean stop does not repeat what was delivered.
-    const absl::Status acknowledged =
-        AcknowledgeEvents(client_, group, target, finished, BriefControl(nullptr));
+    const absl::Status acknowledged = AcknowledgeEvents(
+        client_, group, target, finished, round.failed(), status.message(), BriefControl(nullptr));
     status.Update(acknowledged);
-    failed_rounds = finished.empty() || !acknowledged.ok() ? std::min(failed_rounds + 1, 100) : 0;
-    if (failed_rounds == 0) {
+    if (acknowledged.ok() && (!finished.empty() || (!retries && round.SetsFailuresAside()))) {
+      failed_rounds = 0;
+      pause = finished.empty() ? kBusyPoll : absl::ZeroDuration();
       delivered_ = true;
     } else if (!stop_.cancelled()) {
-      LogWarning("s3.webhook_failed",
-                 {{"webhook", target},
-                  {"error", status.message()},
-                  {"retry_in", absl::FormatDuration(DeliveryBackoff(failed_rounds))}});
+      failed_rounds = std::min(failed_rounds + 1, 100);
+      pause = DeliveryBackoff(failed_rounds);
+      LogWarning("s3.webhook_failed", {{"webhook", target},
+                                       {"error", status.message()},
+                                       {"retry_in", absl::FormatDuration(pause)}});
     }
-  } while (
-      !stop_.WaitFor(failed_rounds == 0 ? absl::ZeroDuration() : DeliveryBackoff(failed_rounds)));
+  }
 }
 
 }  // namespace ballast::s3

@@ -6,18 +6,20 @@
 #include <map>
 #include <string>
 #include <thread>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "client/client_parts.h"
 #include "common/env/periodic_job.h"
 #include "gateway/s3/model/webhooks.h"
+#include "protos/events.pb.h"
 
 namespace ballast::s3 {
 
 // Delivers the events that the shards have queued (docs/internals/protocols/events.md). One thread polls the
-// groups, and each webhook has a thread for every group that holds events for it, so neither a dead
-// webhook nor a dead group stops the others.
+// groups, and each webhook has a thread for every group that holds events for it, and another for retries.
+// So neither a dead webhook, a dead group nor a failing event stops the others.
 //
 // Guarantees: an event is acknowledged only after a 2xx response, or if its webhook was removed.
 // Ownership: the client outlives it.
@@ -27,6 +29,7 @@ class Notifier {
   ~Notifier();
 
  private:
+  using Lane = v1::FetchEventsRequest::Lane;
   struct Worker {
     std::thread thread;
     std::atomic<bool> done{false};
@@ -34,17 +37,18 @@ class Notifier {
 
   JobResult Poll();
   absl::Status StartWorkers(GroupId group);
+  absl::Status StartWorker(GroupId group, const std::string& target, Lane lane);
   // Returns when the group has nothing more for this endpoint to deliver.
-  void RunWorker(GroupId group, const std::string& target);
+  void RunWorker(GroupId group, const std::string& target, Lane lane);
 
   client::Client& client_;
   const std::string region_;
   const uint64_t caller_;
   Webhooks webhooks_;
   client::Cancellation stop_;
-  std::atomic<bool> delivered_{false};                         // since the last poll
-  std::map<std::pair<GroupId, std::string>, Worker> workers_;  // of the polling thread
-  int busy_polls_ = 0;                                         // left; of the polling thread
+  std::atomic<bool> delivered_{false};                                // since the last poll
+  std::map<std::tuple<GroupId, std::string, Lane>, Worker> workers_;  // of the polling thread
+  int busy_polls_ = 0;                                                // left; of the polling thread
   PeriodicJob job_;
 };
 

@@ -51,7 +51,11 @@ class EventPost {
 
   // Reports the outcome to the round, and returns it.
   absl::Status Finish(CURLcode code, DeliveryRound& round) const {
-    const int status = code == CURLE_OK ? request_.http_status() : 0;
+    CurlNumber sent_bytes = 0;
+    curl_easy_getinfo(handle(), CURLINFO_REQUEST_SIZE, &sent_bytes);
+    // A receiver that takes the request and then hangs or disconnects counts as it would behind a proxy.
+    const int unanswered = sent_bytes > 0 && code != CURLE_COULDNT_CONNECT ? 502 : 0;
+    const int status = code == CURLE_OK ? request_.http_status() : unanswered;
     round.OnResponse(event_, status);
     if (code != CURLE_OK) return absl::UnavailableError(curl_easy_strerror(code));
     return AcceptsEvent(status) ? absl::OkStatus()

@@ -4,9 +4,11 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "common/base/steady_time.h"
+#include "protos/events.pb.h"
 
 namespace ballast::master {
 
@@ -32,7 +34,27 @@ class EventReservations {
     if (it != held_.end() && it->second.caller == caller) held_.erase(it);
   }
 
+  // The same for the lanes of a fetch: it takes all of them or none. A caller of 0 needs none.
+  bool Reserve(const v1::FetchEventsRequest& request, SteadyTime now) {
+    if (request.caller() == 0) return true;
+    bool all = true;
+    for (const std::string& lane : LanesOf(request)) all &= Reserve(lane, request.caller(), now);
+    if (!all) Release(request);
+    return all;
+  }
+  void Release(const v1::FetchEventsRequest& request) {
+    for (const std::string& lane : LanesOf(request)) Release(lane, request.caller());
+  }
+
  private:
+  static std::vector<std::string> LanesOf(const v1::FetchEventsRequest& request) {
+    std::vector<std::string> lanes;
+    if (request.lane() != v1::FetchEventsRequest::LANE_RETRIES) lanes.push_back(request.target());
+    if (request.lane() != v1::FetchEventsRequest::LANE_FRESH)
+      lanes.push_back(request.target() + "/retries");
+    return lanes;
+  }
+
   struct Reservation {
     uint64_t caller = 0;
     SteadyTime since;

@@ -9,6 +9,7 @@
 #include "absl/time/time.h"
 #include "common/base/byte_units.h"
 #include "common/types/error.h"
+#include "common/types/events.h"
 #include "common/types/history.h"
 #include "services/master/leader/propose_all.h"
 
@@ -86,6 +87,10 @@ void HistoryLoop::PlanFor(const Shard& shard, bool needs_space,
     mlog::ExpireDeleted& expire = *add().mutable_expire_deleted();
     expire.set_default_window_ms(*default_window_ms_);
     expire.set_all(ends_all);
+  }
+  if (proposer_.feature_level() >= kStoredEventsLevel &&
+      (!shard.events().queues().empty() || shard.stored_events().HasDiscarded())) {
+    add().mutable_maintain_events();
   }
   for (const auto& [id, target] : shard.targets()) {
     const bool scans = target.scan() != mlog::TargetState::SCAN_UNSPECIFIED &&

@@ -15,8 +15,9 @@
 
 namespace ballast::master {
 
-// While this node leads, drops deleted entries whose window is over or whose space the metadata needs, and runs the
-// scans of replication targets. It proposes a few commands at a time, and the next ones when those are applied.
+// While this node leads, drops deleted entries whose window is over or whose space the metadata needs, runs the
+// scans of replication targets, and converts and erases event queues.
+// It proposes a few commands at a time, and the next ones when those are applied.
 // Each command checks again at apply, so a late or repeated one does no harm.
 //
 // Concurrency: everything on the executor. Ownership: references outlive it.

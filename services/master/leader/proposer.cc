@@ -2,14 +2,17 @@
 #include "services/master/leader/proposer.h"
 
 #include <algorithm>
+#include <limits>
 #include <string>
 #include <utility>
 
 #include "common/base/check.h"
 #include "common/raft/level_rules.h"
 #include "common/types/error.h"
+#include "common/types/events.h"
 #include "common/types/inline_records.h"
 #include "common/types/limits.h"
+#include "services/master/metadata/event_calls.h"
 #include "services/master/metadata/growth.h"
 #include "services/master/metadata/replica_source.h"
 #include "services/master/metadata/version_commands.h"
@@ -21,6 +24,8 @@ constexpr absl::Duration kPause = absl::Milliseconds(1500);
 // For how long after deleted entries were dropped their space may still return, and the least that is worth the wait.
 constexpr absl::Duration kReclaimTime = absl::Seconds(15);
 constexpr uint64_t kReclaimedBytesMin = 65536;
+// Adding up the event queues visits every shard.
+constexpr absl::Duration kEventStorageInterval = absl::Milliseconds(100);
 // Room for the entry's own fields and each command's tag and length.
 constexpr size_t kEntryOverheadBytes = 32;
 constexpr size_t kCommandOverheadBytes = 8;
@@ -104,6 +109,25 @@ absl::Status Proposer::DeferIfReclaiming(absl::Status refusal) {
   return MakeError(detail, "deleted objects are being dropped to free space for the metadata");
 }
 
+uint64_t Proposer::event_limit_bytes() const {
+  if (feature_level() < kStoredEventsLevel) return 0;
+  const ReplicatedLog::Room room = log_->room();
+  // A log that has not measured its disk yet reports 0.
+  const bool measured = room.free_bytes != 0 || !room.growth.ok();
+  return EventLimitBytes(measured ? room.free_bytes : std::numeric_limits<uint64_t>::max());
+}
+
+void Proposer::FitEventStorage(mlog::Command& command) {
+  if (feature_level() < kStoredEventsLevel || !MayQueueEvents(command)) return;
+  const SteadyTime now = clock_.SteadyNow();
+  if (!event_storage_planned_.has_value() ||
+      now - *event_storage_planned_ >= kEventStorageInterval) {
+    event_storage_ = PlanEventStorage(machine_, event_limit_bytes());
+    event_storage_planned_ = now;
+  }
+  *command.mutable_event_storage() = event_storage_;
+}
+
 void Proposer::Propose(mlog::Command command, Done done) {
   if (log_ == nullptr) {
     Refuse(std::move(done), NotServing());
@@ -136,6 +160,7 @@ void Proposer::Propose(mlog::Command command, Done done) {
   FitReplicaSource(log_->state().feature_level_proposed, command);
   FitCommandConditions(log_->state().feature_level_proposed, command);
   FitVersionOptions(log_->state().feature_level_proposed, command);
+  FitEventStorage(command);
   waiting_.push_back({std::move(command), std::move(done)});
   if (std::exchange(flush_posted_, true)) return;
   // Behind the turns that are queued already: their commands share the entry.

@@ -61,6 +61,9 @@ class Proposer {
     return now_ms - awake_since_ms_;
   }
 
+  // How much each target of events may have queued. 0 below feature level 12.
+  uint64_t event_limit_bytes() const;
+
   void Propose(mlog::Command command, Done done);
 
  private:
@@ -73,6 +76,8 @@ class Proposer {
   void Refuse(Done done, absl::Status status);
   // Turns METADATA_FULL into a retry while dropping deleted entries may make room.
   absl::Status DeferIfReclaiming(absl::Status refusal);
+  // Tells a change where its events go.
+  void FitEventStorage(mlog::Command& command);
 
   Executor& executor_;
   Clock& clock_;
@@ -89,6 +94,8 @@ class Proposer {
   bool flush_posted_ = false;
   size_t in_flight_ = 0;
   std::optional<SteadyTime> reclaiming_since_;
+  mlog::EventStorage event_storage_;
+  std::optional<SteadyTime> event_storage_planned_;
 };
 
 }  // namespace ballast::master

@@ -12,6 +12,7 @@ ballast_library(master_metadata
     deleted_entries.cc
     doomed_list.cc
     draft_table.cc
+    event_backlog.cc
     event_calls.cc
     event_queues.cc
     heat.cc
@@ -32,6 +33,7 @@ ballast_library(master_metadata
     pending_keys.cc
     replication_calls.cc
     requests.cc
+    rule_table.cc
     results.cc
     session_table.cc
     shard.cc
@@ -50,6 +52,7 @@ ballast_library(master_metadata
     shard_uploads.cc
     shard_versions.cc
     shard_writes.cc
+    stored_events.cc
     stored_listing.cc
     table_counts.cc
     version_commands.cc

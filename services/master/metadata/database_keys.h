@@ -64,13 +64,13 @@ inline TableId TableOfListingKey(absl::string_view key) {
 // As store::RunOfKey. The records of a table are a run. In an auxiliary table, each kind of position is
 // one, since the queues among them only grow at their ends.
 inline std::optional<uint32_t> RunOfDatabaseKey(absl::string_view key) {
-  constexpr size_t kTargetKindBytes = 11;  // "/t", the target, and a letter
+  constexpr size_t kTargetKindBytes = 11;  // "/t" or "/n", a number, and a letter
   if (key.size() < 5 || key.front() != 'r') return std::nullopt;
   uint32_t run = ReadTableId(key.substr(1));
   if (KindOf(run) != TableKind::kAuxiliary) return run;
   const absl::string_view position = PositionOfRecordKey(key);
-  for (const char byte :
-       position.substr(0, absl::StartsWith(position, "/t") ? kTargetKindBytes : 2)) {
+  const bool of_target = absl::StartsWith(position, "/t") || absl::StartsWith(position, "/n");
+  for (const char byte : position.substr(0, of_target ? kTargetKindBytes : 2)) {
     run = run * 1031 + static_cast<uint8_t>(byte);
   }
   return run;

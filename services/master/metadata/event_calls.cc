@@ -2,17 +2,162 @@
 #include "services/master/metadata/event_calls.h"
 
 #include <algorithm>
+#include <limits>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
 #include "common/types/events.h"
 
 namespace ballast::master {
 namespace {
 
 constexpr size_t kFetchedBytesMax = MiB(1);
+// The events of a key are posted one by one, and the next fetch waits for them.
+constexpr size_t kFetchedPerKeyMax = 64;
+
+// What a fetch takes from one shard's queue in memory, or from one order of the keys of its stored queue.
+struct EventSource {
+  const Shard* shard = nullptr;
+  const mlog::EventQueueState* stored = nullptr;  // null: in memory
+  PendingKeys::Queue order = PendingKeys::Queue::kFresh;
+  uint64_t first_ms = 0;
+  uint64_t until_ms = std::numeric_limits<uint64_t>::max();
+  size_t keys = 0;  // in memory: events
+  size_t events_per_key = 1;
+};
+
+void AddEventSources(const Shard& shard, const v1::FetchEventsRequest& request, uint64_t now_ms,
+                     std::vector<EventSource>& sources) {
+  const bool only_retries = request.lane() == v1::FetchEventsRequest::LANE_RETRIES;
+  // Stored events are newer, so they wait for these.
+  if (const EventQueues::Queue* const queue = shard.events().Find(request.target())) {
+    if (only_retries) return;
+    sources.push_back({.shard = &shard,
+                       .first_ms = EventQueues::Parse(queue->events.begin()->second).unix_ms(),
+                       .keys = queue->events.size()});
+    return;
+  }
+  const mlog::EventQueueState* const state = shard.stored_events().Find(request.target());
+  if (state == nullptr) return;
+  const StoredEventQueue queue(shard.auxiliary(), *state);
+  const auto add = [&](PendingKeys::Queue order) {
+    EventSource source{.shard = &shard,
+                       .stored = state,
+                       .order = order,
+                       .first_ms = queue.FirstOf(order),
+                       .keys = queue.CountOf(order)};
+    if (only_retries) source.until_ms = shard.ClockAt(now_ms);
+    if (source.keys > 0 && source.first_ms <= source.until_ms) sources.push_back(source);
+  };
+  if (only_retries) return add(PendingKeys::Queue::kRetries);
+  add(PendingKeys::Queue::kFresh);
+  if (request.lane() != v1::FetchEventsRequest::LANE_FRESH) add(PendingKeys::Queue::kFailing);
+}
+
+// Those that have waited longest come first, since a response may have no space for the last ones.
+std::vector<EventSource> PlanEventSources(const MasterMachine& machine,
+                                          const v1::FetchEventsRequest& request, uint64_t now_ms) {
+  std::vector<EventSource> sources;
+  machine.ForEachShard([&](const Shard& shard) {
+    if (shard.serving()) AddEventSources(shard, request, now_ms, sources);
+  });
+  std::stable_sort(sources.begin(), sources.end(), [](const EventSource& a, const EventSource& b) {
+    return a.until_ms - a.first_ms > b.until_ms - b.first_ms;
+  });
+  sources.resize(std::min(sources.size(), kAcknowledgedEventsMax));
+  for (EventSource& source : sources) {
+    const size_t share = kAcknowledgedEventsMax / sources.size();
+    source.keys = std::min(source.keys, share);
+    if (source.order == PendingKeys::Queue::kRetries) continue;
+    source.events_per_key = std::min(share / source.keys, kFetchedPerKeyMax);
+  }
+  return sources;
+}
+
+// Calls `visit` until it returns false.
+void ReadEventSource(const EventSource& source, const std::string& target,
+                     absl::FunctionRef<bool(const mlog::QueuedEvent&)> visit) {
+  size_t left = source.keys;
+  if (source.stored == nullptr) {
+    for (const auto& [sequence, bytes] : source.shard->events().Find(target)->events) {
+      if (!visit(EventQueues::Parse(bytes)) || --left == 0) break;
+    }
+    return;
+  }
+  const StoredEventQueue queue(source.shard->auxiliary(), *source.stored);
+  queue.ForEach(source.order, [&](uint64_t time_ms, absl::string_view key) {
+    const std::optional<mlog::PendingRecord> record = queue.Find(key);
+    if (time_ms > source.until_ms || !record.has_value()) return false;
+    for (const uint64_t sequence : queue.SequencesOf(key, *record, source.events_per_key)) {
+      const std::optional<mlog::QueuedEvent> event = queue.FindEvent(sequence);
+      if (!event.has_value() || !visit(*event)) return false;
+    }
+    return --left > 0;
+  });
+}
+
+// Loads the blocks that ReadEventSource will read. It runs on another thread, and refers to nothing of the shard.
+class EventLoader {
+ public:
+  EventLoader(const EventSource& source, const AuxiliaryTable& table)
+      : store_(table.records().database()->store()),
+        keys_(source.keys),
+        events_per_key_(source.events_per_key) {
+    const StoredEventQueue queue(table, *source.stored);
+    const TableId id = table.records().id();
+    order_ = RecordKey(id, queue.QueuePrefix(source.order));
+    start_ = order_ + OrderedBytes(source.first_ms);
+    records_ = RecordKey(id, queue.RecordPosition(""));
+    index_ = RecordKey(id, queue.IndexPrefix());
+    events_ = RecordKey(id, queue.EventPrefix());
+    order_cursor_ = store_->NewCursor(EndOfPrefix(order_), kAccess);
+    index_cursor_ = store_->NewCursor(EndOfPrefix(index_), kAccess);
+  }
+
+  absl::Status operator()() {
+    for (order_cursor_->Seek(start_); order_cursor_->valid(); order_cursor_->Next()) {
+      RETURN_IF_ERROR(LoadKey(order_cursor_->key().substr(start_.size())));
+      if (--keys_ == 0) break;
+    }
+    return order_cursor_->status();
+  }
+
+ private:
+  static constexpr auto kAccess = store::OrderedStore::Access::kNormal;
+
+  absl::Status LoadKey(absl::string_view key) {
+    ASSIGN_OR_RETURN(const auto value, store_->Get(absl::StrCat(records_, key), kAccess));
+    if (!value.has_value()) return absl::OkStatus();
+    const auto record = AuxiliaryTable::Parse<mlog::PendingRecord>(
+        AuxiliaryTable::Parse<mlog::Object>(*value).inline_data());
+    // The acknowledgement reads the event after the last one.
+    uint64_t left = std::clamp<uint64_t>(record.removals(), 1, events_per_key_ + 1);
+    index_cursor_->Seek(index_ + StoredEventQueue::IndexSuffix(key, record.lowest_generation()));
+    for (; index_cursor_->valid(); index_cursor_->Next()) {
+      const absl::string_view entry = index_cursor_->key();
+      const absl::string_view sequence = entry.substr(entry.size() - sizeof(uint64_t));
+      RETURN_IF_ERROR(store_->Get(absl::StrCat(events_, sequence), kAccess).status());
+      if (--left == 0) break;
+    }
+    return index_cursor_->status();
+  }
+
+  std::shared_ptr<store::OrderedStore> store_;  // outlives the cursors
+  size_t keys_;
+  size_t events_per_key_;
+  std::string order_;
+  std::string start_;
+  std::string records_;
+  std::string index_;
+  std::string events_;
+  std::unique_ptr<store::Cursor> order_cursor_;
+  std::unique_ptr<store::Cursor> index_cursor_;
+};
 
 }  // namespace
 
@@ -38,58 +183,54 @@ void FillEvent(ShardId shard, const mlog::QueuedEvent& queued, v1::Event& event)
   origin.set_request_id(queued.origin().request_id());
 }
 
-void ReadEventBacklog(const MasterMachine& machine, v1::GetEventBacklogResponse& response) {
-  std::map<std::string, v1::GetEventBacklogResponse::Backlog> backlogs;
-  machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving()) return;
-    for (const auto& [target, queue] : shard.events().queues()) {
-      v1::GetEventBacklogResponse::Backlog& sum = backlogs[target];
-      const uint64_t unix_ms = EventQueues::Parse(queue.events.begin()->second).unix_ms();
-      sum.set_target(target);
-      sum.set_oldest_unix_ms(sum.events() == 0 ? unix_ms : std::min(sum.oldest_unix_ms(), unix_ms));
-      sum.set_events(sum.events() + queue.events.size());
-      sum.set_full_shards(sum.full_shards() + (queue.full() ? 1 : 0));
-    }
-  });
-  for (auto& [target, backlog] : backlogs) *response.add_backlogs() = std::move(backlog);
-}
-
-uint64_t CountHeldEvents(const MasterMachine& machine) {
-  uint64_t events = 0;
-  machine.ForEachShard([&](const Shard& shard) {
-    for (const auto& [target, queue] : shard.events().queues()) events += queue.events.size();
-  });
-  return events;
-}
-
 void ReadEvents(const MasterMachine& machine, const std::string& target,
                 v1::FetchEventsResponse& response) {
-  std::vector<std::pair<ShardId, const EventQueues::Queue*>> queues;
-  machine.ForEachShard([&](const Shard& shard) {
-    const EventQueues::Queue* const queue = shard.events().Find(target);
-    if (queue != nullptr && shard.serving() && queues.size() < kAcknowledgedEventsMax) {
-      queues.emplace_back(shard.id(), queue);
-    }
-  });
+  v1::FetchEventsRequest request;
+  request.set_target(target);
+  ReadEvents(machine, request, /*now_ms=*/0, response);
+}
+
+void ReadEvents(const MasterMachine& machine, const v1::FetchEventsRequest& request,
+                uint64_t now_ms, v1::FetchEventsResponse& response) {
+  const std::vector<EventSource> sources = PlanEventSources(machine, request, now_ms);
   size_t total_bytes = 0;
-  for (const auto& [shard, queue] : queues) {
-    size_t count = 0;
+  for (const EventSource& source : sources) {
     size_t bytes = 0;
-    for (const auto& [sequence, stored] : queue->events) {
-      FillEvent(shard, EventQueues::Parse(stored), *response.add_events());
-      bytes += stored.size();
-      if (++count >= kAcknowledgedEventsMax / queues.size() ||
-          bytes >= kFetchedBytesMax / queues.size()) {
-        break;
-      }
-    }
-    if ((total_bytes += bytes) > 3 * kFetchedBytesMax) return;
+    ReadEventSource(source, request.target(), [&](const mlog::QueuedEvent& event) {
+      FillEvent(source.shard->id(), event, *response.add_events());
+      bytes += event.ByteSizeLong();
+      return bytes < kFetchedBytesMax / sources.size();
+    });
+    total_bytes += bytes;
+    if (total_bytes > 3 * kFetchedBytesMax) break;
   }
+  auto& events = *response.mutable_events();
+  std::sort(events.pointer_begin(), events.pointer_end(),
+            [](const v1::Event* a, const v1::Event* b) {
+              return std::pair(a->shard(), a->sequence()) < std::pair(b->shard(), b->sequence());
+            });
+}
+
+std::vector<Prefetch> PlanEventPrefetch(const MasterMachine& machine,
+                                        const v1::FetchEventsRequest& request, uint64_t now_ms) {
+  std::vector<Prefetch> plan;
+  for (const EventSource& source : PlanEventSources(machine, request, now_ms)) {
+    const AuxiliaryTable& table = source.shard->auxiliary();
+    if (source.stored == nullptr || table.records().database() == nullptr) continue;
+    table.records().database()->TrimCache();
+    plan.emplace_back(EventLoader(source, table));
+  }
+  return plan;
 }
 
 absl::Status CheckAcknowledgement(const v1::AcknowledgeEventsRequest& request) {
   if (!IsEventTargetName(request.target())) return InvalidArgument("target is not a valid name");
-  const auto count = static_cast<size_t>(request.events_size());
+  if (request.error().size() > kEventErrorBytesMax)
+    return InvalidArgument("error is over 256 bytes");
+  const size_t count = static_cast<size_t>(request.events_size()) + request.failed_size();
+  if (request.discard_all()) {
+    return count == 0 ? absl::OkStatus() : InvalidArgument("discard_all takes no events");
+  }
   return count == 0 || count > kAcknowledgedEventsMax
              ? InvalidArgument("events: 1 to 1024 are needed")
              : absl::OkStatus();
@@ -97,20 +238,26 @@ absl::Status CheckAcknowledgement(const v1::AcknowledgeEventsRequest& request) {
 
 std::vector<mlog::Command> PlanAcknowledgement(const MasterMachine& machine,
                                                const v1::AcknowledgeEventsRequest& request) {
-  std::map<uint32_t, std::vector<uint64_t>> by_shard;
-  for (const auto& id : request.events()) by_shard[id.shard()].push_back(id.sequence());
+  std::map<uint32_t, mlog::AcknowledgeEvents> by_shard;
+  for (const auto& id : request.events()) by_shard[id.shard()].add_sequences(id.sequence());
+  for (const auto& id : request.failed()) by_shard[id.shard()].add_failed(id.sequence());
+  if (request.discard_all()) {
+    machine.ForEachShard(
+        [&](const Shard& shard) { by_shard[shard.id().value()].set_discard_all(true); });
+  }
   std::vector<mlog::Command> commands;
-  for (const auto& [number, sequences] : by_shard) {
+  for (auto& [number, op] : by_shard) {
     const Shard* const shard = machine.FindShard(ShardId(number));
     if (shard == nullptr || !shard->serving() ||
-        shard->events().Find(request.target()) == nullptr) {
+        (shard->events().Find(request.target()) == nullptr &&
+         shard->stored_events().Find(request.target()) == nullptr)) {
       continue;
     }
+    op.set_target(request.target());
+    if (!op.failed().empty()) op.set_error(request.error());
     mlog::Command& command = commands.emplace_back();
     command.set_shard(number);
-    command.mutable_acknowledge_events()->set_target(request.target());
-    command.mutable_acknowledge_events()->mutable_sequences()->Add(sequences.begin(),
-                                                                   sequences.end());
+    *command.mutable_acknowledge_events() = std::move(op);
   }
   return commands;
 }

@@ -14,17 +14,33 @@ namespace ballast::master {
 
 void FillEvent(ShardId shard, const mlog::QueuedEvent& queued, v1::Event& event);
 
-void ReadEventBacklog(const MasterMachine& machine, v1::GetEventBacklogResponse& response);
+bool MayQueueEvents(const mlog::Command& command);
+
+// How much one target may have queued in a group whose metadata disk has this much free space.
+// The limit falls as the disk fills, so any number of targets leave space for the rest of the metadata.
+uint64_t EventLimitBytes(uint64_t free_bytes);
+
+// `limit_bytes` is 0 below feature level 12, and `now_ms` the group time.
+void ReadEventBacklog(const MasterMachine& machine, v1::GetEventBacklogResponse& response,
+                      uint64_t limit_bytes = 0, uint64_t now_ms = 0);
+// Names the targets that have reached the limit.
+mlog::EventStorage PlanEventStorage(const MasterMachine& machine, uint64_t limit_bytes);
 
 // Also counts the group's copies of migrating shards that it does not serve, so some group counts each event.
 uint64_t CountHeldEvents(const MasterMachine& machine);
 
-// The oldest events of each shard, in equal shares: at most 1024, and about 1 MiB.
+// The oldest events of each shard and key, in equal shares: at most 1024, and about 1 MiB.
 void ReadEvents(const MasterMachine& machine, const std::string& target,
                 v1::FetchEventsResponse& response);
+// The same for the request's lane, at a group time.
+void ReadEvents(const MasterMachine& machine, const v1::FetchEventsRequest& request,
+                uint64_t now_ms, v1::FetchEventsResponse& response);
+// What should run before that, so that it does not wait for a disk.
+std::vector<Prefetch> PlanEventPrefetch(const MasterMachine& machine,
+                                        const v1::FetchEventsRequest& request, uint64_t now_ms);
 
 absl::Status CheckAcknowledgement(const v1::AcknowledgeEventsRequest& request);
-// One command for each shard that has events for the target, and that the request names.
+// One command for each shard that has events for the target, and that the request names or discards.
 std::vector<mlog::Command> PlanAcknowledgement(const MasterMachine& machine,
                                                const v1::AcknowledgeEventsRequest& request);
 

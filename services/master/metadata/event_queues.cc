@@ -28,7 +28,16 @@ void EventQueues::Acknowledge(const mlog::AcknowledgeEvents& op) {
   for (const uint64_t sequence : op.sequences()) {
     if (const auto event = queue.events.extract(sequence)) queue.bytes -= event.mapped().size();
   }
-  if (queue.events.empty()) queues_.erase(it);
+  if (queue.events.empty() || op.discard_all()) queues_.erase(it);
+}
+
+mlog::QueuedEvent EventQueues::TakeNewest() {
+  mlog::QueuedEvent event = Parse(queues_.begin()->second.events.rbegin()->second);
+  mlog::AcknowledgeEvents removal;
+  removal.set_target(event.target());
+  removal.add_sequences(event.sequence());
+  Acknowledge(removal);
+  return event;
 }
 
 bool EventQueues::Import(const mlog::QueuedEvent& event, uint64_t last_sequence) {

@@ -11,7 +11,8 @@
 
 namespace ballast::master {
 
-// The undelivered events of one shard, in a queue for each target (docs/internals/protocols/events.md).
+// The undelivered events of one shard, in memory, in a queue for each target (docs/internals/protocols/events.md).
+// From feature level 12 they move to StoredEvents.
 //
 // Invariant: no queue is empty. Concurrency: none.
 class EventQueues {
@@ -36,6 +37,8 @@ class EventQueues {
   // Requires: its sequence is the highest in its queue.
   void Add(const v1::master_log::QueuedEvent& event);
   void Acknowledge(const v1::master_log::AcknowledgeEvents& op);
+  // Removes the newest event of some queue. Requires: there is one.
+  v1::master_log::QueuedEvent TakeNewest();
   // False if the event is invalid, out of order or over a limit.
   bool Import(const v1::master_log::QueuedEvent& event, uint64_t last_sequence);
 

@@ -16,7 +16,8 @@ namespace ballast::master {
 bool HistoryImport::ImportRecord(const mlog::AuxiliaryRecord& record, AuxiliaryTable& table) {
   const std::string& position = record.position();
   if (position <= last_position_) return false;
-  if (PendingKeys::IsValidRecord(position, record.value())) {
+  if (PendingKeys::IsValidRecord(position, record.value()) ||
+      StoredEvents::IsValidRecord(position, record.value())) {
     ++counts_[position.substr(0, PendingKeys::kKindPrefixBytes)];
   } else if (DeletedEntries::IsValidRecord(position, record.value())) {
     std::string prefix = position.substr(0, position.find('/', 1));
@@ -56,7 +57,8 @@ bool HistoryImport::MatchesRules(
   return count == 0;
 }
 
-bool HistoryImport::MatchesCounts(const DeletedEntries& deleted, const Targets& targets) const {
+bool HistoryImport::MatchesCounts(const DeletedEntries& deleted, const Targets& targets,
+                                  const StoredEvents& events) const {
   std::map<std::string, uint64_t> rest = counts_;
   bool matches = true;
   const auto expect = [&](const std::string& prefix, uint64_t count) {
@@ -66,6 +68,11 @@ bool HistoryImport::MatchesCounts(const DeletedEntries& deleted, const Targets& 
   for (const auto& [id, state] : deleted.states()) {
     expect(absl::StrCat(DeletedEntries::kRecordPrefix, id), state.records());
     expect(absl::StrCat(DeletedEntries::kAgePrefix, id), state.records());
+  }
+  for (const auto& [number, state] : events.states()) {
+    for (const auto& [prefix, count] : StoredEvents::ExpectedCounts(state)) {
+      expect(prefix, state.keys().removed() ? rest[prefix] : count);
+    }
   }
   const AuxiliaryTable none(nullptr);
   for (const auto& [id, state] : targets) {

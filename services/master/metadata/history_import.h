@@ -9,6 +9,7 @@
 #include "services/master/metadata/auxiliary_table.h"
 #include "services/master/metadata/deleted_entries.h"
 #include "services/master/metadata/results.h"
+#include "services/master/metadata/stored_events.h"
 
 namespace ballast::master {
 
@@ -25,7 +26,8 @@ class HistoryImport {
   static bool MatchesRules(const Targets& targets,
                            const std::map<std::string, mlog::BucketRules, std::less<>>& rules);
   // Whether the states count exactly the imported records.
-  bool MatchesCounts(const DeletedEntries& deleted, const Targets& targets) const;
+  bool MatchesCounts(const DeletedEntries& deleted, const Targets& targets,
+                     const StoredEvents& events = {}) const;
 
  private:
   std::string last_position_;

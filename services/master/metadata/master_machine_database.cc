@@ -133,8 +133,16 @@ void MasterMachine::PlanPrefetch(absl::string_view key, uint64_t version_id,
 
 void MasterMachine::PlanPendingPrefetch(absl::string_view key, std::vector<Prefetch>& plan) const {
   const Shard* const shard = FindShard(ShardOf(key));
-  const mlog::BucketRules* const rules =
-      shard == nullptr ? nullptr : ReplicationRulesOf(*shard, key);
+  if (shard == nullptr) return;
+  const mlog::BucketRules* const own = shard->FindRules(BucketOfKey(key));
+  if (own == nullptr) return;
+  for (const auto& [number, state] : shard->stored_events().states()) {
+    if (own->notifications().subscriptions().empty() || state.events() == 0) continue;
+    const StoredEventQueue queue(shard->auxiliary(), state);
+    Prefetch prefetch = shard->auxiliary().records().PlanPrefetch(queue.RecordPosition(key));
+    if (prefetch) plan.push_back(std::move(prefetch));
+  }
+  const mlog::BucketRules* const rules = ReplicationRulesOf(*shard, key);
   if (rules == nullptr) return;
   for (const mlog::ReplicationTargets::Target& target : rules->replication().targets()) {
     const PendingKeys pending(shard->auxiliary(), shard->targets().at(target.id()));

@@ -14,8 +14,9 @@
 namespace ballast::master {
 namespace {
 
-constexpr absl::string_view kTargetPrefix = "/t";
 constexpr size_t kNumberBytes = 8;
+
+std::string PrefixOfFamily(PendingKeys::Family family) { return {'/', static_cast<char>(family)}; }
 
 template <typename Message>
 bool Parses(absl::string_view value) {
@@ -25,7 +26,7 @@ bool Parses(absl::string_view value) {
 }  // namespace
 
 std::string PendingKeys::Prefix() const {
-  return absl::StrCat(kTargetPrefix, OrderedBytes(state_.target()));
+  return absl::StrCat(PrefixOfFamily(family_), OrderedBytes(state_.target()));
 }
 
 std::string PendingKeys::RecordPosition(absl::string_view key) const {
@@ -77,8 +78,10 @@ void PendingKeys::ForEachRemoval(
   });
 }
 
-bool PendingKeys::IsValidRecord(absl::string_view position, absl::string_view value) {
-  if (!absl::ConsumePrefix(&position, kTargetPrefix) || position.size() <= kNumberBytes + 1) {
+bool PendingKeys::IsValidRecord(absl::string_view position, absl::string_view value,
+                                Family family) {
+  if (!absl::ConsumePrefix(&position, PrefixOfFamily(family)) ||
+      position.size() <= kNumberBytes + 1) {
     return false;
   }
   const char kind = position[kNumberBytes];

@@ -27,8 +27,12 @@ class PendingKeys {
   static constexpr std::array kQueues = {Queue::kFresh, Queue::kFailing, Queue::kRetries};
   static constexpr size_t kKindPrefixBytes = 11;  // Prefix() and one letter
 
-  PendingKeys(const AuxiliaryTable& table, const mlog::TargetState& state)
-      : table_(table), state_(state) {}
+  // The second byte of each position. Queues of events order their keys in the same way.
+  enum class Family : char { kReplication = 't', kEvents = 'n' };
+
+  PendingKeys(const AuxiliaryTable& table, const mlog::TargetState& state,
+              Family family = Family::kReplication)
+      : table_(table), state_(state), family_(family) {}
 
   std::optional<mlog::PendingRecord> Find(absl::string_view key) const;
   std::string RecordPosition(absl::string_view key) const;
@@ -58,7 +62,8 @@ class PendingKeys {
                        });
   }
   // Whether an image may have this auxiliary record.
-  static bool IsValidRecord(absl::string_view position, absl::string_view value);
+  static bool IsValidRecord(absl::string_view position, absl::string_view value,
+                            Family family = Family::kReplication);
 
   // Of all records of the target.
   std::string Prefix() const;
@@ -69,13 +74,15 @@ class PendingKeys {
  private:
   const AuxiliaryTable& table_;
   const mlog::TargetState& state_;
+  const Family family_;
 };
 
 // Changes them, and keeps the state's counters and times exact.
 class PendingKeysWriter : public PendingKeys {
  public:
-  PendingKeysWriter(AuxiliaryTable& table, mlog::TargetState& state)
-      : PendingKeys(table, state), table_(table), state_(state) {}
+  PendingKeysWriter(AuxiliaryTable& table, mlog::TargetState& state,
+                    Family family = Family::kReplication)
+      : PendingKeys(table, state, family), table_(table), state_(state) {}
   // Finds the first entries of the queues that have lost some.
   ~PendingKeysWriter();
   PendingKeysWriter(const PendingKeysWriter&) = delete;

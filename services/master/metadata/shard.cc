@@ -163,6 +163,10 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
       return SetObjectLock(command);
     case mlog::Command::kAcknowledgeEvents:
       events_.Acknowledge(command.acknowledge_events());
+      stored_events_.Acknowledge(auxiliary_, command.acknowledge_events(), lock_clock_ms_);
+      return {};
+    case mlog::Command::kMaintainEvents:
+      MaintainEvents();
       return {};
     case mlog::Command::kRaiseWriteEpoch:
       return RaiseWriteEpoch(command.raise_write_epoch());

@@ -25,14 +25,14 @@
 #include "services/master/metadata/event_queues.h"
 #include "services/master/metadata/object_table.h"
 #include "services/master/metadata/results.h"
+#include "services/master/metadata/rule_table.h"
 #include "services/master/metadata/session_table.h"
 #include "services/master/metadata/shard_pieces.h"
+#include "services/master/metadata/stored_events.h"
 #include "services/master/metadata/trim_set.h"
 #include "services/master/metadata/version_table.h"
 
 namespace ballast::master {
-
-class PendingKeysWriter;
 
 // One shard of the metadata: all its replicated state, and what each command does to it.
 //
@@ -125,7 +125,9 @@ class Shard {
   const DoomedList& doomed() const { return doomed_; }
   const SessionTable& sessions() const { return sessions_; }
   const TrimSet& trims() const { return trims_; }
+  // A target's events in the first are older than those in the second.
   const EventQueues& events() const { return events_; }
+  const StoredEvents& stored_events() const { return stored_events_; }
   const AuxiliaryTable& auxiliary() const { return auxiliary_; }
   const DeletedEntries& deleted() const { return deleted_; }
   // Replication targets by id, with removed ones that still have records.
@@ -313,6 +315,7 @@ class Shard {
   }
   // Execute, and queues the events of the change. EVENT_QUEUE_FULL, before anything has changed.
   mlog::Result ExecuteWithEvents(const mlog::Command& command, uint64_t now_ms);
+  void MaintainEvents();
   // shard_updates.cc
   // The command without its conditions, if they were about an object that a salvage has lost since.
   // Otherwise null.
@@ -427,7 +430,7 @@ class Shard {
   uint64_t lock_clock_ms_ = 0;              // of the command that is being applied
   const mlog::Command* command_ = nullptr;  // that is being applied
   uint64_t command_unix_ms_ = 0;            // its leader's wall clock
-  std::map<std::string, mlog::BucketRules, std::less<>> rules_;  // by bucket
+  RuleTable rules_;
   ObjectTable objects_;
   VersionTable versions_;
   ChunkTable chunks_;
@@ -437,6 +440,7 @@ class Shard {
   std::map<uint64_t, uint64_t> reserved_;
   SessionTable sessions_;
   EventQueues events_;
+  StoredEvents stored_events_;
   AuxiliaryTable auxiliary_;
   DeletedEntries deleted_;
   std::map<uint64_t, mlog::TargetState> targets_;

@@ -10,6 +10,7 @@
 #include "common/types/buckets.h"
 #include "common/types/encryption_names.h"
 #include "common/types/events.h"
+#include "services/master/metadata/event_calls.h"
 #include "services/master/metadata/shard.h"
 
 // The events that a change queues (docs/internals/protocols/events.md). All of it is part of what the log means.
@@ -80,12 +81,13 @@ void DescribeNewVersion(const ObjectRecord& version, mlog::QueuedEvent& event) {
 
 }  // namespace
 
+bool MayQueueEvents(const mlog::Command& command) { return ChangeOf(command).has_value(); }
+
 mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now_ms) {
   std::optional<NotifiedChange> change = ChangeOf(command);
   if (!change.has_value()) return Execute(command, now_ms);
-  const auto rules = rules_.find(BucketOfKey(change->key));
-  const bool subscribed =
-      rules != rules_.end() && !rules->second.notifications().subscriptions().empty();
+  const mlog::BucketRules* const rules = FindRules(BucketOfKey(change->key));
+  const bool subscribed = rules != nullptr && !rules->notifications().subscriptions().empty();
   // Only a leader has watchers, so they must not affect the state.
   const bool watched = observer_ != nullptr && serving() && observer_->WatchesKey(change->key);
   if (!subscribed && !watched) return Execute(command, now_ms);
@@ -99,10 +101,10 @@ mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now
     if (found->entry->is_delete_marker) change->type = mlog::EVENT_TYPE_DELETE_MARKER;
   }
   const std::vector<const mlog::Subscription*> selected =
-      subscribed ? SelectSubscriptions(rules->second, *change)
-                 : std::vector<const mlog::Subscription*>();
+      subscribed ? SelectSubscriptions(*rules, *change) : std::vector<const mlog::Subscription*>();
   size_t queue_count = events_.queues().size();
   for (const mlog::Subscription* subscription : selected) {
+    if (command.has_event_storage()) break;
     const EventQueues::Queue* const queue = events_.Find(subscription->target());
     if (queue != nullptr ? queue->full() : ++queue_count > EventQueues::kQueuesMax) {
       return Refusal(v1::REASON_EVENT_QUEUE_FULL,
@@ -133,9 +135,23 @@ mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now
   for (const mlog::Subscription* subscription : selected) {
     event.set_target(subscription->target());
     event.set_subscription_id(subscription->id());
-    events_.Add(event);
+    if (!command.has_event_storage()) {
+      events_.Add(event);
+    } else if (absl::c_linear_search(command.event_storage().full_targets(), event.target())) {
+      stored_events_.Drop(event);
+    } else {
+      stored_events_.Add(auxiliary_, event);
+    }
   }
   return result;
+}
+
+void Shard::MaintainEvents() {
+  if (events_.queues().empty()) return stored_events_.EraseDiscarded(auxiliary_);
+  // Newest first, so that what remains in memory is older than what is stored.
+  for (size_t i = 0; i < StoredEvents::kStepRecords && !events_.queues().empty(); ++i) {
+    stored_events_.Add(auxiliary_, events_.TakeNewest());
+  }
 }
 
 }  // namespace ballast::master

@@ -86,8 +86,8 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
     *record.mutable_session() = std::move(session);
     tail.Append(record);
   });
-  for (const auto& [bucket, rules] : rules_) {
-    *record.mutable_bucket_rules() = rules;
+  for (const auto& rules : rules_.entries()) {
+    *record.mutable_bucket_rules() = *rules;
     tail.Append(record);
   }
   for (const auto& [target, queue] : events_.queues()) {
@@ -102,6 +102,10 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
   }
   for (const auto& [id, state] : targets_) {
     *record.mutable_target_state() = state;
+    tail.Append(record);
+  }
+  for (const auto& [number, state] : stored_events_.states()) {
+    *record.mutable_event_queue() = state;
     tail.Append(record);
   }
   if (!with_tables) {

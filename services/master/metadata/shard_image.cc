@@ -26,11 +26,11 @@ namespace {
 // Records come in ascending rank.
 int RankOf(int kind) {
   using Record = mlog::ImageRecord;
-  static constexpr int kOrder[] = {Record::kShardHeader, Record::kObject,    Record::kVersion,
-                                   Record::kAuxiliary,   Record::kChunkPage, Record::kDraft,
-                                   Record::kDoomed,      Record::kTrim,      Record::kSession,
-                                   Record::kBucketRules, Record::kEvent,     Record::kUndoState,
-                                   Record::kTargetState, Record::kReceived};
+  static constexpr int kOrder[] = {Record::kShardHeader, Record::kObject,     Record::kVersion,
+                                   Record::kAuxiliary,   Record::kChunkPage,  Record::kDraft,
+                                   Record::kDoomed,      Record::kTrim,       Record::kSession,
+                                   Record::kBucketRules, Record::kEvent,      Record::kUndoState,
+                                   Record::kTargetState, Record::kEventQueue, Record::kReceived};
   return static_cast<int>(std::find(std::begin(kOrder), std::end(kOrder), kind) - kOrder);
 }
 
@@ -170,12 +170,12 @@ bool Shard::Importer::FollowsInHistory(const mlog::Object& proto) const {
 }
 
 bool Shard::Importer::ImportRules(const mlog::BucketRules& rules) {
-  auto& all = shard_.rules_;
+  const RuleTable::Entries& all = shard_.rules_.entries();
   if (!CheckBucketRules(rules).ok() || RemovesRules(rules) || all.size() >= kVersionedBucketsMax ||
-      (!all.empty() && rules.bucket() <= all.rbegin()->first)) {
+      (!all.empty() && rules.bucket() <= all.back()->bucket())) {
     return false;
   }
-  all.emplace(rules.bucket(), rules);
+  shard_.rules_.Set(rules);
   return true;
 }
 
@@ -328,6 +328,8 @@ bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
       return ImportRules(record.bucket_rules());
     case mlog::ImageRecord::kEvent:
       return shard_.events_.Import(record.event(), shard_.last_generation_);
+    case mlog::ImageRecord::kEventQueue:
+      return shard_.stored_events_.Import(record.event_queue());
     case mlog::ImageRecord::kAuxiliary:
       return history_.ImportRecord(record.auxiliary(), shard_.auxiliary_);
     case mlog::ImageRecord::kUndoState:
@@ -409,9 +411,14 @@ absl::Status Shard::Importer::AdoptTables() {
 absl::Status Shard::Importer::Finish() {
   if (!LinkStripes()) return Damaged("a stripe is inconsistent");
   RETURN_IF_ERROR(of_checkpoint_ ? AdoptTables() : CheckOwners());
-  if (!HistoryImport::MatchesRules(shard_.targets_, shard_.rules_) ||
-      (!of_checkpoint_ && !history_.MatchesCounts(shard_.deleted_, shard_.targets_))) {
-    return Damaged("deleted entries or pending keys do not match their counters");
+  std::map<std::string, mlog::BucketRules, std::less<>> replicated;
+  for (const auto& rules : shard_.rules_.entries()) {
+    if (rules->has_replication()) replicated.emplace(rules->bucket(), *rules);
+  }
+  if (!HistoryImport::MatchesRules(shard_.targets_, replicated) ||
+      (!of_checkpoint_ &&
+       !history_.MatchesCounts(shard_.deleted_, shard_.targets_, shard_.stored_events_))) {
+    return Damaged("deleted entries, events or pending keys do not match their counters");
   }
   shard_.chunks_.ClearMarks();
   shard_.chunks_.Shrink();

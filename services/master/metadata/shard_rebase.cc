@@ -143,7 +143,7 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
       deleted[record.object().generation()] = AsDeleted(record.object());
       markers[record.object().key()] = AsMarker(record.object());
     } else if (record.has_bucket_rules() || record.has_event() || record.has_undo_state() ||
-               record.has_target_state()) {
+               record.has_target_state() || record.has_event_queue()) {
       rules.Append(record);
     } else if (!record.has_trim() && !record.has_session()) {
       body.Append(record);

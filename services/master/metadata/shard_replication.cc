@@ -210,6 +210,7 @@ void Shard::QueueRemoval(const ObjectRecord& entry) {
 
 void Shard::ReconcileAuxiliary(uint64_t unix_ms, uint64_t now_ms) {
   auxiliary_.records_.Recount();
+  stored_events_.Reconcile(auxiliary_, unix_ms);
   deleted_.Reconcile(auxiliary_, {unix_ms, now_ms + lock_clock_offset_ms_});
   for (auto& [id, target] : targets_) {
     if (target.removed()) continue;

@@ -11,11 +11,10 @@ from botocore.config import Config
 
 from cluster_case import CALL_SECONDS, poll_until
 from disk_case import KEY, SECRET, DiskCase
-from endpoints_case import error_code
-from receiver import Receiver, rule, subscribe
 from scrapes import Scrape, metrics_url
 
 FLAGS = ("--lifecycle-interval", "20ms", "--metrics-address", "127.0.0.1:0")
+RECORD = ".ballast/s3/buckets/blocked"
 EXPIRE_ALL = {"Rules": [{"Status": "Enabled", "Filter": {}, "Expiration": {"Date": datetime.datetime(2020, 1, 1)}}]}
 
 
@@ -38,27 +37,28 @@ class JobsTest(DiskCase):
         self.addCleanup(gateway.kill)
         return gateway
 
-    def test_lifecycle_is_reported_while_a_full_event_queue_refuses_its_deletions(self):
+    def store_record(self, record):
+        (self.scratch / "record").write_text(json.dumps(record))
+        self.call("ballast", "put", "record", RECORD)
+
+    def test_lifecycle_is_reported_while_it_cannot_apply_the_rules_of_a_bucket(self):
         self.run_on(*self.paths(1), *FLAGS, "--access-key", KEY, "--secret-key", SECRET)
         s3 = boto3.client("s3", "us-east-1", endpoint_url=self.url, aws_access_key_id=KEY, aws_secret_access_key=SECRET,
                           config=Config(retries={"total_max_attempts": 1}, proxies={}))
         self.addCleanup(s3.close)
-        self.call("ballast", "webhook", "add", "dead", self.enterContext(Receiver(status=503)).url)
         for bucket in ("blocked", "healthy"):
             s3.create_bucket(Bucket=bucket)
-        subscribe(s3, "blocked", rule("dead"))
         s3.put_object(Bucket="healthy", Key="k")
-        outcomes = [error_code(s3.put_object, Bucket="blocked", Key="k", Metadata={"a": "x" * 6000}) for _ in range(50)]
-        self.assertEqual(outcomes[-1], "SlowDown")
         self.assertEqual(self.findings(), [])
 
-        for bucket in ("blocked", "healthy"):
-            s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration=EXPIRE_ALL)
+        record = json.loads(self.call("ballast", "get", RECORD, "-"))
+        self.store_record({**record, "rules_pending": True, "notification": "<malformed"})
+        s3.put_bucket_lifecycle_configuration(Bucket="healthy", LifecycleConfiguration=EXPIRE_ALL)
         gateways = [self.start_gateway() for _ in range(2)]
         self.await_findings(3)
         for process in ("", r"s3gateway 127\.0\.0\.1:\d+ on \S+: "):
             self.assertRegex(self.call("ballast", "status", "--check"),
-                             f"warning +{process}the background job lifecycle .* bucket blocked: .*dead.*; correct")
+                             f"warning +{process}the background job lifecycle .* bucket blocked: .+; correct")
         self.assertEqual(s3.list_objects_v2(Bucket="healthy")["KeyCount"], 0)
         self.assertEqual(self.metric("failing"), 1)
         self.assertGreaterEqual(self.metric("failures_total"), 60)
@@ -67,9 +67,8 @@ class JobsTest(DiskCase):
         gateways[0].terminate()
         self.assertEqual(gateways[0].wait(CALL_SECONDS), 0)
         self.await_findings(2)
-        subscribe(s3, "blocked")
+        self.store_record(record)
         self.await_findings(0)
-        self.assertEqual(s3.list_objects_v2(Bucket="blocked")["KeyCount"], 0)
         self.assertEqual(self.metric("failing"), 0)
         self.assertGreater(self.metric("last_success_timestamp_seconds"), last_success)
 

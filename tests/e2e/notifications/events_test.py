@@ -196,16 +196,36 @@ class EventsTest(EndpointsCase):
         for receiver in (hanging, moved, picky):
             self.assertCountEqual(receiver.summary(20), events)
 
-    def test_a_full_queue_refuses_writes_until_its_webhook_is_removed(self):
-        receiver, large = self.subscribed(status=503), {"Metadata": {"a": "x" * 6000}}
-        outcomes = [error_code(self.write, key="k", body=b"%d" % number, **large) for number in range(50)]
-        stored = outcomes.count("ok")
-        self.assertEqual(outcomes[stored:], ["SlowDown"] * (50 - stored))
-        self.assertEqual(error_code(self.write, key="k", body=bytes(100_000)), "SlowDown")
-        self.assertEqual(self.s3.get_object(Bucket=self.bucket, Key="k")["Body"].read(), b"%d" % (stored - 1))
-        self.assertEqual([self.listed(receiver)[name] for name in ("backlog_events", "full_shards")], [stored, 1])
+    def test_events_that_make_the_receiver_fail_hold_back_only_their_own_keys(self):
+        def respond(body):
+            if "/crash" in body["Key"]:
+                raise ConnectionError
+            return 503 if "/busy" in body["Key"] else 200
+        receiver = self.subscribed()
+        receiver.respond = respond
+        for number in range(10):
+            self.write(f"crash{number}")
+            self.write(f"busy{number}")
+        self.other.delete_object(Bucket=self.bucket, Key="busy0")
+        self.write("good")
+        self.assertEqual(receiver.summary(1), [(PUT, "good")])
+        poll_until(lambda: self.listed(receiver)["failing_keys"] == 20, 10, "the failures are not recorded")
+        receiver.respond_with(200)
+        self.assertEqual([event for event, key in receiver.summary(22) if key == "busy0"], [PUT, DELETE])
+
+    def test_a_dead_webhook_refuses_no_write_and_fails_the_check_until_it_is_removed(self):
+        receiver, stored = self.subscribed(status=503), 1050
+        self.s3.put_bucket_versioning(Bucket=self.bucket, VersioningConfiguration={"Status": "Enabled"})
+        for _ in range(50):
+            self.write("k", Metadata={"a": "x" * 6000})
+        self.s3.delete_objects(Bucket=self.bucket, Delete={"Objects": [{"Key": "k"}] * 1000, "Quiet": True})
+        poll_until(lambda: self.listed(receiver)["failing_keys"] == 1, 10, "the failure is not recorded")
+        status = self.cluster.ballast("status", "--check", check=False)
+        self.assertEqual(status.returncode, 1)
+        self.assertRegex(status.stdout, f"'{receiver.name}' has {stored} undelivered .*HTTP status 503.*webhook list")
         removed = self.cluster.ballast("webhook", "remove", receiver.name, "--force", "--json")
         self.assertEqual(json.loads(removed.stdout)["discarded_events"], stored)
+        self.assertNotIn(receiver.name, self.cluster.ballast("status").stdout)
         self.assertEqual(error_code(self.write, key="k"), "ok")
         poll_until(lambda: "s3.events_discarded" in "".join(map(self.cluster.log, ENDPOINTS)), 60,
                    "the later event is not discarded")

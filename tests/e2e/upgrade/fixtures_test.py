@@ -18,6 +18,7 @@ import level6_records
 import level7_records
 import level8_records
 import level9_records
+import level12_records
 from cluster_case import FULL, poll_until
 from disk_case import garble
 from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, content_of, fixture_addresses
@@ -219,6 +220,9 @@ class FixturesTest(unittest.TestCase):
         large_records.check(self, store)
         self.assertNotIn("big", large_records.restore(store))
         large_records.check(self, store)
+
+    def test_level12_queues(self) -> None:
+        level12_records.check(self, self.check("level12-queues"))
 
     def test_mirror2_metadata(self) -> None:
         store = self.check("mirror2-metadata")

@@ -14,6 +14,7 @@ import level6_records
 import level7_records
 import level8_records
 import level9_records
+import level12_records
 from cluster_case import poll_until
 from fixture_store import (ADMIN_KEY, BUCKET, FIRST_PORT, FIXTURES, HOST, PREFIX, READER_KEY, FixtureStore, content_of,
                            digest, fixture_addresses)
@@ -254,12 +255,27 @@ def write_records(store: FixtureStore, writer: Writer) -> None:
     large_records.write(store)
 
 
+def write_queues(store: FixtureStore, writer: Writer) -> None:
+    """The events come last, so that their retries are not yet far apart. A restore makes the snapshot."""
+    start_ballastd(store, writer)
+    writer.s3_records()
+    level12_records.write_job_report(store)
+    level12_records.write_events(store, level6_records.NAMES[0])
+    store.path("backups").mkdir()
+    store.ballast("backup", store.path("backups") / "before.backup")
+    large_records.restore(store)
+    for replaced in store.folder.glob("disk?/metadata.before-restore-*"):
+        shutil.rmtree(replaced)
+    poll_until(lambda: any(store.folder.glob("disk1/master/log/snapshot/table-*")), 30, "no checkpoint")
+    level12_records.write_events(store, level6_records.NAMES[1])
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
              "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata,
              "history": write_history, "copies": write_copies, "rotation": write_rotation,
-             "survivors": write_survivors, "records": write_records}
+             "survivors": write_survivors, "records": write_records, "queues": write_queues}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)

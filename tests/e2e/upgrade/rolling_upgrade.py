@@ -16,6 +16,7 @@ from cluster_case import BINARIES, ClusterError, poll_until
 from fixture_store import FixtureStore, fixture_addresses
 from large_records import BUCKET_RECORD, CORS
 from load import CommandLineClient, Load, S3Client
+from receiver import Receiver, rule, subscribe
 from releases import MixedCluster, all_upgraded, directory_format, members_of, status_of
 from s3_case import S3Case
 
@@ -177,13 +178,23 @@ class From10Test(RollingUpgradeCase):
         """Each release writes through leaders of the other while chunk servers restart."""
         first, *others = self.cluster.names("chunkserver")
         self.client.create_bucket(Bucket="big")
+        receiver, sizes = self.enterContext(Receiver(status=400)), []
+        self.cluster.ballast("webhook", "add", "hook", receiver.url)
+        subscribe(self.client, "big", rule("hook"))
         for name in [*self.controllers, *self.first, first, "s3gateway", *others, *self.second]:
             self.client.put_bucket_cors(Bucket="big", CORSConfiguration={"CORSRules": CORS})
+            sizes.append(len(sizes))
+            for key in "abcd":
+                self.client.put_object(Bucket="big", Key=key, Body=bytes(sizes[-1]))
             self.switch(name, BINARIES)
         poll_until(lambda: all_upgraded(self.cluster), 20, "the feature level is not raised")
         poll_until(lambda: json.loads(self.cluster.ballast("stat", BUCKET_RECORD, "--json").stdout)["chunk_count"] == 0,
                    90, "the record stays in chunks")
         self.switch("s3gateway", PREVIOUS)
+        receiver.respond_with(200)
+        events = [record["s3"]["object"] for record in receiver.wait(4 * len(sizes))]
+        for key in "abcd":
+            self.assertEqual([event["size"] for event in events if event["key"] == key], sizes)
         self.assertTrue(self.client.get_bucket_cors(Bucket="big")["CORSRules"] == CORS)
         self.check_result()
 

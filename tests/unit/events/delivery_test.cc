@@ -53,6 +53,18 @@ TEST(DeliveryRoundTest, AnUnavailableReceiverEndsTheRound) {
   }
 }
 
+TEST(DeliveryRoundTest, ARecordedFailureEndsTheRoundOnlyIfNoEventCanBeItsCause) {
+  for (const int status : {0, 400, 429, 502, 503}) {
+    DeliveryRound round(EventsOf("ab"), /*records_failures=*/true);
+    round.StartAt(3);
+    round.OnResponse(*round.Next(kAtOnce), status);
+    EXPECT_EQ(round.failed().at(0)->key(), "b");
+    const bool continues = status != 0 && status != 429;
+    EXPECT_EQ(round.Next(kAtOnce) != nullptr, continues) << status;
+    EXPECT_EQ(round.SetsFailuresAside(), continues) << status;
+  }
+}
+
 TEST(DeliveryRoundTest, RequestsAreBoundedInNumberAndTime) {
   DeliveryRound round(EventsOf("abcdefghijk"));
   EXPECT_EQ(round.Next(DeliveryRound::kStartsWithin), nullptr);

@@ -294,7 +294,8 @@ absl::Status CheckServers(const std::string& action, CliOptions* options) {
 void AddServerVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
   verbs.Add("status", "Show the store's redundancy, groups, servers and chunks", RunStatus)
-      .Bool("--check", &options.check, "Exit with status 1 if redundancy is degraded or unknown")
+      .Bool("--check", &options.check,
+            "Exit with status 1 if redundancy is degraded or unknown, or notifications are at risk")
       .Environment("")
       .Footer(
           "Without --check, the exit status is 1 only if a group or the controllers have no "

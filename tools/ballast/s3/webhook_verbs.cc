@@ -47,10 +47,11 @@ absl::Status RunWebhookAdd(client::Command& command, const WebhookFlags& flags) 
 
 std::string DescribeBacklog(const api::Webhook& use) {
   if (use.backlog_events() == 0) return "none";
-  return absl::StrCat(use.backlog_events(), ", the oldest of ", ListedDate(use.oldest_unix_ms()),
-                      use.full_shards() == 0 ? ""
-                                             : absl::StrCat("; FULL in ", use.full_shards(),
-                                                            " shard(s), which refuse changes"));
+  return absl::StrCat(
+      use.backlog_events(), ", the oldest of ", ListedDate(use.oldest_unix_ms()),
+      use.full_shards() == 0
+          ? absl::StrCat("; ", use.used_percent(), " % of the limit")
+          : absl::StrCat("; FULL in ", use.full_shards(), " shard(s), which refuse changes"));
 }
 
 absl::Status RunWebhookList(client::Command& command) {
@@ -65,6 +66,15 @@ absl::Status RunWebhookList(client::Command& command) {
                     webhook.origin(), ", format ", webhook.format(), "\n  buckets  ",
                     webhook.buckets().empty() ? "none" : absl::StrJoin(webhook.buckets(), " "),
                     "\n  backlog  ", DescribeBacklog(webhook), "\n");
+    if (webhook.failing_keys() > 0) {
+      absl::StrAppend(&text, "  failing  ", webhook.failing_keys(), " key(s): ", webhook.error(),
+                      "\n");
+    }
+    if (webhook.dropped_events() > 0) {
+      absl::StrAppend(&text, "  dropped  ", webhook.dropped_events(), " event(s) between ",
+                      ListedDate(webhook.first_dropped_unix_ms()), " and ",
+                      ListedDate(webhook.last_dropped_unix_ms()), "\n");
+    }
   }
   return client::PrintEither(command, response, text);
 }

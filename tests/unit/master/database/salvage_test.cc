@@ -12,6 +12,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "services/master/metadata/database_salvage.h"
+#include "services/master/metadata/event_calls.h"
 #include "services/master/metadata/lost_entries.h"
 #include "services/master/metadata/version_reads.h"
 #include "tests/support/hex_example.h"
@@ -75,6 +76,7 @@ class SalvageTest : public ::testing::Test {
   }
   mlog::Result Request(mlog::Command command) {
     command.mutable_undo()->set_default_window_ms(60'000);
+    command.mutable_event_storage();
     command.mutable_request()->set_session_id(session_);
     command.mutable_request()->set_sequence(index_);
     command.mutable_request()->set_first_incomplete(index_);
@@ -316,6 +318,46 @@ TEST_F(SalvageTest, AReplayedRestorationOfALostEntryLeavesTheKeyUnreadable) {
   Start(images_);
   Replay();
   EXPECT_EQ(machine_->FindLostObjects().names, std::vector<std::string>{"b/gone"});
+}
+
+TEST_F(SalvageTest, AQueuedEventIsDeliveredInOrderOrCountedAsLost) {
+  mlog::Command rules;
+  rules.mutable_set_bucket_rules()->set_bucket("b");
+  rules.mutable_set_bucket_rules()->set_revision(1);
+  auto& rule = *rules.mutable_set_bucket_rules()->mutable_notifications()->add_subscriptions();
+  rule.set_target("t");
+  rule.set_id("of-the-event");
+  rule.set_types(1 << mlog::EVENT_TYPE_PUT);
+  ASSERT_THAT(Log(rules), Succeeded());
+  constexpr uint64_t kEvents = 400;
+  for (uint64_t i = 0; i < kEvents; ++i) Change(Key(i % 5 * 2), /*erase=*/false);
+  Replay();
+  images_ = TakeCheckpoint();
+  DamageValue("of-the-event");
+  Start(images_);
+  Scrub();
+  RestoreFromBackup();  // which checks the counters
+  std::map<std::string, uint64_t> last;
+  uint64_t delivered = 0;
+  while (CountHeldEvents(*machine_) > 0) {
+    v1::FetchEventsResponse fetched;
+    ReadEvents(*machine_, "t", fetched);
+    ASSERT_FALSE(fetched.events().empty());
+    mlog::Entry entry;
+    auto& done = *entry.add_commands()->mutable_acknowledge_events();
+    done.set_target("t");
+    for (const v1::Event& event : fetched.events()) {
+      ASSERT_LT(std::exchange(last[event.key()], event.sequence()), event.sequence());
+      done.add_sequences(event.sequence());
+      ++delivered;
+    }
+    machine_->Apply(RaftIndex(++index_), entry.SerializeAsString());
+  }
+  v1::GetEventBacklogResponse backlog;
+  ReadEventBacklog(*machine_, backlog);
+  ASSERT_EQ(backlog.losses_size(), 1);
+  EXPECT_GT(delivered, 0u);
+  EXPECT_EQ(delivered + backlog.losses(0).events(), kEvents);
 }
 
 // A small table with changes of the first keys, above a large one, and a log that depends on both.
