@@ -5,22 +5,35 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 
-#include <algorithm>
-#include <cstring>
 #include <string>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
-#include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "common/security/tls_records.h"
 
 namespace ballast::security {
 namespace {
 
-// In each direction. It stays in the processor's cache together with the plain text.
-constexpr size_t kRecordBufferBytes = KiB(136);
+struct TrafficSecrets {
+  std::string client;
+  std::string server;
+};
+
+// OpenSSL 3.0 has no other interface for them. A line is "LABEL CLIENT_RANDOM SECRET".
+void KeepTrafficSecret(const SSL* ssl, const char* text) {
+  const absl::string_view line = text;
+  auto& secrets = *static_cast<TrafficSecrets*>(SSL_get_app_data(ssl));
+  const absl::string_view hex = line.substr(line.rfind(' ') + 1);
+  if (absl::StartsWith(line, "CLIENT_TRAFFIC_SECRET_0 "))
+    secrets.client = absl::HexStringToBytes(hex);
+  if (absl::StartsWith(line, "SERVER_TRAFFIC_SECRET_0 "))
+    secrets.server = absl::HexStringToBytes(hex);
+}
 
 using TlsContext = std::shared_ptr<SSL_CTX>;
 using MemoryBio = std::unique_ptr<BIO, decltype(&BIO_free)>;
@@ -62,6 +75,7 @@ TlsContext MakeTlsContext(const Credentials& credentials) {
   // Without resumption, each connection proves a certificate that is valid now.
   SSL_CTX_set_num_tickets(raw, 0);
   SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_keylog_callback(raw, KeepTrafficSecret);
   return context;
 }
 
@@ -81,23 +95,26 @@ TlsContext TlsContextOf(const Credentials& credentials) {
   return cache->context;
 }
 
-// OpenSSL's own read-ahead moves the rest of its buffer for every record, so the buffers are here.
-class TlsStream final : public ByteStream {
+// It reads nothing beyond the handshake's last record.
+class TlsHandshake {
  public:
-  explicit TlsStream(ByteStream& below) : below_(below) {}
+  explicit TlsHandshake(ByteStream& below) : below_(below) {}
 
-  absl::Status Handshake(const Credentials& credentials, bool as_client) {
+  absl::StatusOr<std::unique_ptr<ByteStream>> Run(const Credentials& credentials, bool as_client) {
     const TlsContext context = TlsContextOf(credentials);
     if (context != nullptr) ssl_.reset(SSL_new(context.get()));
     BIO* const bio = ssl_ == nullptr ? nullptr : BIO_new(Method());
-    if (bio == nullptr) return Failure(absl::StatusCode::kUnauthenticated);
+    if (bio == nullptr) return Failure();
     BIO_set_data(bio, this);
     BIO_set_init(bio, 1);
     SSL_set_bio(ssl_.get(), bio, bio);
+    SSL_set_app_data(ssl_.get(), &secrets_);
     const bool done =
         as_client ? SSL_set1_host(ssl_.get(), kServerName) == 1 && SSL_connect(ssl_.get()) == 1
                   : SSL_accept(ssl_.get()) == 1;
-    return done && Flush() ? absl::OkStatus() : Failure(absl::StatusCode::kUnauthenticated);
+    if (!done || !Flush() || secrets_.client.empty() || secrets_.server.empty()) return Failure();
+    return as_client ? MakeTlsRecordStream(below_, secrets_.client, secrets_.server)
+                     : MakeTlsRecordStream(below_, secrets_.server, secrets_.client);
   }
 
   absl::StatusOr<CertificateInfo> PeerCertificate() const {
@@ -111,24 +128,8 @@ class TlsStream final : public ByteStream {
     return ReadCertificate(std::string(text, bytes));
   }
 
-  absl::StatusOr<size_t> ReadSome(char* out, size_t bytes) override {
-    size_t got = 0;
-    if (SSL_read_ex(ssl_.get(), out, bytes, &got) == 1) return got;
-    return Failure(absl::StatusCode::kUnavailable);
-  }
-
-  absl::Status Write(absl::Span<const absl::string_view> pieces) override {
-    for (const absl::string_view piece : pieces) {
-      size_t written = 0;
-      if (!piece.empty() && SSL_write_ex(ssl_.get(), piece.data(), piece.size(), &written) != 1) {
-        return Failure(absl::StatusCode::kUnavailable);
-      }
-    }
-    return Flush() ? absl::OkStatus() : below_status_;
-  }
-
  private:
-  static TlsStream& Of(BIO* bio) { return *static_cast<TlsStream*>(BIO_get_data(bio)); }
+  static TlsHandshake& Of(BIO* bio) { return *static_cast<TlsHandshake*>(BIO_get_data(bio)); }
 
   static const BIO_METHOD* Method() {
     static const BIO_METHOD* const method = [] {
@@ -138,8 +139,9 @@ class TlsStream final : public ByteStream {
         return *got > 0 ? 1 : 0;
       });
       BIO_meth_set_write_ex(made, [](BIO* bio, const char* data, size_t bytes, size_t* taken) {
-        *taken = Of(bio).AddOutput(data, bytes);
-        return *taken > 0 ? 1 : 0;
+        Of(bio).output_.append(data, bytes);
+        *taken = bytes;
+        return 1;
       });
       BIO_meth_set_ctrl(made, [](BIO*, int command, long, void*) -> long {
         return command == BIO_CTRL_FLUSH ? 1 : 0;
@@ -149,47 +151,33 @@ class TlsStream final : public ByteStream {
     return method;
   }
 
-  // These two return 0 on failure.
+  // 0 on failure.
   size_t TakeInput(char* out, size_t bytes) {
-    if (unread_.empty()) {
-      if (!Flush()) return 0;
-      const absl::StatusOr<size_t> got = below_.ReadSome(input_.get(), kRecordBufferBytes);
-      below_status_ = got.status();
-      unread_ = {input_.get(), got.value_or(0)};
-    }
-    const size_t taken = unread_.copy(out, bytes);
-    unread_.remove_prefix(taken);
-    return taken;
-  }
-  size_t AddOutput(const char* data, size_t bytes) {
-    if (bytes > kRecordBufferBytes - output_bytes_ && !Flush()) return 0;
-    const size_t taken = std::min(bytes, kRecordBufferBytes);
-    std::memcpy(output_.get() + output_bytes_, data, taken);
-    output_bytes_ += taken;
-    return taken;
+    if (!Flush()) return 0;
+    const absl::StatusOr<size_t> got = below_.ReadSome(out, bytes);
+    below_status_ = got.status();
+    return got.value_or(0);
   }
 
   bool Flush() {
-    if (output_bytes_ > 0 && below_status_.ok()) {
-      below_status_ = below_.Write({{output_.get(), std::exchange(output_bytes_, 0)}});
-    }
+    if (!output_.empty() && below_status_.ok())
+      below_status_ = below_.Write({absl::string_view(output_)});
+    output_.clear();
     return below_status_.ok();
   }
 
-  absl::Status Failure(absl::StatusCode code) const {
+  absl::Status Failure() const {
     const char* const reason = ERR_reason_error_string(ERR_peek_last_error());
     ERR_clear_error();
     if (!below_status_.ok()) return below_status_;
-    return {code, absl::StrCat("TLS: ", reason != nullptr ? reason : "the connection was closed")};
+    return {absl::StatusCode::kUnauthenticated,
+            absl::StrCat("TLS: ", reason != nullptr ? reason : "the connection was closed")};
   }
 
   ByteStream& below_;
   absl::Status below_status_;
-  const std::unique_ptr<char[]> input_ = std::make_unique_for_overwrite<char[]>(kRecordBufferBytes);
-  const std::unique_ptr<char[]> output_ =
-      std::make_unique_for_overwrite<char[]>(kRecordBufferBytes);
-  absl::string_view unread_;  // in input_
-  size_t output_bytes_ = 0;
+  std::string output_;
+  TrafficSecrets secrets_;
   std::unique_ptr<SSL, decltype(&SSL_free)> ssl_{nullptr, SSL_free};
 };
 
@@ -197,17 +185,15 @@ class TlsStream final : public ByteStream {
 
 absl::StatusOr<std::unique_ptr<ByteStream>> ConnectTls(ByteStream& below,
                                                        const Credentials& credentials) {
-  auto stream = std::make_unique<TlsStream>(below);
-  RETURN_IF_ERROR(stream->Handshake(credentials, /*as_client=*/true));
-  return stream;
+  return TlsHandshake(below).Run(credentials, /*as_client=*/true);
 }
 
 absl::StatusOr<std::unique_ptr<ByteStream>> AcceptTls(ByteStream& below,
                                                       const Credentials& credentials,
                                                       CertificateInfo& client) {
-  auto stream = std::make_unique<TlsStream>(below);
-  RETURN_IF_ERROR(stream->Handshake(credentials, /*as_client=*/false));
-  ASSIGN_OR_RETURN(client, stream->PeerCertificate());
+  TlsHandshake handshake(below);
+  ASSIGN_OR_RETURN(auto stream, handshake.Run(credentials, /*as_client=*/false));
+  ASSIGN_OR_RETURN(client, handshake.PeerCertificate());
   return stream;
 }
 
