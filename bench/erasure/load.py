@@ -6,8 +6,8 @@ All requests go to the first machine. Each connection PUTs objects of 4 MiB for 
 connection PUTs 100 KiB beside them, with pauses of 50 ms. Nothing is retried. A round needs about 12 GiB of disk.
 
 A rate counts the successes up to the last response, and p99 covers all responses. Failures do not include SlowDown.
-Connections and anonymous memory are sampled twice a second. --cores and --memory need the right to create control
-groups, and --sites needs /dev/net/tun."""
+Connections and anonymous memory are sampled twice a second. New connections include the probes of open ports.
+--cores and --memory need the right to create control groups, and --sites needs /dev/net/tun."""
 
 import argparse
 import contextlib
@@ -134,7 +134,7 @@ def measure_step(store: Store, connections: int, report: Report) -> None:
 
     def measure(method: str, load: Callable[[Callable[[], bool]], Responses]) -> Responses:
         os.sync()
-        end = time.monotonic() + store.arguments.seconds
+        end: float = time.monotonic() + store.arguments.seconds
         with ThreadPoolExecutor(2) as threads:
             large = threads.submit(load, lambda: time.monotonic() > end)
             small = threads.submit(Clients(store, SMALL_BYTES, 1).put, large.done, SMALL_PAUSE_SECONDS)
