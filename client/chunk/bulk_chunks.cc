@@ -11,14 +11,16 @@
 #include "client/chunk/server_error.h"
 #include "client/outcome.h"
 #include "common/base/status_macros.h"
+#include "common/env/congestion.h"
 #include "common/rpc/bulk_frame.h"
+#include "common/rpc/patience.h"
 #include "common/rpc/peer_watch.h"
 
 namespace ballast::client {
 namespace {
 
 // A stripe uses a connection for each fragment, and a new one costs as much as several MiB.
-constexpr size_t kBulkIdleFactor = 8;
+constexpr size_t kBulkIdleFactor = 16;
 constexpr size_t kBulkBuffersKept = 4;
 
 }  // namespace
@@ -30,16 +32,19 @@ class BulkChunks::Call {
       : cluster_id_(chunks.options_.cluster_id),
         timeout_(timeout),
         address_(address),
-        lease_(chunks.dialer_, address, timeout, chunks.options_.stall_timeout),
+        lease_(chunks.dialer_, address, timeout, AdaptedTimeout(chunks.options_.stall_timeout)),
         watch_(
             {&address_, watched ? 1U : 0U}, [this](size_t) { Cut(silent_); },
-            [this](size_t) { Cut(disk_stalled_); }) {}
+            [this](size_t) { Cut(disk_stalled_); }) {
+    if (watched) lease_.AllowSlowHandshake();
+  }
 
   BulkDialer::Lease& lease() { return lease_; }
 
   v1::BulkFrame FirstFrame() const {
     v1::BulkFrame frame;
     frame.set_cluster_id(cluster_id_);
+    frame.set_congested(IsProcessCongested());
     frame.set_timeout_ms(static_cast<uint32_t>(
         std::clamp<int64_t>(absl::ToInt64Milliseconds(timeout_), 1, UINT32_MAX)));
     return frame;

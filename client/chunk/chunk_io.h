@@ -61,6 +61,13 @@ class StringChunkSource {
   mutable absl::string_view left_;
 };
 
+// Writes that one thread keeps open together. The first one waits for the connections of all, so that no
+// two groups wait for each other.
+struct WriteGroup {
+  std::vector<v1::ReplicaLocation> servers;  // the first of each write's chain
+  std::shared_ptr<void> connections = nullptr;  // set by the transport
+};
+
 struct ChunkWriteRequest {
   ChunkHandle handle;
   // The servers that shall hold the chunk, 1 to kReplicasMax, distinct; the first receives it from
@@ -81,6 +88,8 @@ struct ChunkWriteRequest {
   std::shared_ptr<const char> data = nullptr;
   // A hint, for parity: the server should not keep the chunk in its page cache.
   bool rarely_read = false;
+  // Null: the caller has no other write open.
+  std::shared_ptr<WriteGroup> group = nullptr;
 };
 
 struct ChunkWriteResult {

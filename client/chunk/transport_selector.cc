@@ -10,12 +10,12 @@
 #include "client/chunk/server_error.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/rpc/bulk_limits.h"
 #include "common/types/error.h"
 
 namespace ballast::client {
 namespace {
 
-constexpr size_t kBuffersKept = 16;  // between streams
 // A longer chunk is passed along a chain, so that it leaves this machine only once.
 constexpr uint64_t kFanOutBytesMax = MiB(1);
 
@@ -68,7 +68,7 @@ class SideBySide final : public ChunkUpload {
 TransportSelector::TransportSelector(ChunkIoOptions options)
     : options_(std::move(options)),
       channels_(options_.idle_connections_max, options_.connect_timeout),
-      buffers_(BufferPool::Make(options_.message_bytes, kBuffersKept)),
+      buffers_(BufferPool::Make(options_.message_bytes, ProcessBulkLimits().idle_buffers_max)),
       in_process_(OwnServersOf(options_), buffers_,
                   [this](const ChunkWriteRequest& request) { return OpenOutsideProcess(request); }),
       same_host_(options_, buffers_),
@@ -93,7 +93,11 @@ absl::StatusOr<std::unique_ptr<ChunkUpload>> TransportSelector::OpenWrite(
     const ChunkWriteRequest& request) {
   RETURN_IF_ERROR(ValidateWrite(request));
   const bool may_split = request.may_batch && request.data != nullptr && request.chain.size() > 1;
-  return may_split ? OpenSideBySide(request) : OpenChain(request);
+  if (!may_split) return OpenChain(request);
+  ChunkWriteRequest grouped = request;
+  if (grouped.group == nullptr)
+    grouped.group = std::make_shared<WriteGroup>(WriteGroup{request.chain});
+  return OpenSideBySide(grouped);
 }
 
 absl::StatusOr<std::unique_ptr<ChunkUpload>> TransportSelector::OpenChain(

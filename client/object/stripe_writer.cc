@@ -60,6 +60,9 @@ class StripeWrite {
   }
 
   absl::Status Open(ChunkTransport& transport, ChunkWriteRequest request) {
+    request.group = std::make_shared<WriteGroup>();
+    for (const auto& fragment : stripe_.fragments())
+      request.group->servers.push_back(fragment.replicas(0));
     for (uint32_t i = 0; i < profile_.fragments(); ++i) {
       const v1::Stripe::Fragment& fragment = stripe_.fragments(static_cast<int>(i));
       request.handle = ChunkHandle(fragment.handle());

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/env/socket_stream.h"
 
+#include <linux/tcp.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
@@ -28,6 +30,12 @@ void SocketStream::SetTimeouts(absl::Duration total, absl::Duration stall) {
   stall_ = stall;
 }
 
+void SocketStream::LimitUnsentBytes() {
+  constexpr int kUnsentBytesMax = 512 << 10;
+  setsockopt(socket_.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytesMax,
+             sizeof kUnsentBytesMax);
+}
+
 absl::Status SocketStream::Wait(short events) {
   SteadyTime now = RealClock().SteadyNow();
   const SteadyTime end = std::min(deadline_, now + stall_);
@@ -39,6 +47,8 @@ absl::Status SocketStream::Wait(short events) {
     ready = poll(&socket, 1, static_cast<int>(wait_ms)) > 0;
   }
   waiting_since_ns_ = -1;
+  // A peer that has shut down with a full window reads no more, and sends no reset.
+  if (socket.revents == POLLRDHUP) return absl::UnavailableError("the connection was closed");
   if (ready) return absl::OkStatus();
   return absl::DeadlineExceededError(
       end == deadline_ ? "the deadline passed"
@@ -67,7 +77,7 @@ absl::Status SocketStream::Write(absl::Span<const absl::string_view> pieces) {
     const ssize_t sent = sendmsg(socket_.get(), &message, MSG_NOSIGNAL);
     if (sent < 0) {
       if (errno != EAGAIN && errno != EINTR) return ConnectionFailed(errno);
-      RETURN_IF_ERROR(Wait(POLLOUT));
+      RETURN_IF_ERROR(Wait(POLLOUT | POLLRDHUP));
       continue;
     }
     for (auto left = static_cast<size_t>(sent); left > 0;) {

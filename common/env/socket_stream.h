@@ -25,6 +25,10 @@ class SocketStream final : public ByteStream {
   // From now on no wait lasts longer than `stall`, and none beyond `total` from now.
   void SetTimeouts(absl::Duration total, absl::Duration stall);
 
+  // Makes Write wait for a slow peer instead of queuing megabytes in the kernel. Bytes in flight are not
+  // limited, so a long link stays full.
+  void LimitUnsentBytes();
+
   absl::StatusOr<size_t> ReadSome(char* out, size_t bytes) override;
   absl::Status Write(absl::Span<const absl::string_view> pieces) override;
 

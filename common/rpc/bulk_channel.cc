@@ -5,8 +5,10 @@
 
 #include <algorithm>
 
+#include "common/rpc/bulk_limits.h"
 #include "common/rpc/dialing.h"
 #include "common/rpc/grpc_process.h"
+#include "common/rpc/patience.h"
 #include "common/types/limits.h"
 
 namespace ballast {
@@ -55,10 +57,10 @@ std::shared_ptr<grpc::Channel> MakeBulkChannel(const std::string& address,
   // Retries belong to those who know what a half-written chunk means; gRPC's would buffer for them.
   args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   args.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kPingAfterMs);
-  args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kPingTimeoutMs);
+  args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, static_cast<int>(kPingTimeoutMs * PatienceFactor()));
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   // The least back-off is also what a connection attempt may take.
-  const int connect_ms = static_cast<int>(absl::ToInt64Milliseconds(connect_timeout));
+  const int connect_ms = static_cast<int>(absl::ToInt64Milliseconds(AdaptedTimeout(connect_timeout)));
   args.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, connect_ms);
   args.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, connect_ms);
   args.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, connect_ms);
@@ -160,7 +162,8 @@ void BulkChannelPool::Return(std::string address, std::shared_ptr<grpc::Channel>
     return;
   }
   idle_.emplace_front(std::move(address), std::move(channel));
-  if (idle_.size() > idle_max_ * (CurrentSecurity()->dials_tls ? kTlsIdleFactor : 1)) {
+  if (idle_.size() > std::min(idle_max_ * (CurrentSecurity()->dials_tls ? kTlsIdleFactor : 1),
+                              ProcessBulkLimits().idle_grpc_connections_max)) {
     dropped.splice(dropped.end(), idle_, std::prev(idle_.end()));
   }
 }

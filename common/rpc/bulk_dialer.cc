@@ -4,13 +4,17 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/socket_stream.h"
 #include "common/env/tcp_socket.h"
 #include "common/rpc/bulk_frame.h"
+#include "common/rpc/patience.h"
+#include "common/rpc/rpc_limits.h"
 #include "common/rpc/security_watch.h"
 #include "common/security/tls_stream.h"
+#include "common/types/error.h"
 
 namespace ballast {
 namespace {
@@ -18,6 +22,8 @@ namespace {
 constexpr absl::Duration kRefusalMemory = absl::Seconds(30);  // the server may be upgraded
 // Well below kBulkIdleTimeout, so that a server does not close a connection just when it is used again.
 constexpr absl::Duration kReuseWithin = absl::Seconds(30);
+constexpr absl::Duration kBusyPauseMin = absl::Milliseconds(5);
+constexpr absl::Duration kBusyPauseMax = absl::Milliseconds(200);
 
 }  // namespace
 
@@ -105,7 +111,18 @@ bool BulkDialer::Lease::Use(std::unique_ptr<Connection> connection) {
 }
 
 absl::Status BulkDialer::Lease::Connect() {
-  const bool wants_new = connection_ != nullptr;
+  const SteadyTime end = std::min(deadline_, RealClock().SteadyNow() + stall_timeout_);
+  absl::Status status = ReuseOrDial(/*wants_new=*/connection_ != nullptr);
+  for (absl::Duration pause = kBusyPauseMin;
+       absl::IsResourceExhausted(status) && RealClock().SteadyNow() + pause < end;
+       pause = std::min(2 * pause, kBusyPauseMax)) {
+    absl::SleepFor(pause);
+    status = ReuseOrDial(/*wants_new=*/false);
+  }
+  return status;
+}
+
+absl::Status BulkDialer::Lease::ReuseOrDial(bool wants_new) {
   reused_ = false;
   while (!reused_) {
     std::unique_ptr<Connection> idle = dialer_.TakeIdle(address_);
@@ -129,14 +146,25 @@ absl::Status BulkDialer::Lease::Dial() {
     OwnedDescriptor socket = BeginTcpConnect(endpoint);
     if (socket.get() < 0) continue;
     if (!Use(std::make_unique<Connection>(address_, std::move(socket)))) break;
-    connection_->socket.SetTimeouts(std::min(TimeLeft(), dialer_.connect_timeout_),
-                                    dialer_.connect_timeout_);
+    const absl::Duration timeout =
+        std::max(dialer_.connect_timeout_,
+                 std::min(AdaptedTimeout(dialer_.connect_timeout_), kHandshakeTimeout * 0.9));
+    connection_->socket.SetTimeouts(std::min(TimeLeft(), timeout), timeout);
     status = connection_->socket.Write(
         {connection_->setting->dials_tls ? kBulkTlsGreeting : kBulkPlainGreeting});
     if (!status.ok()) continue;
+    connection_->socket.LimitUnsentBytes();
+    // Less than the server allows: its closing the connection would look like a refusal.
+    if (const absl::Duration slow = kHandshakeTimeout * 0.9;
+        slow_handshake_ && slow > dialer_.connect_timeout_) {
+      connection_->socket.SetTimeouts(std::min(TimeLeft(), slow), slow);
+    }
     status = Negotiate();
     if (status.ok()) return status;
     if (absl::IsDeadlineExceeded(status) || !Use(nullptr)) break;
+    if (absl::IsResourceExhausted(status)) {
+      return MakeError(v1::REASON_OVERLOADED, absl::StrCat(address_, " has too many connections"));
+    }
     dialer_.NoteRefusal(address_);
     return absl::UnimplementedError(status.message());
   }

@@ -42,10 +42,13 @@ class BulkDialer {
     Lease& operator=(const Lease&) = delete;
 
     // Takes an idle connection or opens one. A second call opens a new one, and drops the idle ones
-    // of this server.
-    //   UNIMPLEMENTED   the server is older, overloaded, or refuses this caller; use gRPC
+    // of this server. A server that has too many connections is waited for, up to the stall timeout.
+    //   RESOURCE_EXHAUSTED / OVERLOADED   it still has
+    //   UNIMPLEMENTED   the server is older, or refuses this caller; use gRPC
     //   UNAVAILABLE     it cannot be reached
     absl::Status Connect();
+    // The caller interrupts the lease if the server falls silent, so a slow handshake can be waited for.
+    void AllowSlowHandshake() { slow_handshake_ = true; }
     // Requires: Connect succeeded.
     ByteStream& stream();
     // Reading would not wait: the server has sent something, or has closed the connection.
@@ -62,6 +65,7 @@ class BulkDialer {
     // False if interrupted.
     bool Use(std::unique_ptr<Connection> connection);
     absl::Duration TimeLeft() const;
+    absl::Status ReuseOrDial(bool wants_new);
     absl::Status Dial();
     absl::Status Negotiate();
 
@@ -71,6 +75,7 @@ class BulkDialer {
     const absl::Duration stall_timeout_;
     bool reused_ = false;
     bool keep_ = false;
+    bool slow_handshake_ = false;
     absl::Mutex mu_;
     std::unique_ptr<Connection> connection_;  // replaced only under mu_
     std::atomic<bool> interrupted_{false};    // set only under mu_

@@ -54,6 +54,7 @@ absl::StatusOr<size_t> ReceiveFrame(ByteStream& stream, v1::BulkFrame& header) {
 absl::Status ReceiveGreeting(ByteStream& stream, absl::string_view greeting) {
   std::string received(greeting.size(), '\0');
   RETURN_IF_ERROR(stream.ReadExactly(received.data(), received.size()));
+  if (received == kBulkBusyGreeting) return absl::ResourceExhaustedError("too many connections");
   return received == greeting ? absl::OkStatus()
                               : absl::UnimplementedError("the peer uses another protocol");
 }

@@ -16,6 +16,8 @@ namespace ballast {
 // The client sends one of these, and the server repeats it. The first letter says whether TLS follows.
 inline constexpr absl::string_view kBulkTlsGreeting = "BALLAST1";
 inline constexpr absl::string_view kBulkPlainGreeting = "bALLAST1";
+// The server's reply if it has no room for another connection yet.
+inline constexpr absl::string_view kBulkBusyGreeting = "BUSY....";
 inline constexpr size_t kBulkHeaderBytesMax = 4096;
 
 // Requires: data.size() <= kBulkPayloadBytesMax. INTERNAL if the header is too long.
@@ -27,7 +29,7 @@ absl::Status SendFrame(ByteStream& stream, const v1::BulkFrame& header,
 //   INTERNAL   the frame is malformed or too long
 absl::StatusOr<size_t> ReceiveFrame(ByteStream& stream, v1::BulkFrame& header);
 
-// UNIMPLEMENTED if the peer sent something else.
+// RESOURCE_EXHAUSTED for kBulkBusyGreeting, and UNIMPLEMENTED if the peer sent something else.
 absl::Status ReceiveGreeting(ByteStream& stream, absl::string_view greeting);
 
 }  // namespace ballast

@@ -13,6 +13,7 @@
 #include "common/env/socket_stream.h"
 #include "common/env/tcp_socket.h"
 #include "common/rpc/bulk_frame.h"
+#include "common/rpc/bulk_limits.h"
 #include "common/rpc/rpc_limits.h"
 #include "common/security/tls_stream.h"
 
@@ -25,6 +26,7 @@ class BulkListener::Connection final : public BulkCaller {
 
   absl::Status Open(PortListener& port) {
     socket_.SetTimeouts(kHandshakeTimeout, kHandshakeTimeout);
+    socket_.LimitUnsentBytes();
     const bool tls = peer_.transport == Transport::kTls;
     const absl::string_view greeting = tls ? kBulkTlsGreeting : kBulkPlainGreeting;
     RETURN_IF_ERROR(ReceiveGreeting(socket_, greeting));
@@ -44,7 +46,17 @@ class BulkListener::Connection final : public BulkCaller {
     admitted_ = true;
     return SendFrame(stream(), {});
   }
-  bool admitted() const { return admitted_; }  // thread-safe
+  // Does not block. The greeting is read first, or closing would reset the connection.
+  void ReplyBusy() {
+    socket_.SetTimeouts(absl::ZeroDuration(), absl::ZeroDuration());
+    ReceiveGreeting(socket_, kBulkTlsGreeting).IgnoreError();
+    socket_.Write({kBulkBusyGreeting}).IgnoreError();
+  }
+
+  // These three are thread-safe.
+  bool admitted() const { return admitted_; }
+  bool busy() const { return busy_; }
+  bool stopping() const { return stopping_; }
 
   // False if the listener is stopping.
   bool BecomeIdle() {
@@ -90,8 +102,13 @@ bool BulkListener::TryAdopt(Transport transport, int socket) {
   });
   const auto anonymous = static_cast<size_t>(
       absl::c_count_if(served_, [](const Served& one) { return !one.connection->admitted(); }));
-  if (anonymous >= kAnonymousBulkConnectionsMax || served_.size() >= kBulkConnectionsMax)
+  const size_t admitted_max = ProcessBulkLimits().incoming_max;
+  const bool full = served_.size() - anonymous >= admitted_max;
+  if (full) MakeRoom();
+  if (full || anonymous >= kAnonymousBulkConnectionsMax) {
+    connection->ReplyBusy();
     return true;
+  }
   Served& served = served_.emplace_back();
   served.connection = connection;
   try {
@@ -103,8 +120,32 @@ bool BulkListener::TryAdopt(Transport transport, int socket) {
     });
   } catch (const std::system_error&) {  // out of threads
     served_.pop_back();
+    connection->ReplyBusy();
   }
   return true;
+}
+
+// Closes the connection that has been idle for longest, or else the oldest busy one after its request.
+void BulkListener::MakeRoom() {
+  // One that has only just become idle may be about to get a request.
+  SteadyTime idle_since = RealClock().SteadyNow() - absl::Seconds(1);
+  constexpr size_t kClosingMax = 16;  // each costs its client a handshake
+  size_t closing = 0;
+  Connection* chosen = nullptr;
+  for (const Served& served : served_) {
+    Connection& connection = *served.connection;
+    if (!connection.admitted()) continue;
+    if (connection.stopping()) {
+      ++closing;
+    } else if (connection.busy()) {
+      if (chosen == nullptr) chosen = &connection;
+    } else if (const auto since = connection.WaitingSince();
+               since.has_value() && *since < idle_since) {
+      idle_since = *since;
+      chosen = &connection;
+    }
+  }
+  if (chosen != nullptr && (closing < kClosingMax || !chosen->busy())) chosen->CloseAfterRequest();
 }
 
 void BulkListener::Serve(const std::shared_ptr<Connection>& connection) {

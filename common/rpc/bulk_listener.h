@@ -17,7 +17,8 @@ namespace ballast {
 
 // Serves the bulk connections of one RPC port, each on its own thread: the greeting, TLS, and then one
 // request after another. Callers are admitted by the rules for gRPC, and the port's limits and
-// lock-outs apply. A connection that cannot be served is closed; its client then uses gRPC.
+// lock-outs apply. At the limit a new client is told to try again, and another connection is closed
+// between two requests.
 // Thread-safe. `port` must outlive it.
 class BulkListener {
  public:
@@ -40,6 +41,7 @@ class BulkListener {
     std::shared_ptr<Connection> connection;  // null when its thread is about to end
     std::thread thread;
   };
+  void MakeRoom() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Serve(const std::shared_ptr<Connection>& connection);
 
   PortListener& port_;

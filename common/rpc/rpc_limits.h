@@ -22,8 +22,8 @@ inline constexpr uint64_t kAnonymousBytesMax = MiB(16);
 inline constexpr absl::Duration kHandshakeTimeout = absl::Seconds(10);
 
 // Connections of the bulk transport, each of which has a thread, and how long they may stay unused.
-inline constexpr size_t kBulkConnectionsMax = 512;
-inline constexpr size_t kAnonymousBulkConnectionsMax = 128;  // of those
+inline constexpr size_t kBulkConnectionsMax = 2048;          // fewer with little memory
+inline constexpr size_t kAnonymousBulkConnectionsMax = 128;  // in addition
 inline constexpr absl::Duration kBulkIdleTimeout = absl::Seconds(60);
 
 inline constexpr int kMetadataBytesMax = static_cast<int>(KiB(8));

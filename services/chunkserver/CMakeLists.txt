@@ -3,7 +3,7 @@ ballast_library(chunkserver_core
   SOURCES core/bandwidth_limiter.cc core/chunk_format.cc core/chunk_index.cc core/command_queue.cc
           core/disk_health.cc core/foreground_monitor.cc core/late_deletes.cc core/report_builder.cc
           core/compaction_plan.cc core/container_format.cc core/label_format.cc core/source_plan.cc
-          core/index_format.cc core/seek_budget.cc
+          core/index_format.cc core/seek_budget.cc core/yielding_rate.cc
   ALONE core/fence_table.cc core/scrub_schedule.cc
   DEPS common_types common_routing)
 
@@ -30,7 +30,7 @@ ballast_library(chunkserver_control
 if(BALLAST_GRPC)
   ballast_library(chunkserver_service
     SOURCES chain_forwarder.cc chunk_data_service.cc data_context.cc local_service.cc read_stream.cc
-            bulk_request.cc small_chunks.cc store_directory.cc stripe_finder.cc write_stream.cc
+            bulk_request.cc request_memory.cc small_chunks.cc store_directory.cc stripe_finder.cc write_stream.cc
     DEPS chunkserver_control common_rpc)
   # Many chunk servers behind one endpoint, without heartbeats: for those who speak for them.
   ballast_library(chunkserver_hosting

@@ -21,17 +21,6 @@ namespace {
 // So much is still in the processor's cache when it has been read, checked and encrypted.
 constexpr uint64_t kBlocksPerFrame = 4;
 
-// What DataContext may end in favour of another request.
-class BulkStream final : public ClientStream {
- public:
-  explicit BulkStream(std::shared_ptr<BulkCaller> caller) : caller_(std::move(caller)) {}
-  std::optional<SteadyTime> WaitsForClientSince() override { return caller_->WaitingSince(); }
-  void GiveUp(const absl::Status& /*why*/) override { caller_->Disconnect(); }
-
- private:
-  const std::shared_ptr<BulkCaller> caller_;
-};
-
 // Methods that return bool say whether the connection can carry another request.
 class BulkRequest {
  public:
@@ -51,7 +40,6 @@ class BulkRequest {
       Respond(allowed);
       return false;
     }
-    buffer_ = context_.read_buffers->Take();
     return frame_.has_write() ? Write() : Read();
   }
 
@@ -76,10 +64,24 @@ class BulkRequest {
     }
     if (frame_.timeout_ms() == 0) return InvalidArgument("the request needs a timeout");
     RETURN_IF_ERROR(
-        context_.Enter(DataContext::Caller::kClient, absl::Milliseconds(frame_.timeout_ms())));
-    entered_ = std::make_shared<BulkStream>(caller_);
-    context_.Add(entered_);
+        context_.Enter(DataContext::Caller::kBulk, absl::Milliseconds(frame_.timeout_ms())));
+    entered_ = true;
+    if (frame_.congested() && context_.options.traffic != nullptr)
+      context_.options.traffic->OnCongestion();
     return absl::OkStatus();
+  }
+
+  // Waits for the memory of one frame.
+  void TakeBuffer(uint64_t bytes, bool is_only_frame) {
+    const bool is_short = bytes <= kSmallTransferBytesMax;
+    DiskMemory& memory = context_.bulk_memory;
+    frame_memory_ = (is_short && is_only_frame ? memory.small_frames : memory.large_frames)
+                        .Take(bytes, *caller_);
+    buffer_ = (is_short ? context_.frame_buffers : context_.read_buffers)->Take();
+  }
+  void ReturnBuffer() {
+    buffer_.reset();
+    frame_memory_.reset();
   }
 
   // None while the chunk is short enough to be packed: it is then in memory until its commit, and the
@@ -96,8 +98,9 @@ class BulkRequest {
       writer_.reset();
     }
     chunk_.reset();
-    if (entered_ != nullptr) context_.Leave(DataContext::Caller::kClient, entered_.get());
-    entered_.reset();
+    ReturnBuffer();
+    packing_memory_.reset();
+    if (std::exchange(entered_, false)) context_.Leave(DataContext::Caller::kBulk);
   }
 
   // An error is sent at once. The rest is then read and dropped: closing the connection could destroy
@@ -106,12 +109,14 @@ class BulkRequest {
     absl::Status status = BeginWrite(frame_.write().header());
     if (!status.ok() && !Respond(status)) return false;
     for (uint64_t received = data_bytes_; received <= kChunkBytesMax; received += data_bytes_) {
-      if (!stream_.ReadExactly(buffer_->data(), data_bytes_).ok()) return false;
       const bool is_last = frame_.write().has_finish();
+      TakeBuffer(data_bytes_, is_last && received == data_bytes_);
+      if (!stream_.ReadExactly(buffer_->data(), data_bytes_).ok()) return false;
       if (status.ok()) {
         status = Store(frame_.write());
         if ((is_last || !status.ok()) && !Respond(status)) return false;
       }
+      ReturnBuffer();
       if (is_last) return true;
       if (data_bytes_ == 0 || !Receive() || !frame_.has_write()) return false;
     }
@@ -125,11 +130,17 @@ class BulkRequest {
     }
     ASSIGN_OR_RETURN(const ServedStore* const served, context_.directory.Find(header.server_id()));
     packed_bytes_max_ = served->store->packed_bytes_max();
+    // Waiting for memory that is held between frames could deadlock two stripes, so the chunk gets a file.
+    const uint64_t hint = header.length_hint_bytes();
+    if (hint <= packed_bytes_max_ && !frame_.write().has_finish()) {
+      packing_memory_ = context_.bulk_memory.packing.TryTake(hint == 0 ? packed_bytes_max_ : hint);
+      needs_slots_ = packing_memory_ == nullptr;
+    }
     const auto slot = SlotForWrite(std::max<uint64_t>(header.length_hint_bytes(), 1));
     ASSIGN_OR_RETURN(writer_, served->store->StartWrite(ChunkHandle(header.handle()),
                                                         header.length_hint_bytes()));
     if (frame_.rarely_read()) writer_->KeepOutOfCache();
-    return absl::OkStatus();
+    return needs_slots_ ? writer_->StopPacking() : absl::OkStatus();
   }
 
   absl::Status Store(const v1::WriteChunkRequest& part) {
@@ -149,6 +160,8 @@ class BulkRequest {
     context_.OnServed(ForegroundMonitor::Kind::kWrite, begin);
     if (!part.has_finish()) return absl::OkStatus();
     buffer_.reset();
+    // A packed chunk of one frame keeps that frame's grant, for the writer's copy.
+    if (needs_slots_ || packing_memory_ != nullptr) frame_memory_.reset();
     return std::exchange(writer_, nullptr)
         ->Finish(part.finish().length_bytes(), Crc32c{part.finish().crc32c()});
   }
@@ -178,6 +191,7 @@ class BulkRequest {
     if (!range.ok()) return Respond(range.status());
     for (uint64_t block = range->first; block < range->end; block += kBlocksPerFrame) {
       const uint64_t count = std::min(kBlocksPerFrame, range->end - block);
+      TakeBuffer(count * kBlockBytes, count == range->end - range->first);
       const absl::StatusOr<size_t> bytes = ReadBlocks(block, count);
       if (!bytes.ok()) return Respond(bytes.status());
       if (block == range->first) context_.OnServed(ForegroundMonitor::Kind::kRead, begin);
@@ -189,6 +203,7 @@ class BulkRequest {
       }
       if (block + count == range->end) response.mutable_outcome();
       if (!SendFrame(stream_, response, {buffer_->data(), *bytes}).ok()) return false;
+      ReturnBuffer();
     }
     return true;
   }
@@ -198,7 +213,9 @@ class BulkRequest {
   ByteStream& stream_;
   v1::BulkFrame frame_;
   size_t data_bytes_ = 0;  // of frame_
-  std::shared_ptr<BulkStream> entered_;
+  bool entered_ = false;
+  std::unique_ptr<RequestMemory::Grant> frame_memory_;
+  std::unique_ptr<RequestMemory::Grant> packing_memory_;
   std::unique_ptr<BufferPool::Buffer> buffer_;
   std::unique_ptr<ChunkWriter> writer_;
   uint64_t packed_bytes_max_ = 0;  // of the store, before writer_ was made

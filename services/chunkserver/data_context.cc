@@ -18,6 +18,10 @@ bool DataContext::TryEnter(Caller caller) {
       if (draining_) {
         return false;
       }
+      if (caller == Caller::kBulk) {  // limited by the number of connections
+        ++bulk_;
+        return true;
+      }
       if (calls < Most(caller)) {
         ++calls;
         return true;
@@ -87,6 +91,8 @@ void DataContext::Leave(Caller caller, ClientStream* stream) {
   absl::MutexLock lock(&mu_);
   if (caller == Caller::kOther) {
     --others_;
+  } else if (caller == Caller::kBulk) {
+    --bulk_;
   } else {
     --(stream == nullptr || added_.erase(stream) > 0 ? streams_ : given_up_);
   }

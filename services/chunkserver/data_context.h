@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <map>
@@ -17,9 +18,11 @@
 #include "common/env/executor.h"
 #include "common/rpc/buffer_pool.h"
 #include "common/rpc/bulk_channel.h"
+#include "common/rpc/bulk_limits.h"
 #include "protos/chunkserver_data_service.pb.h"
 #include "services/chunkserver/control/traffic_control.h"
 #include "services/chunkserver/disk_slots.h"
+#include "services/chunkserver/request_memory.h"
 #include "services/chunkserver/store_directory.h"
 
 namespace ballast::chunkserver {
@@ -27,7 +30,7 @@ namespace ballast::chunkserver {
 struct DataServiceOptions {
   std::string cluster_id;
   // Reads and writes of clients together; more are refused with OVERLOADED, unless one of these has
-  // stalled.
+  // stalled. Requests of the bulk transport do not count: they wait for memory instead.
   size_t streams_max = 256;
   // A stream that has waited for its client for so long has stalled: it keeps its place only while
   // nobody else needs it. A client that moves a message of 512 KiB in this time is safe.
@@ -72,13 +75,17 @@ class DataContext {
         disk(disk_in),
         channels(channels_in),
         options(std::move(options_in)),
-        read_buffers(BufferPool::Make(kBulkPayloadBytesMax, kBuffersKept)) {}
+        read_buffers(BufferPool::Make(
+            kBulkPayloadBytesMax, std::min(kBuffersKept, ProcessBulkLimits().idle_buffers_max))) {}
 
   const StoreDirectory& directory;
   ThreadPool& disk;
   BulkChannelPool& channels;  // to the next servers of chains
   const DataServiceOptions options;
   const std::shared_ptr<BufferPool> read_buffers;
+  const std::shared_ptr<BufferPool> frame_buffers =
+      BufferPool::Make(kSmallTransferBytesMax, 2 * ProcessBulkLimits().idle_buffers_max);
+  DiskMemory bulk_memory;
   DiskSlots bulk_slots{options.bulk_disk_slots};
   // Reads that assemble a chunk. Each takes up to k messages of memory and of streams elsewhere.
   static constexpr int kAssembliesMax = 32;
@@ -86,7 +93,7 @@ class DataContext {
   // Loads that nobody waits for yet. They get at most half of the disk's threads.
   std::atomic<uint32_t> reads_ahead{0};
 
-  enum class Caller { kClient, kOther };
+  enum class Caller { kClient, kOther, kBulk };
   static Caller CallerOf(const v1::ReadChunkRequest& request) {
     return request.traffic() == v1::TRAFFIC_CLASS_UNSPECIFIED ? Caller::kClient : Caller::kOther;
   }
@@ -118,7 +125,7 @@ class DataContext {
   // Blocks until the last call is gone with all its disk work.
   void WaitIdle() ABSL_LOCKS_EXCLUDED(mu_) {
     const auto idle = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-      return streams_ == 0 && given_up_ == 0 && others_ == 0;
+      return streams_ == 0 && given_up_ == 0 && others_ == 0 && bulk_ == 0;
     };
     mu_.LockWhen(absl::Condition(&idle));
     mu_.Unlock();
@@ -132,6 +139,7 @@ class DataContext {
   bool draining_ ABSL_GUARDED_BY(mu_) = false;
   size_t streams_ ABSL_GUARDED_BY(mu_) = 0;   // with a place
   size_t given_up_ ABSL_GUARDED_BY(mu_) = 0;  // without one, and not gone yet
+  size_t bulk_ ABSL_GUARDED_BY(mu_) = 0;
   size_t others_ ABSL_GUARDED_BY(mu_) = 0;
   // Those of streams_ that were added.
   std::map<ClientStream*, std::weak_ptr<ClientStream>> added_ ABSL_GUARDED_BY(mu_);

@@ -141,7 +141,8 @@ void CommandRunner::RunCopy(QueuedCommand queued) {
   if (replicate.derivation().is_new()) order.crc32c.reset();
   order.traffic = replicate.traffic();
   if (traffic_ != nullptr) {
-    order.gate = traffic_->GateForCopy(replicate.traffic(), replicate.total_share_ppm());
+    order.gate = traffic_->GateForCopy(replicate.traffic(), replicate.total_share_ppm(),
+                                       replicate.deferrable());
   }
   order.sources.assign(replicate.sources().begin(), replicate.sources().end());
   copier_.Copy(std::move(order), [this, gate = gate_, &store = store_, labels = labels_,

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_format.h"
 #include "common/base/log.h"
+#include "common/env/congestion.h"
 #include "common/types/limits.h"
 #include "services/chunkserver/control/gate_chain.h"
 
@@ -24,6 +25,30 @@ constexpr double kLoggedBelow = 0.5;
 constexpr absl::Duration kLogInterval = absl::Minutes(1);
 // What repair keeps, however slowly clients are served; or half of its limit, if that is less.
 constexpr uint64_t kRepairBytesPerSecondMin = 100 * kMegabyte;
+// What deferrable repair and rebalancing keep under congestion.
+constexpr uint64_t kRepairFloor = 10 * kMegabyte;
+constexpr uint64_t kRebalanceFloor = 2 * kMegabyte;
+// A timer that is this late shows an overloaded processor. That counts for 10 s after a client's request.
+constexpr absl::Duration kLateTimer = absl::Milliseconds(50);
+constexpr int kPeriodsUntilIdle = 20;
+// The calls, the sync and the log entry of a copy, as bytes.
+constexpr uint64_t kCopyCostBytes = KiB(128);
+
+// Charges one copy at least kCopyCostBytes, so that copies of tiny chunks yield too.
+class CopyCostGate final : public TrafficGate {
+ public:
+  explicit CopyCostGate(std::shared_ptr<TrafficGate> gate) : gate_(std::move(gate)) {}
+
+  uint64_t PieceBytes() const override { return gate_->PieceBytes(); }
+  std::optional<Ticket> Ask(uint64_t bytes, Task granted) override {
+    return gate_->Ask(std::max(bytes, unpaid_bytes_.exchange(0)), std::move(granted));
+  }
+  void Cancel(Ticket ticket) override { gate_->Cancel(ticket); }
+
+ private:
+  const std::shared_ptr<TrafficGate> gate_;
+  std::atomic<uint64_t> unpaid_bytes_{kCopyCostBytes};
+};
 
 uint64_t ShareOf(uint64_t total_bytes_per_second, uint32_t share_ppm) {
   if (total_bytes_per_second == 0) {
@@ -37,9 +62,13 @@ uint64_t ShareOf(uint64_t total_bytes_per_second, uint32_t share_ppm) {
 }  // namespace
 
 TrafficControl::TrafficControl(Executor& executor, Clock& clock)
-    : executor_(executor), clock_(clock) {
+    : executor_(executor),
+      clock_(clock),
+      receive_yields_{Yield{YieldingRate(kRepairFloor)}, Yield{YieldingRate(kRebalanceFloor)}},
+      send_yield_{YieldingRate(kRebalanceFloor)} {
   for (ClassGates& gates : gates_) {
     gates.receive = BandwidthGate::Make(executor, clock, 0);
+    gates.yield = BandwidthGate::Make(executor, clock, 0);
     gates.send = BandwidthGate::Make(executor, clock, 0);
   }
   v1::Settings defaults;
@@ -78,7 +107,8 @@ void TrafficControl::SetRatesLocked() {
   const uint64_t limit = limits_[kRebalance].server;
   gates_[kRebalance].receive->SetRate(
       BackedOffRate(limit, static_cast<uint64_t>(received_.rate), factor));
-  gates_[kRebalance].send->SetRate(BackedOffRate(limit, static_cast<uint64_t>(sent_.rate), factor));
+  gates_[kRebalance].send->SetRate(
+      send_yield_.limit.Within(BackedOffRate(limit, static_cast<uint64_t>(sent_.rate), factor)));
 }
 
 void TrafficControl::StartBackOff(std::function<uint64_t()> other_bytes) {
@@ -92,11 +122,39 @@ void TrafficControl::StartBackOff(std::function<uint64_t()> other_bytes) {
 void TrafficControl::OnServed(ForegroundMonitor::Kind kind, absl::Duration service) {
   absl::MutexLock lock(&mu_);
   monitor_.Add(kind, service);
+  client_periods_ = kPeriodsUntilIdle;
+}
+
+void TrafficControl::OnCongestion() {
+  absl::MutexLock lock(&mu_);
+  congested_ = true;
+}
+
+void TrafficControl::Yield::OnPeriod(const BandwidthGate& gate, double seconds, bool congested) {
+  const uint64_t before = std::exchange(granted_bytes, gate.granted_bytes());
+  limit.OnPeriod(congested,
+                 static_cast<uint64_t>(static_cast<double>(granted_bytes - before) / seconds));
+}
+
+void TrafficControl::YieldLocked(double seconds) {
+  const bool late = absl::Seconds(seconds) >= ForegroundMonitor::kPeriod + kLateTimer;
+  const bool congested =
+      std::exchange(congested_, false) || IsProcessCongested() || (late && client_periods_ > 0);
+  client_periods_ = std::max(client_periods_ - 1, 0);
+  for (size_t i = 0; i < kClasses; ++i) {
+    receive_yields_[i].OnPeriod(*gates_[i].yield, seconds, congested);
+    gates_[i].yield->SetRate(receive_yields_[i].limit.rate());
+  }
+  const uint64_t before = send_yield_.limit.rate();
+  send_yield_.OnPeriod(*gates_[kRebalance].send, seconds, congested);
+  if (send_yield_.limit.rate() != before) {
+    SetRatesLocked();
+  }
 }
 
 double TrafficControl::foreground_factor() const {
   absl::MutexLock lock(&mu_);
-  return monitor_.factor();
+  return send_yield_.limit.rate() != 0 ? ForegroundMonitor::kFactorMin : monitor_.factor();
 }
 
 void TrafficControl::Measure(const BandwidthGate& gate, double seconds, bool uncut, Meter& meter) {
@@ -127,6 +185,7 @@ void TrafficControl::Decide() {
     Measure(*gates_[kRebalance].receive, seconds, before >= 1, received_);
     Measure(*gates_[kRebalance].send, seconds, before >= 1, sent_);
     monitor_.Decide(now, background);
+    YieldLocked(seconds);
     factor = monitor_.factor();
     if (factor != before) {
       SetRatesLocked();
@@ -150,7 +209,8 @@ std::shared_ptr<TrafficGate> TrafficControl::SendGate(v1::TrafficClass traffic) 
 }
 
 std::shared_ptr<TrafficGate> TrafficControl::GateForCopy(v1::TrafficClass traffic,
-                                                         uint32_t total_share_ppm) {
+                                                         uint32_t total_share_ppm,
+                                                         bool deferrable) {
   if (traffic == v1::TRAFFIC_CLASS_UNSPECIFIED) {
     return nullptr;
   }
@@ -159,7 +219,11 @@ std::shared_ptr<TrafficGate> TrafficControl::GateForCopy(v1::TrafficClass traffi
   DropEndedLocked();
   auto own = BandwidthGate::Make(executor_, clock_, ShareOf(limits_[index].total, total_share_ppm));
   copies_.push_back(CopyGate{.traffic = index, .share_ppm = total_share_ppm, .gate = own});
-  return GateChain::Make({std::move(own), gates_[index].receive});
+  if (index == kRepair && !deferrable) {
+    return GateChain::Make({std::move(own), gates_[index].receive});
+  }
+  return GateChain::Make(
+      {std::move(own), std::make_shared<CopyCostGate>(gates_[index].yield), gates_[index].receive});
 }
 
 void TrafficControl::DropEndedLocked() {

@@ -16,6 +16,7 @@
 #include "protos/shardctl_service.pb.h"
 #include "services/chunkserver/control/bandwidth_gate.h"
 #include "services/chunkserver/core/foreground_monitor.h"
+#include "services/chunkserver/core/yielding_rate.h"
 
 namespace ballast::chunkserver {
 
@@ -29,6 +30,9 @@ namespace ballast::chunkserver {
 // 100 MB/s or, if less, half of its limit, since another replica may be lost meanwhile. Concurrency: thread-safe, does
 // not block. Lifetime: the clock outlives it and all its gates; so does the executor, or it ends
 // when nobody asks a gate any more, and before this is destroyed if it backs off.
+//
+// Clients also suffer in ways that a disk's latency does not show: they are queued, here or at their
+// endpoint, or the processor is overloaded. All but urgent repair then yields (core/yielding_rate.h).
 class TrafficControl {
  public:
   TrafficControl(Executor& executor, Clock& clock);
@@ -42,9 +46,13 @@ class TrafficControl {
   // rebalancing.
   std::shared_ptr<TrafficGate> SendGate(v1::TrafficClass traffic) const;
   // For one copy that this server receives: its share, in millionths, of the class's limit in the
-  // cluster (0: all of it), and the class's limit here. Null: no limit.
-  std::shared_ptr<TrafficGate> GateForCopy(v1::TrafficClass traffic, uint32_t total_share_ppm)
-      ABSL_LOCKS_EXCLUDED(mu_);
+  // cluster (0: all of it), and the class's limit here. Null: no limit. `deferrable`: as in
+  // Command.Replicate.
+  std::shared_ptr<TrafficGate> GateForCopy(v1::TrafficClass traffic, uint32_t total_share_ppm,
+                                           bool deferrable) ABSL_LOCKS_EXCLUDED(mu_);
+  std::shared_ptr<TrafficGate> GateForCopy(v1::TrafficClass traffic, uint32_t total_share_ppm) {
+    return GateForCopy(traffic, total_share_ppm, /*deferrable=*/false);
+  }
 
   // --- clients first ---
   // Begins to back off. `other_bytes`: what other background work of this server has moved so far;
@@ -52,6 +60,8 @@ class TrafficControl {
   void StartBackOff(std::function<uint64_t()> other_bytes) ABSL_LOCKS_EXCLUDED(mu_);
   // A client was served within this time: a read's first data, a write's message.
   void OnServed(ForegroundMonitor::Kind kind, absl::Duration service) ABSL_LOCKS_EXCLUDED(mu_);
+  // An endpoint that uses this server is delaying its clients.
+  void OnCongestion() ABSL_LOCKS_EXCLUDED(mu_);
   // How much of its rate background work that yields to clients may use: 0.1..1.
   double foreground_factor() const ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -63,11 +73,18 @@ class TrafficControl {
   struct ClassGates {
     std::shared_ptr<BandwidthGate> receive;
     std::shared_ptr<BandwidthGate> send;
+    std::shared_ptr<BandwidthGate> yield;  // before `receive`, except for urgent repair
   };
   // What one gate really lets pass, while nothing is cut.
   struct Meter {
     uint64_t granted_bytes = 0;  // at the last decision
     double rate = 0;             // bytes a second: the highest of late
+  };
+  struct Yield {
+    void OnPeriod(const BandwidthGate& gate, double seconds, bool congested);
+
+    YieldingRate limit;
+    uint64_t granted_bytes = 0;  // at the last decision
   };
   struct CopyGate {
     size_t traffic;
@@ -81,6 +98,7 @@ class TrafficControl {
   static size_t IndexOf(v1::TrafficClass traffic);
   static void Measure(const BandwidthGate& gate, double seconds, bool uncut, Meter& meter);
   void Decide() ABSL_LOCKS_EXCLUDED(mu_);
+  void YieldLocked(double seconds) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void SetRatesLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void DropEndedLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
@@ -94,6 +112,10 @@ class TrafficControl {
   ForegroundMonitor monitor_ ABSL_GUARDED_BY(mu_);
   Meter received_ ABSL_GUARDED_BY(mu_);  // of rebalancing
   Meter sent_ ABSL_GUARDED_BY(mu_);
+  std::array<Yield, kClasses> receive_yields_ ABSL_GUARDED_BY(mu_);
+  Yield send_yield_ ABSL_GUARDED_BY(mu_);         // of rebalancing
+  bool congested_ ABSL_GUARDED_BY(mu_) = false;   // since the last decision
+  int client_periods_ ABSL_GUARDED_BY(mu_) = 0;  // until the server counts as idle
 
   // Used on the executor once it backs off.
   std::function<uint64_t()> other_bytes_;

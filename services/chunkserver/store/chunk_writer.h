@@ -68,6 +68,9 @@ class ChunkWriter {
   // Prepare and Commit in one, with their errors. Concurrent calls share the syncs.
   absl::Status Finish(uint64_t length_bytes, Crc32c crc32c);
 
+  // From now on the chunk is written to a file of its own.
+  absl::Status StopPacking();
+
   // Drops the chunk from the page cache once it is durable. Call it before Prepare or Finish.
   void KeepOutOfCache() { uncached_ = true; }
 
@@ -78,8 +81,6 @@ class ChunkWriter {
   friend class FileCommits;
   ChunkWriter(ChunkStore& store, ChunkHandle handle);
   absl::Status CreateFile();
-  // From now on the chunk is written to a file of its own.
-  absl::Status StopPacking();
   absl::Status AppendToFile(const VerifiedBlocks& blocks);
   absl::Status MakeRoom(uint64_t data_bytes);
   absl::Status WriteBlocks(const VerifiedBlocks& blocks);

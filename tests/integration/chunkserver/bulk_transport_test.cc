@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The bulk transport between ChunkIo and a chunk server.
 #include <atomic>
+#include <list>
 #include <set>
 #include <thread>
 
@@ -13,6 +14,7 @@
 #include "common/env/tcp_socket.h"
 #include "common/rpc/bulk_dialer.h"
 #include "common/rpc/bulk_frame.h"
+#include "common/rpc/bulk_limits.h"
 #include "common/security/tls_stream.h"
 #include "services/chunkserver/bulk_request.h"
 #include "tests/integration/chunkserver/data_fixture.h"
@@ -66,7 +68,10 @@ class BulkOnlyPort {
 
 class BulkTransportTest : public ::testing::Test {
  protected:
-  ~BulkTransportTest() override { SetProcessSecurity({}); }
+  ~BulkTransportTest() override {
+    SetProcessSecurity({});
+    SetProcessMemoryBytes(0);
+  }
 
   static ChunkHandle HandleOf(uint64_t sequence) { return {ShardId(1), sequence}; }
 
@@ -360,21 +365,75 @@ TEST_F(BulkTransportTest, AnAbandonedUploadLeavesNothing) {
   EXPECT_TRUE(server_.staging_empty());
 }
 
-TEST_F(BulkTransportTest, AStalledUploadTakesAStreamOnlyUntilAnotherNeedsIt) {
-  for (const absl::Duration stall_max : {absl::InfiniteDuration(), absl::ZeroDuration()}) {
-    server_.LimitStreams(1, stall_max);
-    ASSERT_OK_AND_ASSIGN(auto upload, io_.OpenWrite(RequestFor(1, server_.location())));
-    client::ChunkFeed feed(std::move(upload));
-    ASSERT_OK(feed.Append({data_->data(), kBlockBytes}, /*last=*/false));
-    while (!server_.store().IsWriting(HandleOf(1))) std::this_thread::yield();
-    if (stall_max > absl::ZeroDuration()) {
-      EXPECT_THAT(Write(2, server_.location()), HasReason(v1::REASON_OVERLOADED));
-      continue;
-    }
-    absl::Status status = Write(2, server_.location());
-    while (ReasonOf(status) == v1::REASON_OVERLOADED) status = Write(2, server_.location());
-    EXPECT_OK(status);
+TEST_F(BulkTransportTest, StalledUploadsDoNotMakeAServerRefuseOthers) {
+  SetProcessMemoryBytes(1);
+  server_.LimitStreams(1);
+  std::list<client::ChunkFeed> stalled;
+  for (uint64_t sequence = 2; sequence < 6; ++sequence) {
+    stalled.emplace_back(io_.OpenWrite(RequestFor(sequence, server_.location())).value());
+    ASSERT_OK(stalled.back().Append({data_->data(), MiB(1)}, /*last=*/false));
   }
+  while (!server_.store().IsWriting(HandleOf(2))) std::this_thread::yield();
+  ExpectRoundTrip(1, server_.location());
+}
+
+TEST_F(BulkTransportTest, AChunkGetsAFileIfThereIsNoMemoryToPackIt) {
+  SetProcessMemoryBytes(1);
+  TestDataServer disk(PosixFileSystem(), 0, {.chunk_bytes_max = MiB(4)});
+  disk.store().AllowLargeRecords();
+  const auto is_stored_as_file = [&](uint64_t sequence) {
+    ExpectRoundTrip(sequence, disk.location());
+    return std::filesystem::exists(disk.store().layout().ChunkFile(HandleOf(sequence)));
+  };
+  EXPECT_FALSE(is_stored_as_file(1));
+  client::ChunkFeed stalled(io_.OpenWrite(RequestFor(2, disk.location())).value());
+  ASSERT_OK(stalled.Append({data_->data(), kBlockBytes}, /*last=*/false));
+  while (!disk.store().IsWriting(HandleOf(2))) std::this_thread::yield();
+  EXPECT_TRUE(is_stored_as_file(3));
+}
+
+TEST_F(BulkTransportTest, ManyWritersToSeveralServersShareFewConnections) {
+  SetProcessMemoryBytes(1);
+  client::ChunkIo io(
+      {.cluster_id = kCluster, .connect_timeout = kPatience, .bulk_transport = true});
+  TestDataServer other;
+  BulkOnlyPort ports[] = {BulkOnlyPort(server_), BulkOnlyPort(other)};
+  std::list<std::jthread> writers;
+  for (uint64_t i = 1; i <= 40; ++i) {
+    writers.emplace_back([&, i] {
+      client::ChunkWriteRequest request = RequestFor(i, ports[i % 2].location());
+      request.chain.push_back(ports[1 - i % 2].location());
+      request.length_hint_bytes = KiB(300);
+      EXPECT_OK(io.WriteChunk(request, client::StringChunkSource("")));
+    });
+  }
+  writers.clear();
+  EXPECT_LE(ports[0].connections(), ProcessBulkLimits().outgoing_per_server_max);
+}
+
+TEST_F(BulkTransportTest, ASmallChunkDoesNotWaitForTheConnectionsOfLargeOnes) {
+  client::ChunkWriteRequest request = RequestFor(1, server_.location());
+  std::list<std::unique_ptr<client::ChunkUpload>> large;
+  while (large.size() < ProcessBulkLimits().outgoing_per_server_max)
+    large.push_back(io_.OpenWrite(request).value());
+  request.timeout = absl::Milliseconds(1);
+  EXPECT_THAT(io_.OpenWrite(request).status(), HasReason(v1::REASON_OVERLOADED));
+  request.timeout = kPatience;
+  request.length_hint_bytes = KiB(100);
+  EXPECT_OK(io_.WriteChunk(request, client::StringChunkSource("")));
+}
+
+TEST_F(BulkTransportTest, AServerAtItsConnectionLimitMakesRoomAndGrpcIsNotUsed) {
+  SetProcessMemoryBytes(1);
+  BulkOnlyPort port(server_);
+  std::list<BulkDialer::Lease> idle;
+  while (idle.size() < ProcessBulkLimits().incoming_max) {
+    ASSERT_OK(
+        idle.emplace_back(dialer_, port.location().address(), kPatience, kPatience).Connect());
+  }
+  ExpectRoundTrip(1, port.location());
+  EXPECT_TRUE(std::any_of(idle.begin(), idle.end(),
+                          [](const BulkDialer::Lease& lease) { return lease.HasInput(); }));
 }
 
 TEST_F(BulkTransportTest, ARequestOnAConnectionThatDiedUnnoticedIsSentAgain) {
