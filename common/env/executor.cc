@@ -15,6 +15,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/check.h"
 #include "common/env/clock.h"
+#include "common/env/process_memory.h"
 #include "common/env/semaphore.h"
 
 namespace ballast {
@@ -42,33 +43,13 @@ class ThreadExecutor final : public Executor {
     thread_.join();
   }
 
-  void Post(Task task) override {
-    bool ring = false;
-    {
-      absl::MutexLock lock(&mu_);
-      ready_.push_back(Ready{.timer = 0, .task = std::move(task)});
-      ring = std::exchange(asleep_, false);
-    }
-    if (ring) {
-      alarm_.Post();
-    }
-  }
-
+  void Post(Task task) override { Add(std::move(task), /*urgent=*/false); }
+  void PostUrgent(Task task) override { Add(std::move(task), /*urgent=*/true); }
   TimerId RunAfter(absl::Duration delay, Task task) override {
-    const SteadyTime due = RealClock().SteadyNow() + delay;
-    TimerId id = 0;
-    bool ring = false;
-    {
-      absl::MutexLock lock(&mu_);
-      id = next_timer_++;
-      timers_.emplace(std::make_pair(due.SinceOrigin(), id), std::move(task));
-      due_by_id_.emplace(id, due.SinceOrigin());
-      ring = due.SinceOrigin() < watched_due_ && std::exchange(asleep_, false);
-    }
-    if (ring) {
-      alarm_.Post();
-    }
-    return id;
+    return AddTimer(delay, std::move(task), /*urgent=*/false);
+  }
+  TimerId RunUrgentAfter(absl::Duration delay, Task task) override {
+    return AddTimer(delay, std::move(task), /*urgent=*/true);
   }
 
   void Cancel(TimerId id) override {
@@ -86,12 +67,56 @@ class ThreadExecutor final : public Executor {
       return;
     }
     const auto timer = timers_.find(std::make_pair(it->second, id));
-    doomed = std::move(timer->second);
+    doomed = std::move(timer->second.task);
     timers_.erase(timer);
     due_by_id_.erase(it);
   }
 
  private:
+  struct Ready {
+    TimerId timer;  // 0: posted
+    bool urgent;
+    Task task;
+  };
+
+  void Add(Task task, bool urgent) {
+    bool ring = false;
+    {
+      absl::MutexLock lock(&mu_);
+      Queue(Ready{.timer = 0, .urgent = urgent, .task = std::move(task)});
+      ring = std::exchange(asleep_, false);
+    }
+    if (ring) {
+      alarm_.Post();
+    }
+  }
+
+  TimerId AddTimer(absl::Duration delay, Task task, bool urgent) {
+    const SteadyTime due = RealClock().SteadyNow() + delay;
+    TimerId id = 0;
+    bool ring = false;
+    {
+      absl::MutexLock lock(&mu_);
+      id = next_timer_++;
+      timers_.emplace(std::make_pair(due.SinceOrigin(), id),
+                      Ready{.timer = id, .urgent = urgent, .task = std::move(task)});
+      due_by_id_.emplace(id, due.SinceOrigin());
+      ring = due.SinceOrigin() < watched_due_ && std::exchange(asleep_, false);
+    }
+    if (ring) {
+      alarm_.Post();
+    }
+    return id;
+  }
+
+  void Queue(Ready ready) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    if (ready.urgent) {
+      ready_.insert(std::ranges::find(ready_, false, &Ready::urgent), std::move(ready));
+    } else {
+      ready_.push_back(std::move(ready));
+    }
+  }
+
   void Loop() {
     while (true) {
       Task task;
@@ -129,21 +154,16 @@ class ThreadExecutor final : public Executor {
     const absl::Duration now = RealClock().SteadyNow().SinceOrigin();
     while (!timers_.empty() && timers_.begin()->first.first <= now) {
       const TimerId id = timers_.begin()->first.second;
-      ready_.push_back(Ready{.timer = id, .task = std::move(timers_.begin()->second)});
+      Queue(std::move(timers_.begin()->second));
       due_by_id_.erase(id);
       timers_.erase(timers_.begin());
     }
   }
 
-  struct Ready {
-    TimerId timer;  // 0: posted
-    Task task;
-  };
-
   absl::Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   std::deque<Ready> ready_ ABSL_GUARDED_BY(mu_);
-  std::map<std::pair<absl::Duration, TimerId>, Task> timers_ ABSL_GUARDED_BY(mu_);
+  std::map<std::pair<absl::Duration, TimerId>, Ready> timers_ ABSL_GUARDED_BY(mu_);
   std::map<TimerId, absl::Duration> due_by_id_ ABSL_GUARDED_BY(mu_);
   // The thread waits at the alarm, or is about to; whoever sets it to false rings.
   bool asleep_ ABSL_GUARDED_BY(mu_) = false;
@@ -189,6 +209,7 @@ ThreadPool::ThreadPool(const std::string& name, int threads) : state_(std::make_
   for (int i = 0; i < threads; ++i) {
     state_->threads.emplace_back([state = state_.get(), name] {
       NameThisThread(name);
+      LimitThreadCache();
       state->Loop();
     });
   }

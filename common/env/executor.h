@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
@@ -29,6 +30,13 @@ class Executor {
 
   // Runs `task` once after at least `delay`. Timers that are due run in order of their due times.
   virtual TimerId RunAfter(absl::Duration delay, Task task) = 0;
+
+  // Like Post and RunAfter, but the task may overtake those that are not urgent. For short tasks
+  // whose lateness other machines would take for a failure.
+  virtual void PostUrgent(Task task) { Post(std::move(task)); }
+  virtual TimerId RunUrgentAfter(absl::Duration delay, Task task) {
+    return RunAfter(delay, std::move(task));
+  }
 
   // A timer that has not begun will not run. Unknown and finished ids are ignored.
   virtual void Cancel(TimerId id) = 0;

@@ -16,7 +16,7 @@ endif()
 ballast_library(common_raft_driver
   SOURCES raft_log.cc raft_log_entry.cc raft_log_install.cc raft_log_open.cc raft_log_room.cc
           raft_log_snapshot.cc raft_log_step.cc raft_message.cc snapshot_store.cc voter_entry.cc
-          wal.cc wal_replay.cc format_marker.cc raft_log_level.cc suspect_log.cc
+          wal.cc wal_replay.cc format_marker.cc raft_log_level.cc suspect_log.cc election_pace.cc
           membership_rules.cc raft_log_admission.cc raft_log_members.cc raft_log_recovery.cc stored_log.cc
   ALONE wal_format.cc
   DEPS common_raft_interface common_store)

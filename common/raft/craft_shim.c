@@ -315,10 +315,29 @@ int ballast_craft_start(ballast_craft* craft, uint64_t now_ms, uint64_t term, ui
   return rv;
 }
 
+/* The longer messages take, the more often two candidates cross and split the vote. The one with the
+ * higher id gives up its round of pre-votes; if it is too late for that, the other retries early. */
+static void break_tie(ballast_craft* craft, const ballast_craft_message* request,
+                      ballast_craft_update* update) {
+  struct raft* r = craft->raft;
+  if (request->type != BALLAST_CRAFT_VOTE || r->state != RAFT_CANDIDATE) {
+    return;
+  }
+  if (r->candidate_state.in_pre_vote) {
+    const bool granted = update->message_count == 1 && update->messages[0].flag_a;
+    craft->yields = craft->yields || (granted && request->peer < r->id);
+  } else if (!request->flag_b && request->term == update->term && request->peer > r->id) {
+    r->candidate_state.randomized_election_timeout = r->election_timeout / 2;
+    update->timeout_ms = raft_timeout(r);
+  }
+}
+
 int ballast_craft_receive(ballast_craft* craft, uint64_t now_ms,
                           const ballast_craft_message* message, const ballast_craft_meta* metas,
                           ballast_craft_update* update) {
-  if (!ballast_craft_is_possible(craft, message, metas) ||
+  const bool grants_pre_vote =
+      message->type == BALLAST_CRAFT_VOTE_RESULT && message->flag_a && message->flag_b;
+  if (!ballast_craft_is_possible(craft, message, metas) || (grants_pre_vote && craft->yields) ||
       ballast_craft_is_dropped(craft, message)) {
     describe(craft, NULL, update);
     return BALLAST_CRAFT_OK;
@@ -365,6 +384,7 @@ int ballast_craft_receive(ballast_craft* craft, uint64_t now_ms,
     update->entries.source = BALLAST_CRAFT_SOURCE_RECEIVED;
     raft_free(batch); /* in every other case the core has freed it */
   }
+  break_tie(craft, &m, update);
   if (stale) {
     /* F2: the core leaves the acknowledged index of such an answer uninitialised. */
     for (size_t i = 0; i < update->message_count; ++i) {
@@ -466,6 +486,7 @@ int ballast_craft_timeout(ballast_craft* craft, uint64_t now_ms, ballast_craft_u
   memset(&event, 0, sizeof event);
   event.type = RAFT_TIMEOUT;
   struct raft* r = craft->raft;
+  craft->yields = false;
   const bool expired = r->state == RAFT_FOLLOWER && now_ms >= raft_timeout(r);
   const struct raft_server* self = own_server(r);
   const bool is_voter = self != NULL && self->role == RAFT_VOTER;
@@ -491,6 +512,19 @@ int ballast_craft_timeout(ballast_craft* craft, uint64_t now_ms, ballast_craft_u
     update->flags |= BALLAST_CRAFT_UPDATE_HARD;
   }
   return rv;
+}
+
+/* raft_set_election_timeout would draw again, and the shortest of many draws would end the wait. */
+uint64_t ballast_craft_set_election_timeout(ballast_craft* craft, uint32_t timeout_ms) {
+  struct raft* r = craft->raft;
+  if (r->state != RAFT_LEADER) {
+    unsigned* drawn = r->state == RAFT_FOLLOWER ? &r->follower_state.randomized_election_timeout
+                                                : &r->candidate_state.randomized_election_timeout;
+    const uint64_t scaled = (uint64_t)*drawn * timeout_ms + r->election_timeout / 2;
+    *drawn = (unsigned)(scaled / r->election_timeout);
+  }
+  r->election_timeout = timeout_ms;
+  return raft_timeout(r);
 }
 
 int ballast_craft_transfer(ballast_craft* craft, uint64_t now_ms, uint64_t to,

@@ -192,6 +192,9 @@ int ballast_craft_snapshot_taken(ballast_craft* craft, uint64_t now_ms, uint64_t
 
 int ballast_craft_timeout(ballast_craft* craft, uint64_t now_ms, ballast_craft_update* update);
 
+/* Changes the election timeout, also of the wait that is running. Returns the new timeout_ms. */
+uint64_t ballast_craft_set_election_timeout(ballast_craft* craft, uint32_t timeout_ms);
+
 /* Leadership to voter `to`, 0 = the best one. Submits are refused until it is over. */
 int ballast_craft_transfer(ballast_craft* craft, uint64_t now_ms, uint64_t to,
                            ballast_craft_update* update);

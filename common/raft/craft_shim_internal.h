@@ -19,6 +19,7 @@ struct ballast_craft {
   size_t entries_capacity;
   ballast_craft_message* messages; /* of the last update */
   size_t messages_capacity;
+  bool yields; /* this round of pre-votes is left to another candidate */
 };
 
 /* The logical name of a voter: the core wants one, stable, as it is part of log entry 1. */

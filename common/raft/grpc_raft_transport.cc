@@ -43,7 +43,7 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
         to_(to),
         address_(address),
         executor_(executor),
-        channel_(address, kShortSilenceMax * PatienceFactor()),
+        channel_(address, ControlSilenceMax()),
         pause_(options.backoff_min) {}
 
   const std::string& address() const { return address_; }
@@ -270,6 +270,11 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
 
   void SetReceiver(Receiver receiver) { shared_->receiver = std::move(receiver); }
 
+  bool IsDisconnected(NodeId peer) const {
+    const auto stream = shared_->open.find(peer);
+    return stream != shared_->open.end() && stream->second.expired();
+  }
+
   grpc::ServerReadReactor<v1::RaftEnvelope>* Exchange(grpc::CallbackServerContext* context,
                                                       v1::RaftExchangeResponse*) override {
     auto* reader = new Reader(*this);
@@ -286,6 +291,7 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
   struct Shared {
     Receiver receiver;                  // on the executor only
     std::map<NodeId, uint64_t> newest;  // on the executor only: a sender's newest stream
+    std::map<NodeId, std::weak_ptr<void>> open;  // likewise: expires with that stream
   };
 
   class Reader final : public grpc::ServerReadReactor<v1::RaftEnvelope> {
@@ -310,7 +316,7 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
         return;
       }
       // The next is read once this one was taken in: the sender's queue is the only long one.
-      service_.executor_.Post([delivery = Delivery(this)]() mutable { delivery.Run(); });
+      service_.executor_.PostUrgent([delivery = Delivery(this)]() mutable { delivery.Run(); });
     }
 
     void OnDone() override { delete this; }
@@ -319,6 +325,7 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
       Shared& shared = *service_.shared_;
       const NodeId from(message_.from());
       uint64_t& newest = shared.newest[from];
+      if (number_ > newest) shared.open[from] = open_;
       newest = std::max(newest, number_);
       if (newest == number_ && shared.receiver) {
         service_.transport_.OnSenderAddress(from, message_.from_address(),
@@ -353,6 +360,7 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
 
     Service& service_;
     const uint64_t number_;
+    const std::shared_ptr<void> open_ = std::make_shared<bool>();
     v1::RaftEnvelope message_;
   };
 
@@ -438,6 +446,8 @@ void GrpcRaftTransport::SetRoutes(const RaftRoutes& routes) {
     link->SetOwnAddress(routes_);
   }
 }
+
+bool GrpcRaftTransport::IsDisconnected(NodeId peer) const { return service_->IsDisconnected(peer); }
 
 void GrpcRaftTransport::OnSenderAddress(NodeId from, const std::string& address, uint64_t version) {
   if (address.empty()) {

@@ -48,6 +48,7 @@ class GrpcRaftTransport final : public RaftTransport {
   void Send(NodeId to, std::string envelope) override;
   void SetReceiver(Receiver receiver) override;
   void SetRoutes(const RaftRoutes& routes) override;
+  bool IsDisconnected(NodeId peer) const override;
   // Sends to `peer` at this address, until its messages or the routes name another.
   void Introduce(NodeId peer, const std::string& address) { announced_[peer] = address; }
 

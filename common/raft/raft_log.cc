@@ -289,6 +289,7 @@ void RaftLog::RoleMayHaveChanged(const ballast_craft_update& update) {
       peer.responded_ms.reset();
       peer.rounds = {};
       peer.admitting = 0;
+      peer.sent = 0;
     }
   }
   TellRole();
@@ -374,8 +375,7 @@ void RaftLog::TransferLeadership(NodeId to) {
     return;
   }
   hand_over_to_ = to;
-  hand_over_until_ms_ =
-      NowMs() + static_cast<uint64_t>(absl::ToInt64Milliseconds(options_.election_timeout));
+  hand_over_until_ms_ = NowMs() + ElectionMs();
   HandOver();
 }
 

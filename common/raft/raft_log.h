@@ -21,6 +21,7 @@
 #include "common/env/file_system.h"
 #include "common/raft/craft_shim.h"
 #include "common/raft/directory_succession.h"
+#include "common/raft/election_pace.h"
 #include "common/raft/level_rules.h"
 #include "common/raft/log_cache.h"
 #include "common/raft/membership.h"
@@ -56,7 +57,7 @@ struct RaftLogOptions {
   std::string advertise;                    // this node's address; empty: the membership's
 
   // A follower that hears nothing for 1..2 election timeouts stands for election. The heartbeat
-  // interval must exceed a round trip plus a sync, and be well below the election timeout.
+  // interval must be well below the election timeout, which delays lengthen (election_pace.h).
   absl::Duration election_timeout = absl::Milliseconds(150);
   absl::Duration heartbeat_interval = absl::Milliseconds(30);
   // When a leader offers its snapshot again; costs one small message, as members fetch outside the
@@ -96,6 +97,8 @@ struct RaftLogOptions {
   std::function<absl::Status(FileSystem&)> mark_format;
   std::function<absl::Status(FileSystem&)> mark_membership_format;  // likewise
   store::TableRepairer repair_table;  // null: the disk has no other copies
+  // The recurring scheduling delay of this process. May be null.
+  std::function<absl::Duration()> process_delay;
 };
 
 // ReplicatedLog on the consensus core, this folder's write-ahead log, snapshots and messages.
@@ -212,6 +215,7 @@ class RaftLog final : public ReplicatedLog {
     // In this leadership.
     std::optional<uint64_t> responded_ms;
     CatchUpRounds rounds;
+    uint64_t sent = 0;             // the last entry sent since it last rejected any
     uint64_t admitting = 0;        // the incarnation that waits for admission_index
     uint64_t admission_index = 0;  // to be committed
   };
@@ -332,6 +336,7 @@ class RaftLog final : public ReplicatedLog {
   void ArmTimer(uint64_t deadline_ms);
   void StartTimer(uint64_t at_ms);
   void OnTimer();
+  void AdaptElectionTimeout(uint64_t now_ms);
   void OnEnvelope(NodeId from, const std::string& bytes);
   void OnCore(NodeId from, CoreMessage message);
   void OnContexts(NodeId from, const RaftMessage& message);
@@ -358,7 +363,7 @@ class RaftLog final : public ReplicatedLog {
     return members().version > std::max(committed_, kFormattedVersion);
   }
   bool WasRemoved() const { return removal_.version > members().version; }
-  uint64_t ElectionMs() const { return absl::ToInt64Milliseconds(options_.election_timeout); }
+  uint64_t ElectionMs() const { return absl::ToInt64Milliseconds(election_timeout_); }
   MemberProgress Progress() const;
   // Whether the log allows a change now. It may need an entry of this term first.
   absl::Status CheckChangeAllowed() const;
@@ -530,6 +535,8 @@ class RaftLog final : public ReplicatedLog {
   uint64_t armed_ms_ = 0;  // 0: not armed
   Executor::TimerId timer_ = 0;
   bool grace_given_ = false;
+  ElectionPace pace_{options_.election_timeout, options_.heartbeat_interval};
+  absl::Duration election_timeout_ = options_.election_timeout;  // as the core has it
 
   // Snapshots.
   SnapshotId snapshot_;  // newest that the core knows

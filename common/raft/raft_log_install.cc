@@ -73,7 +73,9 @@ void RaftLog::SendRequest() {
                                                     .snapshot = fetch_->id,
                                                     .name = name,
                                                     .offset = fetch_->offset}));
-  owner_.RunAfter(options_.fetch_retry, [this, alive = alive_, request = fetch_->request] {
+  // Each repetition puts another page ahead of the source's heartbeats.
+  const absl::Duration retry = options_.fetch_retry + election_timeout_ - options_.election_timeout;
+  owner_.RunAfter(retry, [this, alive = alive_, request = fetch_->request] {
     if (*alive) {
       FetchTimer(request);
     }

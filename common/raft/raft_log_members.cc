@@ -58,8 +58,10 @@ MemberProgress RaftLog::Progress() const {
   MemberProgress progress{.responding = {options_.self}, .caught_up = {options_.self}};
   const uint64_t now = NowMs();
   for (const auto& [id, peer] : peers_) {
+    const absl::Duration timeout =
+        transport_.IsDisconnected(NodeId(id)) ? options_.election_timeout : election_timeout_;
     if (peer.responded_ms.has_value() &&
-        now - *peer.responded_ms <= kRespondsTimeouts * ElectionMs()) {
+        absl::Milliseconds(now - *peer.responded_ms) <= kRespondsTimeouts * timeout) {
       progress.responding.insert(NodeId(id));
     }
     if (peer.rounds.KeepsUp(now) && !peer.replaced &&

@@ -10,6 +10,15 @@
 #include "common/raft/suspect_log.h"
 
 namespace ballast {
+namespace {
+
+// Each part counts as a heartbeat, so on a slow link none waits behind more entries than this.
+constexpr size_t kAppendPartBytes = KiB(128);
+static_assert(kAppendPartBytes <= kAppendPayloadBytesMax);
+
+constexpr uint64_t kTimeoutsPerKeepalive = 8;
+
+}  // namespace
 
 void RaftLog::Took(int result, const ballast_craft_update& update, std::vector<LogEntry> entries) {
   if (!failed_.ok()) {
@@ -88,15 +97,28 @@ void RaftLog::SendCore(const ballast_craft_message& message) {
       members().version > kFormattedVersion && members().Has(to)) {
     Send(to, RaftMessage::Of(RemovalNotice{members()}));  // a superseded copy must not take part
   }
+  if (message.type == BALLAST_CRAFT_VOTE) pace_.OnVoteRequested(to, absl::Milliseconds(NowMs()));
   CoreMessage part{.core = message, .entries = {}};
   if (message.type == BALLAST_CRAFT_APPEND && IsSilent(to)) {
     part.core.entry_count = 0;
   } else if (message.type == BALLAST_CRAFT_APPEND) {
     size_t bytes = 0;
     const uint32_t count = SendableEntries(message);
+    // The core repeats all unacknowledged entries whenever a response is late, which would fill a
+    // slow link. They are left out: a member that did lose them rejects the message.
+    uint64_t sent = 0;
+    if (const auto peer = peers_.find(to.value()); peer != peers_.end() && count > 0) {
+      sent = peer->second.sent;
+      peer->second.sent = std::max(sent, message.log_index + count);
+    }
     for (uint32_t i = 1; i <= count; ++i) {
       const LogEntry& entry = log_.At(message.log_index + i);
-      if (!part.entries.empty() && bytes + entry.bytes() > kAppendPayloadBytesMax) {
+      if (message.log_index + i <= sent) {
+        ++part.core.log_index;
+        part.core.log_term = entry.term;
+        continue;
+      }
+      if (!part.entries.empty() && bytes + entry.bytes() > kAppendPartBytes) {
         part.core.entry_count = static_cast<uint32_t>(part.entries.size());
         const LogEntry last = part.entries.back();
         Send(to, RaftMessage::Of(part));
@@ -115,9 +137,7 @@ void RaftLog::SendCore(const ballast_craft_message& message) {
 
 bool RaftLog::IsSilent(NodeId id) {
   const auto peer = peers_.find(id.value());
-  return peer != peers_.end() &&
-         NowMs() - peer->second.heard_ms >
-             static_cast<uint64_t>(absl::ToInt64Milliseconds(2 * options_.election_timeout));
+  return peer != peers_.end() && NowMs() - peer->second.heard_ms > 2 * ElectionMs();
 }
 
 void RaftLog::Send(NodeId to, RaftMessage message) {
@@ -217,6 +237,13 @@ void RaftLog::OnCore(NodeId from, CoreMessage message) {
     return;
   }
   CheckAcknowledged(from, message.core);
+  const bool is_result = message.core.type == BALLAST_CRAFT_APPEND_RESULT;
+  if (is_result && message.core.extra != 0) peers_[from.value()].sent = 0;
+  if (is_result || message.core.type == BALLAST_CRAFT_APPEND) {
+    pace_.OnHeartbeat(from, message.core.term, absl::Milliseconds(NowMs()));
+  } else if (message.core.type == BALLAST_CRAFT_VOTE_RESULT) {
+    pace_.OnVoteResponse(from, absl::Milliseconds(NowMs()));
+  }
   std::vector<ballast_craft_meta> metas;
   metas.reserve(message.entries.size());
   for (const LogEntry& entry : message.entries) {
@@ -348,17 +375,35 @@ void RaftLog::ArmTimer(uint64_t deadline_ms) {
 
 void RaftLog::StartTimer(uint64_t at_ms) {
   const uint64_t now = NowMs();
-  armed_ms_ = at_ms;
-  timer_ =
-      owner_.RunAfter(absl::Milliseconds(at_ms > now ? at_ms - now : 0), [this, alive = alive_] {
-        if (*alive) {
-          OnTimer();
-        }
-      });
+  // Often enough to notice stalls of this thread, and a connection that has ended.
+  const uint64_t step_ms = absl::ToInt64Milliseconds(options_.election_timeout / 2);
+  armed_ms_ = std::max(now, IsLone() ? at_ms : std::min(at_ms, now + step_ms));
+  timer_ = owner_.RunUrgentAfter(absl::Milliseconds(armed_ms_ - now), [this, alive = alive_] {
+    if (*alive) {
+      OnTimer();
+    }
+  });
+}
+
+void RaftLog::AdaptElectionTimeout(uint64_t now_ms) {
+  for (const auto& [id, peer] : peers_) {
+    if (transport_.IsDisconnected(NodeId(id))) pace_.OnDisconnected(NodeId(id));
+  }
+  // A leader whose connection has ended is not slow. Pre-votes, which a candidate asks for in the
+  // term of its last leader, disturb nobody, and may be repeated early.
+  const bool leader_is_gone =
+      followed_.term == core_term_ &&
+      (core_state_ == BALLAST_CRAFT_CANDIDATE || transport_.IsDisconnected(followed_.leader));
+  const absl::Duration process_delay =
+      options_.process_delay ? options_.process_delay() : absl::ZeroDuration();
+  election_timeout_ = leader_is_gone ? options_.election_timeout
+                                     : pace_.Timeout(process_delay, absl::Milliseconds(now_ms));
+  deadline_ms_ =
+      ballast_craft_set_election_timeout(core_.get(), static_cast<uint32_t>(ElectionMs()));
 }
 
 void RaftLog::OnTimer() {
-  armed_ms_ = 0;
+  const uint64_t due_ms = std::exchange(armed_ms_, 0);
   if (!failed_.ok()) {
     return;
   }
@@ -368,6 +413,16 @@ void RaftLog::OnTimer() {
     return;  // the next message starts the timer again
   }
   const uint64_t now = NowMs();
+  pace_.OnTimer(absl::Milliseconds(now) - absl::Milliseconds(due_ms), absl::Milliseconds(now));
+  AdaptElectionTimeout(now);
+  // Followers stay connected with each other, so that an election waits for no TLS handshake.
+  const uint64_t timeout_ms = absl::ToInt64Milliseconds(options_.election_timeout);
+  if (core_state_ == BALLAST_CRAFT_FOLLOWER && members().IsVoter(options_.self) &&
+      now % (kTimeoutsPerKeepalive * timeout_ms) < timeout_ms / 2) {
+    for (const auto& [node, member] : members().members) {
+      if (node != followed_.leader) Send(node, RaftMessage::Of(ConfirmMessage{}));
+    }
+  }
   if (now < deadline_ms_) {
     StartTimer(deadline_ms_);
     return;

@@ -34,6 +34,8 @@ class RaftTransport {
   // Besides these peers, Send reaches every node that has sent its address; other messages are
   // dropped. For transports that need addresses.
   virtual void SetRoutes(const RaftRoutes& /*routes*/) {}
+  // Whether the connection on which `peer` last sent has been closed, as when its process ends.
+  virtual bool IsDisconnected(NodeId /*peer*/) const { return false; }
 };
 
 }  // namespace ballast

@@ -9,7 +9,6 @@ namespace ballast {
 namespace {
 
 constexpr absl::Duration kProbeAgainAfterFailure = absl::Milliseconds(100);
-constexpr absl::Duration kSlowMemory = absl::Seconds(30);
 constexpr absl::Duration kPeerMemory = absl::Seconds(10);
 
 }  // namespace
@@ -35,20 +34,22 @@ void PeerSilence::OnProbeEnded(const std::string& address, bool responded, absl:
   }
   peer.responded_at = now;
   peer.unanswered_since.reset();
-  if (const absl::Duration took = now - peer.probed_at; took > kPatience / 2) {
-    peer.slow = {SlowResponse{now, took}, peer.slow[0]};
-  }
+  peer.round_trips.Record(now - peer.probed_at, now);
 }
 
 bool PeerSilence::IsUnanswered(const Peer& peer, absl::Duration patience, absl::Duration now) {
-  // One slow response may be the end of an outage; two are a slow network or a loaded machine.
-  if (now - peer.slow[1].at < kSlowMemory) {
-    patience = std::max(kPatience, 2 * std::min(peer.slow[0].took, peer.slow[1].took));
-  }
-  return peer.unanswered_since.has_value() && now - *peer.unanswered_since >= patience;
+  const absl::Duration silence = now - peer.unanswered_since.value_or(now);
+  return silence >= patience &&
+         silence >= TimeoutFor(patience, peer.round_trips.Get(now), kPatienceMax);
 }
 
-// Some server there is silent, and none has responded since it fell silent.
+absl::Duration PeerSilence::SlowestRoundTrip(absl::Duration now) const {
+  absl::Duration slowest;
+  for (const auto& [address, peer] : peers_) slowest = std::max(slowest, peer.round_trips.Get(now));
+  return slowest;
+}
+
+// Another server there is silent, and none has responded since it fell silent.
 bool PeerSilence::IsHostSilent(const std::string& address, absl::Duration now) const {
   absl::Duration responded_at = -absl::InfiniteDuration();
   absl::Duration silent_since = -absl::InfiniteDuration();
@@ -57,7 +58,7 @@ bool PeerSilence::IsHostSilent(const std::string& address, absl::Duration now) c
       continue;
     }
     responded_at = std::max(responded_at, peer.responded_at);
-    if (IsUnanswered(peer, kPatience, now)) {
+    if (other != address && IsUnanswered(peer, kPatience, now)) {
       silent_since = std::max(silent_since, *peer.unanswered_since);
     }
   }
@@ -66,8 +67,14 @@ bool PeerSilence::IsHostSilent(const std::string& address, absl::Duration now) c
 
 bool PeerSilence::IsSilent(const std::string& address, absl::Duration now) const {
   const auto peer = peers_.find(address);
-  return peer != peers_.end() && IsUnanswered(peer->second, kPatienceOnSilentHost, now) &&
-         (IsUnanswered(peer->second, kPatience, now) || IsHostSilent(address, now));
+  if (peer == peers_.end() || !IsUnanswered(peer->second, kPatienceOnSilentHost, now)) return false;
+  // A first probe also has to connect, over a network that may be as slow as that to the others.
+  const bool is_new = peer->second.responded_at == -absl::InfiniteDuration();
+  const absl::Duration delay = is_new ? SlowestRoundTrip(now) : absl::ZeroDuration();
+  const auto exceeds = [&](absl::Duration patience) {
+    return IsUnanswered(peer->second, TimeoutFor(patience, delay, kPatienceMax), now);
+  };
+  return exceeds(kPatience) || (exceeds(kPatienceOnSilentHost) && IsHostSilent(address, now));
 }
 
 void PeerSilence::Expire(absl::Duration now) {

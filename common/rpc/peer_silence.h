@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <array>
 #include <map>
 #include <optional>
 #include <string>
 
 #include "absl/time/time.h"
+#include "common/base/delay_estimator.h"
 
 namespace ballast {
 
@@ -22,11 +22,14 @@ class PeerSilence {
   // As long as a group takes to replace its leader.
   static constexpr absl::Duration kPatience = absl::Milliseconds(600);
   static constexpr absl::Duration kPatienceOnSilentHost = absl::Milliseconds(200);
+  static constexpr absl::Duration kPatienceMax = absl::Seconds(3);
 
   // True if the caller is to send a probe now, and to call OnProbeEnded for it.
   bool BeginProbe(const std::string& address, absl::Duration interval, absl::Duration now);
   void OnProbeEnded(const std::string& address, bool responded, absl::Duration now);
   bool IsSilent(const std::string& address, absl::Duration now) const;
+  // The recurring round trip of the slowest server.
+  absl::Duration SlowestRoundTrip(absl::Duration now) const;
 
   // Forgets servers that have not been probed lately.
   void Expire(absl::Duration now);
@@ -34,16 +37,12 @@ class PeerSilence {
   bool empty() const { return peers_.empty(); }
 
  private:
-  struct SlowResponse {
-    absl::Duration at = -absl::InfiniteDuration();
-    absl::Duration took;
-  };
   struct Peer {
     bool probing = false;
     absl::Duration probed_at = -absl::InfiniteDuration();
     absl::Duration responded_at = -absl::InfiniteDuration();
     std::optional<absl::Duration> unanswered_since;
-    std::array<SlowResponse, 2> slow;  // the latest first
+    DelayEstimator round_trips;
   };
   static bool IsUnanswered(const Peer& peer, absl::Duration patience, absl::Duration now);
   bool IsHostSilent(const std::string& address, absl::Duration now) const;

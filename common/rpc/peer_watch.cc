@@ -17,6 +17,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
+#include "common/base/delay_estimator.h"
 #include "common/env/clock.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/deadline.h"
@@ -85,12 +86,13 @@ class PeerWatch::Prober {
 
   [[noreturn]] void Run() {
     while (true) {
-      if (silence_.empty()) {
+      if (silence_.empty() && ProcessDelay() == absl::ZeroDuration()) {
         channels_.CloseUnused(absl::ZeroDuration());
         absl::MutexLock lock(&mu_);
         const auto any = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return !watches_.empty(); };
         mu_.Await(absl::Condition(&any));
       }
+      const SteadyTime begin = RealClock().SteadyNow();
       for (const std::string& address : DueProbes()) {
         Send(address);
       }
@@ -100,6 +102,10 @@ class PeerWatch::Prober {
       silence_.Expire(now_);
       std::erase_if(stalled_until_, [this](const auto& entry) { return entry.second <= now_; });
       channels_.CloseUnused(kChannelLifetime);
+      const SteadyTime end = RealClock().SteadyNow();
+      stalls_.Record(end - begin - kProberTick, end.SinceOrigin());
+      SetObservedDelays(stalls_.Get(end.SinceOrigin()),
+                        silence_.SlowestRoundTrip(now_) * PatienceFactor());
     }
   }
 
@@ -126,8 +132,9 @@ class PeerWatch::Prober {
     probe->redials = channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_TRANSIENT_FAILURE;
     ConnectNow(*channel);
     probe->context.set_wait_for_ready(probe->redials);
-    PrepareContext(probe->context, "",
-                   probe->redials ? kRedialTimeout : kProbeTimeout * PatienceFactor());
+    PrepareContext(
+        probe->context, "",
+        probe->redials ? AdaptedTimeout(kRedialTimeout) : kProbeTimeout * PatienceFactor());
     ProbeRequest request;
     request.set_value(kDiskHealth);
     probe->call = grpc::TemplatedGenericStub<ProbeRequest, ProbeResponse>(channel).PrepareUnaryCall(
@@ -204,6 +211,7 @@ class PeerWatch::Prober {
 
   // Of the thread alone.
   absl::Duration now_;
+  DelayEstimator stalls_;
   PeerSilence silence_;
   std::map<std::string, absl::Duration> stalled_until_;
   ChannelPool channels_;

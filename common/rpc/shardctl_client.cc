@@ -17,6 +17,7 @@
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/controller_route.h"
 #include "common/rpc/known_controllers.h"
+#include "common/rpc/patience.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/shared_channel.h"
@@ -186,7 +187,7 @@ struct ShardctlClient::State {
     const SteadyTime end = clock.SteadyNow() + total + held;
     // One that is silent must leave time for the others.
     const absl::Duration attempt =
-        std::min(options.attempt_timeout, total / static_cast<double>(AddressCount()));
+        std::min(AdaptedTimeout(options.attempt_timeout), total / static_cast<double>(AddressCount()));
     Backoff backoff(options.backoff_min, options.backoff_max,
                     static_cast<uint64_t>(absl::ToInt64Nanoseconds(end.SinceOrigin())));
     const auto within = [&](absl::Duration timeout) {
@@ -202,7 +203,7 @@ struct ShardctlClient::State {
         absl::MutexLock lock(&mu);
         address = route.current();
         needs_probe = route.needs_probe();
-        probe_timeout = route.probe_timeout();
+        probe_timeout = AdaptedTimeout(route.probe_timeout());
       }
       call.response->Clear();
       absl::Status status = needs_probe ? Probe(address, within(probe_timeout)) : absl::OkStatus();

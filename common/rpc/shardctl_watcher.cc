@@ -14,6 +14,7 @@
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/controller_route.h"
 #include "common/rpc/known_controllers.h"
+#include "common/rpc/patience.h"
 #include "common/rpc/peer_watch.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/shared_channel.h"
@@ -129,8 +130,8 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
       identify = !identified_ || probe;
       PrepareContext(
           call->context, identify ? "" : cluster_id_,
-          probe ? route_.probe_timeout()
-                : options_.answer_timeout + (identify ? absl::ZeroDuration() : options_.wait));
+          probe ? AdaptedTimeout(route_.probe_timeout())
+                : AdaptedTimeout(options_.answer_timeout) + (identify ? absl::ZeroDuration() : options_.wait));
       call->address = route_.current();
       if (WithKnownControllers(options_.addresses, cluster_id_).size() > 1) {
         const auto cancel = [weak = std::weak_ptr<Call>(call)](size_t) {

@@ -10,6 +10,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/controller_route.h"
+#include "common/rpc/patience.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
@@ -47,7 +48,7 @@ struct GrpcShardPeers::State : std::enable_shared_from_this<GrpcShardPeers::Stat
     auto call = std::make_shared<Call<Request, Response>>();
     call->request = request;
     call->done = std::move(done);
-    PrepareContext(call->context, cluster_id, kTimeout);
+    PrepareContext(call->context, cluster_id, AdaptedTimeout(kTimeout));
     {
       absl::MutexLock lock(&mu);
       running.insert(&call->context);

@@ -1,6 +1,7 @@
 # Tests of this folder.
 ballast_test(raft_sim_test LABEL sim
   SOURCES membership_sim_test.cc raft_cluster.cc raft_faults.cc raft_membership.cc raft_sim_test.cc upgrade_sim_test.cc
+          raft_delay_sim_test.cc
   DEPS common_raft_driver raft_shim_for_tests test_support)
 ballast_library(sim_groups SOURCES committed_logs.cc group_log.cc sim_controllers.cc
   DEPS master_leader shardctl_core test_support)

@@ -33,6 +33,9 @@ class RaftCluster::Transport final : public RaftTransport {
     cluster_->Deliver(self_, to.value() - 1, std::move(envelope));
   }
   void SetReceiver(Receiver receiver) override { receiver_ = std::move(receiver); }
+  bool IsDisconnected(NodeId peer) const override {
+    return cluster_->profile_.link_bytes_per_second != 0 && !cluster_->Running(peer.value() - 1);
+  }
   void Receive(size_t from, std::string envelope) {
     if (receiver_) {
       receiver_(NodeId(static_cast<uint32_t>(from + 1)), std::move(envelope));
@@ -263,6 +266,12 @@ void RaftCluster::HealNetwork() {
   }
 }
 
+void RaftCluster::Delay(size_t member, absl::Duration span) {
+  for (auto& [link, until] : link_busy_until_) {
+    if (link.first == member || link.second == member) until = std::max(until, sim_.SteadyNow() + span);
+  }
+}
+
 void RaftCluster::Arrive(size_t from, size_t to, const std::string& bytes) {
   Member& m = members_[to];
   m.owner->Post([transport = m.transport.get(), from, bytes] { transport->Receive(from, bytes); });
@@ -274,6 +283,14 @@ void RaftCluster::Deliver(size_t from, size_t to, const std::string& bytes) {
     return;
   }
   if (cut_[from][to] || rng().Below(1000) < profile_.loss_per_mille) {
+    return;
+  }
+  if (profile_.link_bytes_per_second != 0) {
+    SteadyTime& until = link_busy_until_[{from, to}];
+    until = std::max(until, sim_.SteadyNow()) + absl::Seconds(bytes.size()) / profile_.link_bytes_per_second;
+    sim_.At(until - sim_.SteadyNow() + profile_.delay_max, [this, from, to, bytes] {
+      if (Running(to)) Arrive(from, to, bytes);
+    });
     return;
   }
   const int copies = rng().Below(1000) < profile_.duplicate_per_mille ? 2 : 1;

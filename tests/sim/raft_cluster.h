@@ -37,6 +37,9 @@ class RaftCluster {
     // Further nodes, formatted as spares. With any, RunFaults also changes the membership.
     size_t spares = 0;
     absl::Duration delay_max = absl::Milliseconds(2);
+    // Unless 0, each link is a connection: it keeps the order, takes `delay_max` plus the time that
+    // this rate needs, and is closed by a crash.
+    uint64_t link_bytes_per_second = 0;
     uint32_t loss_per_mille = 0;
     uint32_t duplicate_per_mille = 0;
     absl::Duration disk_jitter = absl::Milliseconds(2);
@@ -99,6 +102,8 @@ class RaftCluster {
   void Cut(size_t from, size_t to) { cut_[from][to] = true; }
   void Isolate(size_t member);
   void HealNetwork();
+  // Its connections deliver nothing new for so long, and lose nothing.
+  void Delay(size_t member, absl::Duration span);
   Profile& profile() { return profile_; }
 
   // --- clients ----------------------------------------------------------------------------------
@@ -171,6 +176,7 @@ class RaftCluster {
   std::vector<Member> members_;
   LostDisks lost_disks_;
   std::vector<std::vector<bool>> cut_;
+  std::map<std::pair<size_t, size_t>, SteadyTime> link_busy_until_;
   uint64_t next_id_ = 1;
   bool faults_ = false;  // clients and faults are under way
 

@@ -44,7 +44,7 @@ struct GrpcMasterStreams::Shared {
   // attempt of each server, the members could be too busy to elect one.
   const std::shared_ptr<ChannelPool> channels =
       std::make_shared<ChannelPool>([](const std::string& address) {
-        return MakeChannel(address, kShortSilenceMax * PatienceFactor());
+        return MakeChannel(address, ControlSilenceMax());
       });
   absl::Mutex mu;
   uint64_t next_call ABSL_GUARDED_BY(mu) = 1;

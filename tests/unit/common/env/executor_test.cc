@@ -36,6 +36,20 @@ void Drain(Executor& executor) {
   done.WaitForNotification();
 }
 
+TEST(ThreadExecutorTest, UrgentTasksAndTimersOvertakeTheOthersInTheirOwnOrder) {
+  const auto executor = MakeThreadExecutor("test");
+  std::vector<int> order;
+  executor->Post([&] {
+    executor->Post([&] { order.push_back(4); });
+    executor->PostUrgent([&] { order.push_back(1); });
+    executor->PostUrgent([&] { order.push_back(2); });
+    executor->RunUrgentAfter(absl::ZeroDuration(), [&] { order.push_back(3); });
+  });
+  Drain(*executor);
+  Drain(*executor);
+  EXPECT_THAT(order, ElementsAre(1, 2, 3, 4));
+}
+
 TEST(ThreadExecutorTest, RunsTasksInTheOrderOfPosting) {
   const auto executor = MakeThreadExecutor("test");
   std::vector<int> order;

@@ -42,11 +42,21 @@ TEST_F(PeerSilenceTest, TwoSlowResponsesEarnMorePatienceForAWhile) {
   EXPECT_TRUE(IsSilent("a:1", 1600)) << "one may be the end of an outage";
   End("a:1", true, 2000);
   Probe("a:1", 2000);
-  EXPECT_FALSE(IsSilent("a:1", 3999));
-  EXPECT_TRUE(IsSilent("a:1", 4000));
-  End("a:1", true, 4000);
+  EXPECT_FALSE(IsSilent("a:1", 4999));
+  EXPECT_TRUE(IsSilent("a:1", 5000));
+  End("a:1", true, 5000);
   Probe("a:1", 60'000);
   EXPECT_TRUE(IsSilent("a:1", 60'600));
+}
+
+TEST_F(PeerSilenceTest, ANewServerMayBeAsFarAwayAsTheOthers) {
+  for (const int ms : {0, 500}) {
+    Probe("a:1", ms);
+    End("a:1", true, ms + 200);
+  }
+  Probe("b:1", 1000);
+  EXPECT_FALSE(IsSilent("b:1", 2399));
+  EXPECT_TRUE(IsSilent("b:1", 2400));
 }
 
 TEST_F(PeerSilenceTest, ASilentHostIsGivenUpSoonerUnlessSomethingThereResponds) {
@@ -75,6 +85,26 @@ TEST(PatienceTest, FollowsALongElectionTimeoutUpToThreeSeconds) {
   EXPECT_EQ(patience_with(absl::Milliseconds(1200)), absl::Milliseconds(1200));
   EXPECT_EQ(patience_with(absl::Minutes(1)), absl::Seconds(3));
   EXPECT_EQ(patience_with(absl::Milliseconds(300)), PeerSilence::kPatience);
+}
+
+TEST(PatienceTest, FollowsObservedDelaysUpToFiveTimes) {
+  SetObservedDelays(absl::ZeroDuration(), absl::Milliseconds(250));
+  EXPECT_EQ(PatienceFactor(), 1) << "a slow peer does not excuse the silence of another";
+  EXPECT_EQ(AdaptedTimeout(absl::Seconds(2)), absl::Seconds(4));
+  SetObservedDelays(absl::Minutes(1), absl::ZeroDuration());
+  EXPECT_EQ(PatienceFactor(), 5);
+  SetObservedDelays(absl::ZeroDuration(), absl::ZeroDuration());
+  EXPECT_EQ(AdaptedTimeout(absl::Seconds(2)), absl::Seconds(2));
+}
+
+TEST(DelayEstimatorTest, OverlappingWaitsAreOneOutage) {
+  DelayEstimator delays;
+  delays.Record(absl::Seconds(5), absl::Seconds(10));
+  delays.Record(absl::Seconds(4), absl::Seconds(11));
+  EXPECT_EQ(delays.Get(absl::Seconds(11)), absl::ZeroDuration());
+  delays.Record(absl::Seconds(1), absl::Seconds(13));
+  EXPECT_EQ(delays.Get(absl::Seconds(13)), absl::Seconds(1));
+  EXPECT_EQ(delays.Get(absl::Seconds(11) + DelayEstimator::kMemory), absl::ZeroDuration());
 }
 
 }  // namespace
