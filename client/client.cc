@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "client/admin/disk_states.h"
 #include "client/admin/member_status.h"
 #include "client/client_state.h"
@@ -14,6 +15,8 @@
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/controller_route.h"
+#include "common/rpc/known_controllers.h"
+#include "common/rpc/patience.h"
 #include "common/types/error.h"
 
 namespace ballast::client {
@@ -21,17 +24,17 @@ namespace {
 
 // How long a status waits for a leader: enough for an election. A cluster that is not well is to be
 // shown, not waited for.
-constexpr absl::Duration kStatusWait = absl::Seconds(2);
+absl::Duration StatusWait() { return AdaptedTimeout(absl::Seconds(2)); }
 
 // Older releases know no nodes, and the role client may not list them: a status does without.
 void AskNodesAndSecurity(ShardctlClient& controller, ClusterStatus& status) {
-  if (const auto facts = controller.GetCluster(kStatusWait); facts.ok()) {
+  if (const auto facts = controller.GetCluster(StatusWait()); facts.ok()) {
     status.accepts_anyone = facts->accepts_anyone();
     if (v1::SecurityMode_IsValid(static_cast<int>(facts->security_mode()))) {
       status.security_mode = static_cast<v1::SecurityMode>(facts->security_mode());
     }
   }
-  const auto listed = controller.Call<v1::ListNodesResponse>(v1::ListNodesRequest(), kStatusWait);
+  const auto listed = controller.Call<v1::ListNodesResponse>(v1::ListNodesRequest(), StatusWait());
   if (listed.ok()) {
     status.nodes.assign(listed->nodes().begin(), listed->nodes().end());
     std::set<std::string> revoked;
@@ -44,13 +47,23 @@ void AskNodesAndSecurity(ShardctlClient& controller, ClusterStatus& status) {
   }
 }
 
+// If no controller responds, a given address may be another name of a known one.
+void DropAliases(const std::string& cluster_id, std::vector<ControllerStatus>& controllers) {
+  const std::vector<std::string> known = KnownControllers(cluster_id);
+  const auto responds = [](const ControllerStatus& one) { return one.status.ok(); };
+  if (known.size() < 2 || absl::c_any_of(controllers, responds)) return;
+  std::erase_if(controllers, [&](const ControllerStatus& one) {
+    return !absl::c_linear_search(known, one.address);
+  });
+}
+
 // So that machines have their names also when most of them are down.
 void AskNodesWithoutLeader(MasterApi& api, ClusterStatus& status, Cancellation* cancel) {
   v1::ListNodesRequest request;
   request.set_stale_ok(true);
   for (const ControllerStatus& controller : status.controllers) {
     v1::ListNodesResponse listed;
-    if (controller.status.ok() && api.Run(controller.address, CallContext{kStatusWait, cancel},
+    if (controller.status.ok() && api.Run(controller.address, CallContext{StatusWait(), cancel},
                                           MakeCall<v1::ListNodesRequest>(request, &listed))
                                       .ok()) {
       status.nodes.assign(listed.nodes().begin(), listed.nodes().end());
@@ -255,9 +268,9 @@ absl::StatusOr<ClusterStatus> Client::Status(Cancellation* cancel) {
         AskRoles(*state_->api, asked, cancel);
         return asked;
       });
-  auto registry = state_->source.CurrentRegistry(kStatusWait);
+  auto registry = state_->source.CurrentRegistry(StatusWait());
   status.controller = registry.status();
-  const auto configuration = state_->source.CurrentConfiguration(kStatusWait);
+  const auto configuration = state_->source.CurrentConfiguration(StatusWait());
   if (configuration.ok()) {
     status.config_version = configuration->version();
     status.members = AskMasters(*state_->api, *configuration, cancel);
@@ -272,13 +285,22 @@ absl::StatusOr<ClusterStatus> Client::Status(Cancellation* cancel) {
     AskNodesAndSecurity(*state_->controller, status);
   }
   status.controllers = controllers.get();
+  DropAliases(status.cluster_id, status.controllers);
+  if (absl::IsDeadlineExceeded(registry.status()) && configuration.ok() &&
+      LeaderOf(absl::MakeConstSpan(status.controllers)) != nullptr) {  // it is only slow
+    if (const auto known = state_->controller->Watch(v1::WatchRequest(), 3 * StatusWait()); known.ok()) {
+      registry = known->registry();
+      status.controller = absl::OkStatus();
+      AskNodesAndSecurity(*state_->controller, status);
+    }
+  }
   if (!status.controller.ok()) AskNodesWithoutLeader(*state_->api, status, cancel);
   status.servers = absl::UnavailableError("no master group answers");
   for (const absl::Span<const MemberStatus> group : ByGroup(status.members)) {
     if (LeaderOf(group) != nullptr) {
       // The group may have joined after the configuration that calls go by.
       state_->routing.Refresh(ConfigVersion(status.config_version - 1)).IgnoreError();
-      const RetryLimits limits = {.total = kStatusWait};
+      const RetryLimits limits = {.total = StatusWait()};
       auto servers = state_->metadata.Ask<v1::ListServersResponse>(
           GroupId(group.front().group), v1::ListServersRequest(), CallControl{cancel, limits});
       if (status.servers.ok()) {

@@ -10,6 +10,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/rpc/patience.h"
 #include "common/rpc/server_call.h"
 #include "common/types/master_groups.h"
 #include "common/types/node_addresses.h"
@@ -18,7 +19,7 @@
 namespace ballast::standalone {
 namespace {
 
-constexpr absl::Duration kGroupCallLimit = absl::Seconds(2);
+absl::Duration GroupCallLimit() { return AdaptedTimeout(absl::Seconds(2)); }
 
 const char* EventOf(GroupStep::Kind kind) {
   switch (kind) {
@@ -49,14 +50,14 @@ const char* EventOf(GroupStep::Kind kind) {
 
 absl::Status Submit(ShardctlClient& controller, const GroupStep& step) {
   if (const auto* const join = std::get_if<v1::JoinRequest>(&step.request)) {
-    return controller.Call<v1::JoinResponse>(*join, kGroupCallLimit).status();
+    return controller.Call<v1::JoinResponse>(*join, GroupCallLimit()).status();
   }
   if (const auto* const leave = std::get_if<v1::LeaveRequest>(&step.request)) {
-    return controller.Call<v1::LeaveResponse>(*leave, kGroupCallLimit).status();
+    return controller.Call<v1::LeaveResponse>(*leave, GroupCallLimit()).status();
   }
   return controller
       .Call<v1::SetGroupLayoutResponse>(std::get<v1::SetGroupLayoutRequest>(step.request),
-                                        kGroupCallLimit)
+                                        GroupCallLimit())
       .status();
 }
 
@@ -102,7 +103,7 @@ absl::Status GroupDriver::CheckRelease(const v1::Node& node) {
   ASSIGN_OR_RETURN(const auto master,
                    CallServer<v1::GetGroupStatusResponse>(
                        *channels_.Get(WithPortOffset(node.address(), kMasterPortOffset)),
-                       controller_.cluster_id(), v1::GetGroupStatusRequest(), kGroupCallLimit));
+                       controller_.cluster_id(), v1::GetGroupStatusRequest(), GroupCallLimit()));
   if (master.feature_level_supported() < kMasterGroupsLevel) {
     return absl::FailedPreconditionError(absl::StrCat(
         "no further group of masters is formed until ", node.name(), " has been upgraded"));
@@ -118,7 +119,7 @@ absl::StatusOr<bool> GroupDriver::Step(GroupsView view) {
   v1::WatchRequest request;
   request.set_after_config_version(view.shards.configuration().version());
   request.set_registry_version(registry_version_);
-  ASSIGN_OR_RETURN(const auto news, controller_.Watch(request, kGroupCallLimit));
+  ASSIGN_OR_RETURN(const auto news, controller_.Watch(request, GroupCallLimit()));
   if (news.has_registry()) {
     registry_version_ = news.registry().version();
     fixed_ = news.registry().settings().master_groups();

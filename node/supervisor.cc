@@ -13,6 +13,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/rpc/patience.h"
 #include "common/rpc/server_call.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/types/master_groups.h"
@@ -24,14 +25,14 @@
 namespace ballast::standalone {
 namespace {
 
-constexpr absl::Duration kSupervisorCallLimit = absl::Seconds(2);
+absl::Duration SupervisorCallLimit() { return AdaptedTimeout(absl::Seconds(2)); }
 constexpr absl::Duration kRestPerMachine = absl::Milliseconds(80);
 constexpr absl::Duration kBusyRestPerMachine = absl::Milliseconds(4);
 constexpr absl::Duration kRestMax = absl::Seconds(10);
 constexpr absl::Duration kHandOverPause = absl::Minutes(1);
 
 client::CallControl BriefControl() {
-  return {nullptr, client::RetryLimits{.total = kSupervisorCallLimit}};
+  return {nullptr, client::RetryLimits{.total = SupervisorCallLimit()}};
 }
 
 // A step reads lists that grow with the cluster.
@@ -71,9 +72,9 @@ absl::StatusOr<bool> Supervisor::Step(const std::string& own_address) {
       v1::ListServersRequest(), BriefControl());
   // After the servers: a node that rejoins takes over its servers before it reactivates them.
   ASSIGN_OR_RETURN(const auto cluster, controller.Call<v1::ListNodesResponse>(
-                                           v1::ListNodesRequest(), kSupervisorCallLimit));
+                                           v1::ListNodesRequest(), SupervisorCallLimit()));
   // After the layout: a group that is serving there, and absent here, has left.
-  ASSIGN_OR_RETURN(const auto shards, controller.Query(v1::QueryRequest(), kSupervisorCallLimit));
+  ASSIGN_OR_RETURN(const auto shards, controller.Query(v1::QueryRequest(), SupervisorCallLimit()));
   const GroupLeaders masters = masters_.FindLeaders(cluster, shards);
   if (masters.empty()) return absl::UnavailableError("the masters have no leader");
   std::set<uint32_t> alive;
@@ -126,7 +127,7 @@ void Supervisor::SpreadLeaders(const GroupsView& groups,
     next_hand_over_ = RealClock().SteadyNow() + kHandOverPause;
     const auto status = CallServer<v1::GetControllerStatusResponse>(
         *channels_.Get(member.address()), client_.controller().cluster_id(),
-        v1::GetControllerStatusRequest(), kSupervisorCallLimit);
+        v1::GetControllerStatusRequest(), SupervisorCallLimit());
     if (!status.ok() || !status->trouble().empty()) continue;  // a full leader refuses changes
     LogInfo("ballastd.leaders_spread", {{"node", member.node_id()}});
     return hand_over_(member.node_id());
@@ -152,7 +153,7 @@ GroupView Supervisor::WithIncomplete(GroupView view, const v1::Node* leaving) {
     if (&node != leaving && (member == nullptr || !member->responds())) continue;
     const auto status = CallServer<v1::GetGroupStatusResponse>(
         *channels_.Get(WithPortOffset(node.address(), kMasterPortOffset)),
-        client_.controller().cluster_id(), v1::GetGroupStatusRequest(), kSupervisorCallLimit);
+        client_.controller().cluster_id(), v1::GetGroupStatusRequest(), SupervisorCallLimit());
     // In doubt, a node that stays lacks something, and one that leaves has it.
     bool lacks = node.state() == v1::NODE_STATE_ACTIVE;
     if (status.ok() && status->node_id() == node.node_id()) {
@@ -167,16 +168,16 @@ GroupView Supervisor::WithIncomplete(GroupView view, const v1::Node* leaving) {
 
 absl::Status Supervisor::AdaptReplicas(size_t machines) {
   ShardctlClient& controller = client_.controller();
-  ASSIGN_OR_RETURN(const auto known, controller.Watch(v1::WatchRequest(), kSupervisorCallLimit));
+  ASSIGN_OR_RETURN(const auto known, controller.Watch(v1::WatchRequest(), SupervisorCallLimit()));
   const auto settings = PlanReplicas(known.registry().settings(), machines);
   if (adapts_replicas_ && settings.has_value()) {
     RETURN_IF_ERROR(
-        controller.Call<v1::UpdateSettingsResponse>(*settings, kSupervisorCallLimit).status());
+        controller.Call<v1::UpdateSettingsResponse>(*settings, SupervisorCallLimit()).status());
   }
   v1::UpdateNodeRequest done;
   done.set_node_id(own_node_id_);
   done.set_machines_provisioned(static_cast<uint32_t>(machines));
-  return controller.Call<v1::UpdateNodeResponse>(done, kSupervisorCallLimit).status();
+  return controller.Call<v1::UpdateNodeResponse>(done, SupervisorCallLimit()).status();
 }
 
 // Servers are removed one per step: the cost of one is judged with the others still counting.
@@ -195,7 +196,7 @@ absl::StatusOr<bool> Supervisor::AdvanceRemoval(const v1::Node& node,
     request.set_node_id(node.node_id());
     request.set_state(v1::NODE_STATE_REMOVED);
     RETURN_IF_ERROR(client_.controller()
-                        .Call<v1::SetNodeStateResponse>(request, kSupervisorCallLimit)
+                        .Call<v1::SetNodeStateResponse>(request, SupervisorCallLimit())
                         .status());
     LogInfo("ballastd.node_removed", {{"node", node.name()}});
     return true;
@@ -214,7 +215,7 @@ absl::Status Supervisor::SetServerState(const v1::Node& node, const std::string&
                                         v1::ServerState state) {
   ShardctlClient& controller = client_.controller();
   // The masters' view lags, and draining must not revive a server that was just removed.
-  ASSIGN_OR_RETURN(const auto known, controller.Watch(v1::WatchRequest(), kSupervisorCallLimit));
+  ASSIGN_OR_RETURN(const auto known, controller.Watch(v1::WatchRequest(), SupervisorCallLimit()));
   for (const v1::RegisteredServer& server : known.registry().servers()) {
     if (server.server_id() == server_id && server.state() >= state) return absl::OkStatus();
   }
@@ -224,7 +225,7 @@ absl::Status Supervisor::SetServerState(const v1::Node& node, const std::string&
   request.set_expected_node_id(node.node_id());
   // Never to another leader, which may run an older release and ignore the condition.
   return CallServer<v1::SetServerStateResponse>(
-             *channels_.Get(own_address_), controller.cluster_id(), request, kSupervisorCallLimit)
+             *channels_.Get(own_address_), controller.cluster_id(), request, SupervisorCallLimit())
       .status();
 }
 

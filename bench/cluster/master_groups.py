@@ -7,7 +7,6 @@
         masters. "Net" excludes what the same process took before: its CPU time while idle, its memory while empty.
         Requests are sent on the same number of connections, and then on the same number for each group, which
         gives the leaders of both clusters batches of the same size.
-        On a host with fewer cores than machines, the election timeout is 2 s, because the load starves the leaders.
   idle  the CPU time and memory of a node without requests, in an empty cluster of 3 machines and in one of 24, with
         default settings.
 
@@ -15,7 +14,6 @@ CPU time is that of the whole process, in user space and in the kernel. Memory i
 
 import argparse
 import contextlib
-import os
 import statistics
 import sys
 import time
@@ -137,9 +135,6 @@ def compare(results: dict[str, Figures], goal: float) -> Rows:
 
 
 def load(arguments: argparse.Namespace) -> Rows:
-    if len(os.sched_getaffinity(0)) < arguments.machines:
-        flags = f"--election-timeout 2s {arguments.ballastd_flags}"
-        arguments = argparse.Namespace(**{**vars(arguments), "ballastd_flags": flags})
     return compare({f"groups: {groups}": measure_load(arguments, groups)
                     for groups in (1, arguments.machines // MACHINES_PER_GROUP)}, LOAD_GOAL)
 

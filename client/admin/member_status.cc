@@ -7,22 +7,25 @@
 
 #include "absl/algorithm/container.h"
 #include "common/env/optional_thread.h"
+#include "common/rpc/patience.h"
 #include "protos/membership_service.pb.h"
 
 namespace ballast::client {
 namespace {
 
 constexpr absl::Duration kAskTimeout = absl::Seconds(2);
+// For a member that was too slow for that, but is heard by its group.
+constexpr absl::Duration kAskAgainTimeout = absl::Seconds(8);
 
 // Fills in the status of each, all at the same time.
 template <typename Request, typename Member>
-void AskEach(MasterApi& api, std::vector<Member>& members, Cancellation* cancel) {
+void AskEach(MasterApi& api, std::vector<Member>& members, Cancellation* cancel, absl::Duration timeout = AdaptedTimeout(kAskTimeout)) {
   std::vector<std::thread> threads;
   threads.reserve(members.size());
   for (Member& member : members) {
-    const auto ask = [&api, &member, cancel] {
+    const auto ask = [&api, &member, cancel, timeout] {
       typename decltype(member.status)::value_type response;
-      const absl::Status status = api.Run(member.address, CallContext{kAskTimeout, cancel},
+      const absl::Status status = api.Run(member.address, CallContext{timeout, cancel},
                                           MakeCall<Request>(Request(), &response));
       if (status.ok()) {
         member.status = std::move(response);
@@ -48,6 +51,28 @@ std::vector<ControllerStatus> AskControllersAt(MasterApi& api,
   return controllers;
 }
 
+// Asks those again that timed out although `listed` shows that they are alive. Returns whether the
+// leader is among those that respond now.
+template <typename Request, typename Member>
+bool AskSlowAgain(MasterApi& api, std::vector<Member>& group, const v1::GetMembersResponse& listed,
+                  Cancellation* cancel) {
+  std::vector<Member> slow;
+  for (const Member& member : group) {
+    const auto responds = [&](const v1::GroupMember& entry) {
+      return entry.address() == member.address && entry.responds();
+    };
+    if (absl::IsDeadlineExceeded(member.status.status()) &&
+        (member.address == listed.leader_address() || absl::c_any_of(listed.members(), responds))) {
+      slow.push_back(member);
+    }
+  }
+  AskEach<Request>(api, slow, cancel, kAskAgainTimeout);
+  for (const Member& asked : slow) {
+    std::ranges::find(group, asked.address, &Member::address)->status = asked.status;
+  }
+  return LeaderOf(absl::MakeConstSpan(slow)) != nullptr;
+}
+
 // AskRoles for one group. `blank` is what an added member starts as.
 template <typename Request, typename Member>
 void AskRolesOfGroup(MasterApi& api, std::vector<Member>& group, const Member& blank,
@@ -58,7 +83,7 @@ void AskRolesOfGroup(MasterApi& api, std::vector<Member>& group, const Member& b
   }
   v1::GetMembersResponse listed;
   if (informant == nullptr ||
-      !api.Run(informant->address, CallContext{kAskTimeout, cancel},
+      !api.Run(informant->address, CallContext{AdaptedTimeout(kAskTimeout), cancel},
                MakeCall<v1::GetMembersRequest>(v1::GetMembersRequest(), &listed))
            .ok() ||
       listed.members().empty()) {
@@ -78,6 +103,13 @@ void AskRolesOfGroup(MasterApi& api, std::vector<Member>& group, const Member& b
   }
   AskEach<Request>(api, missing, cancel);
   group.insert(group.end(), missing.begin(), missing.end());
+  if (!AskSlowAgain<Request>(api, group, listed, cancel)) return;
+  // Only the leader knows which followers respond.
+  v1::GetMembersResponse led;
+  const absl::Status asked =
+      api.Run(LeaderOf(absl::MakeConstSpan(group))->address, CallContext{kAskAgainTimeout, cancel},
+              MakeCall<v1::GetMembersRequest>(v1::GetMembersRequest(), &led));
+  if (asked.ok()) AskSlowAgain<Request>(api, group, led, cancel);
 }
 
 }  // namespace

@@ -19,7 +19,7 @@
 
 namespace ballast::client {
 
-// All masters, group by group. Everybody is asked at the same time, once, for at most 2 s.
+// All masters, group by group. Everybody is asked at the same time, once, for 2 s in a quiet cluster.
 std::vector<MemberStatus> AskMasters(MasterApi& api, const v1::Configuration& configuration,
                                      Cancellation* cancel);
 
@@ -29,6 +29,7 @@ std::vector<ControllerStatus> AskControllers(MasterApi& api, const std::vector<s
                                              Cancellation* cancel);
 
 // Asks each group who its members are, sets their roles, and adds and asks those that are missing.
+// One that timed out although its group hears it is asked again, for longer.
 // Where a group does not say, as with older releases, all remain voters.
 void AskRoles(MasterApi& api, std::vector<MemberStatus>& members, Cancellation* cancel);
 void AskRoles(MasterApi& api, std::vector<ControllerStatus>& controllers, Cancellation* cancel);

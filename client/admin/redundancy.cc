@@ -9,6 +9,7 @@
 #include "client/admin/member_status.h"
 #include "client/admin/redundancy_rules.h"
 #include "common/base/printable.h"
+#include "common/rpc/patience.h"
 #include "common/types/metadata_disks.h"
 
 namespace ballast::client {
@@ -41,7 +42,8 @@ std::vector<MaintenanceClient::OfGroup> GetMaintenance(Client& client, const Clu
   for (const absl::Span<const MemberStatus> members : ByGroup(status.members)) {
     if (LeaderOf(members) == nullptr) return {};
   }
-  auto groups = client.maintenance().State(0, {cancel, RetryLimits{.total = kFindLeaderTimeout}});
+  auto groups = client.maintenance().State(
+      0, {cancel, RetryLimits{.total = AdaptedTimeout(kFindLeaderTimeout)}});
   if (!groups.ok()) return {};
   // A leader knows only the disks of its own process.
   for (MaintenanceClient::OfGroup& group : *groups) {
@@ -72,7 +74,8 @@ Redundancy GetRedundancy(Client& client, const ClusterStatus& status,
     // A short call finds the leader, so that the long timeout is not spent on a member that hangs.
     const auto found = metadata.Ask<v1::CheckBalanceResponse>(
         group, v1::CheckBalanceRequest(),
-        {cancel, RetryLimits{.total = timeout, .tries_max = kCountTriesMax}, kFindLeaderTimeout});
+        {cancel, RetryLimits{.total = timeout, .tries_max = kCountTriesMax},
+         AdaptedTimeout(kFindLeaderTimeout)});
     if (!found.ok()) {
       copies[group.value()] = found.status();
       continue;

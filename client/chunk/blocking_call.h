@@ -15,6 +15,7 @@
 #include "common/base/check.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/deadline.h"
+#include "common/rpc/patience.h"
 #include "common/rpc/peer_watch.h"
 #include "common/rpc/status_bridge.h"
 
@@ -28,7 +29,7 @@ class BlockingCall {
   BlockingCall(const std::shared_ptr<grpc::Channel>& channel, const char* method,
                absl::string_view cluster_id, absl::Duration timeout, absl::Duration stall_timeout,
                absl::Span<const std::string> watched)
-      : stall_timeout_(stall_timeout), watched_(watched), stub_(channel) {
+      : stall_timeout_(AdaptedTimeout(stall_timeout)), watched_(watched), stub_(channel) {
     PrepareContext(context_, cluster_id, timeout);
     stream_ = stub_.PrepareCall(&context_, method, &queue_);
   }

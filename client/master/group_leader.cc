@@ -4,6 +4,7 @@
 #include <deque>
 #include <set>
 
+#include "common/rpc/patience.h"
 #include "common/rpc/server_call.h"
 
 namespace ballast::client {
@@ -24,7 +25,8 @@ absl::StatusOr<v1::GetMembersResponse> GroupLeader::Members(
     queue.pop_front();
     if (!asked.insert(address).second) continue;
     auto response = CallServer<v1::GetMembersResponse>(*channels_.Get(address), cluster_id_,
-                                                       v1::GetMembersRequest(), kGetMembersTimeout);
+                                                       v1::GetMembersRequest(),
+                                                       AdaptedTimeout(kGetMembersTimeout));
     if (!response.ok() || response->group_id() != group_id_.value_or(response->group_id()))
       continue;
     if (response->is_leader()) {
@@ -39,7 +41,7 @@ absl::StatusOr<v1::GetMembersResponse> GroupLeader::Members(
 
 absl::Status GroupLeader::Change(const v1::ChangeMembersRequest& request) {
   return CallServer<v1::ChangeMembersResponse>(*channels_.Get(leader_), cluster_id_, request,
-                                               kChangeMembersTimeout)
+                                               AdaptedTimeout(kChangeMembersTimeout))
       .status();
 }
 

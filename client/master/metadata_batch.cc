@@ -189,6 +189,7 @@ absl::Status MetadataClient::CallBatch(BatchState& state, const std::vector<size
     }
   }
   v1::BatchResponse response;
+  const SteadyTime begin = env_.pacer.Now();
   absl::Status status = api_.Call(
       route.address, CallContext{Patience(route, state.rounds), control.cancel, !route.alone},
       request, &response);
@@ -210,6 +211,7 @@ absl::Status MetadataClient::CallBatch(BatchState& state, const std::vector<size
     return outcome == TryOutcome::kFinal ? absl::OkStatus() : status;
   }
 
+  env_.pace.OnSuccess(begin, env_.pacer.Now());
   absl::Status worst;
   for (size_t n = 0; n < indexes.size(); ++n) {
     BatchState::Item& item = state.items[indexes[n]];

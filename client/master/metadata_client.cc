@@ -104,13 +104,17 @@ void MetadataClient::LearnFrom(const Route& route, const absl::Status& status) {
 }
 
 absl::Duration MetadataClient::Patience(const Route& route, int tries) const {
+  const double factor = env_.pace.Factor(env_.pacer.Now());
+  const absl::Duration longest =
+      std::max(rpc_timeout_, std::min(rpc_timeout_ * factor, limits_.total_if_slow));
   return route.alone
-             ? rpc_timeout_
-             : std::min(rpc_timeout_, kSilence * (1 << std::min(tries, kSilenceDoublingsMax)));
+             ? longest
+             : std::min(longest, kSilence * factor * (1 << std::min(tries, kSilenceDoublingsMax)));
 }
 
 absl::Status MetadataClient::CallUntilDone(RetryLoop& loop, const Target& target,
                                            const MethodCall& call, const CallControl& control) {
+  std::string named_leader;  // by the last member that said it was not the leader
   while (true) {
     const absl::StatusOr<Route> route = routing_.Find(target);
     if (!route.ok()) {
@@ -122,13 +126,22 @@ absl::Status MetadataClient::CallUntilDone(RetryLoop& loop, const Target& target
     call.response->Clear();
     const absl::Duration timeout =
         loop.TryTimeout(control.rpc_timeout.value_or(Patience(*route, loop.tries())));
+    const SteadyTime begin = env_.pacer.Now();
     const absl::Status status =
         api_.Run(route->address, CallContext{timeout, control.cancel, !route->alone}, call);
     if (status.ok()) {
+      // A call with a timeout of its own may be long by nature.
+      if (!control.rpc_timeout.has_value()) env_.pace.OnSuccess(begin, env_.pacer.Now());
       return status;
     }
     LearnFrom(*route, status);
+    if (const auto detail = DetailOf(status); detail && detail->reason() == v1::REASON_NOT_LEADER) {
+      named_leader = detail->leader_address();
+    }
     if (IsRefusedSeal(call.request, status) || !loop.Again(status)) {
+      if (absl::IsDeadlineExceeded(status) && route->address == named_leader) {
+        return loop.Explain(Annotate(status, absl::StrCat("the leader of group ", route->group.value(), " is slow or unreachable: ")));
+      }
       return loop.Explain(route->alone ? status : SayIfNobodyLeads(route->group, status));
     }
     if (loop.tries() % kTriesBeforeRefresh == 0 &&

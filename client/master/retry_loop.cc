@@ -35,7 +35,9 @@ bool RetryLoop::AgainUnsent(const absl::Status& status) {
     return false;
   }
   const SteadyTime now = env_.pacer.Now();
-  const RetryDecision decision = DecideRetry(limits_, tries_, now - begin_, status, rng_, hints_);
+  RetryLimits limits = limits_;
+  limits.total = Total(now);
+  const RetryDecision decision = DecideRetry(limits, tries_, now - begin_, status, rng_, hints_);
   hints_ = IsRoutingHint(status) ? hints_ + 1 : 0;
   if (!decision.retry) {
     return false;
@@ -55,8 +57,14 @@ bool RetryLoop::AgainUnsent(const absl::Status& status) {
   return cancel_ == nullptr || !cancel_->cancelled();
 }
 
+absl::Duration RetryLoop::Total(SteadyTime now) const {
+  if (limits_.total_if_slow <= limits_.total) return limits_.total;
+  return std::min(limits_.total * env_.pace.Factor(now), limits_.total_if_slow);
+}
+
 absl::Duration RetryLoop::TryTimeout(absl::Duration at_most) const {
-  const absl::Duration left = limits_.total - (env_.pacer.Now() - begin_);
+  const SteadyTime now = env_.pacer.Now();
+  const absl::Duration left = Total(now) - (now - begin_);
   return std::min(at_most, std::max(left, kLastTry));
 }
 

@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "client/master/call_pace.h"
 #include "client/master/retry_policy.h"
 #include "client/public/cancellation.h"
 #include "common/base/rng.h"
@@ -19,6 +20,7 @@ struct RetryEnvironment {
   Pacer& pacer;
   std::function<void(absl::string_view)> on_waiting;  // may be empty; see ClientOptions
   std::atomic<uint64_t> next_seed;                    // each loop's jitter has a seed of its own
+  CallPace pace = {};
 };
 
 // One operation's tries: counts them, waits between them, reports long waits, and remembers
@@ -42,6 +44,9 @@ class RetryLoop {
   // As Again, but for a failure before anything was sent: it leaves no doubt about the outcome.
   bool AgainUnsent(const absl::Status& status);
 
+  // A part of the operation is done, and the rest gets the total time again. Not for mutations.
+  void OnProgress() { begin_ = env_.pacer.Now(); }
+
   // Deadline of the next try: `at_most`, or what is left of the total time.
   absl::Duration TryTimeout(absl::Duration at_most) const;
 
@@ -54,11 +59,13 @@ class RetryLoop {
   absl::Status Explain(const absl::Status& last) const;
 
  private:
+  absl::Duration Total(SteadyTime now) const;
+
   RetryEnvironment& env_;
   const RetryLimits limits_;
   const Cancellation* const cancel_;
   Rng rng_;
-  const SteadyTime begin_;
+  SteadyTime begin_;
   SteadyTime last_report_;
   bool reported_ = false;
   bool any_unknown_ = false;

@@ -5,6 +5,7 @@
 
 #include "absl/time/time.h"
 #include "common/base/status_macros.h"
+#include "common/rpc/patience.h"
 
 namespace ballast::client {
 namespace {
@@ -70,7 +71,7 @@ std::vector<v1::MovingShard> ShardctlSource::MovingShards() {
 absl::Duration ShardctlSource::Limit() {
   absl::MutexLock lock(&mu_);
   return answers_ || known_.configuration.version() == 0 ? absl::InfiniteDuration()
-                                                         : kControllerWait;
+                                                         : AdaptedTimeout(kControllerWait);
 }
 
 }  // namespace ballast::client

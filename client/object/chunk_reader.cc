@@ -36,6 +36,7 @@ absl::StatusOr<Crc32c> ChunkReader::Read(Piece piece, Deliver deliver) {
   Attempt attempt;
   int corrupt_rounds = 0;
   while (true) {
+    const uint64_t delivered_before = attempt.delivered;
     const Leave leave = loop.tries() == 0 ? Leave::kAllButLast : Leave::kNone;
     if (piece.chunk.has_stripe()) {
       TryStripe(piece, leave, rng, deliver, attempt);
@@ -53,6 +54,7 @@ absl::StatusOr<Crc32c> ChunkReader::Read(Piece piece, Deliver deliver) {
                                     " is damaged: ", attempt.last.message()));
     }
     const absl::Status failed = MakeError(v1::REASON_CHUNK_UNAVAILABLE, attempt.last.message());
+    if (attempt.delivered > delivered_before) loop.OnProgress();
     if (!loop.AgainUnsent(failed)) {
       return stop_.cancelled() ? absl::CancelledError("cancelled") : loop.Explain(failed);
     }

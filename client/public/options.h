@@ -38,6 +38,9 @@ struct RetryLimits {
   // How long a step of a write waits for space that is being reclaimed. Unset: 30 seconds, or
   // `total` if that is less.
   std::optional<absl::Duration> space_wait = std::nullopt;
+  // While the client's other calls succeed slowly, `total` and the deadline of each try grow with
+  // their delay; `total` up to this, which is at most 10 minutes. Zero: `total` is fixed.
+  absl::Duration total_if_slow = absl::ZeroDuration();
 };
 
 // Which replica of a chunk is read first. Failed ones are always replaced by the next in the

@@ -10,6 +10,7 @@
 #include "client/master/metadata_client.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/rpc/patience.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/types/error.h"
 
@@ -114,8 +115,8 @@ HealthChecks::Observation HealthChecks::Probe(uint32_t last_min_replicas) {
 
 absl::Status HealthChecks::ProbeGroup(GroupId group, Observation& seen) {
   client::MetadataClient& metadata = client_.metadata();
-  const client::CallControl control = {nullptr, client::RetryLimits{.total = kProbeTimeout},
-                                       kProbeTimeout};
+  const absl::Duration timeout = AdaptedTimeout(kProbeTimeout);
+  const client::CallControl control = {nullptr, client::RetryLimits{.total = timeout}, timeout};
   // Only a leader lists servers, so the later calls are routed to it too.
   ASSIGN_OR_RETURN(const auto list,
                    metadata.Ask<v1::ListServersResponse>(group, v1::ListServersRequest(), control));

@@ -4,7 +4,6 @@ machine. Its masters form four groups and merge again, and a machine is killed d
 write is lost, and no request to a live machine fails. After each migration, the features that span groups are checked.
 
 It needs --full and several GiB of memory for its disks. BALLAST_MACHINES sets another size, of at least 12.
-On a host with fewer cores than machines, the election timeout is longer and background copying is limited.
 """
 
 import collections
@@ -26,10 +25,6 @@ MACHINES_TO_FORM, SEATS, SHARDS = 6, 5, 256  # the first two for each group
 GROUPS = MACHINES // MACHINES_TO_FORM
 CONTROLLERS = 0  # their group in the logs
 REQUESTS_PER_SECOND = 8  # of all clients, since the machines share a few cores
-SHARES_CORES = len(os.sched_getaffinity(0)) < MACHINES
-SHARED_CORES_ELECTION_TIMEOUT = "2s"
-# Otherwise all machines open their connections for a drain or a repair in the same second.
-SHARED_CORES_MBPS = "2"
 DOWN_SECONDS_MAX = 20  # long enough for a machine to count as dead
 SHARDS_BEFORE_KILL = 4
 REMOVED = 2  # the exit status of ballastd
@@ -61,13 +56,6 @@ class ScaleTest(MachinesCase):
         cls.roles = {kind: itertools.cycle(roles) for kind, roles in VICTIMS.items()}
         cls.kills = collections.Counter()  # by the kind of step, those that came before its end
         cls.splits = []
-
-    @classmethod
-    def machine(cls, name, **options):
-        machine = super().machine(name, **options)
-        if SHARES_CORES:
-            machine.environment["BALLASTD_ELECTION_TIMEOUT"] = SHARED_CORES_ELECTION_TIMEOUT
-        return machine
 
     def report(self, text):
         print(time.strftime("%T"), text, flush=True)
@@ -184,9 +172,6 @@ class ScaleTest(MachinesCase):
         self.features.check(self.members[0])
         self.features.write(self.members[-1])
 
-    def limit_copying(self, mbps):
-        self.members[-1].output("ballast", "settings", "--rebalance-mbps-total", mbps, "--repair-mbps-total", mbps)
-
     def set_groups(self, setting):
         """Returns the events from then on."""
         logs = Logs(self.machines)
@@ -199,8 +184,6 @@ class ScaleTest(MachinesCase):
         self.admit(founder)
         founder.output("ballast", "bucket", "undo", BUCKET, "10s")  # the disks are in memory
         founder.output("ballast", "settings", "--draft-expiry=2m")
-        if SHARES_CORES:
-            self.limit_copying(SHARED_CORES_MBPS)
         self.grow_to(3)
         self.wait_for_voters(self.members)
         self.settle(1)
@@ -270,7 +253,6 @@ class ScaleTest(MachinesCase):
             self.settle_after_migration(groups - 1)
 
     def test_8_the_three_newest_machines_remain_and_nothing_was_lost(self):
-        self.limit_copying("0")
         self.shrink_to(3)
         self.wait_for_voters(self.members)
         self.features.resume_deliveries()
