@@ -145,17 +145,26 @@ ScrubPlan ScrubPlanner::Finish() {
   const uint32_t age_s = now_s_ - plan_.oldest_s;
   plan_.urgent = age_s > static_cast<uint32_t>(kUrgent * period_s_);
   plan_.behind = age_s > period_s_ || plan_.wanted_rate > kRateCeiling;
-  plan_.batch = std::move(first_);
+  // Corrupt chunks get half of the reads, because there may be more than can be read in an hour.
+  auto corrupt = first_.begin();
+  uint64_t corrupt_bytes = 0;
+  uint64_t other_bytes = 0;
   for (const size_t number : order) {
     const Bucket& bucket = buckets_[number];
     const bool due = bucket.unverified || now_s_ - oldest_s[number] >= period_s_ / 2 ||
                      plan_.wanted_rate > kRateFloor;
     for (const ScrubPlan::Item& item : bucket.items) {
       if (due && plan_.batch.size() < kBatchMax) {
+        for (; corrupt != first_.end() && corrupt_bytes <= other_bytes + kChunkBytesMax; ++corrupt) {
+          corrupt_bytes += corrupt->bytes;
+          plan_.batch.push_back(*corrupt);
+        }
+        other_bytes += item.bytes;
         plan_.batch.push_back(item);
       }
     }
   }
+  if (plan_.batch.size() < kBatchMax) plan_.batch.insert(plan_.batch.end(), corrupt, first_.end());
   return std::move(plan_);
 }
 

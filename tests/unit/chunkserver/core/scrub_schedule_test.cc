@@ -277,6 +277,18 @@ TEST(ScrubScheduleTest, CorruptChunksAreReadAgainAfterAnHourAndAfterARestart) {
   }
 }
 
+TEST(ScrubScheduleTest, MoreCorruptChunksThanABatchLeaveHalfOfItToTheOthers) {
+  ScrubPlanner planner(ScrubNote(), /*now_s=*/10'000, absl::Hours(24));
+  for (uint64_t i = 1; i <= 2 * ScrubPlanner::kBatchMax; ++i) {
+    planner.Add({.handle = ChunkHandle(2 * i), .bytes = 64 << 20});
+    planner.AddCorrupt({.handle = ChunkHandle(2 * i + 1), .bytes = 64 << 20});
+  }
+  const ScrubPlan plan = planner.Finish();
+  int corrupt = 0;
+  for (size_t i = 0; i < 100; ++i) corrupt += static_cast<int>(plan.batch.at(i).handle.value() % 2);
+  EXPECT_NEAR(corrupt, 50, 2);
+}
+
 TEST(ScrubScheduleTest, TheRateHasAFloorAndACeiling) {
   Store store;
   EXPECT_EQ(store.Plan(kDay).Rate(1), ScrubPlanner::kRateFloor);
