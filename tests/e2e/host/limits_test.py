@@ -26,6 +26,11 @@ class LimitsTest(DiskCase):
         self.assert_files(self.client)
         self.client.delete_object(Bucket="files", Key="large")
 
+    def test_less_memory_than_the_minimum_is_reported(self):
+        self.start(BALLASTD, "disk", "--memory-bytes", "100MiB")
+        self.assertIn("may use 100 MiB of memory, less than the minimum of 256 MiB", self.log.read_text())
+        self.store_files(self.s3())
+
     @without_sanitizers  # UBSan needs a pipe to check a virtual call
     def test_without_descriptors_requests_wait_and_no_disk_fails(self):
         disks = self.create(self.paths(2))

@@ -17,7 +17,6 @@ from machines import TIMEOUT_SECONDS
 from machines_case import FOUNDER, MachinesCase, wipe
 from raw_client import RawClient
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY
-from store_case import BALLASTD, StoreCase
 
 MIB = 1 << 20
 UNSIGNED = {"x-amz-content-sha256": "UNSIGNED-PAYLOAD"}
@@ -37,14 +36,6 @@ def client_of(machine):
 def metric(machine, name):
     text = RawClient(f"http://{machine.host}:{METRICS_PORT}").send("GET", "/metrics").body.decode()
     return float(re.search(rf"^{re.escape(name)} (\S+)", text, re.M)[1])
-
-
-class MemoryFlagTest(StoreCase):
-
-    def test_less_than_the_minimum_is_reported_and_works(self):
-        self.start(BALLASTD, "disk", "--memory-bytes", "100MiB")
-        self.assertRegex(self.log.read_text(), r"may use 100.* less than the minimum of 256")
-        self.store_files(self.s3())
 
 
 @full_only

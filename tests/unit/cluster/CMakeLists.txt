@@ -4,5 +4,5 @@ ballast_test(cluster_test LABEL unit
           server_retirement_test.cc clone_test.cc
   DEPS common_security node_clone node_plan node_port_rotation node_restart shardctl_core test_support)
 if(BALLAST_GRPC)
-  ballast_test(start_wait_test LABEL integration SOURCES start_wait_test.cc DEPS node_cluster)
+  ballast_test(start_wait_test LABEL integration SOURCES start_wait_test.cc DEPS node_store)
 endif()
