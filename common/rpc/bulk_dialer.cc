@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/socket_stream.h"
@@ -100,6 +99,7 @@ absl::Duration BulkDialer::Lease::TimeLeft() const { return deadline_ - RealCloc
 void BulkDialer::Lease::Interrupt() {
   absl::MutexLock lock(&mu_);
   interrupted_ = true;
+  interrupts_.Post();
   dialer_.lookups_.Wake();
   if (connection_ != nullptr) connection_->socket.Shutdown();
 }
@@ -116,7 +116,7 @@ absl::Status BulkDialer::Lease::Connect() {
   for (absl::Duration pause = kBusyPauseMin;
        absl::IsResourceExhausted(status) && RealClock().SteadyNow() + pause < end;
        pause = std::min(2 * pause, kBusyPauseMax)) {
-    absl::SleepFor(pause);
+    if (interrupts_.WaitFor(pause)) break;
     status = ReuseOrDial(/*wants_new=*/false);
   }
   return status;

@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "common/base/steady_time.h"
 #include "common/env/byte_stream.h"
+#include "common/env/semaphore.h"
 #include "common/rpc/address_lookups.h"
 
 namespace ballast {
@@ -76,6 +77,7 @@ class BulkDialer {
     bool reused_ = false;
     bool keep_ = false;
     bool slow_handshake_ = false;
+    Semaphore interrupts_{0};
     absl::Mutex mu_;
     std::unique_ptr<Connection> connection_;  // replaced only under mu_
     std::atomic<bool> interrupted_{false};    // set only under mu_
