@@ -5,35 +5,23 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 
+#include <algorithm>
+#include <array>
+#include <cstring>
 #include <string>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
+#include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "common/security/tls_records.h"
 
 namespace ballast::security {
 namespace {
 
-struct TrafficSecrets {
-  std::string client;
-  std::string server;
-};
-
-// OpenSSL 3.0 has no other interface for them. A line is "LABEL CLIENT_RANDOM SECRET".
-void KeepTrafficSecret(const SSL* ssl, const char* text) {
-  const absl::string_view line = text;
-  auto& secrets = *static_cast<TrafficSecrets*>(SSL_get_app_data(ssl));
-  const absl::string_view hex = line.substr(line.rfind(' ') + 1);
-  if (absl::StartsWith(line, "CLIENT_TRAFFIC_SECRET_0 "))
-    secrets.client = absl::HexStringToBytes(hex);
-  if (absl::StartsWith(line, "SERVER_TRAFFIC_SECRET_0 "))
-    secrets.server = absl::HexStringToBytes(hex);
-}
+// In each direction. It stays in the processor's cache together with the plain text.
+constexpr size_t kRecordBufferBytes = KiB(136);
 
 using TlsContext = std::shared_ptr<SSL_CTX>;
 using MemoryBio = std::unique_ptr<BIO, decltype(&BIO_free)>;
@@ -75,7 +63,6 @@ TlsContext MakeTlsContext(const Credentials& credentials) {
   // Without resumption, each connection proves a certificate that is valid now.
   SSL_CTX_set_num_tickets(raw, 0);
   SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
-  SSL_CTX_set_keylog_callback(raw, KeepTrafficSecret);
   return context;
 }
 
@@ -95,26 +82,25 @@ TlsContext TlsContextOf(const Credentials& credentials) {
   return cache->context;
 }
 
-// It reads nothing beyond the handshake's last record.
-class TlsHandshake {
+// OpenSSL's own read-ahead moves the rest of its buffer for every record, so the buffers are here.
+class TlsStream final : public ByteStream {
  public:
-  explicit TlsHandshake(ByteStream& below) : below_(below) {}
+  explicit TlsStream(ByteStream& below) : below_(below) {}
 
-  absl::StatusOr<std::unique_ptr<ByteStream>> Run(const Credentials& credentials, bool as_client) {
+  absl::Status Handshake(const Credentials& credentials, bool as_client) {
     const TlsContext context = TlsContextOf(credentials);
     if (context != nullptr) ssl_.reset(SSL_new(context.get()));
     BIO* const bio = ssl_ == nullptr ? nullptr : BIO_new(Method());
-    if (bio == nullptr) return Failure();
+    if (bio == nullptr) return Failure(absl::StatusCode::kUnauthenticated);
     BIO_set_data(bio, this);
     BIO_set_init(bio, 1);
     SSL_set_bio(ssl_.get(), bio, bio);
-    SSL_set_app_data(ssl_.get(), &secrets_);
     const bool done =
         as_client ? SSL_set1_host(ssl_.get(), kServerName) == 1 && SSL_connect(ssl_.get()) == 1
                   : SSL_accept(ssl_.get()) == 1;
-    if (!done || !Flush() || secrets_.client.empty() || secrets_.server.empty()) return Failure();
-    return as_client ? MakeTlsRecordStream(below_, secrets_.client, secrets_.server)
-                     : MakeTlsRecordStream(below_, secrets_.server, secrets_.client);
+    if (!done || !Flush()) return Failure(absl::StatusCode::kUnauthenticated);
+    output_.reset();
+    return absl::OkStatus();
   }
 
   absl::StatusOr<CertificateInfo> PeerCertificate() const {
@@ -128,8 +114,28 @@ class TlsHandshake {
     return ReadCertificate(std::string(text, bytes));
   }
 
+  absl::StatusOr<size_t> ReadSome(char* out, size_t bytes) override {
+    size_t got = 0;
+    wanted_bytes_ = bytes;
+    if (SSL_read_ex(ssl_.get(), out, bytes, &got) != 1)
+      return Failure(absl::StatusCode::kUnavailable);
+    if (got == bytes && unread_.empty()) input_.reset();
+    return got;
+  }
+
+  absl::Status Write(absl::Span<const absl::string_view> pieces) override {
+    for (const absl::string_view piece : pieces) {
+      size_t written = 0;
+      if (!piece.empty() && SSL_write_ex(ssl_.get(), piece.data(), piece.size(), &written) != 1) {
+        return Failure(absl::StatusCode::kUnavailable);
+      }
+    }
+    if (Flush()) output_.reset();
+    return below_status_;
+  }
+
  private:
-  static TlsHandshake& Of(BIO* bio) { return *static_cast<TlsHandshake*>(BIO_get_data(bio)); }
+  static TlsStream& Of(BIO* bio) { return *static_cast<TlsStream*>(BIO_get_data(bio)); }
 
   static const BIO_METHOD* Method() {
     static const BIO_METHOD* const method = [] {
@@ -139,9 +145,8 @@ class TlsHandshake {
         return *got > 0 ? 1 : 0;
       });
       BIO_meth_set_write_ex(made, [](BIO* bio, const char* data, size_t bytes, size_t* taken) {
-        Of(bio).output_.append(data, bytes);
-        *taken = bytes;
-        return 1;
+        *taken = Of(bio).AddOutput(data, bytes);
+        return *taken > 0 ? 1 : 0;
       });
       BIO_meth_set_ctrl(made, [](BIO*, int command, long, void*) -> long {
         return command == BIO_CTRL_FLUSH ? 1 : 0;
@@ -151,33 +156,57 @@ class TlsHandshake {
     return method;
   }
 
-  // 0 on failure.
+  static char* Allocated(std::unique_ptr<char[]>& buffer) {
+    if (buffer == nullptr) buffer = std::make_unique_for_overwrite<char[]>(kRecordBufferBytes);
+    return buffer.get();
+  }
+
+  // These two return 0 on failure.
   size_t TakeInput(char* out, size_t bytes) {
-    if (!Flush()) return 0;
-    const absl::StatusOr<size_t> got = below_.ReadSome(out, bytes);
-    below_status_ = got.status();
-    return got.value_or(0);
+    if (unread_.empty()) {
+      if (!Flush()) return 0;
+      absl::Span<char> buffer = absl::MakeSpan(short_input_);
+      if (std::max(bytes, wanted_bytes_) > buffer.size())
+        buffer = {Allocated(input_), kRecordBufferBytes};
+      const absl::StatusOr<size_t> got = below_.ReadSome(buffer.data(), buffer.size());
+      below_status_ = got.status();
+      unread_ = {buffer.data(), got.value_or(0)};
+    }
+    const size_t taken = unread_.copy(out, bytes);
+    unread_.remove_prefix(taken);
+    return taken;
+  }
+  size_t AddOutput(const char* data, size_t bytes) {
+    if (bytes > kRecordBufferBytes - output_bytes_ && !Flush()) return 0;
+    const size_t taken = std::min(bytes, kRecordBufferBytes);
+    std::memcpy(Allocated(output_) + output_bytes_, data, taken);
+    output_bytes_ += taken;
+    return taken;
   }
 
   bool Flush() {
-    if (!output_.empty() && below_status_.ok())
-      below_status_ = below_.Write({absl::string_view(output_)});
-    output_.clear();
+    if (output_bytes_ > 0 && below_status_.ok()) {
+      below_status_ = below_.Write({{output_.get(), std::exchange(output_bytes_, 0)}});
+    }
     return below_status_.ok();
   }
 
-  absl::Status Failure() const {
+  absl::Status Failure(absl::StatusCode code) const {
     const char* const reason = ERR_reason_error_string(ERR_peek_last_error());
     ERR_clear_error();
     if (!below_status_.ok()) return below_status_;
-    return {absl::StatusCode::kUnauthenticated,
-            absl::StrCat("TLS: ", reason != nullptr ? reason : "the connection was closed")};
+    return {code, absl::StrCat("TLS: ", reason != nullptr ? reason : "the connection was closed")};
   }
 
   ByteStream& below_;
   absl::Status below_status_;
-  std::string output_;
-  TrafficSecrets secrets_;
+  // An idle connection has neither of these two.
+  std::unique_ptr<char[]> input_;
+  std::unique_ptr<char[]> output_;
+  std::array<char, KiB(2)> short_input_;
+  absl::string_view unread_;  // in input_ or short_input_
+  size_t wanted_bytes_ = 0;
+  size_t output_bytes_ = 0;
   std::unique_ptr<SSL, decltype(&SSL_free)> ssl_{nullptr, SSL_free};
 };
 
@@ -185,15 +214,17 @@ class TlsHandshake {
 
 absl::StatusOr<std::unique_ptr<ByteStream>> ConnectTls(ByteStream& below,
                                                        const Credentials& credentials) {
-  return TlsHandshake(below).Run(credentials, /*as_client=*/true);
+  auto stream = std::make_unique<TlsStream>(below);
+  RETURN_IF_ERROR(stream->Handshake(credentials, /*as_client=*/true));
+  return stream;
 }
 
 absl::StatusOr<std::unique_ptr<ByteStream>> AcceptTls(ByteStream& below,
                                                       const Credentials& credentials,
                                                       CertificateInfo& client) {
-  TlsHandshake handshake(below);
-  ASSIGN_OR_RETURN(auto stream, handshake.Run(credentials, /*as_client=*/false));
-  ASSIGN_OR_RETURN(client, handshake.PeerCertificate());
+  auto stream = std::make_unique<TlsStream>(below);
+  RETURN_IF_ERROR(stream->Handshake(credentials, /*as_client=*/false));
+  ASSIGN_OR_RETURN(client, stream->PeerCertificate());
   return stream;
 }
 
