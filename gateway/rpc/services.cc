@@ -2,6 +2,7 @@
 #include "gateway/rpc/services.h"
 
 #include <utility>
+#include "absl/cleanup/cleanup.h"
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -16,9 +17,13 @@
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/rpc_roles.h"
+#include "common/rpc/signed_calls.h"
+#include "common/types/error.h"
 #include "gateway/admin/contract.h"
 #include "gateway/admin/http_api.h"
+#include "gateway/rpc/call_shares.h"
 #include "gateway/rpc/object_service.h"
+#include "gateway/s3/auth/sessions.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
 #include "gateway/s3/http/s3_error.h"
@@ -36,6 +41,14 @@ constexpr size_t kAdminThreadsMax = 256;
 size_t ObjectCallsMax() {
   constexpr uint64_t kBytesPerCall = MiB(32);
   return std::clamp<uint64_t>(ProcessMemoryBudget().usable_bytes / kBytesPerCall, 8, 1024);
+}
+
+// Not yet verified, but a call with a false claim ends at once.
+std::string ClaimedShareOf(BlockingCall& call) {
+  std::string key = call.Header(kAccessKeyMetadata);
+  if (!s3::IsSessionId(key)) return key;
+  const auto session = s3::ReadSessionToken(call.Header("ballast-session-token"));
+  return session.ok() ? session->parent_id + session->identity : key;
 }
 
 absl::Status CheckOptionalClusterId(BlockingCall& call, const client::Client& client) {
@@ -151,7 +164,14 @@ void Services::Start(client::Client& client, const std::vector<std::string>& con
     RETURN_IF_ERROR(CheckOptionalClusterId(call, client));
     return HandleAdminCall(service, call);
   });
-  object_rpcs_.Start([&client, &service](BlockingCall& call) {
+  const auto shares = std::make_shared<CallShares>(ObjectCallsMax());
+  object_rpcs_.Start([&client, &service, shares](BlockingCall& call) -> absl::Status {
+    const std::string share = ClaimedShareOf(call);
+    const bool is_transfer = call.method().name() == "Put" || call.method().name() == "Get";
+    if (!shares->TryEnter(share, is_transfer)) {
+      return MakeError(v1::REASON_OVERLOADED, "too many calls are running; retry later");
+    }
+    const absl::Cleanup leave = [&] { shares->Leave(share, is_transfer); };
     RETURN_IF_ERROR(CheckOptionalClusterId(call, client));
     return HandleAndLogObjectCall(client, service.router(), call);
   });

@@ -324,6 +324,7 @@ absl::Status AdmissionTicket::Enter(const Work& work) {
   ticket.work = work;
   ticket.bytes = bytes;
   ticket.is_upload = work.kind == Work::Kind::kUpload || work.kind == Work::Kind::kUploadPart;
+  ticket.is_long_copy = work.kind == Work::Kind::kCopy && bytes > kTurnBytes;
   ticket.weight = bulk ? BulkWeightOf(bytes) : 1;
   ticket.memory_bytes =
       client::TransferCostBytes(admission.budget, TransferKindOf(work.kind), work.bytes);
@@ -378,6 +379,7 @@ void AdmissionTicket::OnClientWait() {
   if (state_->lane == nullptr) return;
   Admission::State& admission = state_->admission;
   const Admission::State::Lock lock(admission.mu);
+  state_->release_spools = state_->buffers.release_spools();
   state_->lane->OnClientWait(*state_, admission.Now());
   Admission::State::Wake(*state_->lane);
 }

@@ -36,6 +36,9 @@ using Tcp = boost::asio::ip::tcp;
 using Error = boost::system::error_code;
 
 constexpr absl::Duration kStopStep = absl::Milliseconds(20);
+// On a busy machine every hand-over between threads takes milliseconds, so a burst of connections
+// is accepted, and given threads, in batches.
+constexpr size_t kBurstBatch = 32;
 
 }  // namespace
 
@@ -85,6 +88,7 @@ absl::Status Server::State::Listen() {
   if (acceptor.bind(endpoint, error) || acceptor.listen(SOMAXCONN, error)) {
     return failed(error);
   }
+  if (acceptor.non_blocking(true, error)) return failed(error);
   port = acceptor.local_endpoint(error).port();
   return absl::OkStatus();
 }
@@ -96,6 +100,11 @@ void Server::State::Accept() {
     }
     if (!error) {
       Take(std::move(socket));
+      Error none_left;
+      for (size_t i = 1; i < kBurstBatch && !none_left && !context.stopping; ++i) {
+        Tcp::socket next = acceptor.accept(none_left);
+        if (!none_left) Take(std::move(next));
+      }
       Accept();
       return;
     }
@@ -130,12 +139,14 @@ void Server::State::Take(Tcp::socket socket) {
 // No more than are needed: they take turns, and each finds the processor's cache cold.
 void Server::State::AddThread() {
   absl::MutexLock lock(&mu);
-  if (std::ssize(threads) >= context.options.threads_max) {
-    return;
-  }
+  const bool in_burst = threads.size() >= 2 * kBurstBatch && context.idle_threads <= 0;
+  const size_t wanted =
+      std::min<size_t>(threads.size() + (in_burst ? kBurstBatch : 1), context.options.threads_max);
   try {
-    threads.emplace_back([this] { io.run(); });
-    ++context.idle_threads;
+    while (threads.size() < wanted) {
+      threads.emplace_back([this] { io.run(); });
+      ++context.idle_threads;
+    }
   } catch (const std::system_error& error) {  // those that there are go on
     if (!std::exchange(warned, true)) {
       LogWarning("http.no_more_threads", {{"threads", threads.size()}, {"reason", error.what()}});

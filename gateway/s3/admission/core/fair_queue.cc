@@ -59,6 +59,12 @@ LaneEntry* FairQueue::FindExcess(size_t length) const {
   return excess;
 }
 
+std::map<std::string, size_t> FairQueue::Lengths() const {
+  std::map<std::string, size_t> lengths;
+  for (const auto& [name, share] : shares_) lengths[name] = share.entries.size();
+  return lengths;
+}
+
 size_t FairQueue::LengthOf(const std::string& share) const {
   const auto found = shares_.find(share);
   return found == shares_.end() ? 0 : found->second.entries.size();

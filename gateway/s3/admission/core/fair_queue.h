@@ -30,6 +30,7 @@ class FairQueue {
   // The newest entry that has not begun, of the longest share with more than `length` entries.
   LaneEntry* FindExcess(size_t length) const;
   size_t LengthOf(const std::string& share) const;
+  std::map<std::string, size_t> Lengths() const;
   size_t size() const { return size_; }
 
  private:

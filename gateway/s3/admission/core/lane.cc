@@ -14,6 +14,10 @@ constexpr uint64_t kStepBytes = MiB(1);
 constexpr absl::Duration kStepWaitMax = absl::Milliseconds(100);
 // A release costs a file or a repeated read, so memory is kept for at least this long.
 constexpr absl::Duration kMemoryKeptMin = absl::Milliseconds(250);
+// An upload is spooled only after a step has waited this long for its client. TCP alone can take
+// 200 ms to regain its speed after a long wait in the queue.
+constexpr absl::Duration kSpoolWaitMin = absl::Milliseconds(500);
+constexpr absl::Duration kReleaseRetry = absl::Seconds(5);
 // Without progress for this long, a request is a long copy or waits for something that hangs.
 constexpr absl::Duration kStalledAfter = absl::Seconds(5);
 constexpr absl::Duration kTurnMin = absl::Seconds(1);
@@ -33,24 +37,41 @@ bool Lane::MustWait(const LaneEntry& entry) {
 void Lane::OnArrival(LaneEntry& entry, size_t places_max, SteadyTime now) {
   limit_.OnTime(now);
   if (!MakePlace(entry, places_max)) return;
-  if (waiting() == 0 && HasSlot(entry) && HasMemory(entry)) return Run(entry, now);
+  if (!entry.is_long_copy && waiting() == 0 && HasSlot(entry) && HasMemory(entry)) {
+    return Run(entry, now);
+  }
   SetPhase(entry, Phase::kQueued);
-  queue_.Push(entry);
+  (entry.is_long_copy ? copies_ : queue_).Push(entry);
   Dispatch(now);
 }
 
 bool Lane::MakePlace(const LaneEntry& entry, size_t places_max) {
-  if (places() < places_max) return true;
-  const size_t own = queue_.LengthOf(entry.share) +
-                     std::count_if(begun_.begin(), begun_.end(), [&](const LaneEntry* one) {
-                       return one->phase == Phase::kPaused && one->share == entry.share;
-                     });
-  LaneEntry* const excess = queue_.FindExcess(own + 1);
-  if (excess == nullptr) {
-    return own < kReservedPlacesPerShare && places() < places_max + places_max / 8;
+  if (entry.share.empty()) {
+    const size_t unknown = queue_.LengthOf("") +
+                           std::count_if(begun_.begin(), begun_.end(),
+                                         [](const LaneEntry* one) { return one->share.empty(); });
+    if (unknown >= std::max(kReservedPlacesPerShare, places_max / 2)) return false;
   }
-  queue_.Remove(*excess);
-  SetPhase(*excess, Phase::kOutside);
+  if (places() < places_max) return true;
+  std::map<std::string, size_t> taken = queue_.Lengths();
+  for (const auto& [share, length] : copies_.Lengths()) taken[share] += length;
+  for (const LaneEntry* const one : urgent_) ++taken[one->share];
+  for (const LaneEntry* const one : begun_) {
+    if (one->phase == Phase::kPaused) ++taken[one->share];
+    if (one->memory == Memory::kReleased) taken[one->share] += options_.released_extra_places;
+  }
+  const size_t own = taken[entry.share];
+  LaneEntry* excess = queue_.FindExcess(own + 1);
+  if (excess == nullptr) excess = copies_.FindExcess(own + 1);
+  if (excess == nullptr) {
+    // Places grow after arrival, when requests pause. Large shares cannot use up the reserve so.
+    size_t of_large = 0;
+    for (const auto& [share, count] : taken)
+      of_large += count > kReservedPlacesPerShare ? count : 0;
+    return own < kReservedPlacesPerShare &&
+           places() - of_large + std::min(of_large, places_max) < places_max + places_max / 8;
+  }
+  Remove(*excess);
   woken_.push_back(excess);
   return true;
 }
@@ -107,15 +128,22 @@ void Lane::OnDeparture(LaneEntry& entry, bool succeeded, SteadyTime now) {
     const bool unseen = !entry.is_upload && entry.moved_bytes < entry.bytes;
     Sample(entry, unseen ? entry.bytes : entry.sample_bytes, now);
   }
+  Remove(entry);
+  Dispatch(now);
+}
+
+void Lane::Remove(LaneEntry& entry) {
+  if (entry.phase == Phase::kOutside) return;
+  if (entry.is_long_copy && !copies_.Remove(entry)) copy_memory_bytes_ -= entry.memory_bytes;
   if (MustWait(entry) && !queue_.Remove(entry)) std::erase(urgent_, &entry);
   std::erase(begun_, &entry);
   SetPhase(entry, Phase::kOutside);
   SetMemory(entry, Memory::kNone);
-  Dispatch(now);
 }
 
 void Lane::OnTick(SteadyTime now) {
   for (LaneEntry* const entry : begun_) {
+    if (now - entry->release_tried >= kReleaseRetry) entry->release_failed = false;
     const absl::Duration unchanged = now - entry->changed;
     if (entry->phase == Phase::kResuming) {
       if (unchanged >= kUrgentAfter && queue_.Remove(*entry)) urgent_.push_back(entry);
@@ -130,9 +158,13 @@ void Lane::OnTick(SteadyTime now) {
 
 LaneEntry* Lane::BeginRelease(SteadyTime now) {
   const LaneEntry* const next = Next();
-  if (next == nullptr || !HasSlot(*next) || HasMemory(*next)) return nullptr;
+  if (next == nullptr || HasMemory(*next)) return nullptr;
   LaneEntry* idlest = nullptr;
   for (LaneEntry* const entry : begun_) {
+    if (entry->release_spools &&
+        (!entry->awaits_client || entry->step_wait + (now - entry->changed) < kSpoolWaitMin)) {
+      continue;
+    }
     const bool blocked = entry->phase == Phase::kResuming ||
                          (entry->phase == Phase::kPaused && entry->awaits_client);
     if (blocked && entry->memory == Memory::kHeld && !entry->release_failed &&
@@ -148,6 +180,7 @@ LaneEntry* Lane::BeginRelease(SteadyTime now) {
 void Lane::OnReleased(LaneEntry& entry, bool freed, SteadyTime now) {
   SetMemory(entry, freed ? Memory::kReleased : Memory::kHeld);
   entry.release_failed = !freed;
+  entry.release_tried = now;
   woken_.push_back(&entry);
   Dispatch(now);
 }
@@ -202,9 +235,26 @@ void Lane::Sample(LaneEntry& entry, uint64_t bytes, SteadyTime now) {
   entry.sample_service = absl::ZeroDuration();
 }
 
+// While another share waits, urgent entries get only every second turn.
+LaneEntry* Lane::Next() const {
+  const bool from_queue =
+      urgent_.empty() ||
+      (last_was_urgent_ && queue_.size() > queue_.LengthOf(urgent_.front()->share));
+  return from_queue ? queue_.Front() : urgent_.front();
+}
+
 void Lane::Dispatch(SteadyTime now) {
   if (waiting() == 0) return;
   limit_.OnTime(now);
+  while (LaneEntry* const copy = copies_.Front()) {
+    if (copy_memory_bytes_ > 0 &&
+        copy_memory_bytes_ + copy->memory_bytes > options_.memory_bytes / 2) {
+      break;
+    }
+    copy_memory_bytes_ += copy->memory_bytes;
+    copies_.Pop();
+    queue_.Push(*copy);
+  }
   while (LaneEntry* next = Next()) {
     if (!HasMemory(*next)) {
       // Those that cannot give up their memory must finish, or it never becomes free.
@@ -216,7 +266,8 @@ void Lane::Dispatch(SteadyTime now) {
       next = *holder;
     }
     if (!HasSlot(*next)) return limit_.OnLimited();
-    if (next == queue_.Front()) {
+    last_was_urgent_ = next != queue_.Front();
+    if (!last_was_urgent_) {
       queue_.Pop();
     } else if (std::erase(urgent_, next) == 0) {
       queue_.Remove(*next);

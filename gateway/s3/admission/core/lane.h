@@ -55,7 +55,7 @@ class Lane {
   double limit() const { return limit_.value(); }
   size_t running() const { return running_; }
   size_t paused() const { return paused_; }
-  size_t waiting() const { return queue_.size() + urgent_.size(); }
+  size_t waiting() const { return queue_.size() + urgent_.size() + copies_.size(); }
   size_t places() const { return waiting() + paused_ + released_ * options_.released_extra_places; }
   uint64_t memory_bytes() const { return memory_bytes_; }
 
@@ -67,12 +67,16 @@ class Lane {
   void SetMemory(LaneEntry& entry, LaneEntry::Memory memory);
   void Run(LaneEntry& entry, SteadyTime now);
   void Sample(LaneEntry& entry, uint64_t bytes, SteadyTime now);
-  LaneEntry* Next() const { return urgent_.empty() ? queue_.Front() : urgent_.front(); }
+  LaneEntry* Next() const;
+  void Remove(LaneEntry& entry);
   void Dispatch(SteadyTime now);
 
   const LaneOptions options_;
   AdaptiveLimit limit_;
   FairQueue queue_;
+  FairQueue copies_;                // long ones enter queue_ only within half of the memory
+  uint64_t copy_memory_bytes_ = 0;  // of those that have left copies_
+  bool last_was_urgent_ = false;
   std::deque<LaneEntry*> urgent_;  // resuming entries that go before queue_
   std::vector<LaneEntry*> begun_;  // running, paused or resuming
   std::vector<LaneEntry*> woken_;

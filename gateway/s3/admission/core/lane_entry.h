@@ -12,10 +12,11 @@ namespace ballast::s3 {
 // One request, as a lane sees it. It must not move while it is in one.
 struct LaneEntry {
   // Set by its owner.
-  std::string share;
+  std::string share;   // empty: no access key is known
   uint64_t bytes = 0;  // UINT64_MAX: unknown
   bool is_upload = false;
-  double weight = 1;  // against the limit; a multiple of 1/8, so that sums are exact
+  bool is_long_copy = false;  // it can neither take turns nor release its memory
+  double weight = 1;          // against the limit; a multiple of 1/8, so that sums are exact
   uint64_t memory_bytes = 0;
   bool release_spools = false;  // then its turn does not end yet
 
@@ -32,6 +33,7 @@ struct LaneEntry {
   Phase phase = Phase::kOutside;
   Memory memory = Memory::kNone;
   bool release_failed = false;
+  SteadyTime release_tried;
   bool stalled = false;  // runs, but its weight no longer counts
   bool slow = false;     // its client was slow in the last step
   bool awaits_client = false;

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "common/base/rng.h"
+#include "gateway/rpc/call_shares.h"
 #include "gateway/s3/admission/core/lane.h"
 
 namespace ballast::s3 {
@@ -22,6 +23,7 @@ class LaneTest : public testing::Test {
     entry.bytes = bytes;
     entry.is_upload = true;
     entry.memory_bytes = 1;
+    entry.is_long_copy = copies_;
     lane_->OnArrival(entry, places_max_, now_);
     return entry;
   }
@@ -38,6 +40,7 @@ class LaneTest : public testing::Test {
 
   std::optional<Lane> lane_{LaneOptions{.running_max = 1}};
   std::deque<LaneEntry> entries_;
+  bool copies_ = false;
   size_t places_max_ = 1000;
   SteadyTime now_;
 };
@@ -138,6 +141,18 @@ TEST_F(LaneTest, LongTransfersTakeTurns) {
   EXPECT_EQ(first.phase, kRunning);
 }
 
+TEST_F(LaneTest, AnUploadIsNotSpooledForAShortDelay) {
+  lane_.emplace(LaneOptions{.running_max = 2, .memory_bytes = 1});
+  LaneEntry& first = Arrive();
+  Arrive();
+  first.release_spools = true;
+  lane_->OnClientWait(first, now_);
+  Pass(300);
+  EXPECT_EQ(lane_->BeginRelease(now_), nullptr);
+  Pass(300);
+  EXPECT_EQ(lane_->BeginRelease(now_), &first);
+}
+
 TEST_F(LaneTest, AnUploadsTurnEndsOnlyWhereNothingIsSpooled) {
   LaneEntry& first = Arrive();
   LaneEntry& second = Arrive();
@@ -148,6 +163,65 @@ TEST_F(LaneTest, AnUploadsTurnEndsOnlyWhereNothingIsSpooled) {
   first.release_spools = false;
   Move(first, 1, 0);
   EXPECT_EQ(second.phase, kRunning);
+}
+
+TEST_F(LaneTest, RequestsThatPauseLaterLeaveTheReserve) {
+  lane_.emplace(LaneOptions());
+  places_max_ = 16;
+  for (int i = 0; i < 24; ++i) Arrive();
+  for (LaneEntry& entry : entries_) Move(entry, 1, 100);
+  ASSERT_EQ(lane_->places(), 24u);
+  EXPECT_EQ(Arrive("b").phase, kRunning);
+}
+
+TEST_F(LaneTest, UnknownCallersGetHalfOfThePlaces) {
+  places_max_ = 20;
+  for (int i = 0; i < 10; ++i) EXPECT_NE(Arrive("").phase, kOutside);
+  EXPECT_EQ(Arrive("").phase, kOutside);
+}
+
+TEST_F(LaneTest, LongCopiesGetHalfOfTheMemory) {
+  lane_.emplace(LaneOptions{.memory_bytes = 4});
+  copies_ = true;
+  for (int i = 0; i < 5; ++i) Arrive();
+  copies_ = false;
+  EXPECT_EQ(Arrive().phase, kRunning);
+  Depart(entries_[2]);
+  EXPECT_EQ(entries_[3].phase, kQueued);
+  Depart(entries_[0]);
+  EXPECT_EQ(entries_[3].phase, kRunning);
+}
+
+TEST_F(LaneTest, FailedReleaseIsTriedAgain) {
+  lane_.emplace(LaneOptions{.memory_bytes = 1});
+  LaneEntry& paused = Arrive();
+  lane_->OnClientWait(paused, now_);
+  Arrive();
+  Pass(1000);
+  ASSERT_EQ(lane_->BeginRelease(now_), &paused);
+  lane_->OnReleased(paused, /*freed=*/false, now_);
+  Pass(1000);
+  EXPECT_EQ(lane_->BeginRelease(now_), nullptr);
+  Pass(5000);
+  EXPECT_EQ(lane_->BeginRelease(now_), &paused);
+}
+
+TEST_F(LaneTest, UrgentTransfersAlternateWithOtherShares) {
+  for (int i = 0; i < 3; ++i) Move(Arrive(), 1, 100);
+  for (LaneEntry& entry : entries_) Move(entry, MiB(1), 0);
+  const LaneEntry& other = Arrive("b");
+  Depart(entries_[0]);
+  EXPECT_EQ(other.phase, kRunning);
+  EXPECT_EQ(entries_[1].phase, kResuming);
+}
+
+TEST(CallSharesTest, NeitherTransfersNorOneShareTakeAllCalls) {
+  gateway_rpc::CallShares shares(8);
+  for (int i = 0; i < 5; ++i) EXPECT_EQ(shares.TryEnter("a", true), i < 4);
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(shares.TryEnter("b", true), i < 2);
+  EXPECT_TRUE(shares.TryEnter("b", false));
+  shares.Leave("a", true);
+  EXPECT_TRUE(shares.TryEnter("a", true));
 }
 
 TEST_F(LaneTest, RandomTransfersAllEndWithinTheMemory) {
