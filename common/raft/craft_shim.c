@@ -517,9 +517,12 @@ int ballast_craft_timeout(ballast_craft* craft, uint64_t now_ms, ballast_craft_u
 /* raft_set_election_timeout would draw again, and the shortest of many draws would end the wait. */
 uint64_t ballast_craft_set_election_timeout(ballast_craft* craft, uint32_t timeout_ms) {
   struct raft* r = craft->raft;
-  if (r->state != RAFT_LEADER) {
-    unsigned* drawn = r->state == RAFT_FOLLOWER ? &r->follower_state.randomized_election_timeout
-                                                : &r->candidate_state.randomized_election_timeout;
+  if (r->state == RAFT_FOLLOWER) {
+    /* The random part does not grow: it would only delay a failover. */
+    unsigned* drawn = &r->follower_state.randomized_election_timeout;
+    *drawn = timeout_ms + (*drawn - r->election_timeout) % (craft->config.election_timeout_ms + 1);
+  } else if (r->state == RAFT_CANDIDATE) {
+    unsigned* drawn = &r->candidate_state.randomized_election_timeout;
     const uint64_t scaled = (uint64_t)*drawn * timeout_ms + r->election_timeout / 2;
     *drawn = (unsigned)(scaled / r->election_timeout);
   }

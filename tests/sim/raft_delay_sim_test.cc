@@ -56,6 +56,12 @@ TEST_P(RaftDelaySimTest, CandidatesWhoseRequestsCrossDoNotSplitTheVote) {
   EXPECT_TRUE(ElectsWithin(absl::Seconds(1)));
 }
 
+TEST_P(RaftDelaySimTest, AnOverloadedLeaderThatFallsSilentIsReplacedAfterTheLongestTimeout) {
+  Overload();
+  cluster_.Isolate(cluster_.Leader().value());
+  EXPECT_TRUE(ElectsWithin(absl::Milliseconds(3400)));
+}
+
 TEST_P(RaftDelaySimTest, PastOverloadIsForgotten) {
   Overload();
   cluster_.sim().RunFor(DelayEstimator::kMemory);
