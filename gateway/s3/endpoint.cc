@@ -136,7 +136,7 @@ absl::StatusOr<std::unique_ptr<Endpoint>> Endpoint::Start(const EndpointOptions&
     samples.Gauge("ballast_transfer_buffer_bytes", "Large buffers that transfers hold.",
                   client::StreamMemory::in_use_bytes());
     samples.Counter("ballast_transfer_spooled_bytes_total",
-                    "Uploaded bytes that were kept in temporary files.",
+                    "Uploaded bytes that were spooled to disk.",
                     client::ChunkBuffer::spooled_bytes());
     if (const auto expiry = server->CertificateExpiry())
       AddCertificateExpiry(samples, "s3", *expiry);

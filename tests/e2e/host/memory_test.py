@@ -123,7 +123,7 @@ class ControlGroupTest(MachinesCase):
         # On a busy machine, some of the test's own threads look like paused clients.
         spooled = sum(metric(machine, "ballast_transfer_spooled_bytes_total") for machine in machines)
         print(f"{spooled // MIB} MiB spooled", file=sys.stderr)
-        self.assertLess(spooled, sum(sizes) / 4)
+        self.assertLess(spooled, sum(sizes) / 10)
 
     def test_one_disk_with_many_small_objects(self):
         machine = self.start_limited("one", "--buckets", f"{BUCKET},small:public")
