@@ -7,6 +7,7 @@ export default defineConfig({
   testDir: "tests",
   testMatch: "**/*.spec.ts",
   globalSetup: "./tests/support/build.ts",
+  grepInvert: process.env.BALLAST_FULL ? [] : /@full/,
   workers: 1,
   timeout: 120_000,
   expect: { timeout: 30_000 },

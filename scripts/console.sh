@@ -25,6 +25,7 @@ test_console() {
     echo "[  OMITTED ] the test of invitations: needs a network namespace"
     isolated=()
   fi
+  [ -n "${BALLAST_FULL:-}" ] || echo "[  OMITTED ] the cases tagged @full: needs ./dev test --full"
   (cd console && "${isolated[@]}" npm run --silent test </dev/null)
 }
 

@@ -51,7 +51,7 @@ test("a lost disk with markup in its name is reported and can be removed", async
   await expect(page.getByRole("alert", { name: "This page is out of date" })).toContainText("does not respond");
 });
 
-test("metadata directories are shown with their state, and failed disks are not among them", async ({
+test("metadata directories are shown with their state, and failed disks are not among them @full", async ({
   page,
   request,
   startStore,
@@ -70,7 +70,7 @@ test("metadata directories are shown with their state, and failed disks are not 
   await expect(directories).toHaveText([/ssd1.*Failed$/, /ssd2.*Current$/]);
 });
 
-test("a disk is drained, with a reason while that cannot end", async ({ page, request, startStore, open }) => {
+test("a disk is drained, with a reason while that cannot end @full", async ({ page, request, startStore, open }) => {
   const store = await startStore();
   await fill(store, await Api.login(request, store, rootKey));
   await open("/disks", { store });
@@ -125,7 +125,7 @@ test("an invited machine joins, and can be removed", async ({ page, startStore, 
   await expect(page.getByText("1 disk on 1 machine")).toBeVisible();
 });
 
-test("a thousand disks are searchable, and rebalancing shows its time left", async ({ page, open }) => {
+test("a thousand disks are searchable, and rebalancing shows its time left @full", async ({ page, open }) => {
   // The real status, with many copies of its first server and a rebalancing plan.
   await editResponses(page, "GetStatus", (status) => {
     const first = status.servers[0] as Required<Server>;

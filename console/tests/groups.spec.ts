@@ -27,7 +27,7 @@ async function findEmptyShardOfGroup1(page: Page): Promise<string> {
   throw new Error("group 1 has no empty shard");
 }
 
-test("shards are shown by group, and a stuck migration says why", async ({ page, startStore, open }) => {
+test("shards are shown by group, and a stuck migration says why @full", async ({ page, startStore, open }) => {
   const store = await startStore({ disks: ["a"] });
   const master = await joinSecondGroup(store);
   let shard: string;

@@ -38,7 +38,7 @@ test("groups are described by their number, state and shards", () => {
   expect(progressPct("replace", group(2))).toBeUndefined();
 });
 
-test("the page of machines follows a split to its end", async ({ page, open }) => {
+test("the page of machines follows a split to its end @full", async ({ page, open }) => {
   const joining = group(2, { state: "joining", shards_coming: 32, machines: ["a2", markup] });
   const steps = [{ kind: "split", group: 2, text: "group 2 receives 32 more shards" }];
   let current = view([group(1, { shards_going: 32 }), joining], { steps, settled: false });

@@ -93,7 +93,7 @@ test("the login page says why a user is refused", async ({ page, store }) => {
   await expect(page.getByRole("alert")).toHaveCount(0);
 });
 
-test("the login page says that the user cancelled", async ({ page, store }) => {
+test("the login page says that the user cancelled @full", async ({ page, store }) => {
   await begin(page, store);
   await page.getByRole("link", { name: "Cancel" }).click();
   await expect(page.getByRole("alert")).toContainText("access_denied");

@@ -27,7 +27,7 @@ test("the overview shows redundancy, capacity and traffic", async ({ page, store
   }).toPass({ intervals: [0] });
 });
 
-test("a draining disk is not free space, and work that cannot go on says so", async ({ page, open }) => {
+test("a draining disk is not free space, and work that cannot go on says so @full", async ({ page, open }) => {
   let repair = { chunks_one_left: 2, bytes_short: 1024, copies_under_way: 0, blocked: ["no disk has room"] };
   await editResponses(page, "GetStatus", (status) => {
     // Each directory then counts as a device of its own.
@@ -72,7 +72,7 @@ test("without a leader, the store is unavailable and the disks keep their last v
   await expect(capacity).toContainText("Not known");
 });
 
-test("every page says that the cluster waits for a majority, until it has one", async ({ page, open }) => {
+test("every page says that the cluster waits for a majority, until it has one @full", async ({ page, open }) => {
   let lost = true;
   await editResponses(page, "GetStatus", (status) => {
     if (!lost) return;
@@ -106,7 +106,7 @@ test("a finding shows its remedy and links to its subject", async ({ page, open 
   await expect(page.getByRole("region", { name: "Disks" })).toContainText("cannot be repaired until");
 });
 
-test("a hidden page stops polling", async ({ page, open }) => {
+test("a hidden page stops polling @full", async ({ page, open }) => {
   await page.clock.install();
   await open("/overview");
   await expect(page.getByRole("region", { name: "Capacity" })).toBeVisible();

@@ -47,14 +47,14 @@ test("a user sees only buckets", async ({ page, store, open }) => {
   await expect(page).toHaveURL(/#\/buckets$/);
 });
 
-test("a key that is limited to a bucket cannot create one", async ({ page, store, api, open }) => {
+test("a key that is limited to a bucket cannot create one @full", async ({ page, store, api, open }) => {
   await api.s3("PUT", "/limited");
   await open("/buckets", { key: await store.createKey("--bucket", "limited") });
   await expect(page.getByRole("link", { name: "limited" })).toBeVisible();
   await expect(page.getByRole("button", { name: "Create bucket" })).toHaveCount(0);
 });
 
-test("the keyboard reaches pages, disks and their details", async ({ page, open }) => {
+test("the keyboard reaches pages, disks and their details @full", async ({ page, open }) => {
   await open("/overview");
   const disks = page.getByRole("toolbar").getByRole("button");
   await expect(disks).toHaveCount(3);
@@ -76,7 +76,7 @@ test("the keyboard reaches pages, disks and their details", async ({ page, open 
   await expect(page).toHaveTitle("Groups · Ballast");
 });
 
-test("dark mode follows the system, and a choice is remembered", async ({ page, open }) => {
+test("dark mode follows the system, and a choice is remembered @full", async ({ page, open }) => {
   await page.emulateMedia({ colorScheme: "dark" });
   await open("/groups");
   await expect(page.locator("body")).toHaveCSS("background-color", "rgb(12, 24, 32)");
@@ -85,7 +85,7 @@ test("dark mode follows the system, and a choice is remembered", async ({ page, 
   await expect(page.locator("body")).toHaveCSS("background-color", "rgb(245, 247, 247)");
 });
 
-test("the pages fit a phone", async ({ page, open }) => {
+test("the pages fit a phone @full", async ({ page, open }) => {
   await page.setViewportSize({ width: 360, height: 740 });
   await open("/groups");
   for (const [name, content] of [

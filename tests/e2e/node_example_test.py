@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import unittest
 
-from cluster_case import TOP, ClusterCase
+from cluster_case import TOP, ClusterCase, full_only
 
 EXAMPLE = TOP / "examples/node"
 MIB = 1 << 20
@@ -45,6 +45,7 @@ class NodeExampleTest(ClusterCase):
         self.node("rm", "node/0")
         self.assertIn("OBJECT_NOT_FOUND", self.node("get", "node/0", code=1))
 
+    @full_only
     def test_it_goes_on_without_a_chunk_server_and_over_a_restart(self):
         data = self.random_bytes(20 * MIB, 7)
         self.put("faults/k", data)

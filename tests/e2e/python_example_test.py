@@ -10,7 +10,7 @@ import sys
 import unittest
 
 from chunk_replicas import CHUNK_FILES
-from cluster_case import poll_until, scaled
+from cluster_case import full_only, poll_until, scaled
 from python_case import EXAMPLE, PYTHON, ForkingPythonCase
 
 os.environ.update(CHUNK_FILES)
@@ -44,6 +44,7 @@ class ExchangeTest(ForkingPythonCase):
         self.assertEqual([f["chunk_count"] for f in facts], [2, 2])
         self.assertEqual(facts[0]["crc32c"], facts[1]["crc32c"])
 
+    @full_only
     def test_more_chunks_than_one_page_of_them(self):
         data = self.random_bytes(65536 * 1030 + 5, seed=2)
         self.put("pages/k", data, "--chunk-size", "64KiB", "--replicas", "1")
@@ -98,6 +99,7 @@ class ExchangeTest(ForkingPythonCase):
         self.assertIn("BALLAST_CLUSTER", line)
         self.assertEqual(self.python("dance").returncode, 2)
 
+    @full_only
     def test_programs_that_start_together_make_the_stubs_once(self):
         stubs = self.scratch / "new-stubs"
         environment = {**self.environment(), "BALLAST_PYTHON_STUBS": str(stubs)}

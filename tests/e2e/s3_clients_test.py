@@ -14,7 +14,7 @@ import urllib.error
 import urllib.request
 
 from chunk_replicas import CHUNK_FILES
-from cluster_case import CALL_SECONDS, TOP, poll_until
+from cluster_case import CALL_SECONDS, TOP, full_only, poll_until
 from s3_case import S3Case
 
 os.environ.update(CHUNK_FILES)
@@ -138,6 +138,7 @@ class ClientsTest(S3Case):
                 self.run_client(*aws, "s3", "rb", "--force", bucket)
 
     @unittest.skipUnless(shutil.which("duplicity"), "duplicity is not installed")
+    @full_only
     def test_duplicity(self):
         self.client.create_bucket(Bucket="duplicity")
         flags = ["--no-encryption", "--s3-endpoint-url", self.s3["endpoint_url"],

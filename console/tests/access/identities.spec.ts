@@ -159,7 +159,11 @@ test("a user manages their own keys, and renaming one keeps its policy", async (
   await expect(page.getByRole("link", { name: "My keys" })).toHaveCount(0);
 });
 
-test("an administrator who is a user is not offered what needs the store's account", async ({ page, open, store }) => {
+test("an administrator who is a user is not offered what needs the store's account @full", async ({
+  page,
+  open,
+  store,
+}) => {
   await createUser(store, "ada", { policies: ["consoleAdmin"] });
   await open("/access/keys", { key: keyOf("ada") });
   const keys = panel(page, "Access keys");
@@ -176,7 +180,7 @@ test("an administrator who is a user is not offered what needs the store's accou
   await expect(page.getByRole("alert")).toHaveCount(0);
 });
 
-test("10,000 users are shown a page at a time, and found by a filter", async ({ page, open, store }) => {
+test("10,000 users are shown a page at a time, and found by a filter @full", async ({ page, open, store }) => {
   await createUser(store, "template");
   await editResponses(page, "ListUsers", (response) => {
     const [real] = response.users;

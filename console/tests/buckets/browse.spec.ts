@@ -70,7 +70,7 @@ test("a page takes one listing request, and a directory is searched and deleted"
   expect(await storedKeys(api, "paged")).toEqual(["logs2"]);
 });
 
-test("the listing waits for neither the session nor the usage", async ({ page, open, api }) => {
+test("the listing waits for neither the session nor the usage @full", async ({ page, open, api }) => {
   await fillBucket(api, "prompt", ["a.txt"]);
   const listed = page.waitForResponse(/list-type/);
   await page.route("**/api/session", (route) => listed.then(() => route.continue()));

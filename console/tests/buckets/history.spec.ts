@@ -56,7 +56,7 @@ test("a snapshot is created, browsed, listed, rewound to and removed", async ({ 
   await expect(panel(page, "Listed views")).toBeHidden();
 });
 
-test("a key without administrative rights browses a bucket as of a time", async ({ page, open, api, store }) => {
+test("a key without administrative rights browses a bucket as of a time @full", async ({ page, open, api, store }) => {
   await fillBucket(api, "timed", ["report"], VERSIONED);
   const time = await timeBetweenWrites();
   await api.s3("DELETE", "/timed/report");

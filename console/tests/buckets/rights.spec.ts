@@ -54,7 +54,7 @@ test("a user who may only read one prefix reaches it, and is told what is denied
   expect(adminCalls).toBe(0);
 });
 
-test("a read-only key sees usage and keys, and is offered no changes", async ({ page, open, api, store }) => {
+test("a read-only key sees usage and keys, and is offered no changes @full", async ({ page, open, api, store }) => {
   await fillBucket(api, "viewed", ["a.txt"]);
   await open("/buckets/viewed", { key: await createKey(store, "--read-only") });
   const changes = page.getByRole("button", { name: /^(Upload|Delete|Save|Create|Remove|Add|Empty)/ });

@@ -108,7 +108,7 @@ test("canceling aborts the multipart upload", async ({ page, open, api }) => {
   expect(await storedKeys(api, "canceled")).toEqual([]);
 });
 
-test("an upload over the quota shows the reason and leaves no parts", async ({ page, open, api, store }) => {
+test("an upload over the quota shows the reason and leaves no parts @full", async ({ page, open, api, store }) => {
   await fillBucket(api, "limited", []);
   await store.ballast("bucket", "quota", "limited", "1");
   // The endpoint learns of the quota within a second.

@@ -158,6 +158,7 @@ class SingleDisksTest(ErasureCase):
         c.start()
         self.settle(a, "2+1", ONE_MACHINE + "1 disk")
 
+    @full_only
     def test_3_a_second_disk_in_each_machine_raises_the_parity(self) -> None:
         for machine in self.named("abc"):
             machine.output("ballast", "disk", "add", machine.add_disk(self.DISK_SIZE))

@@ -79,9 +79,10 @@ class GrowthTest(MachinesCase):
         for victim in leader_first(members)[:3 if FULL else 1]:
             self.kill_and_restart([victim], members)
 
+    @full_only
     def test_3_machines_are_unplugged_in_turn(self):
         members = self.named("abc")
-        for victim in leader_first(members)[:3 if FULL else 1]:
+        for victim in leader_first(members):
             self.unplug_and_reconnect(victim, members)
 
     def test_4_three_grow_to_five_and_survive_the_loss_of_a_leader(self):

@@ -65,6 +65,7 @@ class EnrollmentTest(ElectionCase):
         self.join_without_leader(["first", "listening", "key"], reports=3)
 
 
+@full_only
 class ProvisioningTest(ElectionCase):
 
     def test_the_creation_of_buckets_outlasts_a_long_election(self) -> None:

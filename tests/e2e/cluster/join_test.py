@@ -110,7 +110,7 @@ class JoinTest(MachinesCase):
 
     def test_4_a_join_that_is_interrupted_at_any_step_completes_when_it_is_repeated(self):
         members = self.members()
-        for step in STEPS:
+        for step in STEPS if FULL else ("enrolled", "started"):
             machine = self.machine(step, disk_count=2)
             token = members[-1].invite()
             machine.launch("--join", token, env={"BALLAST_TEST_CRASH_AT": step})
@@ -119,11 +119,7 @@ class JoinTest(MachinesCase):
             self.load.add(machine)
             self.load.advance(3)
             self.load.release(machine)
-            if FULL or step in (STEPS[0], STEPS[-1]):
-                members.append(machine)
-            else:  # eight machines need more than a processor
-                self.wait_for_voters([*members, machine])
-                members[0].output("ballast", "node", "remove", step)
+            members.append(machine)
         self.wait_for_voters(members)
         self.wait_for_redundancy(members[0])
 

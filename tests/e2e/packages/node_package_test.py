@@ -14,7 +14,7 @@ import unittest
 from pathlib import Path
 
 import machines_case
-from cluster_case import CALL_SECONDS, TOP, ClusterCase, scaled
+from cluster_case import CALL_SECONDS, TOP, ClusterCase, full_only, scaled
 from local_cluster import free_ports
 from machines import network
 from package_buckets import encrypted_bucket
@@ -143,6 +143,7 @@ class SecuredClusterTest(machines_case.MachinesCase):
             self.survive(origin, leader, leader.kill)
             leader.start()
 
+    @full_only
     def test_4_transfers_survive_a_machine_that_falls_silent(self):
         silent = self.machines["c"]
         self.survive("tarball", silent, lambda: silent.set_link(False))

@@ -153,6 +153,7 @@ class SecuredClusterTest(machines_case.MachinesCase):
     def test_4_from_git_a_machine_is_killed(self):
         self.fail_during_transfers(self.machines["b"], "git", signal.SIGKILL)
 
+    @full_only
     def test_5_a_machine_goes_silent(self):
         self.fail_during_transfers(self.machines["c"], "git", signal.SIGSTOP)
 

@@ -13,6 +13,7 @@ import member_table
 from access_probes import ANONYMOUS, FRIEND, OUTSIDER, OWNER
 from botocore_model import ModelClient, installed_model, members, newer_model, sample
 from bucket_fixture import BucketFixture, ProtectedFixture, SmallS3Case, differences
+from cluster_case import full_only
 from member_probes import Trial
 from raw_client import RawClient
 
@@ -84,6 +85,7 @@ class ModelTest(SmallS3Case):
     def test_members_of_the_installed_model_do_what_the_table_says(self):
         self.check_members(installed_model(), implemented_members(installed_model()))
 
+    @full_only
     def test_members_that_the_newer_model_adds_or_extends_do_what_the_table_says(self):
         model, known = self.require_newer_model(), implemented_members(installed_model())
         self.check_members(model, [pair for pair, values in implemented_members(model).items()

@@ -11,7 +11,7 @@ import threading
 import unittest
 
 import paused_writes
-from cluster_case import FULL, poll_until, scaled
+from cluster_case import FULL, full_only, poll_until, scaled
 from endpoints_case import ENDPOINTS, EndpointsCase, error_code
 from paused_writes import KEY, LARGE_BYTES, SMALL_BYTES
 
@@ -119,12 +119,14 @@ class BucketLifetimeTest(EndpointsCase):
     def test_delete_bucket_during_writes(self):
         self.race(same_endpoint=True)
 
+    @full_only
     def test_shards_migrate_before_delete_bucket(self):
         self.race(before_delete=self.migrate)
 
     def test_shards_migrate_after_delete_bucket(self):
         self.race(after_delete=self.migrate)
 
+    @full_only
     def test_masters_restart_before_delete_bucket(self):
         self.race(before_delete=self.restart_masters)
 
@@ -358,6 +360,7 @@ class LifecycleTest(EndpointsCase):
     def test_rule_removed_while_the_sweeping_endpoint_is_stopped(self):
         self.check_change_during_sweep(lambda bucket: self.s3.delete_bucket_lifecycle(Bucket=bucket), True)
 
+    @full_only
     def test_rule_replaced_while_the_sweeping_endpoint_is_stopped(self):
         self.check_change_during_sweep(lambda bucket: self.set_rule(self.s3, bucket, "other/"), True)
 
