@@ -64,13 +64,13 @@ absl::Status Shard::CheckNotInSnapshot(const ObjectRecord& entry) const {
 }
 
 void Shard::CountHeld(const ObjectRecord& entry, int change) {
-  const auto rules = rules_.find(BucketOfKey(entry.key()));
-  if (rules == rules_.end() || !rules->second.has_snapshots() || entry.is_delete_marker()) return;
+  mlog::BucketRules* const rules = rules_.FindOwn(BucketOfKey(entry.key()));
+  if (rules == nullptr || !rules->has_snapshots() || entry.is_delete_marker()) return;
   // A restore that drops unreadable versions can leave the counters too low.
   const auto changed = [change](uint64_t count, uint64_t amount) {
     return change > 0 ? count + amount : count - std::min(count, amount);
   };
-  for (auto& snapshot : *rules->second.mutable_snapshots()->mutable_snapshots()) {
+  for (auto& snapshot : *rules->mutable_snapshots()->mutable_snapshots()) {
     if (entry.generation().value() > snapshot.generation()) continue;
     snapshot.set_held_versions(changed(snapshot.held_versions(), 1));
     snapshot.set_held_bytes(changed(snapshot.held_bytes(), entry.size_bytes()));

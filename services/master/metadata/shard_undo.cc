@@ -203,11 +203,11 @@ bool Shard::AttachDeleted(const mlog::BucketRules& op) {
     // The default window alone must not occupy one of the shard's rules.
     mlog::BucketRules rest = op;
     rest.clear_undo();
-    return !op.undo().has_window_ms() && RemovesRules(rest) && !rules_.contains(op.bucket());
+    return !op.undo().has_window_ms() && RemovesRules(rest) && FindRules(op.bucket()) == nullptr;
   }
-  if (const auto rules = rules_.find(op.bucket());
-      rules != rules_.end() && rules->second.has_undo()) {
-    rules->second.mutable_undo()->set_complete_from_unix_ms(
+  if (mlog::BucketRules* const rules = rules_.FindOwn(op.bucket());
+      rules != nullptr && rules->has_undo()) {
+    rules->mutable_undo()->set_complete_from_unix_ms(
         UndoCompleteFrom(deleted, command_unix_ms_, command_->undo().default_window_ms()));
   }
   deleted_.Attach(deleted, OwnWindow(FindRules(op.bucket())));

@@ -51,18 +51,16 @@ void Backdate(const mlog::VersionOptions& options, const ObjectRecord* previous,
 }  // namespace
 
 const mlog::BucketRules* Shard::RulesOf(absl::string_view key) const {
-  const auto it = rules_.find(BucketOfKey(key));
-  const bool versioned =
-      it != rules_.end() && it->second.versioning() != mlog::VERSIONING_UNSPECIFIED;
-  return versioned ? &it->second : nullptr;
+  const mlog::BucketRules* const rules = FindRules(BucketOfKey(key));
+  return rules != nullptr && rules->versioning() != mlog::VERSIONING_UNSPECIFIED ? rules : nullptr;
 }
 
 mlog::Result Shard::SetBucketRules(const mlog::BucketRules& op) {
   if (absl::Status status = CheckBucketRules(op); !status.ok()) return Refusal(status);
   if (AttachDeleted(op)) return {};
-  const auto known = rules_.find(op.bucket());
-  if (known != rules_.end() && known->second.revision() >= op.revision()) return {};
-  if (!RemovesRules(op) && known == rules_.end() && rules_.size() >= kVersionedBucketsMax) {
+  const mlog::BucketRules* const known = FindRules(op.bucket());
+  if (known != nullptr && known->revision() >= op.revision()) return {};
+  if (!RemovesRules(op) && known == nullptr && rules_.entries().size() >= kVersionedBucketsMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT,
                    "at most 10000 buckets can be versioned or have notifications, replication or "
                    "an undo window");
@@ -71,19 +69,18 @@ mlog::Result Shard::SetBucketRules(const mlog::BucketRules& op) {
   AdoptTargets(op);
   if (RemovesRules(op)) {
     DetachDeleted(op);
-    rules_.erase(op.bucket());
+    rules_.Erase(op.bucket());
     return {};
   }
   mlog::BucketRules rules = op;
   AdoptUndoWindow(rules);
   AdoptSnapshots(rules);
-  rules_[op.bucket()] = std::move(rules);
+  rules_.Set(rules);
   return {};
 }
 
 const mlog::BucketRules* Shard::FindRules(absl::string_view bucket) const {
-  const auto it = rules_.find(bucket);
-  return it == rules_.end() ? nullptr : &it->second;
+  return rules_.Find(bucket);
 }
 
 void Shard::ForEachEntry(absl::string_view key, uint64_t lowest_generation,
