@@ -19,6 +19,7 @@
 #include "gateway/s3/policy/policy.h"
 #include "gateway/transfer/object_acls.h"
 #include "gateway/transfer/setting_documents.h"
+#include "gateway/transfer/setting_requests.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -35,39 +36,6 @@ std::string WithoutBarriers(const std::string& policy) {
   return WithoutStatement(
       WithoutStatement(WithoutStatement(policy, kImportedDenies), kNewBucketBarrier),
       kImportBarrier);
-}
-
-// Empty if the bucket or the store has no such setting.
-absl::StatusOr<std::string> ReadSetting(const BucketJob& job, Store& store,
-                                        const char* subresource) {
-  if (!store.is_source() && !job.destination_exists) return "";
-  absl::StatusOr<StoreReply> reply =
-      store.CallWithRetries(job.Request().With("GET", {{subresource, ""}}));
-  if (reply.ok()) return std::move(reply->body);
-  const absl::Status& status = reply.status();
-  if (absl::IsUnimplemented(status) ||
-      (absl::IsNotFound(status) && ErrorCodeOf(status) != "NoSuchBucket")) {
-    return "";
-  }
-  return status;
-}
-
-absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::string document,
-                          Headers headers = {}) {
-  if (job.options.dry_run) return absl::OkStatus();
-  StoreRequest request = job.Request().With(document.empty() && headers.empty() ? "DELETE" : "PUT",
-                                            {{subresource, ""}});
-  request.headers = std::move(headers);
-  request.document = std::move(document);
-  return job.destination.CallWithRetries(request).status();
-}
-
-// MinIO applies a bucket's policy to anonymous requests only. Its Deny must not lock out applications here.
-absl::StatusOr<bool> SourcePolicyBindsUsers(const BucketJob& job) {
-  ASSIGN_OR_RETURN(const StoreReply reply,
-                   job.source.CallWithRetries(job.Request().With("GET", {{"policy", ""}})));
-  return HeaderOf(reply.headers, "server") != "MinIO" &&
-         HeaderOf(reply.headers, std::string(param::kPolicyScope.name)) != "anonymous";
 }
 
 absl::StatusOr<Headers> PolicyHeaders(const BucketJob& job, const std::string& policy) {
@@ -239,18 +207,6 @@ absl::Status CreateDestination(BucketJob& job, const std::string& acl) {
   return absl::OkStatus();
 }
 
-// The store's account and that of the import's key, or the bucket's owner if the key may not list buckets.
-absl::StatusOr<std::vector<std::string>> ImportersAccounts(const BucketJob& job) {
-  absl::StatusOr<StoreReply> reply = job.destination.CallWithRetries({});
-  if (!reply.ok())
-    reply = job.destination.CallWithRetries(job.Request().With("GET", {{"acl", ""}}));
-  RETURN_IF_ERROR(reply.status());
-  pugi::xml_document document;
-  document.load_string(reply->body.c_str());
-  return std::vector<std::string>{iam::kStoreAccount,
-                                  TextOf(document.document_element().child("Owner"), "ID")};
-}
-
 // Public ACLs also admit signed requests, so a bucket that is not in use yet is closed to other accounts too.
 absl::Status WriteBarrier(const BucketJob& job, const std::string& policy, const char* sid,
                           bool is_unused) {
@@ -276,16 +232,6 @@ absl::Status SetFirstAcl(const BucketJob& job, const std::string& acl) {
   if (!absl::IsPermissionDenied(status)) return status;
   NoteSettingError(job, "ACL", status);
   return absl::OkStatus();
-}
-
-// Absent if the source refuses to tell.
-absl::StatusOr<std::optional<std::string>> ReadSourcePolicy(const BucketJob& job) {
-  const absl::StatusOr<std::string> policy = ReadSetting(job, job.source, "policy");
-  if (absl::IsUnavailable(policy.status()) || absl::IsCancelled(policy.status()))
-    return policy.status();
-  if (!policy.ok()) return std::nullopt;
-  // A store without policies lists the bucket.
-  return absl::StartsWith(*policy, "<") ? std::string() : *policy;
 }
 
 absl::Status PrepareNewBucket(BucketJob& job, const std::string& acl) {
@@ -342,11 +288,28 @@ absl::Status PrepareExistingBucket(const BucketJob& job, const std::optional<std
   return absl::OkStatus();
 }
 
+// A policy that cannot be read may deny anything.
+absl::Status CloseIfPolicyIsHidden(const BucketJob& job) {
+  const bool knows_users = job.acls.assign != nullptr;
+  if (knows_users && job.acls.users.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool is_hidden, SourceHidesPolicy(job));
+  if (!is_hidden) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::string stored, ReadSetting(job, job.destination, "policy"));
+  if (!stored.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool is_empty, IsBucketEmpty(job.destination, job.Request()));
+  if (is_empty) return WriteBarrier(job, "", kImportBarrier, /*is_unused=*/true);
+  if (job.options.force_settings) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "users could read objects that the source's policy denies; give the source's key "
+      "s3:GetBucketPolicy, give the destination a policy, or pass --force-settings");
+}
+
 // Users with a policy of their own need no ACL, so the source's Denies precede the objects.
 absl::Status CopyDenies(const BucketJob& job) {
   if (job.options.dry_run || job.source.is_on_disks()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::optional<std::string> policy, ReadSourcePolicy(job));
-  if (!policy.has_value() || !MayDeny(*policy)) return absl::OkStatus();
+  if (!policy.has_value()) return CloseIfPolicyIsHidden(job);
+  if (!MayDeny(*policy)) return absl::OkStatus();
   ASSIGN_OR_RETURN(const bool binds_users, SourcePolicyBindsUsers(job));
   if (!binds_users) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::string stored, ReadSetting(job, job.destination, "policy"));

@@ -149,6 +149,7 @@ absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
       api::AssignBucketResponse response;
       return job.admin(request, response);
     };
+    if (absl::IsPermissionDenied(listed)) bucket_job.acls.assign = nullptr;  // users are unknown
   }
   const auto unfinished = [&job] {
     return job.report.failures_of(Report::Failure::kTemporary) +

@@ -3,6 +3,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "absl/strings/str_join.h"
 #include "client/admin/records.h"
 #include "client/master/cache_age.h"
+#include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
@@ -28,6 +30,7 @@
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/interim_policy.h"
+#include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/policy/account_ids.h"
 #include "protos/admin_standby.pb.h"
@@ -165,9 +168,10 @@ class Promotion {
     if (entry.key.has_value()) {
       status = ApplyKey(name, *entry.key, entry.source);
     } else if (entry.bucket.has_value() && entry.state == Entry::State::kReceived) {
-      status = ApplyBucket(name, WithLocalUsers(*entry.bucket, entry.source));
+      status = ApplyBucket(name, OfAllSources(*entry.bucket, entry));
     } else if (entry.bucket.has_value()) {
-      status = ApplyDenies(name, *entry.bucket, entry.source);
+      status = ApplyDenies(name, OfAllSources(standby::OnlyPolicy(*entry.bucket), entry),
+                           "gets only the Denies of the source's policy");
     }
     if (absl::IsNotFound(status) || IsNoSuchBucket(status)) {
       response.add_warnings(absl::StrCat(standby::KindText(name.kind), " '", name.name,
@@ -180,13 +184,25 @@ class Promotion {
                       {.state = Entry::State::kPromoted, .generation = entry.generation});
   }
 
-  absl::Status WarnOfBucketsWithoutSettings() {
+  // Their policies at the source may have denied anything.
+  absl::Status CloseBucketsWithoutSettings(Lease& lease) {
+    const std::vector<std::string> users = UsersOfReceivedKeys();
     ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, buckets_.List());
     for (const s3::Bucket& bucket : buckets) {
-      if (entries_.contains({standby::Kind::kBucket, bucket.name})) continue;
+      const EntryName name{standby::Kind::kBucket, bucket.name};
+      if (entries_.contains(name)) continue;
+      RETURN_IF_ERROR(GoOn(call_, lease));
+      ASSIGN_OR_RETURN(const bool is_copy, MayHaveReplicas(bucket.name));
+      // An unreadable record denies everything already.
+      const bool closes = is_copy && !users.empty() && bucket.generation != 0;
       response.add_warnings(
-          absl::StrCat("bucket '", bucket.name,
-                       "' has received no settings; only its own policy limits the source's keys"));
+          absl::StrCat("bucket '", bucket.name, "' has received no settings; ",
+                       closes ? "the source's users are denied until you run 'ballast policy set'"
+                              : "only its own policy limits the source's keys"));
+      if (!closes) continue;
+      const absl::Status status = ApplyDenies(name, standby::ClosedTo(bucket.name, users),
+                                              "is closed to the source's users");
+      if (!IsNoSuchBucket(status)) RETURN_IF_ERROR(status);
     }
     return absl::OkStatus();
   }
@@ -194,6 +210,27 @@ class Promotion {
   api::PromoteCopyResponse response;
 
  private:
+  std::vector<std::string> UsersOfReceivedKeys() {
+    std::set<std::string> users;
+    for (const auto& [id, key] : stored_.keys) {
+      const auto entry = entries_.find({standby::Kind::kKey, id});
+      if (entry == entries_.end() || !entry->second.key.has_value() || key.user.empty()) continue;
+      if (!NamesakesFor(entry->second.source).users.contains(key.user)) users.insert(key.user);
+    }
+    return {users.begin(), users.end()};
+  }
+
+  // It reads one page; a larger bucket counts as having some.
+  absl::StatusOr<bool> MayHaveReplicas(const std::string& bucket) {
+    client::ListOptions list;
+    list.prefix = bucket + "/";
+    list.limit = kSampledObjects;
+    ASSIGN_OR_RETURN(const auto page, client::Versions(call_.client).List(list));
+    return page.more || absl::c_any_of(page.objects, [](const auto& version) {
+             return !s3::MetadataOf(version, s3::kReplicaName).empty();
+           });
+  }
+
   absl::Status ApplyKey(const EntryName& name, const Entry::KeyRights& rights,
                         const std::string& source) {
     const auto restore = [&rights](client::AccessKey& key) {
@@ -245,17 +282,26 @@ class Promotion {
     });
   }
 
+  api::BucketSettings OfAllSources(const api::BucketSettings& first, const Entry& entry) {
+    api::BucketSettings settings = WithLocalUsers(first, entry.source);
+    for (const auto& [source, other] : entry.other_policies) {
+      settings = standby::WithOtherPolicy(settings, WithLocalUsers(other, source));
+      response.add_warnings(
+          absl::StrCat("bucket '", first.name(), "' also has the source ", source,
+                       "; it gets the Denies of both, and only the Allows that they share"));
+    }
+    return settings;
+  }
+
   // The source's keys are going to reach the objects of a bucket that was left out or deleted, too.
-  absl::Status ApplyDenies(const EntryName& name, const api::BucketSettings& sent,
-                           const std::string& source) {
-    if (!s3::MayDeny(sent.policy())) return absl::OkStatus();
-    const api::BucketSettings denies = WithLocalUsers(standby::OnlyDenies(sent), source);
+  absl::Status ApplyDenies(const EntryName& name, const api::BucketSettings& denies,
+                           const char* detail) {
+    if (!s3::MayDeny(denies.policy())) return absl::OkStatus();
     ASSIGN_OR_RETURN(s3::Bucket bucket, buckets_.FindRecord(name.name, s3::Freshness::kCurrent));
     const api::BucketSettings own = standby::SettingsOf(bucket);
     if (!bucket.view.empty() || !standby::ApplyDenies(denies, bucket)) return absl::OkStatus();
     has_new_deny_ = true;
-    *response.add_changes() =
-        standby::EntryMessage(name, "gets only the Denies of the source's policy");
+    *response.add_changes() = standby::EntryMessage(name, detail);
     if (dry_run_) return absl::OkStatus();
     RETURN_IF_ERROR(SaveOwnSettings(call_.client, own));
     return buckets_.Change(name.name,
@@ -326,6 +372,8 @@ absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
     }
     ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
     Promotion promotion(call, stored, entries, request.dry_run());
+    if (lease.content()["promoted"] != true)
+      RETURN_IF_ERROR(promotion.CloseBucketsWithoutSettings(lease));
     if (!request.dry_run() && lease.content()["promoted"] != true) {
       RETURN_IF_ERROR(WriteEntries(call, lease, standby::PlanLocal(stored, entries)));
       lease.content()["promoted"] = true;
@@ -336,7 +384,6 @@ absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
       RETURN_IF_ERROR(GoOn(call, lease));
       RETURN_IF_ERROR(promotion.Apply(entry->first, entry->second));
     }
-    RETURN_IF_ERROR(promotion.WarnOfBucketsWithoutSettings());
     response = std::move(promotion.response);
     return s3::Buckets(call.client).InvalidateReads();
   }));

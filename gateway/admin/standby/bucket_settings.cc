@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/users.h"
 #include "common/base/byte_units.h"
@@ -18,6 +19,7 @@
 #include "gateway/s3/model/setting_table.h"
 #include "gateway/s3/model/unreadable_records.h"
 #include "gateway/s3/policy/account_ids.h"
+#include "gateway/s3/policy/grants.h"
 #include "gateway/s3/policy/policy.h"
 
 namespace ballast::admin::standby {
@@ -86,6 +88,10 @@ std::vector<std::string> ApplySelected(const api::BucketSettings& settings, s3::
 bool IsReadablePolicy(const std::string& text, const std::string& bucket) {
   const auto policy = s3::iam::LoadPolicy(text, bucket);
   return policy == nullptr || policy->statements.empty() || policy->statements[0].number != 0;
+}
+
+void AppendNameList(const std::string& names, std::string& list) {
+  if (names != list) absl::StrAppend(&list, list.empty() || names.empty() ? "" : " ", names);
 }
 
 }  // namespace
@@ -166,8 +172,48 @@ bool ApplyDenies(const api::BucketSettings& settings, s3::Bucket& bucket) {
     bucket.policy_for_anonymous = settings.policy_for_anonymous();
   s3::Bucket sent;
   ReadSent(settings, sent);
-  if (!sent.policy_strangers.empty()) bucket.policy_strangers = sent.policy_strangers;
+  AppendNameList(sent.policy_strangers, bucket.policy_strangers);
   return std::exchange(bucket.policy, policy) != policy || widens;
+}
+
+api::BucketSettings OnlyPolicy(const api::BucketSettings& settings) {
+  s3::Bucket sent;
+  ReadSent(settings, sent);
+  return WithChange(OnlyDenies(settings), [&sent](s3::Bucket& bucket) {
+    if (IsReadablePolicy(sent.policy, sent.name)) bucket.policy = sent.policy;
+    bucket.namesakes = sent.namesakes;
+    bucket.policy_strangers = sent.policy_strangers;
+  });
+}
+
+api::BucketSettings WithOtherPolicy(const api::BucketSettings& settings,
+                                    const api::BucketSettings& other) {
+  s3::Bucket sent;
+  ReadSent(other, sent);
+  return WithChange(settings, [&sent](s3::Bucket& bucket) {
+    if (bucket.policy_for_anonymous != sent.policy_for_anonymous) {
+      // One scope holds for the whole policy, and a wider one must not widen its Allows.
+      bucket.policy_for_anonymous =
+          !s3::MayDeny(sent.policy_for_anonymous ? bucket.policy : sent.policy);
+      if (!bucket.policy_for_anonymous) sent.policy = s3::Intersection("", sent.policy);
+    }
+    // The result has the Version of the second, which decides whether there are variables.
+    if (absl::StrContains(sent.policy, "${")) std::swap(sent.policy, bucket.policy);
+    bucket.policy = s3::Intersection(sent.policy, bucket.policy);
+    if (!IsReadablePolicy(bucket.policy, bucket.name))
+      bucket.policy = s3::DenyAllBucketPolicy(bucket.name);
+    AppendNameList(sent.namesakes, bucket.namesakes);
+    AppendNameList(sent.policy_strangers, bucket.policy_strangers);
+  });
+}
+
+api::BucketSettings ClosedTo(const std::string& bucket, const std::vector<std::string>& users) {
+  api::BucketSettings closed;
+  closed.set_name(bucket);
+  closed.set_policy(s3::WithBarrierFor("", bucket, kStandbyBarrier, users));
+  if (!IsReadablePolicy(closed.policy(), bucket))
+    closed.set_policy(s3::WithBarrier("", bucket, kStandbyBarrier, {s3::iam::kStoreAccount}));
+  return closed;
 }
 
 std::vector<std::string> ApplyHarmless(const api::BucketSettings& settings, s3::Bucket& bucket) {

@@ -29,6 +29,14 @@ api::BucketSettings OnlyDenies(const api::BucketSettings& settings);
 // Adds those to the bucket's own policy. Returns whether that has changed it.
 bool ApplyDenies(const api::BucketSettings& settings, s3::Bucket& bucket);
 
+// Like OnlyDenies, with the Allows and the namesakes.
+api::BucketSettings OnlyPolicy(const api::BucketSettings& settings);
+// For a bucket with two sources: the Denies and namesakes of both, and the Allows that they share.
+api::BucketSettings WithOtherPolicy(const api::BucketSettings& settings,
+                                    const api::BucketSettings& other);
+// A policy that denies everything to `users`; if they are too many, to all but the store's account.
+api::BucketSettings ClosedTo(const std::string& bucket, const std::vector<std::string>& users);
+
 // Each returns the names of the settings that it has changed.
 // Those that can neither delete nor publish objects, nor make a write fail.
 std::vector<std::string> ApplyHarmless(const api::BucketSettings& settings, s3::Bucket& bucket);

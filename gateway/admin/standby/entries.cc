@@ -44,6 +44,8 @@ nlohmann::json EncodeEntry(const Entry& entry) {
     record["key"] = {{"read_only", entry.key->read_only}, {"disabled", entry.key->disabled}};
   }
   if (entry.bucket.has_value()) record["bucket"] = ToJson(*entry.bucket);
+  for (const auto& [source, settings] : entry.other_policies)
+    record["other_policies"][source] = ToJson(settings);
   if (entry.conflicts) record["conflicts"] = true;
   return record;
 }
@@ -60,6 +62,11 @@ std::optional<Entry> DecodeEntry(absl::string_view text) {
   if (const auto key = record.find("key"); key != record.end()) {
     if (!client::HasShapeOf(*key, {{"read_only", false}, {"disabled", false}})) return std::nullopt;
     entry.key = Entry::KeyRights{.read_only = (*key)["read_only"], .disabled = (*key)["disabled"]};
+  }
+  const nlohmann::json others = record.value("other_policies", nlohmann::json::object());
+  for (const auto& other : others.items()) {
+    if (!FromJson(other.value(), UnknownFields::kReject, entry.other_policies[other.key()]).ok())
+      return std::nullopt;
   }
   if (record.contains("bucket") &&
       !FromJson(record["bucket"], UnknownFields::kReject, entry.bucket.emplace()).ok()) {

@@ -55,6 +55,8 @@ struct Entry {
   std::optional<api::BucketSettings> bucket = std::nullopt;
   uint64_t generation = 0;  // of the record that was read
   bool conflicts = false;   // a source has sent a different user or group of this name
+  // By source: the policies of the others that replicate to this bucket.
+  std::map<std::string, api::BucketSettings> other_policies = {};
 };
 
 using Entries = std::map<EntryName, Entry>;

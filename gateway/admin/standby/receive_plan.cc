@@ -238,6 +238,8 @@ class ReceivePlanner {
     accepted_.insert(name);
     if (const auto before = entries_.find(name); before != entries_.end()) {
       entry.conflicts = before->second.conflicts && !before->second.is_own();
+      entry.other_policies = before->second.other_policies;
+      entry.other_policies.erase(request_.source());
       if (EncodeEntry(before->second) == EncodeEntry(entry)) return;
       entry.generation = before->second.generation;
     }
@@ -247,6 +249,10 @@ class ReceivePlanner {
   void PlanBucket(const api::BucketSettings& settings) {
     const EntryName name{Kind::kBucket, settings.name()};
     if (entries_.contains(name) && !IsReceived(name)) {
+      Entry entry = entries_.at(name);
+      entry.other_policies[request_.source()] = OnlyPolicy(settings);
+      if (EncodeEntry(entry) != EncodeEntry(entries_.at(name)))
+        plan_.records[name] = std::move(entry);
       return LeaveOut(name, "it has the settings of another source");
     }
     if (const absl::Status status = CheckSettings(settings); !status.ok()) {

@@ -135,6 +135,9 @@ absl::Status GetBucketPolicy(Call& call) {
   call.response.AddHeader("Content-Type", "application/json");
   if (call.bucket.policy_for_anonymous)
     call.response.AddHeader(param::kPolicyScope.name, "anonymous");
+  // For imports: the document does not say this.
+  if (!call.bucket.policy_for_anonymous && !call.bucket.policy_strangers.empty())
+    call.response.AddHeader("x-amz-ballast-policy-strangers", call.bucket.policy_strangers);
   return call.response.Send(200, call.bucket.policy);
 }
 

@@ -61,6 +61,16 @@ std::string WithBarrier(const std::string& policy, absl::string_view bucket, con
   return WithStatements(policy, statements);
 }
 
+std::string WithBarrierFor(const std::string& policy, absl::string_view bucket,
+                           const std::string& sid, const std::vector<std::string>& users) {
+  json::array_t statements = StatementsOf(policy);
+  json& barrier = statements.emplace_back(StatementsOf(WithBarrier("", bucket, sid)).front());
+  barrier["Condition"]["StringEquals"] = {{"aws:userid", users}};
+  barrier.erase("NotAction");
+  barrier["Action"] = "s3:*";
+  return WithStatements(policy, statements);
+}
+
 std::string WithDenies(const std::string& policy, const std::string& other, const std::string& sid,
                        const std::vector<std::string>& accounts) {
   json::array_t statements = StatementsOf(WithoutStatement(policy, sid));

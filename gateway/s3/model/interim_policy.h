@@ -19,6 +19,9 @@ bool MayDeny(const std::string& policy);
 // without any to anonymous callers.
 std::string WithBarrier(const std::string& policy, absl::string_view bucket, const std::string& sid,
                         const std::vector<std::string>& accounts = {});
+// Adds a statement that denies everything to `users`.
+std::string WithBarrierFor(const std::string& policy, absl::string_view bucket,
+                           const std::string& sid, const std::vector<std::string>& users);
 // Sets the statements `sid` to the Denies of `other`, from which it exempts `accounts`.
 std::string WithDenies(const std::string& policy, const std::string& other, const std::string& sid,
                        const std::vector<std::string>& accounts = {});

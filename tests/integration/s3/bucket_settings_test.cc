@@ -7,6 +7,7 @@
 #include <functional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_replace.h"
 #include "gateway/admin/message_json.h"
@@ -30,6 +31,9 @@ using s3::Bucket;
 using s3::setting::Row;
 using s3::setting::Rows;
 using ::testing::HasSubstr;
+
+constexpr char kReadsAll[] =
+    R"({"Statement":{"Effect":"Allow","Action":"s3:GetObject","Resource":"*"}})";
 
 Headers PublicRead() { return {{"x-amz-acl", "public-read"}}; }
 
@@ -187,20 +191,24 @@ class StandbySettingsTest : public ::testing::Test {
     copy_.Admin("ReceiveSettings", {{"source", "other"}, {"buckets", Json::array({settings})}});
   }
 
+  void Replicate(TestStore& source, const Json& rule) {
+    const Json destination = {{"url", copy_.url()},
+                              {"access_key_id", copy_.Root().key_id},
+                              {"secret_access_key", copy_.Root().secret}};
+    source.Admin("AddDestination", {{"name", "copy"}, {"settings", destination}});
+    source.Admin("AddReplication", rule);
+    ASSERT_TRUE(Eventually([&] {
+      return source.Admin("WaitForReplication", {{"wait_ms", 10000}})["complete"] == true;
+    }));
+  }
+
   TestStore copy_;
 };
 
 TEST_F(StandbySettingsTest, APromotedCopyHasTheSettings) {
   TestStore source;
   const Bucket sample = CreateSample(source);
-  const Json destination = {{"url", copy_.url()},
-                            {"access_key_id", copy_.Root().key_id},
-                            {"secret_access_key", copy_.Root().secret}};
-  source.Admin("AddDestination", {{"name", "copy"}, {"settings", destination}});
-  source.Admin("AddReplication", {{"all", true}, {"destination", "copy"}});
-  ASSERT_TRUE(Eventually([&] {
-    return source.Admin("WaitForReplication", {{"wait_ms", 10000}})["complete"] == true;
-  }));
+  Replicate(source, {{"all", true}, {"destination", "copy"}});
   const Bucket waiting = s3::Buckets(copy_.client()).FindCurrent(sample.name).value();
   for (const Row& row : Rows()) {
     if (row.IsDefault(sample) || row.fields.front().name == std::string("created_unix_ms"))
@@ -252,6 +260,49 @@ TEST_F(StandbySettingsTest, ABucketThatIsLeftOutOrDeletedGetsItsDenies) {
   }
 }
 
+TEST_F(StandbySettingsTest, ABucketGetsTheDeniesOfAllItsSources) {
+  const auto send = [&](const char* source, const std::string& policy) {
+    const Json bucket = {{"name", "site"}, {"policy", policy}};
+    copy_.Admin("ReceiveSettings", {{"source", source}, {"buckets", Json::array({bucket})}});
+  };
+  copy_.Root().Put("/site").Must();
+  for (const char* key : {"/site/a", "/site/b", "/site/c"}) copy_.Root().Put(key, "x").Must();
+  send("first", "");
+  send("second", ReadPolicy("Deny", "site/a"));
+  send("second", ReadPolicy("Deny", "site/b"));
+  send("third", ReadPolicy("Deny", "site/c"));
+  send("first", ReadPolicy("Allow", "site/*"));
+  copy_.Admin("PromoteCopy");
+  EXPECT_EQ(copy_.Anonymous().Get("/site/a").status, 403);
+  EXPECT_EQ(copy_.Root().Get("/site/a").status, 200);
+  EXPECT_EQ(copy_.Root().Get("/site/b").status, 403);
+  EXPECT_EQ(copy_.Root().Get("/site/c").status, 403);
+}
+
+TEST_F(StandbySettingsTest, ReplicasWithoutSettingsAreClosedToTheSourcesUsers) {
+  TestStore source;
+  source.Root().Put("/late").Must();
+  source.Root().Put("/late/key", "x").Must();
+  Replicate(source, {{"bucket", "late"}, {"destination", "copy"}});
+  copy_.Root().Put("/own").Must();
+  copy_.Root().Put("/own/key", "x").Must();
+  const Actor local = copy_.AddUser("local", kReadsAll);
+  const Actor sent = copy_.As("sent-key", "secret-of-the-sent-key");
+  Json identities;
+  identities["users"][0] = {{"name", "sent"}, {"policy", kReadsAll}};
+  identities["keys"][0] = {{"id", sent.key_id}, {"secret", sent.secret}, {"user", "sent"}};
+  copy_.Admin("ReceiveSettings", {{"source", "other"}, {"identities", identities}});
+  EXPECT_THAT(copy_.Admin("PromoteCopy", {{"dry_run", true}}).dump(), HasSubstr("is closed"));
+  EXPECT_EQ(copy_.Root().Get("/late?policy").status, 404);
+  copy_.Admin("PromoteCopy");
+  EXPECT_EQ(sent.Get("/late/key").status, 403);
+  EXPECT_EQ(sent.Get("/own/key").status, 200);
+  EXPECT_EQ(local.Get("/late/key").status, 200);
+  copy_.Root().Delete("/late?policy").Must();
+  copy_.Admin("PromoteCopy");
+  EXPECT_EQ(sent.Get("/late/key").status, 200);
+}
+
 TEST(SettingTableTest, StandbyRefusesASettingThatItDoesNotKnow) {
   Bucket unlimited = Sample("bucket");
   unlimited.requests_per_second = unlimited.bytes_per_second = 0;
@@ -301,8 +352,8 @@ class ImportSettingsTest : public ::testing::Test {
     const client::Cancellation cancel;
     importer::StoreOptions remote;
     remote.url = source_->url();
-    remote.key_id = source_->Root().key_id;
-    remote.secret = source_->Root().secret;
+    remote.key_id = source_key_.key_id;
+    remote.secret = source_key_.secret;
     remote.is_source = true;
     importer::RemoteStore from(remote, 0, cancel);
     GatedStore to(store_, cancel, std::move(admits));
@@ -329,6 +380,7 @@ class ImportSettingsTest : public ::testing::Test {
 
   static inline TestStore* source_ = nullptr;
   TestStore& store_ = TestStore::Shared();
+  Actor source_key_ = source_->Root();
   importer::ImportOptions options_ = {.parallel = 1, .retries = 0};
 };
 
@@ -362,9 +414,7 @@ TEST_F(ImportSettingsTest, PublishesNothingDeniedWhereverItIsInterrupted) {
 }
 
 TEST_F(ImportSettingsTest, TheDeniesPrecedeTheObjectsOfABucketWithoutAcls) {
-  const Actor reader =
-      store_.AddUser(UniqueName("reader"),
-                     R"({"Statement":{"Effect":"Allow","Action":"s3:GetObject","Resource":"*"}})");
+  const Actor reader = store_.AddUser(UniqueName("reader"), kReadsAll);
   for (const std::string state : {"missing", "empty", "in use"}) {
     SCOPED_TRACE(state);
     const std::string name = CreateSite();
@@ -383,6 +433,41 @@ TEST_F(ImportSettingsTest, TheDeniesPrecedeTheObjectsOfABucketWithoutAcls) {
     Import(name);
     EXPECT_EQ(store_.Root().Get(path + "?policy").body, source_->Root().Get(path + "?policy").body);
   }
+}
+
+TEST_F(ImportSettingsTest, AConditionDoesNotFavorANamesakeOfAPromotedSource) {
+  const std::string name = UniqueName("homes");
+  const std::string path = "/" + name + "/";
+  source_->Root().Put("/" + name).Must();
+  for (const char* user : {"namesake", "resident"}) source_->Root().Put(path + user, "x").Must();
+  const auto promote = [&](Bucket& bucket) {
+    bucket.policy = ReadPolicy("Allow", name + "/${aws:username}");
+    bucket.policy_strangers = "namesake";
+  };
+  ASSERT_EQ(s3::Buckets(source_->client()).Change(name, promote), absl::OkStatus());
+  EXPECT_THAT(Import(name), HasSubstr("promotion: namesake"));
+  EXPECT_THAT(Import(name), ::testing::Not(HasSubstr("--force-settings")));
+  EXPECT_EQ(store_.AddUser("namesake").Get(path + "namesake").status, 403);
+  EXPECT_EQ(store_.AddUser("resident").Get(path + "resident").status, 200);
+}
+
+TEST_F(ImportSettingsTest, ABucketIsClosedWhileTheSourcesPolicyCannotBeRead) {
+  const Actor reader = store_.AddUser(UniqueName("reader"), kReadsAll);
+  const std::string name = CreateSite();
+  const std::string path = "/" + name;
+  source_->Root().Put(path + "?acl", "", {{"x-amz-acl", "private"}}).Must();
+  Json policy = Json::parse(kReadsAll);
+  policy["Statement"]["Action"] = {"s3:GetObject*", "s3:List*", "s3:GetBucketVersioning"};
+  source_key_ = source_->AddKey({{"policy", policy.dump()}});
+  for (int run = 0; run < 2; ++run) EXPECT_THAT(Import(name), HasSubstr("stays closed"));
+  EXPECT_EQ(store_.Root().Get(path + "/secret").status, 200);
+  EXPECT_EQ(reader.Get(path + "/secret").status, 403);
+  const Actor limited = std::exchange(source_key_, source_->Root());
+  Import(name);
+  EXPECT_EQ(reader.Get(path + "/page").status, 200);
+  source_key_ = limited;
+  store_.Root().Delete(path + "?policy").Must();
+  EXPECT_THAT(Import(name), HasSubstr("give the source's key"));
 }
 
 TEST_F(ImportSettingsTest, ClosesABucketThatIsInUseOnlyIfForced) {

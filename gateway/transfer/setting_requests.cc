@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/transfer/setting_requests.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "common/base/status_macros.h"
+#include "common/types/key.h"
+#include "gateway/s3/api/parameters.h"
+#include "gateway/s3/model/interim_policy.h"
+#include "gateway/s3/model/xml.h"
+#include "gateway/s3/policy/grants.h"
+#include "gateway/s3/policy/policy.h"
+
+namespace ballast::s3::importer {
+namespace {
+
+// The last is a JSON escape, which could spell any of the others.
+constexpr absl::string_view kIdentityKeys[] = {"aws:userid",           "aws:username",
+                                               "aws:principalaccount", "aws:principalarn",
+                                               "aws:groups",           "\\u00"};
+
+// A promoted source keeps its policy's conditions from favoring some users. A document can only deny them.
+std::string WithStrangersDenied(const BucketJob& job, const StoreReply& reply) {
+  const std::string names(HeaderOf(reply.headers, "x-amz-ballast-policy-strangers"));
+  if (names.empty() || !IsValidUtf8(names)) return reply.body;
+  const std::string text = absl::AsciiStrToLower(reply.body);
+  const auto is_used = [&text](absl::string_view key) { return absl::StrContains(text, key); };
+  if (absl::c_none_of(kIdentityKeys, is_used) || !iam::ParsePolicy(reply.body, job.bucket).ok())
+    return reply.body;
+  job.report.AddNote(job.bucket, "namesakes",
+                     absl::StrCat("the policy gets a Deny for users whose names or groups meant "
+                                  "others before the source's promotion: ",
+                                  names));
+  const std::vector<std::string> users = absl::StrSplit(names, ' ', absl::SkipEmpty());
+  return WithBarrierFor(reply.body, job.bucket, "BallastNamesakes", users);
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> ReadSetting(const BucketJob& job, Store& store,
+                                        const char* subresource) {
+  if (!store.is_source() && !job.destination_exists) return "";
+  absl::StatusOr<StoreReply> reply =
+      store.CallWithRetries(job.Request().With("GET", {{subresource, ""}}));
+  if (reply.ok()) return store.is_source() ? WithStrangersDenied(job, *reply) : reply->body;
+  const absl::Status& status = reply.status();
+  if (absl::IsUnimplemented(status) ||
+      (absl::IsNotFound(status) && ErrorCodeOf(status) != "NoSuchBucket")) {
+    return "";
+  }
+  return status;
+}
+
+absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::string document,
+                          Headers headers) {
+  if (job.options.dry_run) return absl::OkStatus();
+  StoreRequest request = job.Request().With(document.empty() && headers.empty() ? "DELETE" : "PUT",
+                                            {{subresource, ""}});
+  request.headers = std::move(headers);
+  request.document = std::move(document);
+  return job.destination.CallWithRetries(request).status();
+}
+
+absl::StatusOr<bool> SourcePolicyBindsUsers(const BucketJob& job) {
+  ASSIGN_OR_RETURN(const StoreReply reply,
+                   job.source.CallWithRetries(job.Request().With("GET", {{"policy", ""}})));
+  return HeaderOf(reply.headers, "server") != "MinIO" &&
+         HeaderOf(reply.headers, std::string(param::kPolicyScope.name)) != "anonymous";
+}
+
+absl::StatusOr<std::optional<std::string>> ReadSourcePolicy(const BucketJob& job) {
+  const absl::StatusOr<std::string> policy = ReadSetting(job, job.source, "policy");
+  if (absl::IsUnavailable(policy.status()) || absl::IsCancelled(policy.status()))
+    return policy.status();
+  if (!policy.ok()) return std::nullopt;
+  // A store without policies lists the bucket.
+  return absl::StartsWith(*policy, "<") ? std::string() : *policy;
+}
+
+absl::StatusOr<std::vector<std::string>> ImportersAccounts(const BucketJob& job) {
+  absl::StatusOr<StoreReply> reply = job.destination.CallWithRetries({});
+  if (!reply.ok())
+    reply = job.destination.CallWithRetries(job.Request().With("GET", {{"acl", ""}}));
+  RETURN_IF_ERROR(reply.status());
+  pugi::xml_document document;
+  document.load_string(reply->body.c_str());
+  return std::vector<std::string>{iam::kStoreAccount,
+                                  TextOf(document.document_element().child("Owner"), "ID")};
+}
+
+absl::StatusOr<bool> SourceHidesPolicy(const BucketJob& job) {
+  const absl::Status status = ReadSetting(job, job.source, "policy").status();
+  if (absl::IsUnavailable(status)) return status;
+  if (!absl::IsPermissionDenied(status)) return false;
+  const absl::StatusOr<StoreReply> reply =
+      job.source.CallWithRetries(job.Request().With("GET", {{"versioning", ""}}));
+  return !reply.ok() || HeaderOf(reply->headers, "server") != "MinIO";
+}
+
+}  // namespace ballast::s3::importer

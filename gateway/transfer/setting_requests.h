@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "gateway/transfer/job.h"
+
+// The requests with which an import reads and writes a bucket's settings.
+
+namespace ballast::s3::importer {
+
+// Empty if the bucket or the store has no such setting.
+absl::StatusOr<std::string> ReadSetting(const BucketJob& job, Store& store,
+                                        const char* subresource);
+
+absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::string document,
+                          Headers headers = {});
+
+// MinIO applies a bucket's policy to anonymous requests only. Its Deny must not lock out applications here.
+absl::StatusOr<bool> SourcePolicyBindsUsers(const BucketJob& job);
+
+// Absent if the source refuses to tell.
+absl::StatusOr<std::optional<std::string>> ReadSourcePolicy(const BucketJob& job);
+
+// The store's account and that of the import's key, or the bucket's owner if the key may not list buckets.
+absl::StatusOr<std::vector<std::string>> ImportersAccounts(const BucketJob& job);
+
+// Whether the source's key may not read a policy that would apply to users.
+absl::StatusOr<bool> SourceHidesPolicy(const BucketJob& job);
+
+}  // namespace ballast::s3::importer
