@@ -13,6 +13,7 @@ ballast_test(s3_rules_test LABEL integration
     rate_limits_test.cc
     removed_users_test.cc
     plaintext_scan_test.cc
+    setting_table_test.cc
     store_harness_test.cc
     system_records_test.cc
   DEPS apply_provision disk_conversion store_harness test_support)
