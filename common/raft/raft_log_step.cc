@@ -103,7 +103,14 @@ void RaftLog::SendCore(const ballast_craft_message& message) {
     part.core.entry_count = 0;
   } else if (message.type == BALLAST_CRAFT_APPEND) {
     size_t bytes = 0;
-    const uint32_t count = SendableEntries(message);
+    uint32_t count = SendableEntries(message);
+    // The transport queues about proposal_bytes_max and then drops the oldest parts, without which
+    // the others are useless. The member asks for the rest by rejecting the next message.
+    uint64_t batch_bytes = 0;
+    for (uint32_t i = 1; i < count; ++i) {
+      batch_bytes += log_.At(message.log_index + i).bytes();
+      if (batch_bytes >= options_.proposal_bytes_max / 2) count = i;
+    }
     // The core repeats all unacknowledged entries whenever a response is late, which would fill a
     // slow link. They are left out: a member that did lose them rejects the message.
     uint64_t sent = 0;

@@ -116,6 +116,7 @@ RaftLogOptions RaftCluster::OptionsOf(size_t member) {
   options.folder = "/log";
   options.seed = seed_ * 1000 + members_[member].incarnation;
   options.snapshot_log_bytes = profile_.snapshot_log_bytes;
+  options.proposal_bytes_max = profile_.proposal_bytes_max;
   options.segment_bytes = profile_.segment_bytes;
   options.trailing_entries_max = profile_.trailing_entries_max;
   options.inflight_entries_max = profile_.inflight_entries_max;

@@ -46,6 +46,7 @@ class RaftCluster {
     // Each member's own, where they differ: as if their clocks ran at different speeds.
     std::vector<absl::Duration> election_timeouts;
     uint64_t snapshot_log_bytes = 6000;
+    uint64_t proposal_bytes_max = MiB(64);
     uint64_t segment_bytes = 4096;
     uint32_t trailing_entries_max = 100;
     uint32_t inflight_entries_max = 64;
@@ -104,6 +105,8 @@ class RaftCluster {
   void HealNetwork();
   // Its connections deliver nothing new for so long, and lose nothing.
   void Delay(size_t member, absl::Duration span);
+  // How long the connection needs for what is queued on it.
+  absl::Duration Backlog(size_t from, size_t to) { return link_busy_until_[{from, to}] - sim_.SteadyNow(); }
   Profile& profile() { return profile_; }
 
   // --- clients ----------------------------------------------------------------------------------

@@ -109,6 +109,33 @@ TEST_P(RaftDelaySimTest, ElectsALeaderWhenARoundTripExceedsTheConfiguredTimeout)
   EXPECT_TRUE(ElectsWithin(absl::Minutes(1)));
 }
 
+TEST_P(RaftDelaySimTest, CatchingUpQueuesNoMoreThanTheTransportHolds) {
+  RaftCluster::Profile profile = Connected();
+  profile.proposal_bytes_max = KiB(64);
+  profile.link_bytes_per_second = 10 * profile.proposal_bytes_max;
+  profile.inflight_entries_max = 4096;
+  RaftCluster cluster(GetParam(), profile);
+  ASSERT_TRUE(cluster.ProposeUntilAcknowledged(5, absl::Seconds(10)));
+  const size_t leader = cluster.Leader().value();
+  const size_t follower = (leader + 1) % 3;
+  cluster.Crash(follower);
+  for (int i = 0; i < 100; ++i) {
+    cluster.Propose(leader, KiB(4));
+    cluster.sim().RunFor(absl::Milliseconds(30));
+  }
+  cluster.Start(follower);
+  const auto overflows = [&] {
+    return cluster.Backlog(leader, follower) > absl::Milliseconds(100);
+  };
+  EXPECT_FALSE(cluster.sim().RunUntilTrue(overflows, absl::Seconds(5)));
+  cluster.Crash((leader + 2) % 3);  // a commit needs the follower now
+  const uint64_t before = cluster.acknowledged();
+  cluster.Propose(leader);
+  cluster.sim().RunFor(absl::Milliseconds(100));
+  EXPECT_EQ(cluster.acknowledged(), before + 1);
+  EXPECT_EQ(cluster.violation(), "");
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, RaftDelaySimTest, ::testing::Range<uint64_t>(1, 5));
 
 }  // namespace
