@@ -26,6 +26,9 @@ constexpr uint32_t kTransientFailuresMax = 5;
 constexpr size_t kRememberedKeysMax = 4096;
 constexpr uint32_t kTransientRetryMs = 100;
 constexpr uint32_t kBlamedRetryMsMax = 30'000;
+constexpr uint64_t kBlamedFailuresPerStep = 8;
+constexpr absl::Duration kBlamedWaitStep = absl::Milliseconds(50);
+constexpr absl::Duration kBlamedWaitMax = absl::Seconds(2);
 
 }  // namespace
 
@@ -57,10 +60,17 @@ void TargetState::EndBlame() {
   blames_keys_ = false;
 }
 
+absl::Duration TargetState::OnBlamedFailure() {
+  const absl::MutexLock lock(&mu_);
+  const auto steps = static_cast<int64_t>(++blamed_failures_ / kBlamedFailuresPerStep);
+  return std::min(kBlamedWaitStep * steps, kBlamedWaitMax);
+}
+
 void TargetState::OnDelivered(const std::string& key) {
   availability.OnSuccess();
   const absl::MutexLock lock(&mu_);
   transient_failures_.erase(key);
+  blamed_failures_ = 0;
 }
 
 KeySender::KeySender(const Context& context, const s3::Destination& destination,
@@ -186,9 +196,7 @@ std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& 
   if (absl::IsUnavailable(error) && context_.state.BlamesKey(key.key())) {
     acknowledgement.set_retry_after_ms(
         std::min(acknowledgement.retry_after_ms(), kBlamedRetryMsMax));
-    // While nothing gets through, the destination may be overloaded.
-    if (context_.state.availability.failing())
-      cancel_.WaitFor(absl::Milliseconds(kTransientRetryMs));
+    cancel_.WaitFor(context_.state.OnBlamedFailure());
     return std::move(acknowledgement);
   }
   OnOutage(error);

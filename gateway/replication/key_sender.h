@@ -46,6 +46,9 @@ struct TargetState {
   // From then on every key is, until EndBlame, so that many such keys do not each pause the target.
   bool BlamesKey(const std::string& key);
   void EndBlame();
+  // Counts a failure for which a key was blamed, and returns how long its sender has to wait: while
+  // nothing gets through, the destination may be overloaded after all.
+  absl::Duration OnBlamedFailure();
   void OnDelivered(const std::string& key);
 
   Availability availability;
@@ -55,6 +58,7 @@ struct TargetState {
   absl::Mutex mu_;
   std::map<std::string, uint32_t> transient_failures_ ABSL_GUARDED_BY(mu_);
   bool blames_keys_ ABSL_GUARDED_BY(mu_) = false;
+  uint64_t blamed_failures_ ABSL_GUARDED_BY(mu_) = 0;  // since the last delivery
 };
 
 // Sends the keys of one target, and tells failures of a key from those of the destination. Thread-safe.

@@ -23,6 +23,7 @@ constexpr size_t kSendersMax[] = {48, 8, 24, 4};
 constexpr size_t kQueuedSmallKeys = 512;
 constexpr size_t kQueuedRetries = 256;  // further ones stay with the masters
 constexpr size_t kKeysMax = 2048;
+constexpr size_t kDeferredKeysMax = kSkippedKeysMax - kKeysMax;
 constexpr size_t kTrialKeys = 32;  // until the destination has shown that it works
 constexpr size_t kBatchKeys = 192;
 constexpr size_t kBatchBytesMax = KiB(768);
@@ -111,6 +112,7 @@ bool Lane::Fetch(size_t limit) {
   request.set_caller(context_.caller);
   request.set_limit(static_cast<uint32_t>(limit));
   reservation_.FillRequest(request);
+  if (limit != 0) request.mutable_skip_keys()->Add(deferred_.begin(), deferred_.end());
   const SteadyTime asked = RealClock().SteadyNow();
   auto response = context_.sender.client.metadata().Ask<v1::FetchPendingKeysResponse>(
       client::Target(context_.group), request, BriefControl(&cancel_));
@@ -125,9 +127,15 @@ bool Lane::Fetch(size_t limit) {
   const absl::MutexLock lock(&mu_);
   writable_until_ = reservation_.writable_until();
   reserved_.NotifyAll();
+  if (queues_[kLarge + kRetried].tasks.size() <= kQueuedRetries / 2) deferred_.clear();
   for (v1::PendingKey& key : *response->mutable_keys()) {
     const size_t queue = QueueOf(key);
-    if (queue >= kRetried && queues_[queue].tasks.size() >= kQueuedRetries) continue;
+    if (queue >= kRetried && queues_[queue].tasks.size() >= kQueuedRetries) {
+      if (queue == kLarge + kRetried && deferred_.size() < kDeferredKeysMax) {
+        deferred_.push_back(key.key());
+      }
+      continue;
+    }
     if (reservation_.key_count() >= kKeysMax || !reservation_.Add(key)) continue;
     fetched_keys_ = asked;
     queues_[queue].tasks.push_back({std::move(key), binding_});

@@ -92,6 +92,8 @@ class Lane {
   // Of the lane's own thread.
   std::shared_ptr<const Binding> binding_;
   Reservation reservation_;  // with the keys that are not yet acknowledged
+  // Large retries for which the queue had no room. Fetches skip them, to reach the keys behind.
+  std::vector<std::string> deferred_;
   std::list<Sender> senders_;
   SteadyTime refreshed_;
   std::optional<SteadyTime> fetched_keys_;

@@ -22,6 +22,7 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/rpc_method.h"
+#include "gateway/replication/key_sender.h"
 #include "gateway/s3/lifecycle.h"
 #include "gateway/s3/model/replication_store.h"
 #include "gateway/s3/observe/request_log.h"
@@ -153,6 +154,15 @@ TEST_F(FailingItemsTest, ARequestLogThatCannotBeWrittenIsAFailingJobUntilItCan) 
   EXPECT_TRUE(Eventually(is_failing));
   std::filesystem::create_directory(directory);
   EXPECT_TRUE(Eventually([&] { return !is_failing(); }));
+}
+
+TEST(BlamedKeysTest, SendersWaitLongerWhileNothingIsDelivered) {
+  replication::TargetState state("copy");
+  EXPECT_EQ(state.OnBlamedFailure(), absl::ZeroDuration());
+  for (int i = 0; i < 1000; ++i) state.OnBlamedFailure();
+  EXPECT_EQ(state.OnBlamedFailure(), absl::Seconds(2));
+  state.OnDelivered("good");
+  EXPECT_EQ(state.OnBlamedFailure(), absl::ZeroDuration());
 }
 
 TEST(StuckQueueTest, IsAWarning) {
