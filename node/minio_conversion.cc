@@ -16,6 +16,7 @@
 #include "absl/strings/str_join.h"
 #include "client/admin/access_keys.h"
 #include "client/admin/maintenance_client.h"
+#include "client/admin/records.h"
 #include "client/object/uploads.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
@@ -221,7 +222,9 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
 absl::Status MinioConversion::LoadRecord(client::Client& client) {
   ASSIGN_OR_RETURN(record_, ReadStartRecordOrBlank(client, kConversionRecord));
   if (record_.generation == 0 || !record_.Field(kConversionState).empty()) return absl::OkStatus();
-  const bool interrupted = client::AccessKeys(client).Get(kConversionKeyId).ok();
+  absl::Status key = client::AccessKeys(client).Get(kConversionKeyId).status();
+  const bool interrupted = key.ok() || client::IsUnreadableRecord(key);
+  if (!interrupted && !absl::IsNotFound(key)) return key;
   record_.fields[kConversionState] = interrupted ? kStateCopying : kStateUnknown;
   if (!interrupted || flags_.mode == "ignore") return absl::OkStatus();
   return absl::FailedPreconditionError(

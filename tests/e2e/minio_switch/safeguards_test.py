@@ -62,6 +62,10 @@ class ConversionRecordTest(SafeguardCase):
         self.assertIn("--minio-data ignore", self.call(BALLASTD, *self.command, status=1))
         self.assertIn("buckets may be incomplete", self.run_ballastd(*self.command, "--minio-data", "ignore"))
 
+        self.put_record("minio_conversion", "damaged")
+        self.call("ballast", "put", "record", ".ballast/access_keys/ballastd-minio-conversion")  # damaged too
+        self.assertNotIn("their conversion was lost", self.restart("--minio-data", "ignore"))
+
 
 class RootAccessTest(SafeguardCase):
 
