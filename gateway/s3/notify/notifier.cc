@@ -2,6 +2,8 @@
 #include "gateway/s3/notify/notifier.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <iterator>
 
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -17,6 +19,8 @@ namespace {
 constexpr absl::Duration kIdlePoll = absl::Seconds(1);
 constexpr absl::Duration kBusyPoll = absl::Milliseconds(100);
 constexpr int kBusyPolls = 100;  // after each delivery
+// If more retries fail in one round, the receiver is taken to be down.
+constexpr size_t kIsolatedFailuresMax = 64;
 
 // A group that does not respond is asked again at the next poll.
 client::CallControl BriefControl(client::Cancellation* cancel) {
@@ -116,6 +120,11 @@ void Notifier::RunWorker(GroupId group, const std::string& target, Lane lane) {
       failed_rounds = 0;
       pause = finished.empty() ? kBusyPoll : absl::ZeroDuration();
       delivered_ = true;
+    } else if (acknowledged.ok() && retries && round.failed().size() <= kIsolatedFailuresMax &&
+               std::ssize(round.failed()) == fetched->events_size()) {
+      // The masters delay each of these keys. A long pause here would delay other keys' retries.
+      pause = std::min(DeliveryBackoff(++failed_rounds), kIdlePoll);
+      LogWarning("s3.webhook_failed", {{"webhook", target}, {"error", status.message()}});
     } else if (!stop_.cancelled()) {
       failed_rounds = std::min(failed_rounds + 1, 100);
       pause = DeliveryBackoff(failed_rounds);
