@@ -11,6 +11,7 @@
 #include "client/admin/findings.h"
 #include "client/admin/redundancy_rules.h"
 #include "client/admin/sealing_key_copies.h"
+#include "gateway/admin/methods/webhooks.h"
 #include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/missing_keys.h"
 #include "gateway/s3/model/plaintext_scan.h"
@@ -81,6 +82,10 @@ JobResult HealthMetrics::Assess() {
       redundancy.findings.push_back(*finding);
     }
     for (v1::Finding& finding : s3::FindUnreadableRecords(client_, &cancel_)) {
+      redundancy.findings.push_back(std::move(finding));
+    }
+    const client::CallControl brief{&cancel_, client::RetryLimits{.total = absl::Seconds(2)}};
+    for (v1::Finding& finding : admin::FindEventBacklogs(client_, brief)) {
       redundancy.findings.push_back(std::move(finding));
     }
     if (const auto advice = client::FindUncopiedSealingKey(client_, &cancel_)) {

@@ -97,7 +97,7 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   if (status.controller.ok()) AddRotationStatus(call, response);
   if (status.controller.ok() && !response.has_outage() && redundancy.known) {
     RunBriefly(call, absl::Seconds(5), [&response](Call& brief) {
-      AddWarningFindings(FindEventBacklogs(brief), response);
+      AddWarningFindings(FindEventBacklogs(brief.client, brief.control()), response);
     });
     RunBriefly(call, absl::Seconds(2), [&response](Call& brief) {
       AddWarningFindings(s3::FindFailingEndpointJobs(brief.client, &brief.cancel), response);

@@ -184,12 +184,12 @@ absl::StatusOr<api::RemoveWebhookResponse> RemoveWebhook(Call& call,
 
 }  // namespace
 
-client::Findings FindEventBacklogs(Call& call) {
-  client::MetadataClient& metadata = call.client.metadata();
+client::Findings FindEventBacklogs(client::Client& client, const client::CallControl& control) {
+  client::MetadataClient& metadata = client.metadata();
   std::vector<v1::GetEventBacklogResponse> responses;
   for (const GroupId group : metadata.routing().Groups().value_or(std::vector<GroupId>())) {
     auto response = metadata.Ask<v1::GetEventBacklogResponse>(
-        client::Target(group), v1::GetEventBacklogRequest(), call.control());
+        client::Target(group), v1::GetEventBacklogRequest(), control);
     if (response.ok()) responses.push_back(*std::move(response));
   }
   return EventFindings(SumEventBacklogs(responses), RealClock().WallNow());

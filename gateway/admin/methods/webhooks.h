@@ -7,6 +7,6 @@
 namespace ballast::admin {
 
 // The EVENT_BACKLOG findings of the groups that respond.
-client::Findings FindEventBacklogs(Call& call);
+client::Findings FindEventBacklogs(client::Client& client, const client::CallControl& control);
 
 }  // namespace ballast::admin

@@ -10,6 +10,7 @@ from botocore.exceptions import ClientError
 
 from console_case import console_url
 from disk_case import KEY, SECRET, DiskCase, destroy, flip_bit
+from receiver import Receiver, rule, subscribe
 from store_case import BALLASTD, FILES, http_status
 from scrapes import Scrape, await_scrape, documented, metrics_url, needs_promtool, promtool
 
@@ -30,6 +31,17 @@ class BallastdMetricsTest(DiskCase):
             return await_scrape(self.metrics, holds)
         except ConnectionError:
             self.fail(f"ballastd exited with {self.process.wait(10)}: {self.log.read_text()[-4000:]}")
+
+    def test_a_large_event_backlog_fails_the_health_check(self):
+        self.serve([self.scratch / "disk"])
+        self.call("ballast", "webhook", "add", "hook", self.enterContext(Receiver(status=503)).url)
+        self.client.create_bucket(Bucket="files")
+        self.client.put_bucket_versioning(Bucket="files", VersioningConfiguration={"Status": "Enabled"})
+        subscribe(self.client, "files", rule("hook"))
+        self.put("k")
+        self.client.delete_objects(Bucket="files", Delete={"Objects": [{"Key": "k"}] * 1000, "Quiet": True})
+        self.until(lambda scrape: scrape.values("ballast_health_findings", code="event_backlog") == [1] and
+                   scrape.values("ballast_health_check_ok") == [0])
 
     @needs_promtool
     def test_exactly_the_documented_metrics_are_exported_and_follow_the_conventions(self):
