@@ -150,6 +150,7 @@ class MemoryTest(AdminCase):
 
         # How much freed memory the allocator keeps depends on the number of processors and on the scheduling.
         self.environment["MALLOC_CONF"] = "dirty_decay_ms:0"
+        self.environment["BALLASTD_MEMORY_BYTES"] = "1GiB"
         self.start_store("--erasure", "2+1", disks=3)
         piece = encode("Put", {"data": os.urandom(MIB)})
         peaks = []
@@ -166,7 +167,7 @@ class MemoryTest(AdminCase):
         before = resident_mib()
         with ThreadPoolExecutor(12) as threads:
             self.assertEqual(set(threads.map(upload, range(12))), {"OK"})
-        # Of 768 MiB. The shared budget is 128 MiB and its parity 64 MiB, and a call takes about 8 MiB.
+        # Of 768 MiB. The shares for transfers and pipelines are 224 MiB, and a call takes about 8 MiB.
         self.assertLess(max(peaks) - before, 400)
 
         def download(number):
