@@ -112,7 +112,10 @@ void Connection::WaitForMore() {
 bool Connection::Serve() {
   MessageBody body(*head_, stream_, [this] { return Write({"HTTP/1.1 100 Continue\r\n\r\n"}); });
   body_ = &body;
-  if (head_->chunked() || head_->content_length() > kLargeBodyBytes) buffers_.LimitReceiving();
+  if (head_->chunked() || head_->content_length() > kLargeBodyBytes) {
+    buffers_.Join();
+    body.CallBeforeFirstRead([this] { buffers_.LimitReceiving(); });
+  }
   Request request{head_->method(),
                   head_->target(),
                   head_->headers(),

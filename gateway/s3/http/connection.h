@@ -28,8 +28,7 @@ struct ConnectionContext {
   std::atomic<bool> stopping{false};
   std::atomic<int> idle_threads{0};  // those that no client can hold up now
   std::function<void()> add_thread;  // for when there is none
-  // The other half is for threads, and for what paused transfers keep.
-  SocketBudget sockets{ProcessMemoryBudget().waiting_connection_bytes / 2};
+  SocketBudget sockets{SocketBufferBytes(ProcessMemoryBudget())};
 };
 
 // One client's connection: reads heads without a thread, has requests handled on the thread on

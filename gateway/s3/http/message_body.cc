@@ -21,6 +21,7 @@ MessageBody::MessageBody(const RequestHead& head, BufferedReader& connection,
 }
 
 absl::Status MessageBody::Begin() {
+  if (prepare_ != nullptr) std::exchange(prepare_, nullptr)();
   if (send_continue_ == nullptr) {
     return absl::OkStatus();
   }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -22,6 +23,8 @@ class MessageBody : public BufferedReader {
   MessageBody(const RequestHead& head, BufferedReader& connection,
               std::function<absl::Status()> send_continue);
 
+  void CallBeforeFirstRead(std::function<void()> prepare) { prepare_ = std::move(prepare); }
+
   absl::StatusOr<size_t> Read(absl::Span<char> into) override;
   absl::StatusOr<absl::string_view> Peek() override;
   void Skip(size_t bytes) override;
@@ -35,6 +38,7 @@ class MessageBody : public BufferedReader {
 
   BufferedReader& connection_;
   std::function<absl::Status()> send_continue_;  // empty if the client does not wait
+  std::function<void()> prepare_;
   std::optional<ChunkedReader> chunked_;
   uint64_t left_;  // without chunks
 };

@@ -34,12 +34,22 @@ bool HasPeerClosed(int socket) {
   return poll(&closed, 1, 0) > 0;
 }
 
+// Half of the share is for threads and paused transfers. Linux also drops packets of every connection
+// once all buffers together take a sixteenth of the machine's memory (tcp_mem).
+uint64_t SocketBufferBytes(const MemoryBudget& budget) {
+  return std::min(budget.waiting_connection_bytes / 2, MiB(16) + budget.usable_bytes / 64);
+}
+
 SocketBudget::Member::~Member() {
   if (counted_) --budget_.members_;
 }
 
-int SocketBudget::Member::ShareBytes() {
+void SocketBudget::Member::Join() {
   if (!std::exchange(counted_, true)) ++budget_.members_;
+}
+
+int SocketBudget::Member::ShareBytes() {
+  Join();
   const uint64_t share = std::bit_floor(budget_.bytes_ / budget_.members_);
   return share >= kSocketShareBytesAmple ? 0
                                          : static_cast<int>(std::max(share, kSocketShareBytesMin));

@@ -4,10 +4,14 @@
 #include <atomic>
 #include <cstdint>
 
+#include "common/env/memory_budget.h"
+
 namespace ballast::s3 {
 
 // Whether the peer has closed or reset the connection. False for -1. Does not block.
 bool HasPeerClosed(int socket);
+
+uint64_t SocketBufferBytes(const MemoryBudget& budget);
 
 // Divides memory among the kernel buffers of connections that carry large bodies. The kernel grows
 // each to megabytes, which a request that waits or a client that pauses then fills. Thread-safe.
@@ -15,7 +19,7 @@ class SocketBudget {
  public:
   explicit SocketBudget(uint64_t bytes) : bytes_(bytes) {}
 
-  // One connection, which counts from its first Limit call. The budget and the socket outlive it.
+  // One connection, which counts from its first call. The budget and the socket outlive it.
   class Member {
    public:
     Member(SocketBudget& budget, int socket) : budget_(budget), socket_(socket) {}
@@ -23,7 +27,9 @@ class SocketBudget {
     Member(const Member&) = delete;
     Member& operator=(const Member&) = delete;
 
-    // Call it before a body is read: a window that has been offered cannot be withdrawn.
+    void Join();
+    // Call it just before a body is read. It may enlarge the buffer, which a waiting request would fill,
+    // and a window that has been offered cannot be withdrawn.
     void LimitReceiving();
     // Bytes in flight are not limited.
     void LimitSending();

@@ -128,6 +128,12 @@ class ServerTest : public testing::Test {
   std::unique_ptr<Server> server_;
 };
 
+TEST(SocketBudgetTest, StaysFarBelowTheMemoryAtWhichTheKernelDropsPackets) {
+  for (const uint64_t machine : {GiB(1), GiB(24), GiB(512)}) {
+    EXPECT_LE(SocketBufferBytes(PlanMemoryBudget(machine)), machine / 32);
+  }
+}
+
 TEST(SocketBudgetTest, ConnectionsDivideTheBudget) {
   SocketBudget budget(KiB(256));
   const int socket = ::socket(AF_INET, SOCK_STREAM, 0);
@@ -141,7 +147,7 @@ TEST(SocketBudgetTest, ConnectionsDivideTheBudget) {
   SocketBudget::Member member(budget, socket);
   {
     SocketBudget::Member other(budget, -1);
-    other.LimitSending();
+    other.Join();
     EXPECT_EQ(limit(member), KiB(128));
   }
   EXPECT_EQ(limit(member), KiB(256));
