@@ -81,6 +81,11 @@ absl::Status BucketClaims::Decide(const Bucket& bucket, importer::Store& remote,
   });
 }
 
+absl::StatusOr<bool> BucketClaims::IsHeldBy(const Bucket& bucket) const {
+  ASSIGN_OR_RETURN(const StoredClaim stored, ReadClaim(records_, bucket));
+  return stored.Covers(bucket);
+}
+
 absl::StatusOr<bool> BucketClaims::Grant(const Bucket& bucket, bool replaces) const {
   bool is_new = false;
   RETURN_IF_ERROR(client::RepeatOnConflict([&]() -> absl::Status {

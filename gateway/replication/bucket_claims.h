@@ -28,6 +28,9 @@ class BucketClaims {
     return Decide(bucket, remote, true);
   }
 
+  // Whether the bucket has the claim. The destination is not asked.
+  absl::StatusOr<bool> IsHeldBy(const Bucket& bucket) const;
+
   // For an administrator. Without `replaces`, the claim of another bucket stays. Returns whether the claim is new.
   absl::StatusOr<bool> Grant(const Bucket& bucket, bool replaces) const;
 

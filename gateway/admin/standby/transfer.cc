@@ -86,19 +86,32 @@ absl::StatusOr<std::vector<api::BucketSettings>> ReadBuckets(client::Client& cli
   const auto follows_rule = [&](const s3::ReplicationTarget& target) {
     return target.from_all && target.destination == destination && !target.rules.empty();
   };
+  const auto may_have_copy = [&](const s3::ReplicationTarget& target) {
+    return target.from_all && target.destination == destination;
+  };
+  const s3::BucketClaims claims(client, destination);
   std::vector<api::BucketSettings> all;
   for (const s3::Bucket& bucket : buckets) {
     if (bucket.generation == 0) unreadable.insert({Kind::kBucket, bucket.name});
     const absl::StatusOr<s3::Replication> replication = s3::ParseReplication(bucket.replication);
-    if (!replication.ok() || absl::c_none_of(replication->targets, follows_rule)) continue;
-    api::BucketSettings settings = SettingsOf(bucket);
-    absl::Status status = s3::BucketClaims(client, destination).Claim(bucket, remote);
+    if (!replication.ok() || absl::c_none_of(replication->targets, may_have_copy)) continue;
+    // The objects of an excluded bucket stay at the copy, so its Denies must stay current there.
+    const bool is_excluded = absl::c_none_of(replication->targets, follows_rule);
+    absl::Status status;
+    if (is_excluded) {
+      const absl::StatusOr<bool> was_copied = claims.IsHeldBy(bucket);
+      if (was_copied.ok() && !*was_copied) continue;
+      status = was_copied.status();
+    } else {
+      status = claims.Claim(bucket, remote);
+    }
     if ((absl::IsUnavailable(status) && !client::IsUnreadableRecord(status)) ||
         absl::IsCancelled(status))
       return status;
     if (status.ok()) {
-      status = CheckSettings(settings);
-      if (!status.ok()) {
+      api::BucketSettings settings = SettingsOf(bucket);
+      if (!is_excluded) status = CheckSettings(settings);
+      if (is_excluded || !status.ok()) {
         settings = OnlyDenies(settings);
         settings.set_cors("<");  // invalid, so that every release leaves the bucket out
         incomplete.insert(bucket.name);

@@ -244,5 +244,35 @@ TEST_F(SystemRecordsTest, AStandbyLosesNoDenialWithAnUnreadableRecordOnEitherSid
   EXPECT_EQ(bob.At(copy).Put("/second/b").status, 403);
 }
 
+TEST_F(SystemRecordsTest, AStandbyGetsLaterDeniesOfAnExcludedBucketThatHasAClaim) {
+  const Actor bob =
+      store_.AddUser("bob", R"({"Statement":[{"Effect":"Allow","Action":"s3:*","Resource":"*"}]})");
+  for (const char* target : {"/claimed", "/claimed/deny", "/claimed/open", "/unclaimed"})
+    root_.Put(target).Must();
+  TestStore copy;
+  const Json settings = {{"url", copy.url()},
+                         {"access_key_id", copy.Root().key_id},
+                         {"secret_access_key", copy.Root().secret}};
+  store_.Admin("AddDestination", {{"name", "copy"}, {"settings", settings}});
+  store_.Admin("AddReplication", {{"all", true}, {"destination", "copy"}});
+  const auto has_arrived = [&] {
+    return store_.Admin("WaitForReplication", {{"wait_ms", 5000}}).at("complete").get<bool>();
+  };
+  ASSERT_TRUE(Eventually(has_arrived));
+  for (const char* name : {"claimed", "unclaimed"})
+    store_.Admin("RemoveReplication", {{"bucket", name}, {"destination", "copy"}});
+  ASSERT_TRUE(client::Records(store_.client(), "s3/claims/copy").Remove("unclaimed").ok());
+  const std::string deny = R"({"Statement":[{"Effect":"Deny","Principal":"*",)"
+                           R"("Action":"s3:GetObject","Resource":"arn:aws:s3:::)";
+  root_.Put("/claimed?policy", deny + R"(claimed/deny"}]})").Must();
+  root_.Put("/unclaimed?policy", deny + R"(unclaimed/deny"}]})").Must();
+  ASSERT_TRUE(Eventually(has_arrived));
+  EXPECT_THAT(store_.Admin("GetReplication").dump(), Not(HasSubstr("claimed' is left out")));
+  copy.Admin("PromoteCopy");
+  EXPECT_EQ(bob.At(copy).Get("/claimed/deny").status, 403);
+  EXPECT_EQ(bob.At(copy).Get("/claimed/open").status, 200);
+  EXPECT_EQ(copy.Root().Get("/unclaimed?policy").status, 404);
+}
+
 }  // namespace
 }  // namespace ballast::harness
