@@ -173,8 +173,29 @@ void Throttle::Pace(uint64_t bytes) {
 }
 
 absl::Status Throttle::Wait(const Account& account, absl::Duration delay) {
-  absl::Status status = pause_(delay);
-  limiter_.EndWait(account, delay);
+  absl::Status status;
+  absl::Duration waited;
+  while (waited < delay) {
+    const SteadyTime begun = limiter_.clock_.SteadyNow();
+    const absl::Duration step = std::min(delay - waited, kLimitsAgeMax);
+    status = pause_(step);
+    std::optional<RateLimits> limits;
+    if (status.ok() && waited + step < delay && limiter_.options_.look_up != nullptr)
+      limits = limiter_.options_.look_up(account.scope, account.name);
+    waited += std::max(step, limiter_.clock_.SteadyNow() - begun);
+    if (!status.ok()) break;
+    if (!limits.has_value()) continue;
+    // A higher limit pays for all reservations sooner, including this one.
+    const absl::MutexLock lock(&limiter_.mu_);
+    Account& current = limiter_.accounts_.at({account.scope, account.name});
+    current.limits = *limits;
+    current.Advance(limiter_.clock_.SteadyNow());
+    const absl::Duration debt = copies_
+                                    ? current.copied_bytes.Delay(0)
+                                    : std::max(current.requests.Delay(0), current.bytes.Delay(0));
+    delay = std::min(delay, waited + debt);
+  }
+  limiter_.EndWait(account, std::min(delay, waited));
   return status;
 }
 

@@ -53,7 +53,12 @@ class RateLimiterTest : public ::testing::Test, public Clock {
     return during_pause_(delay);
   }
   Throttle& NewRequest() {
-    return requests_.emplace_back(limiter_, [this](absl::Duration delay) { return Pause(delay); });
+    return requests_.emplace_back(limiter_,
+                                  [this, sum = ZeroDuration()](absl::Duration step) mutable {
+                                    sum += step;
+                                    longest_pause_ = std::max(longest_pause_, sum);
+                                    return Pause(step);
+                                  });
   }
   void LetTimePass() {
     during_pause_ = [this](absl::Duration delay) {
@@ -135,6 +140,17 @@ TEST_F(RateLimiterTest, ATransferNoticesThatItsLimitWasRemoved) {
   stored_ = RateLimits();
   requests_.back().Pace(MiB(1));
   EXPECT_NEAR(elapsed_seconds(), 1, 0.3);
+}
+
+TEST_F(RateLimiterTest, AWaitingRequestNoticesARaisedOrRemovedLimit) {
+  for (const uint32_t rate : {0U, 1U, 100U}) {
+    const std::string user = std::to_string(rate);
+    for (int i = 0; i < 2; ++i) ASSERT_TRUE(NewRequest().Admit(kUser, user, {1}).ok());
+    stored_ = RateLimits{rate};
+    longest_pause_ = ZeroDuration();
+    ASSERT_TRUE(NewRequest().Admit(kUser, user, {1}).ok());
+    EXPECT_EQ(longest_pause_, Seconds(rate == 1 ? 2 : 1)) << rate;
+  }
 }
 
 TEST_F(RateLimiterTest, ACopyCountsOnceAndDelaysLaterCopiesButNoTransfer) {
