@@ -50,13 +50,16 @@ size_t PlacesMax(const AdmissionOptions& options, size_t threads_max, const Memo
   return std::min<size_t>(threads_max / 2 + 1, budget.waiting_connection_bytes / kPlaceBytes);
 }
 
+size_t LaneRunningMax(const AdmissionOptions& options, size_t threads_max) {
+  const size_t threads = threads_max / 8 + 1;
+  return options.requests_max == 0 ? threads : std::min<size_t>(threads, options.requests_max);
+}
+
 LaneOptions PlanLane(const AdmissionOptions& options, size_t threads_max,
                      const MemoryBudget& budget, bool bulk) {
   const double scale = std::max(1, ProcessCpuCount() / 4);
   LaneOptions lane;
-  lane.running_max = threads_max / 8 + 1;
-  if (options.requests_max != 0)
-    lane.running_max = std::min<size_t>(lane.running_max, options.requests_max);
+  lane.running_max = LaneRunningMax(options, threads_max);
   if (bulk) {
     lane.limit = {.min = 4, .initial = 8 * scale, .latency_accepted = absl::Milliseconds(150)};
     lane.memory_bytes = budget.transfer_bytes - budget.transfer_bytes / 8;
@@ -248,10 +251,15 @@ Admission::Counts Admission::counts() const {
 
 void Admission::Collect(metrics::Samples& samples) const {
   const State::Lock lock(state_->mu);
-  for (const MeteredLane* const lane : {&state_->small, &state_->bulk}) {
+  const auto running_max =
+      static_cast<double>(LaneRunningMax(state_->options, state_->threads_max));
+  for (MeteredLane* const lane : {&state_->small, &state_->bulk}) {
+    // Without a waiter, nothing else notices that a client has paused.
+    lane->OnTick(state_->Now());
+    State::Wake(*lane);
     const metrics::Labels labels = {{"lane", lane == &state_->bulk ? "bulk" : "small"}};
-    samples.Gauge("ballast_s3_admission_limit", "The adaptive concurrency limit.", lane->limit(),
-                  labels);
+    samples.Gauge("ballast_s3_admission_limit", "The adaptive concurrency limit.",
+                  std::min(lane->limit(), running_max), labels);
     samples.Gauge("ballast_s3_admission_in_flight", "Requests that hold a slot.", lane->running(),
                   labels);
     samples.Gauge("ballast_s3_admission_queued", "Requests that wait for a slot.", lane->waiting(),

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/metrics/samples.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/router.h"
 #include "tests/integration/s3/store_harness.h"
@@ -152,6 +153,27 @@ TEST(AdmissionTicketTest, WaiterLeavesWhenItsClientHasGone) {
   s3::AdmissionTicket waiting(admission, [] { return true; });
   EXPECT_EQ(waiting.Enter({}).message(), "the client has closed the connection");
   EXPECT_EQ(admission.counts().queued, 0u);
+}
+
+TEST(AdmissionTicketTest, MetricsShowTheConfiguredLimitAndAPauseWithoutWaiters) {
+  s3::Admission admission({.requests_max = 2}, /*threads_max=*/64);
+  const auto by_lane = [&admission](const std::string& name) {
+    metrics::Samples samples;
+    admission.Collect(samples);
+    std::vector<double> values;
+    for (const auto& family : samples.families()) {
+      if (family.name != "ballast_s3_admission_" + name) continue;
+      for (const auto& metric : family.metric) values.push_back(metric.gauge.value);
+    }
+    return values;
+  };
+  EXPECT_THAT(by_lane("limit"), testing::ElementsAre(2.0, 2.0));
+  s3::AdmissionTicket ticket(admission, nullptr);
+  ASSERT_TRUE(ticket.Enter({}).ok());
+  EXPECT_THAT(by_lane("in_flight"), testing::ElementsAre(1.0, 0.0));
+  ticket.OnClientWait();
+  EXPECT_TRUE(Eventually([&] { return by_lane("in_flight").at(0) < 1; }));
+  EXPECT_THAT(by_lane("paused"), testing::ElementsAre(1.0, 0.0));
 }
 
 }  // namespace
