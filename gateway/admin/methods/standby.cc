@@ -332,6 +332,8 @@ class Promotion {
     std::vector<std::string> changed = standby::ApplyWithheld(settings, bucket);
     const std::vector<std::string> rules = standby::ApplyRules(settings, bucket);
     changed.insert(changed.end(), rules.begin(), rules.end());
+    // A record of the promotion, not a setting. NamesakesFor warns of the users.
+    std::erase(changed, "namesakes");
     if (!changed.empty()) {
       *response.add_changes() = standby::EntryMessage(
           name, absl::StrCat("gets the source's ", absl::StrJoin(changed, ", ")));

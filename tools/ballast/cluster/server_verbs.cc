@@ -100,8 +100,10 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
     absl::StrAppend(&text, "erasure   ", conversion, "\n");
   }
   if (state.doomed_bytes() > 0) {
+    const std::string first = WaitText(state.doomed_first_ms());
+    const std::string last = WaitText(state.doomed_last_ms());
     absl::StrAppend(&text, "deleted   ", FormatBytes(state.doomed_bytes()), " become free in ",
-                    WaitText(state.doomed_first_ms()), " to ", WaitText(state.doomed_last_ms()),
+                    first == last ? first : absl::StrCat(first, " to ", last),
                     "; 'ballast free' frees them now\n");
   }
   std::vector<v1::DrainState> drains(state.drains().begin(), state.drains().end());
@@ -111,6 +113,16 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
   return text;
 }
 
+// The summary line shows the severity of all other findings that fail --check.
+const char* WarningLabel(const api::GetStatusResponse& status, const std::string& warning) {
+  for (const v1::Finding& finding : status.findings()) {
+    if (finding.code() != v1::Finding::CODE_EVENT_BACKLOG || !warning.starts_with(finding.text())) continue;
+    if (finding.severity() == v1::Finding::SEVERITY_CRITICAL) return "critical  ";
+    if (finding.severity() == v1::Finding::SEVERITY_DEGRADED) return "degraded  ";
+  }
+  return "warning   ";
+}
+
 std::string RedundancyText(const api::GetStatusResponse& status) {
   const api::Redundancy& redundancy = status.redundancy();
   std::string text = redundancy.summary() + "\n";
@@ -118,7 +130,7 @@ std::string RedundancyText(const api::GetStatusResponse& status) {
     absl::StrAppend(&text, "machines  ", redundancy.two_machines(), "\n");
   }
   for (const std::string& warning : redundancy.warnings()) {
-    absl::StrAppend(&text, "warning   ", warning, "\n");
+    absl::StrAppend(&text, WarningLabel(status, warning), warning, "\n");
   }
   if (!status.security().warning().empty()) {
     absl::StrAppend(&text, "security  ", status.security().warning(), "\n");
