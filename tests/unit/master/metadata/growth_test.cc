@@ -28,6 +28,9 @@ TEST(GrowthTest, OnlyNewValuesWritesAndChunksGrow) {
       EXPECT_FALSE(Grows(command)) << "removing entries frees space";
       command.mutable_update_metadata()->add_metadata();
     }
+    if (command.has_maintain_events()) {
+      EXPECT_FALSE(Grows(command)) << "it moves existing events, and frees discarded queues";
+    }
     if (Grows(command)) {
       growing.emplace_back(operations->field(i)->name());
     }
@@ -35,7 +38,7 @@ TEST(GrowthTest, OnlyNewValuesWritesAndChunksGrow) {
   EXPECT_THAT(growing,
               ::testing::ElementsAre("put_inline", "begin_write", "allocate_chunks", "begin_upload",
                                      "update_metadata", "reserve_handles", "receive_shard"));
-  EXPECT_EQ(operations->field_count(), 43) << "a new operation: may it grow the state?";
+  EXPECT_EQ(operations->field_count(), 44) << "a new operation: may it grow the state?";
 }
 
 }  // namespace
