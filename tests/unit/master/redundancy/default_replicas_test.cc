@@ -22,6 +22,35 @@ class DefaultReplicasTest : public ObjectWorld {
     command.mutable_follow_default_replicas()->set_registry_version(version);
     return Propose(command);
   }
+  // An upload that wants and requires two replicas, with one finished part. Returns its chunk.
+  ChunkHandle LeaveUploadOpen(const std::string& key, ReplicaSource source) {
+    const auto fill = [&](auto& op) {
+      op.set_key(key);
+      op.set_wanted_replicas(2);
+      op.set_required_replicas(2);
+      op.set_replica_source(source);
+      op.set_expiry_ms(3600'000);
+    };
+    mlog::Command command;
+    fill(*command.mutable_begin_upload());
+    const uint64_t upload = Apply(command).draft_id();
+    fill(*command.mutable_begin_write());
+    command.mutable_begin_write()->set_upload_id(upload);
+    command.mutable_begin_write()->set_part_number(1);
+    command.mutable_begin_write()->set_chunk_count(1);
+    const mlog::Result part = Apply(command);
+    const ChunkHandle chunk(ShardId(0), part.allocated().first_sequence());
+    server(1).Put(chunk);
+    server(2).Put(chunk);
+    Seal({part.draft_id(), chunk}, {1, 2});
+    mlog::Command::FinishPart& finish = *command.mutable_finish_part();
+    finish.set_draft_id(part.draft_id());
+    finish.set_chunk_count(1);
+    finish.set_size_bytes(1000);
+    finish.set_crc32c(7);
+    EXPECT_THAT(Apply(command), Succeeded());
+    return chunk;
+  }
 };
 
 TEST_F(DefaultReplicasTest, OnlyObjectsKnownToFollowTheSettingAreLowered) {
@@ -80,6 +109,49 @@ TEST_F(DefaultReplicasTest, AWriteThatSpansAChangeFollowsIt) {
   ASSERT_THAT(Apply(commit), Succeeded());
   sim_.RunFor(absl::Seconds(1));
   EXPECT_EQ(Wanted(key), 3u);
+}
+
+TEST_F(DefaultReplicasTest, AnOpenUploadFollowsTheSetting) {
+  PutObject(2, kDefault);
+  const std::string key = NewKey();
+  const ChunkHandle follows = LeaveUploadOpen(key, kDefault);
+  const ChunkHandle requested = LeaveUploadOpen(key, kExplicit);
+  for (const uint32_t replicas : {3, 1}) {
+    SetDefault(replicas);
+    EXPECT_EQ(machine_.FindChunk(follows)->wanted_replicas(), replicas);
+    EXPECT_EQ(machine_.FindChunk(requested)->wanted_replicas(), 2u);
+  }
+  MasterMachine restored(GroupId(1), kShards);
+  for (const std::string& name : machine_.ImageNames()) {
+    EXPECT_TRUE(restored.RestoreImage(name, machine_.TakeImage(name)).ok());
+  }
+}
+
+TEST_F(DefaultReplicasTest, AnOpenUploadFollowsItsBucketOnceTheFeatureLevelAllowsIt) {
+  log_.SetFeatureLevel(11);
+  const ChunkHandle chunk = LeaveUploadOpen(KeyInBucket(), kDefault);
+  v1::Protection& protection = *settings_.add_protections();
+  protection.set_bucket("b");
+  protection.set_failures(2);
+  SetRegistry();
+  sim_.RunFor(absl::Seconds(70));
+  EXPECT_EQ(machine_.FindChunk(chunk)->wanted_replicas(), 2u);
+  log_.SetFeatureLevel(12);
+  sim_.RunFor(absl::Seconds(70));
+  EXPECT_EQ(machine_.FindChunk(chunk)->wanted_replicas(), 3u);
+}
+
+TEST_F(DefaultReplicasTest, AnOpenWriteKeepsTheReplicasThatItsClientRequires) {
+  mlog::Command command;
+  mlog::Command::BeginWrite& begin = *command.mutable_begin_write();
+  begin.set_key(PutObject(2, kDefault));
+  begin.set_wanted_replicas(3);
+  begin.set_required_replicas(2);
+  begin.set_replica_source(kDefault);
+  begin.set_expiry_ms(3600'000);
+  const DraftId draft(Apply(command).draft_id());
+  SetDefault(1);
+  EXPECT_EQ(machine_.FindShard(ShardId(0))->drafts().Find(draft)->wanted_replicas, 2u);
 }
 
 TEST_F(DefaultReplicasTest, ManyObjectsTakeSeveralCommandsAndThenNoMore) {
