@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <vector>
 
 #include "common/base/status_macros.h"
@@ -102,7 +103,8 @@ grpc::ServerUnaryReactor* MasterService::AllocateChunks(Context* context,
               const Shard* const held = machine_.FindShard(shard);
               if (const Draft* draft = held ? held->drafts().Find(placement.draft) : nullptr) {
                 placement.wanted_replicas =
-                    ReplicasOfNextChunk(held->drafts(), *draft, view_.policy()).wanted;
+                    std::max(placement.required_replicas,
+                             ReplicasOfNextChunk(held->drafts(), *draft, view_.policy()).wanted);
               }
               placement.is_fallback = !stripes.stripes.empty();
               ASSIGN_OR_RETURN(auto placements, view_.PlaceChunks(placement));

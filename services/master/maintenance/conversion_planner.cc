@@ -92,7 +92,8 @@ void ExamineDeleted(const World& world, const Shard& shard, const DoomedEntry& e
 }  // namespace
 
 void ConversionPlanner::NoteObject(ShardId shard, absl::string_view key, Generation generation) {
-  if (noted_.size() < kNotedObjectsMax) {
+  // Generation 0 stands for drafts, which only a scan examines.
+  if (generation != Generation(0) && noted_.size() < kNotedObjectsMax) {
     noted_.push_back({shard, std::string(key), generation});
   } else {
     Scan(shard);

@@ -5,9 +5,11 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/strip.h"
 #include "common/base/check.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/commands.h"
+#include "services/master/metadata/draft_replicas.h"
 #include "services/master/metadata/shard.h"
 
 // Large writes: begin, allocate, seal, commit, the end of drafts, and how many replicas are wanted.
@@ -25,6 +27,37 @@ mlog::Result DescribeDraft(const Draft& draft) {
 
 mlog::Result TooManyFragments() {
   return Refusal(v1::REASON_INVALID_ARGUMENT, "fragment_count is over 12 for each chunk");
+}
+
+// Gives the rule to a write or upload, its parts and their chunks.
+void SetDraftRule(DraftId whole, const ReplicaRule& rule, DraftTable& drafts, ChunkTable& chunks) {
+  const auto update = [&](Draft& draft) {
+    draft.replica_source = rule.source;
+    draft.wanted_replicas = rule.wanted;
+    draft.required_replicas = std::min(draft.required_replicas, rule.wanted);
+    draft.ForEachSealedRun([&](const Draft::PositionedRun& sealed) {
+      chunks.SetWanted(sealed.run.first, sealed.run.end(), rule.wanted);
+    });
+  };
+  update(*drafts.Find(whole));
+  drafts.ForEachPart(whole, 0, [&](const Draft& part) {
+    update(*drafts.Find(part.id));
+    return true;
+  });
+}
+
+// The writes and uploads that the command names.
+std::vector<const Draft*> DraftsNamedBy(const mlog::Command::FollowDefaultReplicas& op, const DraftTable& drafts) {
+  std::set<absl::string_view> keys;
+  for (absl::string_view position : op.versions()) {
+    if (absl::ConsumeSuffix(&position, kDraftsPositionSuffix)) keys.insert(position);
+  }
+  std::vector<const Draft*> named;
+  if (keys.empty() || op.new_source() == mlog::REPLICA_SOURCE_UNSPECIFIED) return named;
+  drafts.ForEach([&](const Draft& draft) {
+    if (!draft.is_part() && keys.contains(draft.key)) named.push_back(&draft);
+  });
+  return named;
 }
 
 }  // namespace
@@ -286,6 +319,10 @@ mlog::Result Shard::FollowDefaultReplicas(const mlog::Command::FollowDefaultRepl
   };
   for (const std::string& key : op.keys()) follow(objects_.Find(key));
   for (const std::string& position : op.versions()) follow(versions_.records().Find(position));
+  for (const Draft* const draft : DraftsNamedBy(op, drafts_)) {
+    SetDraftRule(draft->id, RebindDraft(drafts_, *draft, setting, op.new_source()), drafts_, chunks_);
+    if (observer_ != nullptr) observer_->OnObjectChanged(id_, draft->key, Generation(0));
+  }
   for (const uint64_t generation : op.deleted()) {
     const DoomedEntry* const entry = doomed_.Find(Generation(generation));
     if (entry == nullptr || !entry->restorable()) continue;
