@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs clang-tidy with the flags and precompiled headers of the release build, and caches clean results."""
 
+import contextlib
+import functools
 import hashlib
 import os
 import re
@@ -26,6 +28,13 @@ class Unit:
     flags: list[str]
     main: Path = field(default_factory=Path)
     inputs: list[Path] = field(default_factory=list)
+    clean: bool = False
+
+
+def cache_directory() -> Path:
+    path = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "ballast-clang-tidy"
+    path.mkdir(parents=True, exist_ok=True)
+    return path
 
 
 def compiled_units(top: Path, build: Path) -> list[Unit]:
@@ -43,8 +52,9 @@ class ClangTidy:
         self.top = top
         self.build = build
         self.files = files
-        self.cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "ballast-clang-tidy"
-        self.cache.mkdir(parents=True, exist_ok=True)
+        self.cache = cache_directory()
+        self.content = functools.cache(Path.read_bytes)
+        self.path = functools.cache(build.joinpath)
         # Without LLVM's headers there is no plugin, and the same checks take longer.
         llvm = Path(shutil.which("clang") or "clang").resolve().parents[1]
         self.plugins = [PLUGIN] if (llvm / "include/clang/AST/ASTConsumer.h").exists() else []
@@ -89,29 +99,46 @@ class ClangTidy:
             unit.main = self.build / f"lint/UnifiedSource-{hashlib.sha256(text.encode()).hexdigest()[:16]}.cc"
             unit.main.parent.mkdir(exist_ok=True)
             unit.main.write_text(text)
+        # If the files that it included last time are unchanged, it includes the same ones.
+        listing = self._entry(["inputs", str(unit.main), *unit.flags], [])
+        with contextlib.suppress(OSError):
+            unit.inputs = [*map(self.path, listing.read_text().replace("\0", f"{self.top}/").splitlines())]
+            unit.clean = self._result(unit).exists()
+        if unit.clean:
+            return unit
         flags = [flag for flag in unit.flags if flag != "-include-pch" and not flag.endswith(".pch")]
         done = subprocess.run(["clang", *flags, "-M", unit.main], cwd=self.build, capture_output=True, text=True)
         names = re.findall(r"(?:\\ |[^\s\\])+", done.stdout)[1:] if done.returncode == 0 else []
-        unit.inputs = [self.build / name.replace("\\ ", " ") for name in names]
+        unit.inputs = [self.path(name.replace("\\ ", " ")) for name in names]
+        listing.write_text("\n".join(map(str, unit.inputs)).replace(f"{self.top}/", "\0"))
         return unit
 
-    def _check(self, unit: Unit) -> str:
+    def _command(self, unit: Unit) -> list[str]:
         involved = {*unit.files, *unit.inputs}
         reported = "|".join(re.escape(str(path)) for path in self.files if path in involved)
-        command = ["clang-tidy", *(f"--load={self.build / plugin}" for plugin in self.plugins),
-                   f"--config-file={self.top / '.clang-tidy'}", "--quiet", "--warnings-as-errors=*",
-                   f"--header-filter=^({reported})$", str(unit.main), "--", *unit.flags, "-w", *ANALYZER_BUDGET]
+        return ["clang-tidy", *(f"--load={self.build / plugin}" for plugin in self.plugins),
+                f"--config-file={self.top / '.clang-tidy'}", "--quiet", "--warnings-as-errors=*",
+                f"--header-filter=^({reported})$", str(unit.main), "--", *unit.flags, "-w", *ANALYZER_BUDGET]
+
+    def _entry(self, words: list[str], files: list[Path]) -> Path:
         # Without the clone's path, so that all clones share results, as they do with ccache.
-        portable = "\0".join(command).replace(re.escape(str(self.top)), "").replace(str(self.top), "")
+        portable = "\0".join(words).replace(re.escape(str(self.top)), "").replace(str(self.top), "")
         key = hashlib.sha256(self.version + portable.encode())
-        for path in [self.top / ".clang-tidy", self.top / "tests/lint/skip_system_headers.cc", *unit.inputs]:
-            key.update(path.read_bytes())
-        clean = self.cache / key.hexdigest()
-        if clean.exists():
+        for path in files:
+            key.update(self.content(path))
+        return self.cache / key.hexdigest()
+
+    def _result(self, unit: Unit) -> Path:
+        """Exists if the unit is clean."""
+        return self._entry(self._command(unit),
+                           [self.top / ".clang-tidy", self.top / "tests/lint/skip_system_headers.cc", *unit.inputs])
+
+    def _check(self, unit: Unit) -> str:
+        if unit.clean or (result := self._result(unit)).exists():
             return ""
-        done = subprocess.run(command, cwd=self.build, capture_output=True, text=True, errors="replace")
+        done = subprocess.run(self._command(unit), cwd=self.build, capture_output=True, text=True, errors="replace")
         if done.returncode != 0:
             return done.stdout or f"{unit.files[0]}: clang-tidy exited with {done.returncode}\n{done.stderr}"
         if unit.inputs:
-            clean.touch()
+            result.touch()
         return ""

@@ -6,12 +6,13 @@ exempt.txt does not list. With --changed, given files that it lists are checked 
 if there are findings.
 """
 
+import hashlib
 import subprocess
 import sys
 from pathlib import Path
 from typing import Callable
 
-from clang_tidy import ClangTidy
+from clang_tidy import ClangTidy, cache_directory
 from file_selection import EXEMPT, language, new_files
 
 TOP = Path(__file__).resolve().parents[2]
@@ -24,6 +25,20 @@ def failure_of(*command: str | Path) -> str:
     done = subprocess.run(command, cwd=TOP, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           errors="replace")
     return "" if done.returncode == 0 else done.stdout or f"{command[0]} exited with {done.returncode}\n"
+
+
+def check_changed(files: list[Path], config: str, *command: str) -> str:
+    """For a linter that reads each file alone. Skips those that it has passed with this version and configuration."""
+    setup = repr(command).encode() + subprocess.check_output([*command, "--version"]) + (TOP / config).read_bytes()
+    cache = cache_directory()
+    results = {file: cache / hashlib.sha256(setup + bytes(file).removeprefix(bytes(TOP)) + file.read_bytes())
+               .hexdigest() for file in files}
+    changed = [file for file in files if not results[file].exists()]
+    if changed and (findings := failure_of(*command, *changed)):
+        return findings
+    for file in changed:
+        results[file].touch()
+    return ""
 
 
 def mypy(files: list[Path]) -> str:
@@ -61,10 +76,10 @@ def main(names: list[str]) -> int:
     cxx, shell, python = ([file for file in files if language(file) == name] for name in ("c++", "shell", "python"))
     linters: list[tuple[str, list[Path], Callable[[list[Path]], str]]] = [
         ("shellcheck", shell, lambda paths: failure_of("shellcheck", "-x", *paths)),
-        ("flake8", python, lambda paths: failure_of(PYTHON, "-m", "flake8", *paths)),
+        ("flake8", python, lambda paths: check_changed(paths, ".flake8", PYTHON, "-m", "flake8")),
         ("mypy", [file for file in python if not file.is_relative_to(TOP / "tests")], mypy),
         ("clang-format", cxx + only_formatted,
-         lambda paths: failure_of("clang-format", "--dry-run", "-Werror", *paths)),
+         lambda paths: check_changed(paths, ".clang-format", "clang-format", "--dry-run", "-Werror")),
         ("clang-tidy", cxx, lambda paths: ClangTidy(TOP, BUILD, paths).findings()),
     ]
     failed = False
