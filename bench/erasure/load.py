@@ -59,6 +59,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--memory", type=int, metavar="MIB", help="a memory limit for each machine")
     parser.add_argument("--sites", type=numbers, nargs="?", const="30,55,80", metavar="AB,AC,BC",
                         help="round-trip times between the machines in ms; without a value, %(const)s")
+    parser.add_argument("--congestion", default="cubic", help="the clients' TCP algorithm; default: %(default)s")
     parser.add_argument("--plot", type=Path, default=TOP / "build/load.svg", help="default: build/load.svg")
     parser.add_argument("--ballastd-flags", default="", help="as --ballastd-flags='--a 1'")
     parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")

@@ -81,6 +81,7 @@ class Clients(LargeObjects):
     def _connect(self) -> socket.socket:
         connection = super()._connect()
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, UNSENT_BYTES_MAX)
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, self.store.arguments.congestion.encode())
         for option in (socket.SO_SNDTIMEO, socket.SO_RCVTIMEO):  # unlike Python's timeout, these cost no poll
             connection.setsockopt(socket.SOL_SOCKET, option, struct.pack("ll", TIMEOUT_SECONDS, 0))
         return connection
