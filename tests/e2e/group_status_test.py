@@ -5,7 +5,7 @@ import json
 import re
 import unittest
 
-from cluster_case import ClusterCase, poll_until
+from cluster_case import ClusterCase, full_only, poll_until
 
 
 class GroupStatusTest(ClusterCase):
@@ -48,6 +48,7 @@ class GroupStatusTest(ClusterCase):
                 self.assertIn(f"\n          {silent}: no answer\n", text)
                 self.assertNotIn(other, text)
 
+    @full_only
     def test_without_a_majority_it_fails_and_shows_the_rest(self):
         for name in self.members("shardctl")[:2]:
             self.cluster.kill_process(name)

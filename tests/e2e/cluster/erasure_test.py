@@ -99,6 +99,7 @@ class PeersTest(ErasureCase):
         self.assert_readable(a)
         self.load.verify(a)
 
+    @full_only
     def test_3_the_setting_of_an_earlier_store_stays_and_status_names_the_savings(self) -> None:
         a = self.machines["a"]
         a.output("ballast", "protection", "--erasure", "auto")
@@ -139,6 +140,7 @@ class InvitationTest(ErasureCase):
         self.assert_readable(self.machines["b"])
 
 
+@full_only
 class SingleDisksTest(ErasureCase):
 
     def test_1_three_machines_with_one_disk_each_survive_what_their_metadata_does(self) -> None:
@@ -149,7 +151,6 @@ class SingleDisksTest(ErasureCase):
         self.settle(a, "2+1", ONE_MACHINE + "1 disk")
         self.assertIn("2+1 survives one disk or machine, as the metadata", a.output("ballast", "protection"))
 
-    @full_only
     def test_2_requests_continue_without_a_machine(self) -> None:
         a, b, c = self.named("abc")
         self.kill(c)
@@ -158,7 +159,6 @@ class SingleDisksTest(ErasureCase):
         c.start()
         self.settle(a, "2+1", ONE_MACHINE + "1 disk")
 
-    @full_only
     def test_3_a_second_disk_in_each_machine_raises_the_parity(self) -> None:
         for machine in self.named("abc"):
             machine.output("ballast", "disk", "add", machine.add_disk(self.DISK_SIZE))

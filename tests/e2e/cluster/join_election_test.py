@@ -58,6 +58,7 @@ class ElectionCase(MachinesCase):
         self.wait_for_voters([*voters, *joiners])
 
 
+@full_only
 class EnrollmentTest(ElectionCase):
 
     def test_the_enrollment_outlasts_a_long_election(self) -> None:
@@ -65,7 +66,6 @@ class EnrollmentTest(ElectionCase):
         self.join_without_leader(["first", "listening", "key"], reports=3)
 
 
-@full_only
 class ProvisioningTest(ElectionCase):
 
     def test_the_creation_of_buckets_outlasts_a_long_election(self) -> None:

@@ -103,6 +103,7 @@ class SickMemberTest(MachinesCase):
         self.wait_for("a has two disks", b.nodes, lambda nodes: nodes["a"]["disks"] == 2)
         self.wait_for_redundancy(b)
 
+    @full_only
     def test_5_all_addresses_change_while_the_cluster_is_off(self):
         machines = self.named("abc")
         self.load.finish()

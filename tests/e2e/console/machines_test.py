@@ -2,6 +2,7 @@
 """A store grows and shrinks through the console alone, under S3 load."""
 
 import machines_case
+from cluster_case import full_only
 from console_case import Page
 from s3_load import ACCESS_KEY, SECRET_KEY
 
@@ -38,6 +39,7 @@ class MachinesTest(machines_case.MachinesCase):
         self.wait_for_voters(self.named(["one", "two", "three"]))
         self.load.check()
 
+    @full_only
     def test_3_an_open_page_shows_a_lost_majority_but_changes_nothing(self):
         page = self.page("one")
         self.load.release(*self.machines.values())

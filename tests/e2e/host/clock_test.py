@@ -4,7 +4,7 @@
 import unittest
 
 from backdating import backdated
-from cluster_case import poll_until
+from cluster_case import full_only, poll_until
 from disk_case import KEY, SECRET, DiskCase
 from store_case import BALLASTD
 from wrong_clock import needs_wrong_clock, shifted
@@ -27,6 +27,7 @@ class ClockTest(DiskCase):
     def test_a_store_secured_in_the_future_serves_after_the_correction(self):
         self.check_secured_at("+10y")
 
+    @full_only
     def test_a_store_secured_in_the_past_serves_after_the_correction(self):
         self.check_secured_at("-20y")
 

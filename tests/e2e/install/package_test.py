@@ -6,7 +6,7 @@ import shutil
 import unittest
 from pathlib import Path
 
-from cluster_case import BINARIES, TOP, without_sanitizers
+from cluster_case import BINARIES, TOP, full_only, without_sanitizers
 from console_case import Page, console_url
 from store_case import FILES, StoreCase
 
@@ -15,6 +15,7 @@ from store_case import FILES, StoreCase
 class PackageTest(StoreCase):
     TIMEOUT_SECONDS = 900
 
+    @full_only
     def test_a_consumer_builds_against_a_moved_installation(self):
         self.call("cmake", "--install", BINARIES.parent, "--prefix", "first")
         prefix = (self.scratch / "first").rename(self.scratch / "moved here")
