@@ -70,6 +70,7 @@ absl::StatusOr<CopySource> AuthorizeSource(Call& call) {
 struct FoundSource {
   v1::ObjectInfo object;
   std::optional<DataKey> key;
+  uint32_t stored_metadata_checksum = 0;  // `object` has the decrypted checksums instead
 };
 
 absl::StatusOr<FoundSource> FindSource(Call& call, const CopySource& source) {
@@ -89,8 +90,9 @@ absl::StatusOr<FoundSource> FindSource(Call& call, const CopySource& source) {
   ASSIGN_OR_RETURN(std::optional<DataKey> key,
                    OpenDataKey(call, MetadataOf(*object, kEncryptionName), KeyUse::kCopySource));
   RETURN_IF_ERROR(CheckConditions(call.request, *object, /*is_read=*/false, "x-amz-copy-source-"));
+  const uint32_t stored = MetadataChecksum(object->metadata());
   RETURN_IF_ERROR(RevealChecksums(key, *object));
-  return FoundSource{*std::move(object), std::move(key)};
+  return FoundSource{*std::move(object), std::move(key), stored};
 }
 
 // Whether the source's stored bytes are also those of a whole copy with this key: both are
@@ -285,7 +287,7 @@ absl::StatusOr<v1::ObjectInfo> CopyToNewObject(Call& call, const FoundSource& so
   if (replaces_source) {
     put.if_generation_match = pin.generation.value_or(object.generation());
     if (!put.new_version.has_value()) put.new_version.emplace();
-    put.new_version->set_if_metadata_checksum(MetadataChecksum(object.metadata()));
+    put.new_version->set_if_metadata_checksum(source.stored_metadata_checksum);
   }
   AddEventOrigin(call, put.new_version, v1::EVENT_TYPE_COPY);
   v1::ObjectInfo inherited;
