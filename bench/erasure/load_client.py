@@ -20,6 +20,7 @@ from machines import TIMEOUT_SECONDS
 OK, SLOW_DOWN = "OK", "SlowDown"
 SLOW_DOWN_CODES = {SLOW_DOWN, "SlowDownRead", "SlowDownWrite", "TooManyRequests"}  # the others are MinIO's
 PAUSE_AFTER_ERROR_SECONDS = 0.5
+TCP_CONGESTION = 13  # mypy does not know socket.TCP_CONGESTION
 UNSENT_BYTES_MAX = 256 << 10  # or 1,000 clients would use up the TCP memory of the kernel that the store shares
 
 
@@ -81,7 +82,7 @@ class Clients(LargeObjects):
     def _connect(self) -> socket.socket:
         connection = super()._connect()
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, UNSENT_BYTES_MAX)
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, self.store.arguments.congestion.encode())
+        connection.setsockopt(socket.IPPROTO_TCP, TCP_CONGESTION, self.store.arguments.congestion.encode())
         for option in (socket.SO_SNDTIMEO, socket.SO_RCVTIMEO):  # unlike Python's timeout, these cost no poll
             connection.setsockopt(socket.SOL_SOCKET, option, struct.pack("ll", TIMEOUT_SECONDS, 0))
         return connection
