@@ -286,9 +286,10 @@ class Promotion {
     api::BucketSettings settings = WithLocalUsers(first, entry.source);
     for (const auto& [source, other] : entry.other_policies) {
       settings = standby::WithOtherPolicy(settings, WithLocalUsers(other, source));
-      response.add_warnings(
-          absl::StrCat("bucket '", first.name(), "' also has the source ", source,
-                       "; it gets the Denies of both, and only the Allows that they share"));
+      response.add_warnings(absl::StrCat(
+          "bucket '", first.name(), "' also has the source ", source,
+          "; it gets the Denies of both, and only the Allows that they share; if their owners, ACL "
+          "settings or lifecycle rules differ, it is private and expires nothing"));
     }
     return settings;
   }

@@ -4,6 +4,7 @@
 #include <climits>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <tuple>
 #include <utility>
 
 #include "absl/functional/function_ref.h"
@@ -94,6 +95,12 @@ void AppendNameList(const std::string& names, std::string& list) {
   if (names != list) absl::StrAppend(&list, list.empty() || names.empty() ? "" : " ", names);
 }
 
+// With several sources, these would let one publish or expire the objects of another.
+auto SharedSettings(s3::Bucket& bucket) {
+  return std::tie(bucket.owner, bucket.acl, bucket.public_read, bucket.ownership,
+                  bucket.public_access_block, bucket.lifecycle);
+}
+
 }  // namespace
 
 api::BucketSettings SettingsOf(const s3::Bucket& bucket) {
@@ -181,6 +188,7 @@ api::BucketSettings OnlyPolicy(const api::BucketSettings& settings) {
   ReadSent(settings, sent);
   return WithChange(OnlyDenies(settings), [&sent](s3::Bucket& bucket) {
     if (IsReadablePolicy(sent.policy, sent.name)) bucket.policy = sent.policy;
+    SharedSettings(bucket) = SharedSettings(sent);
     bucket.namesakes = sent.namesakes;
     bucket.policy_strangers = sent.policy_strangers;
   });
@@ -191,6 +199,13 @@ api::BucketSettings WithOtherPolicy(const api::BucketSettings& settings,
   s3::Bucket sent;
   ReadSent(other, sent);
   return WithChange(settings, [&sent](s3::Bucket& bucket) {
+    if (SharedSettings(bucket) != SharedSettings(sent)) {
+      s3::Bucket closed;
+      closed.ownership = "BucketOwnerEnforced";
+      SharedSettings(bucket) = SharedSettings(closed);
+      sent.policy = s3::Intersection(
+          "", sent.policy);  // a public access block may have overridden its Allows
+    }
     if (bucket.policy_for_anonymous != sent.policy_for_anonymous) {
       // One scope holds for the whole policy, and a wider one must not widen its Allows.
       bucket.policy_for_anonymous =

@@ -29,7 +29,7 @@ api::BucketSettings OnlyDenies(const api::BucketSettings& settings);
 // Adds those to the bucket's own policy. Returns whether that has changed it.
 bool ApplyDenies(const api::BucketSettings& settings, s3::Bucket& bucket);
 
-// Like OnlyDenies, with the Allows and the namesakes.
+// Like OnlyDenies, with all that WithOtherPolicy compares.
 api::BucketSettings OnlyPolicy(const api::BucketSettings& settings);
 // For a bucket with two sources: the Denies and namesakes of both, and the Allows that they share.
 api::BucketSettings WithOtherPolicy(const api::BucketSettings& settings,

@@ -224,6 +224,22 @@ TEST_F(StandbySettingsTest, ABucketGetsTheDeniesOfAllItsSources) {
   EXPECT_EQ(copy_.Root().Get("/site/c").status, 403);
 }
 
+TEST_F(StandbySettingsTest, OneSourceDoesNotPublishTheObjectsOfAnother) {
+  for (const std::string bucket : {"/both", "/one"}) {
+    copy_.Root().Put(bucket).Must();
+    copy_.Root().Put(bucket + "/key", "x").Must();
+  }
+  for (const std::string source : {"first", "second"}) {
+    const Json both = {{"name", "both"}, {"public_read", true}};
+    const Json one = {{"name", "one"}, {"public_read", source == "first"}};
+    copy_.Admin("ReceiveSettings", {{"source", source}, {"buckets", Json::array({both, one})}});
+  }
+  copy_.Admin("PromoteCopy");
+  EXPECT_EQ(copy_.Anonymous().Get("/both/key").status, 200);
+  EXPECT_EQ(copy_.Anonymous().Get("/one/key").status, 403);
+  EXPECT_EQ(copy_.Root().Get("/one/key").status, 200);
+}
+
 TEST_F(StandbySettingsTest, ReplicasWithoutSettingsAreClosedToTheSourcesUsers) {
   TestStore source;
   source.Root().Put("/late").Must();
