@@ -53,6 +53,16 @@ absl::Status DeferItemFailure(const absl::Status& status, absl::Status& first) {
 
 }  // namespace
 
+// Where the sweep of a bucket continues.
+struct Lifecycle::Cursor {
+  Bucket bucket;
+  size_t listing = 0;  // two for each rule: objects, then uploads
+  std::string after;
+  std::optional<uint64_t> after_id;
+  std::optional<ExpiryPlanner> planner;
+  absl::Status first_failure;
+};
+
 Lifecycle::Lifecycle(client::Client& client, Buckets& buckets, absl::Duration interval)
     : client_(client), buckets_(buckets), interval_(interval) {
   job_.Start({.name = "lifecycle",
@@ -72,7 +82,9 @@ JobResult Lifecycle::Run() {
     idle.skipped = true;
     return idle;
   }
-  const bool begins = std::exchange(stepped_, false) || RealClock().SteadyNow() >= next_sweep_;
+  if (stepped_) unfinished_.clear();  // their planners do not know of the step
+  const SteadyTime started = RealClock().SteadyNow();
+  const bool begins = std::exchange(stepped_, false) || started >= next_sweep_;
   if (begins) {
     sweep_pending_ = true;
     swept_.clear();
@@ -88,6 +100,7 @@ JobResult Lifecycle::Run() {
   }
   const SteadyTime now = RealClock().SteadyNow();
   if (begins) next_sweep_ = now + interval_;
+  if (!unfinished_.empty()) next_sweep_ = std::min(next_sweep_, started + interval_);
   next_round_ =
       std::min(next_sweep_, now + (status.ok() ? kClockHistoryInterval : kRoundRetryInterval));
   return ResultOfRecordJob(status);
@@ -182,87 +195,127 @@ absl::Status Lifecycle::SweepBuckets(const std::vector<Bucket>& buckets, const R
       first = client::Annotate(status, subject + ": ");
     return false;
   };
+  Cursors earlier;
+  if (round.watched) earlier.swap(unfinished_);
+  Cursors cursors;
   for (const Bucket& bucket : buckets) {
     if (stop_.cancelled()) break;
     job_.NoteProgress();
     const std::string subject = "bucket " + bucket.name;
     if (bucket.rules_pending) check(buckets_.SettleRules(bucket.name).status(), subject);
     if (bucket.lifecycle.empty() || (round.watched && swept_.contains(bucket.name))) continue;
-    if (check(SweepBucket(bucket.name, round), subject) && round.watched)
-      swept_.insert(bucket.name);
+    const absl::StatusOr<Bucket> current = buckets_.FindCurrent(bucket.name);
+    if (!current.ok()) {
+      check(current.status(), subject);
+      continue;
+    }
+    std::unique_ptr<Cursor> cursor = std::move(earlier[bucket.name]);
+    if (cursor == nullptr || !CheckSameRules(cursor->bucket, current).ok()) {
+      cursor = std::make_unique<Cursor>();
+      cursor->bucket = *current;
+    }
+    cursors[bucket.name] = std::move(cursor);
+  }
+  const SteadyTime deadline = RealClock().SteadyNow() + std::max(interval_, kClockWatchInterval);
+  while (!cursors.empty() && !stop_.cancelled()) {
+    if (round.watched && RealClock().SteadyNow() >= deadline) {
+      unfinished_.swap(cursors);
+      break;
+    }
+    for (auto it = cursors.begin(); it != cursors.end() && !stop_.cancelled();) {
+      const bool more = TakeTurn(*it->second, round);
+      const bool succeeded = check(it->second->first_failure, "bucket " + it->first);
+      if (more) {
+        ++it;
+        continue;
+      }
+      if (succeeded && round.watched) swept_.insert(it->first);
+      it = cursors.erase(it);
+    }
   }
   check(DeletedBuckets(client_, &stop_).Sweep(absl::ToUnixMillis(round.now)), "deleted buckets");
   return first;
 }
 
-absl::Status Lifecycle::SweepBucket(const std::string& name, const Round& round) {
-  ASSIGN_OR_RETURN(const Bucket bucket, buckets_.FindCurrent(name));
-  absl::Status first;
-  for (const LifecycleRule& rule : *bucket.rules) {
-    if (name.size() + 1 + rule.prefix.size() > kKeyBytesMax) continue;  // no key is so long
-    first.Update(ExpireObjects(bucket, rule, round));
-    first.Update(ExpireUploads(bucket, rule, round));
-    if (IsSuperseded(first) || stop_.cancelled()) break;
+bool Lifecycle::TakeTurn(Cursor& cursor, const Round& round) {
+  const Bucket& bucket = cursor.bucket;
+  if (cursor.listing / 2 >= bucket.rules->size()) return false;
+  const LifecycleRule& rule = (*bucket.rules)[cursor.listing / 2];
+  if (bucket.name.size() + 1 + rule.prefix.size() <= kKeyBytesMax) {  // else no key is so long
+    const absl::StatusOr<bool> more = cursor.listing % 2 == 0 ? ExpireObjects(cursor, rule, round)
+                                                              : ExpireUploads(cursor, rule, round);
+    if (more.value_or(false)) return true;
+    if (!more.ok() && IsSuperseded(more.status())) return false;
+    cursor.first_failure.Update(more.status());
   }
-  return first;
+  ++cursor.listing;
+  cursor.after.clear();
+  cursor.after_id.reset();
+  cursor.planner.reset();
+  return true;
 }
 
-absl::Status Lifecycle::ExpireObjects(const Bucket& bucket, const LifecycleRule& rule,
-                                      const Round& round) {
-  ExpiryPlanner planner(rule, round.now, round.clocks);
-  if (!planner.HasWork()) return absl::OkStatus();
+absl::StatusOr<bool> Lifecycle::ExpireObjects(Cursor& cursor, const LifecycleRule& rule,
+                                              const Round& round) {
+  if (!cursor.planner.has_value()) cursor.planner.emplace(rule, round.now, round.clocks);
+  ExpiryPlanner& planner = *cursor.planner;
+  if (!planner.HasWork()) return false;
+  const Bucket& bucket = cursor.bucket;
   client::Versions versions(client_, &stop_);
   const auto guard = [&](uint64_t epoch_min) {
     return CheckSameRules(bucket, buckets_.Find(bucket.name, epoch_min));
   };
   std::vector<client::Deletion> due;
-  absl::Status first;
   const auto delete_due = [&]() -> absl::Status {
     for (const auto& result : versions.DeleteAll(std::exchange(due, {}), guard)) {
       // What has changed since it was listed, is locked, or has yet to be replicated, stays.
       const v1::Reason reason = ReasonOf(result.status());
       if (reason != v1::REASON_OBJECT_NOT_FOUND && reason != v1::REASON_GENERATION_MISMATCH &&
           reason != v1::REASON_OBJECT_LOCKED) {
-        RETURN_IF_ERROR(DeferItemFailure(result.status(), first));
+        RETURN_IF_ERROR(DeferItemFailure(result.status(), cursor.first_failure));
       }
     }
     return absl::OkStatus();
   };
-  RETURN_IF_ERROR(
-      versions.ForEachPage(absl::StrCat(bucket.name, "/", rule.prefix), [&](const auto& page) {
-        RETURN_IF_ERROR(CheckNoStep(round));
-        for (const v1::ObjectInfo& entry : page) planner.Add(entry, due);
-        return delete_due();
-      }));
+  client::ListOptions options;
+  options.prefix = absl::StrCat(bucket.name, "/", rule.prefix);
+  options.start_after = cursor.after;
+  options.cancel = &stop_;
+  ASSIGN_OR_RETURN(const client::ListResult page, versions.List(options, cursor.after_id));
+  RETURN_IF_ERROR(CheckNoStep(round));
+  for (const v1::ObjectInfo& entry : page.objects) planner.Add(entry, due);
+  RETURN_IF_ERROR(delete_due());
+  if (page.more && !page.objects.empty()) {
+    cursor.after = page.objects.back().key();
+    cursor.after_id = page.objects.back().generation();
+    return true;
+  }
   planner.Finish(due);
   RETURN_IF_ERROR(delete_due());
-  return first;
+  return false;
 }
 
-absl::Status Lifecycle::ExpireUploads(const Bucket& bucket, const LifecycleRule& rule,
-                                      const Round& round) {
-  if (rule.upload_age == absl::InfiniteDuration()) return absl::OkStatus();
+absl::StatusOr<bool> Lifecycle::ExpireUploads(Cursor& cursor, const LifecycleRule& rule,
+                                              const Round& round) {
+  if (rule.upload_age == absl::InfiniteDuration()) return false;
+  const Bucket& bucket = cursor.bucket;
   const std::string prefix = absl::StrCat(bucket.name, "/", rule.prefix);
-  std::string after;
-  uint64_t after_id = 0;
-  absl::Status first;
-  while (true) {
-    ASSIGN_OR_RETURN(const client::UploadPage page,
-                     client_.uploads().List(prefix, after, after_id, kListPageMax, &stop_));
-    RETURN_IF_ERROR(CheckNoStep(round));
-    for (const v1::UploadInfo& upload : page.uploads) {
-      after = upload.key();
-      after_id = upload.upload_id();
-      const uint64_t since = round.clocks.AgeStart(upload.begun_unix_ms(), round.now);
-      if (round.now < rule.UploadExpiry(after.substr(bucket.name.size() + 1), since)) continue;
-      RETURN_IF_ERROR(CheckSameRules(bucket, buckets_.FindCurrent(bucket.name)).status());
-      absl::Status aborted = client_.uploads().Abort(upload.upload_id(), &stop_);
-      if (absl::IsUnavailable(aborted)) return aborted;  // each would wait for the same timeout
-      RETURN_IF_ERROR(DeferItemFailure(aborted, first));
-      job_.NoteProgress();
-    }
-    if (!page.more || page.uploads.empty()) return first;
+  ASSIGN_OR_RETURN(const client::UploadPage page,
+                   client_.uploads().List(prefix, cursor.after, cursor.after_id.value_or(0),
+                                          kListPageMax, &stop_));
+  RETURN_IF_ERROR(CheckNoStep(round));
+  for (const v1::UploadInfo& upload : page.uploads) {
+    cursor.after = upload.key();
+    cursor.after_id = upload.upload_id();
+    const uint64_t since = round.clocks.AgeStart(upload.begun_unix_ms(), round.now);
+    if (round.now < rule.UploadExpiry(cursor.after.substr(bucket.name.size() + 1), since)) continue;
+    RETURN_IF_ERROR(CheckSameRules(bucket, buckets_.FindCurrent(bucket.name)).status());
+    absl::Status aborted = client_.uploads().Abort(upload.upload_id(), &stop_);
+    if (absl::IsUnavailable(aborted)) return aborted;  // each would wait for the same timeout
+    RETURN_IF_ERROR(DeferItemFailure(aborted, cursor.first_failure));
+    job_.NoteProgress();
   }
+  return page.more && !page.uploads.empty();
 }
 
 }  // namespace ballast::s3

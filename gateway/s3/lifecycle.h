@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -19,7 +21,8 @@ namespace ballast::s3 {
 // Applies the rules of all buckets, at the start and then after each interval, as a periodic job. Several of
 // these in one cluster do the same work, which does no harm. Only a bucket's current rules delete anything,
 // and a bucket that fails is retried alone. The job also watches the wall clock, so that
-// a step of it makes nothing expire early (model/expiry_clock.h).
+// a step of it makes nothing expire early (model/expiry_clock.h). Buckets take turns of one page. One that
+// needs longer than the interval continues in the next round, in which the others start again.
 class Lifecycle {
  public:
   Lifecycle(client::Client& client, Buckets& buckets, absl::Duration interval = absl::Hours(1));
@@ -34,6 +37,8 @@ class Lifecycle {
     ClockHistory clocks;
     bool watched = false;  // it runs on the thread, and ends if the clock makes a step
   };
+  struct Cursor;
+  using Cursors = std::map<std::string, std::unique_ptr<Cursor>>;  // by bucket
 
   JobResult Run();
   // True from a step of the clock until the next round.
@@ -43,9 +48,10 @@ class Lifecycle {
   void WarnIfDelayed(const std::vector<Bucket>& buckets, const Round& round);
   absl::Status CheckNoStep(const Round& round);
   absl::Status SweepBuckets(const std::vector<Bucket>& buckets, const Round& round);
-  absl::Status SweepBucket(const std::string& name, const Round& round);
-  absl::Status ExpireObjects(const Bucket& bucket, const LifecycleRule& rule, const Round& round);
-  absl::Status ExpireUploads(const Bucket& bucket, const LifecycleRule& rule, const Round& round);
+  // These process one page, and return whether there is more.
+  bool TakeTurn(Cursor& cursor, const Round& round);
+  absl::StatusOr<bool> ExpireObjects(Cursor& cursor, const LifecycleRule& rule, const Round& round);
+  absl::StatusOr<bool> ExpireUploads(Cursor& cursor, const LifecycleRule& rule, const Round& round);
 
   client::Client& client_;
   Buckets& buckets_;
@@ -61,6 +67,7 @@ class Lifecycle {
   SteadyTime next_round_;
   bool sweep_pending_ = false;
   std::set<std::string> swept_;  // buckets that the pending sweep has finished
+  Cursors unfinished_;
 
   PeriodicJob job_;
 };

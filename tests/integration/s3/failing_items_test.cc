@@ -88,6 +88,34 @@ TEST_F(FailingItemsTest, LifecycleReachesThePagesAfterAnObjectThatCannotBeDelete
   EXPECT_EQ(root_.Head("/files/last").status, 404);
 }
 
+TEST_F(FailingItemsTest, LifecycleServesOtherBucketsBetweenThePagesOfALargeOne) {
+  const std::string action = "<Expiration><Days>1</Days></Expiration>";
+  root_.Put("/files").Must();
+  root_.Put("/small").Must();
+  root_
+      .Put("/small?lifecycle", "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/>" +
+                                   action + "</Rule></LifecycleConfiguration>")
+      .Must();
+  std::vector<client::BatchOperation> puts(kListPageMax);
+  for (size_t i = 0; i < puts.size(); ++i) {
+    puts[i].kind = client::BatchOperation::Kind::kPut;
+    puts[i].key = "files/" + std::to_string(i);
+  }
+  for (const auto& result : store_.client().Batch(puts, nullptr)) ASSERT_TRUE(result.ok());
+  root_.Put("/files/last").Must();
+  root_.Put("/small/only").Must();
+  // The second page cannot be deleted before the small bucket has had its turn.
+  Connect([served = std::make_shared<std::atomic<bool>>()](const MethodCall& call) {
+    if (call.method.name() != "Batch" && call.method.name() != "DeleteObject") return false;
+    const std::string request = call.request.SerializeAsString();
+    if (absl::StrContains(request, "small/only")) *served = true;
+    return !*served && absl::StrContains(request, "files/last");
+  });
+  EXPECT_EQ(SweepNextWeek(action), absl::OkStatus());
+  EXPECT_EQ(root_.Head("/small/only").status, 404);
+  EXPECT_EQ(root_.Head("/files/last").status, 404);
+}
+
 TEST_F(FailingItemsTest, LifecycleReachesTheUploadsAfterOneThatCannotBeAborted) {
   root_.Put("/files").Must();
   root_.Post("/files/first?uploads").Must();
