@@ -22,12 +22,11 @@ constexpr size_t kSendersMax[] = {48, 8, 24, 4};
 
 constexpr size_t kQueuedSmallKeys = 512;
 constexpr size_t kQueuedRetries = 256;  // further ones stay with the masters
-constexpr size_t kKeysMax = 2048;
-constexpr size_t kDeferredKeysMax = kSkippedKeysMax - kKeysMax;
+constexpr size_t kDeferredKeysMax = kSkippedKeysMax / 2;
 constexpr size_t kTrialKeys = 32;  // until the destination has shown that it works
 constexpr size_t kBatchKeys = 192;
 constexpr size_t kBatchBytesMax = KiB(768);
-static_assert(kKeysMax <= kSkippedKeysMax && kQueuedSmallKeys <= kPendingKeysMax);
+static_assert(kQueuedSmallKeys <= kPendingKeysMax);
 
 constexpr absl::Duration kPollMin = absl::Milliseconds(40);
 constexpr absl::Duration kPollMax = absl::Milliseconds(250);
@@ -103,7 +102,7 @@ size_t Lane::FetchLimit(bool may_begin_keys) {
   const absl::MutexLock lock(&mu_);
   const size_t queued = queues_[kSmall].tasks.size();
   return queued > wanted * 3 / 4 ? 0
-                                 : std::min(wanted - queued, kKeysMax - reservation_.key_count());
+                                 : std::min(wanted - queued, reservation_.Room(deferred_.size()));
 }
 
 bool Lane::Fetch(size_t limit) {
@@ -136,7 +135,7 @@ bool Lane::Fetch(size_t limit) {
       }
       continue;
     }
-    if (reservation_.key_count() >= kKeysMax || !reservation_.Add(key)) continue;
+    if (!reservation_.Add(key)) continue;
     fetched_keys_ = asked;
     queues_[queue].tasks.push_back({std::move(key), binding_});
   }

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/replication/core/reservation.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/time/time.h"
+#include "common/types/history.h"
+#include "common/types/limits.h"
 #include "common/types/reservation_times.h"
 
 namespace ballast::replication {
@@ -21,6 +24,16 @@ SteadyTime Reservation::writable_until() const { return *renewed_ + kReservation
 
 bool Reservation::HasLapsed(SteadyTime now) const {
   return granted() && now > *renewed_ + kReservationKeptInTerm;
+}
+
+size_t Reservation::Room(size_t also_skipped) const {
+  constexpr size_t kFramingBytes = 3;
+  constexpr size_t kEntryBytesMax = kKeyBytesMax + kFramingBytes;
+  size_t bytes = (also_skipped + 1) * kEntryBytesMax;  // one more for the request's other fields
+  for (const auto& [key, shard] : keys_) bytes += key.size() + kFramingBytes;
+  const size_t count = keys_.size() + also_skipped;
+  if (count >= kSkippedKeysMax || bytes >= kMessageBytesMax) return 0;
+  return std::min(kSkippedKeysMax - count, (kMessageBytesMax - bytes) / kEntryBytesMax);
 }
 
 void Reservation::FillRequest(v1::FetchPendingKeysRequest& request) const {

@@ -183,5 +183,32 @@ TEST(ReservationTest, OneEndpointAtATimeWritesAKey) {
   }
 }
 
+TEST(ReservationRoomTest, LastsAsLongAsAFetchCanSkipAllKeys) {
+  Reservation reservation;
+  v1::PendingKey key;
+  for (int i = 0; i < 4000; ++i) {
+    key.set_key(std::to_string(i));
+    ASSERT_TRUE(reservation.Add(key));
+  }
+  EXPECT_EQ(reservation.Room(0), 96u);
+  EXPECT_EQ(reservation.Room(90), 6u);
+  EXPECT_EQ(reservation.Room(100), 0u);
+}
+
+TEST(ReservationRoomTest, EndsBeforeLongKeysExceedAMessage) {
+  Reservation reservation;
+  v1::PendingKey key;
+  while (size_t room = reservation.Room(0)) {
+    for (; room > 0; --room) {
+      key.set_key(std::to_string(reservation.key_count()) + std::string(1100, 'k'));
+      ASSERT_TRUE(reservation.Add(key));
+    }
+  }
+  v1::FetchPendingKeysRequest request;
+  request.set_limit(1);
+  reservation.FillRequest(request);
+  EXPECT_LT(request.ByteSizeLong(), 4u << 20);
+}
+
 }  // namespace
 }  // namespace ballast::master
