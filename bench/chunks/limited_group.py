@@ -9,33 +9,11 @@ import os
 import time
 from pathlib import Path
 
+from control_group import own_group
+
 
 class NotAvailable(Exception):
     """What this machine does not offer, in one line."""
-
-
-def _own(controller):
-    """This process's group: of a version 1 hierarchy by its controller, of version 2 by ''."""
-    for line in Path("/proc/self/cgroup").read_text().splitlines():
-        _, controllers, path = line.split(":", 2)
-        if controller in controllers.split(","):
-            return path
-    return "/"
-
-
-def _mounts(wanted):
-    """(mount point, group that it shows, options) of the cgroup file systems of a type."""
-    for line in Path("/proc/self/mountinfo").read_text().splitlines():
-        before, after = line.split(" - ", 1)
-        fields, kind, options = before.split(), after.split()[0], after.split()[2]
-        if kind == wanted:
-            yield Path(fields[4]), fields[3], options.split(",")
-
-
-def _folder(mount, shown, group):
-    """The folder of a group below a mount that shows the group `shown` and what is below."""
-    relative = os.path.relpath(group, shown)
-    return mount if relative.startswith("..") else mount / relative
 
 
 def _mkdir(candidates, what):
@@ -52,18 +30,17 @@ def _mkdir(candidates, what):
 
 def _make_v1(controller, name):
     """A group below this process's, or None if the controller is not mounted."""
-    for mount, shown, options in _mounts("cgroup"):
-        if controller in options:
-            return _mkdir([_folder(mount, shown, _own(controller)) / name], controller)
+    if found := own_group(controller):
+        return _mkdir([found[1] / name], controller)
     return None
 
 
 def _make_v2(name):
     """A group in the nearest above this process's that passes the memory controller on: one with
     processes in it does not, but for the root."""
-    for mount, shown, _ in _mounts("cgroup2"):
+    if found := own_group(""):
+        mount, own = found
         if "memory" in (mount / "cgroup.controllers").read_text().split():
-            own = _folder(mount, shown, _own(""))
             above = [p for p in (own, *own.parents) if p == mount or mount in p.parents]
             return _mkdir([p / name for p in above if "memory" in
                            (p / "cgroup.subtree_control").read_text().split()], "memory")

@@ -6,18 +6,28 @@ import re
 import unittest
 from pathlib import Path
 
-ROOT = Path("/sys/fs/cgroup")
+
+def own_group(controller: str, process: Path = Path("/proc/self")) -> tuple[Path, Path] | None:
+    """The mount point and the process's directory in a controller's version 1 hierarchy, or for "" in version 2."""
+    groups = {name: path for line in (process / "cgroup").read_text().splitlines()
+              for _, names, path in [line.split(":", 2)] for name in names.split(",")}
+    for line in (process / "mountinfo").read_text().splitlines():
+        fields, (kind, *_, options) = (part.split() for part in line.split(" - ", 1))
+        if (kind == "cgroup" and controller in options.split(",")) or (kind == "cgroup2" and not controller):
+            mount, relative = Path(fields[4]), os.path.relpath(groups.get(controller, "/"), fields[3])
+            return mount, mount if relative.startswith("..") else mount / relative
+    return None
 
 
 class ControlGroup:
     """Skips the test if it cannot be made. `prefix` runs a command in it; end that before `remove`."""
 
     def __init__(self, controller: str) -> None:
-        own = {name: path for line in Path("/proc/self/cgroup").read_text().splitlines()
-               for _, names, path in [line.split(":", 2)] for name in names.split(",")}
-        self.unified = controller not in own
-        parent = ROOT / own.get("", "/")[1:] if self.unified else ROOT / controller / own[controller][1:]
-        self.path = parent / f"ballast-test-{os.urandom(4).hex()}"
+        separate = own_group(controller)
+        self.unified = separate is None
+        if not (found := separate or own_group("")):
+            raise unittest.SkipTest(f"the {controller} controller is not mounted")
+        self.path = found[1] / f"ballast-test-{os.urandom(4).hex()}"
         try:
             self.path.mkdir()
         except OSError as error:

@@ -8,11 +8,14 @@ import os
 import re
 import socket
 import sys
+import tempfile
+import unittest
 from concurrent.futures import ThreadPoolExecutor, wait
+from pathlib import Path
 
 import machines_case
 from cluster_case import full_only, without_sanitizers
-from control_group import ControlGroup
+from control_group import ControlGroup, own_group
 from machines import TIMEOUT_SECONDS
 from machines_case import FOUNDER, MachinesCase, wipe
 from raw_client import RawClient
@@ -36,6 +39,17 @@ def client_of(machine):
 def metric(machine, name):
     text = RawClient(f"http://{machine.host}:{METRICS_PORT}").send("GET", "/metrics").body.decode()
     return float(re.search(rf"^{re.escape(name)} (\S+)", text, re.M)[1])
+
+
+class LookupTest(unittest.TestCase):
+    def test_finds_the_group_below_the_root_of_each_mount(self):
+        process = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (process / "cgroup").write_text("2:cpu,cpuacct:/pod/job\n0::/user\n")
+        (process / "mountinfo").write_text("1 0 0:1 /pod /v1 rw - cgroup cgroup rw,cpu,cpuacct\n"
+                                           "2 0 0:2 / /v2 rw - cgroup2 cgroup2 rw\n")
+        self.assertEqual(own_group("cpu", process), (Path("/v1"), Path("/v1/job")))
+        self.assertEqual(own_group("", process), (Path("/v2"), Path("/v2/user")))
+        self.assertIsNone(own_group("memory", process))
 
 
 @full_only
