@@ -17,6 +17,7 @@
 #include "common/rpc/grpc_log.h"
 #include "common/rpc/grpc_process.h"
 #include "common/rpc/port_listener.h"
+#include "common/rpc/receive_quotas.h"
 #include "common/rpc/rpc_limits.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
@@ -29,11 +30,18 @@ namespace {
 // severalfold before that frees memory, so the quota is a small share.
 // The ports for chunks have their own, so that data cancels no stream of consensus or heartbeats.
 const grpc::ResourceQuota& ReceiveBuffersOfProcess(bool for_chunks) {
-  const auto make = [](const char* name) {
-    return &(new grpc::ResourceQuota(name))->Resize(ProcessMemoryBudget().rpc_buffer_bytes);
-  };
-  static const auto* const chunks = make("chunks");
-  static const auto* const others = make("servers");
+  static auto* const chunks = new grpc::ResourceQuota("chunks");
+  static auto* const others = new grpc::ResourceQuota("servers");
+  static std::mutex mu;
+  static bool has_chunks = false;
+  static bool has_others = false;
+  const std::lock_guard<std::mutex> lock(mu);
+  if (bool& has_kind = for_chunks ? has_chunks : has_others; !has_kind) {
+    has_kind = true;
+    const uint64_t share = ProcessMemoryBudget().rpc_buffer_bytes;
+    chunks->Resize(ReceiveQuotaBytes(share, /*for_chunks=*/true, has_chunks && has_others));
+    others->Resize(ReceiveQuotaBytes(share, /*for_chunks=*/false, has_chunks && has_others));
+  }
   return for_chunks ? *chunks : *others;
 }
 

@@ -5,6 +5,7 @@
 
 #include "common/base/byte_units.h"
 #include "common/env/process_memory.h"
+#include "common/rpc/receive_quotas.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -17,6 +18,15 @@ TEST(MemoryBudgetTest, SharesLeaveAQuarterFree) {
     for (const auto& [name, bytes] : PlanMemoryBudget(usable).Shares()) sum += bytes;
     EXPECT_LE(4 * sum, 3 * usable) << usable;
   }
+}
+
+TEST(MemoryBudgetTest, AllPortsDivideOneShareOfReceiveBuffers) {
+  uint64_t sum = 0;
+  for (const bool for_chunks : {false, true}) {
+    EXPECT_EQ(ReceiveQuotaBytes(MiB(32), for_chunks, /*has_both_kinds=*/false), MiB(32));
+    sum += ReceiveQuotaBytes(MiB(32), for_chunks, /*has_both_kinds=*/true);
+  }
+  EXPECT_EQ(sum, MiB(32));
 }
 
 TEST(MemoryBudgetTest, AnyLimitGivesSharesThatWork) {
