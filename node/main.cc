@@ -274,7 +274,7 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> endpoint,
                    s3::Endpoint::Start(s3, store.client()));
   services.Start(store.client(), store.controllers_from_here(), *endpoint,
-                 options.console.ServesAdminApi(options.s3));
+                 options.console.ServesAdminApi(options.s3), s3.admission.deadline);
   const absl::Cleanup stop_services = [&services] { services.Stop(absl::ZeroDuration()); };
   if (!secret_supplied) {
     RETURN_IF_ERROR(run([&]() -> absl::Status {

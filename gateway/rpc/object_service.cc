@@ -78,6 +78,12 @@ const google::protobuf::ServiceDescriptor& ObjectServiceDescriptor() {
 
 absl::Status HandleObjectCall(client::Client& client, s3::Router& router, BlockingCall& rpc,
                               ObjectCallSummary& summary) {
+  return HandleObjectCall(client, router, rpc, summary, [] { return absl::OkStatus(); });
+}
+
+absl::Status HandleObjectCall(client::Client& client, s3::Router& router, BlockingCall& rpc,
+                              ObjectCallSummary& summary,
+                              absl::FunctionRef<absl::Status()> await_turn) {
   const auto* const method = absl::c_find_if(
       kObjectMethods, [&](const ObjectMethod& one) { return one.name == rpc.method().name(); });
   CHECK(method != std::end(kObjectMethods)) << rpc.method().name();
@@ -85,6 +91,7 @@ absl::Status HandleObjectCall(client::Client& client, s3::Router& router, Blocki
   summary.operation = method->s3_operation;
   ObjectCall call(client, router, rpc, summary);
   absl::Status status = call.Authenticate();
+  if (status.ok()) status = await_turn();
   if (status.ok()) status = method->handler(call);
   call.ticket.Finish(status.ok());
   const s3::S3Error error = s3::ErrorOf(status);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "client/public/client.h"
@@ -36,5 +37,9 @@ absl::Status HandleObjectCall(client::Client& client, s3::Router& router, Blocki
 // The same with a router of its own, which has the default options.
 absl::Status HandleObjectCall(client::Client& client, BlockingCall& call,
                               ObjectCallSummary& summary);
+// Calls `await_turn` after authentication, before it reads a message. Its failure ends the call.
+absl::Status HandleObjectCall(client::Client& client, s3::Router& router, BlockingCall& rpc,
+                              ObjectCallSummary& summary,
+                              absl::FunctionRef<absl::Status()> await_turn);
 
 }  // namespace ballast::gateway_rpc

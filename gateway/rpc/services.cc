@@ -27,6 +27,8 @@
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
 #include "gateway/s3/http/s3_error.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/overload.h"
 #include "gateway/s3/model/plaintext_scan.h"
 #include "gateway/s3/observe/request_record.h"
 #include "protos/admin_options.pb.h"
@@ -43,7 +45,15 @@ size_t ObjectCallsMax() {
   return std::clamp<uint64_t>(ProcessMemoryBudget().usable_bytes / kBytesPerCall, 8, 1024);
 }
 
-// Not yet verified, but a call with a false claim ends at once.
+// A waiting call holds its thread's stack and the 64 KiB that HTTP/2 lets its caller send unasked.
+size_t WaitingObjectCallsMax() {
+  return std::min<uint64_t>(ProcessMemoryBudget().rpc_buffer_bytes / KiB(512), 2048);
+}
+
+// Leaves threads to authenticate new calls while the queue is full.
+size_t ObjectThreadsMax() { return 2 * ObjectCallsMax() + WaitingObjectCallsMax(); }
+
+// A call with a false claim ends before it uses the share.
 std::string ClaimedShareOf(BlockingCall& call) {
   std::string key = call.Header(kAccessKeyMetadata);
   if (!s3::IsSessionId(key)) return key;
@@ -87,15 +97,15 @@ admin::Requester RequesterOf(BlockingCall& call, s3::Router& router) {
   return requester;
 }
 
-absl::Status HandleAndLogObjectCall(client::Client& client, s3::Router& router,
-                                    BlockingCall& call) {
+absl::Status HandleAndLogObjectCall(client::Client& client, s3::Router& router, BlockingCall& call,
+                                    absl::FunctionRef<absl::Status()> await_turn) {
   const SteadyTime started = RealClock().SteadyNow();
   ObjectCallSummary summary;
   admin::Requester requester = RequesterOf(call, router);
   summary.account = requester.account;
   summary.request_id = requester.request_id;
   summary.peer = requester.peer;
-  absl::Status status = HandleObjectCall(client, router, call, summary);
+  absl::Status status = HandleObjectCall(client, router, call, summary, await_turn);
   if (summary.operation.empty()) return status;
   requester.account = summary.account;
   requester.access_key_id = summary.access_key_id;
@@ -111,6 +121,25 @@ absl::Status HandleAndLogObjectCall(client::Client& client, s3::Router& router,
   record.sent_bytes = summary.sent_bytes;
   router.Observe(record);
   return status;
+}
+
+absl::Status HandleInTurn(client::Client& client, s3::Router& router, BlockingCall& call,
+                          CallShares& shares, absl::Duration queue_deadline) {
+  const std::string share = ClaimedShareOf(call);
+  const bool is_transfer = call.method().name() == "Put" || call.method().name() == "Get";
+  const SteadyTime deadline = RealClock().SteadyNow() + queue_deadline;
+  const auto has_ended = [&] { return call.cancel().cancelled() || router.admission().stopped(); };
+  bool entered = false;
+  const absl::Cleanup leave = [&] {
+    if (entered) shares.Leave(share, is_transfer);
+  };
+  return HandleAndLogObjectCall(client, router, call, [&]() -> absl::Status {
+    entered = shares.Enter(share, is_transfer,
+                           [&] { return has_ended() || RealClock().SteadyNow() >= deadline; });
+    if (entered) return absl::OkStatus();
+    if (!has_ended()) s3::NoteOverload(RealClock().SteadyNow());
+    return s3::MakeError(s3::kSlowDown, "too many calls are running; retry later");
+  });
 }
 
 absl::Status HandleAdminCall(admin::Service& service, BlockingCall& call) {
@@ -134,10 +163,10 @@ absl::Status HandleAdminCall(admin::Service& service, BlockingCall& call) {
 
 Services::Services()
     : admin_rpcs_(admin::Method::Service(), kAdminThreadsMax),
-      object_rpcs_(ObjectServiceDescriptor(), ObjectCallsMax()) {}
+      object_rpcs_(ObjectServiceDescriptor(), ObjectThreadsMax()) {}
 
 void Services::Start(client::Client& client, const std::vector<std::string>& controllers,
-                     s3::Endpoint& endpoint, bool http) {
+                     s3::Endpoint& endpoint, bool http, absl::Duration queue_deadline) {
   admin::Service& service = admin_.emplace(client, controllers, endpoint.router());
   const admin::minio::AdminApi& minio = minio_api_.emplace(service, http);
   http_handler_ = [&service, &minio, http](const s3::Request& request, s3::Response& response) {
@@ -164,17 +193,12 @@ void Services::Start(client::Client& client, const std::vector<std::string>& con
     RETURN_IF_ERROR(CheckOptionalClusterId(call, client));
     return HandleAdminCall(service, call);
   });
-  const auto shares = std::make_shared<CallShares>(ObjectCallsMax());
-  object_rpcs_.Start([&client, &service, shares](BlockingCall& call) -> absl::Status {
-    const std::string share = ClaimedShareOf(call);
-    const bool is_transfer = call.method().name() == "Put" || call.method().name() == "Get";
-    if (!shares->TryEnter(share, is_transfer)) {
-      return MakeError(v1::REASON_OVERLOADED, "too many calls are running; retry later");
-    }
-    const absl::Cleanup leave = [&] { shares->Leave(share, is_transfer); };
-    RETURN_IF_ERROR(CheckOptionalClusterId(call, client));
-    return HandleAndLogObjectCall(client, service.router(), call);
-  });
+  const auto shares = std::make_shared<CallShares>(ObjectCallsMax(), WaitingObjectCallsMax());
+  object_rpcs_.Start(
+      [&client, &service, shares, queue_deadline](BlockingCall& call) -> absl::Status {
+        RETURN_IF_ERROR(CheckOptionalClusterId(call, client));
+        return HandleInTurn(client, service.router(), call, *shares, queue_deadline);
+      });
 }
 
 void Services::Stop(absl::Duration grace) {

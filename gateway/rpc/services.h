@@ -28,7 +28,8 @@ class Services {
   // Once. With `http`, the admin service is also served on the S3 port, in its own form and in MinIO's. `controllers` are as for
   // admin::Service.
   void Start(client::Client& client, const std::vector<std::string>& controllers,
-             s3::Endpoint& endpoint, bool http);
+             s3::Endpoint& endpoint, bool http,
+             absl::Duration queue_deadline = s3::AdmissionOptions().deadline);
   // Must precede the stop of the endpoint, and the end of it and of the client. Idempotent.
   void Stop(absl::Duration grace);
 

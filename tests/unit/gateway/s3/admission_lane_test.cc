@@ -216,12 +216,27 @@ TEST_F(LaneTest, UrgentTransfersAlternateWithOtherShares) {
 }
 
 TEST(CallSharesTest, NeitherTransfersNorOneShareTakeAllCalls) {
-  gateway_rpc::CallShares shares(8);
-  for (int i = 0; i < 5; ++i) EXPECT_EQ(shares.TryEnter("a", true), i < 4);
-  for (int i = 0; i < 3; ++i) EXPECT_EQ(shares.TryEnter("b", true), i < 2);
-  EXPECT_TRUE(shares.TryEnter("b", false));
+  gateway_rpc::CallShares shares(8, 8);
+  const auto at_once = [] { return true; };
+  for (int i = 0; i < 5; ++i) EXPECT_EQ(shares.Enter("a", true, at_once), i < 4);
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(shares.Enter("b", true, at_once), i < 2);
+  EXPECT_TRUE(shares.Enter("b", false, at_once));
   shares.Leave("a", true);
-  EXPECT_TRUE(shares.TryEnter("a", true));
+  EXPECT_TRUE(shares.Enter("a", true, at_once));
+}
+
+TEST(CallSharesTest, ACallAboveTheLimitWaitsInABoundedQueue) {
+  gateway_rpc::CallShares shares(2, 1);
+  const auto never = [] { return false; };
+  ASSERT_TRUE(shares.Enter("a", false, never));
+  ASSERT_TRUE(shares.Enter("b", false, never));
+  const auto while_waiting = [&] {
+    EXPECT_FALSE(shares.Enter("d", false, never));
+    shares.Leave("a", false);
+    return false;
+  };
+  EXPECT_TRUE(shares.Enter("c", false, while_waiting));
+  EXPECT_FALSE(shares.Enter("d", false, [] { return true; }));
 }
 
 TEST_F(LaneTest, RandomTransfersAllEndWithinTheMemory) {
