@@ -6,6 +6,7 @@
 #include <deque>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -14,6 +15,7 @@
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server_call.h"
+#include "common/rpc/slow_server.h"
 #include "common/security/crypto.h"
 #include "common/security/join_token.h"
 #include "common/types/error.h"
@@ -22,7 +24,6 @@
 namespace ballast::standalone {
 namespace {
 
-constexpr absl::Duration kAuthorityTimeout = absl::Seconds(2);
 constexpr absl::Duration kEnrollTimeout = absl::Seconds(10);
 constexpr size_t kProofNonceBytes = 32;
 constexpr size_t kAddressesTriedMax = 64;
@@ -56,9 +57,10 @@ absl::Status Verify(const v1::JoinToken& token, const std::string& address,
 
 }  // namespace
 
-absl::StatusOr<Enrollment> Enrollment::Begin(const v1::JoinToken& token) {
+absl::StatusOr<Enrollment> Enrollment::Begin(const v1::JoinToken& token, absl::Duration timeout) {
   std::deque<std::string> queue(token.addresses().begin(), token.addresses().end());
   std::set<std::string> asked;
+  std::vector<std::string> silent;
   absl::Status failure = absl::UnavailableError(
       absl::StrCat("the cluster does not respond at ", absl::StrJoin(token.addresses(), ", ")));
   while (!queue.empty() && asked.size() < kAddressesTriedMax) {
@@ -67,9 +69,15 @@ absl::StatusOr<Enrollment> Enrollment::Begin(const v1::JoinToken& token) {
     if (!ValidateAddress(address).ok() || !asked.insert(address).second) continue;
     v1::GetAuthorityRequest request;
     request.set_nonce(security::RandomBytes(kProofNonceBytes));
+    const SteadyTime begin = RealClock().SteadyNow();
     const auto response = CallServer<v1::GetAuthorityResponse>(*MakeEnrollmentChannel(address, ""),
-                                                               "", request, kAuthorityTimeout);
+                                                               "", request, timeout);
     if (!response.ok()) {
+      // A handshake that takes too long is UNAVAILABLE.
+      if (absl::IsDeadlineExceeded(response.status()) ||
+          RealClock().SteadyNow() - begin >= kAuthorityTimeout) {
+        silent.push_back(address);
+      }
       const v1::ErrorDetail detail = DetailOf(response.status()).value_or(v1::ErrorDetail());
       queue.push_front(detail.leader_address());
       if (detail.reason() != v1::REASON_UNSPECIFIED && IsRetryable(response.status()) &&
@@ -82,6 +90,12 @@ absl::StatusOr<Enrollment> Enrollment::Begin(const v1::JoinToken& token) {
     failure = Verify(token, address, request.nonce(), *response);
     if (failure.ok()) return Enrollment(address, *response, token.secret());
   }
+  if (!IsRetryable(failure) || ReasonOf(failure) != v1::REASON_UNSPECIFIED) return failure;
+  for (const std::string& address : silent) {
+    if (!AcceptsConnections(address)) continue;
+    return MakeError(v1::REASON_NOT_READY,
+                     absl::StrCat(address, " accepts connections but does not respond yet"));
+  }
   return failure;
 }
 
@@ -89,8 +103,12 @@ absl::StatusOr<v1::EnrollResponse> Enrollment::Call(v1::EnrollRequest request,
                                                     const std::string& key) const {
   request.set_secret(secret_);
   ASSIGN_OR_RETURN(*request.mutable_public_key(), security::PublicKeyOf(key));
-  return CallServer<v1::EnrollResponse>(*MakeEnrollmentChannel(controller_, authority_.authority()),
-                                        cluster_id(), request, kEnrollTimeout);
+  auto response =
+      CallServer<v1::EnrollResponse>(*MakeEnrollmentChannel(controller_, authority_.authority()),
+                                     cluster_id(), request, kEnrollTimeout);
+  if (!absl::IsDeadlineExceeded(response.status())) return response;
+  // It has responded to Begin. If it is gone, the next Begin finds that out.
+  return MakeError(v1::REASON_OUTCOME_UNKNOWN, absl::StrCat(controller_, " responds slowly"));
 }
 
 absl::Status Enrollment::Check(v1::EnrollRequest request, const std::string& key) const {

@@ -16,15 +16,20 @@ namespace ballast::standalone {
 // Certificates and S3 signatures stop working if clocks differ by much more.
 inline constexpr absl::Duration kClockSkewAllowed = absl::Minutes(5);
 
+// For the first response of a controller.
+inline constexpr absl::Duration kAuthorityTimeout = absl::Seconds(2);
+
 class Enrollment {
  public:
   // Finds the leading controller among `token.addresses` and those that they name, and verifies
   // that it is the cluster's: by `token.authority_sha256` or, if that is empty, by its proof that it
   // knows `token.secret`. Sends nothing secret. One attempt at each address.
-  //   UNAVAILABLE           no leader responds; with the reason of a controller, if one gave any
+  //   UNAVAILABLE           no leader responds; with the reason of a controller, if one gave any,
+  //                         or NOT_READY if one accepts connections but is too slow
   //   PERMISSION_DENIED     it is another cluster, or has another secret
   //   FAILED_PRECONDITION   the clocks differ by more than kClockSkewAllowed
-  static absl::StatusOr<Enrollment> Begin(const v1::JoinToken& token);
+  static absl::StatusOr<Enrollment> Begin(const v1::JoinToken& token,
+                                          absl::Duration timeout = kAuthorityTimeout);
 
   const std::string& cluster_id() const { return authority_.cluster_id(); }
   const std::string& controller() const { return controller_; }

@@ -378,7 +378,12 @@ class Joiner {
   }
 
   absl::Status Attempt(const v1::JoinToken& token) {
-    ASSIGN_OR_RETURN(const Enrollment enrollment, Enrollment::Begin(token));
+    const absl::StatusOr<Enrollment> begun = Enrollment::Begin(token, authority_timeout_);
+    if (ReasonOf(begun.status()) == v1::REASON_NOT_READY && !IsCurrentNode()) {
+      authority_timeout_ = std::min(authority_timeout_ * 2, kTokenJoinLimit);
+    }
+    RETURN_IF_ERROR(begun.status());
+    const Enrollment& enrollment = *begun;
     if (stored_.has_certificate() && !stored_.cluster_id.empty() &&
         stored_.cluster_id != enrollment.cluster_id()) {
       return OtherCluster(Disks().front());
@@ -439,6 +444,7 @@ class Joiner {
   FileSystem& fs_;
   const std::string s3_address_;
   StoreOptions& options_;
+  absl::Duration authority_timeout_ = kAuthorityTimeout;
   std::vector<std::string> used_;  // disks that hold a part of a store
   std::unique_ptr<security::SecurityStore> security_;
   security::StoredSecurity stored_;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/start_wait.h"
 
-#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
@@ -43,11 +42,7 @@ absl::Status Retry(absl::FunctionRef<absl::Duration(const absl::Status&)> time_l
 
 }  // namespace
 
-bool StopIsPending() {
-  sigset_t pending;
-  return sigpending(&pending) == 0 &&
-         (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
-}
+bool StopIsPending() { return IsStopSignalPending(); }
 
 void ExplainThreadShortage() {
   static const std::terminate_handler previous = std::set_terminate([] {

@@ -58,6 +58,12 @@ int WaitForStop(const std::function<void()>& reload) {
 
 bool IsStopRequested() { return requested.load() != 0; }
 
+bool IsStopSignalPending() {
+  sigset_t pending;
+  return sigpending(&pending) == 0 &&
+         (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
+}
+
 void RequestStop(int exit_code) {
   int none = 0;
   requested.compare_exchange_strong(none, exit_code);

@@ -22,5 +22,7 @@ int WaitForStop(const std::function<void()>& reload);
 void RequestStop(int exit_code);
 // True after RequestStop with a code other than 0.
 bool IsStopRequested();
+// True if a stop signal has arrived before WaitForStop.
+bool IsStopSignalPending();
 
 }  // namespace ballast

@@ -8,7 +8,7 @@ if(BALLAST_GRPC)
     SOURCES buffer_pool.cc bulk_channel.cc channel_pool.cc direct_call.cc grpc_log.cc grpc_process.cc grpc_server.cc
             call_gate.cc connection_table.cc dialing.cc shared_channel.cc port_listener.cc process_security.cc rpc_roles.cc
             health_check.cc own_address.cc peer_watch.cc raw_block_codec.cc shardctl_client.cc shardctl_watcher.cc status_bridge.cc
-            trust_agent.cc unary_call.cc address_lookups.cc bulk_dialer.cc bulk_frame.cc bulk_listener.cc
+            trust_agent.cc unary_call.cc address_lookups.cc bulk_dialer.cc bulk_frame.cc bulk_listener.cc slow_server.cc
     DEPS common_env common_retry common_security common_types ballast_grpc gRPC::grpc++)
   target_link_libraries(common_rpc PRIVATE gRPC::grpc gRPC::grpc++_reflection)
   target_compile_definitions(common_rpc PRIVATE BALLAST_GRPC_MINOR=${gRPC_VERSION_MINOR})

@@ -20,6 +20,7 @@
 #include "common/metrics/exporter.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/process_security.h"
+#include "common/rpc/slow_server.h"
 #include "common/rpc/trust_agent.h"
 #include "gateway/rpc/services.h"
 #include "gateway/s3/console/console.h"
@@ -33,6 +34,16 @@ namespace ballast::s3 {
 namespace {
 
 constexpr absl::Duration kStopGrace = absl::Seconds(5);
+
+// Null if a stop signal arrives first.
+absl::StatusOr<std::unique_ptr<client::Client>> ConnectWhenReady(const client::ClientOptions& options) {
+  while (true) {
+    auto connected = client::Client::Connect(options);
+    if (!IsClusterSlow(connected.status(), options.cluster)) return connected;
+    if (IsStopSignalPending()) return std::unique_ptr<client::Client>();
+    options.on_waiting(connected.status().message());
+  }
+}
 
 absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags& console_flags,
                         const std::vector<std::string>& cluster, const std::string& credentials,
@@ -51,7 +62,8 @@ absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags&
   connect.on_waiting = [](absl::string_view text) {
     LogWarning("s3gateway.waiting", {{"why", text}});
   };
-  ASSIGN_OR_RETURN(const std::unique_ptr<client::Client> client, client::Client::Connect(connect));
+  ASSIGN_OR_RETURN(const std::unique_ptr<client::Client> client, ConnectWhenReady(connect));
+  if (client == nullptr) return 0;
   // Without any credentials it obtains them, in memory, when the cluster is secured.
   if (trust == nullptr && !GetProcessSecurity().dials_tls) {
     ASSIGN_OR_RETURN(trust, TrustAgent::OpenForServer(PosixFileSystem(), "", ""));
@@ -72,7 +84,8 @@ absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags&
     start_trust("s3gateway " + flags.Url(endpoint->port()));
   const JobReporter job_reporter(*client, absl::StrCat(flags.listen.substr(0, flags.listen.rfind(':')), ":", endpoint->port()));
   gateway_rpc::Services services;
-  services.Start(*client, cluster, *endpoint, console_flags.ServesAdminApi(flags));
+  services.Start(*client, cluster, *endpoint, console_flags.ServesAdminApi(flags),
+                 options.admission.deadline);
   std::unique_ptr<GrpcServer> grpc_server;
   const absl::Cleanup stop_services = [&] {
     services.Stop(absl::ZeroDuration());

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/start_wait.h"
 
+#include "common/env/tcp_socket.h"
+#include "common/rpc/slow_server.h"
 #include "common/types/error.h"
 #include "gtest/gtest.h"
+#include "node/enrollment.h"
 
 namespace ballast::standalone {
 namespace {
@@ -27,6 +30,22 @@ TEST(StartWaitTest, APortInUseOrDamageIsNoTimeout) {
   EXPECT_FALSE(IsStartTimeout(absl::OkStatus(), absl::Minutes(1)));
   EXPECT_TRUE(IsStartTimeout(absl::UnavailableError("no response"), absl::Seconds(10)));
   EXPECT_TRUE(IsStartTimeout(absl::DeadlineExceededError("late"), absl::Seconds(1)));
+}
+
+TEST(StartWaitTest, ASilentPortIsWaitedForAndAClosedOneIsNot) {
+  const std::vector<OwnedDescriptor> sockets = ListenOnTcp("127.0.0.1:0");
+  ASSERT_EQ(sockets.size(), 1u);
+  const std::string address = LocalEndpointOf(sockets[0].get()).value().ToString();
+  v1::JoinToken token;
+  token.add_addresses(address);
+  const auto join = [&] { return Enrollment::Begin(token, absl::Milliseconds(50)).status(); };
+  EXPECT_EQ(ReasonOf(join()), v1::REASON_NOT_READY);
+  EXPECT_TRUE(IsClusterSlow(absl::UnavailableError("no response"), {address}));
+  EXPECT_FALSE(IsClusterSlow(absl::PermissionDeniedError("revoked"), {address}));
+
+  ASSERT_EQ(::shutdown(sockets[0].get(), SHUT_RDWR), 0);
+  EXPECT_EQ(join(), absl::UnavailableError("the cluster does not respond at " + address));
+  EXPECT_FALSE(IsClusterSlow(absl::UnavailableError("no response"), {address}));
 }
 
 }  // namespace
