@@ -145,7 +145,7 @@ absl::Status MetadataClient::CallUntilDone(RetryLoop& loop, const Target& target
       return loop.Explain(route->alone ? status : SayIfNobodyLeads(route->group, status));
     }
     if (loop.tries() % kTriesBeforeRefresh == 0 &&
-        (route->alone || loop.elapsed() > kElectionMax)) {
+        (route->alone || loop.elapsed() > kElectionMax * env_.pace.Factor(env_.pacer.Now()))) {
       routing_.Refresh(*route).IgnoreError();
     }
   }

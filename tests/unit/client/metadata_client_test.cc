@@ -59,6 +59,19 @@ TEST_F(MetadataClientTest, FollowsTheLeaderAndStaysThere) {
   EXPECT_EQ(pacer_.waited(), absl::ZeroDuration());
 }
 
+TEST_F(MetadataClientTest, DoesNotWaitForTheControllersDuringASlowElection) {
+  ASSERT_OK(PutValue("a", "1"));
+  for (int i = 0; i < 2; ++i) {
+    const SteadyTime begin = pacer_.Now();
+    pacer_.Wait(absl::Seconds(2), nullptr);
+    environment_.pace.OnSuccess(begin, pacer_.Now());
+  }
+  const int fetches = cluster_.fetches();
+  master_.Inject("PutInline", {NotReadyError("electing", absl::Milliseconds(500)), false}, 6);
+  ASSERT_OK(PutValue("a", "2"));
+  EXPECT_EQ(cluster_.fetches(), fetches);
+}
+
 TEST_F(MetadataClientTest, ALostAnswerIsRetriedWithTheSameIdentityAndAppliedOnce) {
   master_.Inject("PutInline", {absl::UnavailableError("connection lost"), true}, 3);
   ASSERT_OK_AND_ASSIGN(const auto put, PutValue("a", "1"));
