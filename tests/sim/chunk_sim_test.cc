@@ -15,6 +15,7 @@
 #include "common/base/log.h"
 #include "common/routing/shard_router.h"
 #include "gtest/gtest.h"
+#include "tests/harness/scaled.h"
 #include "tests/sim/chunk_cluster.h"
 #include "tests/sim/chunk_faults.h"
 #include "tests/sim/seeds.h"
@@ -22,7 +23,7 @@
 namespace ballast::testing {
 namespace {
 
-std::pair<uint64_t, uint64_t> Seeds() { return SimSeeds(1, Scaled(8, 40)); }
+std::pair<uint64_t, uint64_t> Seeds() { return SimSeeds(1, Scaled(4, 40)); }
 
 ChunkCluster::Profile ProfileOf(uint64_t seed, bool real_logs, size_t groups) {
   Rng rng(seed * 7919);

@@ -11,6 +11,7 @@
 #include "common/security/security_directory.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/server_identity.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/sim_scheduler.h"
 #include "tests/unit/backup/sample_backup.h"
 
@@ -243,8 +244,9 @@ bool InterruptAndRepeat(uint64_t step, bool force, bool power_loss) {
 TEST(RestoreCrashTest, CanBeRepeatedAfterAKillOrPowerLossAtEveryStep) {
   for (const bool force : {false, true}) {
     for (const bool power_loss : {false, true}) {
-      uint64_t step = 1;
-      while (!InterruptAndRepeat(step, force, power_loss) && !HasFailure()) ++step;
+      const uint64_t stride = ::ballast::testing::Scaled(2, 1);
+      uint64_t step = power_loss ? 1 : stride;
+      while (!InterruptAndRepeat(step, force, power_loss) && !HasFailure()) step += stride;
       EXPECT_GT(step, 50u);
     }
   }

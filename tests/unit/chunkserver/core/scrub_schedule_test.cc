@@ -10,6 +10,7 @@
 #include "common/base/rng.h"
 #include "common/types/limits.h"
 #include "gtest/gtest.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/hex_example.h"
 #include "tests/support/status_matchers.h"
 
@@ -190,7 +191,7 @@ TEST(ScrubScheduleTest, ItGoesOnWhereItWasAfterARestart) {
   for (size_t i = 0; i < 5000; ++i) {
     store.chunks[rng.Next() >> 16] = Store::Chunk{.bytes = MiB(512)};
   }
-  for (int i = 0; i < 20; ++i) {
+  for (uint64_t i = 0; i < ::ballast::testing::Scaled(10, 20); ++i) {
     store.Run(kDay + static_cast<uint32_t>(rng.Below(kDay)), period, Unhindered);
     store.Restart();
     EXPECT_LE(store.OldestAge(), 1.05 * period);

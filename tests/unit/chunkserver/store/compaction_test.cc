@@ -9,6 +9,7 @@
 #include "common/types/error.h"
 #include "services/chunkserver/control/compactor.h"
 #include "services/chunkserver/store/folder_audit.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/sim_scheduler.h"
 #include "tests/unit/chunkserver/store/packed_fixture.h"
 
@@ -245,6 +246,7 @@ TEST(PackedCrashTest, AcknowledgedWritesAndDeletesSurviveACrashAtEveryStep) {
   SetLogLevel(LogLevel::kError);
   for (uint64_t step = 1;; ++step) {
     for (uint64_t seed = 0; seed < 5; ++seed) {
+      if (!::ballast::testing::TakesTurn(seed, 5, step)) continue;
       SCOPED_TRACE(absl::StrCat("step ", step, ", seed ", seed));
       Rng rng(step * 100 + seed);
       PackedStore disk(KiB(96));

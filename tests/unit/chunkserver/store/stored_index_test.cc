@@ -10,6 +10,7 @@
 #include "services/chunkserver/core/seek_budget.h"
 #include "services/chunkserver/store/folder_audit.h"
 #include "services/chunkserver/store/sealed_text.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/hex_example.h"
 #include "tests/unit/chunkserver/store/packed_fixture.h"
 
@@ -115,6 +116,7 @@ TEST(StoredIndexTest, EveryCrashPointKeepsAcknowledgedWritesAndDeletes) {
   SetLogLevel(LogLevel::kError);
   for (uint64_t step = 1; !HasFailure(); ++step) {
     for (uint64_t seed = 0; seed < 3; ++seed) {
+      if (!::ballast::testing::TakesTurn(seed, 3, step)) continue;
       SCOPED_TRACE(absl::StrCat("step ", step, ", seed ", seed));
       Rng rng(step * 100 + seed);
       IndexedStore disk;

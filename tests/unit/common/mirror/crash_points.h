@@ -11,8 +11,8 @@ namespace ballast::mirror {
 
 using Action = std::function<void(MirroredStore&)>;
 
-// Without --full, a loop takes every fifth operation, and each loop begins at another one.
-inline const uint64_t kStride = ballast::testing::Scaled(5, 1);
+// Without --full, a loop takes every 11th operation, and each loop begins at another one.
+inline const uint64_t kStride = ballast::testing::Scaled(11, 1);
 
 inline uint64_t FirstPoint() {
   static uint64_t loops = 0;

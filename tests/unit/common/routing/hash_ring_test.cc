@@ -17,6 +17,7 @@
 #include "common/routing/shard_router.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast {
@@ -213,7 +214,7 @@ TEST(HashRingTest, ChangesMoveOnlyTheChangedServersKeysAndAsManyAsTheyMust) {
   Rng rng(41);
   HashRing ring = Equal(8, 100);
   double over_sigma = 0;
-  const int kChanges = 300;
+  const int kChanges = static_cast<int>(::ballast::testing::Scaled(60, 300));
   for (int step = 0; step < kChanges; ++step) {
     const std::string id = absl::StrCat("server", rng.Below(20));
     const uint32_t at = ring.IndexOf(id);

@@ -2,6 +2,7 @@
 // Moves that meet deaths, other leaders, drains and each other, at every step, in virtual time.
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
+#include "tests/harness/scaled.h"
 #include "tests/unit/master/leader/healing_fixture.h"
 
 namespace ballast::master {
@@ -11,6 +12,7 @@ using ::testing::SizeIs;
 
 // A move takes some 80 ms here: what is at every other millisecond happens between any two steps.
 constexpr int kStepsMs = 110;
+const int kRaceStride = static_cast<int>(::ballast::testing::Scaled(3, 1));
 
 class HealingRacesTest : public HealingTest {
  protected:
@@ -35,7 +37,7 @@ TEST_F(HealingRacesTest, ASourceOrTargetThatDiesAtAnyStepOfAMoveCostsNoReplica) 
   Eager();
   int moves = 0;
   for (const uint32_t victim : {1u, 4u}) {
-    for (int step = 0; step < kStepsMs; step += 6) {
+    for (int step = 0; step < kStepsMs; step += 6 * kRaceStride) {
       SCOPED_TRACE(absl::StrCat("server ", victim, " after ", step, " ms"));
       const ChunkHandle handle = Store({1, 2, 3}).handle;
       sim_.RunFor(absl::Seconds(6));
@@ -57,7 +59,7 @@ TEST_F(HealingRacesTest, ASourceOrTargetThatDiesAtAnyStepOfAMoveCostsNoReplica) 
 TEST_F(HealingRacesTest, AMasterThatIsRestartedAtAnyStepOfAMoveFinishesOrForgetsIt) {
   StartServers(5);
   Eager();
-  for (int step = 0; step < kStepsMs; step += 2) {
+  for (int step = 0; step < kStepsMs; step += 2 * kRaceStride) {
     SCOPED_TRACE(absl::StrCat("after ", step, " ms"));
     const ChunkHandle handle = Store({1, 2, 3}).handle;
     sim_.RunFor(absl::Seconds(6));
@@ -77,7 +79,7 @@ TEST_F(HealingRacesTest, AMasterThatIsRestartedAtAnyStepOfAMoveFinishesOrForgets
 TEST_F(HealingRacesTest, AChunkThatIsDeletedAtAnyStepOfItsMoveLeavesNothing) {
   StartServers(4);
   Eager();
-  for (int step = 0; step < kStepsMs; step += 2) {
+  for (int step = 0; step < kStepsMs; step += 2 * kRaceStride) {
     SCOPED_TRACE(absl::StrCat("after ", step, " ms"));
     const Written written = Store({1, 2, 3});
     sim_.RunFor(absl::Seconds(6));
@@ -95,7 +97,7 @@ TEST_F(HealingRacesTest,
   StartServers(6);
   Eager();
   for (const uint32_t drained : {1u, 4u}) {
-    for (int step = 0; step < kStepsMs; step += 6) {
+    for (int step = 0; step < kStepsMs; step += 6 * kRaceStride) {
       SCOPED_TRACE(absl::StrCat("server ", drained, " after ", step, " ms"));
       const ChunkHandle handle = Store({1, 2, 3}).handle;
       sim_.RunFor(absl::Seconds(6));
@@ -114,7 +116,7 @@ TEST_F(HealingRacesTest,
 TEST_F(HealingRacesTest, TwoOperatorsWhoMoveAChunkOppositeWaysCostNoReplica) {
   StartServers(5);
   Eager();
-  for (int step = 0; step < kStepsMs; step += 3) {
+  for (int step = 0; step < kStepsMs; step += 3 * kRaceStride) {
     SCOPED_TRACE(absl::StrCat("after ", step, " ms"));
     const ChunkHandle handle = Store({1, 2, 3}).handle;
     sim_.RunFor(absl::Seconds(6));
@@ -132,7 +134,7 @@ TEST_F(HealingRacesTest, TwoOperatorsWhoMoveAChunkOppositeWaysCostNoReplica) {
 TEST_F(HealingRacesTest, DrainAndUndrainAtAnyMomentCostNoReplica) {
   StartServers(5);
   Eager();
-  for (int step = 0; step < 2 * kStepsMs; step += 6) {
+  for (int step = 0; step < 2 * kStepsMs; step += 6 * kRaceStride) {
     SCOPED_TRACE(absl::StrCat("after ", step, " ms"));
     const ChunkHandle handle = Store({1, 2, 3}).handle;
     sim_.RunFor(absl::Seconds(6));

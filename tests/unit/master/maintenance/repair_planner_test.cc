@@ -3,6 +3,7 @@
 
 #include "common/base/byte_units.h"
 #include "gtest/gtest.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/maintenance/planner_cluster.h"
 
@@ -220,7 +221,7 @@ TEST_F(RepairPlannerTest, SpreadingEndsAndNeverGoesInCircles) {
     server.accepts = rng_.Below(10) > 0;
     if (rng_.Below(4) == 0) server.used_bytes = server.capacity_bytes;
   }
-  for (int i = 0; i < 500; ++i) {
+  for (uint64_t i = 0; i < ::ballast::testing::Scaled(100, 500); ++i) {
     std::set<ServerIndex> on;
     while (on.size() < 3) on.insert(S(static_cast<uint32_t>(1 + rng_.Below(3000))));
     ChunkStatus picture = Picture(on, 3);
