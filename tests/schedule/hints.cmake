@@ -2,7 +2,7 @@
 # Makes ctest start long entries first, also in a new clone, where it has no times of an earlier run.
 # COST is roughly the seconds that an entry takes beside others. Names that a preset lacks are ignored.
 
-set_tests_properties(console_browser_e2e master_database_test upgrade_fixtures_e2e PROPERTIES COST 200)
+set_tests_properties(console_browser_e2e master_database_test upgrade_fixtures_e2e PROPERTIES COST 300)
 set_tests_properties(cluster_growth_e2e cluster_erasure_e2e cluster_sick_member_e2e mirror_crash_test
   packages_node_package_e2e packages_python_package_e2e same_answers_test s3_clients_e2e PROPERTIES COST 120)
 set_tests_properties(
@@ -12,15 +12,18 @@ set_tests_properties(
 set_tests_properties(
   backup_ballastd_e2e chaos_ballastd_e2e chunk_sim_test client_away_e2e client_e2e cluster_access_e2e cluster_join_e2e
   compose_replicated_e2e deletes_e2e disks_loss_e2e erasure_disks_e2e erasure_objects_e2e erasure_protection_e2e
-  chaos_claims_e2e groups_e2e scale_database_e2e
+  chaos_claims_e2e groups_e2e host_cluster_e2e replication_faults_e2e scale_database_e2e versions_undelete_e2e
   PROPERTIES COST 50)
 set_tests_properties(
   console_machines_e2e console_server_e2e disk_e2e erasure_cluster_e2e failover_machine_loss_e2e group_status_e2e
   healing_e2e s3_import_ballastd_e2e servers_e2e standalone_e2e status_disks_e2e status_full_disks_e2e writes_e2e
   access_identities_e2e admin_methods_e2e minio_admin_routes_e2e oidc_login_e2e
+  replication_delivery_e2e replication_recovery_e2e replication_standby_e2e scale_damage_e2e versions_history_e2e
   PROPERTIES COST 30)
 
+# An entry with PROCESSORS gets its slots only at the start, from another such entry, or when all others have ended.
+# These costs make them follow each other from the start.
 # Their clients never pause, so they keep more than one processor busy.
-set_tests_properties(linearizable_e2e partition_e2e s3_linearizable_e2e PROPERTIES COST 30 PROCESSORS 2)
+set_tests_properties(linearizable_e2e partition_e2e s3_linearizable_e2e PROPERTIES COST 250 PROCESSORS 2)
 # Ten machines with the default election timeout: starved of processor time, they also starve the clusters beside them.
-set_tests_properties(cluster_master_groups_e2e PROPERTIES COST 100 PROCESSORS 3)
+set_tests_properties(cluster_master_groups_e2e PROPERTIES COST 400 PROCESSORS 3)
