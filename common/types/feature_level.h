@@ -21,9 +21,12 @@ namespace ballast {
 //   10  master groups that follow the cluster; rotation of the certificate authority and the sealing key
 //   11  the store's own records are in the metadata at any size, and name the level that they need
 //   12  queued events are in the database; rate limits of users and buckets
+//   13  bucket rules are stored once for a group; spare drafts
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.
-inline constexpr FeatureLevel kFeatureLevelSupported = 12;
+inline constexpr FeatureLevel kFeatureLevelSupported = 13;
+
+inline constexpr FeatureLevel kSpaceSavingLevel = 13;
 
 }  // namespace ballast
