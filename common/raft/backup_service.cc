@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 
 namespace ballast {
@@ -15,9 +14,10 @@ constexpr absl::Duration kExportIdleMax = absl::Minutes(10);
 }  // namespace
 
 BackupService::BackupService(Executor& executor, const MemberIdentity& identity,
-                             const StateMachine& machine)
+                             const StateMachine& machine, ReadPool pool)
     : identity_(identity),
       machine_(machine),
+      pool_(std::move(pool)),
       rpcs_(executor, {identity.service, identity.cluster_id, identity.Addresses(), identity.node},
             [this] { return log_; }) {}
 
@@ -42,7 +42,7 @@ grpc::ServerUnaryReactor* BackupService::ReadExport(grpc::CallbackServerContext*
                                                     v1::ReadExportResponse* response) {
   return rpcs_.Start(
       context, absl::OkStatus(), rpcs_.NotServing(),
-      [this, request, response](UnaryAnswer call) { call.Finish(Read(*request, *response)); });
+      [this, request, response](UnaryAnswer call) { Read(*request, *response, std::move(call)); });
 }
 
 grpc::ServerUnaryReactor* BackupService::EndExport(grpc::CallbackServerContext* context,
@@ -77,15 +77,24 @@ absl::Status BackupService::Begin(v1::BeginExportResponse& response) {
   return absl::OkStatus();
 }
 
-absl::Status BackupService::Read(const v1::ReadExportRequest& request,
-                                 v1::ReadExportResponse& response) {
+void BackupService::Read(const v1::ReadExportRequest& request, v1::ReadExportResponse& response,
+                         UnaryAnswer call) {
   const auto found = exports_.find(request.export_id());
   if (found == exports_.end()) {
-    return absl::NotFoundError("the export has ended: it timed out, or the server restarted");
+    return call.Finish(
+        absl::NotFoundError("the export has ended: it timed out, or the server restarted"));
   }
   rpcs_.executor().Cancel(std::exchange(found->second.expiry, ScheduleExpiry(found->first)));
-  ASSIGN_OR_RETURN(response, found->second.state.Read(request.sequence()));
-  return absl::OkStatus();
+  store::BlockingRead pending;
+  auto piece = found->second.state.Read(request.sequence(), &pending);
+  if (pending) {
+    return RunBlockingRead(pool_, rpcs_.executor(), std::move(pending),
+                           [this, &request, &response, call = std::move(call)]() mutable {
+                             Read(request, response, std::move(call));
+                           });
+  }
+  if (piece.ok()) response.Swap(&*piece);
+  call.Finish(piece.status());
 }
 
 void BackupService::End(uint64_t id) {

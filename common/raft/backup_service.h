@@ -6,6 +6,7 @@
 
 #include "common/raft/log_rpcs.h"
 #include "common/raft/member_folder.h"
+#include "common/raft/read_pool.h"
 #include "common/raft/state_export.h"
 #include "protos/backup_service.grpc.pb.h"
 
@@ -13,11 +14,12 @@ namespace ballast {
 
 // The Backup RPCs of one member of a replicated group.
 //
-// Concurrency: methods run on gRPC's threads; all state belongs to `executor`.
+// Concurrency: methods run on gRPC's threads; all state belongs to `executor`. `pool` reads the disk.
 // Lifetime: as LogRpcs. `identity` and `machine` outlive this.
 class BackupService final : public v1::Backup::CallbackService {
  public:
-  BackupService(Executor& executor, const MemberIdentity& identity, const StateMachine& machine);
+  BackupService(Executor& executor, const MemberIdentity& identity, const StateMachine& machine,
+                ReadPool pool = nullptr);
 
   // On the executor. Null ends all exports.
   void Attach(ReplicatedLog* log);
@@ -39,12 +41,14 @@ class BackupService final : public v1::Backup::CallbackService {
   };
 
   absl::Status Begin(v1::BeginExportResponse& response);
-  absl::Status Read(const v1::ReadExportRequest& request, v1::ReadExportResponse& response);
+  void Read(const v1::ReadExportRequest& request, v1::ReadExportResponse& response,
+            UnaryAnswer call);
   void End(uint64_t id);
   Executor::TimerId ScheduleExpiry(uint64_t id);
 
   const MemberIdentity& identity_;
   const StateMachine& machine_;
+  const ReadPool pool_;
   ReplicatedLog* log_ = nullptr;
   LogRpcs rpcs_;
   std::map<uint64_t, Export> exports_;

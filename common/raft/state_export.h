@@ -23,10 +23,13 @@ class StateExport {
   explicit StateExport(const StateMachine& machine);
 
   // Implements ReadExport of protos/backup_service.proto.
-  absl::StatusOr<v1::ReadExportResponse> Read(uint64_t sequence);
+  // With `pending`, it sets that instead of waiting for a disk: run it, and repeat the call.
+  absl::StatusOr<v1::ReadExportResponse> Read(uint64_t sequence,
+                                              store::BlockingRead* pending = nullptr);
 
  private:
-  absl::StatusOr<v1::ReadExportResponse> NextPiece();
+  absl::Status FillBuffer(store::BlockingRead* pending);
+  v1::ReadExportResponse TakePiece();
 
   std::deque<std::pair<std::string, std::unique_ptr<ImagePieces>>> images_;
   std::string buffer_;  // of the first image; a machine may return more than was requested

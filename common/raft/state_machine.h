@@ -28,6 +28,8 @@ class ImagePieces {
   virtual std::string Next(size_t bytes) = 0;
   // The same for callers that can go on if the state cannot be read. It may be called again.
   virtual absl::StatusOr<std::string> TryNext(size_t bytes) { return Next(bytes); }
+  // Null if TryNext(bytes) would now not wait for a disk. Otherwise run the result, and ask again.
+  virtual store::BlockingRead Prepare(size_t /*bytes*/) { return nullptr; }
   // About how many are still to come, for people; 1 and more before the end.
   virtual uint64_t BytesLeft() const = 0;
 };

@@ -37,6 +37,10 @@ struct Checkpoint {
 // once. With `reclaim`, it first compacts away what it can of deleted data.
 using CheckpointWriter = absl::AnyInvocable<absl::StatusOr<Checkpoint>(bool reclaim)>;
 
+// Waits for a disk, on any thread, and returns what hands the result over on the thread that planned
+// it. Both own what they use, so either may be dropped or may outlive that planner.
+using BlockingRead = absl::AnyInvocable<absl::AnyInvocable<void()>()>;
+
 // Reads keys in ascending order, as they were when it was created. One thread at a time.
 class Cursor {
  public:

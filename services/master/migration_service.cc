@@ -44,7 +44,7 @@ grpc::ServerUnaryReactor* MigrationService::FetchShard(grpc::CallbackServerConte
                                                        const v1::FetchShardRequest* request,
                                                        v1::FetchShardResponse* response) {
   return AskSender(context, request, response, [request](ShardSender& sender, auto done) {
-    done(sender.FetchShard(*request));
+    sender.FetchShard(*request, std::move(done));
   });
 }
 

@@ -127,6 +127,7 @@ struct Server::State {
   std::optional<SteadyTime> handed_over_;  // because of damage; on the executor
   std::function<bool()> scrub_failed_;     // may be null
   bool scrub_had_failed_ = false;
+  const ReadPool read_pool_ = [this](Task task) { readers_->Post(std::move(task)); };
   MasterMachine machine_;
   std::unique_ptr<GrpcShardPeers> peers_;
   Member member_;
@@ -160,18 +161,19 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
               {.cluster_id = identity().cluster_id,
                .seed = MakeSeed(),
                .repair = {},
-               .peers = peers_.get()}),
+               .peers = peers_.get(),
+               .read_pool = read_pool_}),
       master_service_(member_, member_, RealClock(),
                       {identity().cluster_id,
                        identity().node,
                        {},
                        DeviceIdOfDirectory(fs, options.folder),
                        options.node_storage,
-                       [this](Task task) { readers_->Post(std::move(task)); },
+                       read_pool_,
                        [this](const absl::Status& status) { return OnDamage(status); }}),
       heartbeat_service_(member_, identity().cluster_id),
       migration_service_(member_, {"the master", identity().cluster_id, {}}),
-      backup_(*executor_, identity(), machine_),
+      backup_(*executor_, identity(), machine_, read_pool_),
       membership_(*executor_, identity()),
       publisher_(identity().cluster_id, options.shardctl),
       transport_(std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {}
@@ -315,7 +317,12 @@ void Server::State::Sweep() {
   if (log_ != nullptr) {
     const bool failed = scrub_failed_ && scrub_failed_();
     if (!std::exchange(scrub_had_failed_, failed) && failed) machine_.SuspectDamage();
-    executor_->RunAfter(machine_.Sweep() ? kSweepPause : kSweepCheck, [this] { Sweep(); });
+    const auto sweep = [this] {
+      if (log_ == nullptr) return;
+      executor_->RunAfter(machine_.Sweep() ? kSweepPause : kSweepCheck, [this] { Sweep(); });
+    };
+    store::BlockingRead read = machine_.PlanSweep();
+    read ? RunBlockingRead(read_pool_, *executor_, std::move(read), sweep) : sweep();
   }
 }
 

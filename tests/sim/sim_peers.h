@@ -31,7 +31,7 @@ class SimPeers final : public master::ShardPeers {
   void FetchShard(GroupId from, const v1::FetchShardRequest& request,
                   Done<v1::FetchShardResponse> done) override {
     Call<v1::FetchShardResponse>(from, std::move(done), [request](auto& sender, auto answer) {
-      answer(sender.FetchShard(request));
+      sender.FetchShard(request, std::move(answer));
     });
   }
   void FetchCommands(GroupId from, const v1::FetchCommandsRequest& request,

@@ -10,6 +10,7 @@
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/env/later.h"
+#include "common/raft/read_pool.h"
 #include "services/master/fleet/fleet.h"
 #include "services/master/fleet/write_safety.h"
 #include "services/master/leader/census_queue.h"
@@ -54,6 +55,7 @@ struct LeaderContext {
   RepairLimits repair = {};
   ShardPeers* peers = nullptr;  // null: shards that come from other groups stay there
   size_t image_piece_bytes;     // of a shard that another group fetches
+  ReadPool read_pool = nullptr;
 };
 
 // Everything that a master does and knows only because it leads: made when its term begins,
@@ -82,6 +84,7 @@ class Leader final : public ChunkObserver {
   SteadyTime Now() const { return context_.clock.SteadyNow(); }
   absl::Time WallNow() const { return context_.clock.WallNow(); }
   Executor& executor() const { return context_.executor; }
+  const ReadPool& read_pool() const { return context_.read_pool; }
   MasterMachine& machine() const { return context_.machine; }
   Proposer& proposer() const { return context_.proposer; }
   MachineCatalog& catalog() { return catalog_; }

@@ -25,6 +25,7 @@ struct MemberOptions {
   RepairLimits repair = {};
   ShardPeers* peers = nullptr;  // see LeaderContext
   size_t image_piece_bytes = KiB(512);
+  ReadPool read_pool = nullptr;
 };
 
 // A member of a group of masters, without its network, disk and log: what lasts longer than a term,

@@ -77,6 +77,24 @@ absl::StatusOr<ShardSender::Fetch*> ShardSender::Find(ShardId shard, uint64_t fe
 
 absl::StatusOr<v1::FetchShardResponse> ShardSender::FetchShard(
     const v1::FetchShardRequest& request) {
+  v1::FetchShardRequest copy = request;
+  return TakePiece(copy, nullptr);
+}
+
+void ShardSender::FetchShard(
+    v1::FetchShardRequest request,
+    absl::AnyInvocable<void(absl::StatusOr<v1::FetchShardResponse>)> done) {
+  store::BlockingRead pending;
+  absl::StatusOr<v1::FetchShardResponse> piece = TakePiece(request, &pending);
+  if (!pending) return done(std::move(piece));
+  RunBlockingRead(leader_.read_pool(), leader_.executor(), std::move(pending),
+                  life_.Guard([this, request, done = std::move(done)]() mutable {
+                    FetchShard(request, std::move(done));
+                  }));
+}
+
+absl::StatusOr<v1::FetchShardResponse> ShardSender::TakePiece(v1::FetchShardRequest& request,
+                                                              store::BlockingRead* pending) {
   const ShardId id(request.shard());
   if (HasNothing(id, ConfigVersion(request.config_version()))) {
     v1::FetchShardResponse response;
@@ -91,16 +109,17 @@ absl::StatusOr<v1::FetchShardResponse> ShardSender::FetchShard(
     }
     Fetch fetch;
     fetch.id = ++next_fetch_;
+    request.set_fetch(fetch.id);
     fetch.image = leader_.machine().BeginImage(ShardImageName(id));
     fetches_[id] = std::move(fetch);
     leader_.machine().SetTap([this](ShardId shard, uint64_t now_ms, const mlog::Command& command) {
       Record(shard, now_ms, command);
     });
   }
-  ASSIGN_OR_RETURN(Fetch* const fetch,
-                   Find(id, request.fetch() == 0 ? next_fetch_ : request.fetch()));
+  ASSIGN_OR_RETURN(Fetch* const fetch, Find(id, request.fetch()));
   if (request.offset_bytes() == fetch->sent_bytes) {
-    RETURN_IF_ERROR(SendNext(*fetch));
+    RETURN_IF_ERROR(SendNext(*fetch, pending));
+    if (pending != nullptr && *pending) return v1::FetchShardResponse();
   }
   if (request.offset_bytes() != fetch->sent_bytes - fetch->piece.size()) {
     return MakeError(v1::REASON_FETCH_ENDED, "this is not the next piece of the image");
@@ -113,8 +132,12 @@ absl::StatusOr<v1::FetchShardResponse> ShardSender::FetchShard(
   return response;
 }
 
-absl::Status ShardSender::SendNext(Fetch& fetch) const {
+absl::Status ShardSender::SendNext(Fetch& fetch, store::BlockingRead* pending) const {
   while (fetch.image != nullptr && fetch.ahead.size() <= piece_bytes_) {
+    if (pending != nullptr) {
+      *pending = fetch.image->Prepare(piece_bytes_);
+      if (*pending) return absl::OkStatus();
+    }
     ASSIGN_OR_RETURN(const std::string read, fetch.image->TryNext(piece_bytes_));
     fetch.ahead += read;
     if (read.empty()) {

@@ -33,6 +33,9 @@ class ShardSender {
   ShardSender(Leader& leader, size_t piece_bytes);
   ~ShardSender();
 
+  void FetchShard(v1::FetchShardRequest request,
+                  absl::AnyInvocable<void(absl::StatusOr<v1::FetchShardResponse>)> done);
+  // The same, but it reads the database on this thread.
   absl::StatusOr<v1::FetchShardResponse> FetchShard(const v1::FetchShardRequest& request);
   void FetchCommands(const v1::FetchCommandsRequest& request,
                      absl::AnyInvocable<void(absl::StatusOr<v1::FetchCommandsResponse>)> done);
@@ -63,7 +66,11 @@ class ShardSender {
     size_t digested = 0;  // so many commands
     SteadyTime used;
   };
-  absl::Status SendNext(Fetch& fetch) const;
+  // With `pending`, these set that instead of waiting for a disk: run it, and repeat the call. For that,
+  // `request` gets the id of a fetch that it begins.
+  absl::StatusOr<v1::FetchShardResponse> TakePiece(v1::FetchShardRequest& request,
+                                                   store::BlockingRead* pending);
+  absl::Status SendNext(Fetch& fetch, store::BlockingRead* pending) const;
 
   // OK if the shard is on its way from here by that configuration.
   absl::Status Check(ShardId shard, ConfigVersion version) const;

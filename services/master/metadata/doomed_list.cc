@@ -23,12 +23,14 @@ void DoomedList::Add(DoomedEntry entry) {
   Count(entry, 1);
   const auto order = std::make_pair(entry.due_ms, entry.generation);
   if (entry.undo != mlog::Doomed::UNDO_WINDOW) grace_order_.insert(order);
-  entries_.emplace(order, std::move(entry));
+  Keep(order);
+  state_->entries.emplace(order, std::move(entry));
 }
 
 DoomedEntry DoomedList::Take(Generation generation) {
   const auto order = std::make_pair(due_of_.extract(generation).mapped(), generation);
-  DoomedEntry entry = std::move(entries_.extract(order).mapped());
+  Keep(order);
+  DoomedEntry entry = std::move(state_->entries.extract(order).mapped());
   grace_order_.erase(order);
   handle_count_ -= CountOf(entry.chunks);
   Count(entry, -1);
@@ -67,12 +69,12 @@ const DoomedEntry* DoomedList::Find(absl::string_view key, Generation generation
 
 const DoomedEntry* DoomedList::Find(Generation generation) const {
   const auto due = due_of_.find(generation);
-  return due == due_of_.end() ? nullptr : &entries_.at({due->second, generation});
+  return due == due_of_.end() ? nullptr : &entries().at({due->second, generation});
 }
 
 bool DoomedList::WalkRestorable(Position& next, size_t& visits_left,
                                 absl::FunctionRef<size_t(const DoomedEntry&)> visit) const {
-  for (auto it = entries_.lower_bound(next); it != entries_.end(); ++it) {
+  for (auto it = entries().lower_bound(next); it != entries().end(); ++it) {
     if (visits_left == 0) {
       next = it->first;
       return true;
@@ -86,12 +88,12 @@ bool DoomedList::WalkRestorable(Position& next, size_t& visits_left,
 void DoomedList::DueBy(uint64_t due_ms, bool keeps_windows, uint64_t until_ms) {
   const auto bound = std::make_pair(due_ms, kLastGeneration);
   for (size_t i = 0; i < kDueByMax; ++i) {
-    auto next = entries_.upper_bound(bound);
+    auto next = entries().upper_bound(bound);
     if (keeps_windows) {
       const auto order = grace_order_.upper_bound(bound);
-      next = order == grace_order_.end() ? entries_.end() : entries_.find(*order);
+      next = order == grace_order_.end() ? entries().end() : entries().find(*order);
     }
-    if (next == entries_.end() || (until_ms != 0 && next->second.due_ms > until_ms)) return;
+    if (next == entries().end() || (until_ms != 0 && next->second.due_ms > until_ms)) return;
     const mlog::Doomed::Undo undo = next->second.undo;
     const bool ends = !keeps_windows && undo != mlog::Doomed::UNDO_UNSPECIFIED;
     Reschedule(next->second.generation, due_ms, ends ? mlog::Doomed::UNDO_ENDED : undo);
@@ -135,7 +137,7 @@ bool DoomedList::Import(const mlog::Doomed& proto, uint64_t last_generation, Chu
     return false;
   }
   const auto order = std::make_pair(entry.due_ms, entry.generation);
-  if (!entries_.empty() && entries_.rbegin()->first >= order) return false;
+  if (!entries().empty() && entries().rbegin()->first >= order) return false;
   if (!ValidateKey(entry.key).ok() || proto.generation() == 0 ||
       proto.generation() > last_generation || proto.chunks_size() == 0 ||
       due_of_.contains(entry.generation)) {
@@ -158,6 +160,33 @@ bool DoomedList::Import(const mlog::Doomed& proto, uint64_t last_generation, Chu
   if (entry.removing ? bytes > entry.size_bytes : bytes != entry.size_bytes) return false;
   Add(std::move(entry));
   return true;
+}
+
+void DoomedList::Keep(const Position& position) {
+  for (DoomedCut* const cut : state_->cuts) {
+    if (position <= cut->read_) continue;
+    const auto [kept, is_new] = cut->kept_.try_emplace(position);
+    const auto now = entries().find(position);
+    if (is_new && now != entries().end()) kept->second = now->second;
+  }
+}
+
+DoomedCut::DoomedCut(const DoomedList& list) : state_(list.state_) { state_->cuts.push_back(this); }
+
+DoomedCut::~DoomedCut() { std::erase(state_->cuts, this); }
+
+std::optional<mlog::Doomed> DoomedCut::Next() {
+  while (true) {
+    const auto now = state_->entries.upper_bound(read_);
+    if (now != state_->entries.end() && (kept_.empty() || now->first < kept_.begin()->first)) {
+      read_ = now->first;
+      return DoomedList::ToProto(now->second);
+    }
+    if (kept_.empty()) return std::nullopt;
+    const auto node = kept_.extract(kept_.begin());
+    read_ = node.key();
+    if (node.mapped().has_value()) return DoomedList::ToProto(*node.mapped());
+  }
 }
 
 }  // namespace ballast::master

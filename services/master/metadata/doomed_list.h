@@ -4,9 +4,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
@@ -19,6 +21,8 @@
 #include "services/master/metadata/runs.h"
 
 namespace ballast::master {
+
+class DoomedCut;
 
 // Chunks of one replaced or deleted generation.
 struct DoomedEntry {
@@ -49,8 +53,8 @@ class DoomedList {
   using Position = std::pair<uint64_t, Generation>;  // (due_ms, generation)
   using Entries = std::map<Position, DoomedEntry>;
 
-  const Entries& entries() const { return entries_; }
-  size_t size() const { return entries_.size(); }
+  const Entries& entries() const { return state_->entries; }
+  size_t size() const { return entries().size(); }
   uint64_t handle_count() const { return handle_count_; }
   // What removing the entries will free on disks, about; less those whose removal has begun.
   uint64_t disk_bytes() const { return disk_bytes_; }
@@ -58,8 +62,8 @@ class DoomedList {
     return entry.removing ? 0 : entry.disk_bytes.value_or(entry.size_bytes * entry.wanted_replicas);
   }
   // When the first and the last entry are due. Requires: size() > 0.
-  uint64_t first_due_ms() const { return entries_.begin()->first.first; }
-  uint64_t last_due_ms() const { return entries_.rbegin()->first.first; }
+  uint64_t first_due_ms() const { return entries().begin()->first.first; }
+  uint64_t last_due_ms() const { return entries().rbegin()->first.first; }
 
   // When the last entry is due that no undo window holds beyond the grace period; 0: there is none.
   uint64_t last_grace_due_ms() const {
@@ -88,7 +92,7 @@ class DoomedList {
 
   // True if some entry is due.
   bool HasDue(uint64_t now_ms) const {
-    return !entries_.empty() && entries_.begin()->first.first <= now_ms;
+    return !entries().empty() && entries().begin()->first.first <= now_ms;
   }
 
   // Entries that would be due later become due at `due_ms`: the first kDueByMax of them, so that it
@@ -107,12 +111,13 @@ class DoomedList {
   template <typename Fn, typename Remaining>
   void TakeDue(uint64_t now_ms, uint64_t handles_max, Fn&& fn, Remaining&& remaining_ms) {
     while (handles_max > 0 && HasDue(now_ms)) {
-      DoomedEntry& entry = entries_.begin()->second;
+      DoomedEntry& entry = state_->entries.begin()->second;
       if (const uint64_t delay_ms = entry.restorable() ? remaining_ms(entry) : 0; delay_ms > 0) {
         Reschedule(entry.generation, now_ms + delay_ms, mlog::Doomed::UNDO_WINDOW);
         --handles_max;
         continue;
       }
+      Keep({entry.due_ms, entry.generation});
       Count(entry, -1);
       entry.removing = true;
       while (handles_max > 0 && !entry.chunks.empty()) {
@@ -132,7 +137,7 @@ class DoomedList {
   // --- image ---
   template <typename Fn>
   void Export(Fn&& fn) const {
-    for (const auto& [order, entry] : entries_) fn(ToProto(entry));
+    for (const auto& [order, entry] : entries()) fn(ToProto(entry));
   }
   // False if it breaks a rule, comes out of order, or names chunks that `table` does not hold or
   // has marked already; its chunks are then marked.
@@ -143,13 +148,41 @@ class DoomedList {
   // `change` is 1 or -1. An entry that is being removed counts for nothing.
   void Count(const DoomedEntry& entry, int change);
 
-  Entries entries_;
+  friend class DoomedCut;
+  struct State {
+    Entries entries;
+    std::vector<DoomedCut*> cuts;
+  };
+  // To be called before anything at `position` changes.
+  void Keep(const Position& position);
+
+  std::shared_ptr<State> state_ = std::make_shared<State>();  // cuts may outlive the list
   absl::btree_map<Generation, uint64_t> due_of_;
   absl::btree_set<Position> grace_order_;  // of those without UNDO_WINDOW
   uint64_t handle_count_ = 0;
   uint64_t disk_bytes_ = 0;
   absl::btree_map<std::pair<ReplicaSource, uint32_t>, uint64_t>
       restorable_;  // by source and replicas
+};
+
+// A list as it was when this was made, read in order while the list changes or goes. Costs memory for
+// the entries that changed and were not read yet.
+class DoomedCut {
+ public:
+  explicit DoomedCut(const DoomedList& list);
+  ~DoomedCut();
+  DoomedCut(const DoomedCut&) = delete;
+  DoomedCut& operator=(const DoomedCut&) = delete;
+
+  // None at the end.
+  std::optional<mlog::Doomed> Next();
+
+ private:
+  friend class DoomedList;
+
+  std::shared_ptr<DoomedList::State> state_;
+  DoomedList::Position read_;  // up to here; no generation is 0
+  std::map<DoomedList::Position, std::optional<DoomedEntry>> kept_;  // beyond it: what was there
 };
 
 }  // namespace ballast::master

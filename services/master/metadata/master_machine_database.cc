@@ -108,6 +108,10 @@ void MasterMachine::SettleSalvage() {
   }
 }
 
+store::BlockingRead MasterMachine::PlanSweep() {
+  return database_ == nullptr ? nullptr : database_->PlanSweep(kSweepRecords);
+}
+
 bool MasterMachine::Sweep() {
   if (database_ == nullptr) return false;
   SalvageIfDamaged();

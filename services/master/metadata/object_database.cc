@@ -184,28 +184,40 @@ std::vector<StoredTable> ObjectDatabase::ClaimTables(ShardId shard) {
   return node ? std::move(node.mapped()) : std::vector<StoredTable>();
 }
 
+store::BlockingRead ObjectDatabase::PlanSweep(size_t records) {
+  if (dropped_.empty()) return nullptr;
+  const TableId table = dropped_.front();
+  return [store = store_, table, records, target = sweep_batch_,
+          batch = SweepBatch{RecordKey(table, swept_),
+                             salvages_}]() mutable -> absl::AnyInvocable<void()> {
+    const auto cursor = store->NewCursor(EndOfPrefix(RecordKey(table, "")), Access::kBulk);
+    for (cursor->Seek(batch.from); cursor->valid() && batch.positions.size() < records;
+         cursor->Next()) {
+      batch.positions.emplace_back(PositionOfRecordKey(cursor->key()));
+    }
+    batch.more = batch.positions.size() == records;
+    batch.failed = !cursor->status().ok();
+    return [target, batch = std::move(batch)]() mutable { *target = std::move(batch); };
+  };
+}
+
 bool ObjectDatabase::Sweep(size_t records) {
   EndSearches();  // a cursor keeps files and write buffers
   if (dropped_.empty()) return false;
   const TableId table = dropped_.front();
-  std::vector<std::string> positions;
-  absl::Status status;
-  {
-    const auto cursor = store_->NewCursor(EndOfPrefix(RecordKey(table, "")), Access::kBulk);
-    for (cursor->Seek(RecordKey(table, swept_)); cursor->valid() && positions.size() < records;
-         cursor->Next()) {
-      positions.emplace_back(PositionOfRecordKey(cursor->key()));
-    }
-    status = cursor->status();
+  if (sweep_batch_->from != RecordKey(table, swept_) || sweep_batch_->salvages != salvages_) {
+    auto hand_over = PlanSweep(records)();
+    hand_over();
   }
-  for (const std::string& position : positions) Erase(table, position);
-  if (positions.size() == records) {
-    swept_ = positions.back();
+  const SweepBatch batch = std::exchange(*sweep_batch_, {});
+  for (const std::string& position : batch.positions) Erase(table, position);
+  if (batch.more) {
+    swept_ = batch.positions.back();
     return true;
   }
   // After an error the table stays in checkpoints, and the next start sweeps it again.
-  if (status.ok()) tables_.erase(table);
-  if (!status.ok()) unswept_.push_back(table);
+  if (!batch.failed) tables_.erase(table);
+  if (batch.failed) unswept_.push_back(table);
   dropped_.pop_front();
   swept_.clear();
   return !dropped_.empty();

@@ -67,6 +67,8 @@ class ObjectDatabase {
   std::vector<StoredTable> ClaimTables(ShardId shard);
   // Removes up to `records` of dropped tables. True if there may be more.
   bool Sweep(size_t records);
+  // Finds the records for the next Sweep, so that it does not wait for a disk. Null if there are none.
+  store::BlockingRead PlanSweep(size_t records);
 
   // --- records ---
   // Null if there is none. Valid until that position changes or TrimCache is called.
@@ -142,6 +144,14 @@ class ObjectDatabase {
   std::deque<TableId> dropped_;
   std::string swept_;             // of the first of them: no record is before this position
   std::vector<TableId> unswept_;  // dropped, but damaged
+  struct SweepBatch {
+    std::string from;  // a RecordKey; empty: there is no batch
+    uint64_t salvages = 0;
+    std::vector<std::string> positions = {};
+    bool more = false;
+    bool failed = false;
+  };
+  std::shared_ptr<SweepBatch> sweep_batch_ = std::make_shared<SweepBatch>();
   // By RecordKey; also what was found to be absent.
   absl::node_hash_map<std::string, std::optional<ObjectRecord>> cache_;
   size_t cache_bytes_ = 0;  // at most

@@ -164,22 +164,74 @@ void ObjectCut::Keep(absl::string_view key, const ObjectRecord* record) {
                 record == nullptr ? std::nullopt : std::optional<ObjectRecord>(record->Copy()));
 }
 
+bool ObjectCut::VisitFirstKept(ObjectTable::Visitor fn) {
+  const auto node = kept_.extract(kept_.begin());
+  read_ = node.key();
+  return !node.mapped().has_value() || fn(*node.mapped());
+}
+
+bool ObjectCut::VisitUpTo(const ObjectRecord& stored, ObjectTable::Visitor fn) {
+  while (!kept_.empty() && kept_.begin()->first <= stored.position()) {
+    if (!VisitFirstKept(fn)) return false;
+  }
+  if (stored.position() <= read_) return true;
+  read_.assign(stored.position().data(), stored.position().size());
+  return fn(stored);
+}
+
 absl::StatusOr<bool> ObjectCut::TryRead(ObjectTable::Visitor fn) {
   bool more = true;
-  const auto visit_kept = [&] {
-    const auto node = kept_.extract(kept_.begin());
-    read_ = node.key();
-    more = !node.mapped().has_value() || fn(*node.mapped());
-  };
   RETURN_IF_ERROR(state_->Scan("", std::string(read_), [&](const ObjectRecord& now) {
-    while (more && !kept_.empty() && kept_.begin()->first <= now.position()) visit_kept();
-    if (more && read_ != now.position()) {
-      read_.assign(now.position().data(), now.position().size());
-      more = fn(now);
-    }
+    more = VisitUpTo(now, fn);
     return more;
   }));
-  while (more && !kept_.empty()) visit_kept();
+  while (more && !kept_.empty()) more = VisitFirstKept(fn);
+  return more;
+}
+
+bool ObjectCut::UsesLoads() const {
+  return state_->database != nullptr && state_->counts.records > 0 && !loaded_->failed;
+}
+
+store::BlockingRead ObjectCut::PlanLoad(size_t bytes, const Encoder& encode) const {
+  if (!UsesLoads() || loaded_->last || loaded_->next < loaded_->records.size()) return nullptr;
+  return [store = state_->database->store(), table = state_->id, after = read_, target = loaded_,
+          bytes, encode]() -> absl::AnyInvocable<void()> {
+    Loaded loaded;
+    ObjectCodec codec;
+    const auto cursor = store->NewCursor(EndOfPrefix(RecordKey(table, "")),
+                                         store::OrderedStore::Access::kBulk);
+    cursor->Seek(RecordKey(table, after) + '\0');
+    for (size_t sum = 0; cursor->valid() && sum <= bytes; cursor->Next()) {
+      absl::StatusOr<ObjectRecord> record =
+          codec.Decode(PositionOfRecordKey(cursor->key()), KindOf(table) == TableKind::kVersions,
+                       /*is_listing=*/false, cursor->value());
+      loaded.failed = !record.ok();
+      if (loaded.failed) break;
+      sum += record->memory_bytes();
+      auto& added = loaded.records.emplace_back(*std::move(record), ImageWriter());
+      if (encode) encode(added.first, added.second);
+    }
+    loaded.failed |= !cursor->status().ok();
+    loaded.last = !cursor->valid();
+    return [target, loaded = std::move(loaded)]() mutable { *target = std::move(loaded); };
+  };
+}
+
+absl::StatusOr<bool> ObjectCut::ReadLoaded(
+    absl::FunctionRef<bool(const ObjectRecord&, const ImageWriter*)> fn) {
+  const auto plain = [&](const ObjectRecord& record) { return fn(record, nullptr); };
+  if (!UsesLoads()) return TryRead(plain);
+  for (; loaded_->next < loaded_->records.size(); ++loaded_->next) {
+    const auto& stored = loaded_->records[loaded_->next];
+    const auto visit = [&](const ObjectRecord& record) {
+      const bool encoded = &record == &stored.first && stored.second.size() > 0;
+      return fn(record, encoded ? &stored.second : nullptr);
+    };
+    if (!VisitUpTo(stored.first, visit)) return false;
+  }
+  bool more = loaded_->last;
+  while (more && !kept_.empty()) more = VisitFirstKept(plain);
   return more;
 }
 

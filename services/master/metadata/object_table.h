@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -14,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "services/master/metadata/image_records.h"
 #include "services/master/metadata/object_database.h"
 #include "services/master/metadata/object_record.h"
 #include "services/master/metadata/table_counts.h"
@@ -142,11 +144,33 @@ class ObjectCut {
   // True if a salvage may have taken something from the database that it had for this cut.
   bool outdated() const;
 
+  // --- reading without waiting for a disk ---
+  using Encoder = std::function<void(const ObjectRecord&, ImageWriter&)>;
+  // Loads about `bytes` of the next records, and applies `encode`, if any, on the same thread. Null if
+  // ReadLoaded can proceed without.
+  store::BlockingRead PlanLoad(size_t bytes, const Encoder& encode = nullptr) const;
+  // As TryRead, but it also returns false after the last loaded record. `encoded` may be null. After a
+  // load has failed, it reads the database itself, which deals with damage.
+  absl::StatusOr<bool> ReadLoaded(
+      absl::FunctionRef<bool(const ObjectRecord&, const ImageWriter* encoded)> fn);
+
  private:
   friend class ObjectTable;
   void Keep(absl::string_view key, const ObjectRecord* record);
+  // Consecutive records of the database at any time since the cut, which `kept_` corrects.
+  struct Loaded {
+    std::vector<std::pair<ObjectRecord, ImageWriter>> records;
+    size_t next = 0;
+    bool last = false;
+    bool failed = false;
+  };
+  bool UsesLoads() const;
+  // These return false if `fn` did. The first visits the kept records up to a stored one, and then that.
+  bool VisitUpTo(const ObjectRecord& stored, ObjectTable::Visitor fn);
+  bool VisitFirstKept(ObjectTable::Visitor fn);
 
   std::shared_ptr<ObjectTable::State> state_;
+  std::shared_ptr<Loaded> loaded_ = std::make_shared<Loaded>();
   uint64_t salvages_ = 0;
   std::string read_;  // up to this key; no key is empty
   std::map<std::string, std::optional<ObjectRecord>, std::less<>>

@@ -69,11 +69,7 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
     *record.mutable_draft() = std::move(draft);
     tail.Append(record);
   });
-  doomed_.Export([&](mlog::Doomed doomed) {
-    record.Clear();
-    *record.mutable_doomed() = std::move(doomed);
-    tail.Append(record);
-  });
+  ImageWriter drafts = std::exchange(tail, {});
   trims_.ForEach([&](uint64_t sequence, ServerIndex server, uint32_t keep) {
     record.Clear();
     record.mutable_trim()->set_handle(ChunkHandle(id_, sequence).value());
@@ -108,14 +104,16 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
     *record.mutable_event_queue() = state;
     tail.Append(record);
   }
-  if (!with_tables) {
-    const ObjectTable none;
-    return std::make_unique<ShardPieces>(std::move(head), none, none, chunks_, std::move(tail),
-                                         none, 0);
-  }
-  return std::make_unique<ShardPieces>(
-      std::move(head), objects_, versions_.records(), chunks_, std::move(tail), received_,
-      received_.size() == 0 ? 0 : move_.received_bytes, auxiliary_.records());
+  const ObjectTable none;
+  auto pieces =
+      with_tables
+          ? std::make_unique<ShardPieces>(
+                std::move(head), objects_, versions_.records(), chunks_, std::move(tail), received_,
+                received_.size() == 0 ? 0 : move_.received_bytes, auxiliary_.records())
+          : std::make_unique<ShardPieces>(std::move(head), none, none, chunks_, std::move(tail),
+                                          none, 0);
+  pieces->AddBeforeTail(std::move(drafts), doomed_);
+  return pieces;
 }
 
 }  // namespace ballast::master

@@ -15,6 +15,21 @@ namespace {
 
 constexpr uint64_t kChunkBytes = 16;  // of an image, about
 
+ObjectCut::Encoder ImageEncoderOf(TableKind kind) {
+  return [kind, record = mlog::ImageRecord()](const ObjectRecord& object, ImageWriter& out) mutable {
+    if (IsListed(kind)) {
+      ExportObject(object,
+                   object.in_history() ? *record.mutable_version() : *record.mutable_object());
+    } else if (kind == TableKind::kReceived) {
+      record.mutable_received()->set_data(std::string(object.inline_data()));
+    } else {
+      record.mutable_auxiliary()->set_position(std::string(object.position()));
+      record.mutable_auxiliary()->set_value(std::string(object.inline_data()));
+    }
+    out.Append(record);
+  };
+}
+
 ObjectTable TableOfPieces(const ReceivedPieces& pieces) {
   ObjectTable table;
   for (const auto& piece : pieces) AppendReceived(table, *piece);
@@ -57,6 +72,11 @@ ShardPieces::ShardPieces(ImageWriter head, const ObjectTable& objects, const Obj
       objects_left_(objects.size() + versions.size() + auxiliary.size()),
       chunks_left_(chunks.size()) {}
 
+void ShardPieces::AddBeforeTail(ImageWriter drafts, const DoomedList& doomed) {
+  drafts_ = std::move(drafts);
+  if (doomed.size() > 0) doomed_.emplace(doomed);
+}
+
 uint64_t ShardPieces::BytesLeft() const {
   uint64_t bytes = 1 + (tail_.has_value() ? tail_->size() : 0) + chunks_left_ * kChunkBytes;
   if (objects_read_ > 0) bytes += objects_left_ * (object_bytes_ / objects_read_);
@@ -75,31 +95,56 @@ absl::StatusOr<std::string> ShardPieces::TryNext(size_t bytes) {
   return absl::UnavailableError("the metadata database was damaged and has been rebuilt");
 }
 
+store::BlockingRead ShardPieces::Prepare(size_t bytes) {
+  store::BlockingRead pending;
+  Fill(bytes, &pending).IgnoreError();  // TryNext meets the error again
+  return pending;
+}
+
 absl::StatusOr<std::string> ShardPieces::ReadPiece(size_t bytes) {
   if (finished_) return std::string();
+  RETURN_IF_ERROR(Fill(bytes, nullptr));
+  finished_ = filled_;
+  return finished_ ? writer_.Finish() : writer_.Take();
+}
+
+absl::StatusOr<bool> ShardPieces::FillFrom(ObjectCut& cut, TableKind kind, size_t bytes,
+                                           store::BlockingRead* pending) {
+  if (writer_.size() >= bytes) return false;
+  const ObjectCut::Encoder encode = ImageEncoderOf(kind);
+  const auto append = [&](const ObjectRecord& object, const ImageWriter* encoded) {
+    const size_t before = writer_.size();
+    encoded != nullptr ? writer_.Append(*encoded) : encode(object, writer_);
+    if (kind == TableKind::kReceived) {
+      received_bytes_left_ -= std::min(received_bytes_left_, object.size_bytes());
+    } else {
+      object_bytes_ += writer_.size() - before;
+      ++objects_read_;
+      --objects_left_;
+    }
+    return writer_.size() < bytes;
+  };
+  if (pending == nullptr) {
+    return cut.TryRead([&](const ObjectRecord& object) { return append(object, nullptr); });
+  }
+  ASSIGN_OR_RETURN(const bool all, cut.ReadLoaded(append));
+  if (!all && writer_.size() < bytes) *pending = cut.PlanLoad(bytes, encode);
+  return all;
+}
+
+absl::Status ShardPieces::Fill(size_t bytes, store::BlockingRead* pending) {
+  if (filled_) return absl::OkStatus();
   mlog::ImageRecord record;
   const auto has_room = [&] { return writer_.size() < bytes; };
-  const auto append = [&](const ObjectRecord& object) {
-    if (objects_.has_value() || versions_.has_value()) {
-      ExportObject(object,
-                   object.in_history() ? *record.mutable_version() : *record.mutable_object());
-    } else {
-      record.mutable_auxiliary()->set_position(std::string(object.position()));
-      record.mutable_auxiliary()->set_value(std::string(object.inline_data()));
-    }
-    const size_t before = writer_.size();
-    writer_.Append(record);
-    object_bytes_ += writer_.size() - before;
-    ++objects_read_;
-    --objects_left_;
-    return has_room();
-  };
-  for (std::optional<ObjectCut>* const cut : {&objects_, &versions_, &auxiliary_}) {
-    if (!has_room() || !cut->has_value()) continue;
-    ASSIGN_OR_RETURN(const bool all, (*cut)->TryRead(append));
-    if (all) cut->reset();
+  for (const auto& [cut, kind] : {std::pair(&objects_, TableKind::kObjects),
+                                  std::pair(&versions_, TableKind::kVersions),
+                                  std::pair(&auxiliary_, TableKind::kAuxiliary)}) {
+    if (!cut->has_value()) continue;
+    ASSIGN_OR_RETURN(const bool all, FillFrom(**cut, kind, bytes, pending));
+    if (!all) return absl::OkStatus();
+    cut->reset();
   }
-  while (has_room() && !auxiliary_.has_value() && chunks_.has_value()) {
+  while (has_room() && chunks_.has_value()) {
     if (!chunks_->ReadPage([this](uint64_t sequence, const ChunkRecord& chunk) {
           AppendChunk(sequence, chunk);
         })) {
@@ -107,21 +152,21 @@ absl::StatusOr<std::string> ShardPieces::ReadPiece(size_t bytes) {
       chunks_.reset();
     }
   }
-  if (!has_room() || chunks_.has_value()) return writer_.Take();
+  if (has_room()) writer_.Append(std::exchange(drafts_, {}));
+  while (has_room() && doomed_.has_value()) {
+    if (std::optional<mlog::Doomed> doomed = doomed_->Next()) {
+      *record.mutable_doomed() = *std::move(doomed);
+      writer_.Append(record);
+    } else {
+      doomed_.reset();
+    }
+  }
+  if (!has_room()) return absl::OkStatus();
   if (tail_.has_value()) {
     writer_.Append(*std::exchange(tail_, std::nullopt));
   }
-  const auto append_received = [&](const ObjectRecord& piece) {
-    record.Clear();
-    record.mutable_received()->set_data(std::string(piece.inline_data()));
-    writer_.Append(record);
-    received_bytes_left_ -= std::min(received_bytes_left_, piece.size_bytes());
-    return has_room();
-  };
-  ASSIGN_OR_RETURN(const bool all_received, received_.TryRead(append_received));
-  if (!all_received) return writer_.Take();
-  finished_ = true;
-  return writer_.Finish();
+  ASSIGN_OR_RETURN(filled_, FillFrom(received_, TableKind::kReceived, bytes, pending));
+  return absl::OkStatus();
 }
 
 void ShardPieces::FlushPage() {

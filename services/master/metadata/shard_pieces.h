@@ -11,6 +11,7 @@
 #include "common/raft/state_machine.h"
 #include "protos/master_log.pb.h"
 #include "services/master/metadata/chunk_table.h"
+#include "services/master/metadata/doomed_list.h"
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/object_table.h"
 
@@ -37,12 +38,22 @@ class ShardPieces : public ImagePieces {
               const ChunkTable& chunks, ImageWriter tail, const ObjectTable& received,
               uint64_t received_bytes, const ObjectTable& auxiliary = {});
 
+  // These go between the chunks and the tail. Requires: nothing was read yet.
+  void AddBeforeTail(ImageWriter drafts, const DoomedList& doomed);
+
   std::string Next(size_t bytes) override;
   absl::StatusOr<std::string> TryNext(size_t bytes) override;
+  store::BlockingRead Prepare(size_t bytes) override;
   uint64_t BytesLeft() const override;
 
  private:
   absl::StatusOr<std::string> ReadPiece(size_t bytes);
+  // Fills `writer_` up to `bytes`, or to the end. With `pending`, it sets that and stops instead of
+  // waiting for a disk.
+  absl::Status Fill(size_t bytes, store::BlockingRead* pending);
+  // The same for one table. True: that was all of it.
+  absl::StatusOr<bool> FillFrom(ObjectCut& cut, TableKind kind, size_t bytes,
+                                store::BlockingRead* pending);
   void AppendChunk(uint64_t sequence, const ChunkRecord& chunk);
   void FlushPage();
 
@@ -53,6 +64,8 @@ class ShardPieces : public ImagePieces {
   std::optional<ChunkCut> chunks_;
   v1::master_log::ImageRecord page_;  // of chunks; incomplete
   uint64_t next_sequence_ = 0;        // that its next column stands for
+  ImageWriter drafts_;
+  std::optional<DoomedCut> doomed_;
   std::optional<ImageWriter> tail_;
   ObjectCut received_;
   uint64_t received_bytes_left_;
@@ -60,6 +73,7 @@ class ShardPieces : public ImagePieces {
   uint64_t chunks_left_;
   uint64_t object_bytes_ = 0;  // of those read,
   uint64_t objects_read_ = 0;
+  bool filled_ = false;  // only the footer is missing
   bool finished_ = false;
 };
 
