@@ -122,8 +122,8 @@ absl::Status RaftLog::ForceLoneVoter(FileSystem& fs, const RaftLogOptions& optio
     files.push_back({.name = name, .bytes = image.size(), .crc = ComputeCrc32c(image)});
     return disk.WritePage(id, name, 0, image);
   };
-  for (const std::string& name : machine.ImageNames()) {
-    std::string image = machine.TakeImage(name);
+  for (const auto& [name, pieces] : machine.BeginAllImages()) {
+    std::string image = pieces->Next(std::string::npos);
     if (rewrite) {
       ASSIGN_OR_RETURN(image, rewrite(std::move(image)));
     }

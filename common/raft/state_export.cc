@@ -9,9 +9,7 @@
 namespace ballast {
 
 StateExport::StateExport(const StateMachine& machine) {
-  for (const std::string& name : machine.ImageNames()) {
-    images_.emplace_back(name, machine.BeginImage(name));
-  }
+  for (auto& image : machine.BeginAllImages()) images_.push_back(std::move(image));
 }
 
 absl::StatusOr<v1::ReadExportResponse> StateExport::Read(uint64_t sequence,

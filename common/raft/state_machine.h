@@ -105,6 +105,15 @@ class StateMachine {
     return std::make_unique<WholeImage>(TakeImage(name));
   }
 
+  // All images at one index, by name. They may refer to earlier ones, so they are restored together
+  // and in this order, after Reset. Their bytes may differ between members.
+  using NamedImages = std::vector<std::pair<std::string, std::unique_ptr<ImagePieces>>>;
+  virtual NamedImages BeginAllImages() const {
+    NamedImages images;
+    for (const std::string& name : ImageNames()) images.emplace_back(name, BeginImage(name));
+    return images;
+  }
+
   // Where the machine may keep a database. Called once, before anything is restored or applied.
   virtual void UseTables(std::shared_ptr<store::TableDirectory> /*directory*/) {}
 

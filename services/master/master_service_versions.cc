@@ -66,13 +66,24 @@ grpc::ServerUnaryReactor* MasterService::SetBucketRules(Context* context,
       if (!level.ok()) return answer.Finish(level);
     }
     mlog::Command command;
-    *command.mutable_set_bucket_rules() = ToRules(*request);
     if (request->rules().has_undo()) {
       const CommandContext now = ContextNow();
       command.set_wall_unix_ms(now.wall_unix_ms);
       command.mutable_undo()->set_default_window_ms(now.grace_ms);
     }
     if (request->has_write_epoch()) command.set_write_epoch(request->write_epoch());
+    if (proposer_.feature_level() >= kSpaceSavingLevel) {
+      *command.mutable_set_group_rules() = ToRules(*request);
+      return proposer_.Propose(std::move(command),
+                               [this, response, answer = std::move(answer)](
+                                   const absl::StatusOr<mlog::Result>& result) mutable {
+                                 if (!result.ok())
+                                   return answer.Finish(rpcs_.WithHint(result.status()));
+                                 *response->mutable_shards() = result->shards();
+                                 answer.Finish(ToStatus(*result));
+                               });
+    }
+    *command.mutable_set_bucket_rules() = ToRules(*request);
     std::vector<mlog::Command> commands;
     std::vector<uint32_t> shards;
     machine_.ForEachShard([&](const Shard& shard) {

@@ -6,6 +6,7 @@
 #include "common/base/status_macros.h"
 #include "protos/master_log.pb.h"
 #include "protos/shardctl_log.pb.h"
+#include "services/master/metadata/group_image.h"
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/shard.h"
 #include "services/shardctl/core/group_layout.h"
@@ -33,9 +34,8 @@ absl::StatusOr<std::string> GroupMerger::MergeController(absl::string_view image
 }
 
 absl::StatusOr<std::string> GroupMerger::MergeGroup(absl::string_view image) {
-  v1::master_log::ImageRecord record;
-  RETURN_IF_ERROR(master::ImageReader(image).Next(record).status());
-  v1::master_log::GroupHeader& header = *record.mutable_group_header();
+  ASSIGN_OR_RETURN(master::GroupImage group, master::ReadGroupImage(image));
+  v1::master_log::GroupHeader& header = group.header;
   applied_index_ = header.applied_index();
   group_time_ms_ = header.group_time_ms();
   header.set_config_version(config_version_);
@@ -45,9 +45,7 @@ absl::StatusOr<std::string> GroupMerger::MergeGroup(absl::string_view image) {
   v1::master_log::GroupHeader::Accepted& accepted = *header.add_accepted();
   accepted.set_version(config_version_);
   accepted.set_index(applied_index_);
-  master::ImageWriter writer;
-  writer.Append(record);
-  return writer.Finish();
+  return master::WriteGroupImage(group)->Next(std::string::npos);
 }
 
 absl::StatusOr<std::string> GroupMerger::MergeShard(absl::string_view image) const {

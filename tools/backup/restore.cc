@@ -18,6 +18,7 @@
 #include "common/types/node_addresses.h"
 #include "common/types/reserved_keys.h"
 #include "services/master/leader/registry_file.h"
+#include "services/master/metadata/group_image.h"
 #include "services/master/metadata/master_machine.h"
 #include "tools/backup/converted_chunks.h"
 #include "tools/backup/disk_survey.h"
@@ -172,6 +173,7 @@ struct ImageChanges {
   Rebase rebase;
   absl::FunctionRef<absl::StatusOr<std::string>(absl::string_view image)> controller;
   Host host;
+  bool drops_group_image = false;  // so its shards cannot refer to the rules there
 };
 
 absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<GroupId>& owners,
@@ -180,17 +182,25 @@ absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<G
   for (uint32_t shard = 0; shard < owners.size(); ++shard) {
     if (owners[shard] == group) owned[master::ShardImageName(ShardId(shard))] = ShardId(shard);
   }
+  std::shared_ptr<const master::SharedRules> rules;
   return reader.ReadImages([&](const std::string& name, absl::string_view image) -> absl::Status {
     if (group.value() == 0) {
       ASSIGN_OR_RETURN(const std::string settled, changes.controller(image));
       return sink(name, settled);
     }
+    if (!absl::StartsWith(name, "shard-")) {
+      ASSIGN_OR_RETURN(const master::GroupImage read, master::ReadGroupImage(image));
+      rules = read.rules;
+    }
     const auto shard = owned.find(name);
     if (shard == owned.end()) return sink(name, image);
     ASSIGN_OR_RETURN(const std::string rebased, changes.rebase(shard->second, image));
-    RETURN_IF_ERROR(
-        master::Shard::Import(shard->second, reader.header().shard_count(), rebased).status());
-    return sink(name, rebased);
+    ASSIGN_OR_RETURN(master::Shard::Imported imported,
+                     master::Shard::Import(shard->second, reader.header().shard_count(), rebased,
+                                           nullptr, /*of_checkpoint=*/false, rules));
+    if (!changes.drops_group_image || !imported.stamp.shares_rules) return sink(name, rebased);
+    imported.stamp.shares_rules = false;
+    return sink(name, imported.shard.BeginImage(imported.stamp)->Next(std::string::npos));
   });
 }
 
@@ -254,7 +264,7 @@ absl::Status BuildMergedGroups(FileSystem& fs, const std::string& staging, Backu
       return sink(name, merged);
     };
     return CopyImages(reader, GroupId(id), contents.owners,
-                      {merge_shard, changes.controller, changes.host}, merge_rest);
+                      {merge_shard, changes.controller, changes.host, id > 1}, merge_rest);
   };
   for (const format::Group& group : MergedGroups(contents.groups)) {
     RETURN_IF_ERROR(

@@ -44,8 +44,9 @@ absl::Status VerifyController(BackupReader& reader, BackupContents& contents) {
 absl::Status VerifyMasters(BackupReader& reader, GroupId group, const std::vector<GroupId>& owners,
                            absl::FunctionRef<void(const master::Shard&)> visit) {
   bool has_group_image = false;
+  master::MasterMachine machine(group, reader.header().shard_count());
   RETURN_IF_ERROR(reader.ReadImages([&](const std::string& name, absl::string_view image) {
-    master::MasterMachine machine(group, reader.header().shard_count());
+    machine.DropShards();
     has_group_image |= name == machine.ImageNames().front();
     absl::Status status = machine.RestoreImage(name, image);
     machine.ForEachShard([&](const master::Shard& shard) {

@@ -106,6 +106,9 @@ void HistoryLoop::RunRound() {
     return;
   const bool needs_space = NeedsSpace();
   std::vector<mlog::Command> commands;
+  if (proposer_.feature_level() >= kSpaceSavingLevel && machine_.RepeatsRules()) {
+    commands.emplace_back().mutable_set_group_rules();
+  }
   for (uint32_t looked = 0;
        looked < machine_.shard_count() && commands.size() < kHistoryCommandsMax; ++looked) {
     const Shard* const shard = machine_.FindShard(next_);

@@ -15,6 +15,7 @@ ballast_library(master_metadata
     event_backlog.cc
     event_calls.cc
     event_queues.cc
+    group_image.cc
     heat.cc
     history_calls.cc
     history_import.cc
@@ -25,6 +26,7 @@ ballast_library(master_metadata
     master_machine_database.cc
     master_machine_image.cc
     master_machine_reads.cc
+    master_machine_rules.cc
     object_codec.cc
     object_database.cc
     object_list.cc

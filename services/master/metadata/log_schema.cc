@@ -45,6 +45,7 @@ std::vector<GatedField> GatedFields() {
       {"Command.restore_deleted", 9},
       {"Command.scan_for_target", 9},
       {"Command.set_bucket_rules", 3},
+      {"Command.set_group_rules", 13},
       {"Command.set_lost_servers", 1},
       {"Command.set_object_lock", 3},
       {"Command.undo", 9},

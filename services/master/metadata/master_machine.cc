@@ -42,6 +42,7 @@ std::string MasterMachine::Apply(RaftIndex index, absl::string_view command) {
   applied_ = index;
   stamp_max_ms_ = std::max(stamp_max_ms_, entry.stamp_ms());
   skipped_ = false;
+  restoring_rules_ = false;
   if (database_ != nullptr) database_->TrimCache();
   mlog::EntryResult results;
   for (int i = 0; i < entry.commands_size(); ++i) {
@@ -56,8 +57,11 @@ std::string MasterMachine::Apply(RaftIndex index, absl::string_view command) {
         one.has_apply_configuration()
             ? ApplyConfiguration(one.apply_configuration(), {index, static_cast<uint32_t>(i)})
         : one.has_set_lost_servers() ? SetLostServers(one.set_lost_servers(), index)
+        : one.has_set_group_rules()  ? SetGroupRules(one, index)
                                      : ApplyToShard(one, index);
+    if (one.has_set_bucket_rules()) unfolded_.insert(one.set_bucket_rules().bucket());
   }
+  FoldRules();
   return skipped_ ? std::string() : results.SerializeAsString();
 }
 
@@ -85,6 +89,7 @@ mlog::Result MasterMachine::ApplyToShard(const mlog::Command& command, RaftIndex
     if (Shard::IsMove(command.op_case())) {
       const bool owned = slot.shard.owned();
       mlog::Result result = slot.shard.ApplyMove(command, now_ms);
+      AttachRules(slot.shard);
       if (owned != slot.shard.owned() && observer_ != nullptr) observer_->OnShardReplaced(id);
       return result;
     }
@@ -239,6 +244,10 @@ void MasterMachine::Reset() {
   config_version_ = ConfigVersion();
   owners_.clear();
   accepted_.clear();
+  rules_ = std::make_shared<SharedRules>();
+  unfolded_.clear();
+  shares_rules_ = restoring_rules_ = false;
+  rule_changes_ = checkpoint_chunks_ = 0;
   lost_servers_.clear();
   if (observer_ == nullptr) return;
   for (ShardId id : dropped) observer_->OnShardReplaced(id);

@@ -52,6 +52,7 @@ class MasterMachine : public StateMachine {
   std::vector<std::string> ImageNames() const override;
   std::string TakeImage(const std::string& name) const override;
   std::unique_ptr<ImagePieces> BeginImage(const std::string& name) const override;
+  NamedImages BeginAllImages() const override;
   absl::Status RestoreImage(const std::string& name, absl::string_view image) override;
   void Reset() override;
   void UseTables(std::shared_ptr<store::TableDirectory> directory) override;
@@ -113,7 +114,12 @@ class MasterMachine : public StateMachine {
   // Dead chunk servers that repair no longer waits for.
   const std::set<ServerIndex>& lost_servers() const { return lost_servers_; }
 
+  // Whether checkpoints and backups have the rules in every shard, until set_group_rules is applied.
+  bool RepeatsRules() const { return !shares_rules_ && rules_->size() > 0; }
+
   // --- shards ---
+  // Frees those that were restored, so that images can be checked one at a time. Requires: no observer.
+  void DropShards() { shards_.clear(); }
   // Null if there never was state for it.
   const Shard* FindShard(ShardId id) const;
   // fn(const Shard&) for all there are, by id.
@@ -223,7 +229,12 @@ class MasterMachine : public StateMachine {
   mlog::Result SetLostServers(const mlog::Command::SetLostServers& op, RaftIndex index);
   mlog::Result ApplyToShard(const mlog::Command& command, RaftIndex index);
   bool WasAccepted(Place place) const;
-  std::string TakeGroupImage() const;
+  mlog::Result SetGroupRules(mlog::Command command, RaftIndex index);
+  // These two change only where rules are stored.
+  void AttachRules(Shard& shard);
+  void FoldRules();
+  std::vector<RuleTable*> SharingTables();
+  std::unique_ptr<ImagePieces> BeginGroupImage(bool with_rules) const;
   absl::Status RestoreGroupImage(absl::string_view image);
   absl::Status RestoreShardImage(ShardId id, absl::string_view image);
   absl::Status RestoreDatabase(absl::string_view image);
@@ -232,7 +243,7 @@ class MasterMachine : public StateMachine {
   void SalvageIfDamaged();
   // Completes a salvage. Requires: no command is being applied.
   void SettleSalvage();
-  Shard::ImageStamp StampOf(const Slot& slot) const;
+  Shard::ImageStamp StampOf(const Slot& slot, bool shares_rules = false) const;
   static std::vector<ChunkView> ViewChunks(const Shard& shard, absl::Span<const Run> runs,
                                            ChunkPlace first, uint64_t count);
 
@@ -257,6 +268,12 @@ class MasterMachine : public StateMachine {
   std::vector<GroupId> owners_;     // index = shard; empty before the first configuration
   std::vector<Accepted> accepted_;  // by place
   std::set<ServerIndex> lost_servers_;
+  std::shared_ptr<SharedRules> rules_ = std::make_shared<SharedRules>();
+  std::set<std::string> unfolded_;  // buckets for the next FoldRules
+  bool shares_rules_ = false;       // as in GroupHeader
+  bool restoring_rules_ = false;    // rules_ is as in the group's image, to which others may refer
+  uint64_t rule_changes_ = 0;       // since the last checkpoint; as ObjectDatabase::changes
+  uint64_t checkpoint_chunks_ = 0;  // in the last one that was begun
   std::map<ShardId, std::unique_ptr<Slot>> shards_;
 };
 

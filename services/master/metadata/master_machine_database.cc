@@ -17,6 +17,9 @@ namespace ballast::master {
 namespace {
 
 constexpr size_t kSweepRecords = 256;
+// Bounds the replay at a start, which the size of the log does not: a deletion is small, and one
+// expiry removes hundreds of records. A checkpoint writes every chunk, so more chunks raise the bound.
+constexpr uint64_t kReplayedChangesMax = 100'000;
 constexpr uint64_t kSalvageRetryMs = 60'000;
 constexpr uint64_t kSalvageRestFactor = 20;  // an attempt blocks all requests
 
@@ -47,7 +50,9 @@ absl::Status MasterMachine::RestoreDatabase(absl::string_view image) {
 }
 
 bool MasterMachine::WantsCheckpoint() const {
-  return converted_ || (database_ != nullptr && database_->WantsCheckpoint());
+  if (database_ == nullptr) return false;
+  return converted_ || database_->WantsCheckpoint() ||
+         database_->changes() + rule_changes_ >= std::max(kReplayedChangesMax, checkpoint_chunks_);
 }
 
 LostObjects MasterMachine::FindLostObjects() const {

@@ -11,7 +11,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/limits.h"
 #include "common/types/shard_image_name.h"
-#include "services/master/metadata/image_records.h"
+#include "services/master/metadata/group_image.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {
@@ -39,12 +39,11 @@ std::vector<std::string> MasterMachine::ImageNames() const {
 }
 
 std::string MasterMachine::TakeImage(const std::string& name) const {
-  return name == kGroupImage ? TakeGroupImage()
-                             : BeginImage(name)->Next(std::numeric_limits<size_t>::max());
+  return BeginImage(name)->Next(std::numeric_limits<size_t>::max());
 }
 
 std::unique_ptr<ImagePieces> MasterMachine::BeginImage(const std::string& name) const {
-  if (name == kGroupImage) return StateMachine::BeginImage(name);
+  if (name == kGroupImage) return BeginGroupImage(/*with_rules=*/false);
   ShardId id;
   CHECK(ParseShardImageName(name, id)) << " image " << name;
   const auto it = shards_.find(id);
@@ -52,30 +51,40 @@ std::unique_ptr<ImagePieces> MasterMachine::BeginImage(const std::string& name) 
   return it->second->shard.BeginImage(StampOf(*it->second));
 }
 
-Shard::ImageStamp MasterMachine::StampOf(const Slot& slot) const {
+StateMachine::NamedImages MasterMachine::BeginAllImages() const {
+  NamedImages images;
+  images.emplace_back(kGroupImage, BeginGroupImage(shares_rules_));
+  for (const auto& [id, slot] : shards_) {
+    images.emplace_back(ShardImageName(id), slot->shard.BeginImage(StampOf(*slot, shares_rules_)));
+  }
+  return images;
+}
+
+Shard::ImageStamp MasterMachine::StampOf(const Slot& slot, bool shares_rules) const {
   return {std::max(slot.floor.applied, applied_),
-          std::max(slot.floor.group_time_ms, stamp_max_ms_)};
+          std::max(slot.floor.group_time_ms, stamp_max_ms_),
+          shares_rules && slot.shard.rules().shares()};
 }
 
 std::optional<MachineCheckpoint> MasterMachine::BeginCheckpoint() {
   if (database_ == nullptr) return std::nullopt;
   SettleSalvage();
   MachineCheckpoint checkpoint;
-  checkpoint.images.emplace_back(kGroupImage, StateMachine::BeginImage(kGroupImage));
+  checkpoint.images.emplace_back(kGroupImage, BeginGroupImage(shares_rules_));
   std::vector<ObjectDatabase::OwnedTable> tables;
   for (const auto& [id, slot] : shards_) {
     checkpoint.images.emplace_back(ShardImageName(id),
-                                   slot->shard.BeginCheckpoint(StampOf(*slot), tables));
+                                   slot->shard.BeginCheckpoint(StampOf(*slot, shares_rules_), tables));
   }
   checkpoint.write_tables = database_->BeginCheckpoint(tables);
   converted_ = false;
+  rule_changes_ = 0;
+  checkpoint_chunks_ = Count().chunks;
   return checkpoint;
 }
 
-std::string MasterMachine::TakeGroupImage() const {
-  ImageWriter writer;
-  mlog::ImageRecord record;
-  mlog::GroupHeader& header = *record.mutable_group_header();
+std::unique_ptr<ImagePieces> MasterMachine::BeginGroupImage(bool with_rules) const {
+  mlog::GroupHeader header;
   header.set_format(kGroupImageFormat);
   header.set_applied_index(std::max(group_floor_.applied, applied_).value());
   header.set_group_time_ms(group_time_ms());
@@ -90,8 +99,8 @@ std::string MasterMachine::TakeGroupImage() const {
     out.set_command(accepted.place.command);
   }
   for (ServerIndex server : lost_servers_) header.add_lost_servers(server.value());
-  writer.Append(record);
-  return writer.Finish();
+  header.set_shares_rules(shares_rules_);
+  return WriteGroupImage({std::move(header), with_rules ? rules_ : nullptr});
 }
 
 absl::Status MasterMachine::RestoreImage(const std::string& name, absl::string_view image) {
@@ -106,25 +115,24 @@ absl::Status MasterMachine::RestoreImage(const std::string& name, absl::string_v
 
 absl::Status MasterMachine::RestoreShardImage(ShardId id, absl::string_view image) {
   ASSIGN_OR_RETURN(Shard::Imported imported,
-                   Shard::Import(id, shard_count_, image, EnsureDatabase(), from_checkpoint_));
+                   Shard::Import(id, shard_count_, image, EnsureDatabase(), from_checkpoint_,
+                                 restoring_rules_ ? rules_ : nullptr));
   converted_ |= database_ != nullptr && !from_checkpoint_ && imported.shard.objects().size() > 0;
   std::unique_ptr<Slot>& slot = shards_[id];
   slot = std::make_unique<Slot>(
       Slot{std::move(imported.shard), Floor{imported.stamp.applied, imported.stamp.group_time_ms}});
+  AttachRules(slot->shard);
   slot->shard.SetObserver(observer_);
   if (observer_ != nullptr) observer_->OnShardReplaced(id);
   return absl::OkStatus();
 }
 
 absl::Status MasterMachine::RestoreGroupImage(absl::string_view image) {
-  ImageReader reader(image);
-  mlog::ImageRecord record;
-  ASSIGN_OR_RETURN(bool more, reader.Next(record));
-  if (!more || !record.has_group_header()) return absl::DataLossError("not a group image");
-  mlog::ImageRecord rest;
-  ASSIGN_OR_RETURN(more, reader.Next(rest));
-  if (more) return absl::DataLossError("group image: more than its header");
-  const mlog::GroupHeader& header = record.group_header();
+  ASSIGN_OR_RETURN(const GroupImage read, ReadGroupImage(image));
+  if (read.rules != nullptr && !SharingTables().empty()) {
+    return absl::DataLossError("a group image with rules must precede those of its shards");
+  }
+  const mlog::GroupHeader& header = read.header;
   if (header.format() != kGroupImageFormat) {
     return absl::DataLossError(absl::StrCat("group image of unknown format ", header.format()));
   }
@@ -157,6 +165,9 @@ absl::Status MasterMachine::RestoreGroupImage(absl::string_view image) {
   accepted_ = std::move(accepted);
   lost_servers_.clear();
   for (uint32_t server : header.lost_servers()) lost_servers_.emplace(server);
+  shares_rules_ = header.shares_rules();
+  restoring_rules_ = read.rules != nullptr;
+  if (restoring_rules_) rules_ = read.rules;
   return absl::OkStatus();
 }
 

@@ -89,6 +89,7 @@ absl::StatusOr<absl::string_view> ObjectDatabase::Restore(absl::string_view imag
 }
 
 store::CheckpointWriter ObjectDatabase::BeginCheckpoint(const std::vector<OwnedTable>& owned) {
+  changes_ = 0;
   EndSearches();
   VarintWriter head;
   head.Number(kDatabaseImageFormat).Number(tables_created_).Number(owned.size());
@@ -273,6 +274,7 @@ void ObjectDatabase::Write(TableId table, const ObjectRecord& record) {
   EndSearches();
   const std::string key = RecordKey(table, record.position());
   const ObjectCodec::Values& values = codec_.Encode(record, IsListed(KindOf(table)));
+  ++changes_;
   store_->Put(key, values.record);
   if (IsListed(KindOf(table))) store_->Put(ListingKey(table, record.position()), values.listing);
   lost_values_.erase(key);
@@ -283,6 +285,7 @@ void ObjectDatabase::Write(TableId table, const ObjectRecord& record) {
 void ObjectDatabase::Erase(TableId table, absl::string_view position) {
   EndSearches();
   const std::string key = RecordKey(table, position);
+  ++changes_;
   store_->Erase(key);
   lost_values_.erase(key);
   if (IsListed(KindOf(table))) store_->Erase(ListingKey(table, position));

@@ -98,6 +98,8 @@ class ObjectDatabase {
   // The catalog of the result is the image for Open. Tables other than `owned` are dropped there.
   store::CheckpointWriter BeginCheckpoint(const std::vector<OwnedTable>& owned);
   bool WantsCheckpoint() const { return salvage_unsaved_ || store_->WantsCheckpoint(); }
+  // Calls of Write and Erase since the last one was begun.
+  uint64_t changes() const { return changes_; }
 
   // --- damage ---
   // The records whose inline value is lost: the version id, by RecordKey.
@@ -139,6 +141,7 @@ class ObjectDatabase {
   std::shared_ptr<store::OrderedStore> store_;
   ObjectCodec codec_;
   uint32_t tables_created_ = 0;
+  uint64_t changes_ = 0;
   std::set<TableId> tables_;  // all that may have records
   std::map<ShardId, std::vector<StoredTable>> unclaimed_;
   std::deque<TableId> dropped_;

@@ -1,53 +1,242 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/rule_table.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "common/base/intern_pool.h"
+#include "absl/strings/str_cat.h"
+#include "common/types/error.h"
+#include "common/types/limits.h"
+#include "protos/master_log.pb.h"
 
 namespace ballast::master {
 namespace {
 
-bool HoldsShardState(const RuleTable::Rules& rules) {
-  return rules.has_snapshots() || rules.has_undo();
+bool AreSameRules(const RuleTable::Rules* a, const RuleTable::Rules* b) {
+  return a == b || (a != nullptr && b != nullptr && a->revision() == b->revision() &&
+                    a->SerializeAsString() == b->SerializeAsString());
 }
 
-std::shared_ptr<const RuleTable::Rules> StoredCopyOf(const RuleTable::Rules& rules) {
-  static auto* const kPool = new InternPool<RuleTable::Rules>;
-  if (HoldsShardState(rules)) return std::make_shared<RuleTable::Rules>(rules);
-  return kPool->Intern(rules.SerializeAsString(), rules);
+std::shared_ptr<RuleTable::Rules> CopyOfRules(const RuleTable::Rules* rules) {
+  return rules == nullptr ? nullptr : std::make_shared<RuleTable::Rules>(*rules);
+}
+
+RuleTable::Entry ImmutableRules(const std::shared_ptr<RuleTable::Rules>& own) {
+  return HasShardState(own.get()) ? CopyOfRules(own.get()) : own;
+}
+
+RuleTable::Rules AbsentRules(const std::string& bucket) {
+  RuleTable::Rules absent;
+  absent.set_bucket(bucket);
+  return absent;
+}
+
+bool AreStorableRules(const RuleTable::Rules& rules) {
+  return CheckBucketRules(rules).ok() && !RemovesRules(rules);
+}
+
+void RecountRules(size_t& count, bool before, bool after) {
+  if (before != after) count = after ? count + 1 : count - 1;
 }
 
 }  // namespace
 
-RuleTable::Entries::const_iterator RuleTable::LowerBound(absl::string_view bucket) const {
-  return std::partition_point(entries_.begin(), entries_.end(),
-                              [bucket](const auto& rules) { return rules->bucket() < bucket; });
+bool HasShardState(const RuleTable::Rules* rules) {
+  return rules != nullptr &&
+         (rules->has_snapshots() || rules->has_undo() || rules->has_replication());
+}
+
+RuleTable::RuleTable(std::shared_ptr<const SharedRules> shared)
+    : shared_(std::move(shared)), size_(shared_->size()), stateful_(shared_->stateful_) {}
+
+const RuleTable::Rules* RuleTable::FindShared(absl::string_view bucket) const {
+  return shares() ? shared_->Find(bucket) : nullptr;
 }
 
 const RuleTable::Rules* RuleTable::Find(absl::string_view bucket) const {
-  const auto it = LowerBound(bucket);
-  return it != entries_.end() && (*it)->bucket() == bucket ? it->get() : nullptr;
+  const auto own = own_.find(bucket);
+  return own != own_.end() ? own->second.get() : FindShared(bucket);
 }
 
 RuleTable::Rules* RuleTable::FindOwn(absl::string_view bucket) {
   const Rules* const rules = Find(bucket);
-  return rules != nullptr && HoldsShardState(*rules) ? const_cast<Rules*>(rules) : nullptr;
+  if (!HasShardState(rules)) return nullptr;
+  std::shared_ptr<Rules>& own = own_[rules->bucket()];
+  if (own == nullptr) own = CopyOfRules(rules);
+  return own.get();
 }
 
-void RuleTable::Set(const Rules& rules) {
-  std::shared_ptr<const Rules> copy = StoredCopyOf(rules);
-  const auto it = entries_.begin() + (LowerBound(rules.bucket()) - entries_.cbegin());
-  if (it != entries_.end() && (*it)->bucket() == rules.bucket()) {
-    *it = std::move(copy);
+void RuleTable::Assign(absl::string_view bucket, const Rules* rules) {
+  const Rules* const before = Find(bucket);
+  RecountRules(size_, before != nullptr, rules != nullptr);
+  RecountRules(stateful_, HasShardState(before), HasShardState(rules));
+  if (AreSameRules(rules, FindShared(bucket))) {
+    own_.erase(std::string(bucket));
   } else {
-    entries_.insert(it, std::move(copy));
+    own_[std::string(bucket)] = CopyOfRules(rules);
   }
 }
 
-void RuleTable::Erase(absl::string_view bucket) {
-  if (Find(bucket) != nullptr) entries_.erase(LowerBound(bucket));
+void RuleTable::Set(const Rules& rules) { Assign(rules.bucket(), &rules); }
+
+void RuleTable::Erase(absl::string_view bucket) { Assign(bucket, nullptr); }
+
+absl::Status RuleTable::CheckLimits(const Rules& rules, size_t buckets_max) const {
+  const Rules* const known = Find(rules.bucket());
+  if (!RemovesRules(rules) && known == nullptr && size_ >= buckets_max) {
+    return InvalidArgument(absl::StrCat(
+        "at most ", buckets_max,
+        " buckets can be versioned or have notifications, replication or an undo window"));
+  }
+  if (HasShardState(&rules) && !HasShardState(known) && stateful_ >= kVersionedBucketsMax) {
+    return InvalidArgument(
+        absl::StrCat("at most ", kVersionedBucketsMax,
+                     " buckets can have replication, snapshots or an undo window"));
+  }
+  return absl::OkStatus();
+}
+
+bool RuleTable::Import(const Rules& rules) {
+  const std::string& bucket = rules.bucket();
+  // The differences are at most all of its rules, and the absence of all shared ones.
+  if (own_.size() >= kRuledBucketsMax + (shares() ? shared_->size() : 0) ||
+      (!own_.empty() && bucket <= own_.rbegin()->first)) {
+    return false;
+  }
+  const Rules* const shared = FindShared(bucket);
+  const bool present = AreStorableRules(rules);
+  if (!present &&
+      (shared == nullptr || rules.ByteSizeLong() != AbsentRules(bucket).ByteSizeLong())) {
+    return false;
+  }
+  RecountRules(size_, shared != nullptr, present);
+  RecountRules(stateful_, HasShardState(shared), HasShardState(&rules));
+  own_.emplace_hint(own_.end(), bucket, CopyOfRules(present ? &rules : nullptr));
+  return true;
+}
+
+RuleTable::Entries RuleTable::entries() const {
+  Entries all;
+  all.reserve(size_);
+  auto own = own_.begin();
+  const auto take_own = [&] {
+    if (own->second != nullptr) all.push_back(ImmutableRules(own->second));
+    ++own;
+  };
+  if (shares()) {
+    for (const auto& [bucket, rules] : shared_->rules_) {
+      while (own != own_.end() && own->first < bucket) take_own();
+      if (own == own_.end() || own->first != bucket) all.push_back(rules);
+    }
+  }
+  while (own != own_.end()) take_own();
+  return all;
+}
+
+RuleTable::Entries RuleTable::differences() const {
+  Entries all;
+  all.reserve(own_.size());
+  for (const auto& [bucket, rules] : own_) {
+    all.push_back(rules != nullptr ? ImmutableRules(rules)
+                                   : std::make_shared<const Rules>(AbsentRules(bucket)));
+  }
+  return all;
+}
+
+std::map<std::string, RuleTable::Rules, std::less<>> RuleTable::Replicated() const {
+  std::map<std::string, Rules, std::less<>> replicated;
+  const auto add = [&replicated](const Rules* rules) {
+    if (rules != nullptr && rules->has_replication())
+      replicated.try_emplace(rules->bucket(), *rules);
+  };
+  for (const auto& [bucket, rules] : own_) add(rules.get());
+  if (shares()) {
+    for (const std::string& bucket : shared_->replicated_) add(Find(bucket));
+  }
+  return replicated;
+}
+
+const SharedRules::Rules* SharedRules::Find(absl::string_view bucket) const {
+  const auto it = rules_.find(bucket);
+  return it != rules_.end() ? it->second.get() : nullptr;
+}
+
+RuleTable::Entries SharedRules::entries() const {
+  RuleTable::Entries all;
+  all.reserve(rules_.size());
+  for (const auto& [bucket, rules] : rules_) all.push_back(rules);
+  return all;
+}
+
+void SharedRules::Store(const std::string& bucket, RuleTable::Entry rules) {
+  const auto it = rules_.try_emplace(rules_.end(), bucket);
+  RecountRules(stateful_, HasShardState(it->second.get()), HasShardState(rules.get()));
+  replicated_.erase(bucket);
+  if (rules == nullptr) {
+    rules_.erase(it);
+    return;
+  }
+  if (rules->has_replication()) replicated_.insert(bucket);
+  it->second = std::move(rules);
+}
+
+// Shards may differ, so these can outnumber the limit of one. The image bounds their memory.
+bool SharedRules::Import(const Rules& rules) {
+  if (!AreStorableRules(rules) || (!rules_.empty() && rules.bucket() <= rules_.rbegin()->first)) {
+    return false;
+  }
+  Store(rules.bucket(), CopyOfRules(&rules));
+  return true;
+}
+
+void SharedRules::CopyFrom(const RuleTable& table) {
+  rules_.clear();
+  replicated_.clear();
+  stateful_ = 0;
+  for (const RuleTable::Entry& rules : table.entries()) Store(rules->bucket(), rules);
+}
+
+void SharedRules::Attach(RuleTable& table, std::set<std::string>& differing) const {
+  auto own = table.own_.begin();
+  for (const auto& [bucket, rules] : rules_) {
+    while (own != table.own_.end() && own->first < bucket) ++own;
+    if (own == table.own_.end() || own->first != bucket) {
+      table.own_.emplace_hint(own, bucket, nullptr);
+    } else if (AreSameRules(own->second.get(), rules.get())) {
+      own = table.own_.erase(own);
+    }
+  }
+  table.shared_ = shared_from_this();
+  for (const auto& [bucket, rules] : table.own_) {
+    if (!HasShardState(rules.get())) differing.insert(bucket);
+  }
+}
+
+// The Boyer-Moore majority vote.
+void SharedRules::Fold(const std::string& bucket, Tables tables) {
+  const Rules* const shared = Find(bucket);
+  const Rules* candidate = nullptr;
+  size_t lead = 0;
+  for (const RuleTable* table : tables) {
+    const Rules* const rules = table->Differs(bucket) ? table->Find(bucket) : shared;
+    if (lead == 0) candidate = rules;
+    lead = AreSameRules(rules, candidate) ? lead + 1 : lead - 1;
+  }
+  Replace(bucket, candidate, {}, tables);
+}
+
+void SharedRules::Replace(const std::string& bucket, const Rules* rules, Tables followers,
+                          Tables others) {
+  const Rules* const before = Find(bucket);
+  if (rules == before) return;
+  RuleTable::Entry after = CopyOfRules(rules);  // `rules` may be a difference that ends below
+  for (RuleTable* table : followers)
+    RecountRules(table->size_, before != nullptr, after != nullptr);
+  for (RuleTable* table : others) {
+    const auto [own, was_shared] = table->own_.try_emplace(bucket);
+    if (was_shared) own->second = CopyOfRules(before);
+    if (AreSameRules(own->second.get(), after.get())) table->own_.erase(own);
+  }
+  Store(bucket, std::move(after));
 }
 
 }  // namespace ballast::master

@@ -158,7 +158,9 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
     case mlog::Command::kUpdateMetadata:
       return UpdateMetadata(command);
     case mlog::Command::kSetBucketRules:
-      return SetBucketRules(command.set_bucket_rules());
+      return SetBucketRules(command.set_bucket_rules(), kVersionedBucketsMax);
+    case mlog::Command::kSetGroupRules:
+      return SetBucketRules(command.set_group_rules(), kRuledBucketsMax);
     case mlog::Command::kSetObjectLock:
       return SetObjectLock(command);
     case mlog::Command::kAcknowledgeEvents:

@@ -134,6 +134,12 @@ class Shard {
   const std::map<uint64_t, mlog::TargetState>& targets() const { return targets_; }
   // Null if the bucket has none.
   const mlog::BucketRules* FindRules(absl::string_view bucket) const;
+  const RuleTable& rules() const { return rules_; }
+  // Only for SharedRules.
+  RuleTable& mutable_rules() { return rules_; }
+  // Whether the outcome of set_group_rules here follows from the shared rules alone, and changes
+  // nothing else. Requires: neither the shared nor the new rules have state in shards.
+  bool FollowsSharedRules(const mlog::Command& command) const;
   // The lock clock at a group time.
   uint64_t ClockAt(uint64_t now_ms) const { return now_ms + lock_clock_offset_ms_; }
   // The key's newest entry at that moment, even if it is a marker or was hidden. Null if it had none.
@@ -180,6 +186,7 @@ class Shard {
   struct ImageStamp {
     RaftIndex applied;
     uint64_t group_time_ms = 0;
+    bool shares_rules = false;  // as in ShardHeader; requires rules().shares()
   };
   // Holds `stamp`.
   std::unique_ptr<ShardPieces> BeginImage(const ImageStamp& stamp) const;
@@ -201,6 +208,10 @@ class Shard {
   static absl::StatusOr<Imported> Import(ShardId id, uint32_t shard_count, absl::string_view image,
                                          std::shared_ptr<ObjectDatabase> database,
                                          bool of_checkpoint);
+  // The same for an image that may refer to the rules in its group's image.
+  static absl::StatusOr<Imported> Import(ShardId id, uint32_t shard_count, absl::string_view image,
+                                         std::shared_ptr<ObjectDatabase> database,
+                                         bool of_checkpoint, std::shared_ptr<const SharedRules> rules);
   // Moves the group times in one record of an image, for a group whose time differs by so much.
   static void ShiftTimes(mlog::ImageRecord& record, int64_t offset_ms);
 
@@ -240,7 +251,7 @@ class Shard {
   // shard_versions.cc
   // Null if the key's bucket was never versioned.
   const mlog::BucketRules* RulesOf(absl::string_view key) const;
-  mlog::Result SetBucketRules(const mlog::BucketRules& op);
+  mlog::Result SetBucketRules(const mlog::BucketRules& op, size_t buckets_max);
   mlog::Result SetObjectLock(const mlog::Command& command);
   mlog::Result Delete(const mlog::Command& command, uint64_t now_ms);
   bool AddsMarker(const mlog::Command& deletion) const;

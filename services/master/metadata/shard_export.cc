@@ -62,6 +62,7 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
   header.set_digest(digest_);
   header.set_time_offset_ms(time_offset_ms_);
   header.set_kept(move_.kept);
+  header.set_shares_rules(stamp.shares_rules);
   head.Append(record);
   ImageWriter tail;
   drafts_.Export([&](mlog::Draft draft) {
@@ -82,7 +83,7 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
     *record.mutable_session() = std::move(session);
     tail.Append(record);
   });
-  for (const auto& rules : rules_.entries()) {
+  for (const auto& rules : stamp.shares_rules ? rules_.differences() : rules_.entries()) {
     *record.mutable_bucket_rules() = *rules;
     tail.Append(record);
   }

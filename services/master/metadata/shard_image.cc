@@ -10,7 +10,6 @@
 #include "common/types/inline_records.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
-#include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/history_import.h"
 #include "services/master/metadata/image_records.h"
@@ -68,7 +67,6 @@ class Shard::Importer {
   bool ImportObject(const mlog::Object& proto, bool in_history);
   // Whether a version may follow the entries that have been imported.
   bool FollowsInHistory(const mlog::Object& proto) const;
-  bool ImportRules(const mlog::BucketRules& rules);
   bool ImportPage(const mlog::ChunkPage& page);
   // Joins coded chunks and their fragments, once all pages have been read.
   bool LinkStripes();
@@ -155,7 +153,9 @@ absl::StatusOr<Shard::ImageStamp> Shard::Importer::ImportHeader(const mlog::Imag
                   .kept = header.kept()};
   shard_.digest_ = header.digest();
   shard_.time_offset_ms_ = header.time_offset_ms();
-  return ImageStamp{RaftIndex(header.applied_index()), header.group_time_ms()};
+  if (header.shares_rules() && !shard_.rules_.shares()) return Damaged("its group's rules are missing");
+  if (!header.shares_rules()) shard_.rules_ = RuleTable();
+  return ImageStamp{RaftIndex(header.applied_index()), header.group_time_ms(), header.shares_rules()};
 }
 
 bool Shard::Importer::FollowsInHistory(const mlog::Object& proto) const {
@@ -167,16 +167,6 @@ bool Shard::Importer::FollowsInHistory(const mlog::Object& proto) const {
   const ObjectRecord* const current = shard_.objects_.Find(proto.key());
   return current == nullptr ? !noncurrent
                             : noncurrent && proto.generation() < current->generation().value();
-}
-
-bool Shard::Importer::ImportRules(const mlog::BucketRules& rules) {
-  const RuleTable::Entries& all = shard_.rules_.entries();
-  if (!CheckBucketRules(rules).ok() || RemovesRules(rules) || all.size() >= kVersionedBucketsMax ||
-      (!all.empty() && rules.bucket() <= all.back()->bucket())) {
-    return false;
-  }
-  shard_.rules_.Set(rules);
-  return true;
 }
 
 bool Shard::Importer::ImportObject(const mlog::Object& proto, bool in_history) {
@@ -325,7 +315,7 @@ bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
     case mlog::ImageRecord::kVersion:
       return ImportObject(record.version(), /*in_history=*/true);
     case mlog::ImageRecord::kBucketRules:
-      return ImportRules(record.bucket_rules());
+      return shard_.rules_.Import(record.bucket_rules());
     case mlog::ImageRecord::kEvent:
       return shard_.events_.Import(record.event(), shard_.last_generation_);
     case mlog::ImageRecord::kEventQueue:
@@ -411,11 +401,7 @@ absl::Status Shard::Importer::AdoptTables() {
 absl::Status Shard::Importer::Finish() {
   if (!LinkStripes()) return Damaged("a stripe is inconsistent");
   RETURN_IF_ERROR(of_checkpoint_ ? AdoptTables() : CheckOwners());
-  std::map<std::string, mlog::BucketRules, std::less<>> replicated;
-  for (const auto& rules : shard_.rules_.entries()) {
-    if (rules->has_replication()) replicated.emplace(rules->bucket(), *rules);
-  }
-  if (!HistoryImport::MatchesRules(shard_.targets_, replicated) ||
+  if (!HistoryImport::MatchesRules(shard_.targets_, shard_.rules_.Replicated()) ||
       (!of_checkpoint_ &&
        !history_.MatchesCounts(shard_.deleted_, shard_.targets_, shard_.stored_events_))) {
     return Damaged("deleted entries, events or pending keys do not match their counters");
@@ -490,7 +476,16 @@ absl::StatusOr<Shard::Imported> Shard::Import(ShardId id, uint32_t shard_count,
                                               absl::string_view image,
                                               std::shared_ptr<ObjectDatabase> database,
                                               bool of_checkpoint) {
+  return Import(id, shard_count, image, std::move(database), of_checkpoint, nullptr);
+}
+
+absl::StatusOr<Shard::Imported> Shard::Import(ShardId id, uint32_t shard_count,
+                                              absl::string_view image,
+                                              std::shared_ptr<ObjectDatabase> database,
+                                              bool of_checkpoint,
+                                              std::shared_ptr<const SharedRules> rules) {
   Reading reading(id, shard_count, std::move(database), of_checkpoint);
+  if (rules != nullptr) reading.OfferRules(RuleTable(std::move(rules)));
   reading.Add(image);
   return std::move(reading).Finish();
 }

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -27,6 +28,8 @@ class Shard::Reading {
   Reading(const Reading&) = delete;
   Reading& operator=(const Reading&) = delete;
 
+  // Before the first piece: what an image with shares_rules starts from.
+  void OfferRules(RuleTable rules) { imported_.shard.rules_ = std::move(rules); }
   void Add(absl::string_view piece);
   // Of all pieces so far.
   Crc32c crc() const { return crc_; }

@@ -64,8 +64,10 @@ absl::Status Shard::CheckNotInSnapshot(const ObjectRecord& entry) const {
 }
 
 void Shard::CountHeld(const ObjectRecord& entry, int change) {
-  mlog::BucketRules* const rules = rules_.FindOwn(BucketOfKey(entry.key()));
-  if (rules == nullptr || !rules->has_snapshots() || entry.is_delete_marker()) return;
+  const mlog::BucketRules* const known = FindRules(BucketOfKey(entry.key()));
+  if (known == nullptr || known->snapshots().snapshots().empty() || entry.is_delete_marker())
+    return;
+  mlog::BucketRules* const rules = rules_.FindOwn(known->bucket());
   // A restore that drops unreadable versions can leave the counters too low.
   const auto changed = [change](uint64_t count, uint64_t amount) {
     return change > 0 ? count + amount : count - std::min(count, amount);

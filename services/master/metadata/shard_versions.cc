@@ -55,16 +55,21 @@ const mlog::BucketRules* Shard::RulesOf(absl::string_view key) const {
   return rules != nullptr && rules->versioning() != mlog::VERSIONING_UNSPECIFIED ? rules : nullptr;
 }
 
-mlog::Result Shard::SetBucketRules(const mlog::BucketRules& op) {
+bool Shard::FollowsSharedRules(const mlog::Command& command) const {
+  const std::string& bucket = command.set_group_rules().bucket();
+  return rules_.shares() && !rules_.Differs(bucket) && rules_.size() < kRuledBucketsMax &&
+         (!command.has_write_epoch() || command.write_epoch() >= write_epoch_) &&
+         deleted_.StatesOfName(bucket).empty();
+}
+
+// FollowsSharedRules must cover whatever this reads or changes for rules without state in shards.
+mlog::Result Shard::SetBucketRules(const mlog::BucketRules& op, size_t buckets_max) {
   if (absl::Status status = CheckBucketRules(op); !status.ok()) return Refusal(status);
   if (AttachDeleted(op)) return {};
   const mlog::BucketRules* const known = FindRules(op.bucket());
   if (known != nullptr && known->revision() >= op.revision()) return {};
-  if (!RemovesRules(op) && known == nullptr && rules_.entries().size() >= kVersionedBucketsMax) {
-    return Refusal(v1::REASON_INVALID_ARGUMENT,
-                   "at most 10000 buckets can be versioned or have notifications, replication or "
-                   "an undo window");
-  }
+  if (absl::Status status = rules_.CheckLimits(op, buckets_max); !status.ok())
+    return Refusal(status);
   if (absl::Status status = CheckTargets(op); !status.ok()) return Refusal(status);
   AdoptTargets(op);
   if (RemovesRules(op)) {
