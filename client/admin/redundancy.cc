@@ -2,6 +2,8 @@
 #include "client/admin/redundancy.h"
 
 #include <algorithm>
+#include <future>
+#include <map>
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/disk_states.h"
@@ -60,6 +62,7 @@ Redundancy GetRedundancy(Client& client, const ClusterStatus& status,
                          const std::vector<MaintenanceClient::OfGroup>& groups,
                          Cancellation* cancel) {
   v1::CountCopiesRequest request;
+  request.set_summary(true);
   for (const DiskState& disk : DiskStates(status)) {
     // The leader counts on a silent server until it has missed three heartbeats.
     const bool absent = disk.lost() || disk.problem == kServerIsSilent;
@@ -67,23 +70,26 @@ Redundancy GetRedundancy(Client& client, const ClusterStatus& status,
   }
   MetadataClient& metadata = client.metadata();
   const absl::Duration timeout = std::min(kCountTimeout, metadata.limits().total);
-  GroupCopies copies;
-  for (const absl::Span<const MemberStatus> members : ByGroup(status.members)) {
-    if (LeaderOf(members) == nullptr) continue;
-    const GroupId group(members.front().group);
+  using Counts = absl::StatusOr<v1::CountCopiesResponse>;
+  const auto count = [&](GroupId group) -> Counts {
     // A short call finds the leader, so that the long timeout is not spent on a member that hangs.
     const auto found = metadata.Ask<v1::CheckBalanceResponse>(
         group, v1::CheckBalanceRequest(),
         {cancel, RetryLimits{.total = timeout, .tries_max = kCountTriesMax},
          AdaptedTimeout(kFindLeaderTimeout)});
-    if (!found.ok()) {
-      copies[group.value()] = found.status();
-      continue;
-    }
-    copies[group.value()] = metadata.Ask<v1::CountCopiesResponse>(
+    if (!found.ok()) return found.status();
+    return metadata.Ask<v1::CountCopiesResponse>(
         group, request,
         {cancel, RetryLimits{.total = timeout, .tries_max = kCountTriesMax}, timeout});
+  };
+  std::map<uint32_t, std::future<Counts>> calls;
+  for (const absl::Span<const MemberStatus> members : ByGroup(status.members)) {
+    if (LeaderOf(members) == nullptr) continue;
+    const uint32_t group = members.front().group;
+    calls[group] = std::async(std::launch::async | std::launch::deferred, count, GroupId(group));
   }
+  GroupCopies copies;
+  for (auto& [group, call] : calls) copies[group] = call.get();
   return AssessRedundancy(status, copies, groups);
 }
 

@@ -137,7 +137,7 @@ class ClaimRun {
       status.members.push_back({1, address, voter(v1::GetGroupStatusResponse())});
       status.controllers.push_back({address, voter(v1::GetControllerStatusResponse())});
     }
-    master::CopyCensus census({});
+    master::CopyCensus census({}, /*summary=*/true);
     while (census.Step(leader->machine(), leader->fleet, 16, leader->conversions.policy())) {
     }
     std::vector<client::MaintenanceClient::OfGroup> groups(1);

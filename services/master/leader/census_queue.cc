@@ -26,8 +26,9 @@ void CensusQueue::Count(const v1::CountCopiesRequest& request, Done done) {
   }
   if (jobs_.empty()) StepSoon();
   // The running census may have passed objects that changed before this call.
-  if (jobs_.size() < 2 || jobs_.back().census.failed() != failed) {
-    jobs_.push_back({CopyCensus(std::move(failed)), {}});
+  if (jobs_.size() < 2 || jobs_.back().census.failed() != failed ||
+      jobs_.back().census.summary() != request.summary()) {
+    jobs_.push_back({CopyCensus(std::move(failed), request.summary()), {}});
   }
   jobs_.back().callers.push_back(std::move(done));
   ++calls_;
@@ -38,10 +39,12 @@ void CensusQueue::StepSoon() {
 }
 
 void CensusQueue::Step() {
+  store::BlockingRead pending;
   if (jobs_.front().census.Step(leader_.machine(), leader_.fleet, kCensusVisitsMax,
-                                leader_.conversions.policy())) {
-    StepSoon();
-    return;
+                                leader_.conversions.policy(), &pending)) {
+    if (!pending) return StepSoon();
+    return RunBlockingRead(leader_.read_pool(), leader_.executor(), std::move(pending),
+                           life_.Guard([this] { Step(); }));
   }
   Job job = std::move(jobs_.front());
   jobs_.pop_front();

@@ -17,7 +17,8 @@ class Leader;
 // Serves CountCopies. One census runs at a time, one slice per turn of the executor, so the load
 // does not grow with the number of callers. Equal requests that wait share the next census.
 //
-// Concurrency: everything on the executor. `done` runs once, unless the term ends first.
+// Concurrency: the executor, except for reads of the database. `done` runs once, unless the term
+// ends first.
 class CensusQueue {
  public:
   static constexpr size_t kCallsMax = 256;

@@ -2,6 +2,8 @@
 ballast_library(master_maintenance
   SOURCES
     balance_goal.cc
+    chunk_strength.cc
+    chunk_tally.cc
     command_ledger.cc
     conversion.cc
     conversion_planner.cc

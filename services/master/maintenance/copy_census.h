@@ -2,14 +2,15 @@
 #pragma once
 
 #include <cstddef>
+#include <list>
 #include <optional>
 #include <set>
-#include <string>
 #include <utility>
 
 #include "protos/maintenance.pb.h"
 #include "services/master/fleet/fleet.h"
 #include "services/master/fleet/protection_policy.h"
+#include "services/master/maintenance/chunk_tally.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {
@@ -20,44 +21,61 @@ namespace ballast::master {
 class CopyCensus {
  public:
   // Replicas on `failed` servers do not count, and their reports are not needed.
-  explicit CopyCensus(std::set<ServerIndex> failed) : failed_(std::move(failed)) {}
+  // `summary`: as in CountCopiesRequest.
+  explicit CopyCensus(std::set<ServerIndex> failed, bool summary = false)
+      : failed_(std::move(failed)), summary_(summary) {}
 
   // Examines objects until `visits_max` objects and chunks have been visited. False: finished.
   // A complete stripe of the profile that `policy` wants lacks no copy, whatever its parity.
+  // With `pending`, it sets that instead of waiting for a disk: run it before the next step.
   bool Step(const MasterMachine& machine, Fleet& fleet, size_t visits_max,
-            const ProtectionPolicy& policy = {});
+            const ProtectionPolicy& policy = {}, store::BlockingRead* pending = nullptr);
 
   const std::set<ServerIndex>& failed() const { return failed_; }
+  bool summary() const { return summary_; }
   const v1::CountCopiesResponse& result() const { return result_; }
   // DATA_LOSS if a shard was not counted because the database is damaged.
   const absl::Status& damage() const { return damage_; }
 
  private:
-  // The fewest losses that destroy one of some chunks.
-  struct Weakest {
-    int copies = ChunkRecord::kSlots;
-    int devices = ChunkRecord::kSlots;
-    int zones = ChunkRecord::kSlots;
-    bool below_wanted = false;
+  // The arguments of Step, and its work so far.
+  struct Slice {
+    const MasterMachine& machine;
+    Fleet& fleet;
+    const ProtectionPolicy& policy;
+    size_t visits_max = 0;
+    size_t visits = 0;
+
+    bool spent() const { return visits >= visits_max; }
+  };
+  // A shard whose objects have to be read. Noncurrent versions count as objects.
+  struct Scan {
+    ShardId shard;
+    std::list<ObjectCut> tables;
   };
 
-  bool IsReported(Fleet& fleet) const;
-  void Count(const Shard& shard, const ShardReports& reports, const ObjectRecord& object,
-             Fleet& fleet, const ProtectionPolicy& policy);
-  void CountDraft(const Shard& shard, const ShardReports& reports, const Draft& draft, Fleet& fleet,
-                  const ProtectionPolicy& policy);
-  // `profile`: that the chunk should have; none: the one that it has.
-  void Examine(const ShardReports& reports, uint64_t own, uint32_t wanted,
-               std::optional<ErasureProfile> profile, Fleet& fleet, Weakest& weakest) const;
-  void Add(const Weakest& weakest);
+  // Null unless it is owned, and its replicas have been reported.
+  const Shard* FindCountable(ShardId id, const Slice& slice) const;
+  // These return true if they have to be called again. The first counts what needs no database, and
+  // adds a scan for the rest.
+  bool CountInMemory(const Shard& shard, Slice& slice);
+  bool ContinueScan(Scan& scan, Slice& slice);
+  // For all scans at once, since each turn of a busy executor takes time.
+  store::BlockingRead PlanLoads() const;
+  void Count(const Shard& shard, const ObjectRecord& object, StrengthMeter& meter,
+             const Slice& slice);
+  void CountDraft(const Shard& shard, const Draft& draft, StrengthMeter& meter, const Slice& slice);
+  void Add(const Strength& strength, uint64_t objects);
 
   std::set<ServerIndex> failed_;
+  bool summary_;
   v1::CountCopiesResponse result_;
   absl::Status damage_;
   ShardId shard_;
   std::optional<DraftId> after_draft_ = DraftId();  // none: those of shard_ are counted
-  bool in_versions_ = false;                        // noncurrent versions count as objects
-  std::string after_;                               // the last key of shard_ that was examined
+  std::optional<ChunkTally> tally_;                 // of shard_
+  std::list<Scan> scans_;                           // of shards before it
+  size_t scan_records_ = 0;                         // added since there was no scan
 };
 
 }  // namespace ballast::master
