@@ -2,6 +2,7 @@
 #include "gateway/admin/methods/call.h"
 
 #include <algorithm>
+#include <future>
 #include <map>
 #include <string>
 #include <utility>
@@ -14,6 +15,7 @@
 #include "absl/types/span.h"
 #include "client/admin/member_status.h"
 #include "client/admin/redundancy.h"
+#include "client/admin/status_words.h"
 #include "client/backup/save.h"
 #include "client/master/grpc_master_api.h"
 #include "client/public/cluster_status.h"
@@ -83,35 +85,77 @@ absl::StatusOr<api::DescribeResponse> Describe(Call& call, const api::DescribeRe
   return response;
 }
 
+using StatusPart = std::future<api::GetStatusResponse>;
+
+// Runs add(call, response) on an empty response, in another thread if one can be started.
+template <typename Add>
+StatusPart StartStatusPart(Call& call, Add add) {
+  return std::async(std::launch::async | std::launch::deferred, [&call, add] {
+    api::GetStatusResponse part;
+    add(call, part);
+    return part;
+  });
+}
+
+void MergeStatusParts(std::vector<StatusPart>& parts, api::GetStatusResponse& response) {
+  for (StatusPart& part : parts) response.MergeFrom(part.get());
+  std::stable_sort(
+      response.mutable_findings()->begin(), response.mutable_findings()->end(),
+      [](const v1::Finding& a, const v1::Finding& b) { return a.severity() > b.severity(); });
+}
+
+std::vector<StatusPart> StartRecordChecks(Call& call) {
+  std::vector<StatusPart> parts;
+  const auto start = [&](absl::Duration timeout, void (*add)(Call&, api::GetStatusResponse&)) {
+    parts.push_back(StartStatusPart(call, [timeout, add](Call& own, api::GetStatusResponse& part) {
+      RunBriefly(own, timeout, [&](Call& brief) { add(brief, part); });
+    }));
+  };
+  start(absl::Seconds(5), [](Call& brief, api::GetStatusResponse& part) {
+    AddWarningFindings(FindEventBacklogs(brief.client, brief.control()), part);
+  });
+  start(absl::Seconds(2), [](Call& brief, api::GetStatusResponse& part) {
+    AddWarningFindings(s3::FindFailingEndpointJobs(brief.client, &brief.cancel), part);
+  });
+  start(absl::Seconds(2), [](Call& brief, api::GetStatusResponse& part) {
+    AddWarningFindings(s3::FindPlaintextInEncryptedBuckets(brief.client, &brief.cancel), part);
+  });
+  start(absl::Seconds(5), AddSealingKeyStatus);
+  start(absl::Seconds(5), [](Call& brief, api::GetStatusResponse& part) {
+    AddWarningFindings(s3::FindUnreadableRecords(brief.client, &brief.cancel), part);
+  });
+  return parts;
+}
+
+// Each call waits its turn at a busy master, so independent parts run at the same time.
 absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatusRequest&) {
   ASSIGN_OR_RETURN(client::ClusterStatus status, call.client.Status(&call.cancel));
+  const bool serves = client::CheckServing(status).ok();
+  std::vector<StatusPart> parts;
+  if (serves) {
+    parts.push_back(StartStatusPart(call, [](Call& own, api::GetStatusResponse& part) {
+      AddBucketStatus(own, absl::Seconds(10), part);
+    }));
+  }
+  if (status.controller.ok()) parts.push_back(StartStatusPart(call, AddRotationStatus));
+  client::Cancellation stop_checks;
+  const client::Cancellation::Hook hook(&call.cancel, [&stop_checks] { stop_checks.Cancel(); });
+  Call checking{call.client, stop_checks, call.timeout, call.controllers};
+  std::vector<StatusPart> checks;
+  if (status.controller.ok() && serves) checks = StartRecordChecks(checking);
+
   DiscountOwnRecords(call, status);
   const auto groups = client::GetMaintenance(call.client, status, &call.cancel);
   const client::Redundancy redundancy =
       client::GetRedundancy(call.client, status, groups, &call.cancel);
+  if (!redundancy.known) stop_checks.Cancel();
   api::GetStatusResponse response = StatusResponse(status, groups, &redundancy);
   if (status.controller.ok() && !status.nodes.empty()) {
     AddMasterGroups(call, response).IgnoreError();
   }
-  if (!response.has_outage()) AddBucketStatus(call, absl::Seconds(10), response);
-  if (status.controller.ok()) AddRotationStatus(call, response);
-  if (status.controller.ok() && !response.has_outage() && redundancy.known) {
-    RunBriefly(call, absl::Seconds(5), [&response](Call& brief) {
-      AddWarningFindings(FindEventBacklogs(brief.client, brief.control()), response);
-    });
-    RunBriefly(call, absl::Seconds(2), [&response](Call& brief) {
-      AddWarningFindings(s3::FindFailingEndpointJobs(brief.client, &brief.cancel), response);
-    });
-    RunBriefly(call, absl::Seconds(2), [&response](Call& brief) {
-      AddWarningFindings(s3::FindPlaintextInEncryptedBuckets(brief.client, &brief.cancel),
-                         response);
-    });
-    RunBriefly(call, absl::Seconds(5),
-               [&response](Call& brief) { AddSealingKeyStatus(brief, response); });
-    RunBriefly(call, absl::Seconds(5), [&response](Call& brief) {
-      AddWarningFindings(s3::FindUnreadableRecords(brief.client, &brief.cancel), response);
-    });
-  }
+  MergeStatusParts(parts, response);
+  // Until the disks have reported, an intact record may be unreadable.
+  if (redundancy.known) MergeStatusParts(checks, response);
   return response;
 }
 
