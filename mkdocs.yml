@@ -194,6 +194,7 @@ nav:
           - internals/decisions/0046-memory-budget.md
           - internals/decisions/0047-observed-delays.md
           - internals/decisions/0048-events-on-disk.md
+          - internals/decisions/0051-spare-drafts.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <optional>
 #include <set>
@@ -153,6 +154,9 @@ class MetadataClient {
   // Best effort, one try, no answer: a hint to the masters.
   void ReportBadReplica(const v1::ReportBadReplicaRequest& report);
 
+  // Counts a write with chunks. True once there were so many that more are likely to follow.
+  bool CountWrite() { return ++writes_ > kOccasionalWritesMax; }
+
   // Ends all sessions, one try each, best effort. For the end of a client's life.
   void CloseSessions();
 
@@ -167,6 +171,7 @@ class MetadataClient {
   struct MoveState;
 
   static constexpr absl::Duration kBestEffortTimeout = absl::Seconds(2);
+  static constexpr uint64_t kOccasionalWritesMax = 8;
 
   template <typename Request>
   absl::StatusOr<ShardId> ShardOfRequest(const Request& request) {
@@ -216,6 +221,7 @@ class MetadataClient {
   const RetryLimits limits_;
   const absl::Duration rpc_timeout_;
   RequestIdentity identity_;
+  std::atomic<uint64_t> writes_{0};
 
   absl::Mutex open_mu_;
   std::set<ShardId> opening_ ABSL_GUARDED_BY(open_mu_);  // one thread each is opening a session

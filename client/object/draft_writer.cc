@@ -57,7 +57,9 @@ absl::StatusOr<PutResult> DraftWriter::Run() {
   if (status.ok()) {
     status = RunWorkers();
   }
-  if (status.ok() && !committed_.has_value()) {
+  if (committed_.has_value()) {
+    status = absl::OkStatus();  // the commit decides, even if a worker has failed since
+  } else if (status.ok()) {
     status = source_.CheckUnchanged();
   }
   const bool complete = status.ok();
@@ -100,11 +102,13 @@ absl::Status DraftWriter::Begin() {
                                   : chunk_bytes_;
   request.set_chunk_bytes(static_cast<uint32_t>(std::clamp<uint64_t>(mean_bytes, 1, chunk_bytes_)));
   request.set_with_stripes(request.chunk_bytes() >= kCodedChunkBytesMin);
+  request.set_accepts_spare(part_.upload_id == 0 && metadata_.CountWrite());
   const std::vector<std::string> avoid = health_.ToAvoid(RealClock().SteadyNow());
   request.mutable_avoid_server_ids()->Assign(avoid.begin(), avoid.end());
   ASSIGN_OR_RETURN(const auto response,
                    MutateWaitingForSpace<v1::BeginWriteResponse>(metadata_, request, Control()));
   draft_id_ = response.draft_id();
+  unbound_ = began_with_spare_ = response.spare();
   required_replicas_ = std::max(response.required_replicas(), 1u);
   wanted_replicas_ = response.wanted_replicas();
   master_checks_safety_ = response.checks_safety();
@@ -380,11 +384,40 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryChunk(
   return result;
 }
 
+v1::SealChunksRequest DraftWriter::MakeSeal() const {
+  v1::SealChunksRequest request;
+  request.set_draft_id(draft_id_);
+  if (began_with_spare_) {
+    request.mutable_binding()->set_key(key_);
+    request.mutable_binding()->set_wanted_replicas(put_.replicas);
+  }
+  return request;
+}
+
+absl::Status DraftWriter::Bind() {
+  if (!unbound_) return absl::OkStatus();
+  RETURN_IF_ERROR(metadata_.Mutate<v1::SealChunksResponse>(MakeSeal(), Control()).status());
+  unbound_ = false;
+  return absl::OkStatus();
+}
+
+bool DraftWriter::OnWritten(const Job& job, const ChunkWriteResult& result) {
+  absl::MutexLock lock(&mu_);
+  if (done_.size() <= job.position) {
+    done_.resize(job.position + 1);
+  }
+  const bool rewritten = done_[job.position].length_bytes != 0;
+  done_[job.position] = {result.length_bytes, result.crc32c};
+  if (!rewritten) ++written_count_;
+  if (job.is_last) chunk_count_ = job.position + 1;
+  return part_.upload_id == 0 && written_count_ == chunk_count_ &&
+         (chunk_count_ == 1 || (began_with_spare_ && !rewritten));
+}
+
 absl::Status DraftWriter::Seal(const Job& job, const v1::ChunkPlacement& placement,
                                const std::vector<v1::ReplicaLocation>& chain,
                                const ChunkWriteResult& result) {
-  v1::SealChunksRequest request;
-  request.set_draft_id(draft_id_);
+  v1::SealChunksRequest request = MakeSeal();
   v1::SealedChunk& sealed = *request.add_chunks();
   sealed.set_handle(placement.handle());
   sealed.set_position(job.position);
@@ -396,36 +429,28 @@ absl::Status DraftWriter::Seal(const Job& job, const v1::ChunkPlacement& placeme
   }
   if (placement.has_stripe()) *sealed.mutable_stripe() = placement.stripe();
   RETURN_IF_ERROR(
-      job.is_all && part_.upload_id == 0
-          ? SealAndCommit(std::move(request), result)
+      OnWritten(job, result)
+          ? SealAndCommit(std::move(request))
           : metadata_.Mutate<v1::SealChunksResponse>(std::move(request), Control()).status());
+  unbound_ = false;
   TouchDraft();
   absl::MutexLock lock(&mu_);
-  if (done_.size() <= job.position) {
-    done_.resize(job.position + 1);
-  }
-  done_[job.position] = {result.length_bytes, result.crc32c};
   const uint32_t replicas =
       placement.has_stripe() ? wanted_replicas_ : static_cast<uint32_t>(chain.size());
   least_replicas_ = least_replicas_ == 0 ? replicas : std::min(least_replicas_, replicas);
   return absl::OkStatus();
 }
 
-absl::Status DraftWriter::SealAndCommit(v1::SealChunksRequest seal,
-                                        const ChunkWriteResult& result) {
+absl::Status DraftWriter::SealAndCommit(v1::SealChunksRequest seal) {
   RETURN_IF_ERROR(source_.CheckUnchanged());
-  PutResult sum;
-  sum.size_bytes = result.length_bytes;
-  sum.crc32c = result.crc32c;
-  sum.chunk_count = 1;
   std::vector<v1::BatchRequest::Operation> both(2);
   *both[0].mutable_seal_chunks() = std::move(seal);
-  *both[1].mutable_commit_object() = MakeCommit(sum);
+  *both[1].mutable_commit_object() = MakeCommit(Sum());
   if (put_.guard) {
     ASSIGN_OR_RETURN(const uint64_t epoch, put_.guard(0));
     SetWriteEpoch(epoch, *both[1].mutable_commit_object());
   }
-  const auto outcomes = metadata_.Batch(std::move(both), Control());
+  const auto outcomes = metadata_.Batch(std::move(both), CallControl{put_.cancel, {}});
   const absl::Status commit = outcomes[1].status();
   if (commit.ok()) {
     committed_ = outcomes[1]->commit_object();
@@ -434,7 +459,7 @@ absl::Status DraftWriter::SealAndCommit(v1::SealChunksRequest seal,
   if (ReasonOf(commit) != v1::REASON_OUTCOME_UNKNOWN) {
     RETURN_IF_ERROR(outcomes[0].status());
     if (ReasonOf(commit) == v1::REASON_INVALID_ARGUMENT) {
-      return absl::OkStatus();  // it came before the seal, which had to be tried again
+      return absl::OkStatus();  // it came before a seal that was late or tried again
     }
     if (ReasonOf(commit) == v1::REASON_STALE_WRITE_EPOCH) {
       return absl::OkStatus();  // Commit asks the guard again
@@ -455,19 +480,23 @@ void DraftWriter::Describe(const PutResult& result, Request& request) const {
   AddMetadata(put_, request);
 }
 
-absl::StatusOr<PutResult> DraftWriter::Commit() {
+PutResult DraftWriter::Sum() {
   PutResult result;
   result.wanted_replicas = wanted_replicas_;
-  {
-    absl::MutexLock lock(&mu_);
-    for (const Done& done : done_) {
-      CHECK_GT(done.length_bytes, 0u) << " a chunk is missing";
-      result.crc32c = ConcatCrc32c(result.crc32c, done.crc32c, done.length_bytes);
-      result.size_bytes += done.length_bytes;
-    }
-    result.chunk_count = done_.size();
-    result.least_replicas = least_replicas_;
+  absl::MutexLock lock(&mu_);
+  for (const Done& done : done_) {
+    CHECK_GT(done.length_bytes, 0u) << " a chunk is missing";
+    result.crc32c = ConcatCrc32c(result.crc32c, done.crc32c, done.length_bytes);
+    result.size_bytes += done.length_bytes;
   }
+  result.chunk_count = done_.size();
+  result.least_replicas = least_replicas_;
+  return result;
+}
+
+absl::StatusOr<PutResult> DraftWriter::Commit() {
+  RETURN_IF_ERROR(Bind());
+  PutResult result = Sum();
   if (part_.upload_id != 0) {
     v1::FinishPartRequest request;
     Describe(result, request);

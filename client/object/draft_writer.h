@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -44,6 +45,7 @@ void AddMetadata(const PutOptions& put, Request& request) {
 //   source -> commit; on any error -> abort.
 //
 // An object of one chunk, the usual one, takes no thread of its own, and one call seals and commits.
+// A write that gets a spare draft begins without a log entry, and commits with its last seal.
 //
 // A chunk is sealed while its worker still has its bytes: from then on the masters keep its
 // replicas up, however long the rest takes; and if its servers died before, it is written again.
@@ -71,7 +73,7 @@ class DraftWriter {
     std::optional<Crc32c> crc32c;         // that the bytes must have
     v1::CopyChunkRequest copy;            // if it has sources, servers fetch the bytes
     const ChunkBuffer* buffer = nullptr;  // null: reread from the source
-    bool is_all = false;                  // the object has no other chunk
+    bool is_last = false;                 // known to end the object
   };
   // A chunk's stream is ended by its stall timeout; this only bounds a server that trickles.
   static constexpr absl::Duration kChunkTimeout = absl::Minutes(10);
@@ -124,8 +126,16 @@ class DraftWriter {
   // CHUNK_UNAVAILABLE: write it again.
   absl::Status Seal(const Job& job, const v1::ChunkPlacement& placement,
                     const std::vector<v1::ReplicaLocation>& chain, const ChunkWriteResult& result);
-  // The same of the only chunk, and in the same call the commit, whose outcome is kept for Commit.
-  absl::Status SealAndCommit(v1::SealChunksRequest seal, const ChunkWriteResult& result);
+  // The same of the last chunk, and in the same call the commit, whose outcome is kept for Commit.
+  absl::Status SealAndCommit(v1::SealChunksRequest seal);
+  // Records a written chunk. True, for one chunk at most, if its seal is to carry the commit.
+  bool OnWritten(const Job& job, const ChunkWriteResult& result);
+  // Requires: all chunks are written.
+  PutResult Sum();
+  // Without chunks.
+  v1::SealChunksRequest MakeSeal() const;
+  // Binds a spare draft, unless a seal has done so.
+  absl::Status Bind();
 
   // --- draft_writer_placement.cc ---
   static bool Contains(const std::vector<std::string>& ids, const std::string& id);
@@ -174,6 +184,8 @@ class DraftWriter {
   uint32_t required_replicas_ = 1;
   uint32_t wanted_replicas_ = 0;
   bool master_checks_safety_ = false;
+  bool began_with_spare_ = false;
+  std::atomic<bool> unbound_{false};  // it is a spare, and no seal has succeeded
   absl::Duration renew_every_;
   std::optional<absl::StatusOr<v1::CommitObjectResponse>> committed_;
 
@@ -190,6 +202,8 @@ class DraftWriter {
   std::deque<v1::ChunkPlacement> placements_ ABSL_GUARDED_BY(mu_);
   std::vector<std::string> placed_without_ ABSL_GUARDED_BY(mu_);  // avoided by the first placements
   std::vector<Done> done_ ABSL_GUARDED_BY(mu_);                   // by position
+  uint64_t written_count_ ABSL_GUARDED_BY(mu_) = 0;               // of done_
+  uint64_t chunk_count_ ABSL_GUARDED_BY(mu_) = 0;                 // 0: not known yet
   uint32_t least_replicas_ ABSL_GUARDED_BY(mu_) = 0;
   SteadyTime draft_touched_ ABSL_GUARDED_BY(mu_);
 };

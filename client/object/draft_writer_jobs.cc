@@ -80,7 +80,7 @@ absl::Status DraftWriter::Locate(Job& job) {
       job.crc32c = Crc32c{job.copy.crc32c()};
     }
   }
-  job.is_all = job.length_bytes == size;
+  job.is_last = job.offset_bytes + job.length_bytes == size;
   return absl::OkStatus();
 }
 
@@ -129,6 +129,14 @@ absl::Status DraftWriter::ReadStream(std::optional<ChunkBuffer>& buffer, bool ex
     return got;
   };
   ASSIGN_OR_RETURN(job.length_bytes, buffer->Fill(read, transfer_));
+  if (began_with_spare_ && !stream_ended_ && offset == source_.size_bytes()) {
+    // Finding the end now lets the last seal carry the commit.
+    char beyond = 0;
+    absl::Status status;
+    const auto find_end = [&] { status = read(&beyond, 1).status(); };
+    transfer_ == nullptr ? find_end() : transfer_->WhileExchanging([] { return false; }, find_end);
+    RETURN_IF_ERROR(status);
+  }
   if (offset > source_.size_bytes().value_or(offset)) {
     RETURN_IF_ERROR(source_.CheckUnchanged());  // it may know why
     return absl::FailedPreconditionError(
@@ -136,7 +144,7 @@ absl::Status DraftWriter::ReadStream(std::optional<ChunkBuffer>& buffer, bool ex
   }
   job.buffer = &*buffer;
   job.crc32c = buffer->crc32c();
-  job.is_all = stream_ended_ && job.offset_bytes == 0;
+  job.is_last = stream_ended_;
   return absl::OkStatus();
 }
 

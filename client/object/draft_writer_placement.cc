@@ -61,6 +61,7 @@ absl::StatusOr<v1::ChunkPlacement> DraftWriter::TakePlacement(uint64_t length_by
 absl::StatusOr<std::vector<v1::ChunkPlacement>> DraftWriter::Allocate(
     uint32_t count, uint64_t length_bytes, const std::vector<std::string>& avoid,
     const std::string& culprit) {
+  RETURN_IF_ERROR(Bind());
   v1::AllocateChunksRequest request;
   request.set_draft_id(draft_id_);
   request.set_chunk_count(count);

@@ -202,7 +202,9 @@ grpc::ServerUnaryReactor* MasterService::Batch(Context* context, const v1::Batch
         AfterPrefetch(
             std::move(plan), std::move(answer),
             [this, request, response, commands = std::move(commands)](UnaryAnswer loaded) mutable {
-              RunBatch({&machine_, &view_, &proposer_}, *request, std::move(commands), *response,
+              const auto spares = [this] { return member_.leader() ? &leader().spares : nullptr; };
+              RunBatch({&machine_, &view_, &proposer_, spares}, *request, std::move(commands),
+                       *response,
                        [loaded = std::move(loaded)]() mutable { loaded.Finish(absl::OkStatus()); });
             });
       });

@@ -96,6 +96,7 @@ void MasterService::Propose(mlog::Command command, UnaryAnswer answer, Fill fill
     answer.Finish(there);
     return;
   }
+  if (member_.leader() != nullptr) leader().spares.OnProposing(command);
   proposer_.Propose(std::move(command), [this, answer = std::move(answer), fill = std::move(fill)](
                                             absl::StatusOr<mlog::Result> result) mutable {
     if (!result.ok()) {

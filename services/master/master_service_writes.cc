@@ -70,15 +70,19 @@ grpc::ServerUnaryReactor* MasterService::BeginWrite(Context* context,
           return;
         }
         const auto expiry_ms = static_cast<uint32_t>(command.begin_write().expiry_ms());
-        Propose(std::move(command), std::move(answer),
-                [this, request, response, shard, expiry_ms, stripes = std::move(stripes),
-                 placements = *std::move(placements)](const mlog::Result& result) mutable {
-                  if (request->no_placement()) view_.LeaveToCaller(DraftId(result.draft_id()));
-                  FillBegun(shard, result, expiry_ms, std::move(placements), *response);
-                  AddStripes(shard, result.fragments(), std::move(stripes),
-                             *response->mutable_chunks());
-                  return absl::OkStatus();
-                });
+        auto fill = [this, request, response, shard, expiry_ms, stripes = std::move(stripes),
+                     placements = *std::move(placements)](const mlog::Result& result) mutable {
+          if (request->no_placement()) view_.LeaveToCaller(DraftId(result.draft_id()));
+          FillBegun(shard, result, expiry_ms, std::move(placements), *response);
+          AddStripes(shard, result.fragments(), std::move(stripes), *response->mutable_chunks());
+          return absl::OkStatus();
+        };
+        if (const auto begun = leader().spares.TryBegin(*request, command)) {
+          response->set_spare(true);
+          answer.Finish(fill(*begun));
+          return;
+        }
+        Propose(std::move(command), std::move(answer), std::move(fill));
       });
 }
 
@@ -119,8 +123,12 @@ grpc::ServerUnaryReactor* MasterService::AllocateChunks(Context* context,
 grpc::ServerUnaryReactor* MasterService::SealChunks(Context* context,
                                                     const v1::SealChunksRequest* request,
                                                     v1::SealChunksResponse*) {
+  absl::Status checked = Check(*request);
+  if (request->has_binding()) checked.Update(CheckSettingsKnown());
+  checked.Update(CheckMayChange(*context, request->binding().key()));
   return Mutate(
-      context, Check(*request), [&] { return ToCommand(ShardOfId(request->draft_id()), *request); },
+      context, checked,
+      [&] { return ToCommand(ShardOfId(request->draft_id()), *request, settings()); },
       [](const mlog::Result&) { return absl::OkStatus(); });
 }
 

@@ -42,6 +42,7 @@ absl::Status CheckOperation(const grpc::ServerContextBase& context,
     case Operation::kSetReplication:
       return CheckMayChange(context, operation.set_replication().key());
     case Operation::kSealChunks:
+      return CheckMayChange(context, operation.seal_chunks().binding().key());
     case Operation::OP_NOT_SET:
       break;
   }

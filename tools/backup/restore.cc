@@ -72,7 +72,12 @@ void ReportShard(FileSystem& fs, const master::Shard& shard, const DiskSurvey* s
     }
     return true;
   });
-  if (chunks != nullptr) report.newer_chunks += chunks->Count(shard.id(), shard.allocated_mark());
+  if (chunks == nullptr) return;
+  report.newer_chunks += chunks->Count(shard.id(), shard.allocated_mark());
+  for (const auto& [id, spare] : shard.drafts().spares()) {
+    const master::Run& run = spare.allocated().front();
+    report.newer_chunks += chunks->Count(shard.id(), run.first - 1, run.end() - 1);
+  }
 }
 
 bool IsAbsent(const v1::RegisteredServer& server, const std::vector<Disk>& disks) {

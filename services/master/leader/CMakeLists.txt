@@ -33,6 +33,7 @@ ballast_library(master_leader
     shard_sender.cc
     shorten_grace.cc
     space_reclaimer.cc
+    spare_drafts.cc
     target_reservations.cc
     write_replies.cc
   ALONE propose_all.cc

@@ -160,7 +160,18 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
     return true;
   }
 
+  // True if the operation has its outcome.
+  bool BeginWithSpare(SpareDrafts* spares, int i) {
+    if (spares == nullptr) return false;
+    const auto begun = spares->TryBegin(request_.operations(i).begin_write(), commands_[i]);
+    if (!begun.has_value()) return false;
+    Tell(i, *begun);
+    response_.mutable_outcomes(i)->mutable_begin_write()->set_spare(true);
+    return true;
+  }
+
   void Mutate() {
+    SpareDrafts* const spares = tools_.spares();
     std::vector<mlog::Command> commands;
     std::vector<int> places;
     for (int i = begin_; i < end_; ++i) {
@@ -170,12 +181,16 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
         SetStatus(serving.status(), *response_.mutable_outcomes(i));
         continue;
       }
-      if (request_.operations(i).has_begin_write() && !Place(i)) continue;
+      if (request_.operations(i).has_begin_write() && (!Place(i) || BeginWithSpare(spares, i))) {
+        continue;
+      }
+      FollowBucket(tools_.view->policy(), commands_[i]);
       if (absl::Status there = CheckReplicas(*tools_.machine, *tools_.view, commands_[i]);
           !there.ok()) {
         SetStatus(there, *response_.mutable_outcomes(i));
         continue;
       }
+      if (spares != nullptr) spares->OnProposing(commands_[i]);
       commands.push_back(std::move(commands_[i]));
       places.push_back(i);
     }

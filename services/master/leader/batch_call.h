@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -8,6 +9,7 @@
 #include "protos/master_service.pb.h"
 #include "services/master/leader/placement_view.h"
 #include "services/master/leader/proposer.h"
+#include "services/master/leader/spare_drafts.h"
 
 namespace ballast::master {
 
@@ -16,6 +18,8 @@ struct BatchTools {
   const MasterMachine* machine = nullptr;
   PlacementView* view = nullptr;
   Proposer* proposer = nullptr;
+  // Those of the current term, or null; a batch may outlast its leader.
+  std::function<SpareDrafts*()> spares = [] { return nullptr; };
 };
 
 // Runs the operations of a checked request and fills `response` with an outcome for each.

@@ -83,7 +83,7 @@ void ExpiryLoop::ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handl
   };
   mlog::Command drafts = command;
   for (DraftId id : shard.drafts().Due(now_ms, kExpireMax)) {
-    if (had_time(shard.drafts().Find(id)->expiry_ms)) {
+    if (had_time(shard.drafts().FindDraftOrSpare(id)->expiry_ms)) {
       drafts.mutable_expire_drafts()->add_draft_ids(id.value());
     }
   }

@@ -193,6 +193,7 @@ void Leader::SkipHandles() {
   if (skips.empty()) {
     return;
   }
+  PlanQuarantineOfSpares(machine(), skips);
   skipping_ = true;
   ProposeAll(proposer(), std::move(skips), life_.Guard([this](const ProposedResults& results) {
     skipping_ = false;  // what was lost or refused is found again

@@ -33,6 +33,7 @@
 #include "services/master/leader/shard_receiver.h"
 #include "services/master/leader/shard_sender.h"
 #include "services/master/leader/space_reclaimer.h"
+#include "services/master/leader/spare_drafts.h"
 #include "services/master/leader/stripe_adoption.h"
 #include "services/master/leader/stripe_scrub.h"
 #include "services/master/leader/target_reservations.h"
@@ -156,6 +157,7 @@ class Leader final : public ChunkObserver {
   ShardSender sender;
   ShardReceiver receiver;
   ChangeFeed change_feed;
+  SpareDrafts spares{context_.machine, context_.proposer};
 
  private:
   struct Complaint {

@@ -2,6 +2,7 @@
 #include "services/master/leader/replica_check.h"
 
 #include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -59,7 +60,12 @@ bool HasEnoughParity(const mlog::SealedStripe& stripe, const ProtectionPolicy& p
 
 absl::Status CheckSeal(const Shard& shard, const PlacementView& view,
                        mlog::Command::SealChunks& seal) {
-  const Draft* const draft = shard.drafts().Find(DraftId(seal.draft_id()));
+  const Draft* draft = shard.drafts().Find(DraftId(seal.draft_id()));
+  std::optional<Draft> bound;
+  if (const Draft* const spare = shard.drafts().FindSpare(DraftId(seal.draft_id()));
+      spare != nullptr && seal.has_binding()) {
+    draft = &bound.emplace(spare->BoundTo(seal.binding()));
+  }
   if (draft == nullptr) return absl::OkStatus();  // the machine says so, or answers a retry
   if (view.IsLeftToCaller(draft->id)) return absl::OkStatus();
   const int required = static_cast<int>(draft->required_replicas);
@@ -74,7 +80,8 @@ absl::Status CheckSeal(const Shard& shard, const PlacementView& view,
       }
       continue;
     }
-    if (chunk.server_indexes_size() < required) {
+    // A binding may require more than when the chunk was placed. The machine has it written again.
+    if (chunk.server_indexes_size() < required && !seal.has_binding()) {
       return InvalidArgument("chunks.server_indexes are fewer than the required replicas");
     }
     if (sealed) continue;

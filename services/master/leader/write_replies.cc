@@ -64,6 +64,9 @@ void FollowBucket(const ProtectionPolicy& policy, v1::master_log::Command& comma
   };
   if (command.has_begin_write()) follow(*command.mutable_begin_write());
   if (command.has_begin_upload()) follow(*command.mutable_begin_upload());
+  if (command.seal_chunks().has_binding()) {
+    follow(*command.mutable_seal_chunks()->mutable_binding());
+  }
 }
 
 void AddStripes(ShardId shard, const v1::master_log::Run& fragments, StripePlacements stripes,

@@ -69,7 +69,7 @@ absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& mac
 StripePlacements PlaceNextStripes(const MasterMachine& machine, PlacementView& view,
                                   const v1::AllocateChunksRequest& request);
 
-// Gives a BeginWrite or BeginUpload that follows default_replicas the replicas of its bucket instead, if
+// Gives a BeginWrite, BeginUpload or binding that follows default_replicas the replicas of its bucket instead, if
 // that has its own protection.
 void FollowBucket(const ProtectionPolicy& policy, v1::master_log::Command& command);
 

@@ -226,6 +226,20 @@ mlog::Command ToCommand(ShardId shard, const v1::SealChunksRequest& request) {
   return command;
 }
 
+mlog::Command ToCommand(ShardId shard, const v1::SealChunksRequest& request,
+                        const v1::Settings& settings) {
+  mlog::Command command = ToCommand(shard, request);
+  if (!request.has_binding()) return command;
+  const uint32_t requested = request.binding().wanted_replicas();
+  const ReplicaCounts replicas = ReplicasOf(requested, settings);
+  mlog::Command::BeginWrite& binding = *command.mutable_seal_chunks()->mutable_binding();
+  binding.set_key(request.binding().key());
+  binding.set_wanted_replicas(replicas.wanted);
+  binding.set_required_replicas(replicas.required);
+  binding.set_replica_source(SourceOfRequested(requested));
+  return command;
+}
+
 mlog::Command ToCommand(ShardId shard, const v1::CommitObjectRequest& request,
                         const CommandContext& context) {
   mlog::Command command =
@@ -337,7 +351,7 @@ mlog::Command ToCommand(const v1::BatchRequest::Operation& operation, uint32_t s
     }
     case Operation::kSealChunks:
       return ToCommand(ChunkHandle(operation.seal_chunks().draft_id()).shard(),
-                       operation.seal_chunks());
+                       operation.seal_chunks(), settings);
     case Operation::kCommitObject:
       return ToCommand(of_key(operation.commit_object()), operation.commit_object(), context);
     case Operation::kSetReplication: {

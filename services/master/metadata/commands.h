@@ -55,6 +55,9 @@ mlog::Command ToCommand(ShardId shard, const v1::BeginWriteRequest& request, uin
                         uint32_t required, const CommandContext& context);
 mlog::Command ToCommand(ShardId shard, const v1::AllocateChunksRequest& request);
 mlog::Command ToCommand(ShardId shard, const v1::SealChunksRequest& request);
+// The same with the request's binding.
+mlog::Command ToCommand(ShardId shard, const v1::SealChunksRequest& request,
+                        const v1::Settings& settings);
 mlog::Command ToCommand(ShardId shard, const v1::CommitObjectRequest& request,
                         const CommandContext& context);
 mlog::Command ToCommand(ShardId shard, const v1::RestoreDeletedRequest& request,

@@ -13,8 +13,19 @@ namespace ballast::master {
 
 uint64_t Draft::due_ms() const {
   if (finished_) return std::numeric_limits<uint64_t>::max();
-  const uint64_t due = renewed_ms + expiry_ms;
+  const uint64_t due = renewed_ms + (spare_ ? std::max(expiry_ms, 2 * expiry_ms) : expiry_ms);
   return due < renewed_ms ? std::numeric_limits<uint64_t>::max() : due;
+}
+
+Draft Draft::BoundTo(const mlog::Command::BeginWrite& binding) const {
+  CHECK(spare_);
+  Draft bound = *this;
+  bound.spare_ = false;
+  bound.key = binding.key();
+  bound.wanted_replicas = binding.wanted_replicas();
+  bound.required_replicas = binding.required_replicas();
+  bound.replica_source = binding.replica_source();
+  return bound;
 }
 
 bool Draft::Owns(uint64_t sequence) const {
@@ -172,6 +183,65 @@ std::vector<DraftId> DraftTable::Due(uint64_t now_ms, size_t limit) const {
   return ids;
 }
 
+const Draft* DraftTable::FindSpare(DraftId id) const {
+  const auto it = spares_.find(id);
+  return it == spares_.end() ? nullptr : &it->second;
+}
+
+const Draft* DraftTable::FindDraftOrSpare(DraftId id) const {
+  const Draft* const draft = Find(id);
+  return draft != nullptr ? draft : FindSpare(id);
+}
+
+void DraftTable::InsertSpare(DraftId id, Run handles, uint64_t now_ms, uint64_t expiry_ms) {
+  CHECK(FindDraftOrSpare(id) == nullptr) << " draft " << id;
+  Draft& spare = spares_[id];
+  spare.id = id;
+  spare.spare_ = true;
+  spare.renewed_ms = now_ms;
+  spare.expiry_ms = expiry_ms;
+  spare.allocated_.push_back(handles);
+  spare.allocated_count_ = handles.count;
+  by_due_.emplace(spare.due_ms(), id);
+  owned_[handles.first] = OwnedRun{handles.end(), id};
+}
+
+Draft& DraftTable::Bind(Draft bound) {
+  const DraftId id = bound.id;
+  const auto spare = spares_.extract(id);
+  CHECK(!spare.empty() && !bound.spare()) << " draft " << id;
+  by_due_.erase({spare.mapped().due_ms(), id});
+  by_due_.emplace(bound.due_ms(), id);
+  return *(drafts_[id] = std::make_unique<Draft>(std::move(bound)));
+}
+
+bool DraftTable::EraseSpare(DraftId id) {
+  const auto spare = spares_.extract(id);
+  if (spare.empty()) return false;
+  by_due_.erase({spare.mapped().due_ms(), id});
+  owned_.erase(spare.mapped().allocated_.front().first);
+  return true;
+}
+
+bool DraftTable::ImportSpare(const mlog::Draft& proto, uint64_t allocated_mark,
+                             const ChunkTable& table) {
+  const DraftId id(proto.draft_id());
+  if (spares_.size() >= kSparesPerShardMax || proto.allocated_size() != 1 || Find(id) != nullptr ||
+      spares_.lower_bound(id) != spares_.end()) {
+    return false;
+  }
+  const Run run{proto.allocated(0).first_sequence(), proto.allocated(0).count()};
+  if (run.first == 0 || run.first > allocated_mark || run.count == 0 ||
+      run.count > kSpareHandlesMax || run.end() - 1 > allocated_mark) {
+    return false;
+  }
+  for (uint64_t sequence = run.first; sequence < run.end(); ++sequence) {
+    if (Owns(sequence) || table.FindChunk(sequence) != nullptr) return false;
+  }
+  InsertSpare(id, run, proto.renewed_ms(), proto.expiry_ms());
+  return ToProto(*FindSpare(id)).ByteSizeLong() == proto.ByteSizeLong();  // no other field is set
+}
+
 mlog::Draft DraftTable::ToProto(const Draft& draft) {
   mlog::Draft proto;
   proto.set_draft_id(draft.id.value());
@@ -195,6 +265,7 @@ mlog::Draft DraftTable::ToProto(const Draft& draft) {
   proto.set_upload_id(draft.upload.value());
   proto.set_part_number(draft.part_number);
   proto.set_finished(draft.finished());
+  proto.set_spare(draft.spare());
   ToProtos(draft.metadata, *proto.mutable_metadata());
   proto.set_modified_unix_ms(draft.modified_unix_ms);
   return proto;
@@ -215,6 +286,8 @@ bool DraftTable::IsUploadSound(const mlog::Draft& proto) const {
 }
 
 bool DraftTable::Import(const mlog::Draft& proto, uint64_t allocated_mark, ChunkTable& table) {
+  if (proto.spare()) return ImportSpare(proto, allocated_mark, table);
+  if (!spares_.empty()) return false;
   const DraftId id(proto.draft_id());
   if (!drafts_.empty() && drafts_.rbegin()->first >= id) return false;
   if (drafts_.size() >= kDraftsPerShardMax || !ValidateKey(proto.key()).ok() ||

@@ -20,6 +20,10 @@
 
 namespace ballast::master {
 
+// Part of what the log means: never to be changed.
+inline constexpr size_t kSparesPerShardMax = 1024;
+inline constexpr uint32_t kSpareHandlesMax = 208;
+
 // A large write that has begun: the chunk handles it owns and the chunks sealed so far. Also an upload,
 // which has no chunks, and each part of one, which once it is finished stays as it is until the upload ends.
 //
@@ -45,6 +49,11 @@ class Draft {
   MetadataList metadata;          // of an upload: the object's; of a finished part: its own
   uint64_t modified_unix_ms = 0;  // when the upload was begun, or the part finished
 
+  // Reserved for a write that the log does not know yet. It has no key, replicas or sealed chunks.
+  bool spare() const { return spare_; }
+  // What a spare becomes.
+  Draft BoundTo(const mlog::Command::BeginWrite& binding) const;
+
   bool is_upload() const { return upload == id; }
   bool is_part() const { return upload != DraftId() && upload != id; }
   // A part that is whole: it has no due time, and owns no handles but those in the chunk table.
@@ -54,6 +63,7 @@ class Draft {
   uint64_t part_bytes() const { return part_bytes_; }
 
   // renewed_ms + expiry_ms, not beyond the largest number; finished parts: that.
+  // A spare has twice its expiry, so that a write that takes it in the first half has all of it.
   uint64_t due_ms() const;
   const Runs& allocated() const { return allocated_; }
   uint64_t allocated_count() const { return allocated_count_; }
@@ -92,11 +102,13 @@ class Draft {
   Crc32c prefix_crc32c_;
   std::map<uint32_t, uint64_t> pending_;  // position -> sequence, beyond the prefix
   bool finished_ = false;
+  bool spare_ = false;
   uint64_t part_chunks_ = 0;
   uint64_t part_bytes_ = 0;
 };
 
 // The drafts of one shard. Concurrency: none. Pointers stay valid until that draft is erased.
+// Spares own handles and expire like other drafts, but size, Find, ForEach and After omit them.
 class DraftTable {
  public:
   size_t size() const { return drafts_.size(); }
@@ -153,10 +165,23 @@ class DraftTable {
     return next == drafts_.end() ? nullptr : next->second.get();
   }
 
+  // --- spares ---
+  const std::map<DraftId, Draft>& spares() const { return spares_; }
+  // Null unless it is a spare.
+  const Draft* FindSpare(DraftId id) const;
+  const Draft* FindDraftOrSpare(DraftId id) const;
+  // Requires: a new id, and handles that no draft owns.
+  void InsertSpare(DraftId id, Run handles, uint64_t now_ms, uint64_t expiry_ms);
+  // Replaces a spare with the result of its BoundTo.
+  Draft& Bind(Draft bound);
+  // False if it is no spare.
+  bool EraseSpare(DraftId id);
+
   // --- image ---
   template <typename Fn>
   void Export(Fn&& fn) const {
     for (const auto& [id, draft] : drafts_) fn(ToProto(*draft));
+    for (const auto& [id, spare] : spares_) fn(ToProto(spare));
   }
   // False if it breaks a rule, comes out of order, or seals what `table` does not hold or has
   // marked already; its chunks are then marked.
@@ -170,8 +195,10 @@ class DraftTable {
   static mlog::Draft ToProto(const Draft& draft);
   // The rules on what only uploads and their parts have.
   bool IsUploadSound(const mlog::Draft& proto) const;
+  bool ImportSpare(const mlog::Draft& proto, uint64_t allocated_mark, const ChunkTable& table);
 
   std::map<DraftId, std::unique_ptr<Draft>> drafts_;
+  std::map<DraftId, Draft> spares_;
   std::set<std::pair<uint64_t, DraftId>> by_due_;
   std::map<uint64_t, OwnedRun> owned_;                      // by first sequence; disjoint
   std::set<std::pair<std::string, DraftId>> uploads_;       // by key

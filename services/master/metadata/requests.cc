@@ -340,7 +340,12 @@ absl::Status Check(const v1::AllocateChunksRequest& request) {
 absl::Status Check(const v1::SealChunksRequest& request) {
   RETURN_IF_ERROR(CheckDraft(request.draft_id()));
   RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfId(request.draft_id())));
-  if (request.chunks().empty() || static_cast<size_t>(request.chunks_size()) > kSealChunksMax) {
+  if (request.has_binding()) RETURN_IF_ERROR(ValidateKey(request.binding().key()));
+  if (request.binding().wanted_replicas() > kReplicasMax) {
+    return InvalidArgument("binding.wanted_replicas is over 5");
+  }
+  if ((request.chunks().empty() && !request.has_binding()) ||
+      static_cast<size_t>(request.chunks_size()) > kSealChunksMax) {
     return InvalidArgument("chunks: 1 to 256 are needed");
   }
   for (const v1::SealedChunk& chunk : request.chunks()) {

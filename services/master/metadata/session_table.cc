@@ -8,6 +8,12 @@
 
 namespace ballast::master {
 
+bool SessionTable::IsNew(const mlog::Request& request) const {
+  const auto it = sessions_.find(SessionId(request.session_id()));
+  return it != sessions_.end() && request.sequence() >= it->second.first_incomplete &&
+         !it->second.replies.contains(request.sequence());
+}
+
 bool SessionTable::Open(SessionId id, uint64_t now_ms) {
   if (sessions_.size() >= kSessionsPerShardMax) return false;
   Session session;

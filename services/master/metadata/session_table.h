@@ -38,6 +38,9 @@ class SessionTable {
 
   size_t size() const { return sessions_.size(); }
 
+  // Whether its session is open, and the request was neither executed nor declared received.
+  bool IsNew(const mlog::Request& request) const;
+
   // False, and nothing happens, if the table is full. Requires: an id never used before.
   bool Open(SessionId id, uint64_t now_ms);
 

@@ -105,6 +105,8 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
       return Delete(command, now_ms);
     case mlog::Command::kBeginWrite:
       return BeginWrite(command.begin_write(), now_ms);
+    case mlog::Command::kReserveDraft:
+      return ReserveDraft(command.reserve_draft(), now_ms);
     case mlog::Command::kAllocateChunks:
       return AllocateChunks(command.allocate_chunks(), now_ms);
     case mlog::Command::kSealChunks:
@@ -117,12 +119,12 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
       return FinishPart(command.finish_part(), now_ms);
     case mlog::Command::kAbortWrite: {
       const DraftId id(command.abort_write().draft_id());
-      if (drafts_.Find(id) != nullptr) EndDraft(id, /*keep_chunks=*/false);
+      if (drafts_.FindDraftOrSpare(id) != nullptr) EndDraft(id, /*keep_chunks=*/false);
       return {};
     }
     case mlog::Command::kExpireDrafts:
       for (uint64_t number : command.expire_drafts().draft_ids()) {
-        const Draft* draft = drafts_.Find(DraftId(number));
+        const Draft* draft = drafts_.FindDraftOrSpare(DraftId(number));
         if (draft != nullptr && draft->due_ms() <= now_ms) EndDraft(draft->id, false);
       }
       return {};

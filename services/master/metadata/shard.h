@@ -245,6 +245,7 @@ class Shard {
   mlog::Result OpenSession(uint64_t now_ms);
   mlog::Result PutInline(const mlog::Command& command, uint64_t now_ms);
   mlog::Result BeginWrite(const mlog::Command::BeginWrite& op, uint64_t now_ms);
+  mlog::Result ReserveDraft(const mlog::Command::ReserveDraft& op, uint64_t now_ms);
   mlog::Result AllocateChunks(const mlog::Command::AllocateChunks& op, uint64_t now_ms);
   mlog::Result SealChunks(const mlog::Command::SealChunks& op, uint64_t now_ms);
   mlog::Result Commit(const mlog::Command& command, uint64_t now_ms);

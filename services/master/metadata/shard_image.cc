@@ -330,7 +330,7 @@ bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
       return ImportPage(record.chunk_page());
     case mlog::ImageRecord::kDraft:
       return IsIssued(record.draft().draft_id(), shard_.last_draft_) &&
-             shard_.CheckKey(record.draft().key()).ok() &&
+             (record.draft().spare() || shard_.CheckKey(record.draft().key()).ok()) &&
              shard_.drafts_.Import(record.draft(), shard_.allocated_mark_, shard_.chunks_);
     case mlog::ImageRecord::kDoomed:
       return shard_.CheckKey(record.doomed().key()).ok() &&

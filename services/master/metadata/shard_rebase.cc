@@ -128,6 +128,7 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
     if (record.has_draft() && !record.draft().finished() &&
         record.draft().upload_id() != record.draft().draft_id()) {
       keep(record.draft().allocated());
+      if (record.draft().spare()) continue;
       record.mutable_draft()->set_expiry_ms(0);
     }
     const mlog::Object& version = record.version();

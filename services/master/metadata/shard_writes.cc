@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -132,6 +133,21 @@ mlog::Result Shard::BeginWrite(const mlog::Command::BeginWrite& op, uint64_t now
   return result;
 }
 
+mlog::Result Shard::ReserveDraft(const mlog::Command::ReserveDraft& op, uint64_t now_ms) {
+  if (op.handle_count() == 0 || op.handle_count() > kSpareHandlesMax) {
+    return Refusal(v1::REASON_INVALID_ARGUMENT, "handle_count is not 1..208");
+  }
+  if (drafts_.spares().size() >= kSparesPerShardMax || !CanAllocate(op.handle_count())) {
+    return TooManyDrafts();
+  }
+  const DraftId id(ChunkHandle(id_, ++last_draft_).value());
+  drafts_.InsertSpare(id, {allocated_mark_ + 1, op.handle_count()}, now_ms, op.expiry_ms());
+  allocated_mark_ += op.handle_count();
+  mlog::Result result;
+  result.set_draft_id(id.value());
+  return result;
+}
+
 mlog::Result Shard::AllocateChunks(const mlog::Command::AllocateChunks& op, uint64_t now_ms) {
   Draft* draft = FindWriting(op.draft_id());
   if (draft == nullptr) return DraftEnded();
@@ -194,6 +210,15 @@ absl::Status Shard::CheckSeal(const Draft& draft, const mlog::SealedChunk& chunk
 
 mlog::Result Shard::SealChunks(const mlog::Command::SealChunks& op, uint64_t now_ms) {
   Draft* draft = FindWriting(op.draft_id());
+  std::optional<Draft> bound;
+  if (const Draft* const spare = drafts_.FindSpare(DraftId(op.draft_id()))) {
+    if (absl::Status status = CheckKey(op.binding().key()); !status.ok()) return Refusal(status);
+    if (absl::Status status = CheckReplicaCounts(op.binding()); !status.ok()) {
+      return Refusal(status);
+    }
+    if (drafts_.size() >= kDraftsPerShardMax) return TooManyDrafts();
+    draft = &bound.emplace(spare->BoundTo(op.binding()));
+  }
   if (draft == nullptr) return DraftEnded();
   if (static_cast<size_t>(op.chunks_size()) > kSealChunksMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "more than 256 chunks");
@@ -212,6 +237,7 @@ mlog::Result Shard::SealChunks(const mlog::Command::SealChunks& op, uint64_t now
       return Refusal(status);
     }
   }
+  if (bound.has_value()) draft = &drafts_.Bind(*std::move(bound));
   for (const auto& [position, chunk] : fresh) {
     const ChunkHandle handle(chunk->handle());
     const ChunkFacts facts{chunk->length_bytes(), Crc32c{chunk->crc32c()}, draft->wanted_replicas};
@@ -231,8 +257,9 @@ mlog::Result Shard::SealChunks(const mlog::Command::SealChunks& op, uint64_t now
 mlog::Result Shard::Commit(const mlog::Command& command, uint64_t now_ms) {
   const mlog::Command::Commit& op = command.commit();
   const DraftId id(op.draft_id());
-  const Draft* draft = drafts_.Find(id);
+  const Draft* draft = drafts_.FindDraftOrSpare(id);
   if (draft == nullptr) return DraftEnded();
+  if (draft->spare()) return Refusal(v1::REASON_INVALID_ARGUMENT, "no seal has bound the draft");
   if (draft->is_upload()) return CommitUpload(*draft, command, now_ms);
   if (draft->is_part() || op.key() != draft->key) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "the draft is not of this object");
@@ -344,6 +371,7 @@ void Shard::SetWanted(const ObjectRecord& object, uint32_t wanted_replicas, Repl
 }
 
 void Shard::EndDraft(DraftId id, bool keep_chunks) {
+  if (drafts_.EraseSpare(id)) return;
   const Draft* draft = drafts_.Find(id);
   CHECK(draft != nullptr);
   if (draft->is_upload()) EndParts(id);

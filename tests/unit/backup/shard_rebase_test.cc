@@ -41,6 +41,16 @@ TEST_F(ShardRebaseTest, RestoringOneBackupRepeatedlyReusesNoIdentifier) {
   }
 }
 
+TEST_F(ShardRebaseTest, SparesEndAndWhatWasWrittenWithThemIsKept) {
+  v1::master_log::Command reserve;
+  reserve.mutable_reserve_draft()->set_handle_count(7);
+  ASSERT_THAT(Apply(reserve), master::Succeeded());
+  ASSERT_OK(Load(Save(), {kTaken}));
+  EXPECT_TRUE(shard().drafts().spares().empty());
+  EXPECT_TRUE(shard().IsQuarantined(1));
+  EXPECT_TRUE(shard().IsQuarantined(7));
+}
+
 TEST_F(ShardRebaseTest, TheDisksOverrideASlowClock) {
   constexpr uint64_t kSeen = uint64_t{1} << 46;
   ASSERT_OK(Load(Save(), {absl::UnixEpoch(), kSeen, 2 * kSeen}));

@@ -37,8 +37,9 @@ TEST(GrowthTest, OnlyNewValuesWritesAndChunksGrow) {
   }
   EXPECT_THAT(growing,
               ::testing::ElementsAre("put_inline", "begin_write", "allocate_chunks", "begin_upload",
-                                     "update_metadata", "reserve_handles", "receive_shard"));
-  EXPECT_EQ(operations->field_count(), 44) << "a new operation: may it grow the state?";
+                                     "update_metadata", "reserve_handles", "reserve_draft",
+                                     "receive_shard"));
+  EXPECT_EQ(operations->field_count(), 45) << "a new operation: may it grow the state?";
 }
 
 }  // namespace

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "common/env/later.h"
+#include "protos/master_service.pb.h"
+#include "services/master/leader/proposer.h"
+#include "services/master/metadata/master_machine.h"
+
+namespace ballast::master {
+
+// Lets writes begin without a log entry (docs/internals/protocols/write_path.md#spare-drafts). Keeps
+// one spare draft for each shard and each number of handles that writes repeatedly need.
+//
+// Guarantees: it hands out only spares that it reserved itself, each at most once, so no two writes
+// share a handle, whatever other leaders do. It proposes only in the turn of a client's command,
+// whose log entry it shares.
+// Concurrency: on the executor. Ownership: lives for one term; the arguments outlive it.
+class SpareDrafts {
+ public:
+  SpareDrafts(const MasterMachine& machine, Proposer& proposer)
+      : machine_(machine), proposer_(proposer) {}
+
+  // The result of a BeginWrite: a spare. Without one, the caller must propose the
+  // command. Requires: its chunks are placed, and its shard is served.
+  std::optional<mlog::Result> TryBegin(const v1::BeginWriteRequest& request,
+                                       const mlog::Command& command);
+
+  // Replaces the spare that the command binds, if any. Requires: its shard is served.
+  void OnProposing(const mlog::Command& command);
+
+ private:
+  struct Slot {
+    DraftId spare;                 // 0: being reserved
+    uint64_t usable_until_ms = 0;  // group time; from then on the slot is empty
+  };
+  struct Stock {
+    std::vector<Slot> slots;       // by shard
+    uint64_t wanted_until_ms = 0;  // another miss before this group time fills the slots
+  };
+
+  // Null if the slot has none that the write may use.
+  static const Draft* Take(Slot& slot, const Shard& shard, uint64_t expiry_ms, uint64_t now_ms);
+  // False if the slot is not empty, or the shard takes no spare.
+  bool Fill(Stock& stock, ShardId id, uint32_t handle_count, uint64_t expiry_ms, uint64_t now_ms);
+
+  const MasterMachine& machine_;
+  Proposer& proposer_;
+  std::map<uint32_t, Stock> stocks_;  // by handle count; never erased
+  Lifetime life_;
+};
+
+// For a group whose metadata has proved to be an old copy. Adds a SkipHandles for each shard with
+// spares: newer objects may have used them without leaving a handle above that shard's mark.
+void PlanQuarantineOfSpares(const MasterMachine& machine, std::vector<mlog::Command>& commands);
+
+}  // namespace ballast::master
