@@ -403,7 +403,9 @@ void Server::State::Scan() {
 void Server::State::SaveIndex() {
   const absl::Status saved = store_->stored_index().Save();
   if (!saved.ok()) LogWarning("chunk_store.index_not_saved", {{"error", saved.message()}});
-  scan_->RunAfter(saved.ok() ? kIndexInterval : absl::Minutes(1), [this] { SaveIndex(); });
+  // A write waits for the slowest of its disks, so they all sync their indexes at the same moment.
+  const absl::Duration late = (RealClock().WallNow() - absl::UnixEpoch()) % kIndexInterval;
+  scan_->RunAfter(saved.ok() ? kIndexInterval - late : absl::Minutes(1), [this] { SaveIndex(); });
 }
 
 // Masters are not told: callers that have no other server to turn to must be able to wait.
