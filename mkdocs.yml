@@ -126,6 +126,7 @@ nav:
           - internals/formats/chunk_index_file.md
           - internals/formats/encrypted_object.md
           - internals/formats/event_queue.md
+          - internals/formats/spare_draft.md
           - internals/formats/auxiliary_table.md
           - internals/formats/identity_records.md
           - internals/formats/master_folder.md

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "tests/support/hex_example.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/metadata/machine_fixture.h"
 
@@ -53,6 +54,15 @@ TEST_F(SparesTest, ASpareSurvivesItsImageAndIsBoundOnce) {
   EXPECT_EQ(shard().drafts().Find(DraftId(spare))->key, "k");
   ExpireAfter(kExpiryMs, spare);
   EXPECT_TRUE(shard().IsProvableGarbage(1));
+}
+
+TEST_F(SparesTest, TheRecordMatchesTheDocumentedExample) {
+  now_ms = 5000;
+  Reserve(7);
+  std::string bytes;
+  shard().drafts().Export([&](const mlog::Draft& draft) { bytes += draft.SerializeAsString(); });
+  EXPECT_EQ(testing::HexDump(bytes),
+            testing::HexExample("docs/internals/formats/spare_draft.md", "spare"));
 }
 
 TEST_F(SparesTest, SizeAndNumberAreLimited) {
