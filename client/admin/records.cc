@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "absl/types/span.h"
 #include "client/records/envelope.h"
 #include "client/records/kinds.h"
 #include "client/records/storage.h"
@@ -69,16 +70,13 @@ Records::Records(Client& client, absl::string_view directory)
       prefix_(absl::StrCat(kReservedPrefix, absl::StripSuffix(directory, "/"), "/")) {}
 
 absl::StatusOr<std::map<std::string, v1::ObjectInfo>> Records::List(Cancellation* cancel) const {
-  ListOptions options;
-  options.prefix = prefix_.empty() ? std::string(kReservedPrefix) : prefix_;
-  options.cancel = cancel;
-  ObjectLister lister = client_.Lister(options);
   std::map<std::string, v1::ObjectInfo> objects;
-  while (true) {
-    ASSIGN_OR_RETURN(auto page, lister.Next(kListPageMax));
-    for (v1::ObjectInfo& object : page) objects[object.key().substr(prefix_.size())].Swap(&object);
-    if (page.size() < kListPageMax) return objects;
-  }
+  const auto keep = [&](const v1::ObjectInfo& object) {
+    objects[object.key().substr(prefix_.size())] = object;
+    return false;
+  };
+  RETURN_IF_ERROR(ForEach(keep, cancel, [](const std::string&, Record&&) {}));
+  return objects;
 }
 
 absl::StatusOr<Records::Record> Records::Read(absl::string_view name, Cancellation* cancel) const {
@@ -103,38 +101,53 @@ absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll(
 
 absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll(
     absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted, Cancellation* cancel) const {
-  ASSIGN_OR_RETURN(const auto objects, List(cancel));
   std::map<std::string, Record> records;
-  const auto add = [&](const std::string& name, absl::StatusOr<Record> record) -> absl::Status {
-    if (absl::IsNotFound(record.status())) return absl::OkStatus();  // removed meanwhile
-    if (IsUnreadableRecord(record.status()))
-      record = Record{"", objects.at(name).generation(), record.status()};
-    ASSIGN_OR_RETURN(records[name], std::move(record));
+  RETURN_IF_ERROR(ForEach(wanted, cancel, [&records](const std::string& name, Record&& record) {
+    records[name] = std::move(record);
+  }));
+  return records;
+}
+
+absl::Status Records::ForEach(absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted,
+                              Cancellation* cancel,
+                              absl::FunctionRef<void(const std::string&, Record&&)> visit) const {
+  const auto read = [&](absl::Span<const v1::ObjectInfo> objects) -> absl::Status {
+    std::vector<BatchOperation> gets;
+    for (const v1::ObjectInfo& object : objects) {
+      if (object.size_bytes() <= kBatchedRecordBytesMax) gets.emplace_back().key = object.key();
+    }
+    std::vector<absl::StatusOr<BatchResult>> results;
+    if (!gets.empty()) results = client_.Batch(gets, cancel);
+    size_t next = 0;
+    for (const v1::ObjectInfo& object : objects) {
+      const std::string name = object.key().substr(prefix_.size());
+      const auto* const got =
+          object.size_bytes() <= kBatchedRecordBytesMax ? &results[next++] : nullptr;
+      absl::StatusOr<Record> record =
+          got != nullptr && got->ok() && (*got)->is_inline
+              ? OpenRecord(object.key(), (*got)->value, (*got)->generation)
+              : Read(name, cancel);
+      if (absl::IsNotFound(record.status())) continue;  // removed meanwhile
+      if (IsUnreadableRecord(record.status()))
+        record = Record{"", object.generation(), record.status()};
+      RETURN_IF_ERROR(record.status());
+      visit(name, *std::move(record));
+    }
     return absl::OkStatus();
   };
-  std::vector<BatchOperation> gets;
-  for (const auto& [name, object] : objects) {
-    if (!wanted(object)) continue;
-    if (object.size_bytes() <= kBatchedRecordBytesMax) {
-      gets.emplace_back().key = object.key();
-    } else {
-      RETURN_IF_ERROR(add(name, Read(name, cancel)));
+  ListOptions options;
+  options.prefix = prefix_.empty() ? std::string(kReservedPrefix) : prefix_;
+  options.cancel = cancel;
+  ObjectLister lister = client_.Lister(options);
+  for (bool more = true; more;) {
+    ASSIGN_OR_RETURN(auto page, lister.Next(kListPageMax));
+    more = page.size() == kListPageMax;
+    std::erase_if(page, [wanted](const v1::ObjectInfo& object) { return !wanted(object); });
+    for (size_t begin = 0; begin < page.size(); begin += kRecordsPerBatch) {
+      RETURN_IF_ERROR(read(absl::MakeConstSpan(page).subspan(begin, kRecordsPerBatch)));
     }
   }
-  for (size_t begin = 0; begin < gets.size(); begin += kRecordsPerBatch) {
-    const auto first = gets.begin() + static_cast<ptrdiff_t>(begin);
-    const auto count = static_cast<ptrdiff_t>(std::min(kRecordsPerBatch, gets.size() - begin));
-    std::vector<absl::StatusOr<BatchResult>> results =
-        client_.Batch({first, first + count}, cancel);
-    for (size_t i = 0; i < results.size(); ++i) {
-      const std::string& key = gets[begin + i].key;
-      const std::string name = key.substr(prefix_.size());
-      RETURN_IF_ERROR(add(name, results[i].ok() && results[i]->is_inline
-                                    ? OpenRecord(key, results[i]->value, results[i]->generation)
-                                    : Read(name, cancel)));
-    }
-  }
-  return records;
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll() const {

@@ -48,6 +48,9 @@ class Records {
   absl::StatusOr<std::map<std::string, Record>> ReadAll(
       absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted, Cancellation* cancel) const;
   absl::StatusOr<std::map<std::string, Record>> ReadAll() const;
+  // As ReadAll, in the order of the names, with one batch in memory at a time.
+  absl::Status ForEach(absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted, Cancellation* cancel,
+                       absl::FunctionRef<void(const std::string& name, Record&&)> visit) const;
   // `generation` is the one to replace, or 0 for a new record; GENERATION_MISMATCH otherwise.
   // INVALID_ARGUMENT if it is too large.
   absl::Status Write(absl::string_view name, const nlohmann::json& record, uint64_t generation,

@@ -95,7 +95,8 @@ absl::StatusOr<BoundTargets> FindTargets(client::Client& client, const TargetSel
   ASSIGN_OR_RETURN(found.store_rules, LoadStoreRules(client, cancel));
   std::vector<Bucket> buckets;
   if (selection.bucket.empty()) {
-    ASSIGN_OR_RETURN(buckets, Buckets(client, cancel).List());
+    Buckets records(client, cancel);
+    ASSIGN_OR_RETURN(buckets, ListReplicable(records, found.store_rules));
     if (!found.store_rules.empty()) RETURN_IF_ERROR(AddUnbucketed(client, cancel, buckets));
   } else {
     ASSIGN_OR_RETURN(buckets.emplace_back(), Buckets(client, cancel).FindCurrent(selection.bucket));

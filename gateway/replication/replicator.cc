@@ -52,7 +52,7 @@ class Replicator::Poller {
         {.name = "replication_rules",
          .interval = kRulesPollWithoutTargets,
          .first_delay = kRulesPollWithoutTargets},
-        [this] { return s3::ResultOfRecordJob(s3::ApplyStoreRules(client_, buckets_).status()); });
+        [this] { return s3::ResultOfRecordJob(s3::EnforceStoreRules(client_, buckets_)); });
     job_.Start({.name = "replication", .interval = kBacklogPoll, .first_delay = kBacklogPoll},
                [this] { return Poll(); });
   }

@@ -38,6 +38,8 @@ absl::StatusOr<uint64_t> CheckSameRules(const Bucket& swept, const absl::StatusO
   return now->write_epoch;
 }
 
+bool NeedsSweep(const Bucket& bucket) { return bucket.rules_pending || !bucket.lifecycle.empty(); }
+
 bool IsSuperseded(const absl::Status& status) {
   const std::string code = ErrorOf(status).name;
   return code == kOperationAborted.name || code == kNoSuchBucket.name;
@@ -117,8 +119,9 @@ bool Lifecycle::WatchClock() {
 
 // The history is also kept while no bucket has rules: they may be added when the clock is wrong.
 absl::Status Lifecycle::RunRound(bool sweeps) {
-  ASSIGN_OR_RETURN(const auto buckets, buckets_.List());
-  if (buckets.empty())
+  ASSIGN_OR_RETURN(const auto buckets, buckets_.SelectUnlessPlain(NeedsSweep));
+  ASSIGN_OR_RETURN(const auto any, buckets_.ListFirstNames(1));
+  if (any.empty())
     return sweeps ? SweepBuckets({}, {.now = last_reading_, .clocks = {}}) : absl::OkStatus();
   ASSIGN_OR_RETURN(ClockHistory clocks, UpdateClockHistory());
   if (!sweeps) return absl::OkStatus();
@@ -182,7 +185,7 @@ absl::Status Lifecycle::CheckNoStep(const Round& round) {
 }
 
 absl::Status Lifecycle::Sweep(absl::Time now) {
-  ASSIGN_OR_RETURN(const auto buckets, buckets_.List());
+  ASSIGN_OR_RETURN(const auto buckets, buckets_.SelectUnlessPlain(NeedsSweep));
   return SweepBuckets(buckets, {.now = now, .clocks = {}});
 }
 

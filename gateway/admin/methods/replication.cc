@@ -240,7 +240,7 @@ absl::StatusOr<bool> ReplicateAllBuckets(Call& call, const api::AddReplicationRe
                                                         "all buckets can be replicated to at most ",
                                                         kReplicationTargetsMax, " destinations"));
   }));
-  RETURN_IF_ERROR(s3::ApplyStoreRules(call.client, buckets).status());
+  RETURN_IF_ERROR(s3::EnforceStoreRules(call.client, buckets));
   return all_versioned;
 }
 
@@ -325,7 +325,7 @@ absl::StatusOr<api::RemoveReplicationResponse> RemoveReplication(
       };
       return std::erase_if(rules, is_named) > 0 ? absl::OkStatus() : missing;
     }));
-    RETURN_IF_ERROR(s3::ApplyStoreRules(call.client, buckets).status());
+    RETURN_IF_ERROR(s3::EnforceStoreRules(call.client, buckets));
   } else {
     if (found.targets.empty()) return missing;
     RETURN_IF_ERROR(s3::ChangeReplication(

@@ -33,6 +33,8 @@ uint64_t NewSnapshotId() {
   return id;
 }
 
+bool MayHaveSnapshots(const s3::Bucket& bucket) { return !bucket.snapshots.empty(); }
+
 api::Snapshot SnapshotMessage(const std::string& bucket, const s3::Snapshot& snapshot) {
   api::Snapshot message;
   message.set_bucket(bucket);
@@ -85,7 +87,7 @@ absl::StatusOr<api::ListSnapshotsResponse> ListSnapshots(Call& call,
   s3::Buckets records(call.client);
   std::vector<s3::Bucket> buckets;
   if (request.bucket().empty()) {
-    ASSIGN_OR_RETURN(buckets, records.List());
+    ASSIGN_OR_RETURN(buckets, records.SelectUnlessPlain(MayHaveSnapshots));
   } else {
     ASSIGN_OR_RETURN(buckets.emplace_back(), records.FindCurrent(request.bucket()));
   }
@@ -185,17 +187,8 @@ absl::StatusOr<api::RemoveViewResponse> RemoveView(Call& call,
 }  // namespace
 
 absl::Status AddSnapshotStatus(Call& call, api::GetStatusResponse& status) {
-  // The masters tell which records are worth reading.
-  s3::Buckets records(call.client, &call.cancel);
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, records.ListNames());
-  ASSIGN_OR_RETURN(const auto histories, client::History(call.client, &call.cancel).Get(names));
-  std::vector<s3::Bucket> buckets;
-  for (size_t i = 0; i < names.size(); ++i) {
-    if (histories[i].snapshots().empty()) continue;
-    absl::StatusOr<s3::Bucket> bucket = records.FindCurrent(names[i]);
-    if (client::IsUnreadableRecord(bucket.status())) continue;
-    ASSIGN_OR_RETURN(buckets.emplace_back(), std::move(bucket));
-  }
+  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets,
+                   s3::Buckets(call.client, &call.cancel).SelectUnlessPlain(MayHaveSnapshots));
   ASSIGN_OR_RETURN(const api::ListSnapshotsResponse all, DescribeSnapshots(call, buckets));
   api::BucketSnapshots* sum = nullptr;
   for (const api::Snapshot& snapshot : all.snapshots()) {

@@ -21,10 +21,10 @@ absl::StatusOr<bool> HasAutoEncryption(client::Client& client) {
 
 // Returns whether any bucket lacked the default.
 absl::StatusOr<bool> AddMissingDefaults(Buckets& buckets) {
-  ASSIGN_OR_RETURN(const auto all, buckets.List());
+  ASSIGN_OR_RETURN(const auto lacking,
+                   buckets.Select([](const Bucket& one) { return one.encryption.empty(); }));
   bool changed = false;
-  for (const Bucket& bucket : all) {
-    if (!bucket.encryption.empty()) continue;
+  for (const Bucket& bucket : lacking) {
     const absl::Status stored = buckets.Change(bucket.name, [](Bucket& /*gets_the_default*/) {});
     // Neither of these buckets accepts writes.
     if (client::IsUnreadableRecord(stored) ||

@@ -20,6 +20,7 @@
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/expiry_clock.h"
 #include "gateway/s3/model/notification_rules.h"
+#include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/replication_rules.h"
 #include "gateway/s3/model/replication_store.h"
@@ -34,6 +35,17 @@ namespace ballast::s3 {
 namespace {
 
 constexpr int kTriesMax = 100;
+// An attribute of a record. A writer that does not know it drops it, so it is never out of date.
+constexpr char kPlainBucketEntry[] = "plain-bucket";
+
+client::MetadataPairs BucketAttributes(const Bucket& bucket) {
+  client::MetadataPairs attributes;
+  if (bucket.lifecycle.empty() && bucket.policy.empty() && bucket.replication.empty() &&
+      bucket.snapshots.empty() && !bucket.rules_pending) {
+    attributes.emplace_back(kPlainBucketEntry, "1");
+  }
+  return attributes;
+}
 
 std::string KeyOf(const std::string& name) {
   return absl::StrCat(kReservedPrefix, client::kBucketDirectory, "/", name);
@@ -88,12 +100,17 @@ absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
   ASSIGN_OR_RETURN(Bucket bucket, DecodeBucket(name, got->text));
   bucket.generation = got->generation;
   bucket.write_epoch = epoch;
+  ParseSettings(bucket);
+  return bucket;
+}
+
+void Buckets::ParseSettings(Bucket& bucket) {
   bucket.rules = std::make_shared<std::vector<LifecycleRule>>(ParseLifecycle(bucket.lifecycle));
-  const auto known = known_.Find(name, RealClock().SteadyNow());
+  const auto known = known_.Find(bucket.name, RealClock().SteadyNow());
   bucket.access = known.has_value() && known->generation == bucket.generation
                       ? known->access
                       : std::make_shared<iam::BucketAccess>(ParseAccess(bucket));
-  return bucket;
+  if (known.has_value() && known->generation < bucket.generation) known_.Forget(bucket.name);
 }
 
 absl::StatusOr<bool> Buckets::Store(Bucket& bucket) {
@@ -102,7 +119,8 @@ absl::StatusOr<bool> Buckets::Store(Bucket& bucket) {
   if (bucket.generation == 0 && bucket.periods_unix_ms.size() > 1) {
     ASSIGN_OR_RETURN(text, DeletedBuckets(client_).EncodeRestored(bucket));
   }
-  const auto stored = BucketRecords(client_).Store(bucket.name, text, bucket.generation);
+  const auto stored =
+      BucketRecords(client_).Store(bucket.name, text, bucket.generation, BucketAttributes(bucket));
   if (absl::IsInvalidArgument(stored.status())) {
     return MakeError(kEntityTooLarge, stored.status().message());
   }
@@ -157,36 +175,62 @@ absl::StatusOr<Bucket> Buckets::FindRecord(const std::string& name, Freshness fr
 }
 
 absl::StatusOr<std::vector<Bucket>> Buckets::List() {
-  ASSIGN_OR_RETURN(std::vector<Bucket> buckets, ListRecords());
-  std::erase_if(buckets, [](const Bucket& bucket) { return !bucket.view.empty(); });
-  return buckets;
+  return Select([](const Bucket&) { return true; });
 }
 
 absl::StatusOr<std::vector<Bucket>> Buckets::ListRecords() {
+  return SelectRecords(/*with_plain=*/true, [](const Bucket&) { return true; });
+}
+
+absl::StatusOr<std::vector<Bucket>> Buckets::Select(Filter wanted) {
+  return SelectRecords(/*with_plain=*/true,
+                       [wanted](const Bucket& one) { return one.view.empty() && wanted(one); });
+}
+
+absl::StatusOr<std::vector<Bucket>> Buckets::SelectUnlessPlain(Filter wanted) {
+  return SelectRecords(/*with_plain=*/false,
+                       [wanted](const Bucket& one) { return one.view.empty() && wanted(one); });
+}
+
+absl::StatusOr<std::vector<Bucket>> Buckets::SelectRecords(bool with_plain, Filter wanted) {
+  const uint64_t epoch = epoch_;
   std::vector<Bucket> buckets;
-  ASSIGN_OR_RETURN(const auto records, BucketRecords(client_).List(cancel_));
-  for (const auto& [name, object] : records) {
-    if (name == kUnbucketed) continue;
-    auto bucket = FindRecord(name, Freshness::kRecent);
-    if (bucket.ok() && bucket->generation != object.generation()) {
-      bucket = FindRecord(name, Freshness::kCurrent);
+  const auto reads = [with_plain](const v1::ObjectInfo& object) {
+    return with_plain || MetadataOf(object, kPlainBucketEntry) != "1";
+  };
+  const auto add = [&](const std::string& name, client::Records::Record&& record) {
+    if (!CheckBucketName(name).ok()) return;
+    absl::StatusOr<Bucket> bucket = DecodeBucket(name, record.text);
+    if (!bucket.ok()) {
+      bucket.emplace().name = name;  // without a generation; it hides no other bucket
+    } else {
+      bucket->generation = record.generation;
+      bucket->write_epoch = epoch;
     }
-    if (bucket.ok()) {
-      buckets.push_back(*std::move(bucket));
-    } else if (client::IsUnreadableRecord(bucket.status())) {
-      buckets.emplace_back().name = name;  // without a generation; it hides no other bucket
-    } else if (!IsNoSuchBucket(bucket.status()) && CheckBucketName(name).ok()) {
-      return bucket.status();
-    }
-  }
+    if (bucket->state == Bucket::State::kDeleted || !wanted(*bucket)) return;
+    if (bucket->generation != 0) ParseSettings(*bucket);
+    buckets.push_back(*std::move(bucket));
+  };
+  RETURN_IF_ERROR(BucketRecords(client_).ForEach(reads, cancel_, add));
   return buckets;
 }
 
-absl::StatusOr<std::vector<std::string>> Buckets::ListNames() {
-  ASSIGN_OR_RETURN(const auto records, BucketRecords(client_).List(cancel_));
+absl::StatusOr<std::vector<std::string>> Buckets::ListNames() { return ListFirstNames(SIZE_MAX); }
+
+absl::StatusOr<std::vector<std::string>> Buckets::ListFirstNames(size_t count) {
+  client::ListOptions options;
+  options.prefix = KeyOf("");
+  options.cancel = cancel_;
+  client::ObjectLister lister = client_.Lister(options);
   std::vector<std::string> names;
-  for (const auto& [name, object] : records) {
-    if (CheckBucketName(name).ok()) names.push_back(name);
+  for (bool more = true; more && names.size() < count;) {
+    const size_t wanted = std::min<size_t>(count - names.size(), kListPageMax);
+    ASSIGN_OR_RETURN(const auto page, lister.Next(wanted));
+    more = page.size() == wanted;
+    for (const v1::ObjectInfo& object : page) {
+      std::string name = object.key().substr(options.prefix.size());
+      if (CheckBucketName(name).ok()) names.push_back(std::move(name));
+    }
   }
   return names;
 }

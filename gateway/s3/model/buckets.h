@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -48,6 +49,13 @@ class Buckets {
   absl::StatusOr<std::vector<Bucket>> ListRecords();
   // Of all records, without reading them.
   absl::StatusOr<std::vector<std::string>> ListNames();
+  absl::StatusOr<std::vector<std::string>> ListFirstNames(size_t count);
+  // As List, but keeps only the `wanted` ones in memory. Their `rules` and `access` are set afterwards.
+  using Filter = absl::FunctionRef<bool(const Bucket&)>;
+  absl::StatusOr<std::vector<Bucket>> Select(Filter wanted);
+  // The same, but it may omit plain buckets, which it then does not read: those without lifecycle, policy,
+  // replication, snapshots and rules_pending.
+  absl::StatusOr<std::vector<Bucket>> SelectUnlessPlain(Filter wanted);
   // For names that no new record can take. Its absence is cached, too.
   absl::StatusOr<bool> HasRecord(const std::string& name);
   // OK also if it exists; it is then unchanged.
@@ -85,6 +93,8 @@ class Buckets {
  private:
   // In any state.
   absl::StatusOr<Bucket> Load(const std::string& name);
+  void ParseSettings(Bucket& bucket);
+  absl::StatusOr<std::vector<Bucket>> SelectRecords(bool with_plain, Filter wanted);
   // Replaces bucket.generation, and updates it. False if the record has another one.
   absl::StatusOr<bool> Store(Bucket& bucket);
   // Fails if some group cannot store rules yet, before a record promises them.

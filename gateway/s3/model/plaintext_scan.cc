@@ -138,8 +138,8 @@ client::Findings FindPlaintextInEncryptedBuckets(client::Client& client,
   PlaintextScan scan =
       DecodePlaintextScan(client::Records(client, kScanDirectory).Read(kScanName, cancel));
   Buckets buckets(client, cancel);
-  std::vector<std::string> first = buckets.ListNames().value_or(std::vector<std::string>());
-  first.resize(std::min(first.size(), kSampledBucketsMax));
+  const auto first =
+      buckets.ListFirstNames(kSampledBucketsMax).value_or(std::vector<std::string>());
   std::set<std::string> names(first.begin(), first.end());
   for (const auto& [name, count] : scan.counts) names.insert(name);
   client::Findings findings;

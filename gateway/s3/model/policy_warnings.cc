@@ -22,8 +22,11 @@ void WarnIfRefused(absl::string_view kind, const std::string& name, const std::s
 }  // namespace
 
 absl::Status WarnOfIneffectiveDenies(client::Client& client, Buckets& buckets) {
-  ASSIGN_OR_RETURN(const auto all_buckets, buckets.List());
-  for (const Bucket& bucket : all_buckets) WarnIfRefused("bucket", bucket.name, bucket.policy);
+  const auto warn = [](const Bucket& bucket) {
+    WarnIfRefused("bucket", bucket.name, bucket.policy);
+    return false;
+  };
+  RETURN_IF_ERROR(buckets.SelectUnlessPlain(warn).status());
   ASSIGN_OR_RETURN(const auto users, client::Users(client).List());
   for (const client::User& user : users) WarnIfRefused("user", user.name, user.policy);
   return absl::OkStatus();

@@ -118,11 +118,23 @@ absl::Status ChangeReplication(Buckets& buckets, const std::string& name,
   });
 }
 
+absl::StatusOr<std::vector<Bucket>> ListReplicable(Buckets& buckets,
+                                                   const std::vector<StoreRule>& rules) {
+  if (!rules.empty()) return buckets.List();
+  return buckets.SelectUnlessPlain(
+      [](const Bucket& bucket) { return !bucket.replication.empty() || bucket.generation == 0; });
+}
+
 absl::StatusOr<std::vector<Bucket>> ApplyStoreRules(client::Client& client, Buckets& buckets) {
+  RETURN_IF_ERROR(EnforceStoreRules(client, buckets));
+  return buckets.List();
+}
+
+absl::Status EnforceStoreRules(client::Client& client, Buckets& buckets) {
   auto loaded = LoadStoreRules(client);
-  if (client::IsUnreadableRecord(loaded.status())) return buckets.List();
+  if (client::IsUnreadableRecord(loaded.status())) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, std::move(loaded));
-  ASSIGN_OR_RETURN(std::vector<Bucket> all, buckets.List());
+  ASSIGN_OR_RETURN(std::vector<Bucket> all, ListReplicable(buckets, rules));
   // Last, because its targets take the keys of any bucket that has no rules yet.
   absl::StatusOr<Bucket> rest = buckets.FindCurrent(kUnbucketed);
   absl::Status first = IsUnexplained(rest.status()) ? rest.status() : absl::OkStatus();
@@ -134,9 +146,7 @@ absl::StatusOr<std::vector<Bucket>> ApplyStoreRules(client::Client& client, Buck
         status, absl::StrCat("bucket '", bucket.name,
                              "' does not follow the rules for all buckets yet: ")));
   }
-  RETURN_IF_ERROR(first);
-  std::erase_if(all, [](const Bucket& bucket) { return bucket.name == kUnbucketed; });
-  return all;
+  return first;
 }
 
 absl::Status AddStoreTargets(client::Client& client, Bucket& fresh) {

@@ -34,6 +34,11 @@ absl::Status ChangeReplication(Buckets& buckets, const std::string& name,
 // replication. It writes nothing if they already do. A bucket that cannot have the rules is returned as it is.
 // Any other failure of a bucket is returned after the others are done.
 absl::StatusOr<std::vector<Bucket>> ApplyStoreRules(client::Client& client, Buckets& buckets);
+// The same without a result, for which it would have to read every bucket.
+absl::Status EnforceStoreRules(client::Client& client, Buckets& buckets);
+// The buckets that have or may need targets.
+absl::StatusOr<std::vector<Bucket>> ListReplicable(Buckets& buckets,
+                                                   const std::vector<StoreRule>& rules);
 
 // Gives a bucket that is about to be created the targets of the store's rules, and no others.
 absl::Status AddStoreTargets(client::Client& client, Bucket& fresh);

@@ -129,6 +129,26 @@ TEST_F(FailingItemsTest, LifecycleReachesTheUploadsAfterOneThatCannotBeAborted) 
   EXPECT_THAT(root_.Get("/files?uploads").XmlAll("Key"), ::testing::ElementsAre("first"));
 }
 
+TEST_F(FailingItemsTest, JobsSkipPlainBucketsButReadThoseOfOlderEndpoints) {
+  root_.Put("/files").Must();
+  root_.Put("/tenant").Must();
+  root_
+      .Put("/tenant?versioning",
+           "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+      .Must();
+  Connect([](const MethodCall& call) {
+    return absl::StrContains(call.request.SerializeAsString(), "s3/buckets/tenant");
+  });
+  EXPECT_EQ(SweepNextWeek("<Expiration><Days>1</Days></Expiration>"), absl::OkStatus());
+  s3::Buckets buckets(*client_);
+  EXPECT_EQ(s3::EnforceStoreRules(*client_, buckets), absl::OkStatus());
+
+  const client::Records records(store_.client(), client::kBucketDirectory);
+  ASSERT_TRUE(records.Store("tenant", records.Read("tenant").value().text, std::nullopt).ok());
+  EXPECT_THAT(s3::EnforceStoreRules(*client_, buckets).ToString(),
+              HasSubstr("refused by the test"));
+}
+
 TEST_F(FailingItemsTest, ADeletedBucketThatCannotBeForgottenDelaysNoOther) {
   root_.Put("/files").Must();
   const client::Records records(store_.client(), "s3/deleted_buckets");
