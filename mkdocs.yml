@@ -126,6 +126,7 @@ nav:
           - internals/formats/chunk_index_file.md
           - internals/formats/encrypted_object.md
           - internals/formats/event_queue.md
+          - internals/formats/shared_rules.md
           - internals/formats/spare_draft.md
           - internals/formats/auxiliary_table.md
           - internals/formats/identity_records.md
@@ -196,6 +197,7 @@ nav:
           - internals/decisions/0047-observed-delays.md
           - internals/decisions/0048-events-on-disk.md
           - internals/decisions/0051-spare-drafts.md
+          - internals/decisions/0052-shared-rules.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

@@ -19,6 +19,7 @@ endfunction()
 
 ballast_fuzz(admin_json DEPS admin_messages)    # admin_json_fuzz.cc
 ballast_fuzz(gateway_input DEPS gateway_front)  # gateway_input_fuzz.cc
+ballast_fuzz(master_image DEPS master_metadata)  # master_image_fuzz.cc
 ballast_fuzz(minio_disk DEPS minio_disks)       # minio_disk_fuzz.cc
 ballast_fuzz(s3_policy DEPS s3_policy)          # s3_policy_fuzz.cc
 ballast_fuzz(s3_request DEPS s3_http)           # s3_request_fuzz.cc

@@ -224,6 +224,15 @@ class FixturesTest(unittest.TestCase):
     def test_level12_queues(self) -> None:
         level12_records.check(self, self.check("level12-queues"))
 
+    def test_level13_rules(self) -> None:
+        store = self.check("level13-rules")
+        for name in level3_records.NAMES:
+            level3_records.check(self, store, name)
+        self.assertEqual([one["held_versions"] for one in store.query("snapshot", "list")["snapshots"]], [1])
+        large_records.restore(store)
+        level3_records.check(self, store, level3_records.NAMES[0])
+        self.assertEqual([one["held_versions"] for one in store.query("snapshot", "list")["snapshots"]], [1])
+
     def test_mirror2_metadata(self) -> None:
         store = self.check("mirror2-metadata")
         self.assertEqual({path.parent.name for path in store.member_directories()}, {"ssd1", "ssd2"})

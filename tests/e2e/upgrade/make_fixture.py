@@ -270,12 +270,24 @@ def write_queues(store: FixtureStore, writer: Writer) -> None:
     level12_records.write_events(store, level6_records.NAMES[1])
 
 
+def write_rules(store: FixtureStore, writer: Writer) -> None:
+    """The endpoint's PUTs also leave spare drafts in the backup, the snapshot and the log."""
+    start_ballastd(store, writer)
+    writer.s3_records()
+    level3_records.write(store, level3_records.NAMES[0])
+    store.ballast("snapshot", "create", level3_records.NAMES[0], "kept")
+    store.path("backups").mkdir()
+    store.ballast("backup", store.path("backups") / "before.backup")
+    writer.force_master_snapshot()
+    level3_records.write(store, level3_records.NAMES[1])
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
              "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata,
              "history": write_history, "copies": write_copies, "rotation": write_rotation,
-             "survivors": write_survivors, "records": write_records, "queues": write_queues}
+             "survivors": write_survivors, "records": write_records, "queues": write_queues, "rules": write_rules}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)

@@ -125,6 +125,53 @@ class RestoreTest : public ::testing::Test, public StoppedStore {
   using StoppedStore::Run;
 };
 
+TEST_F(RestoreTest, MergedShardsKeepTheRulesOfTheirOwnGroups) {
+  shardctl::ConfigMachine controller(2);
+  for (const uint32_t id : {1U, 2U}) {
+    v1::shardctl_log::Command join;
+    v1::shardctl_log::Group& group = *join.mutable_join()->mutable_group();
+    group.set_group_id(id);
+    group.add_masters()->set_node_id(1);
+    group.mutable_masters(0)->set_address(absl::StrCat("a:", id));
+    controller.Apply(RaftIndex(id), join.SerializeAsString());
+  }
+  v1::shardctl_log::Image image;
+  ASSERT_TRUE(image.ParseFromString(controller.TakeImage("controller")));
+  image.mutable_cluster()->mutable_layout();
+  const auto& owners = image.configurations().rbegin()->shard_owner();
+  ASSERT_NE(owners[0], owners[1]);
+  const auto fill = [&](BackupWriter& writer) -> absl::Status {
+    RETURN_IF_ERROR(writer.AddGroup(SampleGroup(0, 2)));
+    RETURN_IF_ERROR(writer.AddPiece("controller", image.SerializeAsString()));
+    for (const uint32_t id : {1U, 2U}) {
+      master::TestMachine group(2, /*owned=*/false, id);
+      group.Configure({owners.begin(), owners.end()});
+      v1::master_log::Command command;
+      command.mutable_set_group_rules()->set_bucket(absl::StrCat("of", id));
+      command.mutable_set_group_rules()->set_revision(2);
+      command.mutable_set_group_rules()->set_versioning(v1::master_log::VERSIONING_ENABLED);
+      group.Apply(command);
+      RETURN_IF_ERROR(writer.AddGroup(SampleGroup(id, group.last_index)));
+      for (const auto& [name, pieces] : group.machine.BeginAllImages()) {
+        RETURN_IF_ERROR(writer.AddPiece(name, pieces->Next(SIZE_MAX)));
+      }
+    }
+    return absl::OkStatus();
+  };
+  format::Header header = SampleHeader();
+  header.set_shard_count(2);
+  ASSERT_OK(WriteBackupFile(fs, "/backup", header, fill).status());
+  ASSERT_OK(Run().status());
+  master::MasterMachine merged(GroupId(1), 2);
+  ASSERT_OK(Load("master", merged));
+  ASSERT_EQ(merged.Count().shards, 2U);
+  merged.ForEachShard([&](const master::Shard& shard) {
+    EXPECT_EQ(shard.rules().size(), 1U);
+    EXPECT_NE(shard.FindRules(absl::StrCat("of", owners[static_cast<int>(shard.id().value())])),
+              nullptr);
+  });
+}
+
 TEST_F(RestoreTest, RestoresAndReportsWhatChangedSinceTheBackup) {
   Write("/d2/mirror", "no metadata by itself");
   MakeDirectory("/empty");

@@ -132,6 +132,43 @@ TEST_P(EquivalenceTest, RandomCommandsHaveTheSameResultsAndImages) {
   EXPECT_GT(objects_max, 3u);
 }
 
+TEST_P(EquivalenceTest, ACheckpointHasTheRulesOnce) {
+  Configure({1, 1, 1, 1});
+  mlog::Command command;
+  command.mutable_set_group_rules()->set_bucket("photos");
+  command.mutable_set_group_rules()->set_revision(2);
+  command.mutable_set_group_rules()->set_versioning(mlog::VERSIONING_ENABLED);
+  ASSERT_THAT(Apply(command), Succeeded());
+  const Images images = TakeCheckpoint();
+  for (const auto& [name, image] : images) {
+    EXPECT_EQ(image.find("photos") != image.npos, name == "group") << name;
+  }
+  Restore(images);
+  EXPECT_TRUE(ImagesOf(stored_) == ImagesOf(memory_));
+}
+
+TEST_P(EquivalenceTest, ManySmallChangesMakeACheckpointDue) {
+  Configure({1, 1, 1, 1});
+  mlog::Entry entry;
+  mlog::Command& put = *entry.add_commands();
+  put.set_shard(stored_.ShardOf("b/k").value());
+  Put("b/k");
+  put.mutable_request()->set_session_id(sessions_[put.shard()]);
+  put.mutable_put_inline()->set_key("b/k");
+  put.mutable_undo()->set_default_window_ms(1000);  // so that each changes three records
+  TakeCheckpoint();
+  int count = 0;
+  for (; count < 40'000 && !stored_.WantsCheckpoint(); ++count) {
+    put.mutable_request()->set_sequence(++index_);
+    put.mutable_request()->set_first_incomplete(index_);
+    stored_.Apply(RaftIndex(index_), entry.SerializeAsString());
+  }
+  EXPECT_GT(count, 10'000);
+  EXPECT_TRUE(stored_.WantsCheckpoint());
+  TakeCheckpoint();
+  EXPECT_FALSE(stored_.WantsCheckpoint());
+}
+
 TEST_P(EquivalenceTest, ListingsAndUsageAreTheSame) {
   Rng rng(5);
   const auto text = [&rng](uint64_t length_max) {

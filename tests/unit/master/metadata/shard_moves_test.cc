@@ -103,6 +103,38 @@ mlog::Command Release(uint32_t shard, uint64_t version) {
   return command;
 }
 
+TEST(ShardMovesTest, SharedRulesReachANewGroupWithTheChangesDuringEachMove) {
+  TestMachine from(3);
+  TestMachine to(3, /*owned=*/false, /*group=*/2);
+  ASSERT_THAT(to.Configure({1, 1, 1}), Succeeded());
+  const auto set = [&](const std::string& bucket, mlog::Versioning versioning) {
+    mlog::Command command;
+    command.mutable_set_group_rules()->set_bucket(bucket);
+    command.mutable_set_group_rules()->set_revision(from.last_index + 1);
+    command.mutable_set_group_rules()->set_versioning(versioning);
+    return from.Apply(command).shards_size() + to.Apply(command).shards_size();
+  };
+  for (const char* bucket : {"kept", "old1", "old2"}) EXPECT_EQ(set(bucket, mlog::VERSIONING_ENABLED), 3);
+  ASSERT_THAT(from.Configure({1, 2, 2}), Succeeded());
+  ASSERT_THAT(to.Configure({1, 2, 2}), Succeeded());
+  for (const uint32_t shard : {1U, 2U}) {
+    Fetch fetch(from, shard);
+    EXPECT_EQ(set(absl::StrCat("new", shard), mlog::VERSIONING_ENABLED), 3);
+    ASSERT_THAT(to.Apply(fetch.Receive(2, 0, fetch.image.size())), Succeeded());
+    EXPECT_EQ(set(absl::StrCat("old", shard), mlog::VERSIONING_UNSPECIFIED), 3);
+    ASSERT_THAT(from.Apply(Freeze(shard, 2)), Succeeded());
+    from.machine.SetTap(nullptr);
+    EXPECT_EQ(set("late", mlog::VERSIONING_ENABLED), 2);  // so the client repeats it
+    ASSERT_THAT(to.Apply(fetch.Replay(2)), Succeeded());
+    ASSERT_THAT(to.Apply(fetch.Install(2)), Succeeded());
+    EXPECT_EQ(Content(to, shard), Content(from, shard));
+    EXPECT_EQ(set("late", mlog::VERSIONING_ENABLED), 3);
+    EXPECT_EQ(Content(to, shard), Content(from, 0));
+  }
+  EXPECT_EQ(to.shard(1).rules().size(), 4U);
+  EXPECT_EQ(to.shard(1).FindRules("kept"), to.shard(2).FindRules("kept"));
+}
+
 TEST(ShardMovesTest, AShardArrivesAsItIsWhileItIsWrittenTo) {
   TestMachine from(1);
   TestMachine to(1, /*owned=*/false, /*group=*/2);
