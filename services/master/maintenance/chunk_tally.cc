@@ -7,7 +7,7 @@
 namespace ballast::master {
 namespace {
 
-// A visit is the work for one object.
+// A visit is the work for one object or stripe.
 constexpr size_t kRecordsPerVisit = 8;
 
 }  // namespace
@@ -49,20 +49,17 @@ bool ChunkTally::Step(const Shard& shard, StrengthMeter& meter, size_t& visits, 
     }
     next_doomed_.reset();
   }
-  const ChunkTable& table = shard.chunks();
-  const bool has_fragments = table.chunk_count() != table.size();
   size_t records = 0;
   bool paused = false;
-  table.ForEachChunk(next_sequence_, ChunkHandle::kSequenceMax + 1,
-                     [&](uint64_t sequence, const ChunkRecord& chunk) {
-                       paused = visits >= visits_max;
-                       if (paused) return false;
-                       next_sequence_ = sequence + 1;
-                       if (++records % kRecordsPerVisit == 0) ++visits;
-                       if (!has_fragments || !table.ChunkOfFragment(sequence).has_value())
-                         Count(sequence, chunk, meter);
-                       return !ambiguous_;
-                     });
+  const auto visit = [&](uint64_t sequence, const ChunkRecord& chunk) {
+    paused = visits >= visits_max;
+    if (paused) return false;
+    next_sequence_ = sequence + 1;
+    if (chunk.stripe().has_value() || ++records % kRecordsPerVisit == 0) ++visits;
+    Count(sequence, chunk, meter);
+    return !ambiguous_;
+  };
+  shard.chunks().ForEachWhole(next_sequence_, ChunkHandle::kSequenceMax + 1, visit);
   return paused;
 }
 

@@ -28,7 +28,8 @@ ballast_test(master_maintenance_test LABEL unit FAST_HEAP
 ballast_test(master_redundancy_test LABEL unit
   SOURCES redundancy/copy_census_test.cc redundancy/default_replicas_test.cc redundancy/shard_sender_test.cc
     redundancy/removal_check_test.cc redundancy/shard_receiver_test.cc redundancy/space_reclaimer_test.cc
-  DEPS master_leader test_support)
+    redundancy/reader_threads_test.cc
+  DEPS common_raft_backup common_store_rocks master_leader test_support)
 ballast_test(master_stripes_test LABEL unit
   SOURCES
     fleet/protection_policy_test.cc fleet/stripe_placement_test.cc leader/stripe_rebalance_test.cc

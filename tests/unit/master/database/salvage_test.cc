@@ -305,6 +305,17 @@ TEST_F(SalvageTest, AnExportThatMeetsDamageHasToBeginAgain) {
   EXPECT_OK(machine_->BeginImage("shard-00000")->TryNext(SIZE_MAX).status());
 }
 
+TEST_F(SalvageTest, DamageThatAReaderThreadMeetsDoesNotShortenAnExport) {
+  DamageValue(".ballast/buckets/v@");
+  for (const bool sole : {false, true}) {
+    Start(images_, sole);
+    const auto image = machine_->BeginImage("shard-00000");
+    while (store::BlockingRead read = image->Prepare(MiB(1))) read()();
+    EXPECT_EQ(image->TryNext(MiB(1)).status().code(),
+              sole ? absl::StatusCode::kUnavailable : absl::StatusCode::kDataLoss);
+  }
+}
+
 TEST_F(SalvageTest, AReplayedRestorationOfALostEntryLeavesTheKeyUnreadable) {
   mlog::Command restore;
   restore.mutable_restore_deleted()->set_key("b/gone");

@@ -247,12 +247,20 @@ class HeartbeatWorld : public ::testing::Test {
     return limits;
   }
 
-  explicit HeartbeatWorld(RepairLimits repair = NoRepair())
+  // Empty: objects are in memory.
+  struct Database {
+    store::StoreOpener opener;
+    std::shared_ptr<store::TableDirectory> directory;
+    ReadPool pool;
+  };
+
+  explicit HeartbeatWorld(RepairLimits repair = NoRepair(), const Database& database = {})
       : executor_(sim_.MakeExecutor()),
-        machine_(GroupId(1), kShards),
+        machine_(GroupId(1), kShards, database.opener),
         log_(*executor_, machine_),
         member_(*executor_, sim_, machine_,
-                {.cluster_id = "cluster", .seed = 1, .repair = repair}) {
+                {.cluster_id = "cluster", .seed = 1, .repair = repair, .read_pool = database.pool}) {
+    machine_.UseTables(database.directory);
     settings_.set_rebalance_auto(2);
     member_.Attach(&log_);
     member_.OnRole(log_.state(), "");

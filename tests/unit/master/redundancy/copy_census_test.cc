@@ -12,8 +12,12 @@ using ::testing::ElementsAre;
 class CopyCensusTest : public ObjectWorld {
  protected:
   v1::CountCopiesResponse Census(std::set<ServerIndex> failed = {}) {
-    CopyCensus census(std::move(failed));
+    CopyCensus census(failed);
     EXPECT_FALSE(census.Step(machine_, leader().fleet, 1000));
+    CopyCensus summary(std::move(failed), /*summary=*/true);
+    while (summary.Step(machine_, leader().fleet, 1)) {
+    }
+    EXPECT_EQ(summary.result().DebugString(), census.result().DebugString());
     return census.result();
   }
   void Report(const Servers& servers) {
@@ -77,6 +81,14 @@ TEST_F(CopyCensusTest, NoncurrentVersionsCountAndAreNotForgottenByARemoval) {
   while (check.Step(machine_, leader().fleet.Servers(), reports_of, 1)) {
   }
   EXPECT_THAT(check.result().keys_lost(), ElementsAre(key));
+}
+
+TEST_F(CopyCensusTest, ARaisedSettingCountsBeforeItIsLogged) {
+  PutObject(2, kDefault, {{1, 2}});
+  PutObject(2, kExplicit, {{1, 2}});
+  settings_.set_default_replicas(3);
+  SetRegistry();
+  EXPECT_EQ(Census().objects_below_wanted(), 1u);
 }
 
 TEST_F(CopyCensusTest, CopiesOnOneDeviceCountOnce) {

@@ -14,7 +14,8 @@ class ObjectWorld : public HeartbeatWorld {
  protected:
   using Servers = std::vector<uint32_t>;
 
-  explicit ObjectWorld(RepairLimits repair = NoRepair()) : HeartbeatWorld(repair) {
+  explicit ObjectWorld(RepairLimits repair = NoRepair(), const Database& database = {})
+      : HeartbeatWorld(repair, database) {
     settings_.set_default_replicas(2);
     StartServers(3);
   }

@@ -27,8 +27,12 @@ class StripeCensusTest : public StripeWorld {
     sim_.RunFor(absl::Milliseconds(10));
   }
   v1::CountCopiesResponse Census(std::set<ServerIndex> failed = {}) {
-    CopyCensus census(std::move(failed));
+    CopyCensus census(failed);
     EXPECT_FALSE(census.Step(machine_, leader().fleet, 1000));
+    CopyCensus summary(std::move(failed), /*summary=*/true);
+    while (summary.Step(machine_, leader().fleet, 1)) {
+    }
+    EXPECT_EQ(summary.result().DebugString(), census.result().DebugString());
     return census.result();
   }
   int KeysLostWithout(uint32_t removed) {
