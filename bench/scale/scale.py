@@ -11,6 +11,9 @@ number of objects. Memory is RssAnon, disk use is allocated blocks, and the page
            Stores: ballast, a0fa220.
   chunked  Memory for each further object of 5 KiB, between the sizes in --objects (100k,300k). A cache that is still
            filling counts too, so use large sizes or a small cache. Store: ballast.
+  pauses   Loads --objects (200k,2M) of 16 KiB on --disks; each copy of 2M takes 31 GiB. At each size: memory, a start,
+           the time of `ballast status` and of a backup, and the slowest GET and PUT meanwhile. Store: ballast. It runs
+           only if --only names it.
   small    PUT and GET of 1 KiB and PUT of 16 KiB on one disk, and PUT of 16 KiB on three hosts, on 32 connections.
            Each round starts all stores empty, in alternating order. A cluster of ballastd uses TLS between its
            hosts, and MinIO does not; see --separate-programs.
@@ -29,13 +32,14 @@ from parts import run_parts
 from paths import TOP
 from report import Report
 from scale_memory import chunked, memory
+from scale_pauses import pauses
 from scale_small import small
 from scale_space import space
 from stores import STORES
 from wrk_load import PAGE
 
 PARTS: dict[str, Callable[[argparse.Namespace, Report], None]] = {
-    "memory": memory, "chunked": chunked, "small": small, "space": space}
+    "memory": memory, "chunked": chunked, "pauses": pauses, "small": small, "space": space}
 
 
 def counts(text: str) -> list[int]:
@@ -47,10 +51,12 @@ def counts(text: str) -> list[int]:
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", type=names_of(PARTS), default=list(PARTS), help=f"some of {','.join(PARTS)}")
+    parser.add_argument("--only", type=names_of(PARTS), default=[part for part in PARTS if part != "pauses"],
+                        help=f"some of {','.join(PARTS)}")
     parser.add_argument("--stores", type=names_of(STORES), help=f"some of {','.join(STORES)}")
     parser.add_argument("--objects", type=counts, help="the sizes at which to report, such as 1M,10M")
     parser.add_argument("--bytes", type=int, default=3000, help="of an object in the part 'memory'")
+    parser.add_argument("--disks", type=int, choices=range(1, 13), default=1, metavar="N", help="in the part 'pauses'")
     parser.add_argument("--batches", action="store_true",
                         help="in the part 'memory', load Ballast through gRPC batches, except for the measured PUTs")
     parser.add_argument("--separate-programs", action="store_true",
