@@ -19,6 +19,8 @@ number of objects. Memory is RssAnon, disk use is allocated blocks, and the page
            hosts, and MinIO does not; see --separate-programs.
   space    Disk bytes per byte of --objects (100k) of 16 KiB on one disk, and again after a random 90 % are deleted.
            Stores: ballast, a0fa220. MinIO and Garage reclaim space after minutes, so raise --settle-seconds for them.
+  buckets  Start time and memory with --buckets versioned buckets, and again after --objects (200k) are deleted.
+           Store: ballast.
 
 The defaults leave out the stores that would load for a long time; --stores selects any."""
 
@@ -31,6 +33,7 @@ from options import names_of
 from parts import run_parts
 from paths import TOP
 from report import Report
+from scale_buckets import buckets
 from scale_memory import chunked, memory
 from scale_pauses import pauses
 from scale_small import small
@@ -39,7 +42,7 @@ from stores import STORES
 from wrk_load import PAGE
 
 PARTS: dict[str, Callable[[argparse.Namespace, Report], None]] = {
-    "memory": memory, "chunked": chunked, "pauses": pauses, "small": small, "space": space}
+    "memory": memory, "chunked": chunked, "pauses": pauses, "small": small, "space": space, "buckets": buckets}
 
 
 def counts(text: str) -> list[int]:
@@ -57,6 +60,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--objects", type=counts, help="the sizes at which to report, such as 1M,10M")
     parser.add_argument("--bytes", type=int, default=3000, help="of an object in the part 'memory'")
     parser.add_argument("--disks", type=int, choices=range(1, 13), default=1, metavar="N", help="in the part 'pauses'")
+    parser.add_argument("--buckets", type=int, default=50_000, help="in the part 'buckets'")
     parser.add_argument("--batches", action="store_true",
                         help="in the part 'memory', load Ballast through gRPC batches, except for the measured PUTs")
     parser.add_argument("--separate-programs", action="store_true",

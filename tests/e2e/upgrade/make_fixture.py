@@ -270,16 +270,23 @@ def write_queues(store: FixtureStore, writer: Writer) -> None:
     level12_records.write_events(store, level6_records.NAMES[1])
 
 
+def use_spare_drafts(store: FixtureStore, writer: Writer) -> None:
+    s3 = store.s3()
+    for _ in range(14):
+        s3.put_object(Bucket=BUCKET, Key="spare", Body=writer.body("spare", 5000))
+
+
 def write_rules(store: FixtureStore, writer: Writer) -> None:
-    """The endpoint's PUTs also leave spare drafts in the backup, the snapshot and the log."""
     start_ballastd(store, writer)
     writer.s3_records()
     level3_records.write(store, level3_records.NAMES[0])
+    use_spare_drafts(store, writer)
     store.ballast("snapshot", "create", level3_records.NAMES[0], "kept")
     store.path("backups").mkdir()
     store.ballast("backup", store.path("backups") / "before.backup")
     writer.force_master_snapshot()
     level3_records.write(store, level3_records.NAMES[1])
+    use_spare_drafts(store, writer)
 
 
 def main():
