@@ -196,6 +196,7 @@ nav:
           - internals/decisions/0046-memory-budget.md
           - internals/decisions/0047-observed-delays.md
           - internals/decisions/0048-events-on-disk.md
+          - internals/decisions/0049-stripe-records.md
           - internals/decisions/0051-spare-drafts.md
           - internals/decisions/0052-shared-rules.md
   - Development:

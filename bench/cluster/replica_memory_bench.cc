@@ -2,9 +2,11 @@
 // Memory of a leader for each chunk: fills a master's replicated state, in this process, with
 // objects of 1,000 chunks by the commands that clients' requests become, and its replica map with
 // full lists of three servers that hold every chunk; reads the resident size at two fillings. What
-// is between the two is the cost of a chunk, keys and all.
+// is between the two is the cost of a chunk, keys and all. With --erasure the chunks are stripes,
+// with a server for each fragment. Also reports the CPU time of the work that visits every chunk.
 #include <cstdint>
 #include <cstdio>
+#include <ctime>
 #include <fstream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -17,8 +19,10 @@
 #include "common/cli/command_line.h"
 #include "common/routing/replica_digest.h"
 #include "common/routing/shard_router.h"
+#include "common/types/stripe.h"
 #include "protos/master_log.pb.h"
 #include "services/master/fleet/replica_map.h"
+#include "services/master/maintenance/repair_queue.h"
 #include "services/master/metadata/machine_catalog.h"
 #include "services/master/metadata/master_machine.h"
 
@@ -42,9 +46,12 @@ uint64_t ResidentBytes() {
   return 0;
 }
 
+double CpuSeconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
+
 class Leader {
  public:
-  Leader() : machine_(GroupId(1), kShards), catalog_(machine_), replicas_(catalog_) {
+  explicit Leader(ErasureProfile profile)
+      : profile_(profile), machine_(GroupId(1), kShards), catalog_(machine_), replicas_(catalog_) {
     mlog::Command configuration;
     configuration.mutable_apply_configuration()->set_version(1);
     for (uint32_t shard = 0; shard < kShards; ++shard) {
@@ -74,7 +81,10 @@ class Leader {
       mlog::Command allocate = Request(shard);
       allocate.mutable_allocate_chunks()->set_draft_id(draft);
       allocate.mutable_allocate_chunks()->set_chunk_count(kSealed);
-      Seal(shard, draft, position, Apply(allocate).allocated().first_sequence(), crc);
+      if (profile_.coded()) {
+        allocate.mutable_allocate_chunks()->set_fragment_count(kSealed * profile_.fragments());
+      }
+      Seal(shard, draft, position, Apply(allocate), crc);
     }
     mlog::Command commit = Request(shard);
     commit.mutable_commit()->set_key(key);
@@ -85,9 +95,10 @@ class Leader {
     Apply(commit);
   }
 
-  // All servers list all they hold.
-  void Report() {
-    for (uint32_t server = 1; server <= kServers; ++server) {
+  // All servers list all they hold. Returns the leader's CPU seconds.
+  double Report() {
+    double seconds = 0;
+    for (uint32_t server = 1; server <= servers(); ++server) {
       for (uint32_t shard = 0; shard < kShards; ++shard) {
         v1::ShardReport list;
         ReplicaDigest digest;
@@ -96,6 +107,7 @@ class Leader {
         list.set_full_end(true);
         catalog_.chunks(ShardId(shard))
             ->ForEach(0, ChunkHandle::kSequenceMax, [&](uint64_t sequence, const ChunkRecord& r) {
+              if (r.FlagsOf(ServerIndex(server)) == 0) return;
               const ChunkHandle handle(ShardId(shard), sequence);
               v1::ReplicaReport& replica = *list.add_replicas();
               replica.set_handle(handle.value());
@@ -107,11 +119,48 @@ class Leader {
         list.set_replica_count(static_cast<uint64_t>(list.replicas_size()));
         ReplicaMap::Cursor cursor;
         int64_t work = ReplicaMap::kNoBound;
+        const double begin = CpuSeconds();
         CHECK_OK(replicas_.Ingest(ServerIndex(server), list, cursor, work, SteadyTime()).status());
+        seconds += CpuSeconds() - begin;
         CHECK(replicas_.IsComplete(ServerIndex(server), ShardId(shard)));
       }
     }
+    return seconds;
   }
+
+  // CPU seconds for one pass of the repair planner.
+  double Walk() {
+    std::vector<ServerView> all(servers());
+    for (uint32_t i = 0; i < servers(); ++i) {
+      all[i].server = ServerIndex(i + 1);
+      all[i].live = all[i].alive = all[i].accepts = true;
+    }
+    const ClusterView view(all);
+    ShardReports reports;
+    const auto reports_of = [&](ShardId shard) {
+      reports = {&replicas_.KnownServers(shard), nullptr, catalog_.chunks(shard)};
+      return &reports;
+    };
+    const double begin = CpuSeconds();
+    RepairQueue().Step({catalog_, view, reports_of}, SIZE_MAX);
+    return CpuSeconds() - begin;
+  }
+
+  // CPU seconds for writing the images of all shards, and for loading them.
+  std::pair<double, double> SaveAndLoad() const {
+    std::pair<double, double> seconds;
+    for (uint32_t shard = 0; shard < kShards; ++shard) {
+      const double begin = CpuSeconds();
+      const std::string image = machine_.TakeImage(ShardImageName(ShardId(shard)));
+      const double saved = CpuSeconds();
+      CHECK_OK(Shard::Import(ShardId(shard), kShards, image).status());
+      seconds.first += saved - begin;
+      seconds.second += CpuSeconds() - saved;
+    }
+    return seconds;
+  }
+
+  uint32_t servers() const { return profile_.coded() ? profile_.fragments() : kServers; }
   uint64_t chunks() const { return machine_.Count().chunks; }
 
  private:
@@ -128,24 +177,33 @@ class Leader {
     command.mutable_request()->set_first_incomplete(session.sequence);
     return command;
   }
-  void Seal(ShardId shard, uint64_t draft, uint64_t position, uint64_t first_sequence,
+  void Seal(ShardId shard, uint64_t draft, uint64_t position, const mlog::Result& handles,
             Crc32c& crc) {
     mlog::Command seal = Request(shard);
     seal.mutable_seal_chunks()->set_draft_id(draft);
     for (uint64_t i = 0; i < kSealed; ++i) {
-      const ChunkHandle handle(shard, first_sequence + i);
+      const ChunkHandle handle(shard, handles.allocated().first_sequence() + i);
       const Crc32c own{static_cast<uint32_t>(handle.value() * 2654435761u)};
       mlog::SealedChunk& chunk = *seal.mutable_seal_chunks()->add_chunks();
       chunk.set_handle(handle.value());
       chunk.set_position(position + i);
       chunk.set_length_bytes(kLengthBytes);
       chunk.set_crc32c(own.value);
-      for (uint32_t server = 1; server <= kServers; ++server) {
+      for (uint32_t server = 1; server <= servers(); ++server) {
         chunk.add_server_indexes(server);
       }
-      crc = ConcatCrc32c(crc, own, kLengthBytes);
+      if (profile_.coded()) MakeStripe(handles.fragments().first_sequence() + i * servers(), chunk);
+      crc = ConcatCrc32c(crc, Crc32c{chunk.crc32c()}, kLengthBytes);
     }
     Apply(seal);
+  }
+  void MakeStripe(uint64_t first_fragment, mlog::SealedChunk& chunk) const {
+    mlog::SealedStripe& stripe = *chunk.mutable_stripe();
+    profile_.CopyTo(*stripe.mutable_layout());
+    stripe.mutable_layout()->set_first_fragment(first_fragment);
+    stripe.mutable_server_indexes()->Swap(chunk.mutable_server_indexes());
+    for (uint32_t i = 0; i < servers(); ++i) stripe.add_crc32c(chunk.crc32c() + i);
+    chunk.set_crc32c(CombineFragments({profile_, kLengthBytes}, stripe.crc32c()));
   }
   mlog::Result Apply(const mlog::Command& command) {
     mlog::Entry entry;
@@ -157,6 +215,7 @@ class Leader {
     return result.results(0);
   }
 
+  const ErasureProfile profile_;
   MasterMachine machine_;
   MachineCatalog catalog_;
   ReplicaMap replicas_;
@@ -167,30 +226,43 @@ class Leader {
 int Main(int argc, char** argv) {
   uint64_t few = 1'000'000;
   uint64_t many = 10'000'000;
+  std::string erasure;
   CommandLine line("replica_memory_bench", "Memory of a leader for each chunk.", "BALLAST_BENCH");
   line.global()
+      .String("--erasure", &erasure, "Profile, such as 4+2 (default: three replicas).")
       .Uint("--few", &few, "Chunks at the first reading.")
       .Uint("--many", &many, "Chunks at the second one.");
   line.ParseOrExit(argc, argv);
   CHECK_LT(few, many);
-  Leader leader;
+  const auto profile = erasure.empty() ? ErasureProfile() : ErasureProfile::Parse(erasure);
+  if (!profile.has_value()) {
+    std::fputs(absl::StrCat("--erasure must be ", kErasureProfileRule, "\n").c_str(), stderr);
+    return 2;
+  }
+  Leader leader(*profile);
+  double report_seconds = 0;
   uint64_t objects = 0;
   const auto fill = [&](uint64_t chunks) {
     while (objects * kChunksOfObject < chunks) {
       leader.AddObject(objects++);
     }
-    leader.Report();
+    report_seconds = leader.Report();
     return ResidentBytes();
   };
   const uint64_t before = fill(few);
   const uint64_t after = fill(many);
   nlohmann::ordered_json out;
   out["chunks"] = leader.chunks();
-  out["replicas"] = leader.chunks() * kServers;
+  out["replicas"] = leader.chunks() * leader.servers();
   out["resident_few"] = before;
   out["resident_many"] = after;
   out["bytes_per_chunk"] =
       (static_cast<double>(after) - static_cast<double>(before)) / static_cast<double>(many - few);
+  out["report_seconds"] = report_seconds;
+  out["walk_seconds"] = leader.Walk();
+  const auto [save_seconds, load_seconds] = leader.SaveAndLoad();
+  out["save_seconds"] = save_seconds;
+  out["load_seconds"] = load_seconds;
   std::printf("%s\n", out.dump().c_str());
   return 0;
 }

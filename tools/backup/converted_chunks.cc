@@ -41,7 +41,7 @@ std::set<uint64_t> FindConvertedChunks(FileSystem& fs, const DiskSurvey& survey,
     const std::string directory = JoinPath(disk.path, "chunkserver");
     for (const ChunkHandle handle : handles) {
       const uint64_t sequence = handle.sequence();
-      if (shard.chunks().FindChunk(sequence) != nullptr) continue;
+      if (shard.chunks().GetChunk(sequence).has_value()) continue;
       const auto header =
           ReadChunkHeader(fs, chunkserver::StoreLayout(directory).ChunkFile(handle));
       if (!header.ok()) continue;

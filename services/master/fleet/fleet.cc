@@ -10,6 +10,7 @@
 #include "absl/strings/strip.h"
 #include "common/types/node_addresses.h"
 #include "common/types/server_place.h"
+#include "services/master/fleet/copysets.h"
 
 namespace ballast::master {
 namespace {
@@ -52,6 +53,7 @@ Fleet::Fleet(ChunkCatalog& catalog, const ServerDirectory& directory, SteadyTime
 
 std::vector<ServerIndex> Fleet::OnRegistryChanged(SteadyTime now) {
   ++changes_;
+  copysets_ = Copysets::Of(directory_.registry());
   liveness.SetLimits(LimitsOf(directory_.settings()));
   std::vector<ServerIndex> removed;
   for (const v1::RegisteredServer& server : directory_.registry().servers()) {
@@ -145,7 +147,7 @@ ClusterView Fleet::MakeView() const {
           server.alive && MayTakeReplicas(entry) && report->health == v1::SERVER_HEALTH_OK;
     }
   }
-  return ClusterView(std::move(servers));
+  return ClusterView(std::move(servers), copysets_);
 }
 
 const ShardReports* Fleet::ReportsOf(ShardId shard) {
@@ -156,8 +158,8 @@ const ShardReports* Fleet::ReportsOf(ShardId shard) {
 std::optional<ChunkStatus> Fleet::FindChunk(ChunkHandle handle) const {
   const ShardId shard = handle.shard();
   const ChunkTable* const table = catalog_.chunks(shard);
-  const ChunkRecord* const record = table == nullptr ? nullptr : table->Find(handle.sequence());
-  if (record == nullptr) {
+  const auto record = table == nullptr ? std::nullopt : table->Get(handle.sequence());
+  if (!record.has_value()) {
     return std::nullopt;
   }
   return StatusWithStripe(*table, handle, *record, [this](ChunkHandle one, const ChunkRecord& its) {
@@ -191,8 +193,8 @@ ChunkStatus Fleet::JudgeRecord(ChunkHandle handle, const ChunkRecord& record) co
 
 std::optional<ChunkStatus> Fleet::FindSettledChunk(ChunkHandle handle) {
   const ChunkTable* const table = catalog_.chunks(handle.shard());
-  const ChunkRecord* const record = table == nullptr ? nullptr : table->Find(handle.sequence());
-  const ShardReports* const reports = record == nullptr ? nullptr : ReportsOf(handle.shard());
+  const auto record = table == nullptr ? std::nullopt : table->Get(handle.sequence());
+  const ShardReports* const reports = !record.has_value() ? nullptr : ReportsOf(handle.shard());
   return reports == nullptr
              ? std::nullopt
              : std::make_optional(StatusOfChunk(Servers(), *reports, handle, *record));

@@ -27,9 +27,10 @@ ReplicaFacts FactsIn(const ChunkRecord& record, uint8_t flags) {
 
 }  // namespace
 
-ChunkRecord* ReplicaMap::FindRecord(ChunkHandle handle) const {
-  ChunkTable* const table = catalog_.chunks(handle.shard());
-  return table == nullptr ? nullptr : table->Find(handle.sequence());
+void ReplicaMap::UpdateRecord(ChunkHandle handle, absl::FunctionRef<void(ChunkRecord&)> change) {
+  if (ChunkTable* const table = catalog_.chunks(handle.shard())) {
+    table->Update(handle.sequence(), change);
+  }
 }
 
 const ReplicaMap::List* ReplicaMap::FindList(ServerIndex server, ShardId shard) const {
@@ -58,19 +59,26 @@ void ReplicaMap::OnServerForgotten(ServerIndex server) {
 void ReplicaMap::Put(Scope& at, const v1::ReplicaReport& replica, bool counted) {
   const ChunkHandle handle(replica.handle());
   const ReplicaFacts facts{replica.length_bytes(), replica.crc32c(), replica.corrupt()};
-  ChunkRecord* const record = FindRecord(handle);
   const SpecialKey key(handle, at.server);
   auto special = specials_.empty() ? specials_.end() : specials_.find(key);
 
   std::optional<ReplicaFacts> before;
   if (special != specials_.end()) {
     before = special->second.facts;
-  } else if (record != nullptr) {
-    const uint8_t flags = record->FlagsOf(at.server);
-    if ((flags & kHeldMask) != 0) {
-      before = FactsIn(*record, flags);
-    }
   }
+  bool has_record = false;
+  bool sound = false;
+  bool in_record = false;
+  UpdateRecord(handle, [&](ChunkRecord& record) {
+    const uint8_t flags = record.FlagsOf(at.server);
+    if (!before.has_value() && (flags & kHeldMask) != 0) {
+      before = FactsIn(record, flags);
+    }
+    const bool fits = Fits(record, facts);
+    has_record = true;
+    sound = fits && !facts.corrupt;
+    in_record = record.SetLiveFlags(at.server, FlagsFor(sound, replica.verified())) && fits;
+  });
   if (counted && before.has_value()) {
     at.list.digest.Remove(handle, *before);
   } else {
@@ -79,19 +87,15 @@ void ReplicaMap::Put(Scope& at, const v1::ReplicaReport& replica, bool counted) 
   at.list.digest.Add(handle, facts);
   at.out.appeared += before.has_value() ? 0 : 1;
 
-  const bool fits = record != nullptr && Fits(*record, facts);
-  const bool sound = fits && !facts.corrupt;
-  const bool in_record =
-      record != nullptr && record->SetLiveFlags(at.server, FlagsFor(sound, replica.verified()));
-  if (!in_record || !fits) {
+  if (!in_record) {
     specials_[key] = {facts, replica.verified()};
-    if (record == nullptr) {
+    if (!has_record) {
       NoteAbove(handle, at.server);
     }
   } else if (special != specials_.end()) {
     specials_.erase(special);
   }
-  if (record != nullptr && !sound) {
+  if (has_record && !sound) {
     at.out.odd.push_back(handle);
   }
 }
@@ -151,13 +155,15 @@ void ReplicaMap::SweepWindow(Scope& at, uint64_t begin, uint64_t end, bool count
     const ChunkHandle handle = it->first.first;
     forget(handle, it->second.facts);
     it = specials_.erase(it);
-    ChunkRecord* const record = FindRecord(handle);
-    if (record != nullptr && (record->FlagsOf(at.server) & ChunkRecord::kLiveViewMask) != 0) {
-      record->SetLiveFlags(at.server, 0);
-      at.out.odd.push_back(handle);
-    }
+    UpdateRecord(handle, [&](ChunkRecord& record) {
+      if ((record.FlagsOf(at.server) & ChunkRecord::kLiveViewMask) != 0) {
+        record.SetLiveFlags(at.server, 0);
+        at.out.odd.push_back(handle);
+      }
+    });
   }
-  catalog_.chunks(at.shard)->ForEach(begin, end, [&](uint64_t sequence, ChunkRecord& record) {
+  ChunkTable& table = *catalog_.chunks(at.shard);
+  table.ForEachOn(at.server, begin, end, [&](uint64_t sequence, ChunkRecord& record) {
     const uint8_t flags = record.FlagsOf(at.server);
     if ((flags & ChunkRecord::kLiveViewMask) == 0) {
       return;
@@ -173,20 +179,17 @@ void ReplicaMap::SweepWindow(Scope& at, uint64_t begin, uint64_t end, bool count
 }
 
 void ReplicaMap::GiveUpSlot(ServerIndex server, ChunkHandle handle) {
-  ChunkRecord* const record = FindRecord(handle);
-  const uint8_t flags = record == nullptr ? 0 : record->FlagsOf(server);
-  if ((flags & ChunkRecord::kLiveViewMask) == 0) {
-    return;
-  }
-  const ChunkRecord before = *record;
-  record->SetLiveFlags(server, 0);
-  KeepBeside(server, handle, before);
+  UpdateRecord(handle, [&](ChunkRecord& record) {
+    if ((record.FlagsOf(server) & ChunkRecord::kLiveViewMask) != 0) {
+      KeepBeside(server, handle, record);
+      record.SetLiveFlags(server, 0);
+    }
+  });
 }
 
 void ReplicaMap::FillSlots(ChunkHandle handle, absl::FunctionRef<bool(ServerIndex)> may) {
-  ChunkRecord* const record = specials_.empty() ? nullptr : FindRecord(handle);
-  if (record != nullptr) {
-    FillSlots(handle, *record, may);
+  if (!specials_.empty()) {
+    UpdateRecord(handle, [&](ChunkRecord& record) { FillSlots(handle, record, may); });
   }
 }
 
@@ -205,11 +208,12 @@ void ReplicaMap::FillSlots(ChunkHandle handle, ChunkRecord& record,
 }
 
 void ReplicaMap::OnVerified(ServerIndex server, ChunkHandle handle) {
-  ChunkRecord* const record = FindRecord(handle);
-  const uint8_t flags = record == nullptr ? 0 : record->FlagsOf(server);
-  if ((flags & ChunkRecord::kLive) != 0) {
-    record->SetLiveFlags(server, flags | ChunkRecord::kVerified);
-  }
+  UpdateRecord(handle, [server](ChunkRecord& record) {
+    const uint8_t flags = record.FlagsOf(server);
+    if ((flags & ChunkRecord::kLive) != 0) {
+      record.SetLiveFlags(server, flags | ChunkRecord::kVerified);
+    }
+  });
 }
 
 // --- in step with the log ------------------------------------------------------------------------
@@ -358,8 +362,9 @@ std::optional<ReplicaFacts> ReplicaMap::HeldFacts(ServerIndex server, ChunkHandl
   if (const auto it = specials_.find({handle, server}); it != specials_.end()) {
     return it->second.facts;
   }
-  const ChunkRecord* const record = FindRecord(handle);
-  if (record == nullptr) {
+  const ChunkTable* const table = catalog_.chunks(handle.shard());
+  const auto record = table == nullptr ? std::nullopt : table->Get(handle.sequence());
+  if (!record.has_value()) {
     return std::nullopt;
   }
   const uint8_t flags = record->FlagsOf(server);

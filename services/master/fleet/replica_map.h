@@ -227,7 +227,8 @@ class ReplicaMap {
   void KeepBeside(ServerIndex server, ChunkHandle handle, const ChunkRecord& record);
   // The first sequence from `sequence` on with a record or a special replica of any server.
   std::optional<uint64_t> NextFrom(ShardId shard, uint64_t sequence) const;
-  ChunkRecord* FindRecord(ChunkHandle handle) const;
+  // Does nothing if there is no such record.
+  void UpdateRecord(ChunkHandle handle, absl::FunctionRef<void(ChunkRecord&)> change);
 
   ChunkCatalog& catalog_;
   std::map<ServerIndex, Server> servers_;

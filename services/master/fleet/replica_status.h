@@ -212,13 +212,13 @@ template <typename Judge>
 ChunkStatus StatusWithStripe(const ChunkTable& table, ChunkHandle handle, const ChunkRecord& record,
                              const Judge& judge) {
   ChunkStatus chunk = judge(handle, record);
-  const std::optional<uint64_t> owner =
-      record.wanted_replicas() == 1 ? table.ChunkOfFragment(handle.sequence()) : std::nullopt;
+  const std::optional<CodedChunk> owner =
+      record.wanted_replicas() == 1 ? table.StripeOfFragment(handle.sequence()) : std::nullopt;
   if (!owner.has_value()) return chunk;
-  const StripeLayout layout = *table.FindChunk(*owner)->stripe();
+  const StripeLayout layout = owner->layout;
   if (!layout.profile.coded()) return chunk;
   StripeStatus& stripe = chunk.stripe.emplace();
-  stripe.chunk = ChunkHandle(handle.shard(), *owner);
+  stripe.chunk = ChunkHandle(handle.shard(), owner->sequence);
   stripe.layout = layout;
   stripe.index = static_cast<uint32_t>(handle.sequence() - layout.first);
   table.ForEach(layout.first, layout.end(), [&](uint64_t sequence, const ChunkRecord& fragment) {
@@ -232,7 +232,7 @@ ChunkStatus StatusWithStripe(const ChunkTable& table, ChunkHandle handle, const 
 
 // The record through which a chunk's redundancy is judged: its own, or its first fragment's.
 inline uint64_t FirstStored(const ChunkTable& table, uint64_t sequence) {
-  const std::optional<StripeLayout> stripe = table.FindChunk(sequence)->stripe();
+  const std::optional<StripeLayout> stripe = table.GetChunk(sequence)->stripe();
   return stripe.has_value() ? stripe->first : sequence;
 }
 

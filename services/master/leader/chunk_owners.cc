@@ -24,8 +24,8 @@ void ChunkOwnerSearch::Visit(const Shard& shard, const ObjectRecord& object) {
   };
   ForEachInRuns(object.chunks(), 0, object.chunk_count(), [&](uint64_t, uint64_t sequence) {
     claim(sequence);
-    const ChunkRecord* const record = shard.chunks().FindChunk(sequence);
-    if (record == nullptr) return;
+    const auto record = shard.chunks().GetChunk(sequence);
+    if (!record.has_value()) return;
     if (const std::optional<StripeLayout> stripe = record->stripe()) {
       for (uint64_t fragment = stripe->first; fragment < stripe->end(); ++fragment) claim(fragment);
     }

@@ -8,7 +8,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "services/master/fleet/stripe_placement.h"
+#include "services/master/fleet/copyset_placement.h"
 #include "services/master/leader/leader.h"
 #include "services/master/leader/stripe_info.h"
 #include "services/master/metadata/results.h"
@@ -103,8 +103,7 @@ void ConversionLoop::OnSessionEnded(ServerIndex server) {
 
 void ConversionLoop::Recode(ChunkHandle chunk) {
   const ChunkTable* const table = TableOf(chunk);
-  const auto stripe =
-      table == nullptr ? std::nullopt : table->FindChunk(chunk.sequence())->stripe();
+  const auto stripe = table == nullptr ? std::nullopt : table->GetChunk(chunk.sequence())->stripe();
   if (!stripe.has_value() || !stripe->profile.coded() || to_recode_.size() >= kRecodesMax) return;
   if (to_recode_.try_emplace(chunk, stripe->first).second) {
     LogError("master.wrong_parity", {{"chunk", chunk.ToString()}});
@@ -161,7 +160,7 @@ size_t ConversionLoop::AttemptsMax() const {
 
 const ChunkTable* ConversionLoop::TableOf(ChunkHandle chunk) const {
   const ChunkTable* const table = leader_.catalog().chunks(chunk.shard());
-  return table != nullptr && table->FindChunk(chunk.sequence()) != nullptr ? table : nullptr;
+  return table != nullptr && table->GetChunk(chunk.sequence()).has_value() ? table : nullptr;
 }
 
 // This is repair, so it does not wait for other repairs, which may be failing because of the same parity.
@@ -170,9 +169,8 @@ void ConversionLoop::BeginRecodes() {
   for (auto it = to_recode_.begin(); it != to_recode_.end() && attempts_.size() < AttemptsMax();) {
     const auto [chunk, first_fragment] = *it;
     const ChunkTable* const table = TableOf(chunk);
-    const ChunkRecord* const record =
-        table == nullptr ? nullptr : table->FindChunk(chunk.sequence());
-    if (record == nullptr || record->stripe().value_or(StripeLayout()).first != first_fragment) {
+    const auto record = table == nullptr ? std::nullopt : table->GetChunk(chunk.sequence());
+    if (!record.has_value() || record->stripe().value_or(StripeLayout()).first != first_fragment) {
       it = to_recode_.erase(it);
       continue;
     }
@@ -192,9 +190,8 @@ void ConversionLoop::BeginSome() {
     const MisstoredChunk chunk = queue_.front();
     queue_.pop_front();
     const ChunkTable* const table = TableOf(chunk.handle);
-    const ChunkRecord* const record =
-        table == nullptr ? nullptr : table->FindChunk(chunk.handle.sequence());
-    if (record == nullptr || record->wanted_replicas() != chunk.wanted_replicas ||
+    const auto record = table == nullptr ? std::nullopt : table->GetChunk(chunk.handle.sequence());
+    if (!record.has_value() || record->wanted_replicas() != chunk.wanted_replicas ||
         record->stripe().value_or(StripeLayout()).profile == chunk.profile) {
       continue;
     }
@@ -230,7 +227,7 @@ absl::StatusOr<ConversionTask> ConversionLoop::Plan(const MisstoredChunk& chunk,
       fleet.replicas.HasChunksAbove(chunk.handle.shard())) {
     return absl::UnavailableError("not all servers have reported yet, or the metadata may be old");
   }
-  const ChunkRecord& record = *table.FindChunk(chunk.handle.sequence());
+  const ChunkRecord record = *table.GetChunk(chunk.handle.sequence());
   const StripeLayout old = record.stripe().value_or(StripeLayout());
   const uint32_t readable = CountReadableFragments(leader_.DescribeStripe(chunk.handle));
   if (readable < old.profile.data) return absl::UnavailableError("a chunk cannot be read now");
@@ -251,10 +248,11 @@ absl::StatusOr<ConversionTask> ConversionLoop::Plan(const MisstoredChunk& chunk,
   leader_.safety.UseDomainsAsZones(candidates);
   const Chains placed =
       task.profile.coded()
-          ? PlaceStripes(candidates, {1, count, policy().FragmentsPerDomain(task.profile), bytes},
-                         leader_.rng())
-          : master::PlaceChunks(candidates, fleet.Census(),
-                                {1, count, count, task.facts.length_bytes}, leader_.rng())
+          ? PlaceStripesIn(fleet.copysets(), candidates,
+                           {1, count, policy().FragmentsPerDomain(task.profile), bytes},
+                           leader_.rng())
+          : PlaceChunksIn(fleet.copysets(), candidates, fleet.Census(),
+                          {1, count, count, task.facts.length_bytes}, leader_.rng())
                 .value_or(Chains());
   if (placed.empty()) {
     return MakeError(v1::REASON_NO_SPACE,

@@ -72,6 +72,7 @@ std::string HandleStandingText(HandleStanding standing) {
 
 std::vector<v1::ServerStatus> MaintenanceReport::Servers() {
   const Fleet& fleet = leader_.fleet;
+  leader_.headroom.Refresh();
   std::vector<v1::ServerStatus> statuses;
   for (const v1::RegisteredServer& server : fleet.directory().registry().servers()) {
     const ServerIndex index(server.server_index());
@@ -100,6 +101,8 @@ std::vector<v1::ServerStatus> MaintenanceReport::Servers() {
       status.set_health(HealthText(*report));
       status.set_device_id(report->device_id);
       if (report->available_bytes.has_value()) status.set_available_bytes(*report->available_bytes);
+      status.set_deleted_bytes(leader_.headroom.DeletedBytes(index));
+      status.set_compacting_bytes(report->compacting_bytes);
       status.set_loading(report->health == v1::SERVER_HEALTH_LOADING);
     }
   }
@@ -227,6 +230,9 @@ std::string MaintenanceReport::NeedOf(const ChunkStatus& chunk) {
                  ? "is too close to other fragments, and there is space elsewhere"
                  : "has two replicas in one zone, and there is room in another";
       break;
+    case ChunkNeed::kGather:
+      need = "is not within one copyset, and is moved while automatic rebalancing is on";
+      break;
     case ChunkNeed::kTrim:
       need = absl::StrCat("has ", chunk.staying(), " replicas, ", chunk.wanted_replicas,
                           " are wanted: the surplus goes from the fullest server, some time after "
@@ -288,8 +294,8 @@ absl::StatusOr<v1::ChunkExplanation> MaintenanceReport::ExplainStripe(ChunkHandl
 
 absl::StatusOr<v1::ChunkExplanation> MaintenanceReport::ExplainChunk(ChunkHandle handle) {
   if (const ChunkTable* const table = leader_.catalog().chunks(handle.shard())) {
-    const ChunkRecord* const record = table->FindChunk(handle.sequence());
-    if (record != nullptr && record->stripe().has_value()) return ExplainStripe(handle, *record);
+    const auto record = table->GetChunk(handle.sequence());
+    if (record.has_value() && record->stripe().has_value()) return ExplainStripe(handle, *record);
   }
   const HandleStanding standing = leader_.catalog().StandingOf(handle);
   v1::ChunkExplanation explanation;
@@ -312,7 +318,7 @@ absl::StatusOr<v1::ChunkExplanation> MaintenanceReport::ExplainChunk(ChunkHandle
   explanation.set_wanted_replicas(chunk->wanted_replicas);
   ChunkTable& table = *leader_.catalog().chunks(handle.shard());
   table.DecayHeat(handle.sequence(), handle.sequence() + 1, leader_.HeatEpoch());
-  explanation.set_heat(HeatOfCode(table.Find(handle.sequence())->heat()));
+  explanation.set_heat(HeatOfCode(table.Get(handle.sequence())->heat()));
   for (const ReplicaStatus& replica : chunk->replicas) {
     v1::ChunkExplanation::Replica& row = *explanation.add_replicas();
     if (const auto* const entry = leader_.fleet.directory().Find(replica.server)) {

@@ -239,8 +239,8 @@ void Fsck::AddChecks(const std::vector<CheckedReplica>& checked, v1::FsckRespons
     const ChunkTable* const table = leader_.catalog().chunks(first->handle.shard());
     // It may have been collected or converted while its replicas were being read.
     const bool exists =
-        table != nullptr && (first->of_parity ? table->FindChunk(first->handle.sequence())
-                                              : table->Find(first->handle.sequence())) != nullptr;
+        table != nullptr && (first->of_parity ? table->GetChunk(first->handle.sequence())
+                                              : table->Get(first->handle.sequence()));
     if (exists && first->of_parity && first->outcome == Check::kDamaged) {
       AddFinding(first->handle, kNoServer, Finding::KIND_CORRUPT,
                  "its parity does not match its data, and is being computed again", response);

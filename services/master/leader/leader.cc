@@ -14,8 +14,8 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "services/master/fleet/copyset_placement.h"
 #include "services/master/fleet/read_order.h"
-#include "services/master/fleet/stripe_placement.h"
 #include "services/master/leader/propose_all.h"
 #include "services/master/leader/stripe_info.h"
 #include "services/master/metadata/event_calls.h"
@@ -219,12 +219,18 @@ void Leader::DeleteGarbage() {
   const auto is_alive = [&](ServerIndex server) {
     return fleet.liveness.state(server) == LivenessState::kAlive;
   };
+  const uint64_t last_id = commands.ledger.last_id();
   garbage.Step(fleet.replicas, catalog_, {is_alive, is_settled}, kGarbageExaminedMax,
                [&](const GarbageReplica& replica) {
                  commands.Delete(replica.server, replica.handle, replica.length_bytes,
                                  v1::Command::Delete::CAUSE_GARBAGE);
                  space.OnProgress();
                });
+  // While the servers keep up, ticks must not limit the rate.
+  if (commands.ledger.last_id() - last_id >= kGarbageExaminedMax / 2) {
+    commands.Flush();
+    more_garbage_.After(absl::Milliseconds(20));
+  }
 }
 
 void Leader::CorrectLocations() {
@@ -341,9 +347,12 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
                          request.chunk_bytes};
   ASSIGN_OR_RETURN(const std::vector<PlacementCandidate> candidates,
                    safety.Candidates(write, request.avoid_server_ids, Now(), rng_));
+  if (!headroom.Admit(candidates, request.wanted_replicas)) {
+    return MakeError(v1::REASON_NO_SPACE, "the space of deleted objects is being reclaimed");
+  }
   space.OnPlacement(candidates, wish);
   const absl::StatusOr<Chains> chains =
-      ballast::master::PlaceChunks(candidates, fleet.Census(), wish, rng_);
+      PlaceChunksIn(fleet.copysets(), candidates, fleet.Census(), wish, rng_);
   if (!chains.ok()) {
     if (ReasonOf(chains.status()) != v1::REASON_NO_SPACE) return chains.status();
     space.OnRefusal(candidates, wish);
@@ -369,12 +378,14 @@ std::vector<Placement> Leader::PlaceStripes(const PlacementRequest& request,
                                             ErasureProfile profile) {
   const StripeGeometry geometry{profile, request.chunk_bytes};
   if (!profile.coded() || !geometry.valid() || !conversions.may_make_stripes()) return {};
+  const std::vector<PlacementCandidate> candidates = fleet.Candidates(request.avoid_server_ids);
+  if (!headroom.Admit(candidates, profile.fragments())) return {};
   const StripesToPlace wish{request.chunk_count, profile.fragments(),
                             conversions.policy().FragmentsPerDomain(profile),
                             geometry.piece_bytes()};
   std::vector<Placement> placements;
   for (const std::vector<ServerIndex>& stripe :
-       master::PlaceStripes(fleet.Candidates(request.avoid_server_ids), wish, rng_)) {
+       PlaceStripesIn(fleet.copysets(), candidates, wish, rng_)) {
     Placement& placement = placements.emplace_back();
     for (const ServerIndex server : stripe) {
       fleet.Promise(server, wish.fragment_bytes, Now());
@@ -448,8 +459,7 @@ bool Leader::AwaitsFirstHeartbeats() const {
 
 void Leader::ReportBadReplica(ChunkHandle handle, absl::string_view server_id) {
   const v1::RegisteredServer* const server = fleet.directory().FindById(server_id);
-  if (server != nullptr && machine().FindChunk(handle) != nullptr &&
-      complaints_.size() < kComplaintsMax) {
+  if (server != nullptr && machine().HasChunk(handle) && complaints_.size() < kComplaintsMax) {
     complaints_.insert({handle, ServerIndex(server->server_index())});
   }
 }

@@ -153,9 +153,8 @@ const ProtectionPolicy& Member::policy() const {
 absl::StatusOr<v1::Stripe> Member::FindStripe(ChunkHandle chunk) {
   if (leader_ == nullptr) return NotLeading();
   const Shard* const shard = machine_.FindShard(chunk.shard());
-  const ChunkRecord* const record =
-      shard == nullptr ? nullptr : shard->chunks().FindChunk(chunk.sequence());
-  if (record == nullptr || !record->stripe().has_value()) {
+  const auto record = shard == nullptr ? std::nullopt : shard->chunks().GetChunk(chunk.sequence());
+  if (!record.has_value() || !record->stripe().has_value()) {
     return MakeError(v1::REASON_CHUNK_NOT_FOUND, "this group has no such stripe");
   }
   return leader_->DescribeStripe(chunk);

@@ -119,9 +119,8 @@ void RebalanceLoop::Stop() {
 void RebalanceLoop::Tick() {
   held_ = leader_.repair.WhyNotRebalance();
   const bool has_work = IsRunning() || IsWanted() || !overfull_.empty();
-  failing_.Prune([&](ChunkHandle handle) {
-    return has_work && leader_.machine().FindChunk(handle) != nullptr;
-  });
+  failing_.Prune(
+      [&](ChunkHandle handle) { return has_work && leader_.machine().HasChunk(handle); });
   if (!IsRunning()) {
     MaybeBegin();
     return;

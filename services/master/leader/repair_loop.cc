@@ -35,9 +35,9 @@ size_t CountReceivers(const ClusterView& view) {
 }
 
 CopyPurpose PurposeOf(ChunkNeed need) {
-  return need == ChunkNeed::kDrain    ? CopyPurpose::kDrain
-         : need == ChunkNeed::kSpread ? CopyPurpose::kSpread
-                                      : CopyPurpose::kRepair;
+  if (need == ChunkNeed::kGather) return CopyPurpose::kRebalance;
+  if (need == ChunkNeed::kDrain) return CopyPurpose::kDrain;
+  return need == ChunkNeed::kSpread ? CopyPurpose::kSpread : CopyPurpose::kRepair;
 }
 
 }  // namespace
@@ -172,7 +172,7 @@ void RepairLoop::QueueShortWrites(size_t receivers) {
     short_writes_.pop_front();
     const std::optional<ChunkStatus> chunk = leader_.fleet.FindSettledChunk(handle);
     if (!chunk.has_value()) {
-      if (leader_.machine().FindChunk(handle) != nullptr) short_writes_.push_back(handle);
+      if (leader_.machine().HasChunk(handle)) short_writes_.push_back(handle);
       continue;
     }
     const ChunkNeed need = Assess(leader_.fleet.Servers(), *chunk).need;
@@ -230,7 +230,7 @@ void RepairLoop::Tick() {
   Walk(limits_.examined_max);
   SeeReported();
   failing_.Prune([this](ChunkHandle handle) {
-    const std::optional<ChunkStatus> chunk = leader_.fleet.FindChunk(handle);
+    const std::optional<ChunkStatus> chunk = leader_.fleet.FindSettledChunk(handle);
     return chunk.has_value() && ClassOf(Assess(leader_.fleet.Servers(), *chunk)).has_value();
   });
   Repair();
@@ -296,13 +296,12 @@ void RepairLoop::Repair() {
   const bool searching = queue_.fresh_round() && now - fresh_since_ < limits_.urgent_first;
   const bool quiet = now - last_change_ >=
                      leader_.fleet.liveness.limits().interval * limits_.surplus_hold_intervals;
-  const NeedClass last = breaker_.open() || searching ? NeedClass::kOneLeft
-                         : !WhyNotTrim().empty()      ? NeedClass::kMoreLeft
-                         : quiet                      ? NeedClass::kSurplus
-                                                      : NeedClass::kDamaged;
-  if (!queue_.HasNeeds(NeedClass::kOneLeft, last)) {
-    return;
-  }
+  const NeedClass last = breaker_.open() || searching          ? NeedClass::kOneLeft
+                         : !WhyNotTrim().empty()               ? NeedClass::kMoreLeft
+                         : !quiet                              ? NeedClass::kDamaged
+                         : leader_.rebalance.AllowsGathering() ? NeedClass::kGather
+                                                               : NeedClass::kSurplus;
+  if (!queue_.HasNeeds(NeedClass::kOneLeft, last)) return;
   // Every plan of a copy looks at all servers.
   const size_t affordable = limits_.servers_examined_max / (leader_.fleet.Servers().size() + 1);
   const size_t offers_max = std::min(std::max(affordable, kOffersMin), limits_.offers_max);
@@ -310,9 +309,7 @@ void RepairLoop::Repair() {
                                  std::min(limits_.busy_max, offers_max / 4),
                                  [this](ChunkHandle handle, NeedClass) { return Take(handle); });
   leader_.commands.Flush();
-  if (more) {
-    repair_.Soon();
-  }
+  if (more) repair_.Soon();
   for (const CopyBudget budget : {CopyBudget::kRepair, CopyBudget::kRebalance}) {
     if (const auto free = leader_.copies.scheduler.NextFree(budget, now)) {
       repair_.After(*free - now);
@@ -342,6 +339,8 @@ RepairQueue::Verdict RepairLoop::Take(ChunkHandle handle) {
     if (const auto held = HoldFragment(*chunk)) return *held;
   }
   switch (need) {
+    case ChunkNeed::kGather:
+      return leader_.rebalance.AllowsGathering() ? Copy(*chunk, need) : RepairQueue::Verdict::kTaken;
     case ChunkNeed::kCopy:
     case ChunkNeed::kDrain:
     case ChunkNeed::kSpread:

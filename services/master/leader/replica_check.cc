@@ -71,7 +71,7 @@ absl::Status CheckSeal(const Shard& shard, const PlacementView& view,
   const int required = static_cast<int>(draft->required_replicas);
   const ReplicaRule replicas = ReplicasOfNextChunk(shard.drafts(), *draft, view.policy());
   for (mlog::SealedChunk& chunk : *seal.mutable_chunks()) {
-    const bool sealed = shard.chunks().FindChunk(ChunkHandle(chunk.handle()).sequence()) != nullptr;
+    const bool sealed = shard.chunks().GetChunk(ChunkHandle(chunk.handle()).sequence()).has_value();
     if (chunk.has_stripe()) {
       if (sealed) continue;
       RETURN_IF_ERROR(CheckStripeServers(view, *chunk.mutable_stripe()));

@@ -44,7 +44,7 @@ std::map<uint64_t, LostChunk> StripeAdoption::FindLost(ShardId shard, uint64_t b
   if (table == nullptr) return {};
   // By reports, because the log still names the servers of the backup's time. Small chunks are skipped.
   std::map<uint64_t, LostChunk> lost = FindLostChunks(*table, begin, end, [&](uint64_t sequence) {
-    if (table->Find(sequence)->length_bytes() < kFragmentBytesMin) return true;
+    if (table->Get(sequence)->length_bytes() < kFragmentBytesMin) return true;
     const std::optional<ChunkStatus> piece = leader_.fleet.FindChunk(ChunkHandle(shard, sequence));
     return piece.has_value() && piece->counting() > 0;
   });

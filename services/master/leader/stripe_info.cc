@@ -6,7 +6,7 @@
 namespace ballast::master {
 
 v1::Stripe DescribeStripe(const ChunkTable& table, ChunkHandle chunk, ReadableReplicasOf readable) {
-  const ChunkRecord& record = *table.FindChunk(chunk.sequence());
+  const ChunkRecord record = *table.GetChunk(chunk.sequence());
   const StripeLayout layout = record.stripe().value_or(StripeLayout{chunk.sequence(), {}});
   v1::Stripe stripe;
   layout.profile.CopyTo(stripe);

@@ -50,7 +50,7 @@ void StripeScrub::Suspect(ChunkHandle fragment) {
 
 std::optional<ServerIndex> StripeScrub::CheckerOf(ChunkHandle chunk) const {
   const ChunkTable* const table = leader_.catalog().chunks(chunk.shard());
-  if (table == nullptr || table->FindChunk(chunk.sequence()) == nullptr) return std::nullopt;
+  if (table == nullptr || !table->GetChunk(chunk.sequence()).has_value()) return std::nullopt;
   const v1::Stripe stripe = leader_.DescribeStripe(chunk);
   const ErasureProfile profile = ErasureProfile::Of(stripe);
   if (!profile.coded() || CountReadableFragments(stripe) < profile.fragments()) return std::nullopt;
@@ -76,7 +76,7 @@ std::optional<ChunkHandle> StripeScrub::Next() {
   }
   std::erase_if(suspects_, [this](ChunkHandle chunk) {
     const ChunkTable* const table = leader_.catalog().chunks(chunk.shard());
-    return table == nullptr || table->FindChunk(chunk.sequence()) == nullptr;
+    return table == nullptr || !table->GetChunk(chunk.sequence()).has_value();
   });
   for (size_t visits = 0; visits < kScrubVisitsMax && !due_.empty(); ++visits) {
     if (!due_.contains(position_.shard())) position_ = ChunkHandle(*due_.begin(), 0);
@@ -89,7 +89,7 @@ std::optional<ChunkHandle> StripeScrub::Next() {
       continue;
     }
     const ChunkHandle chunk = ChunkOf(ChunkHandle(shard, *next));
-    const std::optional<StripeLayout> stripe = table->FindChunk(chunk.sequence())->stripe();
+    const std::optional<StripeLayout> stripe = table->GetChunk(chunk.sequence())->stripe();
     if (stripe.has_value() && stripe->first == *next && CheckerOf(chunk).has_value()) return chunk;
   }
   return std::nullopt;

@@ -142,9 +142,9 @@ static uint32_t CountReadable(const ReplicaMap& replicas, const LocationPlanner:
 
 void LocationPlanner::Count(const ReplicaMap& replicas, const Inputs& inputs, ChunkHandle handle,
                             const ChunkTable& table, const TrimSet* trims) {
-  const std::optional<uint64_t> owner = table.ChunkOfFragment(handle.sequence());
+  const std::optional<CodedChunk> owner = table.StripeOfFragment(handle.sequence());
   const StripeLayout stripe =
-      owner.has_value() ? *table.FindChunk(*owner)->stripe() : StripeLayout{handle.sequence(), {}};
+      owner.has_value() ? owner->layout : StripeLayout{handle.sequence(), {}};
   if (stripe.first != handle.sequence()) return;  // a stripe is counted once
   uint32_t fragments = 0;
   bool is_short = false;
@@ -168,8 +168,8 @@ std::vector<LocationChange> LocationPlanner::Step(ReplicaMap& replicas, ChunkCat
   while (noted != noted_.end() && budget > 0 && changes.size() < changes_max) {
     const ChunkHandle handle = *noted;
     ChunkTable* const table = catalog.chunks(handle.shard());
-    const ChunkRecord* const record = table == nullptr ? nullptr : table->Find(handle.sequence());
-    if (record != nullptr &&
+    const auto record = table == nullptr ? std::nullopt : table->Get(handle.sequence());
+    if (record.has_value() &&
         Examine(replicas, inputs, handle, *record, TrimsOf(catalog, handle.shard()), changes)) {
       ++noted;
     } else {
@@ -193,7 +193,7 @@ std::vector<LocationChange> LocationPlanner::Step(ReplicaMap& replicas, ChunkCat
       continue;
     }
     const ChunkHandle handle(*shard, *at);
-    const ChunkRecord& record = *catalog.chunks(*shard)->Find(*at);
+    const ChunkRecord record = *catalog.chunks(*shard)->Get(*at);
     const TrimSet* const trims = TrimsOf(catalog, *shard);
     if (noted_.count(handle) == 0 && Examine(replicas, inputs, handle, record, trims, changes)) {
       Note({&handle, 1});

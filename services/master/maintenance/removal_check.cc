@@ -34,7 +34,7 @@ ChunkStatus StatusOf(const Shard& shard, const ClusterView& view, const ShardRep
                      uint64_t chunk) {
   const uint64_t sequence = FirstStored(shard.chunks(), chunk);
   return DiscountMissing(StatusOfChunk(view, reports, ChunkHandle(shard.id(), sequence),
-                                       *shard.chunks().Find(sequence)));
+                                       *shard.chunks().Get(sequence)));
 }
 
 }  // namespace

@@ -27,6 +27,8 @@ std::optional<NeedClass> ClassOf(const Assessment& assessment) {
       return NeedClass::kDrain;
     case ChunkNeed::kSpread:
       return NeedClass::kSpread;
+    case ChunkNeed::kGather:
+      return NeedClass::kGather;
     case ChunkNeed::kTrim:
       return NeedClass::kSurplus;
     case ChunkNeed::kDamaged:
@@ -118,9 +120,9 @@ size_t RepairQueue::Step(const ChunkWorld& world, size_t examine_max) {
     noted_.erase(noted_.begin());
     ++looked;
     const ChunkTable* const table = world.catalog.chunks(handle.shard());
-    const ChunkRecord* const record = table == nullptr ? nullptr : table->Find(handle.sequence());
+    const auto record = table == nullptr ? std::nullopt : table->Get(handle.sequence());
     const ShardReports* const reports = table == nullptr ? nullptr : world.reports(handle.shard());
-    if (record == nullptr) {
+    if (!record.has_value()) {
       Forget(handle);
     } else if (reports != nullptr) {
       Look(world, *reports, handle, *record, /*count=*/false);

@@ -4,6 +4,7 @@ ballast_library(master_metadata
     as_of_reads.cc
     auxiliary_table.cc
     bucket_rules.cc
+    chunk_record.cc
     chunk_table.cc
     commands.cc
     database_salvage.cc
@@ -32,7 +33,9 @@ ballast_library(master_metadata
     object_list.cc
     object_record.cc
     object_table.cc
+    packed_map.cc
     pending_keys.cc
+    record_pages.cc
     replication_calls.cc
     requests.cc
     rule_table.cc
@@ -56,6 +59,7 @@ ballast_library(master_metadata
     shard_writes.cc
     stored_events.cc
     stored_listing.cc
+    stripe_table.cc
     table_counts.cc
     version_commands.cc
     version_lock.cc

@@ -6,123 +6,76 @@
 
 #include "common/base/check.h"
 #include "services/master/metadata/heat.h"
+#include "services/master/metadata/packed_map.h"
+#include "services/master/metadata/record_pages.h"
+#include "services/master/metadata/stripe_table.h"
 
 namespace ballast::master {
 
-uint8_t ChunkRecord::FlagsOf(ServerIndex server) const {
-  const int slot = SlotOf(static_cast<uint16_t>(server.value()));
-  return slot < 0 ? 0 : flags_[slot];
-}
+static_assert(ChunkTable::kPageRecords == RecordPages::kPageRecords);
 
-int ChunkRecord::CountWith(uint8_t mask) const {
-  int count = 0;
-  for (int i = 0; i < kSlots; ++i) {
-    count += servers_[i] != 0 && (flags_[i] & mask) == mask;
+struct ChunkTable::State {
+  // Merges both containers by sequence.
+  void Visit(const RecordQuery& query, RecordVisitor visitor) {
+    if (stripes.size() == 0) {
+      pages.Visit(query, visitor);
+      return;
+    }
+    RecordQuery gap = query;
+    const auto visit_gap = [&](uint64_t end) {
+      gap.end = end;
+      const bool proceed = gap.begin >= end || stripes.Visit(gap, visitor);
+      gap.begin = end + 1;
+      return proceed;
+    };
+    const bool proceed = pages.Visit(query, [&](uint64_t sequence, ChunkRecord& record) {
+      return visit_gap(sequence) && visitor(sequence, record);
+    });
+    if (proceed) visit_gap(query.end);
   }
-  return count;
-}
 
-ServerList ChunkRecord::LoggedServers() const {
-  ServerList servers;
-  ForEachReplica([&servers](ServerIndex server, uint8_t flags) {
-    if (flags & kLogged) servers.push_back(server);
-  });
-  std::sort(servers.begin(), servers.end());
-  return servers;
-}
-
-int ChunkRecord::SlotOf(uint16_t server) const {
-  for (int i = 0; i < kSlots; ++i) {
-    if (servers_[i] == server) return i;
+  // False if there is no such record. The query's range is ignored.
+  template <typename Fn>
+  bool VisitOne(uint64_t sequence, RecordQuery query, const Fn& fn) {
+    if (ChunkRecord* const record = pages.Find(sequence)) {
+      fn(*record);
+      return true;
+    }
+    query.begin = sequence;
+    query.end = sequence + 1;
+    return !stripes.Visit(query, [&fn](uint64_t, ChunkRecord& record) {
+      fn(record);
+      return false;
+    });
   }
-  return -1;
+
+  RecordPages pages;
+  StripeTable stripes;
+  PackedMap heat_epochs;  // by sequence / kPageRecords, for the pages with any heat
+  std::vector<ChunkCut*> cuts;
+};
+
+ChunkTable::ChunkTable() : state_(std::make_shared<State>()) {}
+
+void ChunkTable::Visit(const RecordQuery& query, RecordVisitor visitor) const {
+  state_->Visit(query, visitor);
 }
 
-int ChunkRecord::SlotForLogged() const {
-  const int free_slot = SlotOf(0);
-  if (free_slot >= 0) return free_slot;
-  for (int i = 0; i < kSlots; ++i) {
-    if (!(flags_[i] & kLogged)) return i;
-  }
-  return -1;
+std::optional<const ChunkRecord> ChunkTable::Get(uint64_t sequence) const {
+  std::optional<const ChunkRecord> found;
+  state_->VisitOne(sequence, {}, [&](const ChunkRecord& record) { found.emplace(record); });
+  return found;
 }
 
-bool ChunkRecord::SetLiveFlags(ServerIndex server, uint8_t flags) {
-  CHECK(server.value() > 0 && server.value() <= kServerIndexMax) << " server " << server;
-  const auto number = static_cast<uint16_t>(server.value());
-  flags &= kLiveViewMask;
-  int slot = SlotOf(number);
-  if (slot < 0) {
-    if (flags == 0) return true;
-    slot = SlotOf(0);
-    if (slot < 0) return false;
-    servers_[slot] = number;
-    flags_[slot] = 0;
-  }
-  flags_[slot] = (flags_[slot] & kLogged) | flags;
-  if (flags_[slot] == 0) servers_[slot] = 0;
-  return true;
+std::optional<const ChunkRecord> ChunkTable::GetChunk(uint64_t sequence) const {
+  std::optional<const ChunkRecord> found;
+  state_->VisitOne(sequence, {.coded = true},
+                   [&](const ChunkRecord& record) { found.emplace(record); });
+  return found;
 }
 
-std::optional<StripeLayout> ChunkRecord::stripe() const {
-  if (!coded()) return std::nullopt;
-  const uint32_t profile = flags_[kSlots - 1];
-  StripeLayout stripe{0, {profile >> 4, profile & 0xF}};
-  for (int i = 0; i < kSlots - 1; ++i) stripe.first |= uint64_t{flags_[i]} << (8 * i);
-  return stripe;
-}
-
-void ChunkRecord::SetStripe(const std::optional<StripeLayout>& stripe) {
-  static_assert(ChunkHandle::kSequenceMax >> (8 * (kSlots - 1)) == 0 && kDataFragmentsMax < 16);
-  servers_ = {};
-  flags_ = {};
-  heat_ = 0;
-  length_high_ &= static_cast<uint16_t>(~(kCodedBit >> 16));
-  if (!stripe.has_value()) return;
-  length_high_ |= kCodedBit >> 16;
-  for (int i = 0; i < kSlots - 1; ++i) flags_[i] = static_cast<uint8_t>(stripe->first >> (8 * i));
-  flags_[kSlots - 1] = static_cast<uint8_t>(stripe->profile.data << 4 | stripe->profile.parity);
-}
-
-void ChunkRecord::ClearLiveView() {
-  if (coded()) return;
-  for (int i = 0; i < kSlots; ++i) {
-    flags_[i] &= kLogged;
-    if (flags_[i] == 0) servers_[i] = 0;
-  }
-  heat_ = 0;
-}
-
-void ChunkRecord::SetFacts(const ChunkFacts& facts) {
-  const uint32_t packed =
-      facts.length_bytes | (facts.wanted_replicas << kLengthBits) | (LengthAndWanted() & kCodedBit);
-  length_low_ = static_cast<uint16_t>(packed);
-  length_high_ = static_cast<uint16_t>(packed >> 16);
-  crc_low_ = static_cast<uint16_t>(facts.crc32c.value);
-  crc_high_ = static_cast<uint16_t>(facts.crc32c.value >> 16);
-}
-
-bool ChunkRecord::AddLogged(ServerIndex server) {
-  const auto number = static_cast<uint16_t>(server.value());
-  int slot = SlotOf(number);
-  if (slot >= 0 && (flags_[slot] & kLogged)) return false;
-  if (CountWith(kLogged) >= static_cast<int>(kReplicasMax)) return false;
-  if (slot < 0) {
-    slot = SlotForLogged();
-    CHECK_GE(slot, 0);
-    servers_[slot] = number;
-    flags_[slot] = 0;
-  }
-  flags_[slot] |= kLogged;
-  return true;
-}
-
-bool ChunkRecord::DropLogged(ServerIndex server) {
-  const int slot = SlotOf(static_cast<uint16_t>(server.value()));
-  if (slot < 0 || !(flags_[slot] & kLogged)) return false;
-  flags_[slot] &= kLiveViewMask & ~kAwaited;
-  if (flags_[slot] == 0) servers_[slot] = 0;
-  return true;
+bool ChunkTable::Update(uint64_t sequence, absl::FunctionRef<void(ChunkRecord&)> change) {
+  return state_->VisitOne(sequence, {.writes = true}, change);
 }
 
 const ChunkRecord* ChunkTable::Find(uint64_t sequence) const {
@@ -131,9 +84,9 @@ const ChunkRecord* ChunkTable::Find(uint64_t sequence) const {
 }
 
 const ChunkRecord* ChunkTable::FindChunk(uint64_t sequence) const {
-  const auto it = state_->pages.find(sequence / kPageRecords);
-  if (it == state_->pages.end()) return nullptr;
-  return it->second->Find(sequence % kPageRecords);
+  if (const ChunkRecord* const record = state_->pages.Find(sequence)) return record;
+  const auto record = GetChunk(sequence);
+  return record.has_value() ? state_->stripes.Pin(sequence, *record) : nullptr;
 }
 
 ChunkRecord* ChunkTable::Find(uint64_t sequence) {
@@ -141,95 +94,87 @@ ChunkRecord* ChunkTable::Find(uint64_t sequence) {
 }
 
 std::optional<uint64_t> ChunkTable::FirstFrom(uint64_t sequence) const {
-  for (auto it = state_->pages.lower_bound(sequence / kPageRecords); it != state_->pages.end();
-       ++it) {
-    const uint64_t base = it->first * kPageRecords;
-    for (uint64_t i = base < sequence ? sequence - base : 0; i < kPageRecords; ++i) {
-      if (it->second->FindStored(i) != nullptr) return base + i;
-    }
-  }
-  return std::nullopt;
+  const std::optional<CodedChunk> stripe = state_->stripes.StripeFrom(sequence);
+  const uint64_t end = stripe.has_value() ? stripe->layout.first : sequence_end_;
+  const uint64_t first = end <= sequence ? sequence : state_->pages.FirstIn(sequence, end);
+  return first < sequence_end_ ? std::optional(first) : std::nullopt;
 }
 
 ChunkRecord& ChunkTable::Insert(uint64_t sequence, const ChunkFacts& facts,
                                 absl::Span<const ServerIndex> logged) {
   CHECK(facts.length_bytes > 0 && facts.length_bytes <= kChunkBytesMax);
   CHECK(facts.wanted_replicas > 0 && facts.wanted_replicas <= kReplicasMax);
-  Keep(sequence / kPageRecords);
-  std::unique_ptr<Page>& page = state_->pages[sequence / kPageRecords];
-  if (page == nullptr) {
-    page = std::make_unique<Page>();
-    const auto it = state_->pages.find(sequence / kPageRecords);
-    if (it != state_->pages.begin()) unchecked_.push_back(std::prev(it)->first);
-    unchecked_.push_back(it->first);
-  } else if (!page->has_slot[sequence % kPageRecords]) {
-    page->Repack(/*all=*/true);
-    unchecked_.push_back(sequence / kPageRecords);
-  }
-  ChunkRecord& record = page->records[page->SlotOf(sequence % kPageRecords)];
-  CHECK(!record.exists()) << " sequence " << sequence;
+  CHECK(sequence >= sequence_end_ || !GetChunk(sequence).has_value()) << " sequence " << sequence;
+  ChunkRecord record;
+  Keep(sequence, record);
   record.SetFacts(facts);
   for (ServerIndex server : logged) {
     if (server.value() > 0 && server.value() <= kServerIndexMax) record.AddLogged(server);
   }
-  ++page->used;
   ++size_;
   length_sum_ += facts.length_bytes;
+  sequence_end_ = std::max(sequence_end_, sequence + 1);
   CountLayout(record, 1);
-  return record;
+  return state_->pages.Insert(sequence, record);
 }
 
 bool ChunkTable::Erase(uint64_t sequence) {
-  const auto it = state_->pages.find(sequence / kPageRecords);
-  if (it == state_->pages.end()) return false;
-  ChunkRecord* const record = it->second->Find(sequence % kPageRecords);
-  if (record == nullptr) return false;
-  Keep(it->first);
-  CHECK(!record->coded()) << " sequence " << sequence;
-  length_sum_ -= record->length_bytes();
-  CountLayout(*record, -1);
-  *record = ChunkRecord();
+  if (!GetChunk(sequence).has_value()) return false;
+  const ChunkRecord record = state_->pages.Take(sequence);
+  Keep(sequence, record);
+  length_sum_ -= record.length_bytes();
+  CountLayout(record, -1);
   --size_;
-  if (--it->second->used == 0) {
-    state_->pages.erase(it);
-  } else if (it->second->used == it->second->records.size() / 2) {
-    unchecked_.push_back(it->first);
+  // No walk will come to an empty page and let its heat decay.
+  const uint64_t page = sequence / kPageRecords;
+  if (state_->heat_epochs.LowerBound(page).key() == page &&
+      FirstFrom(page * kPageRecords).value_or(PackedMap::kNoKey) / kPageRecords != page) {
+    state_->heat_epochs.Erase(page);
   }
   return true;
 }
 
 std::optional<uint64_t> ChunkTable::ChunkOfFragment(uint64_t sequence) const {
-  const auto after = chunk_of_.upper_bound(sequence);
-  if (after == chunk_of_.begin()) return std::nullopt;
-  const auto [first, chunk] = *std::prev(after);
-  return sequence - first < kFragmentsMax && sequence < FindChunk(chunk)->stripe()->end()
-             ? std::optional(chunk)
-             : std::nullopt;
+  const std::optional<CodedChunk> stripe = StripeOfFragment(sequence);
+  return stripe.has_value() ? std::optional(stripe->sequence) : std::nullopt;
+}
+
+std::optional<CodedChunk> ChunkTable::StripeOfFragment(uint64_t sequence) const {
+  const std::optional<CodedChunk> stripe = state_->stripes.StripeFrom(sequence);
+  return stripe.has_value() && stripe->layout.first <= sequence ? stripe : std::nullopt;
 }
 
 void ChunkTable::SetStripe(uint64_t sequence, const StripeLayout& stripe) {
-  ChunkRecord* const record = Find(sequence);
-  CHECK(record != nullptr) << " sequence " << sequence;
-  Keep(sequence / kPageRecords);
-  CountLayout(*record, -1);
-  record->SetStripe(stripe);
-  CountLayout(*record, 1);
-  CountFragments(stripe, 1);
-  length_sum_ -= record->length_bytes();
-  chunk_of_[stripe.first] = sequence;
+  ChunkRecord record = state_->pages.Take(sequence);
+  Keep(sequence, record);
+  CountLayout(record, -1);
+  record.SetStripe(stripe);
+  CountLayout(record, 1);
+  absl::InlinedVector<ChunkRecord, kFragmentsMax> fragments;
+  for (uint64_t fragment = stripe.first; fragment < stripe.end(); ++fragment) {
+    CountLayout(fragments.emplace_back(state_->pages.Take(fragment)), -1);
+  }
+  state_->stripes.Insert(sequence, record, fragments);
+  length_sum_ -= record.length_bytes();
+  fragment_count_ += stripe.profile.fragments();
+  ++coded_count_;
 }
 
 void ChunkTable::ClearStripe(uint64_t sequence) {
-  ChunkRecord* const record = FindAny(sequence);
-  CHECK(record != nullptr && record->coded()) << " sequence " << sequence;
-  const StripeLayout stripe = *record->stripe();
-  Keep(sequence / kPageRecords);
-  CountLayout(*record, -1);
-  record->SetStripe(std::nullopt);
-  CountLayout(*record, 1);
-  CountFragments(stripe, -1);
-  length_sum_ += record->length_bytes();
-  chunk_of_.erase(stripe.first);
+  ChunkRecord record = GetChunk(sequence).value_or(ChunkRecord());
+  CHECK(record.coded()) << " sequence " << sequence;
+  const StripeLayout stripe = *record.stripe();
+  Keep(sequence, record);
+  CountLayout(record, -1);
+  record.SetStripe(std::nullopt);
+  CountLayout(state_->pages.Insert(sequence, record), 1);
+  for (uint64_t fragment = stripe.first; fragment < stripe.end(); ++fragment) {
+    CountLayout(state_->pages.Insert(fragment, *Get(fragment)), 1);
+  }
+  state_->stripes.Erase({sequence, stripe});
+  length_sum_ += record.length_bytes();
+  fragment_count_ -= stripe.profile.fragments();
+  --coded_count_;
 }
 
 void ChunkTable::CountLayout(const ChunkRecord& record, int change) {
@@ -240,132 +185,137 @@ void ChunkTable::CountLayout(const ChunkRecord& record, int change) {
   if (it->second.chunks == 0) layouts_.erase(it);
 }
 
-void ChunkTable::CountFragments(const StripeLayout& stripe, int change) {
-  for (uint64_t sequence = stripe.first; sequence < stripe.end(); ++sequence) {
-    CountLayout(*Find(sequence), -change);
-    fragment_count_ += change;
-  }
-}
-
-void ChunkTable::Page::Repack(bool all) {
-  std::bitset<kPageRecords> slots;
-  std::vector<ChunkRecord> packed;
-  packed.reserve(all ? kPageRecords : used);
-  for (uint64_t i = 0; i < kPageRecords; ++i) {
-    const ChunkRecord* const record = Find(i);
-    slots[i] = all || record != nullptr;
-    if (slots[i]) packed.push_back(record != nullptr ? *record : ChunkRecord());
-  }
-  has_slot = slots;
-  records = std::move(packed);
-}
-
 void ChunkTable::Shrink() {
-  for (const uint64_t number : std::exchange(unchecked_, {})) {
-    const auto it = state_->pages.find(number);
-    if (it != state_->pages.end() && std::next(it) != state_->pages.end() &&
-        it->second->used <= it->second->records.size() / 2) {
-      it->second->Repack(/*all=*/false);
-    }
-  }
+  state_->pages.Shrink();
+  state_->stripes.Unpin();
 }
 
 bool ChunkTable::ChangeLogged(uint64_t sequence, absl::Span<const ServerIndex> add,
                               absl::Span<const ServerIndex> drop) {
-  ChunkRecord* record = Find(sequence);
-  CHECK(record != nullptr) << " sequence " << sequence;
-  Keep(sequence / kPageRecords);
   bool changed = false;
-  for (ServerIndex server : drop) {
-    if (server.value() > 0 && server.value() <= kServerIndexMax) {
-      changed |= record->DropLogged(server);
+  const bool found = Update(sequence, [&](ChunkRecord& record) {
+    Keep(sequence, record);
+    for (ServerIndex server : drop) {
+      if (server.value() > 0 && server.value() <= kServerIndexMax) {
+        changed |= record.DropLogged(server);
+      }
     }
-  }
-  for (ServerIndex server : add) {
-    if (server.value() > 0 && server.value() <= kServerIndexMax) {
-      changed |= record->AddLogged(server);
+    for (ServerIndex server : add) {
+      if (server.value() > 0 && server.value() <= kServerIndexMax) {
+        changed |= record.AddLogged(server);
+      }
     }
-  }
+  });
+  CHECK(found) << " sequence " << sequence;
   return changed;
 }
 
-void ChunkTable::Page::DecayHeat(uint32_t epoch) {
-  if (epoch <= heat_epoch) return;
-  for (ChunkRecord& record : records) {
-    if (record.heat_ > 0) record.heat_ = DecayedHeat(record.heat_, epoch - heat_epoch);
-  }
-  heat_epoch = epoch;
-}
-
 bool ChunkTable::AddReads(uint64_t sequence, uint64_t reads, uint32_t epoch, Rng& rng) {
-  const auto it = state_->pages.find(sequence / kPageRecords);
-  if (it == state_->pages.end()) return false;
-  ChunkRecord* const record = it->second->FindStored(sequence % kPageRecords);
-  if (record == nullptr) return false;
-  it->second->DecayHeat(epoch);
-  record->heat_ = HeatedBy(record->heat_, reads, rng);
+  DecayHeat(sequence, sequence + 1, epoch);
+  const auto heat = [&](ChunkRecord& record) { record.heat_ = HeatedBy(record.heat_, reads, rng); };
+  if (!Update(sequence, heat)) return false;
+  state_->heat_epochs.PutNumber(sequence / kPageRecords, epoch);
   return true;
 }
 
 void ChunkTable::DecayHeat(uint64_t begin, uint64_t end, uint32_t epoch) {
-  for (auto it = state_->pages.lower_bound(begin / kPageRecords);
-       it != state_->pages.end() && it->first * kPageRecords < end; ++it) {
-    it->second->DecayHeat(epoch);
+  PackedMap& epochs = state_->heat_epochs;
+  for (uint64_t page = begin / kPageRecords;; ++page) {
+    const PackedMap::Cursor at = epochs.LowerBound(page);
+    page = at.key();
+    if (page == PackedMap::kNoKey || page * kPageRecords >= end) return;
+    const auto before = static_cast<uint32_t>(PackedMap::NumberOf(at.value()));
+    if (epoch <= before) continue;
+    bool warm = false;
+    ForEach(page * kPageRecords, (page + 1) * kPageRecords, [&](uint64_t, ChunkRecord& record) {
+      if (record.heat_ > 0) record.heat_ = DecayedHeat(record.heat_, epoch - before);
+      warm |= record.heat_ > 0;
+    });
+    if (warm) {
+      epochs.PutNumber(page, epoch);
+    } else {
+      epochs.Erase(page);
+    }
   }
 }
 
 void ChunkTable::SetWanted(uint64_t begin, uint64_t end, uint32_t wanted_replicas) {
   CHECK(wanted_replicas > 0 && wanted_replicas <= kReplicasMax);
   const auto set = [this, wanted_replicas](uint64_t sequence, ChunkRecord& record) {
-    Keep(sequence / kPageRecords);
+    Keep(sequence, record);
     ChunkFacts facts = record.facts();
     facts.wanted_replicas = wanted_replicas;
     record.SetFacts(facts);
-    if (const auto stripe = record.stripe(); stripe.has_value() && !stripe->profile.coded()) {
-      SetWanted(stripe->first, stripe->end(), wanted_replicas);
-    }
   };
-  Visit(*this, begin, end, /*with_coded=*/true, set);
+  Visit({.begin = begin, .end = end, .coded = true, .fragments = false, .writes = true},
+        [&](uint64_t sequence, ChunkRecord& record) {
+          if (const auto stripe = record.stripe(); stripe.has_value() && !stripe->profile.coded()) {
+            ForEach(stripe->first, stripe->end(), set);
+          }
+          set(sequence, record);
+          return true;
+        });
 }
 
 bool ChunkTable::Mark(uint64_t sequence) {
-  ChunkRecord* record = FindAny(sequence);
-  if (record == nullptr || (record->LengthAndWanted() & ChunkRecord::kMarkBit)) return false;
-  record->length_high_ |= ChunkRecord::kMarkBit >> 16;
-  return true;
+  bool marked = false;
+  state_->VisitOne(sequence, {.coded = true, .fragments = false, .writes = true},
+                   [&marked](ChunkRecord& record) {
+                     marked = (record.LengthAndWanted() & ChunkRecord::kMarkBit) == 0;
+                     record.length_high_ |= ChunkRecord::kMarkBit >> 16;
+                   });
+  return marked;
 }
 
 void ChunkTable::ClearMarks() {
-  for (auto& [number, page] : state_->pages) {
-    for (ChunkRecord& record : page->records) {
-      record.length_high_ &= static_cast<uint16_t>(~(ChunkRecord::kMarkBit >> 16));
-    }
-  }
+  Visit({.end = sequence_end_, .coded = true, .fragments = false, .writes = true},
+        [](uint64_t, ChunkRecord& record) {
+          record.length_high_ &= static_cast<uint16_t>(~(ChunkRecord::kMarkBit >> 16));
+          return true;
+        });
 }
 
 size_t ChunkTable::memory_bytes() const {
-  size_t bytes = state_->pages.size() * (sizeof(Page) + sizeof(uint64_t) + sizeof(void*));
-  for (const auto& [number, page] : state_->pages) {
-    bytes += page->records.capacity() * sizeof(ChunkRecord);
-  }
-  return bytes + chunk_of_.size() * 2 * sizeof(uint64_t);
+  return state_->pages.memory_bytes() + state_->stripes.memory_bytes() +
+         state_->heat_epochs.memory_bytes();
 }
 
-void ChunkTable::Keep(uint64_t page) {
+void ChunkTable::Keep(uint64_t sequence, const ChunkRecord& before) {
   for (ChunkCut* const cut : state_->cuts) {
-    const auto it = state_->pages.find(page);
-    cut->Keep(page, it == state_->pages.end() ? nullptr : it->second.get());
+    if (sequence >= cut->next_ && sequence < cut->end_) cut->kept_.try_emplace(sequence, before);
   }
 }
 
-ChunkCut::ChunkCut(const ChunkTable& table) : state_(table.state_) { state_->cuts.push_back(this); }
+ChunkCut::ChunkCut(const ChunkTable& table) : state_(table.state_), end_(table.sequence_end_) {
+  state_->cuts.push_back(this);
+}
 
 ChunkCut::~ChunkCut() { std::erase(state_->cuts, this); }
 
-void ChunkCut::Keep(uint64_t number, const ChunkTable::Page* page) {
-  if (number >= next_ && !kept_.contains(number)) {
-    kept_.emplace(number, page == nullptr ? nullptr : std::make_unique<ChunkTable::Page>(*page));
-  }
+bool ChunkCut::ReadNext(absl::FunctionRef<void(uint64_t, const ChunkRecord&)> read) {
+  uint64_t first = kept_.empty() ? end_ : kept_.begin()->first;
+  state_->Visit({.begin = next_, .end = first, .coded = true},
+                [&first](uint64_t sequence, ChunkRecord&) {
+                  first = sequence;
+                  return false;
+                });
+  if (first == end_) return false;
+  next_ = std::min(end_, (first / ChunkTable::kPageRecords + 1) * ChunkTable::kPageRecords);
+  auto kept = kept_.begin();
+  const auto read_kept = [&](uint64_t end) {
+    for (; kept != kept_.end() && kept->first < end; ++kept) {
+      if (kept->second.exists()) read(kept->first, kept->second);
+    }
+  };
+  state_->Visit({.begin = first, .end = next_, .coded = true},
+                [&](uint64_t sequence, const ChunkRecord& record) {
+                  read_kept(sequence);
+                  if (kept == kept_.end() || kept->first != sequence) read(sequence, record);
+                  return true;
+                });
+  read_kept(next_);
+  kept_.erase(kept_.begin(), kept);
+  return true;
 }
 
 }  // namespace ballast::master

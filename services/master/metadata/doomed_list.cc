@@ -118,7 +118,7 @@ mlog::Doomed DoomedList::ToProto(const DoomedEntry& entry) {
 }
 
 std::optional<uint64_t> DiskBytesOf(const DoomedEntry& entry, const ChunkTable& table) {
-  const auto stripe = table.FindChunk(entry.chunks.front().first)->stripe();
+  const auto stripe = table.GetChunk(entry.chunks.front().first)->stripe();
   if (!stripe.has_value() || !stripe->profile.coded()) return std::nullopt;
   return entry.size_bytes * stripe->profile.fragments() / stripe->profile.data;
 }
@@ -151,11 +151,11 @@ bool DoomedList::Import(const mlog::Doomed& proto, uint64_t last_generation, Chu
     if (count > kChunksPerObjectMax) return false;
     for (uint64_t i = 0; i < run.count(); ++i) {
       if (!table.Mark(run.first_sequence() + i)) return false;
-      bytes += table.FindChunk(run.first_sequence() + i)->length_bytes();
+      bytes += table.GetChunk(run.first_sequence() + i)->length_bytes();
     }
     entry.chunks.push_back({run.first_sequence(), run.count()});
   }
-  entry.wanted_replicas = table.FindChunk(entry.chunks.front().first)->wanted_replicas();
+  entry.wanted_replicas = table.GetChunk(entry.chunks.front().first)->wanted_replicas();
   entry.disk_bytes = DiskBytesOf(entry, table);
   if (entry.removing ? bytes > entry.size_bytes : bytes != entry.size_bytes) return false;
   Add(std::move(entry));

@@ -63,8 +63,8 @@ void Draft::Seal(uint64_t position, uint64_t sequence, const ChunkTable& table) 
 }
 
 void Draft::ExtendPrefix(uint64_t sequence, const ChunkTable& table) {
-  const ChunkRecord* chunk = table.FindChunk(sequence);
-  CHECK(chunk != nullptr) << " sequence " << sequence;
+  const auto chunk = table.GetChunk(sequence);
+  CHECK(chunk.has_value()) << " sequence " << sequence;
   const uint32_t length = chunk->length_bytes();
   prefix_crc32c_ = ConcatCrc32c(prefix_crc32c_, chunk->crc32c(), length);
   prefix_bytes_ += length;
@@ -236,7 +236,7 @@ bool DraftTable::ImportSpare(const mlog::Draft& proto, uint64_t allocated_mark,
     return false;
   }
   for (uint64_t sequence = run.first; sequence < run.end(); ++sequence) {
-    if (Owns(sequence) || table.FindChunk(sequence) != nullptr) return false;
+    if (Owns(sequence) || table.GetChunk(sequence).has_value()) return false;
   }
   InsertSpare(id, run, proto.renewed_ms(), proto.expiry_ms());
   return ToProto(*FindSpare(id)).ByteSizeLong() == proto.ByteSizeLong();  // no other field is set

@@ -132,7 +132,9 @@ class MasterMachine : public StateMachine {
   absl::StatusOr<const Shard*> Serving(ShardId id) const;
 
   // --- live views ---
-  // The record of a sealed chunk, whose live view the caller may change; null if there is none.
+  // Whether servers store a sealed chunk or fragment under this handle.
+  bool HasChunk(ChunkHandle handle) const;
+  // Its record, whose live view the caller may change; null if there is none. See ChunkTable::Find.
   ChunkRecord* FindLive(ChunkHandle handle);
   const ChunkRecord* FindChunk(ChunkHandle handle) const;
   // The chunk table of a shard for walking over live views; null if there is no such shard.
@@ -154,7 +156,8 @@ class MasterMachine : public StateMachine {
     ChunkHandle handle;
     uint64_t position = 0;
     uint64_t offset_bytes = 0;
-    const ChunkRecord* record = nullptr;  // lives until the next Apply
+    const ChunkRecord* record = nullptr;
+    std::shared_ptr<const ChunkRecord> copy = nullptr;  // owns `record`
   };
   // Where a page of chunks begins.
   struct ChunkPlace {

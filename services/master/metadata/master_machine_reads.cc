@@ -44,6 +44,11 @@ absl::StatusOr<const Shard*> MasterMachine::Serving(ShardId id) const {
       serving == group_ ? 0 : serving.value());
 }
 
+bool MasterMachine::HasChunk(ChunkHandle handle) const {
+  const Shard* shard = FindShard(handle.shard());
+  return shard != nullptr && shard->chunks().Get(handle.sequence()).has_value();
+}
+
 const ChunkRecord* MasterMachine::FindChunk(ChunkHandle handle) const {
   const Shard* shard = FindShard(handle.shard());
   return shard == nullptr ? nullptr : shard->chunks().Find(handle.sequence());
@@ -95,7 +100,7 @@ absl::StatusOr<const ObjectRecord*> MasterMachine::FindVersion(
 }
 
 // Chunks may have any lengths, so those before the first are passed to learn where it begins: at most
-// 65,536, some 0.1 ms.
+// 65,536.
 std::vector<MasterMachine::ChunkView> MasterMachine::ViewChunks(const Shard& shard,
                                                                 absl::Span<const Run> runs,
                                                                 ChunkPlace first, uint64_t count) {
@@ -105,7 +110,8 @@ std::vector<MasterMachine::ChunkView> MasterMachine::ViewChunks(const Shard& sha
   const auto view = [&](uint64_t sequence, const ChunkRecord& record) {
     const uint64_t end = offset + record.length_bytes();
     if (first.offset_bytes.has_value() ? *first.offset_bytes < end : first.position <= position) {
-      views.push_back({ChunkHandle(shard.id(), sequence), position, offset, &record});
+      const auto copy = std::make_shared<const ChunkRecord>(record);
+      views.push_back({ChunkHandle(shard.id(), sequence), position, offset, copy.get(), copy});
     }
     ++position;
     offset = end;

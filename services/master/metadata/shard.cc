@@ -269,8 +269,8 @@ void Shard::Doom(const ObjectRecord& object, uint64_t grace_ms, uint64_t now_ms,
 void Shard::EraseChunk(uint64_t sequence) {
   EraseFragments(sequence);
   if (observer_ != nullptr) {
-    const ChunkRecord* record = chunks_.Find(sequence);
-    CHECK(record != nullptr);
+    const auto record = chunks_.Get(sequence);
+    CHECK(record.has_value());
     observer_->OnChunkRemoved(ChunkHandle(id_, sequence), *record);
   }
   CHECK(chunks_.Erase(sequence)) << " sequence " << sequence;
@@ -285,12 +285,12 @@ mlog::Result Shard::UpdateLocations(const mlog::Command::UpdateLocations& op) {
   }
   for (const mlog::Command::UpdateLocations::Change& change : op.changes()) {
     const ChunkHandle handle(change.handle());
-    ChunkRecord* record = handle.shard() == id_ ? chunks_.Find(handle.sequence()) : nullptr;
-    if (record == nullptr) continue;  // it went meanwhile
+    if (handle.shard() != id_ || !chunks_.Get(handle.sequence())) continue;  // it went meanwhile
     const ServerList add(change.add_servers().begin(), change.add_servers().end());
     const ServerList drop(change.drop_servers().begin(), change.drop_servers().end());
     if (chunks_.ChangeLogged(handle.sequence(), add, drop) && observer_ != nullptr) {
-      observer_->OnLocationsChanged(handle, *record);
+      chunks_.Update(handle.sequence(),
+                     [&](ChunkRecord& record) { observer_->OnLocationsChanged(handle, record); });
     }
   }
   return {};
@@ -298,7 +298,7 @@ mlog::Result Shard::UpdateLocations(const mlog::Command::UpdateLocations& op) {
 
 mlog::Result Shard::Trim(const mlog::Command::Trim& op) {
   const ChunkHandle handle(op.handle());
-  if (handle.shard() != id_ || chunks_.Find(handle.sequence()) == nullptr) {
+  if (handle.shard() != id_ || !chunks_.Get(handle.sequence()).has_value()) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "no such chunk");
   }
   if (op.server_index() == 0 || op.server_index() > kServerIndexMax) {
@@ -322,10 +322,11 @@ mlog::Result Shard::EndTrim(uint64_t number, uint32_t server_index, bool gone) {
   const ServerIndex server(server_index);
   if (handle.shard() != id_ || !trims_.Remove(handle.sequence(), server)) return {};
   if (observer_ != nullptr) observer_->OnTrimsChanged(handle);
-  ChunkRecord* record = chunks_.Find(handle.sequence());
-  if (gone && record != nullptr && chunks_.ChangeLogged(handle.sequence(), {}, {server}) &&
+  const bool exists = chunks_.Get(handle.sequence()).has_value();
+  if (gone && exists && chunks_.ChangeLogged(handle.sequence(), {}, {server}) &&
       observer_ != nullptr) {
-    observer_->OnLocationsChanged(handle, *record);
+    chunks_.Update(handle.sequence(),
+                   [&](ChunkRecord& record) { observer_->OnLocationsChanged(handle, record); });
   }
   return {};
 }

@@ -174,7 +174,7 @@ class Shard {
   // True if an object, a doomed entry or a draft has this handle (a draft: sealed or not), or a conversion.
   // Replicas of a chunk that has become a stripe are not referenced.
   bool IsReferenced(uint64_t sequence) const {
-    return chunks_.Find(sequence) != nullptr || drafts_.Owns(sequence) || IsReserved(sequence);
+    return chunks_.Get(sequence).has_value() || drafts_.Owns(sequence) || IsReserved(sequence);
   }
   // True only if no replica of this handle can ever be needed again: it was given out by this
   // shard, nothing has it, and it is not quarantined.

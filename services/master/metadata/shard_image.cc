@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <limits>
+#include <queue>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -68,8 +69,9 @@ class Shard::Importer {
   // Whether a version may follow the entries that have been imported.
   bool FollowsInHistory(const mlog::Object& proto) const;
   bool ImportPage(const mlog::ChunkPage& page);
-  // Joins coded chunks and their fragments, once all pages have been read.
-  bool LinkStripes();
+  // Joins coded chunks and their fragments as soon as both have been read, since they then take less
+  // memory: those whose fragments are below `end`.
+  bool LinkStripes(uint64_t end = std::numeric_limits<uint64_t>::max());
   bool ImportTrim(const mlog::TrimRecord& proto);
   bool ImportRecord(const mlog::ImageRecord& record);
   // A counter's id of this shard that has been given out.
@@ -86,12 +88,18 @@ class Shard::Importer {
     return absl::DataLossError(absl::StrCat("image of shard ", shard_.id_.value(), ": ", what));
   }
 
+  struct EndsLater {
+    bool operator()(const CodedChunk& a, const CodedChunk& b) const {
+      return a.layout.end() > b.layout.end();
+    }
+  };
+
   Shard& shard_;
   const bool of_checkpoint_;
   // Of the objects that are not inline, so that they need not be read again: size and number of runs.
   std::vector<std::pair<uint64_t, size_t>> chunked_;
   Runs runs_;
-  std::vector<std::pair<uint64_t, StripeLayout>> stripes_;  // by chunk; not linked yet
+  std::priority_queue<CodedChunk, std::vector<CodedChunk>, EndsLater> stripes_;  // not linked yet
   ObjectFacts last_;  // of the latest object; its memory is used again
   HistoryImport history_;
   uint64_t next_sequence_ = 1;
@@ -259,29 +267,28 @@ bool Shard::Importer::ImportPage(const mlog::ChunkPage& page) {
     shard_.chunks_.Insert(first + i, facts, servers);
   }
   next_sequence_ = first + count;
+  uint64_t next_coded = first;
   for (const mlog::ChunkPage::Coded& coded : page.coded()) {
-    const ChunkRecord* const chunk = shard_.chunks_.Find(coded.sequence());
-    if (chunk == nullptr || coded.sequence() < first || chunk->CountWith(0) > 0 ||
-        (!stripes_.empty() && coded.sequence() <= stripes_.back().first)) {
-      return false;
-    }
+    const auto chunk = shard_.chunks_.Get(coded.sequence());
+    if (!chunk || coded.sequence() < next_coded || chunk->CountWith(0) > 0) return false;
+    next_coded = coded.sequence() + 1;
     const std::optional<StripeLayout> stripe = ParseLayout(coded.layout(), chunk->length_bytes());
     if (!stripe.has_value()) return false;
-    stripes_.emplace_back(coded.sequence(), *stripe);
+    stripes_.push({coded.sequence(), *stripe});
   }
-  return at == page.server_indexes_size();
+  return at == page.server_indexes_size() && LinkStripes(next_sequence_);
 }
 
-bool Shard::Importer::LinkStripes() {
+bool Shard::Importer::LinkStripes(uint64_t end) {
   ChunkTable& table = shard_.chunks_;
-  for (const auto& [sequence, stripe] : std::exchange(stripes_, {})) {
-    const ChunkRecord& chunk = *table.Find(sequence);
+  for (; !stripes_.empty() && stripes_.top().layout.end() <= end; stripes_.pop()) {
+    const auto [sequence, stripe] = stripes_.top();
+    const ChunkRecord chunk = *table.Get(sequence);
     if (table.ChunkOfFragment(sequence).has_value()) return false;
     const StripeGeometry geometry{stripe.profile, chunk.length_bytes()};
     for (uint32_t i = 0; i < stripe.profile.fragments(); ++i) {
-      // The mark keeps other stripes and all owners from claiming the fragment.
-      const ChunkRecord* const fragment = table.Find(stripe.first + i);
-      if (fragment == nullptr || fragment == &chunk || !table.Mark(stripe.first + i) ||
+      const auto fragment = table.Get(stripe.first + i);
+      if (!fragment || stripe.first + i == sequence || table.ChunkOfFragment(stripe.first + i) ||
           fragment->length_bytes() != geometry.FragmentBytes(i) ||
           fragment->wanted_replicas() != (stripe.profile.coded() ? 1 : chunk.wanted_replicas())) {
         return false;
@@ -289,13 +296,14 @@ bool Shard::Importer::LinkStripes() {
     }
     table.SetStripe(sequence, stripe);
   }
+  table.Shrink();
   return true;
 }
 
 bool Shard::Importer::ImportTrim(const mlog::TrimRecord& proto) {
   const ChunkHandle handle(proto.handle());
   const ServerIndex server(proto.server_index());
-  if (handle.shard() != shard_.id_ || shard_.chunks_.Find(handle.sequence()) == nullptr ||
+  if (handle.shard() != shard_.id_ || !shard_.chunks_.Get(handle.sequence()).has_value() ||
       server.value() == 0 || server.value() > kServerIndexMax ||
       proto.keep_replicas() > kReplicasMax || !shard_.trims_.IsLast(handle.sequence(), server) ||
       shard_.trims_.size() >= kTrimsPerShardMax) {
@@ -365,7 +373,7 @@ bool Shard::Importer::ClaimChunks(absl::Span<const Run> runs, uint64_t size_byte
   for (const Run& run : runs) {
     for (uint64_t i = 0; i < run.count; ++i) {
       if (!shard_.chunks_.Mark(run.first + i)) return false;
-      bytes += shard_.chunks_.FindChunk(run.first + i)->length_bytes();
+      bytes += shard_.chunks_.GetChunk(run.first + i)->length_bytes();
     }
   }
   return bytes == size_bytes;
@@ -407,7 +415,6 @@ absl::Status Shard::Importer::Finish() {
     return Damaged("deleted entries, events or pending keys do not match their counters");
   }
   shard_.chunks_.ClearMarks();
-  shard_.chunks_.Shrink();
   return absl::OkStatus();
 }
 

@@ -197,7 +197,7 @@ class Shard::Reconciler {
     facts.modified_unix_ms = unix_ms_;
     facts.replica_source = mlog::REPLICA_SOURCE_DEFAULT;
     for (const uint64_t sequence : sequences) {
-      const ChunkFacts chunk = shard_.chunks_.FindChunk(sequence)->facts();
+      const ChunkFacts chunk = shard_.chunks_.GetChunk(sequence)->facts();
       AppendRun(facts.chunks, {sequence, 1});
       facts.size_bytes += chunk.length_bytes;
       facts.crc32c = ConcatCrc32c(facts.crc32c, chunk.crc32c, chunk.length_bytes);

@@ -60,7 +60,7 @@ mlog::Result Shard::ReserveHandles(const mlog::Command::ReserveHandles& op) {
 bool Shard::TakeFromQuarantine(Run run) {
   for (uint64_t sequence = run.first; sequence < run.end(); ++sequence) {
     if (!IsQuarantined(sequence) || IsReserved(sequence) ||
-        chunks_.FindChunk(sequence) != nullptr || drafts_.Owns(sequence)) {
+        chunks_.GetChunk(sequence).has_value() || drafts_.Owns(sequence)) {
       return false;
     }
   }
@@ -83,8 +83,8 @@ bool Shard::TakeFromQuarantine(Run run) {
 mlog::Result Shard::ConvertChunk(const mlog::Command::ConvertChunk& op) {
   const ChunkHandle handle(op.handle());
   const uint64_t sequence = handle.sequence();
-  const ChunkRecord* const chunk = handle.shard() == id_ ? chunks_.FindChunk(sequence) : nullptr;
-  if (chunk == nullptr || chunks_.ChunkOfFragment(sequence).has_value() ||
+  const auto chunk = handle.shard() == id_ ? chunks_.GetChunk(sequence) : std::nullopt;
+  if (!chunk.has_value() || chunks_.ChunkOfFragment(sequence).has_value() ||
       chunk->stripe().value_or(StripeLayout()).first != op.if_first_fragment() ||
       chunk->wanted_replicas() != op.if_wanted_replicas()) {
     return Refusal(v1::REASON_CHUNK_NOT_FOUND, "the chunk was removed or has changed");
@@ -121,7 +121,7 @@ absl::Status Shard::CheckSealedStripe(const Draft& draft, const mlog::SealedChun
     return InvalidArgument("chunks: a stripe needs parity, and excludes replicas");
   }
   for (uint64_t sequence = layout.first; sequence < layout.end(); ++sequence) {
-    if (!draft.Owns(sequence) || chunks_.FindChunk(sequence) != nullptr ||
+    if (!draft.Owns(sequence) || chunks_.GetChunk(sequence).has_value() ||
         !handles.insert(ChunkHandle(id_, sequence).value()).second) {
       return InvalidArgument("chunks: a fragment's handle is not an unused one of this draft");
     }
@@ -130,7 +130,7 @@ absl::Status Shard::CheckSealedStripe(const Draft& draft, const mlog::SealedChun
 }
 
 void Shard::AddFragments(uint64_t sequence, const mlog::SealedStripe& stripe) {
-  const ChunkFacts chunk = chunks_.Find(sequence)->facts();
+  const ChunkFacts chunk = chunks_.Get(sequence)->facts();
   const StripeLayout layout = *ParseLayout(stripe.layout(), chunk.length_bytes);
   const StripeGeometry geometry{layout.profile, chunk.length_bytes};
   const bool coded = layout.profile.coded();
@@ -148,8 +148,8 @@ void Shard::AddFragments(uint64_t sequence, const mlog::SealedStripe& stripe) {
 }
 
 void Shard::EraseFragments(uint64_t sequence) {
-  const ChunkRecord* const chunk = chunks_.FindChunk(sequence);
-  CHECK(chunk != nullptr) << " sequence " << sequence;
+  const auto chunk = chunks_.GetChunk(sequence);
+  CHECK(chunk.has_value()) << " sequence " << sequence;
   const std::optional<StripeLayout> stripe = chunk->stripe();
   if (!stripe.has_value()) return;
   chunks_.ClearStripe(sequence);

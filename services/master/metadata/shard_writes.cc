@@ -197,10 +197,10 @@ absl::Status Shard::CheckSeal(const Draft& draft, const mlog::SealedChunk& chunk
                      "chunk servers that a chunk was written to are gone: write it again");
   }
   const uint64_t sealed_there = draft.SequenceAt(chunk.position());
-  const ChunkRecord* record = chunks_.FindChunk(handle.sequence());
-  if (record == nullptr && sealed_there == 0) return absl::OkStatus();
+  const auto record = chunks_.GetChunk(handle.sequence());
+  if (!record.has_value() && sealed_there == 0) return absl::OkStatus();
   // Where the replicas are may have changed since the first time; what the chunk is may not.
-  if (record == nullptr || sealed_there != handle.sequence() ||
+  if (!record.has_value() || sealed_there != handle.sequence() ||
       record->length_bytes() != chunk.length_bytes() ||
       record->crc32c() != Crc32c{chunk.crc32c()}) {
     return InvalidArgument("chunks: sealed before, with other facts");
@@ -228,7 +228,7 @@ mlog::Result Shard::SealChunks(const mlog::Command::SealChunks& op, uint64_t now
   std::set<uint64_t> handles;
   for (const mlog::SealedChunk& chunk : op.chunks()) {
     if (absl::Status status = CheckSeal(*draft, chunk); !status.ok()) return Refusal(status);
-    if (chunks_.FindChunk(ChunkHandle(chunk.handle()).sequence()) != nullptr) continue;
+    if (chunks_.GetChunk(ChunkHandle(chunk.handle()).sequence()).has_value()) continue;
     if (!fresh.emplace(chunk.position(), &chunk).second || !handles.insert(chunk.handle()).second) {
       return Refusal(v1::REASON_INVALID_ARGUMENT, "chunks: a handle or position comes twice");
     }

@@ -4,7 +4,7 @@ ballast_test(master_metadata_test LABEL unit
     metadata/frozen_test.cc metadata/growth_test.cc metadata/heat_test.cc metadata/machine_test.cc
     metadata/model_test.cc metadata/object_list_test.cc metadata/objects_test.cc metadata/replay_test.cc
     metadata/replication_test.cc metadata/session_table_test.cc metadata/shard_moves_test.cc
-    metadata/tables_test.cc metadata/uploads_test.cc
+    metadata/stripe_table_test.cc metadata/tables_test.cc metadata/uploads_test.cc
     metadata/writes_test.cc
   DEPS master_metadata test_support)
 ballast_test(master_fleet_test LABEL unit

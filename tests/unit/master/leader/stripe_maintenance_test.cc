@@ -82,6 +82,21 @@ class StripeMaintenanceTest : public StripeWorld {
   uint64_t wrong_parity_ = 0;         // likewise
 };
 
+TEST_F(StripeMaintenanceTest, ReportsPlannersAndChecksLeaveStripesPacked) {
+  Start(6);
+  constexpr uint64_t kStripes = 100;
+  uint64_t fragment = 0;
+  for (uint64_t i = 0; i < kStripes; ++i) fragment = StoreStripe();
+  const size_t packed = Chunks().memory_bytes();
+  EXPECT_LE(packed, 70 * kStripes);
+  RestartLeader();
+  EXPECT_FALSE(
+      sim_.RunUntilTrue([&] { return Chunks().memory_bytes() != packed; }, absl::Seconds(30)));
+  EXPECT_EQ(leader().fsck.Page(ChunkHandle()).chunks_examined(), 6 * kStripes);
+  EXPECT_EQ(leader().DescribeStripe(ChunkOf(fragment)).fragments_size(), 6);
+  EXPECT_EQ(Chunks().memory_bytes(), packed);
+}
+
 TEST_F(StripeMaintenanceTest, ConversionsThatKeepFailingBackOffAndAreReported) {
   Start(6);
   for (int i = 0; i < 8; ++i) unconvertible_.insert(StoreReplicated().value());

@@ -422,6 +422,22 @@ TEST_F(ShardStripesTest, AnImageKeepsStripesOfEveryOwnerAndReservations) {
   EXPECT_EQ(other.Images(), m_.Images());
 }
 
+TEST_F(ShardStripesTest, AnImageJoinsChunksWithFragmentsOfLaterPages) {
+  const uint64_t first = Put("first", {});
+  const uint64_t second = Put("second", {});
+  for (const uint64_t chunk : {second, first}) {
+    const uint64_t end = m_.shard().allocated_mark() + kChunkPageMax;
+    while (m_.shard().allocated_mark() < end) Begin("unfinished", 32, 32 * 6);
+    ASSERT_THAT(m_.Apply(ConversionOf(chunk, {4, 2})), Succeeded());
+  }
+  const auto imported = Shard::Import(ShardId(0), 1, m_.machine.TakeImage("shard-00000"));
+  ASSERT_OK(imported.status());
+  for (const uint64_t chunk : {first, second}) {
+    const uint64_t fragment = table().GetChunk(chunk)->stripe()->first;
+    EXPECT_EQ(imported->shard.chunks().ChunkOfFragment(fragment + 5), chunk);
+  }
+}
+
 TEST_F(ShardStripesTest, AnImageWithAnInconsistentStripeOrAnUnknownCodecIsRefused) {
   Put("a", {2, 1});  // 1, and 2 to 4
   Put("b", {2, 1});  // 5, and 6 to 8
