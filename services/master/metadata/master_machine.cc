@@ -89,6 +89,7 @@ mlog::Result MasterMachine::ApplyToShard(const mlog::Command& command, RaftIndex
     if (Shard::IsMove(command.op_case())) {
       const bool owned = slot.shard.owned();
       mlog::Result result = slot.shard.ApplyMove(command, now_ms);
+      slot.shard.mutable_chunks().Shrink();
       AttachRules(slot.shard);
       if (owned != slot.shard.owned() && observer_ != nullptr) observer_->OnShardReplaced(id);
       return result;
