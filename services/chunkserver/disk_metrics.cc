@@ -26,8 +26,13 @@ void CollectDiskMetrics(const std::string& disk, ChunkStore& store, const Heartb
     const StoreUsage usage = store.UsageSince(*seen);
     samples.Gauge("ballast_disk_capacity_bytes", "Size of the file system, or --capacity-bytes.",
                   usage.capacity_bytes);
-    samples.Gauge("ballast_disk_available_bytes", "Space that is left for new chunks.",
-                  usage.chunk_bytes_max - std::min(usage.chunk_bytes_max, usage.chunk_bytes));
+    const uint64_t reclaimable =
+        std::min(usage.chunk_bytes, heartbeater.DeletedBytes() + store.compacting_bytes());
+    samples.Gauge(
+        "ballast_disk_available_bytes", "Space for new chunks, free or reclaimable.",
+        usage.chunk_bytes_max - std::min(usage.chunk_bytes_max, usage.chunk_bytes - reclaimable));
+    samples.Gauge("ballast_disk_reclaimable_bytes",
+                  "Space of deleted objects that writes can take.", reclaimable);
     samples.Gauge("ballast_disk_stored_bytes", "Space that chunks take.", usage.chunk_bytes);
     samples.Gauge("ballast_disk_chunks", "Replicas and fragments on the disk.", usage.chunk_count);
     samples.Gauge("ballast_disk_corrupt_chunks", "Those of them that are known to be damaged.",

@@ -1,13 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/control/command_runner.h"
 
+#include <set>
 #include <utility>
+#include <vector>
 
 #include "common/base/log.h"
 #include "common/types/error.h"
 
 namespace ballast::chunkserver {
 namespace {
+
+// A running Delete cannot be cancelled, so a batch is limited to about a second of a hard disk.
+constexpr size_t kBatchContainersMax = 32;
+constexpr size_t kBatchFilesMax = 128;
+
+std::vector<absl::Status> DeleteUnexpired(ChunkStore& store, const std::vector<QueuedCommand>& batch,
+                                          SteadyTime oldest) {
+  std::vector<size_t> positions;
+  std::vector<ChunkStore::Deletion> deletions;
+  for (size_t i = 0; i < batch.size(); ++i) {
+    if (batch[i].ordered_after < oldest) continue;
+    const v1::Command& command = batch[i].command;
+    positions.push_back(i);
+    deletions.push_back({ChunkHandle(command.handle()), command.delete_replica().length_bytes()});
+  }
+  const std::vector<absl::Status> deleted = store.DeleteBatch(deletions);
+  std::vector<absl::Status> outcomes(batch.size(),
+                                     absl::AbortedError("this delete command has expired"));
+  for (size_t i = 0; i < deleted.size(); ++i) {
+    outcomes[positions[i]] = deleted[i];
+    if (!deleted[i].ok()) continue;
+    const auto cause = batch[positions[i]].command.delete_replica().cause();
+    LogInfo("command_runner.deleted", {{"chunk", deletions[i].handle.ToString()},
+                                       {"cause", v1::Command::Delete::Cause_Name(cause)}});
+  }
+  return outcomes;
+}
 
 bool IsRebuild(const v1::Command::Replicate& replicate) {
   return replicate.has_derivation() && !replicate.derivation().is_new();
@@ -58,6 +87,8 @@ void CommandRunner::Advance() {
       on_result_(next->queued, *std::move(next->refused));
     } else if (next->queued.command.has_replicate()) {
       RunCopy(std::move(next->queued));
+    } else if (next->queued.command.has_delete_replica()) {
+      RunDeletes(next->queued);
     } else if (next->queued.command.has_label()) {
       RunLabel(std::move(next->queued));
     } else {
@@ -79,15 +110,27 @@ void CommandRunner::OnFencesStored(uint64_t version, const absl::Status& status)
   Advance();
 }
 
-absl::Status CommandRunner::Delete(ChunkStore& store, const v1::Command& command) {
-  const ChunkHandle handle(command.handle());
-  const absl::Status deleted = store.Delete(handle, command.delete_replica().length_bytes());
-  if (deleted.ok()) {
-    LogInfo("command_runner.deleted",
-            {{"chunk", handle.ToString()},
-             {"cause", v1::Command::Delete::Cause_Name(command.delete_replica().cause())}});
-  }
-  return deleted;
+void CommandRunner::RunDeletes(const QueuedCommand& first) {
+  std::set<uint32_t> containers;
+  size_t files = 0;
+  const auto fits = [&](ChunkHandle handle) {
+    const ChunkPlace place = store_.PlaceOf(handle);
+    if (!place.packed()) return ++files < kBatchFilesMax;
+    if (containers.size() < kBatchContainersMax) containers.insert(place.container);
+    return containers.contains(place.container);
+  };
+  post_blocking_([this, gate = gate_, &store = store_, &clock = clock_, age_max = delete_age_,
+                  batch = queue_.TakeBatch(first, fits)]() mutable {
+    // The age is checked as late as possible.
+    std::vector<absl::Status> outcomes = DeleteUnexpired(store, batch, clock.SteadyNow() - age_max);
+    gate->Post([this, batch = std::move(batch), outcomes = std::move(outcomes)] {
+      queue_.FinishBatch();
+      for (size_t i = 0; i < batch.size(); ++i) {
+        on_result_(batch[i], MakeCommandResult(batch[i].command, outcomes[i]));
+      }
+      Advance();
+    });
+  });
 }
 
 absl::Status CommandRunner::Execute(ChunkStore& store, const v1::Command& command) {
@@ -97,16 +140,8 @@ absl::Status CommandRunner::Execute(ChunkStore& store, const v1::Command& comman
 }
 
 void CommandRunner::Run(QueuedCommand queued) {
-  post_blocking_([this, gate = gate_, &store = store_, &clock = clock_, age_max = delete_age_,
-                  queued = std::move(queued)] {
-    absl::Status status;
-    if (!queued.command.has_delete_replica()) {
-      status = Execute(store, queued.command);
-    } else if (clock.SteadyNow() - queued.ordered_after <= age_max) {  // as late as can be asked
-      status = Delete(store, queued.command);
-    } else {
-      status = absl::AbortedError("this delete command has expired");
-    }
+  post_blocking_([this, gate = gate_, &store = store_, queued = std::move(queued)] {
+    const absl::Status status = Execute(store, queued.command);
     gate->Post([this, queued, status] { OnDone(queued, status, 0); });
   });
 }

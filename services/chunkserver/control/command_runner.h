@@ -21,7 +21,8 @@
 namespace ballast::chunkserver {
 
 // Carries out the masters' commands: makes their fence pairs durable first, then lets the store
-// act, on the disk pool, a few at a time, or the copier, which has its own number.
+// act, on the disk pool, a few at a time, or the copier, which has its own number. Deletes that wait
+// together run as one batch.
 //
 // Guarantees: as CommandQueue; in addition every command that was taken in has one result, unless
 // the process or, for a Delete, its stream ends first. A Delete is only carried out if its master
@@ -54,11 +55,11 @@ class CommandRunner {
   void Advance();
   void OnFencesStored(uint64_t version, const absl::Status& status);
   void Run(QueuedCommand queued);
+  void RunDeletes(const QueuedCommand& first);
   void RunCopy(QueuedCommand queued);
   void RunLabel(QueuedCommand queued);
   void OnDone(const QueuedCommand& queued, const absl::Status& status, uint64_t bytes);
   static absl::Status Execute(ChunkStore& store, const v1::Command& command);
-  static absl::Status Delete(ChunkStore& store, const v1::Command& command);
 
   ChunkStore& store_;
   const std::shared_ptr<LabelStore> labels_;

@@ -21,7 +21,10 @@ Compactor::Compactor(Executor& executor, Clock& clock, std::shared_ptr<PostGate>
       store_(store) {}
 
 void Compactor::Start() {
-  if (files_are_held) return OnStep(0, absl::ZeroDuration());  // it would only take space
+  if (files_are_held) {  // it would only take space
+    compaction_->Suspend();
+    return OnStep(0, absl::ZeroDuration());
+  }
   post_blocking_([this, gate = gate_, compaction = compaction_, &clock = clock_] {
     const SteadyTime begin = clock.SteadyNow();
     const absl::StatusOr<uint64_t> cost_bytes = compaction->Step(begin);
@@ -33,10 +36,13 @@ void Compactor::OnStep(const absl::StatusOr<uint64_t>& cost_bytes, absl::Duratio
   absl::Duration pause = kIdlePause;
   if (!cost_bytes.ok()) {
     LogWarning("compaction.failed", {{"error", cost_bytes.status().message()}});
+    compaction_->Suspend();
     pause = failure_pause_ = std::clamp(2 * failure_pause_, kIdlePause, absl::Minutes(1));
   } else {
     failure_pause_ = absl::ZeroDuration();
-    if (*cost_bytes > 0) {
+    if (*cost_bytes > 0 && compaction_->urgent()) {
+      pause = absl::ZeroDuration();
+    } else if (*cost_bytes > 0) {
       const double rate = double{kBytesPerSecond} * std::max(foreground_factor_(), 0.1);
       pause = absl::Seconds(static_cast<double>(*cost_bytes) / rate);
       if (!compaction_->short_of_space()) {

@@ -16,7 +16,7 @@
 namespace ballast::chunkserver {
 
 // Runs the steps of a store's Compaction on the disk pool, one at a time and rate limited. While clients
-// use the disk it gets a fifth of its seeks, unless space is short.
+// use the disk it gets a fifth of its seeks, unless space is short. On a disk that is almost full it has no limit.
 //
 // Failure: an error is logged, and the pause before the next step doubles, up to a minute.
 // Concurrency: lives on one executor, where Start is called. Lifetime: all it is given outlives it;

@@ -216,6 +216,7 @@ void GroupSession::OnReply(uint64_t stream_number, const v1::HeartbeatReply& rep
   backoff_.Reset();
   if (reply.sequence() != 0) {
     answered_ = std::min(answered_ + 1, sent_);
+    deleted_bytes_ = reply.deleted_bytes();
   }
   while (!unanswered_.empty() && unanswered_.front().first <= reply.sequence()) {
     answered_sent_ = unanswered_.front().second;

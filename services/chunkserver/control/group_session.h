@@ -65,6 +65,8 @@ class GroupSession {
   uint64_t source() const { return source_; }
   const GroupMembers& members() const { return members_; }
   const std::string& leader_address() const { return route_.current(); }
+  // What the group's deleted objects take on this server, by its last reply.
+  uint64_t deleted_bytes() const { return deleted_bytes_; }
   // The group owns these now.
   void SetShards(const std::vector<ShardId>& shards);
 
@@ -102,6 +104,7 @@ class GroupSession {
   bool lists_started_ = false;            // on this stream
   uint64_t sent_ = 0;                     // heartbeats on this stream
   uint64_t answered_ = 0;
+  uint64_t deleted_bytes_ = 0;
   SteadyTime last_answer_;
   std::optional<SteadyTime> leader_lost_;  // when the last stream that was answered ended
   // When the heartbeats went out that are not answered yet, by sequence; and when the latest that

@@ -25,6 +25,10 @@ std::string HealthText(absl::string_view why) {
   return text.size() <= kBytesMax ? text : PrintableText(text.substr(0, kBytesMax - 16));
 }
 
+uint64_t AvailableIn(const StoreUsage& usage) {
+  return usage.chunk_bytes_max - std::min(usage.chunk_bytes_max, usage.chunk_bytes);
+}
+
 }  // namespace
 
 Heartbeater::Heartbeater(HeartbeaterOptions options, Executor& executor, Clock& clock,
@@ -188,9 +192,21 @@ void Heartbeater::SyncSessions() {
   }
 }
 
+uint64_t Heartbeater::DeletedBytes() const {
+  uint64_t bytes = 0;
+  for (const auto& [group, session] : sessions_) bytes += session->deleted_bytes();
+  return bytes;
+}
+
+bool Heartbeater::HasRegainedSpace() {
+  if (least_reported_bytes_ > GiB(1)) return false;
+  return AvailableIn(store_.UsageSince(*disk_.usage())) > least_reported_bytes_ * 5 / 4 + MiB(1);
+}
+
 void Heartbeater::OnNews() {
   std::string why;
-  if (Health(&why) != told_health_) {
+  if (Health(&why) != told_health_ || HasRegainedSpace()) {
+    least_reported_bytes_ = UINT64_MAX;
     for (auto& [group, session] : sessions_) {
       session->BeatNow();
     }
@@ -245,8 +261,9 @@ v1::Heartbeat Heartbeater::MakeHeartbeat() {
   heartbeat.set_incoming_bytes(usage.incoming_bytes);
   heartbeat.set_device_id(options_.device_id);
   heartbeat.set_supports_stripes(true);
-  heartbeat.set_available_bytes(usage.chunk_bytes_max -
-                                std::min(usage.chunk_bytes_max, usage.chunk_bytes));
+  heartbeat.set_available_bytes(AvailableIn(usage));
+  heartbeat.set_compacting_bytes(store_.compacting_bytes());
+  least_reported_bytes_ = std::min(least_reported_bytes_, heartbeat.available_bytes());
   if (usage.capacity_bytes > 0) {
     heartbeat.set_disk_utilization_pct(std::min(
         100.0,

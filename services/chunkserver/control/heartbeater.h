@@ -76,10 +76,14 @@ class Heartbeater {
   // What heartbeats report. Sets `why` if the disk is degraded or failed.
   v1::ServerHealth Health(std::string* why) const;
   const DiskWatch& disk() const { return disk_; }
+  // The masters' estimate of what deleted objects take on this server.
+  uint64_t DeletedBytes() const;
 
  private:
   // A look at the disk has ended.
   void OnDiskLook();
+  // Whether much more space is available than a master may believe, so that writers wait in vain.
+  bool HasRegainedSpace();
   // As it is now, and why, for people.
   void SyncSessions();
   // A master has answered, which it does only to whom it knows as this server.
@@ -102,6 +106,7 @@ class Heartbeater {
   absl::Duration interval_;
   DiskWatch disk_;
   v1::ServerHealth told_health_ = v1::SERVER_HEALTH_UNSPECIFIED;
+  uint64_t least_reported_bytes_ = UINT64_MAX;  // available, since all sessions last reported at once
   ShardConfig config_;  // version 0: none yet
   uint64_t config_version_ = 0;
   // Who has this server's id, and cannot be this process, is registered with this boot epoch.

@@ -2,9 +2,9 @@
 #include "services/chunkserver/core/command_queue.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
+#include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
@@ -203,7 +203,7 @@ void CommandQueue::OnFencesDurable(uint64_t version) {
 }
 
 std::optional<CommandQueue::Next> CommandQueue::TakeNext() {
-  std::set<uint64_t> busy;
+  absl::flat_hash_set<uint64_t> busy;
   for (auto it = queue_.begin(); it != queue_.end(); ++it) {
     const v1::Command& command = it->queued.command;
     if (it->cancelled) {
@@ -214,6 +214,9 @@ std::optional<CommandQueue::Next> CommandQueue::TakeNext() {
     const bool is_free = busy.insert(command.handle()).second;
     Slots& slots = SlotsFor(command);
     if (it->running || !is_free || it->fence_version > durable_version_) {
+      continue;
+    }
+    if (batch_running_ && command.has_delete_replica()) {
       continue;
     }
     Next next{.queued = it->queued, .refused = std::nullopt};
@@ -240,6 +243,33 @@ void CommandQueue::Finish(const QueuedCommand& done) {
   CHECK(it != queue_.end()) << done.command.handle();
   --SlotsFor(done.command).running;
   queue_.erase(it);
+}
+
+std::vector<QueuedCommand> CommandQueue::TakeBatch(const QueuedCommand& first,
+                                                   absl::FunctionRef<bool(ChunkHandle)> fits) {
+  CHECK(!batch_running_);
+  batch_running_ = true;
+  std::vector<QueuedCommand> batch;
+  absl::flat_hash_set<uint64_t> busy;
+  for (Entry& entry : queue_) {
+    const v1::Command& command = entry.queued.command;
+    const bool may_run = busy.insert(command.handle()).second && command.has_delete_replica() &&
+                         !entry.running && !entry.cancelled &&
+                         entry.fence_version <= durable_version_ &&
+                         PairOf(command) == fences_.Highest(ShardOf(command));
+    if (Same(command, first.command) || (may_run && fits(ChunkHandle(command.handle())))) {
+      entry.running = entry.batched = true;
+      batch.push_back(entry.queued);
+    }
+  }
+  return batch;
+}
+
+void CommandQueue::FinishBatch() {
+  CHECK(batch_running_);
+  batch_running_ = false;
+  --others_.running;
+  queue_.remove_if([](const Entry& entry) { return entry.batched; });
 }
 
 }  // namespace ballast::chunkserver

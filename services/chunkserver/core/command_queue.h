@@ -4,7 +4,9 @@
 #include <cstdint>
 #include <list>
 #include <optional>
+#include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "common/base/steady_time.h"
 #include "protos/chunkserver_control_service.pb.h"
@@ -72,6 +74,12 @@ class CommandQueue {
   std::optional<Next> TakeNext();
   void Finish(const QueuedCommand& done);
 
+  // Makes a batch of `first`, a Delete from TakeNext, and of the other Deletes that may run now and that
+  // `fits` accepts. It takes one slot. No further Delete starts until FinishBatch has ended them all.
+  std::vector<QueuedCommand> TakeBatch(const QueuedCommand& first,
+                                       absl::FunctionRef<bool(ChunkHandle)> fits);
+  void FinishBatch();
+
   size_t size() const { return queue_.size(); }
 
  private:
@@ -80,6 +88,7 @@ class CommandQueue {
     uint64_t fence_version;  // durable from this version of the table on
     bool running = false;
     bool cancelled = false;  // by a Keep
+    bool batched = false;
   };
 
   const CommandLimits limits_;
@@ -96,6 +105,7 @@ class CommandQueue {
   Slots copies_;
   Slots verifies_;
   Slots others_;
+  bool batch_running_ = false;
 };
 
 // Longest text of a result.

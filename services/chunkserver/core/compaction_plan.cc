@@ -16,6 +16,15 @@ uint64_t GarbageBytes(const ContainerUsage& container) {
   return container.file_bytes - std::min(container.file_bytes, needed);
 }
 
+bool FitsIntoRoom(const ContainerUsage& container, const CompactionLimits& limits) {
+  return container.live_bytes + kCopyOverheadBytes <= limits.room_bytes;
+}
+
+bool IsWorthCopying(const ContainerUsage& container, const CompactionLimits& limits) {
+  return 32 * GarbageBytes(container) >=
+         (container.active ? limits.container_bytes : container.file_bytes);
+}
+
 }  // namespace
 
 uint64_t LiveBytes(uint64_t length_bytes) { return RecordBytes(length_bytes) + kIndexEntryBytes; }
@@ -32,9 +41,9 @@ std::optional<ContainerUsage> PlanCompaction(absl::Span<const ContainerUsage> co
     if (container.live_bytes == 0 && (!container.active || garbage > 0)) return container;
     total_bytes += container.file_bytes;
     total_garbage_bytes += garbage;
-    if (container.live_bytes + kCopyOverheadBytes > limits.room_bytes) continue;
+    if (!FitsIntoRoom(container, limits)) continue;
     if (!container.active && !container.indexed && !container.large) unindexed = container;
-    if (32 * garbage >= (container.active ? limits.container_bytes : container.file_bytes) &&
+    if (IsWorthCopying(container, limits) &&
         (!worst.has_value() ||
          garbage * worst->file_bytes > GarbageBytes(*worst) * container.file_bytes)) {
       worst = container;
@@ -45,6 +54,32 @@ std::optional<ContainerUsage> PlanCompaction(absl::Span<const ContainerUsage> co
     return worst;
   }
   return unindexed;
+}
+
+uint64_t CompactingBytes(absl::Span<const ContainerUsage> containers,
+                         const CompactionLimits& limits) {
+  if (!limits.short_of_space) return 0;
+  uint64_t bytes = 0;
+  for (const ContainerUsage& container : containers) {
+    if (!container.postponed && FitsIntoRoom(container, limits) &&
+        IsWorthCopying(container, limits)) {
+      bytes += GarbageBytes(container);
+    }
+  }
+  return bytes;
+}
+
+std::set<uint32_t> ShrinkingContainers(absl::Span<const ContainerUsage> before,
+                                       absl::Span<const ContainerUsage> now) {
+  std::set<uint32_t> shrinking;
+  for (const ContainerUsage& container : now) {
+    while (!before.empty() && before.front().number < container.number) before.remove_prefix(1);
+    if (!before.empty() && before.front().number == container.number &&
+        16 * container.live_bytes < 15 * before.front().live_bytes) {
+      shrinking.insert(container.number);
+    }
+  }
+  return shrinking;
 }
 
 uint64_t PlanCompactionReserve(absl::Span<const ContainerUsage> containers,

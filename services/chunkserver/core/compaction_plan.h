@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 
 #include "absl/types/span.h"
 
@@ -39,6 +40,15 @@ struct CompactionLimits {
 // of 1/32 of a full container.
 std::optional<ContainerUsage> PlanCompaction(absl::Span<const ContainerUsage> containers,
                                              const CompactionLimits& limits);
+
+// The garbage of all containers that PlanCompaction would choose while space is short; otherwise 0.
+uint64_t CompactingBytes(absl::Span<const ContainerUsage> containers,
+                         const CompactionLimits& limits);
+
+// The containers that have lost 1/16 of their live bytes between two samples, both ascending by number.
+// Their other chunks are probably being deleted too, so that copying them would be wasted.
+std::set<uint32_t> ShrinkingContainers(absl::Span<const ContainerUsage> before,
+                                       absl::Span<const ContainerUsage> now);
 
 // The size of the reserve. It is enough to compact any container while space is short, and at most
 // 1/32 of the live bytes otherwise.

@@ -342,51 +342,27 @@ std::shared_ptr<const OpenChunk> ChunkStore::TakeOpenLocked(ChunkHandle handle) 
   return taken;
 }
 
-absl::Status ChunkStore::Delete(ChunkHandle handle, uint32_t length_bytes) {
+absl::StatusOr<ChunkIndex::Chunk> ChunkStore::BeginRemoval(const Deletion& deletion) {
+  const ChunkHandle handle = deletion.handle;
+  const uint32_t length_bytes = deletion.length_bytes;
   ASSIGN_OR_RETURN(const ReplicaFacts facts, FindForUse(handle));
   const bool corrupt = facts.state == ReplicaState::kCorrupt;
   if (length_bytes != 0 && length_bytes != facts.length_bytes && !corrupt) {
     return absl::FailedPreconditionError(absl::StrCat(
         "chunk ", handle.ToString(), " has ", facts.length_bytes, " bytes, not ", length_bytes));
   }
-  std::shared_ptr<const OpenChunk> dropped;
-  ChunkIndex::Chunk chunk;
-  {
-    absl::MutexLock lock(&mu_);
-    // During a move the disk has two copies, and one would outlive the delete.
-    const auto settled = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-      return !moving_.contains(handle);
-    };
-    mu_.Await(absl::Condition(&settled));
-    if (!index_.Find(handle).has_value() || !deleting_.insert(handle).second) {
-      return NoSuchChunk(handle);
-    }
-    chunk = {handle, *index_.Find(handle), index_.PlaceOf(handle)};
-    dropped = TakeOpenLocked(handle);
+  std::shared_ptr<const OpenChunk> dropped;  // closed outside the lock
+  absl::MutexLock lock(&mu_);
+  // During a move the disk has two copies, and one would outlive the delete.
+  const auto settled = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    return !moving_.contains(handle);
+  };
+  mu_.Await(absl::Condition(&settled));
+  if (!index_.Find(handle).has_value() || !deleting_.insert(handle).second) {
+    return NoSuchChunk(handle);
   }
-  const ChangeMarkers::Change change(*markers_);
-  if (chunk.place.packed()) {
-    return DeletePacked(chunk);
-  }
-  absl::Status removed = markers_->Mark({.id = handle.value()});
-  if (removed.ok()) removed = fs_.Remove(layout_.ChunkFile(handle));
-  const bool gone = removed.ok() || absl::IsNotFound(removed);
-  deletes_.fetch_add(gone ? 1 : 0);
-  absl::Status status = DiskError(gone ? markers_->Sync() : removed);
-  if (status.ok()) status = DiskError(fs_.SyncDir(layout_.ChunkFolder(handle)));
-  {
-    absl::MutexLock lock(&mu_);
-    deleting_.erase(handle);
-    const std::optional<ReplicaFacts> before = index_.Find(handle);
-    if (gone && index_.Erase(handle)) {
-      net_written_bytes_ -= static_cast<int64_t>(ChunkFileBytesOnDisk(before->length_bytes));
-      Notify(handle, before);
-    }
-  }
-  if (corrupt) {
-    StoreDamaged();
-  }
-  return status;
+  dropped = TakeOpenLocked(handle);
+  return ChunkIndex::Chunk{handle, *index_.Find(handle), index_.PlaceOf(handle)};
 }
 
 StoreUsage ChunkStore::UsageLocked(const std::optional<SpaceInfo>& space) const {

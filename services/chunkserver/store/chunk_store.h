@@ -237,6 +237,13 @@ class ChunkStore {
   //   NOT_FOUND / CHUNK_NOT_FOUND        not here, or being deleted
   //   FAILED_PRECONDITION                of another length; it is kept
   absl::Status Delete(ChunkHandle handle, uint32_t length_bytes);
+  // The same for many, with the outcome of each. It syncs each container and directory once. A container
+  // that loses all its chunks is unlinked. After a crash, any of the chunks may still be there, whole.
+  struct Deletion {
+    ChunkHandle handle;
+    uint32_t length_bytes = 0;
+  };
+  std::vector<absl::Status> DeleteBatch(absl::Span<const Deletion> deletions);
 
   // --- facts ---
   StoreUsage Usage();
@@ -247,6 +254,10 @@ class ChunkStore {
   std::vector<std::pair<ChunkHandle, ReplicaFacts>> List(ChunkHandle after, size_t chunks_max);
   // The same, with the place of each.
   std::vector<ChunkIndex::Chunk> ListChunks(ChunkHandle after, size_t chunks_max);
+  // Not packed() if the chunk is unknown. Does not block.
+  ChunkPlace PlaceOf(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_);
+  // What compaction is about to free because space is short. Does not block.
+  uint64_t compacting_bytes() const { return compacting_bytes_.load(); }
   StoreCounters counters() ABSL_LOCKS_EXCLUDED(mu_) {
     absl::MutexLock lock(&mu_);
     return counters_;
@@ -368,8 +379,21 @@ class ChunkStore {
   uint64_t CapacityBytes(const SpaceInfo& space) const;
   uint64_t BytesLeftFree(const SpaceInfo& space) const;
 
+  // --- the steps of DeleteBatch ---
+  struct Removal {
+    ChunkIndex::Chunk chunk;  // in deleting_ from BeginRemoval until EndRemovals
+    absl::Status& outcome;
+    bool gone = false;  // the disk may lack it, so it must not be counted as a replica any more
+  };
+  absl::StatusOr<ChunkIndex::Chunk> BeginRemoval(const Deletion& deletion);
+  absl::Status AnnounceRemovals(absl::Span<const Removal> removals);
+  void RemoveFiles(absl::Span<Removal> removals);
+  void RemoveRecords(absl::Span<Removal> removals);
+  // Returns whether the container was unlinked, which needs a sync of its directory.
+  bool RemoveFromContainer(uint32_t number, absl::Span<Removal* const> removals);
+  void EndRemovals(absl::Span<const Removal> removals);
+
   // --- packed chunks ---
-  ChunkPlace PlaceOf(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_);
   absl::StatusOr<std::string> PathOf(ChunkHandle handle, ChunkPlace place);
   // Whether the chunk's own file or its container exists.
   absl::StatusOr<bool> HasFile(ChunkHandle handle);
@@ -381,8 +405,6 @@ class ChunkStore {
                                         uint64_t deletes) const;
   // Reads the record from the device and checks it; marks nothing.
   absl::Status VerifyRecord(const ChunkIndex::Chunk& chunk);
-  // Requires the chunk to be in deleting_, and removes it from there.
-  absl::Status DeletePacked(const ChunkIndex::Chunk& chunk);
   absl::Status LoadContainer(uint64_t id, absl::Span<const ChunkHandle> damaged,
                              ContainerReport& report);
   // Requires that the container counts them as live.
@@ -417,6 +439,7 @@ class ChunkStore {
   std::atomic<uint64_t> next_staging_{1};
   std::atomic<uint64_t> deletes_{0};  // how many files of chunks were removed
   std::atomic<uint32_t> verification_clock_s_{0};
+  std::atomic<uint64_t> compacting_bytes_{0};
 
   const std::unique_ptr<ChangeMarkers> markers_;
   const std::unique_ptr<ContainerSet> containers_;

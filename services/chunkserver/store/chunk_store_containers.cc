@@ -206,6 +206,10 @@ absl::StatusOr<ChunkStore::ContainerReport> ChunkStore::ScanContainers(
     });
   }
   if (!lost.empty()) DropContainers(lost);
+  // A killed process may have unlinked the last container, without marks, and not synced that.
+  if (ids.empty() && !serving() && fs_.Exists(ContainersFolder(options_.folder)).value_or(false)) {
+    fs_.SyncDir(ContainersFolder(options_.folder)).IgnoreError();
+  }
   ContainerReport report;
   bool names_synced = false;
   for (const uint64_t id : ids) {

@@ -172,32 +172,6 @@ absl::StatusOr<bool> ChunkStore::HasFile(ChunkHandle handle) {
   }
 }
 
-absl::Status ChunkStore::DeletePacked(const ChunkIndex::Chunk& chunk) {
-  absl::Status status;
-  {
-    absl::ReaderMutexLock using_containers(&containers_mu_);
-    bool gone = false;
-    if (serving() && PlaceOf(chunk.handle) == chunk.place) {
-      // A record that may have been marked must not be counted as a replica any more.
-      status = containers_->MarkDeleted(chunk.place.container, {RecordOf(chunk)}, gone);
-      gone = gone || absl::IsNotFound(status);
-      status = absl::IsNotFound(status) ? absl::OkStatus() : DiskError(status);
-    } else {
-      status = NotServing();
-    }
-    absl::MutexLock lock(&mu_);
-    deleting_.erase(chunk.handle);
-    const std::optional<ReplicaFacts> before = index_.Find(chunk.handle);
-    if (gone && index_.Erase(chunk.handle)) {
-      ++deletes_;
-      containers_->Release(chunk.place.container, chunk.facts.length_bytes);
-      Notify(chunk.handle, before);
-    }
-  }
-  if (chunk.facts.state == ReplicaState::kCorrupt) StoreDamaged();
-  return status;
-}
-
 bool ChunkStore::BeginMove(ChunkIndex::Chunk& chunk) {
   absl::MutexLock lock(&mu_);
   const std::optional<ReplicaFacts> facts = index_.Find(chunk.handle);

@@ -17,6 +17,9 @@ constexpr size_t kExaminedPerStepMax = 16384;
 constexpr absl::Duration kPostponeMin = absl::Seconds(1);
 constexpr absl::Duration kPostponeMax = absl::Hours(1);
 constexpr absl::Duration kProgressInterval = absl::Seconds(10);
+constexpr absl::Duration kSampleIntervalMin = absl::Seconds(1);
+constexpr absl::Duration kSampleIntervalMax = absl::Seconds(5);
+constexpr uint64_t kUrgentBytesMax = GiB(4);
 
 uint64_t BatchBytes(const PackingOptions& options) { return options.container_bytes / 8; }
 
@@ -62,6 +65,10 @@ absl::Status Compaction::ChooseContainer(SteadyTime now) {
       .short_of_space =
           available < std::max(usage.chunk_bytes / 16, 2 * options.packing.container_bytes)};
   short_of_space_ = limits.short_of_space;
+  urgent_ =
+      available < std::clamp(usage.chunk_bytes / 32, 2 * limits.container_bytes, kUrgentBytesMax);
+  store_.compacting_bytes_.store(CompactingBytes(containers, limits));
+  if (!urgent_) PostponeShrinking(containers, now);
   const std::optional<ContainerUsage> chosen = PlanCompaction(containers, limits);
   if (!chosen.has_value()) {
     const uint64_t wanted = PlanCompactionReserve(containers, limits);
@@ -75,22 +82,41 @@ absl::Status Compaction::ChooseContainer(SteadyTime now) {
     return absl::OkStatus();
   }
   store_.containers_->Deactivate(chosen->number);
-  if (chosen->live_bytes > 0) {
-    ASSIGN_OR_RETURN(const uint64_t id, store_.containers_->IdOf(chosen->number));
-    const auto contents =
-        ReadContainer(store_.fs_, options.folder, {options.cluster_id, id}, SyncFirst::kNo);
-    if (!contents.ok()) {
-      Postpone(chosen->number, now);
-      return contents.status();
-    }
-    for (const auto& [record, damaged] : contents->records) {
-      queue_.push_back({.handle = record.handle,
-                        .facts = {record.length_bytes, record.crc32c},
-                        .place = {chosen->number, record.offset_bytes}});
-    }
+  const absl::Status queued =
+      chosen->live_bytes > 0 ? QueueRecords(chosen->number) : absl::OkStatus();
+  // A delete may have unlinked it meanwhile.
+  if (!queued.ok() && !absl::IsNotFound(queued)) {
+    Postpone(chosen->number, now);
+    return queued;
   }
   container_ = chosen->number;
   return absl::OkStatus();
+}
+
+absl::Status Compaction::QueueRecords(uint32_t number) {
+  const ChunkStoreOptions& options = store_.options_;
+  ASSIGN_OR_RETURN(const uint64_t id, store_.containers_->IdOf(number));
+  ASSIGN_OR_RETURN(
+      const ContainerContents contents,
+      ReadContainer(store_.fs_, options.folder, {options.cluster_id, id}, SyncFirst::kNo));
+  for (const auto& [record, damaged] : contents.records) {
+    queue_.push_back({.handle = record.handle,
+                      .facts = {record.length_bytes, record.crc32c},
+                      .place = {number, record.offset_bytes}});
+  }
+  return absl::OkStatus();
+}
+
+void Compaction::PostponeShrinking(std::vector<ContainerUsage>& containers, SteadyTime now) {
+  if (now - sampled_at_ > kSampleIntervalMax) sample_.clear();
+  if (now - sampled_at_ >= kSampleIntervalMin) {
+    shrinking_ = ShrinkingContainers(sample_, containers);
+    sample_ = containers;
+    sampled_at_ = now;
+  }
+  for (ContainerUsage& container : containers) {
+    container.postponed |= container.live_bytes > 0 && shrinking_.contains(container.number);
+  }
 }
 
 void Compaction::Postpone(uint32_t number, SteadyTime now) {
@@ -103,6 +129,7 @@ absl::StatusOr<uint64_t> Compaction::CompactBatch(SteadyTime now) {
   std::vector<ChunkIndex::Chunk> batch;
   uint64_t bytes = 0;
   for (; !queue_.empty() && bytes < BatchBytes(store_.options_.packing); queue_.pop_front()) {
+    if (store_.PlaceOf(queue_.front().handle) != queue_.front().place) continue;  // deleted
     batch.push_back(queue_.front());
     bytes += RecordBytes(batch.back().facts.length_bytes);
   }
@@ -113,6 +140,7 @@ absl::StatusOr<uint64_t> Compaction::CompactBatch(SteadyTime now) {
     const absl::StatusOr<bool> removed = store_.containers_->RemoveIfEmpty(number);
     if (!removed.value_or(false)) Postpone(number, now);
     status.Update(removed.status());
+    if (short_of_space_ && store_.options_.on_news != nullptr) store_.options_.on_news();
   }
   RETURN_IF_ERROR(status);
   return bytes + kFileCostBytes;

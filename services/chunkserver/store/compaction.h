@@ -5,12 +5,14 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "common/base/steady_time.h"
 #include "common/env/disk_reserve.h"
+#include "services/chunkserver/core/compaction_plan.h"
 #include "services/chunkserver/store/chunk_store.h"
 
 namespace ballast::chunkserver {
@@ -34,6 +36,10 @@ class Compaction {
   absl::StatusOr<uint64_t> Step(SteadyTime now);
   // As of the last choice of a container.
   bool short_of_space() const { return short_of_space_; }
+  // So short that writers are about to wait for compaction.
+  bool urgent() const { return urgent_; }
+  // There will be no steps for a while, so nobody should wait for them. Does not block.
+  void Suspend() { store_.compacting_bytes_.store(0); }
 
  private:
   struct Postponed {
@@ -52,6 +58,8 @@ class Compaction {
 
   absl::StatusOr<uint64_t> Work(SteadyTime now);
   absl::Status ChooseContainer(SteadyTime now);
+  void PostponeShrinking(std::vector<ContainerUsage>& containers, SteadyTime now);
+  absl::Status QueueRecords(uint32_t number);
   absl::StatusOr<uint64_t> CompactBatch(SteadyTime now);
   absl::StatusOr<uint64_t> ConvertBatch(SteadyTime now);
   void Postpone(uint32_t number, SteadyTime now);
@@ -66,9 +74,13 @@ class Compaction {
   uint64_t borrowed_bytes_ = 0;  // from the reserve
   uint32_t unconfirmed_ = 0;     // chosen, but known only from the stored index
   bool short_of_space_ = false;
+  bool urgent_ = false;
   uint32_t container_ = 0;               // being emptied; 0: none
   std::deque<ChunkIndex::Chunk> queue_;  // its records that are still to be moved
   std::map<uint32_t, Postponed> postponed_;
+  std::vector<ContainerUsage> sample_;
+  SteadyTime sampled_at_;
+  std::set<uint32_t> shrinking_;  // between the last two samples
   Conversion conversion_;
 };
 

@@ -186,18 +186,39 @@ void ContainerSet::CloseFiles() {
   for (const auto& [number, file] : closed) containers_.at(number).open.reset();
 }
 
-absl::StatusOr<bool> ContainerSet::RemoveIfEmpty(uint32_t number) {
-  Container container;
-  {
-    absl::MutexLock lock(&mu_);
-    const auto it = containers_.find(number);
-    if (it == containers_.end()) return false;
-    container = it->second;
+std::optional<ContainerSet::Container> ContainerSet::FindRemovable(uint32_t number,
+                                                                   uint64_t live_bytes) {
+  absl::MutexLock lock(&mu_);
+  const auto it = containers_.find(number);
+  if (it == containers_.end()) return std::nullopt;
+  const Container& container = it->second;
+  if (container.usage.live_bytes != live_bytes || container.missing || container.incomplete ||
+      !container.confirmed) {
+    return std::nullopt;
   }
-  if (container.usage.live_bytes > 0 || container.usage.active || container.missing ||
-      container.incomplete || !container.confirmed) {
+  return container;
+}
+
+bool ContainerSet::UnlinkIfLast(uint32_t number, absl::Span<const ContainerRecord> records) {
+  uint64_t live_bytes = 0;
+  for (const ContainerRecord& record : records) live_bytes += LiveBytes(record.length_bytes);
+  if (!FindRemovable(number, live_bytes).has_value()) return false;
+  Deactivate(number);
+  // Again, because a record may have been appended in between.
+  const std::optional<Container> container = FindRemovable(number, live_bytes);
+  if (!container.has_value() || container->unidentified || !Announce(container->id).ok() ||
+      !fs_.Remove(ContainerPath(options_.folder, container->id)).ok()) {
     return false;
   }
+  Forget(number);
+  net_written_bytes_ -= static_cast<int64_t>(container->usage.file_bytes);
+  return true;
+}
+
+absl::StatusOr<bool> ContainerSet::RemoveIfEmpty(uint32_t number) {
+  const std::optional<Container> empty = FindRemovable(number, 0);
+  if (!empty.has_value() || empty->usage.active) return false;
+  const Container& container = *empty;
   RETURN_IF_ERROR(Announce(container.id));
   const std::string path = ContainerPath(options_.folder, container.id);
   const absl::Status removed =

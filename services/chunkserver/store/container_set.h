@@ -33,7 +33,7 @@ namespace ballast::chunkserver {
 //
 // Guarantees: concurrent appends share one sync; small and large records have an active container each. Nothing is appended to a container
 // after a failed sync, or after the process that created it has ended. A container is removed only
-// when all its records have been released.
+// when all its records have been released or are being deleted.
 // Concurrency: thread-safe. Methods that return a status block, as do Append, Deactivate, Forget
 // and Reset. Errors are those of the file system; an unknown number is NOT_FOUND.
 class ContainerSet {
@@ -87,6 +87,9 @@ class ContainerSet {
   // Durably removes a container that is not active and has no live records; otherwise does nothing
   // and returns false. One with unidentified bytes is moved to the quarantine directory.
   absl::StatusOr<bool> RemoveIfEmpty(uint32_t number);
+  // Unlinks and unregisters the container, also an active one, if it is certain to hold nothing but these
+  // live records. Durable after a sync of the directory. False: the file is unchanged. Blocks.
+  bool UnlinkIfLast(uint32_t number, absl::Span<const ContainerRecord> records);
 
   // Its file was found missing. It is never removed, because the file may return with chunks that
   // the store has dropped.
@@ -159,6 +162,8 @@ class ContainerSet {
   void CloseActive(Lane& lane, bool indexed);
   void EndAppendingLocked(Lane& lane) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
+  // The container, if its contents are known and its live records take exactly `live_bytes`.
+  std::optional<Container> FindRemovable(uint32_t number, uint64_t live_bytes);
   absl::Status Announce(uint64_t id);
   static void Describe(const ContainerContents& contents, Container& container);
   void NoteChangeLocked(uint32_t number) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
