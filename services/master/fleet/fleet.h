@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -40,6 +41,7 @@ struct ServerReport {
   uint64_t device_id = 0;
   std::optional<uint64_t> available_bytes = std::nullopt;
   bool supports_stripes = false;
+  uint64_t compacting_bytes = 0;
   friend bool operator==(const ServerReport&, const ServerReport&) = default;
 };
 
@@ -77,6 +79,8 @@ class Fleet {
   std::optional<ChunkStatus> FindSettledChunk(ChunkHandle handle);
 
   // --- placement ---------------------------------------------------------------------------------
+  // Null in a small cluster. Valid until the registry changes.
+  const Copysets* copysets() const { return copysets_.get(); }
   // Servers that may take new replicas; `avoid_ids` are marked.
   std::vector<PlacementCandidate> Candidates(const std::vector<std::string>& avoid_ids) const;
   // True while a chunk would get all its replicas in the zone of `chain` only because the servers
@@ -122,6 +126,7 @@ class Fleet {
 
   ChunkCatalog& catalog_;
   const ServerDirectory& directory_;
+  std::shared_ptr<const Copysets> copysets_;
   std::map<ServerIndex, ServerReport> reports_;
   std::map<ServerIndex, Promised> promised_;  // with at least one promise
   std::set<ShardId> settled_;

@@ -17,6 +17,7 @@ ballast_library(master_leader
     explanations.cc
     chunk_owners.cc
     fsck.cc
+    headroom_keeper.cc
     heartbeat_handler.cc
     history_loop.cc
     leader.cc

@@ -14,6 +14,17 @@ namespace {
 constexpr uint64_t kRenewalMsMax = 30'000;
 // The most that the lock clock loses when the leader stops.
 constexpr uint64_t kLockClockStepMs = 60'000;
+// Of one batch, which takes some milliseconds to apply.
+constexpr uint64_t kBatchHandlesMax = 4096;
+
+uint64_t CountDueHandles(const DoomedList& doomed, uint64_t now_ms, uint64_t most) {
+  uint64_t handles = 0;
+  for (const auto& [position, entry] : doomed.entries()) {
+    if (entry.due_ms > now_ms || handles >= most) break;
+    handles += CountOf(entry.chunks);
+  }
+  return std::min(handles, most);
+}
 
 }  // namespace
 
@@ -37,19 +48,35 @@ void ExpiryLoop::Arm() {
 
 void ExpiryLoop::Tick() {
   const uint64_t now_ms = proposer_.NowMs();
-  if (!proposer_.leading() || outstanding_ > 0) return;
+  if (!proposer_.leading()) return;
   ShortenGraces(now_ms);
+  shards_left_ = machine_.shard_count();
+  handles_left_ = options_.handles_max;
+  ProposeBatch();
+}
+
+std::optional<absl::Duration> ExpiryLoop::SinceRemoval() const {
+  if (!removed_ms_.has_value()) return std::nullopt;
+  return absl::Milliseconds(std::max(proposer_.NowMs(), *removed_ms_) - *removed_ms_);
+}
+
+void ExpiryLoop::ProposeBatch() {
+  if (!running_ || !proposer_.leading() || outstanding_ > 0) return;
+  const uint64_t now_ms = proposer_.NowMs();
   const uint32_t shard_count = machine_.shard_count();
-  uint64_t handles_left = options_.handles_max;
+  const uint64_t handles = std::min(handles_left_, kBatchHandlesMax);
+  uint64_t handles_left = handles;
   // Ends with the handles, too, so that the next tick goes on behind: a full circle would begin
   // where this one did, and the first shards could use all handles up for ever.
-  for (uint32_t looked = 0;
-       looked < shard_count && outstanding_ < options_.commands_max && handles_left > 0; ++looked) {
+  while (shards_left_ > 0 && outstanding_ < options_.commands_max && handles_left > 0) {
+    --shards_left_;
     const Shard* shard = machine_.FindShard(next_);
     next_ = ShardId((next_.value() + 1) % shard_count);
     // Of a shard that leaves, the next owner ends what is due: whoever fetches it would have to begin anew.
     if (shard != nullptr && shard->owned()) ProposeFor(*shard, now_ms, handles_left);
   }
+  handles_left_ -= handles - handles_left;
+  if (handles_left == 0) shards_left_ = shard_count;  // the last shard may have more
 }
 
 // Group time at apply is a little later than here, so what was doomed just now has some slack.
@@ -91,8 +118,8 @@ void ExpiryLoop::ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handl
   // A raised grace period postpones the chunks of deleted entries.
   const bool has_undo = shard.deleted().stored_bytes() > 0;
   if (shard.doomed().HasDue(now_ms) && (!has_undo || grace_ms_.has_value())) {
-    const uint64_t handles =
-        std::min<uint64_t>({handles_left, shard.doomed().handle_count(), kRemoveDoomedMax});
+    const uint64_t handles = CountDueHandles(shard.doomed(), now_ms, handles_left);
+    removed_ms_ = now_ms;
     handles_left -= handles;
     mlog::Command remove = command;
     remove.mutable_remove_doomed()->set_handles_max(static_cast<uint32_t>(handles));
@@ -111,9 +138,12 @@ void ExpiryLoop::ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handl
 
 void ExpiryLoop::Propose(mlog::Command command) {
   ++outstanding_;
-  proposer_.Propose(std::move(command), life_.Guard([this](const absl::StatusOr<mlog::Result>&) {
-    --outstanding_;  // whatever came of it: what is still due is found again
-  }));
+  proposer_.Propose(std::move(command),
+                    life_.Guard([this](const absl::StatusOr<mlog::Result>& result) {
+                      // What is still due is found again.
+                      if (!result.ok()) shards_left_ = 0;
+                      if (--outstanding_ == 0 && shards_left_ > 0) next_batch_.Soon();
+                    }));
 }
 
 }  // namespace ballast::master

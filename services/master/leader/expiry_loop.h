@@ -21,17 +21,16 @@ namespace ballast::master {
 // A leader that has just begun, or stood still, has not heard who renewed meanwhile: nobody's draft
 // or session ends before there was time to renew it, as long as it may be idle, at most 30 s.
 //
-// Each tick proposes for as many shards as fit its limits, going round; the next tick waits until
-// all are answered. So expiry neither crowds clients out nor makes an entry that takes long to
-// apply.
+// Each tick goes round the shards once, in batches; a batch waits until the last one is answered. So
+// expiry neither crowds clients out nor makes an entry that takes long to apply.
 //
 // Concurrency: everything on the executor. Ownership: references outlive it.
 class ExpiryLoop {
  public:
   struct Options {
     absl::Duration tick = absl::Seconds(1);
-    size_t commands_max = 64;      // a tick
-    uint64_t handles_max = 16384;  // doomed chunks that one tick may remove, all shards together
+    size_t commands_max = 64;       // a batch
+    uint64_t handles_max = 262144;  // doomed chunks that one tick may remove, all shards together
   };
 
   ExpiryLoop(Executor& executor, const MasterMachine& machine, Proposer& proposer, Options options)
@@ -43,10 +42,15 @@ class ExpiryLoop {
   void SetSessionIdle(uint64_t idle_ms) { session_idle_ms_ = idle_ms; }
   // Likewise; until told, what is doomed keeps its time.
   void SetGrace(uint64_t grace_ms) { grace_ms_ = grace_ms; }
+  // An additional tick.
+  void RunNow() { Tick(); }
+  // The time since it last proposed to remove doomed chunks, if it has.
+  std::optional<absl::Duration> SinceRemoval() const;
 
  private:
   void Arm();
   void Tick();
+  void ProposeBatch();
   void ShortenGraces(uint64_t now_ms);
   void ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handles_left);
   void Propose(mlog::Command command);
@@ -62,6 +66,10 @@ class ExpiryLoop {
   bool running_ = false;
   ShardId next_;            // to look at first in the next tick
   size_t outstanding_ = 0;  // proposals without an answer
+  uint32_t shards_left_ = 0;   // in this tick
+  uint64_t handles_left_ = 0;  // likewise
+  std::optional<uint64_t> removed_ms_;
+  LaterRun next_batch_{executor_, [this] { ProposeBatch(); }};
   Lifetime life_;
 };
 

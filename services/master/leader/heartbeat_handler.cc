@@ -68,6 +68,7 @@ ServerReport ReportOf(const v1::Heartbeat& heartbeat, const std::string& address
   report.address = address;
   report.device_id = heartbeat.device_id();
   report.supports_stripes = heartbeat.supports_stripes();
+  report.compacting_bytes = std::min(heartbeat.compacting_bytes(), report.used_bytes);
   if (heartbeat.has_available_bytes()) report.available_bytes = heartbeat.available_bytes();
   return report;
 }
@@ -397,6 +398,7 @@ v1::HeartbeatReply HeartbeatHandler::MakeReply(ServerIndex server, const v1::Hea
   if (session->second.stream != 0 && !IsLoading(server)) {
     AskForLists(server, heartbeat, reply);
   }
+  reply.set_deleted_bytes(leader_.headroom.DeletedBytes(server));
   leader_.commands.TakeWaiting(server, reply);
   return reply;
 }

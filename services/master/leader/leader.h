@@ -22,6 +22,7 @@
 #include "services/master/leader/default_replicas_loop.h"
 #include "services/master/leader/expiry_loop.h"
 #include "services/master/leader/fsck.h"
+#include "services/master/leader/headroom_keeper.h"
 #include "services/master/leader/heartbeat_handler.h"
 #include "services/master/leader/history_loop.h"
 #include "services/master/leader/maintenance_report.h"
@@ -151,6 +152,7 @@ class Leader final : public ChunkObserver {
   CensusQueue census;
   DefaultReplicasLoop default_replicas;
   SpaceReclaimer space;
+  HeadroomKeeper headroom{*this};
   ExpiryLoop expiry;
   HistoryLoop history;
   TargetReservations reservations;
@@ -178,6 +180,7 @@ class Leader final : public ChunkObserver {
   bool skipping_ = false;           // SkipHandles are on their way
   size_t proposed_ = 0;             // corrections of locations that are not answered
   LaterRun tick_;
+  LaterRun more_garbage_{context_.executor, [this] { DeleteGarbage(); }};
   Lifetime life_;
 };
 

@@ -39,6 +39,13 @@ void SpaceReclaimer::Reclaim(uint64_t bytes) {
   const SteadyTime now = leader_.Now();
   if (!last_waiter_.has_value() || now - *last_waiter_ >= kWaiterPause) waiting_since_ = now;
   last_waiter_ = now;
+  // Space may be about to return although no deleted object is left.
+  if (const std::optional<absl::Duration> age = leader_.expiry.SinceRemoval()) {
+    last_progress_ = std::max(last_progress_.value_or(now - *age), now - *age);
+  }
+  for (const PlacementCandidate& candidate : leader_.fleet.Candidates({})) {
+    if (leader_.fleet.FindReport(candidate.server)->compacting_bytes > 0) last_progress_ = now;
+  }
   Step(waiting_since_, bytes);
 }
 
@@ -64,6 +71,7 @@ bool SpaceReclaimer::Step(SteadyTime since, uint64_t bytes) {
   auto done = life_.Guard([this](const absl::Status&) {
     logging_ = false;  // after a failure the writer's next attempt starts again
     last_progress_ = leader_.Now();
+    leader_.expiry.RunNow();
   });
   if (takes_all) {
     ShortenGrace(machine, leader_.proposer(), 0, std::move(done));

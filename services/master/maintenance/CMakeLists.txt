@@ -12,12 +12,14 @@ ballast_library(master_maintenance
     copy_loads.cc
     copy_scheduler.cc
     copy_task.cc
+    copyset_planner.cc
     default_replicas_planner.cc
     failing_chunks.cc
     garbage_planner.cc
     loss_breaker.cc
     move_chooser.cc
     rebalance_episode.cc
+    reclaimable_space.cc
     removal_check.cc
     repair_planner.cc
     repair_queue.cc

@@ -1,19 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/maintenance/garbage_planner.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace ballast::master {
+namespace {
+
+constexpr size_t kReplicasPerTurn = 16;
+
+}  // namespace
+
+void GarbagePlanner::BeginRound(const ReplicaMap& replicas) {
+  ChunkHandle from;
+  do {
+    replicas.ForEachSpecial(std::exchange(from, {}), ServerIndex(), [&](const auto& first) {
+      turns_.push_back({first.handle, first.server});
+      from = ChunkHandle(first.handle.shard().Next(), 0);  // 0 after the highest possible shard
+      return false;
+    });
+  } while (from != ChunkHandle());
+}
 
 void GarbagePlanner::Step(ReplicaMap& replicas, const ChunkCatalog& catalog, const Gates& gates,
                           size_t examine_max, absl::FunctionRef<void(const GarbageReplica&)> emit) {
   size_t examined = 0;
-  bool round_done = true;
-  replicas.ForEachSpecial(next_handle_, next_server_, [&](const ReplicaMap::Special& special) {
-    if (examined == examine_max) {
-      next_handle_ = special.handle;
-      next_server_ = special.server;
-      round_done = false;
+  size_t turn_end = 0;
+  const auto examine = [&](const ReplicaMap::Special& special) {
+    if (special.handle.shard() != turns_.front().handle.shard()) return false;
+    if (examined == turn_end) {
+      turns_.push_back({special.handle, special.server});
       return false;
     }
     ++examined;
@@ -35,10 +51,13 @@ void GarbagePlanner::Step(ReplicaMap& replicas, const ChunkCatalog& catalog, con
         break;
     }
     return true;
-  });
-  if (round_done) {
-    next_handle_ = ChunkHandle();
-    next_server_ = ServerIndex();
+  };
+  if (turns_.empty()) BeginRound(replicas);
+  for (; !turns_.empty() && examined < examine_max; turns_.pop_front()) {
+    turn_end = std::min(examined + kReplicasPerTurn, examine_max);
+    replicas.ForEachSpecial(turns_.front().handle, turns_.front().server, examine);
+  }
+  if (turns_.empty()) {
     ++rounds_;
     quarantined_ = std::exchange(counting_, {});
     digest_ = std::exchange(digesting_, {});

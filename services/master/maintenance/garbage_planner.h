@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <vector>
 
@@ -36,6 +37,9 @@ struct GarbageReplica {
 // replicas a step, round and round; a lost order is found again as long as the replica is reported.
 // Corrupt replicas of referenced chunks are never garbage.
 //
+// The shards take turns, each in the order of its handles. So chunks that were written at about the same
+// time, and share a container, are deleted together.
+//
 // Concurrency: none. Never fails.
 class GarbagePlanner {
  public:
@@ -57,8 +61,13 @@ class GarbagePlanner {
   uint64_t rounds() const { return rounds_; }
 
  private:
-  ChunkHandle next_handle_;
-  ServerIndex next_server_;
+  struct Cursor {
+    ChunkHandle handle;
+    ServerIndex server;
+  };
+  void BeginRound(const ReplicaMap& replicas);
+
+  std::deque<Cursor> turns_;  // one for each shard that this round has not finished
   uint64_t rounds_ = 0;
   std::map<ServerIndex, uint64_t> counting_;     // of the round under way
   std::map<ServerIndex, uint64_t> quarantined_;  // of the last one

@@ -81,6 +81,42 @@ class PlannersTest : public ::testing::Test {
 using GarbagePlannerTest = PlannersTest;
 using LocationPlannerTest = PlannersTest;
 
+TEST(GarbageOrderTest, TheOldestGarbageOfAllShardsComesFirst) {
+  FakeCatalog catalog(2);
+  catalog.allocated_mark = 100;
+  ReplicaMap replicas(catalog);
+  for (const uint32_t shard : {0, 1}) {
+    v1::ShardReport report;
+    ReplicaDigest digest;
+    report.set_shard(shard);
+    report.set_full_begin(true);
+    report.set_full_end(true);
+    for (uint64_t sequence = 1; sequence <= 64; ++sequence) {
+      const ChunkHandle handle(ShardId(shard), sequence);
+      v1::ReplicaReport& replica = *report.add_replicas();
+      replica.set_handle(handle.value());
+      replica.set_length_bytes(1000);
+      digest.Add(handle, {1000, 0, false});
+    }
+    report.set_digest(digest.value());
+    report.set_replica_count(64);
+    ReplicaMap::Cursor cursor;
+    int64_t work = ReplicaMap::kNoBound;
+    ASSERT_OK(replicas.Ingest(kA, report, cursor, work, At(1)));
+  }
+  GarbagePlanner planner;
+  std::set<ChunkHandle> found;
+  for (const uint64_t newest : {32, 64}) {
+    planner.Step(replicas, catalog, {[](ServerIndex) { return true; }, [](ShardId) { return true; }},
+                 64, [&](const GarbageReplica& replica) {
+                   EXPECT_LE(replica.handle.sequence(), newest);
+                   found.insert(replica.handle);
+                 });
+    EXPECT_EQ(found.size(), 2 * newest);
+  }
+  EXPECT_EQ(planner.rounds(), 1u);
+}
+
 TEST_F(GarbagePlannerTest, OnlyAllocatedAndUnreferencedHandlesAreGarbage) {
   catalog_.allocated_mark = 100;
   catalog_.AddChunk(Handle(1), {1});

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <string>
 #include <vector>
+#include "services/master/maintenance/reclaimable_space.h"
 #include "tests/unit/master/redundancy/object_world.h"
 
 namespace ballast::master {
@@ -221,6 +222,63 @@ TEST_F(SpaceReclaimerTest, WritersDoNotWaitWhenNothingWasDeleted) {
   PutObject(1, kExplicit);
   leader().space.Reclaim();
   EXPECT_FALSE(leader().space.InProgress());
+}
+
+TEST_F(SpaceReclaimerTest, WritersWaitForCompaction) {
+  v1::Heartbeat heartbeat = server(1).MakeHeartbeat(kShards);
+  heartbeat.set_used_bytes(5000);
+  heartbeat.set_compacting_bytes(1000);
+  server(1).Say(heartbeat);
+  sim_.RunFor(absl::Milliseconds(10));
+  EXPECT_TRUE(WaitForSpace(1));
+}
+
+TEST_F(SpaceReclaimerTest, WritersWaitForChunksThatHaveJustExpired) {
+  PutAndDelete();
+  while (machine_.SumDoomed().handles > 0) sim_.RunFor(absl::Seconds(1));
+  EXPECT_TRUE(WaitForSpace(1));
+  EXPECT_FALSE(WaitForSpace(20));
+}
+
+TEST_F(SpaceReclaimerTest, DeletedBytesAreAttributedToTheirDisks) {
+  PutObject(1, kExplicit, {{3}});
+  DeleteObject(PutObject(1, kExplicit, {{1}, {2}, {1}}));
+  DeleteObject(PutObject(2, kExplicit, {{1, 2}}));
+  const std::vector<v1::ServerStatus> servers = leader().report.Servers();
+  EXPECT_EQ(servers[0].deleted_bytes(), 3000u);
+  EXPECT_EQ(servers[1].deleted_bytes(), 2000u);
+  EXPECT_EQ(servers[2].deleted_bytes(), 0u);
+}
+
+TEST_F(SpaceReclaimerTest, TheOldestGiveWayBeforeADiskIsFullAndWritesWaitBriefly) {
+  const std::vector<ChunkHandle> chunks = KeepDeleted(8);
+  const auto admits = [&](uint64_t free_bytes) {
+    const PlacementCandidate disk{
+        .server = ServerIndex(1), .zone = "", .free_bytes = free_bytes, .capacity_bytes = 32'000};
+    const bool admitted = leader().headroom.Admit({disk}, 1);
+    sim_.RunFor(absl::Seconds(6));
+    return admitted;
+  };
+  EXPECT_TRUE(admits(1000));
+  EXPECT_EQ(Gone(chunks), "........");
+  EXPECT_TRUE(admits(999));
+  EXPECT_EQ(Gone(chunks), "x.......");
+  EXPECT_FALSE(admits(499));
+  EXPECT_TRUE(admits(499));
+  EXPECT_EQ(Gone(chunks), "xxx.....");
+}
+
+TEST(HeadroomPlanTest, ReclaimsOnlyIfThatGivesWritesAnotherDiskOrDomain) {
+  std::vector<DiskSpace> disks = {{"a", 3200, 60, 1000}, {"a", 3200, 2000}, {"a", 3200, 2000}};
+  EXPECT_EQ(PlanHeadroom(disks, 2).reclaim_bytes, 0u);
+  EXPECT_EQ(PlanHeadroom(disks, 3).reclaim_bytes, 100u);
+  disks[0].domain = "b";
+  EXPECT_EQ(PlanHeadroom(disks, 2).reclaim_bytes, 100u);
+  disks[0].compacting_bytes = 40;
+  EXPECT_EQ(PlanHeadroom(disks, 3).reclaim_bytes, 0u);
+  disks[0] = {"b", 3200, 0, 99};
+  EXPECT_EQ(PlanHeadroom(disks, 3).reclaim_bytes, 0u) << "it is full of live data";
+  EXPECT_FALSE(PlanHeadroom(disks, 3).exhausted);
 }
 
 }  // namespace

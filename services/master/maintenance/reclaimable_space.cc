@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/maintenance/reclaimable_space.h"
+
+#include <algorithm>
+#include <cmath>
+#include <set>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "common/base/byte_units.h"
+#include "services/master/metadata/master_machine.h"
+
+namespace ballast::master {
+namespace {
+
+constexpr uint64_t kDoomedChunksSampled = 2048;
+// More than the writes in flight to one disk.
+constexpr uint64_t kExhaustedBytesMax = MiB(256);
+
+using ServerWeights = std::map<ServerIndex, double>;
+
+// At least 1. Requires: whole > 0.
+uint64_t SamplesFor(uint64_t part, uint64_t whole, uint64_t samples) {
+  return 1 + static_cast<uint64_t>(static_cast<double>(samples) * static_cast<double>(part) /
+                                   static_cast<double>(whole));
+}
+
+// All entries, or up to `count` that are spread over the due times.
+std::vector<const DoomedEntry*> SampleDoomed(const DoomedList& list, uint64_t count) {
+  const uint64_t step_ms =
+      list.size() <= count ? 0 : (list.last_due_ms() - list.first_due_ms()) / count;
+  std::vector<const DoomedEntry*> sample;
+  for (auto it = list.entries().begin(); it != list.entries().end() && sample.size() < count;) {
+    if (DoomedList::DiskBytes(it->second) > 0) sample.push_back(&it->second);
+    const uint64_t next_ms = list.first_due_ms() + step_ms * sample.size();
+    it = next_ms > it->second.due_ms ? list.entries().lower_bound({next_ms, Generation()})
+                                     : std::next(it);
+  }
+  return sample;
+}
+
+void WeighHolders(const ChunkTable& table, uint64_t sequence, double factor,
+                  ServerWeights& weights) {
+  const auto stripe = table.GetChunk(sequence)->stripe();
+  const uint64_t end = stripe.has_value() ? stripe->end() : sequence + 1;
+  for (uint64_t stored = stripe.has_value() ? stripe->first : sequence; stored < end; ++stored) {
+    const ChunkRecord record = *table.Get(stored);
+    for (const ServerIndex server : record.LoggedServers())
+      weights[server] += factor * record.length_bytes();
+  }
+}
+
+void AddDeletedBytes(const Shard& shard, uint64_t samples, std::map<ServerIndex, uint64_t>& bytes) {
+  const std::vector<const DoomedEntry*> entries = SampleDoomed(shard.doomed(), samples);
+  uint64_t sampled_bytes = 0;
+  for (const DoomedEntry* const entry : entries) sampled_bytes += DoomedList::DiskBytes(*entry);
+  ServerWeights weights;
+  for (const DoomedEntry* const entry : entries) {
+    const uint64_t chunks = CountOf(entry->chunks);
+    const uint64_t taken =
+        std::min(chunks, SamplesFor(DoomedList::DiskBytes(*entry), sampled_bytes, samples));
+    ForEachInRuns(entry->chunks, 0, taken, [&](uint64_t /*position*/, uint64_t sequence) {
+      WeighHolders(shard.chunks(), sequence,
+                   static_cast<double>(chunks) / static_cast<double>(taken), weights);
+    });
+  }
+  for (const auto& [server, weight] : weights) {
+    bytes[server] += static_cast<uint64_t>(
+        std::llround(weight * static_cast<double>(shard.doomed().disk_bytes()) /
+                     static_cast<double>(sampled_bytes)));
+  }
+}
+
+// Whether a write gets more disks or domains if those with enough to reclaim join the `usable` ones.
+bool ReclaimingWidens(absl::Span<const DiskSpace> disks, size_t width,
+                      absl::FunctionRef<bool(const DiskSpace&)> usable) {
+  const auto spread = [&](bool reclaimed) {
+    size_t count = 0;
+    std::set<absl::string_view> domains;
+    for (const DiskSpace& disk : disks) {
+      const bool has_enough =
+          disk.deleted_bytes + disk.compacting_bytes > HeadroomBytes(disk.capacity_bytes);
+      if (!usable(disk) && !(reclaimed && has_enough)) continue;
+      ++count;
+      if (domains.size() < width) domains.insert(disk.domain);
+    }
+    return std::min(count, width) + domains.size();
+  };
+  return spread(true) > spread(false);
+}
+
+}  // namespace
+
+std::map<ServerIndex, uint64_t> EstimateDeletedBytes(const MasterMachine& machine) {
+  const uint64_t total = machine.SumDoomed().disk_bytes;
+  std::map<ServerIndex, uint64_t> bytes;
+  machine.ForEachShard([&](const Shard& shard) {
+    const uint64_t own = shard.doomed().disk_bytes();
+    if (!shard.serving() || own == 0) return;
+    AddDeletedBytes(shard, SamplesFor(own, total, kDoomedChunksSampled), bytes);
+  });
+  return bytes;
+}
+
+uint64_t HeadroomBytes(uint64_t capacity_bytes) { return std::min(capacity_bytes / 32, GiB(16)); }
+
+HeadroomPlan PlanHeadroom(absl::Span<const DiskSpace> disks, size_t width) {
+  HeadroomPlan plan;
+  plan.exhausted = ReclaimingWidens(disks, width, [](const DiskSpace& disk) {
+    return disk.free_bytes >= std::min(HeadroomBytes(disk.capacity_bytes) / 2, kExhaustedBytesMax);
+  });
+  // If compaction does not keep up, more garbage makes it copy less for each byte that it frees.
+  const bool lacks_headroom =
+      plan.exhausted || ReclaimingWidens(disks, width, [](const DiskSpace& disk) {
+        return disk.free_bytes + disk.compacting_bytes >= HeadroomBytes(disk.capacity_bytes);
+      });
+  if (!lacks_headroom) return plan;
+  for (const DiskSpace& disk : disks) {
+    plan.reclaim_bytes += std::min(HeadroomBytes(disk.capacity_bytes), disk.deleted_bytes / 2);
+  }
+  return plan;
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "common/types/ids.h"
+
+// Where deleted objects take space, and when to reclaim it ahead of writes. Pure.
+
+namespace ballast::master {
+
+class MasterMachine;
+
+// The doomed bytes of the shards served, divided among the servers like a sample of about 2,000 chunks.
+std::map<ServerIndex, uint64_t> EstimateDeletedBytes(const MasterMachine& machine);
+
+// The free space that deleted objects must leave on a disk: 1/32 of it, and at most 16 GiB.
+uint64_t HeadroomBytes(uint64_t capacity_bytes);
+
+struct DiskSpace {
+  absl::string_view domain;
+  uint64_t capacity_bytes = 0;
+  uint64_t free_bytes = 0;
+  uint64_t deleted_bytes = 0;
+  uint64_t compacting_bytes = 0;  // will be free without further action
+};
+
+struct HeadroomPlan {
+  uint64_t reclaim_bytes = 0;  // of the oldest deleted objects; at most half of them
+  bool exhausted = false;      // writes have outrun reclamation, and are about to lose a disk
+};
+
+// For writes that need `width` disks, in as many domains as possible. It plans nothing if enough other disks
+// have headroom, or if deleted objects take less than the headroom of the disks that lack it.
+HeadroomPlan PlanHeadroom(absl::Span<const DiskSpace> disks, size_t width);
+
+}  // namespace ballast::master
