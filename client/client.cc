@@ -305,6 +305,7 @@ absl::StatusOr<ClusterStatus> Client::Status(Cancellation* cancel) {
           GroupId(group.front().group), v1::ListServersRequest(), CallControl{cancel, limits});
       if (status.servers.ok()) {
         if (servers.ok()) AddWriteFailures(*servers, *status.servers);
+        if (servers.ok()) AddDeletedBytes(*servers, *status.servers);
       } else if (servers.ok()) {
         status.servers =
             std::vector<v1::ServerStatus>(servers->servers().begin(), servers->servers().end());

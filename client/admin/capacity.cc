@@ -83,8 +83,12 @@ v1::Capacity MeasureCapacity(const ClusterStatus& status,
     capacity.set_total_bytes(capacity.total_bytes() + server.capacity_bytes());
     capacity.set_used_bytes(capacity.used_bytes() + server.used_bytes());
     for (const DiskInService& disk : disks) {
+      const uint64_t own = ReclaimableBytes(*disk.server);
+      capacity.set_reclaimable_bytes(
+          std::min(capacity.reclaimable_bytes() + own, capacity.used_bytes()));
       if (!disk.accepts) continue;
-      free_by_domain[disk.domain].push_back(AvailableBytes(*disk.server) / disks.size());
+      free_by_domain[disk.domain].push_back((AvailableBytes(*disk.server) - own) / disks.size() +
+                                            own);
       ++accepting;
     }
   }

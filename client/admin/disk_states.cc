@@ -26,6 +26,10 @@ void ApplyLeaderView(const v1::ServerStatus& server, bool draining, DiskState& d
   using Kind = DiskState::Kind;
   disk.device_id = server.device_id();
   disk.used_pct = server.utilization_pct();
+  if (server.capacity_bytes() > 0) {
+    disk.used_pct -= 100 * static_cast<double>(ReclaimableBytes(server)) /
+                     static_cast<double>(server.capacity_bytes());
+  }
   disk.fails_writes = server.fails_writes();
   const bool complains = !server.health().empty() && server.health() != "ok" && !server.loading();
   if (server.liveness() == v1::LIVENESS_DEAD) {
@@ -140,11 +144,25 @@ void AddWriteFailures(const v1::ListServersResponse& other,
   }
 }
 
+void AddDeletedBytes(const v1::ListServersResponse& other, std::vector<v1::ServerStatus>& servers) {
+  std::map<std::string, uint64_t> deleted;
+  for (const v1::ServerStatus& server : other.servers())
+    deleted[server.server_id()] = server.deleted_bytes();
+  for (v1::ServerStatus& server : servers)
+    server.set_deleted_bytes(server.deleted_bytes() + deleted[server.server_id()]);
+}
+
+uint64_t ReclaimableBytes(const v1::ServerStatus& server) {
+  return std::min(server.used_bytes(), server.deleted_bytes() + server.compacting_bytes());
+}
+
 uint64_t AvailableBytes(const v1::ServerStatus& server) {
   const uint64_t capacity = server.capacity_bytes();
   // Older servers do not report how much of their free space they would use.
-  return server.has_available_bytes() ? server.available_bytes()
-                                      : capacity - std::min(capacity, server.used_bytes());
+  const uint64_t free = server.has_available_bytes()
+                            ? server.available_bytes()
+                            : capacity - std::min(capacity, server.used_bytes());
+  return free + ReclaimableBytes(server);
 }
 
 bool IsDiskFull(const v1::ServerStatus& server) {

@@ -32,7 +32,7 @@ struct DiskState {
   Kind kind = Kind::kStarting;
   std::string problem;  // kUnhealthy and kFailed
   std::string zone = {};
-  double used_pct = 0;
+  double used_pct = 0;        // without reclaimable space
   bool fails_writes = false;  // some group's new chunks may do without it
 
   bool lost() const {
@@ -55,7 +55,13 @@ std::string StartingText(const std::vector<DiskState>& disks);
 // Sets fails_writes of the `servers` that the leader of another group places no chunks on.
 void AddWriteFailures(const v1::ListServersResponse& other, std::vector<v1::ServerStatus>& servers);
 
-// The free space that the server would use.
+// Adds the deleted_bytes of another group.
+void AddDeletedBytes(const v1::ListServersResponse& other, std::vector<v1::ServerStatus>& servers);
+
+// The part of used_bytes that deleted objects take, and that writes can have.
+uint64_t ReclaimableBytes(const v1::ServerStatus& server);
+
+// The free space that the server would use, plus ReclaimableBytes.
 uint64_t AvailableBytes(const v1::ServerStatus& server);
 
 // No space for a whole chunk. Small disks are full below a tenth of their capacity instead.

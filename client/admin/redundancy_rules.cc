@@ -109,8 +109,6 @@ class Assessment {
 
   Redundancy Run(const GroupCopies& copies, const Groups& groups) && {
     all_readable_ = AreAllReadable(status_, copies);
-    has_deleted_data_ = absl::c_any_of(
-        groups, [](const auto& group) { return group.maintenance.doomed_bytes() > 0; });
     AssessSilentNodes();
     AssessObjects(copies);
     const NewObjects new_objects = PredictNewObjects(status_, disks_, groups);
@@ -495,9 +493,7 @@ class Assessment {
           " is unhealthy (" + disk.problem + ")", {"check the disk and its server's log"});
     } else if (disk.kind == Kind::kFull) {
       add(Finding::CODE_DISK_FULL, Finding::SEVERITY_WARNING, " is full",
-          has_deleted_data_
-              ? Remedy{"add a disk, or reclaim the space of deleted objects now", "ballast free"}
-              : Remedy{"add a disk or delete objects"});
+          {"add a disk or delete objects"});
     } else if (disk.kind == Kind::kWritable && disk.used_pct >= kNearlyFullPct) {
       add(Finding::CODE_DISK_NEARLY_FULL, Finding::SEVERITY_NOTICE,
           absl::StrCat(" is at least ", kNearlyFullPct, "% full"),
@@ -567,7 +563,6 @@ class Assessment {
   std::set<uint64_t> shared_devices_;
   std::set<std::string> texts_;  // of the findings
   bool all_readable_ = false;
-  bool has_deleted_data_ = false;  // that still takes space
   bool mirror_short_ = false;
   bool single_metadata_copy_ = false;
 };

@@ -33,7 +33,7 @@ test("a draining disk is not free space, and work that cannot go on says so @ful
     // Each directory then counts as a device of its own.
     for (const member of status.members) delete member.status?.node_storage;
     for (const [i, server] of status.servers.entries()) {
-      Object.assign(server.status ?? {}, { capacity_bytes: 4 << 20, used_bytes: 1 << 20 });
+      Object.assign(server.status ?? {}, { capacity_bytes: 4 << 20, used_bytes: 2 << 20, deleted_bytes: 1 << 20 });
       if (i === 0 && server.registered) server.registered.state = "SERVER_STATE_DRAINING";
     }
     Object.assign(status.maintenance[0]?.state?.repair ?? {}, repair);

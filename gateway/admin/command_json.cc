@@ -57,7 +57,7 @@ Json FlatServers(const google::protobuf::RepeatedPtrField<api::Server>& servers)
     const Json status = ToJson(server.status());
     for (const char* const name :
          {"capacity_bytes", "used_bytes", "utilization_pct", "chunk_count", "last_heartbeat_ms_ago",
-          "health", "loading", "quarantined_count"}) {
+          "health", "loading", "quarantined_count", "deleted_bytes"}) {
       json[name] = status.value(name, Json(0));
     }
   }

@@ -53,7 +53,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.disk }} has {{ $value | humanizePercentage }} of its space left"
-          action: Add a disk, or delete objects and run 'ballast free'. If others have room, run 'ballast rebalance run'.
+          action: Add a disk or delete objects. If others have room, run 'ballast rebalance run'.
 
       - alert: BallastMetadataDiskNearlyFull
         expr: min by (job, instance) (ballast_raft_disk_available_bytes) < 2^30

@@ -120,7 +120,7 @@ tests:
             exp_annotations:
               summary: /d1 has 5% of its space left
               action: >-
-                Add a disk, or delete objects and run 'ballast free'. If others have room, run 'ballast rebalance
+                Add a disk or delete objects. If others have room, run 'ballast rebalance
                 run'.
       - alertname: BallastMetadataDiskNearlyFull
         eval_time: 11m

@@ -40,6 +40,7 @@ class VolumeFinder {
       ++volume.metadata_copies;
     }
     if (server == nullptr) return;
+    if (local.has_value()) volume.room_bytes += static_cast<double>(server->deleted_bytes());
     volume.domains.push_back(server->zone().empty() ? std::string(HostOfAddress(server->address()))
                                                     : server->zone());
     reported_.emplace_back(index, client::AvailableBytes(*server));

@@ -94,6 +94,11 @@ function namerFor(servers: RegisteredServer[]): (server: RegisteredServer) => st
   };
 }
 
+/** The space of deleted objects. Writes can take it, so it is not shown as used. */
+export function reclaimableBytes(report?: ServerStatus): number {
+  return report ? Math.min(report.used_bytes, report.deleted_bytes + report.compacting_bytes) : 0;
+}
+
 export function disksOf(status: Status): Disk[] {
   // By server id, or by host and path if the directory's server is not running.
   const directories = new Map<string, NodeStorageStatusDisk>();
@@ -116,6 +121,8 @@ export function disksOf(status: Status): Disk[] {
     const id = server.server_id;
     const directory = directories.get(id) ?? directories.get(splitAddress(server.address).host + server.name);
     const [condition, problem] = conditionOf(server, report, directory, drains.get(id));
+    const percentOf = (bytes: number) => (report?.capacity_bytes ? (100 * bytes) / report.capacity_bytes : 0);
+    const plannedPct = planned.get(id);
     return {
       id,
       name: nameOf(server),
@@ -123,8 +130,8 @@ export function disksOf(status: Status): Disk[] {
       report,
       condition,
       problem,
-      usedPct: report?.capacity_bytes ? (100 * report.used_bytes) / report.capacity_bytes : 0,
-      plannedPct: planned.get(id),
+      usedPct: percentOf((report?.used_bytes ?? 0) - reclaimableBytes(report)),
+      plannedPct: plannedPct && Math.max(0, plannedPct - percentOf(reclaimableBytes(report))),
       drain: drains.get(id),
       device: String(directory?.device_id || id),
       hasMetadata: directory?.metadata === "METADATA_CURRENT",
@@ -144,6 +151,9 @@ export function capacityOf(disks: Disk[]): { usedBytes: number; totalBytes: numb
   for (const report of devices.values()) {
     capacity.usedBytes += report?.used_bytes ?? 0;
     capacity.totalBytes += report?.capacity_bytes ?? 0;
+  }
+  for (const { report } of disks.filter(inService)) {
+    capacity.usedBytes -= Math.min(capacity.usedBytes, reclaimableBytes(report));
   }
   return capacity;
 }

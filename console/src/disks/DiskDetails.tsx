@@ -2,7 +2,7 @@
 
 import { Alert, Badge, Button, Group, List, Stack, Title } from "@mantine/core";
 import { callAdmin, useSession } from "../api";
-import { conditions, type Disk } from "../cluster/disks";
+import { conditions, type Disk, reclaimableBytes } from "../cluster/disks";
 import { useClusterChange, useLiveCall } from "../cluster/queries";
 import { Tasks } from "../cluster/Tasks";
 import type { Cluster } from "../cluster/useCluster";
@@ -31,7 +31,8 @@ function DiskFacts({ disk, cluster }: { disk: Disk; cluster: Cluster }) {
         State: <Badge color={conditions[disk.condition].color}>{conditions[disk.condition].label}</Badge>,
         Used:
           !!report?.capacity_bytes &&
-          `${formatBytes(report.used_bytes)} of ${formatBytes(report.capacity_bytes)} (${Math.round(disk.usedPct)}%)`,
+          `${formatBytes(report.used_bytes - reclaimableBytes(report))} of ${formatBytes(report.capacity_bytes)} (${Math.round(disk.usedPct)}%)`,
+        "Kept for undo": !!report?.deleted_bytes && formatBytes(report.deleted_bytes),
         "After rebalancing": disk.plannedPct !== undefined && `${Math.round(disk.plannedPct)}%`,
         Device: sharing > 0 && `shared with ${sharing} other ${sharing === 1 ? "directory" : "directories"}`,
         // A failed disk reports no chunks, whatever was stored on it.

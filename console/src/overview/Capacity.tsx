@@ -31,9 +31,9 @@ export function Capacity({ cluster: { status, disks } }: { cluster: Cluster }) {
       <Facts
         facts={{
           Usable: usable !== undefined && `${formatBytes(usable)} for new objects`,
-          "Free on disks": `${formatBytes(totalBytes - usedBytes)} on ${formatCount(disks.filter(inService).length, "disk")}`,
+          Available: `${formatBytes(totalBytes - usedBytes)} on ${formatCount(disks.filter(inService).length, "disk")}`,
           "Not counted": excluded > 0 && `${formatCount(excluded, "disk")} out of service`,
-          "Being freed": deleted > 0 && formatBytes(deleted),
+          "Kept for undo": deleted > 0 && `${formatBytes(deleted)}, counted as available`,
           "Large objects": profile?.parity_fragments
             ? `${profile.data_fragments}+${profile.parity_fragments} erasure coding`
             : replicas,

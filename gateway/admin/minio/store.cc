@@ -6,6 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/disk_states.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/server_place.h"
@@ -34,15 +35,13 @@ Value DriveOf(const api::Server& disk, int index) {
   const v1::ServerStatus& status = disk.status();
   const std::string& name =
       disk.registered().name().empty() ? disk.registered().address() : disk.registered().name();
-  const uint64_t free_bytes =
-      status.capacity_bytes() - std::min(status.capacity_bytes(), status.used_bytes());
   return {{"endpoint", name},
           {"path", name},
           {"state", IsHealthy(disk) ? "ok" : "offline"},
           {"uuid", disk.registered().server_id()},
           {"totalspace", status.capacity_bytes()},
-          {"usedspace", status.used_bytes()},
-          {"availspace", status.has_available_bytes() ? status.available_bytes() : free_bytes},
+          {"usedspace", status.used_bytes() - client::ReclaimableBytes(status)},
+          {"availspace", client::AvailableBytes(status)},
           {"pool_index", 0},
           {"set_index", 0},
           {"disk_index", index}};
@@ -147,13 +146,14 @@ Body DescribeStore(Exchange& exchange) {
     bytes += bucket.object_bytes() + bucket.noncurrent_bytes();
   }
   const auto online = std::count_if(status.servers().begin(), status.servers().end(), IsHealthy);
-  const Value set = {{"id", 0},
-                     {"rawUsage", status.capacity().used_bytes()},
-                     {"rawCapacity", status.capacity().total_bytes()},
-                     {"usage", bytes},
-                     {"objectsCount", objects},
-                     {"versionsCount", versions},
-                     {"deleteMarkersCount", markers}};
+  const Value set = {
+      {"id", 0},
+      {"rawUsage", status.capacity().used_bytes() - status.capacity().reclaimable_bytes()},
+      {"rawCapacity", status.capacity().total_bytes()},
+      {"usage", bytes},
+      {"objectsCount", objects},
+      {"versionsCount", versions},
+      {"deleteMarkersCount", markers}};
   return TextOf({{"mode", status.has_outage() ? "offline" : "online"},
                  {"deploymentID", status.cluster_id()},
                  {"buckets", {{"count", all.buckets_size()}}},

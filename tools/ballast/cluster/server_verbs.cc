@@ -104,7 +104,7 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
     const std::string last = WaitText(state.doomed_last_ms());
     absl::StrAppend(&text, "deleted   ", FormatBytes(state.doomed_bytes()), " become free in ",
                     first == last ? first : absl::StrCat(first, " to ", last),
-                    "; 'ballast free' frees them now\n");
+                    ", or when writes need them; 'ballast free' frees them now\n");
   }
   std::vector<v1::DrainState> drains(state.drains().begin(), state.drains().end());
   if (!drains.empty()) {

@@ -261,6 +261,9 @@ std::string StatusText(const ClusterStatus& status) {
   if (capacity.total_bytes() > 0) {
     absl::StrAppend(&text, "; ", FormatBytes(capacity.used_bytes()), " of ",
                     FormatBytes(capacity.total_bytes()), " used");
+    if (capacity.reclaimable_bytes() > 0) {
+      absl::StrAppend(&text, ", of which ", FormatBytes(capacity.reclaimable_bytes()), " reclaimable");
+    }
   }
   if (!status.servers.ok()) {
     absl::StrAppend(&text, " (", PrintableText(status.servers.status().message()), ")");

@@ -100,6 +100,26 @@ class RedundancyRulesTest : public ::testing::Test {
   GroupCopies copies_;
 };
 
+TEST_F(RedundancyRulesTest, TheSpaceOfDeletedObjectsOfAllGroupsIsAvailable) {
+  Standalone({1, 2}, 2);
+  v1::ListServersResponse other_group;
+  for (v1::ServerStatus& server : *status_.servers) {
+    server.set_used_bytes(990);
+    server.set_utilization_pct(99);
+    server.set_available_bytes(10);
+    server.set_deleted_bytes(80);
+    *other_group.add_servers() = server;
+  }
+  EXPECT_TRUE(Assess().degraded);
+  AddDeletedBytes(other_group, *status_.servers);
+  const Redundancy redundancy = Assess();
+  EXPECT_FALSE(redundancy.degraded);
+  for (const v1::Finding& finding : redundancy.findings)
+    EXPECT_THAT(finding.text(), Not(HasSubstr("full")));
+  EXPECT_EQ(redundancy.capacity.usable_bytes(), 170u);
+  EXPECT_EQ(redundancy.capacity.reclaimable_bytes(), 320u);
+}
+
 TEST_F(RedundancyRulesTest, AFailingJobIsReportedUnlessAnOutageExplainsIt) {
   Standalone({1, 2}, 2);
   v1::NodeStorageStatus::Report& report = *node().add_reports();
