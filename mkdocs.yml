@@ -61,6 +61,7 @@ nav:
           - operations/metadata.md
           - operations/redundancy.md
           - operations/erasure.md
+          - operations/copysets.md
           - operations/background_work.md
           - operations/scale.md
           - operations/large_clusters.md
@@ -197,6 +198,7 @@ nav:
           - internals/decisions/0047-observed-delays.md
           - internals/decisions/0048-events-on-disk.md
           - internals/decisions/0049-stripe-records.md
+          - internals/decisions/0050-copysets.md
           - internals/decisions/0051-spare-drafts.md
           - internals/decisions/0052-shared-rules.md
   - Development:

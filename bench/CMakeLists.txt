@@ -29,6 +29,9 @@ if(BALLAST_GRPC)
   ballast_binary(heal_bench
     SOURCES repair/heal_bench.cc common/raw_reference.cc
     DEPS client common_cli)
+  ballast_binary(copysets_bench
+    SOURCES repair/copysets_bench.cc
+    DEPS master_maintenance common_cli)
   ballast_binary(plan_bench
     SOURCES repair/plan_bench.cc
     DEPS master_maintenance common_cli)
@@ -74,7 +77,7 @@ if(BALLAST_GRPC)
     SOURCES erasure/reference_server.cc
     DEPS s3_http OpenSSL::SSL)
   # Built by `./dev bench` and, so that they do not rot, by `./dev test --full`; the two that are tests always.
-  set(benches meta_bench data_bench heartbeats_bench replica_memory_bench heal_bench read_cache_bench
+  set(benches meta_bench data_bench heartbeats_bench replica_memory_bench heal_bench read_cache_bench copysets_bench
       configurations_bench linearizability_bench objects_bench shards_bench hard_disk_model reference_server)
   add_custom_target(benches DEPENDS ${benches})
   set_target_properties(${benches} PROPERTIES EXCLUDE_FROM_ALL ${BALLAST_UNITY_BENCHES})

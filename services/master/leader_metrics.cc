@@ -60,6 +60,9 @@ void CollectRepair(Leader& leader, metrics::Samples& samples) {
   }
   samples.Gauge("ballast_master_misplaced_chunks", "Chunks in fewer zones than they could be.",
                 chunks_with(NeedClass::kSpread));
+  samples.Gauge("ballast_master_scattered_chunks",
+                "Chunks and fragments that wait to be moved into a copyset.",
+                chunks_with(NeedClass::kGather));
 }
 
 void CollectBacklog(Leader& leader, metrics::Samples& samples) {

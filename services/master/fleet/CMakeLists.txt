@@ -1,6 +1,8 @@
 # Pure: what chunk servers say of themselves and hold; who lives, who may get replicas.
 ballast_library(master_fleet
   SOURCES
+    copyset_placement.cc
+    copysets.cc
     fleet.cc
     liveness.cc
     placement.cc

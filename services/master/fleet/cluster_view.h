@@ -18,6 +18,8 @@
 
 namespace ballast::master {
 
+class Copysets;
+
 // A chunk server as planners see it.
 struct ServerView {
   ServerIndex server;
@@ -53,8 +55,12 @@ using ::ballast::SpreadLimit;
 // All registered servers at one moment: an immutable value, the input of planners. Copies share it.
 class ClusterView {
  public:
-  explicit ClusterView(std::vector<ServerView> servers)
-      : all_(std::make_shared<const All>(std::move(servers))) {}
+  explicit ClusterView(std::vector<ServerView> servers,
+                       std::shared_ptr<const Copysets> copysets = nullptr)
+      : all_(std::make_shared<const All>(std::move(servers))), copysets_(std::move(copysets)) {}
+
+  // Null in a small cluster.
+  const Copysets* copysets() const { return copysets_.get(); }
 
   const std::vector<ServerView>& servers() const { return all_->servers; }
   size_t size() const { return all_->servers.size(); }
@@ -127,6 +133,7 @@ class ClusterView {
     std::vector<std::pair<uint64_t, uint32_t>> roomiest;
   };
   std::shared_ptr<const All> all_;
+  std::shared_ptr<const Copysets> copysets_;
 };
 
 }  // namespace ballast::master

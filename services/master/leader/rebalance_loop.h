@@ -39,6 +39,9 @@ class RebalanceLoop {
   void Start();
   void Stop();
 
+  // Whether chunks may be gathered into copysets, which takes the same budget.
+  bool AllowsGathering() const { return IsWanted() && !IsRunning(); }
+
   // Makes a plan and does not carry it out. `done` runs on the executor, once, unless the term
   // ends. False: too many plans are being made.
   using PlanDone = absl::AnyInvocable<void(const RebalanceEpisode& plan)>;

@@ -53,6 +53,8 @@ struct BalanceGoal {
 // second must gain 30 GiB, the first and third must shed 23 + 2; the 5 that are missing come from
 // both, down to 52.5 %.
 //
+// With copysets, each server outside the band is matched with the servers of its sets instead.
+//
 // Nobody is filled above its capacity, and an overfull server sheds at least what is above it.
 // Only a server that accepts replicas gains. Pure; O(n log n), however many chunks are to move.
 BalanceGoal PlanBalanceGoal(const ClusterView& view, const BalanceLimits& limits);

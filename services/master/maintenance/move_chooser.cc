@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "absl/container/inlined_vector.h"
+#include "services/master/maintenance/copyset_planner.h"
 
 namespace ballast::master {
 
@@ -115,9 +116,12 @@ bool MayMoveTo(const ClusterView& view, const ChunkStatus& chunk, const ReplicaS
 }
 
 std::optional<size_t> MoveChooser::TargetFor(const ChunkStatus& chunk, const ReplicaStatus& from) {
+  const NearestSets sets(view_, chunk, from.server);
   for (const auto& [left, index] : by_left_) {
     ++targets_tried_;
-    if (MayMoveTo(view_, chunk, from, targets_[index].position)) {
+    const int position = targets_[index].position;
+    if (sets.Contain(view_.at(static_cast<size_t>(position)).server) &&
+        MayMoveTo(view_, chunk, from, position)) {
       return index;
     }
   }

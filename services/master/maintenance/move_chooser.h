@@ -41,7 +41,8 @@ struct BlockedBytes {
 //
 // Rules: a chunk is moved at most once; only replicas that count are moved, and only of chunks with
 // at least their wanted number staying; never to a server that has the chunk in any standing; never
-// into fewer zones than before; nobody sheds or gains a whole chunk more than its goal says.
+// into fewer zones than before, or out of its copyset;
+// nobody sheds or gains a whole chunk more than its goal says.
 //
 // The walk is the caller's, in slices of any size and between changes of the chunks: what was
 // chosen is checked again when it is carried out. Deterministic. Concurrency: none.

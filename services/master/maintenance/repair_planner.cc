@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <tuple>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/types/error.h"
+#include "services/master/maintenance/copyset_planner.h"
 
 namespace ballast::master {
 namespace {
@@ -75,12 +77,14 @@ struct TargetSearch {
   std::vector<size_t> found;    // positions, all in new zones or none
 };
 
+template <typename Predicate>
 TargetSearch FindTargets(const ClusterView& view, const CopyLoads& loads, const CopySlots& slots,
-                         const ChunkStatus& chunk) {
+                         const ChunkStatus& chunk, Predicate among) {
   TargetSearch search;
   for (size_t i = 0; i < view.size(); ++i) {
     const ServerView& server = view.at(i);
-    if (!server.accepts || server.draining || !MayHold(chunk, server.server)) {
+    if (!server.accepts || server.draining || !among(server.server) ||
+        !MayHold(chunk, server.server)) {
       continue;
     }
     search.any_may = true;
@@ -104,6 +108,18 @@ TargetSearch FindTargets(const ClusterView& view, const CopyLoads& loads, const 
     }
   }
   return search;
+}
+
+// Within the chunk's copyset, unless only other servers have space or a new zone.
+TargetSearch FindNearTargets(const ClusterView& view, const CopyLoads& loads,
+                             const CopySlots& slots, const ChunkStatus& chunk, ServerIndex leaving) {
+  const NearestSets sets(view, chunk, leaving);
+  TargetSearch near =
+      FindTargets(view, loads, slots, chunk, [&](ServerIndex s) { return sets.Contain(s); });
+  if (near.any_new_zone || sets.held() == 0) return near;
+  TargetSearch all = FindTargets(view, loads, slots, chunk, [](ServerIndex) { return true; });
+  if (all.any_new_zone || !near.any_roomy) return all;
+  return near;
 }
 
 size_t Draw(const ClusterView& view, const std::vector<size_t>& positions, Rng& rng) {
@@ -158,13 +174,28 @@ Assessment Assess(const ClusterView& view, const ChunkStatus& chunk) {
   }
   const bool could_spread =
       chunk.stripe.has_value() ? CouldSpreadFragment(view, chunk) : CouldSpread(view, chunk);
-  return could_spread ? Assessment{ChunkNeed::kSpread, 0} : Assessment{};
+  if (could_spread) {
+    return {ChunkNeed::kSpread, 0};
+  }
+  return PlanGathering(view, chunk).has_value() ? Assessment{ChunkNeed::kGather, 0} : Assessment{};
 }
 
 absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& loads,
                                      const CopySlots& slots, const ChunkStatus& chunk, Rng& rng) {
   const ChunkNeed need = Assess(view, chunk).need;
-  TargetSearch targets = FindTargets(view, loads, slots, chunk);
+  PlannedCopy copy;
+  TargetSearch targets;
+  if (need == ChunkNeed::kGather) {
+    const GatheringMove move = *PlanGathering(view, chunk);
+    copy.trim_from = move.from;
+    targets = FindTargets(view, loads, slots, chunk,
+                          [&](ServerIndex s) { return absl::c_binary_search(move.targets, s); });
+  } else {
+    copy.trim_from = need == ChunkNeed::kDrain    ? ChooseLeaving(chunk)
+                     : need == ChunkNeed::kSpread ? ChooseSurplus(view, chunk)
+                                                  : ServerIndex(0);
+    targets = FindNearTargets(view, loads, slots, chunk, copy.trim_from);
+  }
   const bool has_lost_one = chunk.at_hand() < static_cast<int>(chunk.replicas.size());
   const bool may_wait = need == ChunkNeed::kDrain || !has_lost_one || chunk.stripe.has_value();
   const bool needs_new_zone = need == ChunkNeed::kSpread || (may_wait && targets.any_new_zone);
@@ -190,11 +221,7 @@ absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& l
   if (sources.empty() || !slots.MaySend(loads.Of(sources.front()))) {
     return MakeError(v1::REASON_OVERLOADED, "every server that has it is busy with copies");
   }
-  PlannedCopy copy;
   copy.target = view.at(Draw(view, targets.found, rng)).server;
-  copy.trim_from = need == ChunkNeed::kDrain    ? ChooseLeaving(chunk)
-                   : need == ChunkNeed::kSpread ? ChooseSurplus(view, chunk)
-                                                : ServerIndex(0);
   return copy;
 }
 
@@ -209,8 +236,8 @@ ServerIndex ChooseLeaving(const ChunkStatus& chunk) {
 }
 
 ServerIndex ChooseSurplus(const ClusterView& view, const ChunkStatus& chunk) {
-  using Choice = std::tuple<bool, double, ServerIndex>;
-  Choice best{false, -1.0, ServerIndex(0)};
+  using Choice = std::tuple<bool, int, double, ServerIndex>;
+  Choice best{false, 0, -1.0, ServerIndex(0)};
   for (const ReplicaStatus& replica : chunk.replicas) {
     if (!replica.counts || replica.draining) {
       continue;
@@ -221,7 +248,8 @@ ServerIndex ChooseSurplus(const ClusterView& view, const ChunkStatus& chunk) {
             ? !chunk.stripe->FitsAt(view, static_cast<size_t>(replica.position))
             : HasZone(view, chunk, view.ZoneAt(static_cast<size_t>(replica.position)),
                       replica.server);
-    const Choice choice{spare_zone, server.fill_pct(), replica.server};
+    const Choice choice{spare_zone, NearestSets(view, chunk, replica.server).held(),
+                        server.fill_pct(), replica.server};
     best = std::max(best, choice);
   }
   return std::get<ServerIndex>(best);

@@ -23,6 +23,7 @@ enum class ChunkNeed : uint8_t {
   kTrim,     // more on staying servers than are wanted
   kDamaged,  // just as many as are wanted, and a damaged one beside them
   kSpread,   // just as many as are wanted, in fewer zones than could be
+  kGather,   // just as many as are wanted, but not in one copyset
 };
 
 struct Assessment {
@@ -38,13 +39,14 @@ Assessment Assess(const ClusterView& view, const ChunkStatus& chunk);
 
 struct PlannedCopy {
   ServerIndex target;
-  ServerIndex trim_from;  // kDrain, kSpread: the replica to trim afterwards; 0: none
+  ServerIndex trim_from;  // of a move: the replica to trim afterwards; 0: none
 };
 
 // Chooses the target of one more replica of a chunk. (The server that sends is RankSources' first.)
 //
 // The target accepts replicas, has no replica of the chunk in any standing, room for it and a free
-// slot; one in a zone that has none yet is preferred, and among equals the chance is proportional
+// slot; one in a zone that has none yet is preferred, then one in the chunk's copyset, even if that
+// means waiting for a slot, and among equals the chance is proportional
 // to free bytes. Only a chunk that has lost a replica is copied into a zone that has one while servers
 // in new zones are merely busy: so nothing is moved twice.
 //   RESOURCE_EXHAUSTED / OVERLOADED         all that would do are at their limits: try again soon
@@ -59,7 +61,8 @@ absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& l
 ServerIndex ChooseLeaving(const ChunkStatus& chunk);
 
 // Which replica of a chunk with kTrim or kSpread goes: on the fullest server, in a zone that has
-// another one if any zone has two; ties by server number, so that two leaders choose the same. Only
+// another one if any zone has two, and then outside the copyset of the others if any is;
+// ties by server number, so that two leaders choose the same. Only
 // verified replicas beside it count for safety, so the caller has them verified first. Pure.
 ServerIndex ChooseSurplus(const ClusterView& view, const ChunkStatus& chunk);
 

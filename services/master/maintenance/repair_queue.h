@@ -27,8 +27,9 @@ enum class NeedClass : uint8_t {
   kSpread = 4,   // in fewer zones than could be
   kDamaged = 5,  // a damaged replica beside those that are wanted
   kSurplus = 6,  // more replicas than wanted
+  kGather = 7,   // not in one copyset
 };
-inline constexpr size_t kNeedClasses = 7;
+inline constexpr size_t kNeedClasses = 8;
 
 // Finds the chunks that lack something and offers them by urgency.
 //
