@@ -3,7 +3,8 @@
 
 # The decisions about one key. Pure.
 ballast_library(replication_core
-  SOURCES core/key_attempt.cc core/key_comparison.cc core/key_delivery.cc core/remote_history.cc core/reservation.cc
+  SOURCES core/fetch_cursors.cc
+          core/key_attempt.cc core/key_comparison.cc core/key_delivery.cc core/remote_history.cc core/reservation.cc
           core/source_entry.cc core/unversioned_delivery.cc core/versioned_delivery.cc
   DEPS common_replica_origin)
 

@@ -2,6 +2,7 @@
 #include "gateway/replication/lane.h"
 
 #include <algorithm>
+#include <iterator>
 #include <system_error>
 #include <utility>
 
@@ -13,16 +14,10 @@
 namespace ballast::replication {
 namespace {
 
-constexpr size_t kSmall = 0;
-constexpr size_t kLarge = 1;
-constexpr size_t kRetried = 2;  // is added to either
-constexpr uint64_t kLargeBytesMin = MiB(4);
 // By queue, of all lanes to a destination; each lane may have one.
 constexpr size_t kSendersMax[] = {48, 8, 24, 4};
 
 constexpr size_t kQueuedSmallKeys = 512;
-constexpr size_t kQueuedRetries = 256;  // further ones stay with the masters
-constexpr size_t kDeferredKeysMax = kSkippedKeysMax / 2;
 constexpr size_t kTrialKeys = 32;  // until the destination has shown that it works
 constexpr size_t kBatchKeys = 192;
 constexpr size_t kBatchBytesMax = KiB(768);
@@ -38,14 +33,6 @@ constexpr absl::Duration kRefresh = absl::Seconds(1);  // of the rules
 client::CallControl BriefControl(client::Cancellation* cancel) {
   // A call that cannot be cancelled delays a shutdown.
   return {cancel, client::RetryLimits{.total = absl::Seconds(cancel == nullptr ? 2 : 5)}};
-}
-
-size_t QueueOf(const v1::PendingKey& key) {
-  uint64_t bytes = 0;
-  for (const v1::PendingKey::Entry& entry : key.entries()) {
-    if (!entry.only_attributes()) bytes += entry.object().size_bytes();
-  }
-  return (bytes >= kLargeBytesMin ? kLarge : kSmall) + (key.failures() > 0 ? kRetried : 0);
 }
 
 }  // namespace
@@ -84,8 +71,9 @@ void Lane::Run() {
       break;
     }
     StartSenders();
-    poll = progressed || reservation_.key_count() > keys_before ? kPollMin
-                                                                : std::min(poll * 2, kPollMax);
+    poll = progressed || reservation_.key_count() > keys_before || cursors_.is_catching_up()
+               ? kPollMin
+               : std::min(poll * 2, kPollMax);
     const absl::MutexLock lock(&mu_);
     progressed_.WaitFor(mu_, poll, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
       return finished_.size() >= kBatchKeys || cancel_.cancelled();
@@ -100,9 +88,15 @@ size_t Lane::FetchLimit(bool may_begin_keys) {
   const bool is_trial = shared.state.availability.failing();
   const size_t wanted = is_trial ? kTrialKeys : kQueuedSmallKeys;
   const absl::MutexLock lock(&mu_);
-  const size_t queued = queues_[kSmall].tasks.size();
-  return queued > wanted * 3 / 4 ? 0
-                                 : std::min(wanted - queued, reservation_.Room(deferred_.size()));
+  const size_t queued = queues_[kSmallQueue].tasks.size();
+  return queued > wanted * 3 / 4 ? 0 : std::min(wanted - queued, reservation_.Room());
+}
+
+QueueLengths Lane::CountQueued() {
+  QueueLengths lengths{};
+  const absl::MutexLock lock(&mu_);
+  for (size_t i = 0; i < lengths.size(); ++i) lengths[i] = queues_[i].tasks.size();
+  return lengths;
 }
 
 bool Lane::Fetch(size_t limit) {
@@ -111,13 +105,14 @@ bool Lane::Fetch(size_t limit) {
   request.set_caller(context_.caller);
   request.set_limit(static_cast<uint32_t>(limit));
   reservation_.FillRequest(request);
-  if (limit != 0) request.mutable_skip_keys()->Add(deferred_.begin(), deferred_.end());
   const SteadyTime asked = RealClock().SteadyNow();
+  if (limit != 0) cursors_.FillRequest(CountQueued(), asked, request);
   auto response = context_.sender.client.metadata().Ask<v1::FetchPendingKeysResponse>(
       client::Target(context_.group), request, BriefControl(&cancel_));
   const SteadyTime now = RealClock().SteadyNow();
   if (!response.ok()) return reservation_.key_count() != 0 && !reservation_.HasLapsed(now);
   if (!reservation_.Renew(*response, asked, now)) return false;
+  if (limit != 0) cursors_.Filter(CountQueued(), *response);
   if ((!response->keys().empty() ||
        (reservation_.key_count() != 0 && asked > refreshed_ + kRefresh)) &&
       !RefreshBinding()) {
@@ -126,15 +121,8 @@ bool Lane::Fetch(size_t limit) {
   const absl::MutexLock lock(&mu_);
   writable_until_ = reservation_.writable_until();
   reserved_.NotifyAll();
-  if (queues_[kLarge + kRetried].tasks.size() <= kQueuedRetries / 2) deferred_.clear();
   for (v1::PendingKey& key : *response->mutable_keys()) {
     const size_t queue = QueueOf(key);
-    if (queue >= kRetried && queues_[queue].tasks.size() >= kQueuedRetries) {
-      if (queue == kLarge + kRetried && deferred_.size() < kDeferredKeysMax) {
-        deferred_.push_back(key.key());
-      }
-      continue;
-    }
     if (!reservation_.Add(key)) continue;
     fetched_keys_ = asked;
     queues_[queue].tasks.push_back({std::move(key), binding_});
@@ -172,7 +160,8 @@ bool Lane::Acknowledge(client::Cancellation* cancel) {
     for (size_t bytes = 0; next < finished.size() && bytes < kBatchBytesMax &&
                            static_cast<size_t>(request.keys_size()) < kPendingKeysMax;
          ++next) {
-      reservation_.Remove(finished[next].key);
+      reservation_.Remove(finished[next].key.key());
+      cursors_.OnReleased(finished[next].key);
       if (!finished[next].acknowledgement.has_value()) continue;
       bytes += finished[next].acknowledgement->ByteSizeLong();
       *request.add_keys() = *std::move(finished[next].acknowledgement);
@@ -200,7 +189,7 @@ void Lane::StartSenders() {
     sender.thread.join();
     return true;
   });
-  for (const size_t queue : {kSmall, kLarge, kSmall + kRetried, kLarge + kRetried}) {
+  for (size_t queue = 0; queue < std::size(kSendersMax); ++queue) {
     size_t count = 0;
     {
       const absl::MutexLock lock(&mu_);
@@ -238,10 +227,10 @@ void Lane::RunSender(size_t queue) {
       task = std::move(own.tasks.front());
       own.tasks.pop_front();
     }
-    Finished finished{task.key.key(), std::nullopt};
+    Finished finished{std::move(task.key), std::nullopt};
     const absl::Duration pause = sender_.Pause();
     if (pause == absl::ZeroDuration() || (pause <= kShortPause && !cancel_.WaitFor(pause))) {
-      finished.acknowledgement = sender_.Send(task.key, *task.binding);
+      finished.acknowledgement = sender_.Send(finished.key, *task.binding);
       if (cancel_.cancelled() && !finished.acknowledgement.has_value()) interrupted_ = true;
     }
     const absl::MutexLock lock(&mu_);

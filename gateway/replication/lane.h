@@ -9,7 +9,6 @@
 #include <list>
 #include <memory>
 #include <optional>
-#include <string>
 #include <thread>
 #include <vector>
 
@@ -21,6 +20,7 @@
 #include "common/base/steady_time.h"
 #include "common/env/steady_condition.h"
 #include "common/types/ids.h"
+#include "gateway/replication/core/fetch_cursors.h"
 #include "gateway/replication/core/reservation.h"
 #include "gateway/replication/key_sender.h"
 #include "gateway/s3/model/buckets.h"
@@ -68,12 +68,13 @@ class Lane {
     std::atomic<bool> done = false;
   };
   struct Finished {
-    std::string key;
+    v1::PendingKey key;
     std::optional<KeySender::Acknowledgement> acknowledgement;
   };
 
   // False if the lane has to end.
   bool Fetch(size_t limit);
+  QueueLengths CountQueued();
   bool RefreshBinding();
   size_t FetchLimit(bool may_begin_keys);
   // Returns whether any key had finished.
@@ -92,8 +93,7 @@ class Lane {
   // Of the lane's own thread.
   std::shared_ptr<const Binding> binding_;
   Reservation reservation_;  // with the keys that are not yet acknowledged
-  // Large retries for which the queue had no room. Fetches skip them, to reach the keys behind.
-  std::vector<std::string> deferred_;
+  FetchCursors cursors_;
   std::list<Sender> senders_;
   SteadyTime refreshed_;
   std::optional<SteadyTime> fetched_keys_;

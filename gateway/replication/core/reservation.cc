@@ -26,12 +26,12 @@ bool Reservation::HasLapsed(SteadyTime now) const {
   return granted() && now > *renewed_ + kReservationKeptInTerm;
 }
 
-size_t Reservation::Room(size_t also_skipped) const {
+size_t Reservation::Room() const {
   constexpr size_t kFramingBytes = 3;
   constexpr size_t kEntryBytesMax = kKeyBytesMax + kFramingBytes;
-  size_t bytes = (also_skipped + 1) * kEntryBytesMax;  // one more for the request's other fields
+  size_t bytes = kEntryBytesMax;  // for the request's other fields
   for (const auto& [key, shard] : keys_) bytes += key.size() + kFramingBytes;
-  const size_t count = keys_.size() + also_skipped;
+  const size_t count = keys_.size();
   if (count >= kSkippedKeysMax || bytes >= kMessageBytesMax) return 0;
   return std::min(kSkippedKeysMax - count, (kMessageBytesMax - bytes) / kEntryBytesMax);
 }

@@ -34,8 +34,8 @@ class Reservation {
   // For a key of the last response. False if it has the key already.
   bool Add(const v1::PendingKey& key) { return keys_.try_emplace(key.key(), key.shard()).second; }
   void Remove(const std::string& key) { keys_.erase(key); }
-  // How many more keys a fetch could skip, besides these and `also_skipped` others.
-  size_t Room(size_t also_skipped) const;
+  // How many more keys a fetch could skip, besides these.
+  size_t Room() const;
 
  private:
   std::optional<SteadyTime> renewed_;

@@ -56,12 +56,12 @@ uint64_t PendingKeys::FirstOf(Queue queue) const {
 }
 
 // Starting at the first time, and ending at the count, avoids the tombstones of delivered keys.
-void PendingKeys::ForEach(Queue queue,
-                          absl::FunctionRef<bool(uint64_t, absl::string_view)> visit) const {
+void PendingKeys::ForEach(Queue queue, absl::FunctionRef<bool(uint64_t, absl::string_view)> visit,
+                          absl::string_view after) const {
   uint64_t left = CountOf(queue);
   if (left == 0) return;
   const std::string prefix = QueuePrefix(queue);
-  table_.Scan(prefix, prefix + OrderedBytes(FirstOf(queue)),
+  table_.Scan(prefix, prefix + std::max(OrderedBytes(FirstOf(queue)), std::string(after)),
               [&](absl::string_view position, absl::string_view /*value*/) {
                 position.remove_prefix(prefix.size());
                 return visit(ReadOrdered(position), position.substr(kNumberBytes)) && --left > 0;

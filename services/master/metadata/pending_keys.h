@@ -40,8 +40,10 @@ class PendingKeys {
   uint64_t CountOf(Queue queue) const;
   // The first time in a queue that is not empty.
   uint64_t FirstOf(Queue queue) const;
-  // Calls visit(time, key) in the queue's order, until it returns false.
-  void ForEach(Queue queue, absl::FunctionRef<bool(uint64_t, absl::string_view)> visit) const;
+  // Calls visit(time, key) in the queue's order, until it returns false. `after`: an entry's time
+  // (OrderedBytes) and key, or empty.
+  void ForEach(Queue queue, absl::FunctionRef<bool(uint64_t, absl::string_view)> visit,
+               absl::string_view after = "") const;
   // A queue's entries are at this, followed by their time and their key.
   std::string QueuePrefix(Queue queue) const;
 

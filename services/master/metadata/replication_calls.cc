@@ -45,21 +45,32 @@ const mlog::TargetState* FindServed(const Shard& shard, uint64_t target) {
              : &found->second;
 }
 
-// The shards whose queue has keys, oldest first.
-std::vector<const Shard*> ShardsWith(const MasterMachine& machine, uint64_t target, Queue queue,
-                                     const std::set<ShardId>& withheld = {}) {
-  std::vector<std::pair<uint64_t, const Shard*>> found;
+struct QueueStart {
+  const Shard* shard;
+  std::string after;  // a time and perhaps a key
+};
+
+// The shards whose queue has keys, and where the request starts in each; oldest first.
+std::vector<QueueStart> ShardsWith(const MasterMachine& machine,
+                                   const v1::FetchPendingKeysRequest& request, Queue queue,
+                                   const std::set<ShardId>& withheld = {}) {
+  std::map<uint32_t, std::string> cursors;
+  for (const v1::FetchPendingKeysRequest::Cursor& cursor : request.cursors()) {
+    if (queue == (cursor.retries() ? Queue::kRetries : Queue::kFresh)) {
+      cursors[cursor.shard()] = OrderedBytes(cursor.unix_ms()) + cursor.key();
+    }
+  }
+  std::vector<QueueStart> found;
   machine.ForEachShard([&](const Shard& shard) {
-    const mlog::TargetState* const state = FindServed(shard, target);
+    const mlog::TargetState* const state = FindServed(shard, request.target());
     if (state == nullptr || withheld.contains(shard.id())) return;
     const PendingKeys pending(shard.auxiliary(), *state);
-    if (pending.CountOf(queue) > 0) found.emplace_back(pending.FirstOf(queue), &shard);
+    if (pending.CountOf(queue) == 0) return;
+    found.push_back(
+        {&shard, std::max(OrderedBytes(pending.FirstOf(queue)), cursors[shard.id().value()])});
   });
-  absl::c_stable_sort(found, [](const auto& a, const auto& b) { return a.first < b.first; });
-  std::vector<const Shard*> shards;
-  shards.reserve(found.size());
-  for (const auto& [unix_ms, shard] : found) shards.push_back(shard);
-  return shards;
+  absl::c_stable_sort(found, [](const auto& a, const auto& b) { return a.after < b.after; });
+  return found;
 }
 
 size_t ShareOf(size_t limit, size_t shard_count) {
@@ -124,23 +135,24 @@ class Fetch {
         const std::set<ShardId>& withheld, v1::FetchPendingKeysResponse& response)
       : machine_(machine),
         withheld_(withheld),
-        target_(request.target()),
+        request_(request),
         skipped_(request.skip_keys().begin(), request.skip_keys().end()),
         response_(response) {}
 
   // Adds keys of a queue, up to a time, until the response has `limit`.
   void Add(Queue queue, uint64_t until_unix_ms, size_t limit) {
-    const std::vector<const Shard*> shards = ShardsWith(machine_, target_, queue, withheld_);
-    for (const Shard* shard : shards) {
-      const mlog::TargetState& target = *FindServed(*shard, target_);
+    const std::vector<QueueStart> shards = ShardsWith(machine_, request_, queue, withheld_);
+    for (const auto& [shard, after] : shards) {
+      const mlog::TargetState& target = *FindServed(*shard, request_.target());
       const PendingKeys pending(shard->auxiliary(), target);
       if (IsFull(limit) || pending.FirstOf(queue) > until_unix_ms) return;
       std::vector<std::string> keys;
-      pending.ForEach(queue, [&](uint64_t unix_ms, absl::string_view key) {
+      const auto collect = [&](uint64_t unix_ms, absl::string_view key) {
         if (unix_ms > until_unix_ms) return false;
         if (!skipped_.contains(key)) keys.emplace_back(key);
         return keys.size() < ShareOf(limit, shards.size());
-      });
+      };
+      pending.ForEach(queue, collect, after);
       for (const std::string& key : keys) {
         if (IsFull(limit)) return;
         if (ObjectDatabase* const database = shard->objects().database()) database->TrimCache();
@@ -157,7 +169,7 @@ class Fetch {
 
   const MasterMachine& machine_;
   const std::set<ShardId>& withheld_;
-  const uint64_t target_;
+  const v1::FetchPendingKeysRequest& request_;
   const absl::flat_hash_set<absl::string_view> skipped_;
   v1::FetchPendingKeysResponse& response_;
   size_t bytes_ = 0;
@@ -193,6 +205,9 @@ absl::Status Check(const v1::GetReplicationBacklogRequest& request) {
 
 absl::Status Check(const v1::FetchPendingKeysRequest& request) {
   if (request.limit() > kPendingKeysMax) return InvalidArgument("limit is over 1024");
+  if (static_cast<uint32_t>(request.cursors_size()) > 2 * kShardsMax) {
+    return InvalidArgument("cursors: more than 131072");
+  }
   return static_cast<size_t>(request.skip_keys_size()) > kSkippedKeysMax
              ? InvalidArgument("skip_keys: more than 4096")
              : absl::OkStatus();
@@ -247,19 +262,20 @@ void ReadReplicationBacklog(const MasterMachine& machine,
 std::vector<Prefetch> PlanPendingPrefetch(const MasterMachine& machine,
                                           const v1::FetchPendingKeysRequest& request) {
   std::vector<Prefetch> plan;
-  const std::vector<const Shard*> shards = ShardsWith(machine, request.target(), Queue::kFresh);
+  const std::vector<QueueStart> shards = ShardsWith(machine, request, Queue::kFresh);
   const size_t limit = std::min<size_t>(request.limit(), kFetchedKeysMax);
   const size_t share = ShareOf(limit, shards.size());
   const auto skipped = std::make_shared<absl::flat_hash_set<absl::string_view>>(
       request.skip_keys().begin(), request.skip_keys().end());
   size_t planned = 0;
-  for (const Shard* shard : shards) {
+  for (const QueueStart& from : shards) {
+    const Shard* const shard = from.shard;
     if (planned >= limit || shard->objects().database() == nullptr) break;
     const PendingKeys pending(shard->auxiliary(), *FindServed(*shard, request.target()));
     planned += std::min<uint64_t>(share, pending.CountOf(Queue::kFresh));
     const std::string queue = pending.QueuePrefix(Queue::kFresh);
     plan.emplace_back([reader = std::make_unique<AuxiliaryTable::Reader>(shard->auxiliary(), queue),
-                       start = queue + OrderedBytes(pending.FirstOf(Queue::kFresh)),
+                       start = queue + from.after,
                        prefixes = std::array{RecordKey(shard->auxiliary().records().id(),
                                                        pending.RecordPosition("")),
                                              RecordKey(shard->objects().id(), "")},
@@ -267,7 +283,8 @@ std::vector<Prefetch> PlanPendingPrefetch(const MasterMachine& machine,
                        left = share]() mutable {
       absl::Status status;
       status.Update(reader->Scan(start, [&](absl::string_view position, absl::string_view) {
-        const absl::string_view key = position.substr(start.size());
+        const absl::string_view key =
+            position.substr(PendingKeys::kKindPrefixBytes + sizeof(uint64_t));
         if (skipped->contains(key)) return true;
         for (const std::string& prefix : prefixes) {
           status.Update(
@@ -286,12 +303,13 @@ void ReadPendingKeys(const MasterMachine& machine, const v1::FetchPendingKeysReq
                      const std::set<ShardId>& withheld) {
   constexpr uint64_t kNever = std::numeric_limits<uint64_t>::max();
   const size_t limit = std::min<size_t>(request.limit(), kFetchedKeysMax);
+  response.set_supports_cursors(true);
   Fetch fetch(machine, request, withheld, response);
   if (request.selection() == v1::FetchPendingKeysRequest::SELECTION_FAILING) {
     return fetch.Add(Queue::kFailing, kNever, limit);
   }
   // Neither kind of key may starve the other.
-  const bool has_fresh = !ShardsWith(machine, request.target(), Queue::kFresh, withheld).empty();
+  const bool has_fresh = !ShardsWith(machine, request, Queue::kFresh, withheld).empty();
   fetch.Add(Queue::kRetries, unix_ms, has_fresh ? (limit + 2) / 4 : limit);
   fetch.Add(Queue::kFresh, kNever, limit);
 }

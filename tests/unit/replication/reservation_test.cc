@@ -190,15 +190,13 @@ TEST(ReservationRoomTest, LastsAsLongAsAFetchCanSkipAllKeys) {
     key.set_key(std::to_string(i));
     ASSERT_TRUE(reservation.Add(key));
   }
-  EXPECT_EQ(reservation.Room(0), 96u);
-  EXPECT_EQ(reservation.Room(90), 6u);
-  EXPECT_EQ(reservation.Room(100), 0u);
+  EXPECT_EQ(reservation.Room(), 96u);
 }
 
 TEST(ReservationRoomTest, EndsBeforeLongKeysExceedAMessage) {
   Reservation reservation;
   v1::PendingKey key;
-  while (size_t room = reservation.Room(0)) {
+  while (size_t room = reservation.Room()) {
     for (; room > 0; --room) {
       key.set_key(std::to_string(reservation.key_count()) + std::string(1100, 'k'));
       ASSERT_TRUE(reservation.Add(key));
