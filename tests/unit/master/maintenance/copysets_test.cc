@@ -76,7 +76,7 @@ TEST(CopysetsTest, AreTheSameInEveryRelease) {
   for (const ServerView& disk : model.disks) {
     for (const Copysets::Id set : sets->SetsOf(disk.server)) digest = digest * 31 + set;
   }
-  EXPECT_EQ(digest, 0u);
+  EXPECT_EQ(digest, 562023192u);
 }
 
 TEST(CopysetsTest, TheSurplusReplicaIsTheOneOutsideTheSet) {
