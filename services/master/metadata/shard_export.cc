@@ -7,6 +7,26 @@
 // Writing a shard's image.
 
 namespace ballast::master {
+namespace {
+
+auto DoomedRecordsOf(const DoomedList& list) {
+  return [cut = std::make_unique<DoomedCut>(list)](mlog::ImageRecord& record) {
+    std::optional<mlog::Doomed> doomed = cut->Next();
+    if (!doomed.has_value()) return false;
+    *record.mutable_doomed() = *std::move(doomed);
+    return true;
+  };
+}
+
+auto RuleRecordsOf(RuleTable::Entries entries) {
+  return [entries = std::move(entries), next = size_t{0}](mlog::ImageRecord& record) mutable {
+    if (next == entries.size()) return false;
+    *record.mutable_bucket_rules() = *entries[next++];
+    return true;
+  };
+}
+
+}  // namespace
 
 std::unique_ptr<ShardPieces> Shard::BeginImage(const ImageStamp& stamp) const {
   return BeginPieces(stamp, /*with_tables=*/true);
@@ -70,7 +90,8 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
     *record.mutable_draft() = std::move(draft);
     tail.Append(record);
   });
-  ImageWriter drafts = std::exchange(tail, {});
+  std::list<ShardPieces::Section> sections;
+  sections.push_back({std::exchange(tail, {}), DoomedRecordsOf(doomed_)});
   trims_.ForEach([&](uint64_t sequence, ServerIndex server, uint32_t keep) {
     record.Clear();
     record.mutable_trim()->set_handle(ChunkHandle(id_, sequence).value());
@@ -83,10 +104,8 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
     *record.mutable_session() = std::move(session);
     tail.Append(record);
   });
-  for (const auto& rules : stamp.shares_rules ? rules_.differences() : rules_.entries()) {
-    *record.mutable_bucket_rules() = *rules;
-    tail.Append(record);
-  }
+  sections.push_back({std::exchange(tail, {}),
+                      RuleRecordsOf(stamp.shares_rules ? rules_.differences() : rules_.entries())});
   for (const auto& [target, queue] : events_.queues()) {
     for (const auto& [sequence, bytes] : queue.events) {
       *record.mutable_event() = EventQueues::Parse(bytes);
@@ -113,7 +132,7 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
                 received_.size() == 0 ? 0 : move_.received_bytes, auxiliary_.records())
           : std::make_unique<ShardPieces>(std::move(head), none, none, chunks_, std::move(tail),
                                           none, 0);
-  pieces->AddBeforeTail(std::move(drafts), doomed_);
+  pieces->AddBeforeTail(std::move(sections));
   return pieces;
 }
 

@@ -72,11 +72,6 @@ ShardPieces::ShardPieces(ImageWriter head, const ObjectTable& objects, const Obj
       objects_left_(objects.size() + versions.size() + auxiliary.size()),
       chunks_left_(chunks.size()) {}
 
-void ShardPieces::AddBeforeTail(ImageWriter drafts, const DoomedList& doomed) {
-  drafts_ = std::move(drafts);
-  if (doomed.size() > 0) doomed_.emplace(doomed);
-}
-
 uint64_t ShardPieces::BytesLeft() const {
   uint64_t bytes = 1 + (tail_.has_value() ? tail_->size() : 0) + chunks_left_ * kChunkBytes;
   if (objects_read_ > 0) bytes += objects_left_ * (object_bytes_ / objects_read_);
@@ -152,14 +147,9 @@ absl::Status ShardPieces::Fill(size_t bytes, store::BlockingRead* pending) {
       chunks_.reset();
     }
   }
-  if (has_room()) writer_.Append(std::exchange(drafts_, {}));
-  while (has_room() && doomed_.has_value()) {
-    if (std::optional<mlog::Doomed> doomed = doomed_->Next()) {
-      *record.mutable_doomed() = *std::move(doomed);
-      writer_.Append(record);
-    } else {
-      doomed_.reset();
-    }
+  while (has_room() && !sections_.empty()) {
+    writer_.Append(std::exchange(sections_.front().first, {}));
+    sections_.front().next(record) ? writer_.Append(record) : sections_.pop_front();
   }
   if (!has_room()) return absl::OkStatus();
   if (tail_.has_value()) {

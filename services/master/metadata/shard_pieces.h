@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,7 +12,6 @@
 #include "common/raft/state_machine.h"
 #include "protos/master_log.pb.h"
 #include "services/master/metadata/chunk_table.h"
-#include "services/master/metadata/doomed_list.h"
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/object_table.h"
 
@@ -38,8 +38,13 @@ class ShardPieces : public ImagePieces {
               const ChunkTable& chunks, ImageWriter tail, const ObjectTable& received,
               uint64_t received_bytes, const ObjectTable& auxiliary = {});
 
+  // Some records, and then many more, which are serialized when their turn has come.
+  struct Section {
+    ImageWriter first;
+    absl::AnyInvocable<bool(v1::master_log::ImageRecord&)> next;  // false: there is none left
+  };
   // These go between the chunks and the tail. Requires: nothing was read yet.
-  void AddBeforeTail(ImageWriter drafts, const DoomedList& doomed);
+  void AddBeforeTail(std::list<Section> sections) { sections_ = std::move(sections); }
 
   std::string Next(size_t bytes) override;
   absl::StatusOr<std::string> TryNext(size_t bytes) override;
@@ -64,8 +69,7 @@ class ShardPieces : public ImagePieces {
   std::optional<ChunkCut> chunks_;
   v1::master_log::ImageRecord page_;  // of chunks; incomplete
   uint64_t next_sequence_ = 0;        // that its next column stands for
-  ImageWriter drafts_;
-  std::optional<DoomedCut> doomed_;
+  std::list<Section> sections_;
   std::optional<ImageWriter> tail_;
   ObjectCut received_;
   uint64_t received_bytes_left_;
