@@ -133,6 +133,30 @@ TEST_F(StoredEventsTest, MoreRejectedEventsThanAFetchHoldsDelayOnlyTheirOwnKeys)
   EXPECT_EQ(Records(), 0u);
 }
 
+TEST_F(StoredEventsTest, ARetryKeepsItsDelayInAGroupWithAYoungerClock) {
+  Write("b/k");
+  now_ms += 86'400'000;
+  Report({}, Fetch(kFreshLane));
+  TestMachine to(1, /*owned=*/false, /*group=*/2);
+  to.Configure({1});
+  to.Configure({2});
+  Configure({2});
+  mlog::Command receive, install;
+  const std::string image = machine.TakeImage("shard-00000");
+  receive.mutable_receive_shard()->set_version(2);
+  receive.mutable_receive_shard()->set_data(image);
+  receive.mutable_receive_shard()->set_last(true);
+  receive.mutable_receive_shard()->set_crc32c(ComputeCrc32c(image).value);
+  install.mutable_install_shard()->set_version(2);
+  install.mutable_install_shard()->set_digest(ComputeCrc32c(image).value);
+  for (const mlog::Command& step : {receive, install}) ASSERT_THAT(to.Apply(step), Succeeded());
+  for (const uint64_t delay_ms : {0, 250}) {
+    v1::FetchEventsResponse response;
+    ReadEvents(to.machine, FetchOf(kRetryLane), to.now_ms + delay_ms, response);
+    EXPECT_EQ(response.events_size(), delay_ms == 0 ? 0 : 1);
+  }
+}
+
 TEST_F(StoredEventsTest, AnEndpointWithoutLanesGetsFailingKeysAndMayAcknowledgeInAnyOrder) {
   Write("b/k", 3);
   Report({}, {Fetch(kFreshLane).at(0)});
