@@ -38,6 +38,7 @@ std::optional<mlog::Result> SpareDrafts::TryBegin(const v1::BeginWriteRequest& r
   const Shard& shard = *machine_.FindShard(ShardId(command.shard()));
   // The log responds to the retry of a logged request, and reports an expired session.
   if (!shard.sessions().IsNew(command.request())) return std::nullopt;
+  if (shard.drafts().size() >= kDraftsPerShardMax) return std::nullopt;
 
   const uint64_t now_ms = proposer_.NowMs();
   const uint32_t handle_count = begin.chunk_count() + begin.fragment_count();
@@ -78,10 +79,9 @@ bool SpareDrafts::Fill(Stock& stock, ShardId id, uint32_t handle_count, uint64_t
   Slot& slot = stock.slots[id.value()];
   if (now_ms < slot.usable_until_ms) return false;
   const Shard* const shard = machine_.FindShard(id);
-  if (shard == nullptr || !shard->owned() ||
-      shard->drafts().spares().size() >= kSparesPerShardMax) {
-    return false;
-  }
+  // Small objects gain the most, so other sizes must not crowd them out.
+  const size_t limit = handle_count == 1 ? kSparesPerShardMax : kSparesPerShardMax / 2;
+  if (shard == nullptr || !shard->owned() || shard->drafts().spares().size() >= limit) return false;
   mlog::Command command;
   command.set_shard(id.value());
   command.mutable_reserve_draft()->set_handle_count(handle_count);

@@ -220,6 +220,9 @@ mlog::Result Shard::SealChunks(const mlog::Command::SealChunks& op, uint64_t now
     draft = &bound.emplace(spare->BoundTo(op.binding()));
   }
   if (draft == nullptr) return DraftEnded();
+  if (op.has_binding() && op.binding().key() != draft->key) {
+    return Refusal(v1::REASON_INVALID_ARGUMENT, "the draft is not of this object");
+  }
   if (static_cast<size_t>(op.chunks_size()) > kSealChunksMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "more than 256 chunks");
   }

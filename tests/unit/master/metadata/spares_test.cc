@@ -47,7 +47,7 @@ TEST_F(SparesTest, ASpareSurvivesItsImageAndIsBoundOnce) {
   ASSERT_OK(machine.RestoreImage("shard-00000", machine.TakeImage("shard-00000")));
   EXPECT_EQ(ReasonOf(ToStatus(Seal(spare, {{1, 0, 10, 0}}))), v1::REASON_INVALID_ARGUMENT);
   ASSERT_THAT(Bind(spare, "k"), Succeeded());
-  Bind(spare, "other");
+  EXPECT_EQ(ReasonOf(ToStatus(Bind(spare, "other"))), v1::REASON_INVALID_ARGUMENT);
   EXPECT_THAT(Allocate(spare, 1), Succeeded());
   EXPECT_THAT(Seal(spare, {{1, 0, 10, 0}}), Succeeded());
   ASSERT_OK(machine.RestoreImage("shard-00000", machine.TakeImage("shard-00000")));
