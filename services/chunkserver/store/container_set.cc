@@ -202,7 +202,11 @@ std::optional<ContainerSet::Container> ContainerSet::FindRemovable(uint32_t numb
 bool ContainerSet::UnlinkIfLast(uint32_t number, absl::Span<const ContainerRecord> records) {
   uint64_t live_bytes = 0;
   for (const ContainerRecord& record : records) live_bytes += LiveBytes(record.length_bytes);
-  if (!FindRemovable(number, live_bytes).has_value()) return false;
+  const std::optional<Container> before = FindRemovable(number, live_bytes);
+  if (!before.has_value()) return false;
+  // The next write would wait for a new container, and little space would be freed.
+  if (before->usage.active && before->usage.file_bytes < options_.packing.container_bytes / 8)
+    return false;
   Deactivate(number);
   // Again, because a record may have been appended in between.
   const std::optional<Container> container = FindRemovable(number, live_bytes);

@@ -87,7 +87,7 @@ class ContainerSet {
   // Durably removes a container that is not active and has no live records; otherwise does nothing
   // and returns false. One with unidentified bytes is moved to the quarantine directory.
   absl::StatusOr<bool> RemoveIfEmpty(uint32_t number);
-  // Unlinks and unregisters the container, also an active one, if it is certain to hold nothing but these
+  // Unlinks and unregisters the container, unless it has just been begun, if it is certain to hold nothing but these
   // live records. Durable after a sync of the directory. False: the file is unchanged. Blocks.
   bool UnlinkIfLast(uint32_t number, absl::Span<const ContainerRecord> records);
 

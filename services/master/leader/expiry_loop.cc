@@ -15,7 +15,7 @@ constexpr uint64_t kRenewalMsMax = 30'000;
 // The most that the lock clock loses when the leader stops.
 constexpr uint64_t kLockClockStepMs = 60'000;
 // Of one batch, which takes some milliseconds to apply.
-constexpr uint64_t kBatchHandlesMax = 4096;
+constexpr uint64_t kExpiryBatchHandlesMax = 4096;
 
 uint64_t CountDueHandles(const DoomedList& doomed, uint64_t now_ms, uint64_t most) {
   uint64_t handles = 0;
@@ -64,7 +64,7 @@ void ExpiryLoop::ProposeBatch() {
   if (!running_ || !proposer_.leading() || outstanding_ > 0) return;
   const uint64_t now_ms = proposer_.NowMs();
   const uint32_t shard_count = machine_.shard_count();
-  const uint64_t handles = std::min(handles_left_, kBatchHandlesMax);
+  const uint64_t handles = std::min(handles_left_, kExpiryBatchHandlesMax);
   uint64_t handles_left = handles;
   // Ends with the handles, too, so that the next tick goes on behind: a full circle would begin
   // where this one did, and the first shards could use all handles up for ever.
