@@ -138,23 +138,29 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
     }));
   }
   if (status.controller.ok()) parts.push_back(StartStatusPart(call, AddRotationStatus));
+  // Until the disks have reported, an intact record may be unreadable.
+  const bool reported =
+      std::ranges::none_of(status.members, [](const client::MemberStatus& member) {
+        return member.status.ok() && member.status->shards_unsettled() > 0;
+      });
+  const bool may_check = status.controller.ok() && serves;
   client::Cancellation stop_checks;
   const client::Cancellation::Hook hook(&call.cancel, [&stop_checks] { stop_checks.Cancel(); });
   Call checking{call.client, stop_checks, call.timeout, call.controllers};
   std::vector<StatusPart> checks;
-  if (status.controller.ok() && serves) checks = StartRecordChecks(checking);
+  if (may_check && reported) checks = StartRecordChecks(checking);
 
   DiscountOwnRecords(call, status);
   const auto groups = client::GetMaintenance(call.client, status, &call.cancel);
   const client::Redundancy redundancy =
       client::GetRedundancy(call.client, status, groups, &call.cancel);
   if (!redundancy.known) stop_checks.Cancel();
+  if (may_check && !reported && redundancy.known) checks = StartRecordChecks(checking);
   api::GetStatusResponse response = StatusResponse(status, groups, &redundancy);
   if (status.controller.ok() && !status.nodes.empty()) {
     AddMasterGroups(call, response).IgnoreError();
   }
   MergeStatusParts(parts, response);
-  // Until the disks have reported, an intact record may be unreadable.
   if (redundancy.known) MergeStatusParts(checks, response);
   return response;
 }

@@ -13,7 +13,8 @@ constexpr size_t kRecordsPerVisit = 8;
 }  // namespace
 
 ChunkTally::ChunkTally(const Shard& shard, const ServerDirectory& directory,
-                       const ProtectionPolicy& policy) {
+                       const ProtectionPolicy& policy)
+    : doomed_(std::make_unique<DoomedCut>(shard.doomed())) {
   const DefaultReplicas setting =
       shard.DefaultOf(directory.settings().default_replicas(), directory.registry().version());
   for (const ObjectTable* const table : {&shard.objects(), &shard.versions().records()}) {
@@ -29,7 +30,10 @@ ChunkTally::ChunkTally(const Shard& shard, const ServerDirectory& directory,
     }
   }
   uint64_t others = shard.doomed().handle_count();
-  shard.drafts().ForEach([&](const Draft& draft) { others += draft.sealed_count(); });
+  shard.drafts().ForEach([&](const Draft& draft) {
+    others += draft.sealed_count();
+    draft.ForEachSealedRun([&](const Draft::PositionedRun& part) { Exclude(part.run); });
+  });
   one_chunk_each_ = shard.chunks().chunk_count() == objects_ + others;
 }
 
@@ -39,16 +43,16 @@ void ChunkTally::Exclude(const Run& run) {
 
 bool ChunkTally::Step(const Shard& shard, StrengthMeter& meter, size_t& visits, size_t visits_max) {
   if (objects_ == 0 || ambiguous_) return false;
-  if (next_doomed_.has_value()) {
-    const DoomedList::Entries& doomed = shard.doomed().entries();
-    for (auto it = doomed.lower_bound(*next_doomed_); it != doomed.end(); ++it) {
-      next_doomed_ = it->first;
-      if (visits >= visits_max) return true;
-      for (const Run& run : it->second.chunks) Exclude(run);
-      visits += 1 + CountOf(it->second.chunks) / kRecordsPerVisit;
+  while (doomed_ != nullptr) {
+    if (visits >= visits_max) return true;
+    const std::optional<mlog::Doomed> doomed = doomed_->Next();
+    if (!doomed.has_value()) break;
+    for (const mlog::Run& run : doomed->chunks()) {
+      Exclude({run.first_sequence(), run.count()});
+      visits += 1 + run.count() / kRecordsPerVisit;
     }
-    next_doomed_.reset();
   }
+  doomed_.reset();
   size_t records = 0;
   bool paused = false;
   const auto visit = [&](uint64_t sequence, const ChunkRecord& chunk) {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 
@@ -21,14 +22,13 @@ class ChunkTally {
 
   ChunkTally(const Shard& shard, const ServerDirectory& directory, const ProtectionPolicy& policy);
 
-  // For the chunks of drafts, before the first step.
-  void Exclude(const Run& run);
   // Adds its work to `visits`. True: it has reached `visits_max` before the end.
   bool Step(const Shard& shard, StrengthMeter& meter, size_t& visits, size_t visits_max);
   // After the last step. None if that depends on which chunk belongs to which object.
   std::optional<Counts> Objects() const;
 
  private:
+  void Exclude(const Run& run);
   void Count(uint64_t sequence, const ChunkRecord& chunk, StrengthMeter& meter);
 
   uint64_t objects_ = 0;  // that are not inline
@@ -36,8 +36,7 @@ class ChunkTally {
   bool ambiguous_ = false;  // a record does not tell how many copies its object wants
   std::map<uint32_t, std::set<ErasureProfile>> goals_;  // that objects may have, by wanted replicas
   absl::flat_hash_map<uint64_t, uint64_t> excluded_;    // bits, by sequence / 64
-  std::optional<DoomedList::Position> next_doomed_ =
-      DoomedList::Position();  // none: all are excluded
+  std::unique_ptr<DoomedCut> doomed_;                   // null: all of them are excluded
   uint64_t next_sequence_ = 0;
   Counts chunks_;
 };

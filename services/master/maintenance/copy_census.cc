@@ -85,7 +85,6 @@ const Shard* CopyCensus::FindCountable(ShardId id, const Slice& slice) const {
 
 bool CopyCensus::CountInMemory(const Shard& shard, Slice& slice) {
   StrengthMeter meter(shard, slice.fleet, failed_);
-  if (summary_ && !tally_.has_value()) tally_.emplace(shard, slice.fleet.directory(), slice.policy);
   // Before the objects, so that a draft that is committed meanwhile is not missed.
   while (const Draft* draft = after_draft_ ? shard.drafts().After(*after_draft_) : nullptr) {
     CountDraft(shard, *draft, meter, slice);
@@ -94,6 +93,7 @@ bool CopyCensus::CountInMemory(const Shard& shard, Slice& slice) {
     if (slice.spent()) return true;
   }
   after_draft_.reset();
+  if (summary_ && !tally_.has_value()) tally_.emplace(shard, slice.fleet.directory(), slice.policy);
   if (tally_.has_value()) {
     if (tally_->Step(shard, meter, slice.visits, slice.visits_max)) return true;
     if (const std::optional<ChunkTally::Counts> counts = tally_->Objects()) {
@@ -173,7 +173,6 @@ void CopyCensus::CountDraft(const Shard& shard, const Draft& draft, StrengthMete
   if (outdated) weakest.copies = weakest.devices = weakest.zones = static_cast<int>(wanted);
   draft.ForEachSealedRun([&](const Draft::PositionedRun& part) {
     MeasureRun(shard, part.run, wanted, std::nullopt, meter, weakest);
-    if (tally_.has_value()) tally_->Exclude(part.run);
   });
   // Every crash leaves empty drafts behind, and one that has lost a chunk cannot be committed.
   const bool counts = draft.sealed_count() > 0 || (outdated && draft.is_upload());

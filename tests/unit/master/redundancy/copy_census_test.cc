@@ -91,6 +91,16 @@ TEST_F(CopyCensusTest, ARaisedSettingCountsBeforeItIsLogged) {
   EXPECT_EQ(Census().objects_below_wanted(), 1u);
 }
 
+TEST_F(CopyCensusTest, ASummaryHasADraftThatIsCommittedBeforeItsTurn) {
+  Prepare(NewKey(), 2, kDefault, {{1, 2}});
+  const mlog::Command commit = Prepare(NewKey(), 2, kDefault);
+  CopyCensus census({}, /*summary=*/true);
+  ASSERT_TRUE(census.Step(machine_, leader().fleet, 1));
+  ASSERT_THAT(Apply(commit), Succeeded());
+  ASSERT_FALSE(census.Step(machine_, leader().fleet, 100));
+  EXPECT_THAT(census.result().objects_by_copies(), ElementsAre(0, 1, 1));
+}
+
 TEST_F(CopyCensusTest, CopiesOnOneDeviceCountOnce) {
   PutObject(2, kDefault, {{1, 2}});
   PutObject(2, kDefault, {{1, 3}});
