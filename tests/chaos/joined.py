@@ -22,7 +22,7 @@ from loop_disk import LoopDisk, without_loop_devices
 from machine_faults import damage_files, fill, unfill
 from machines import Machine, has_designed_voters
 from machines_case import FOUNDER
-from s3_load import SIZES_WITH_STRIPES, Load
+from s3_load import PAUSE_SECONDS, SIZES_WITH_STRIPES, Load
 
 HEAL_SECONDS = 180
 # What a process may use, as factor and addend of the most that any used before the first fault. Each disk keeps up to
@@ -47,7 +47,7 @@ class JoinedChaos:
 
     def __init__(self, scratch, seed):
         self.rng = random.Random(seed)
-        self.load = Load(SIZES_WITH_STRIPES)
+        self.load = Load(SIZES_WITH_STRIPES, PAUSE_SECONDS)
         self.machines = [Machine(name, scratch, BINARIES, disk_count=2, in_memory=False) for name in "abc"]
         self.disks = {machine: [LoopDisk(path, Path("/run", f"{machine}-{path.name}.img")) for path in machine.disks]
                       for machine in self.machines}

@@ -12,7 +12,7 @@ ballast_add_test(chaos_e2e LABEL integration TIMEOUT 600
   COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/tests/chaos/chaos.py 0.4
   --seed 7 --clients 2 --gap 2 --leave-surplus)
 ballast_add_test(chaos_ballastd_e2e LABEL integration
-  COMMAND ${BALLAST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/disks/store_chaos.py 0.4 --seed 7 --disks 2)
+  COMMAND ${BALLAST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/disks/store_chaos.py 0.4 --seed 7 --disks 2 --pause 0.1)
 ballast_add_test(chaos_claims_e2e LABEL integration TIMEOUT 900
   COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/tests/chaos/claims.py --short --seed 7 --jobs 3)
 

@@ -4,6 +4,7 @@ read through the others, and they compare every byte."""
 
 import random
 import threading
+import time
 
 import boto3
 from botocore.config import Config
@@ -16,6 +17,8 @@ SIZES_WITH_STRIPES = (*SIZES, 1_200_000, 2_500_000)
 PART_BYTES = 5 << 20
 PAUSE_SECONDS = scaled(0.25, 0.05)
 PAUSE_SECONDS_WHILE_AWAITED = 0.02
+PAUSE_SECONDS_WHILE_CALM = scaled(1, 0.05)
+CALM_AFTER_SECONDS = 2  # since a machine was added or released
 
 
 def s3_client(machine, key=ACCESS_KEY, secret=SECRET_KEY):
@@ -64,10 +67,21 @@ class Client(threading.Thread):
         self.goal = 0  # of requests
 
     def pause_seconds(self):
-        return PAUSE_SECONDS_WHILE_AWAITED if self.requests < self.goal else self.load.pause_seconds
+        if self.requests < self.goal:
+            return PAUSE_SECONDS_WHILE_AWAITED
+        calm = time.monotonic() - self.load.changed_at > CALM_AFTER_SECONDS
+        return self.load.pause_seconds or (PAUSE_SECONDS_WHILE_CALM if calm else PAUSE_SECONDS)
+
+    def pause(self):
+        """Notices when the pause becomes shorter. False if the client is to finish."""
+        begin = time.monotonic()
+        while (left := begin + self.pause_seconds() - time.monotonic()) > 0:
+            if self.finishing.wait(min(left, PAUSE_SECONDS)):
+                break
+        return not self.finishing.is_set()
 
     def run(self):
-        while not self.finishing.wait(self.pause_seconds()):
+        while self.pause():
             entry = self.load.choose(self.rng)
             if not entry.lock.acquire(blocking=False):
                 continue
@@ -111,9 +125,10 @@ class Client(threading.Thread):
 class Load:
     """Every request to a machine between `add` and `release` must succeed."""
 
-    def __init__(self, sizes=SIZES):
+    def __init__(self, sizes=SIZES, pause_seconds=None):
         self.sizes = sizes
-        self.pause_seconds = PAUSE_SECONDS  # of each client between its requests
+        self.pause_seconds = pause_seconds  # of each client between its requests, if that is to be constant
+        self.changed_at = time.monotonic()
         self.failures = []
         self._entries = []
         self._entries_lock = threading.Lock()
@@ -128,6 +143,7 @@ class Load:
             return rng.choice(self._entries)
 
     def add(self, *machines):
+        self.changed_at = time.monotonic()
         for machine in machines:
             self._clients[machine] = Client(self, machine, seed=len(self._started))
             self._started.append(self._clients[machine])
@@ -135,6 +151,7 @@ class Load:
 
     def release(self, *machines):
         """Call it before a machine fails. A request in flight continues, and may fail."""
+        self.changed_at = time.monotonic()
         for machine in machines:
             if client := self._clients.pop(machine, None):
                 client.released.set()

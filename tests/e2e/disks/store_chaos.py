@@ -19,9 +19,10 @@ from s3_writer import Writer
 
 class StoreChaos(DiskCase):
 
-    def __init__(self, disk_count, seconds, seed):
+    def __init__(self, disk_count, seconds, seed, pause_seconds=Writer.PAUSE_SECONDS):
         super().__init__()
         self.disk_count, self.seconds, self.seed = disk_count, seconds, seed
+        self.pause_seconds = pause_seconds
         self.TIMEOUT_SECONDS = seconds + 600
         self.rng = random.Random(seed)
 
@@ -104,6 +105,7 @@ class StoreChaos(DiskCase):
         self.call("ballast", "settings", "--grace", "20s", "--inline-bytes", "64KiB")
         self.writers = [Writer(self.s3(KEY, SECRET), f"writer{number}", self.seed) for number in range(3)]
         for writer in self.writers:
+            writer.PAUSE_SECONDS = self.pause_seconds
             writer.start()
             self.addCleanup(writer.stop.set)
         plan = list(itertools.product((self.vanish_and_return, self.wipe_while_running, self.crash_and_replace,
@@ -138,10 +140,12 @@ def main():
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1_000_000))
     parser.add_argument("--disks", type=int, nargs="+", default=[2, 4], choices=range(2, 7),
                         help="one store for each number of disks (default: 2 4)")
+    parser.add_argument("--pause", type=float, default=Writer.PAUSE_SECONDS,
+                        help="seconds between the requests of a client (default: %(default)s)")
     options = parser.parse_args()
     print(f"chaos: ballastd, seed {options.seed}", flush=True)
     seconds = options.minutes * 60 / len(options.disks)
-    suite = unittest.TestSuite(StoreChaos(count, seconds, options.seed) for count in options.disks)
+    suite = unittest.TestSuite(StoreChaos(count, seconds, options.seed, options.pause) for count in options.disks)
     return 0 if unittest.TextTestRunner().run(suite).wasSuccessful() else 1
 
 
