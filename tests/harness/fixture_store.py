@@ -2,8 +2,10 @@
 """Runs, describes, packs and unpacks the stores in fixtures/."""
 
 import contextlib
+import errno
 import hashlib
 import json
+import os
 import socket
 import subprocess
 import tempfile
@@ -12,7 +14,7 @@ from pathlib import Path
 import boto3
 from botocore.config import Config
 
-from cluster_case import CALL_SECONDS, Cluster, poll_until
+from cluster_case import CALL_SECONDS, FULL, Cluster, poll_until
 
 FIXTURES = Path(__file__).resolve().parents[1] / "e2e/upgrade/fixtures"
 # A store records its addresses, so fixtures use fixed ones on a loopback address of their own.
@@ -48,6 +50,19 @@ def content_of(name, size):
 
 def digest(data):
     return hashlib.sha256(data).hexdigest()
+
+
+def trim_preallocation(segment):
+    """Keeps 1 MiB of the hole at the end of a log segment, which a start reads and compares in full."""
+    with open(segment, "r+b", buffering=0) as file:
+        end = 0
+        try:
+            while True:
+                end = file.seek(file.seek(end, os.SEEK_DATA), os.SEEK_HOLE)
+        except OSError as error:
+            if error.errno != errno.ENXIO:  # no further data
+                raise
+        file.truncate(min(end + (1 << 20), segment.stat().st_size))
 
 
 class FixtureStore(Cluster):
@@ -147,10 +162,13 @@ class FixtureStore(Cluster):
                         "--directory", self.folder, "layout.json", *directories], check=True)
         (FIXTURES / f"{name}.json").write_text(json.dumps(content, indent=1, sort_keys=True) + "\n")
 
-    def unpack(self, name):
-        """Returns the description that the writing release gave."""
+    def unpack(self, name, exact=FULL):
+        """Returns the description that the writing release gave. Unless `exact`, logs have less preallocated space."""
         subprocess.run(["tar", "--extract", "--file", FIXTURES / f"{name}.tar.xz", "--directory", self.folder],
                        check=True)
+        if not exact:
+            for segment in self.folder.glob("**/log/wal/*.log"):
+                trim_preallocation(segment)
         self.state = json.loads(self.path("layout.json").read_text().replace("@ROOT@", str(self.folder)))
         self._save()
         return json.loads((FIXTURES / f"{name}.json").read_text())
