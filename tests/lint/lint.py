@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Callable
 
 from clang_tidy import ClangTidy, cache_directory
-from file_selection import EXEMPT, language, new_files
+from file_selection import EXEMPT, all_files, language, new_files
 
 TOP = Path(__file__).resolve().parents[2]
 BUILD = TOP / "build/release"
@@ -39,6 +39,25 @@ def check_changed(files: list[Path], config: str, *command: str) -> str:
     for file in changed:
         results[file].touch()
     return ""
+
+
+def check_together(files: list[Path], linter: Callable[[list[Path]], str], *program: str) -> str:
+    """For a linter that follows imports. Skips it if it has passed with this version and the same possible imports."""
+    kind = language(files[0])
+    imports = [TOP / name for name in all_files(TOP) if not name.startswith("tests/e2e/") and (TOP / name).is_file() and
+               (name.endswith((".pyi", ".shellcheckrc")) or language(TOP / name) == kind)]
+    key = hashlib.sha256(subprocess.check_output([*program, "--version"]))
+    for file in [*files, TOP / "tests/lint/lint.py", TOP / "tests/lint/exempt.txt", *sorted(imports)]:
+        key.update(bytes(file).removeprefix(bytes(TOP)) + hashlib.sha256(file.read_bytes()).digest())
+    result = cache_directory() / key.hexdigest()
+    if not result.exists() and (findings := linter(files)):
+        return findings
+    result.touch()
+    return ""
+
+
+def shellcheck(files: list[Path]) -> str:
+    return failure_of("shellcheck", "-x", *files)
 
 
 def mypy(files: list[Path]) -> str:
@@ -75,9 +94,10 @@ def main(names: list[str]) -> int:
             print(f"lint: no linter for {file}")
     cxx, shell, python = ([file for file in files if language(file) == name] for name in ("c++", "shell", "python"))
     linters: list[tuple[str, list[Path], Callable[[list[Path]], str]]] = [
-        ("shellcheck", shell, lambda paths: failure_of("shellcheck", "-x", *paths)),
+        ("shellcheck", shell, lambda paths: check_together(paths, shellcheck, "shellcheck")),
         ("flake8", python, lambda paths: check_changed(paths, ".flake8", PYTHON, "-m", "flake8")),
-        ("mypy", [file for file in python if not file.is_relative_to(TOP / "tests")], mypy),
+        ("mypy", [file for file in python if not file.is_relative_to(TOP / "tests")],
+         lambda paths: check_together(paths, mypy, PYTHON, "-m", "mypy")),
         ("clang-format", cxx + only_formatted,
          lambda paths: check_changed(paths, ".clang-format", "clang-format", "--dry-run", "-Werror")),
         ("clang-tidy", cxx, lambda paths: ClangTidy(TOP, BUILD, paths).findings()),
