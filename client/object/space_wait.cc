@@ -22,6 +22,12 @@ bool SpaceWait::ShouldRetry(const absl::Status& status) {
     deadline_ = pacer.Now() + limits.space_wait.value_or(std::min(kTimeout, limits.total));
   }
   if (pacer.Now() >= *deadline_) return false;
+  // The master is already reclaiming enough. Asking would end more undo windows.
+  if (const uint32_t pause_ms = DetailOf(status)->retry_after_ms();
+      reason == v1::REASON_NO_SPACE && pause_ms > 0) {
+    pacer.Wait(std::min(absl::Milliseconds(pause_ms), kReclaimPause), cancel_);
+    return true;
+  }
   bool in_progress = false;
   const auto ask = [&](GroupId group) {
     const auto response = metadata_.Ask<v1::ReclaimSpaceResponse>(

@@ -19,6 +19,8 @@ constexpr absl::Duration kEstimateAgeMax = absl::Minutes(1);  // deleted chunks 
 // Until the disks have reported the effect of a step: with certainty, and usually.
 constexpr absl::Duration kHeadroomStepPause = absl::Seconds(10);
 constexpr absl::Duration kExhaustedStepPause = absl::Seconds(2);
+// With so many deletes in flight on a disk, its share of the last step is yet to be freed.
+constexpr size_t kBackloggedDeletes = 1000;
 // Much shorter than a writer waits for space.
 constexpr absl::Duration kExhaustedWaitMax = absl::Seconds(5);
 
@@ -62,7 +64,14 @@ bool HeadroomKeeper::Admit(absl::Span<const PlacementCandidate> candidates, size
                      leader_.fleet.FindReport(candidate.server)->compacting_bytes});
   }
   const HeadroomPlan plan = PlanHeadroom(disks, width);
-  if (plan.reclaim_bytes > 0) Reclaim(plan.reclaim_bytes, plan.exhausted);
+  const auto can_free_more = [&](const PlacementCandidate& candidate) {
+    return !has_headroom(candidate) &&
+           leader_.commands.ledger.under_way(candidate.server, CommandKind::kDelete) <
+               kBackloggedDeletes;
+  };
+  if (plan.reclaim_bytes > 0 && absl::c_any_of(candidates, can_free_more)) {
+    Reclaim(plan.reclaim_bytes, plan.exhausted);
+  }
   // Narrower writes wait too, or a stripe would become replicas, which take more space.
   const SteadyTime now = leader_.Now();
   std::erase_if(exhausted_since_,
@@ -76,6 +85,7 @@ bool HeadroomKeeper::Admit(absl::Span<const PlacementCandidate> candidates, size
 void HeadroomKeeper::Reclaim(uint64_t bytes, bool exhausted) {
   const absl::Duration pause = exhausted ? kExhaustedStepPause : kHeadroomStepPause;
   if (logging_ || (last_step_.has_value() && leader_.Now() - *last_step_ < pause)) return;
+  if (leader_.fleet.CountUnsettled() > 0) return;  // their garbage is not deleted yet
   LogInfo("master.reclaiming_space", {{"bytes", bytes}});
   logging_ = true;
   EndOldestGraces(leader_.machine(), leader_.proposer(), bytes,

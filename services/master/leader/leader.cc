@@ -348,7 +348,10 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
   ASSIGN_OR_RETURN(const std::vector<PlacementCandidate> candidates,
                    safety.Candidates(write, request.avoid_server_ids, Now(), rng_));
   if (!headroom.Admit(candidates, request.wanted_replicas)) {
-    return MakeError(v1::REASON_NO_SPACE, "the space of deleted objects is being reclaimed");
+    v1::ErrorDetail detail;
+    detail.set_reason(v1::REASON_NO_SPACE);
+    detail.set_retry_after_ms(100);  // so that the writer does not call ReclaimSpace
+    return MakeError(detail, "the space of deleted objects is being reclaimed");
   }
   space.OnPlacement(candidates, wish);
   const absl::StatusOr<Chains> chains =

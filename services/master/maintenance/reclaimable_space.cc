@@ -39,11 +39,12 @@ std::vector<const DoomedEntry*> SampleDoomed(const DoomedList& list, uint64_t co
   return sample;
 }
 
-void WeighHolders(const ChunkTable& table, uint64_t sequence, double factor,
-                  ServerWeights& weights) {
+void WeighHolders(const Shard& shard, uint64_t sequence, double factor, ServerWeights& weights) {
+  const ChunkTable& table = shard.chunks();
   const auto stripe = table.GetChunk(sequence)->stripe();
   const uint64_t end = stripe.has_value() ? stripe->end() : sequence + 1;
   for (uint64_t stored = stripe.has_value() ? stripe->first : sequence; stored < end; ++stored) {
+    if (shard.IsQuarantined(stored)) continue;  // it stays until it is purged
     const ChunkRecord record = *table.Get(stored);
     for (const ServerIndex server : record.LoggedServers())
       weights[server] += factor * record.length_bytes();
@@ -60,8 +61,8 @@ void AddDeletedBytes(const Shard& shard, uint64_t samples, std::map<ServerIndex,
     const uint64_t taken =
         std::min(chunks, SamplesFor(DoomedList::DiskBytes(*entry), sampled_bytes, samples));
     ForEachInRuns(entry->chunks, 0, taken, [&](uint64_t /*position*/, uint64_t sequence) {
-      WeighHolders(shard.chunks(), sequence,
-                   static_cast<double>(chunks) / static_cast<double>(taken), weights);
+      WeighHolders(shard, sequence, static_cast<double>(chunks) / static_cast<double>(taken),
+                   weights);
     });
   }
   for (const auto& [server, weight] : weights) {
@@ -114,7 +115,11 @@ HeadroomPlan PlanHeadroom(absl::Span<const DiskSpace> disks, size_t width) {
       plan.exhausted || ReclaimingWidens(disks, width, [](const DiskSpace& disk) {
         return disk.free_bytes + disk.compacting_bytes >= HeadroomBytes(disk.capacity_bytes);
       });
-  if (!lacks_headroom) return plan;
+  const bool helps = std::any_of(disks.begin(), disks.end(), [](const DiskSpace& disk) {
+    const uint64_t headroom = HeadroomBytes(disk.capacity_bytes);
+    return disk.free_bytes < headroom && disk.deleted_bytes > headroom / 2;
+  });
+  if (!lacks_headroom || !helps) return plan;
   for (const DiskSpace& disk : disks) {
     plan.reclaim_bytes += std::min(HeadroomBytes(disk.capacity_bytes), disk.deleted_bytes / 2);
   }

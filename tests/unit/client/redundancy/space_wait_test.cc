@@ -53,6 +53,15 @@ TEST_F(SpaceWaitTest, RefusalsOfTheMasterAreRetriedToo) {
   EXPECT_EQ(Write("small"), absl::OkStatus());
 }
 
+TEST_F(SpaceWaitTest, ARefusalWithADelayIsRetriedWithoutReclaiming) {
+  v1::ErrorDetail detail;
+  detail.set_reason(v1::REASON_NO_SPACE);
+  detail.set_retry_after_ms(100);
+  master_.Inject("BeginWrite", {MakeError(detail, "soon")}, 2);
+  EXPECT_EQ(Write(bytes_), absl::OkStatus());
+  EXPECT_EQ(calls_until_free_, 3);
+}
+
 TEST_F(SpaceWaitTest, AWriteThatNeverFitsFailsAndLeavesNoDraft) {
   calls_until_free_ = 1000;
   SetFull(true);

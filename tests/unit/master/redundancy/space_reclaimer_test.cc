@@ -279,6 +279,9 @@ TEST(HeadroomPlanTest, ReclaimsOnlyIfThatGivesWritesAnotherDiskOrDomain) {
   disks[0] = {"b", 3200, 0, 99};
   EXPECT_EQ(PlanHeadroom(disks, 3).reclaim_bytes, 0u) << "it is full of live data";
   EXPECT_FALSE(PlanHeadroom(disks, 3).exhausted);
+  disks[0] = {"b", 3200, 0, 10, 500};
+  EXPECT_EQ(PlanHeadroom(disks, 3).reclaim_bytes, 0u) << "only compaction helps";
+  EXPECT_TRUE(PlanHeadroom(disks, 3).exhausted);
 }
 
 }  // namespace
