@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/leader/spare_drafts.h"
 
+#include <set>
 #include <utility>
 
 #include "common/types/feature_level.h"
@@ -11,6 +12,9 @@ namespace {
 
 constexpr uint32_t kSpareChunksMax = kSpareHandlesMax / (1 + kFragmentsMax);
 constexpr size_t kSparesPerEntryMax = kEntryCommandsMax / 2;
+// Spares are used only for so long after a write that logged its draft. An older copy of the
+// metadata may know every spare, but is detected by that write's handles.
+constexpr uint64_t kSpareWindowMs = 10'000;
 
 mlog::Result BegunWithSpare(const Draft& spare, const mlog::Command::BeginWrite& begin) {
   const uint64_t first = spare.allocated().front().first;
@@ -44,11 +48,14 @@ std::optional<mlog::Result> SpareDrafts::TryBegin(const v1::BeginWriteRequest& r
   const uint32_t handle_count = begin.chunk_count() + begin.fragment_count();
   Stock& stock = stocks_[handle_count];
   stock.slots.resize(machine_.shard_count());
-  const bool repeated = now_ms < std::exchange(stock.wanted_until_ms, now_ms + begin.expiry_ms());
+  if (now_ms >= stock.wanted_until_ms) {
+    stock.wanted_until_ms = now_ms + kSpareWindowMs;
+    return std::nullopt;
+  }
   if (const Draft* spare = Take(stock.slots[command.shard()], shard, begin.expiry_ms(), now_ms)) {
     return BegunWithSpare(*spare, begin);
   }
-  size_t left = repeated ? kSparesPerEntryMax : 0;
+  size_t left = kSparesPerEntryMax;
   for (uint32_t id = 0; id < stock.slots.size() && left > 0; ++id) {
     if (Fill(stock, ShardId(id), handle_count, begin.expiry_ms(), now_ms)) --left;
   }
@@ -97,15 +104,20 @@ bool SpareDrafts::Fill(Stock& stock, ShardId id, uint32_t handle_count, uint64_t
 }
 
 void PlanQuarantineOfSpares(const MasterMachine& machine, std::vector<mlog::Command>& commands) {
+  std::set<uint32_t> planned;
+  for (const mlog::Command& command : commands) planned.insert(command.shard());
+  std::vector<mlog::Command> skips;
   for (uint32_t id = 0; id < machine.shard_count(); ++id) {
     const Shard* const shard = machine.FindShard(ShardId(id));
     if (shard == nullptr || !shard->serving() || shard->drafts().spares().empty()) continue;
     const uint64_t newest = shard->drafts().spares().rbegin()->second.allocated().front().first;
-    if (shard->IsQuarantined(newest)) continue;
-    mlog::Command& skip = commands.emplace_back();
+    if (planned.contains(id) || shard->IsQuarantined(newest)) continue;
+    mlog::Command& skip = skips.emplace_back();
     skip.set_shard(id);
     skip.mutable_skip_handles()->set_seen_handle(ChunkHandle(shard->id(), newest).value());
   }
+  // First, because the other commands remove the evidence by which a new leader would try again.
+  commands.insert(commands.begin(), skips.begin(), skips.end());
 }
 
 }  // namespace ballast::master

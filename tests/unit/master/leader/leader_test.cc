@@ -425,6 +425,29 @@ TEST_F(LeaderTest, WhatTheLogCannotAccountForIsQuarantined) {
   EXPECT_EQ(status(1).quarantined_count(), 1u);
 }
 
+TEST_F(LeaderTest, AWriteAfterAPauseTakesHandlesThatNoOldCopyKnows) {
+  mlog::Command open;
+  open.mutable_open_session();
+  mlog::Command begin;
+  begin.mutable_request()->set_sequence(1);
+  begin.mutable_begin_write()->set_chunk_count(1);
+  begin.mutable_begin_write()->set_expiry_ms(3'600'000);
+  StartServers(2);
+  leader().proposer().Propose(open, [&](const absl::StatusOr<mlog::Result>& result) {
+    begin.mutable_request()->set_session_id(result->session_id());
+  });
+  v1::BeginWriteRequest request;
+  request.set_accepts_spare(true);
+  const auto gets_spare_after = [&](int seconds) {
+    sim_.RunFor(absl::Seconds(seconds));
+    return leader().spares.TryBegin(request, begin).has_value();
+  };
+  EXPECT_FALSE(gets_spare_after(1));
+  EXPECT_FALSE(gets_spare_after(1));
+  EXPECT_FALSE(gets_spare_after(11));
+  EXPECT_TRUE(gets_spare_after(1));
+}
+
 TEST_F(LeaderTest, AnOldCopyOfTheMetadataKeepsWhatWasWrittenWithItsSparesInAnyShard) {
   StartServers(2);
   mlog::Command reserve;
