@@ -68,6 +68,7 @@ mlog::Result MasterMachine::SetGroupRules(mlog::Command command, RaftIndex index
       if (is_typical) model = &shard;
       mlog::Result own = ApplyToShard(command, index);
       if (refusal.code() == 0) refusal = std::move(own);
+      if (!shard.rules().shares()) unfolded_.insert(bucket);  // FoldRules attaches it
     }
     if (shard.rules().shares()) others.push_back(&shard.mutable_rules());
   }

@@ -132,7 +132,10 @@ class FixturesTest(unittest.TestCase):
         poll_until(lambda: not any(table.exists() for table in old), 20, "the old tables remain")
         expected = store.describe()["s3"]
         store.stop()
-        for table in store.folder.glob(pattern):
+        # The checkpoint that shares the bucket rules may have added a table without buckets.
+        tables = [table for table in store.folder.glob(pattern) if f"buckets/{BUCKET}".encode() in table.read_bytes()]
+        self.assertGreaterEqual(len(tables), 2)
+        for table in tables:
             content = table.read_bytes()
             garble(table, content.index(f"buckets/{BUCKET}".encode(), content.index(b"." * 8192)), 100)
         store.serve()

@@ -214,6 +214,18 @@ TEST(SharedRulesTest, RulesOfAnEarlierLevelAreSharedInImagesOnlyAfterTheNewComma
   EXPECT_EQ(CountImagesWith("photos", m.machine), 1);
 }
 
+TEST(SharedRulesTest, AShardThatArrivesWithoutRulesSharesLaterOnes) {
+  TestMachine m(5, /*owned=*/false);
+  m.Configure({1, 1, 1, 1, 0});
+  m.Apply(GroupVersioning("gone"));
+  mlog::Command removal = GroupVersioning("gone", 3);
+  removal.mutable_set_group_rules()->clear_versioning();
+  m.Apply(removal);
+  m.Configure({1, 1, 1, 1, 1});
+  EXPECT_EQ(m.Apply(GroupVersioning("photos")).shards_size(), 5);
+  EXPECT_EQ(CountImagesWith("photos", m.machine), 1);
+}
+
 TEST(SharedRulesTest, AShardIsNotLoadedWithoutTheRulesOfItsGroup) {
   TestMachine m(2);
   m.Apply(GroupVersioning("photos"));
