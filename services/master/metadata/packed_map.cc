@@ -164,7 +164,9 @@ void PackedMap::CompactSome() {
     const auto next = std::next(leaf);
     const bool is_last = next == leaves_.end();
     compact_credit_ -= static_cast<int64_t>((is_last ? leaf : next)->second.keys.size());
-    if (leaf->second.compact) {
+    // The last leaf keeps its space for appending.
+    const std::vector<uint8_t>& values = leaf->second.values;
+    if (leaf->second.compact || (is_last && values.capacity() <= values.size() * 5 / 4)) {
       compact_from_ = leaf->first + 1;
     } else {
       // The remainder is filled from its successor in the next step.

@@ -114,7 +114,7 @@ ChunkRecord StripeTable::Unpack(const Entry& entry, uint64_t sequence) {
   if (!entry.Overflows(sequence)) return record;
   const absl::Span<const uint8_t> more = overflow_.LowerBound(sequence).value();
   record.heat_ = more[0];
-  for (size_t at = 1; at < more.size() && more[at + 2] != 0; at += kOverflowReplicaBytes) {
+  for (size_t at = 1; at + 2 < more.size() && more[at + 2] != 0; at += kOverflowReplicaBytes) {
     record.servers_[slot] = LoadHalf(&more[at]);
     record.flags_[slot++] = more[at + 2];
   }
