@@ -49,6 +49,7 @@ ballast_test(master_leader_test LABEL unit FAST_HEAP
     leader/relayed_heartbeat_test.cc leader/write_safety_test.cc
   DEPS master_leader test_support)
 ballast_test(master_updates_test LABEL unit SOURCES metadata/shard_updates_test.cc metadata/spares_test.cc
+  ALONE leader/old_spares_test.cc
   DEPS master_leader test_support)
 ballast_test(master_database_test LABEL unit TIMEOUT 600
   SOURCES database/crash_test.cc database/equivalence_test.cc database/salvage_test.cc
