@@ -231,7 +231,8 @@ void RepairLoop::Tick() {
   SeeReported();
   failing_.Prune([this](ChunkHandle handle) {
     const std::optional<ChunkStatus> chunk = leader_.fleet.FindSettledChunk(handle);
-    return chunk.has_value() && ClassOf(Assess(leader_.fleet.Servers(), *chunk)).has_value();
+    const auto need = chunk ? ClassOf(Assess(leader_.fleet.Servers(), *chunk)) : std::nullopt;
+    return need == NeedClass::kGather ? leader_.rebalance.AllowsGathering() : need.has_value();
   });
   Repair();
 }

@@ -6,7 +6,6 @@
 #include <queue>
 #include <utility>
 
-#include "services/master/fleet/copysets.h"
 #include "services/master/maintenance/utilisation.h"
 
 namespace ballast::master {
@@ -21,7 +20,6 @@ struct Part {
   bool overfull = false;
   int64_t shed = 0;
   int64_t gain = 0;
-  int64_t unclaimed = 0;  // of `shed`: no server of its copysets gains it yet
 };
 
 int64_t Portions(double bytes, double portion) {
@@ -133,66 +131,19 @@ void GainMore(std::vector<Part>& parts, int64_t missing, double portion, double 
   }
 }
 
-// Divides up to `wanted` portions in proportion to what each can spare. Returns how many are missing.
-template <typename Spare, typename Take>
-int64_t DivideAmong(const std::vector<Part*>& parts, int64_t wanted, Spare spare, Take take) {
-  double left = 0;
-  for (const Part* part : parts) left += static_cast<double>(spare(*part));
-  for (Part* part : parts) {
-    const int64_t most = spare(*part);
-    if (most == 0) continue;
-    const auto own = static_cast<double>(most);
-    const int64_t share = std::min<int64_t>(
-        most, std::llround(static_cast<double>(wanted) * own / std::max(left, own)));
-    take(*part, share);
-    wanted -= share;
-    left -= own;
-  }
-  return wanted;
-}
-
 // Chunks only move within their copysets, so the fullest server may have nothing for the emptiest.
-// Each server gets what it lacks from those of its sets, first their excess, and gives them its own.
-void MatchWithinCopysets(const ClusterView& view, std::vector<Part>& parts, double portion,
-                         double lo, double hi) {
-  std::vector<Part*> by_position(view.size());
+// Instead the needs of one side limit the plan, and the other side offers all that the band allows.
+void OfferWholeBand(std::vector<Part>& parts, bool to_gainers, double portion, double lo,
+                    double hi) {
+  const auto whole = [portion](double bytes) {
+    return static_cast<int64_t>(std::clamp(bytes / portion, 0.0, 0x1p53));
+  };
   for (Part& part : parts) {
-    by_position[part.position] = &part;
-    part.unclaimed = part.shed;
-  }
-  const auto partners_of = [&](const Part& part) {
-    std::vector<Part*> partners;
-    for (const Copysets::Id set : view.copysets()->SetsOf(view.at(part.position).server)) {
-      for (const ServerIndex server : view.copysets()->members()[set]) {
-        if (Part* const other = by_position[view.PositionOf(server)]) partners.push_back(other);
-      }
+    if (to_gainers) {
+      part.shed = std::max(part.shed, whole(part.used - lo * part.capacity));
+    } else if (part.accepts) {
+      part.gain = std::max(part.gain, whole(hi * part.capacity - part.used));
     }
-    std::sort(partners.begin(), partners.end());
-    partners.erase(std::unique(partners.begin(), partners.end()), partners.end());
-    return partners;
-  };
-  const auto portions = [portion](const Part& part, double fill) {
-    return static_cast<int64_t>(std::clamp(fill * part.capacity / portion, 0.0, 0x1p53));
-  };
-  for (const Part& part : parts) {
-    if (part.gain == 0) continue;
-    const std::vector<Part*> partners = partners_of(part);
-    const int64_t missing = DivideAmong(
-        partners, part.gain, [](const Part& p) { return p.unclaimed; },
-        [](Part& p, int64_t count) { p.unclaimed -= count; });
-    DivideAmong(
-        partners, missing,
-        [&](const Part& p) { return p.gain == 0 ? portions(p, FillAfter(p, portion) - lo) : 0; },
-        [](Part& p, int64_t count) { p.shed += count; });
-  }
-  for (const Part& part : parts) {
-    if (part.unclaimed == 0) continue;
-    DivideAmong(
-        partners_of(part), part.unclaimed,
-        [&](const Part& p) {
-          return p.accepts && p.shed == 0 ? portions(p, hi - FillAfter(p, portion)) : 0;
-        },
-        [](Part& p, int64_t count) { p.gain += count; });
   }
 }
 
@@ -236,8 +187,10 @@ BalanceGoal PlanBalanceGoal(const ClusterView& view, const BalanceLimits& limits
     }
     unmatched += part.gain - part.shed;
   }
-  if (view.copysets() != nullptr) {
-    MatchWithinCopysets(view, parts, portion, lo, hi);
+  const auto is_outside = [](const Part& part) { return part.shed > 0 || part.gain > 0; };
+  if (view.copysets() != nullptr && std::ranges::any_of(parts, is_outside)) {
+    const bool to_gainers = unmatched > 0 && std::ranges::none_of(parts, &Part::overfull);
+    OfferWholeBand(parts, to_gainers, portion, lo, hi);
   } else if (unmatched > 0) {
     ShedMore(parts, unmatched, portion, target, lo);
   } else {

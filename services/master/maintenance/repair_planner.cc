@@ -110,15 +110,24 @@ TargetSearch FindTargets(const ClusterView& view, const CopyLoads& loads, const 
   return search;
 }
 
-// Within the chunk's copyset, unless only other servers have space or a new zone.
+// Whether several losses have left it unable to survive another.
+bool IsCritical(const ChunkStatus& chunk) {
+  if (!chunk.stripe.has_value()) return chunk.wanted_replicas > 2 && chunk.at_hand() == 1;
+  return chunk.stripe->layout.profile.parity > 1 &&
+         chunk.stripe->Copies([](const ReplicaStatus& r) { return r.at_hand(); }) == 1;
+}
+
+// Within the chunk's copyset, unless only other servers have space or a new zone, or a free slot for
+// a critical chunk.
 TargetSearch FindNearTargets(const ClusterView& view, const CopyLoads& loads,
                              const CopySlots& slots, const ChunkStatus& chunk, ServerIndex leaving) {
   const NearestSets sets(view, chunk, leaving);
   TargetSearch near =
       FindTargets(view, loads, slots, chunk, [&](ServerIndex s) { return sets.Contain(s); });
-  if (near.any_new_zone || sets.held() == 0) return near;
+  const bool hurries = near.found.empty() && IsCritical(chunk);
+  if ((near.any_new_zone && !hurries) || sets.held() == 0) return near;
   TargetSearch all = FindTargets(view, loads, slots, chunk, [](ServerIndex) { return true; });
-  if (all.any_new_zone || !near.any_roomy) return all;
+  if (hurries || all.any_new_zone || !near.any_roomy) return all;
   return near;
 }
 

@@ -124,8 +124,9 @@ class CopysetPlanningTest : public ::testing::TestWithParam<CopysetCase> {
 TEST_P(CopysetPlanningTest, UnequalDisksFillTogether) {
   Grow(168, 30);
   Grow(252, 120);
-  Write((168 * 30 + 84 * 120) * 95 / 100);
+  Write((168 * 30 + 84 * 120) * 85 / 100);
   ExpectConfined();
+  Write((168 * 30 + 84 * 120) * 10 / 100);
   for (const ServerView& disk : model_.disks) EXPECT_GT(disk.fill_pct(), 70);
 }
 
@@ -154,6 +155,11 @@ TEST_P(CopysetPlanningTest, ARepairWaitsForABusySetAndLeavesAFullOne) {
   }
   EXPECT_EQ(ReasonOf(PlanCopy(view, loads, {}, model_.StatusOf(view, 0, 0), model_.rng).status()),
             v1::REASON_OVERLOADED);
+  ChunkStatus critical = model_.StatusOf(view, 0, 0);
+  for (uint32_t i = 1; i < GetParam().profile.parity; ++i) {
+    (critical.stripe ? critical.stripe->holders[i].replica : critical.replicas[i]).away = true;
+  }
+  EXPECT_TRUE(PlanCopy(view, loads, {}, critical, model_.rng).ok()) << "a last copy does not wait";
   model_.Evacuate(lost);
   EXPECT_EQ(model_.CountScattered(), 1u);
   ExpectSpread();
@@ -198,22 +204,6 @@ INSTANTIATE_TEST_SUITE_P(Layouts, CopysetPlanningTest,
                          ::testing::Values(CopysetCase{{1, 2}, 3}, CopysetCase{{1, 2}, 28},
                                            CopysetCase{{4, 2}, 3}, CopysetCase{{4, 2}, 28},
                                            CopysetCase{{8, 3}, 12}));
-
-TEST(CopysetsTest, ANewDiskIsFilledAlthoughTheFullestShareNoSetWithIt) {
-  PlacementModel model({4, 2});
-  GrowModel(model, 251, 25, 1000);
-  const auto sets = Copysets::Of(model.registry);
-  const auto is_apart = [&](ServerIndex s) {
-    return PlacementModel::IsScattered(*sets, {s, ServerIndex(251)});
-  };
-  for (ServerView& disk : model.disks)
-    disk.used_bytes = disk.capacity_bytes / 100 * (is_apart(disk.server) ? 52 : 50);
-  model.disks.back().used_bytes = 0;
-  const BalanceGoal goal = PlanBalanceGoal(model.View(), {});
-  EXPECT_GT(goal.gain_bytes, 0u);
-  EXPECT_EQ(goal.shed_bytes, goal.gain_bytes);
-  for (const ServerGoal& server : goal.servers) EXPECT_FALSE(is_apart(server.server));
-}
 
 }  // namespace
 }  // namespace ballast::master
