@@ -10,8 +10,9 @@
 namespace ballast::master {
 namespace {
 
-// So many shards follow a change of the shared rules in about the time that one record takes.
-constexpr uint64_t kFollowersPerChange = 64;
+// So many followers count as one changed record. With 256 shards, a start then replays the creation
+// of less than 3,000 versioned buckets.
+constexpr uint64_t kFollowersPerChange = 16;
 
 }  // namespace
 

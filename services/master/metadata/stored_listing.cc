@@ -9,6 +9,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "common/base/status_macros.h"
+#include "common/types/reserved_keys.h"
 
 namespace ballast::master {
 namespace {
@@ -27,11 +28,14 @@ StoredListing::StoredListing(const std::vector<const ObjectTable*>& tables,
   for (const ObjectTable* table : tables) {
     if (table->size() > 0) tables_.try_emplace(table->id());
   }
+  // Background jobs list all system records, whose entries here hold their values.
+  const auto access = IsReservedKey(prefix) ? store::OrderedStore::Access::kBulk
+                                            : store::OrderedStore::Access::kNormal;
   for (const TableKind kind : {TableKind::kObjects, TableKind::kVersions}) {
     if (absl::c_any_of(tables_,
                        [kind](const auto& table) { return KindOf(table.first) == kind; })) {
-      sources_.push_back({kind, store_->NewCursor(EndOfPrefix(ListingPrefix(kind, prefix)),
-                                                  store::OrderedStore::Access::kNormal)});
+      sources_.push_back(
+          {kind, store_->NewCursor(EndOfPrefix(ListingPrefix(kind, prefix)), access)});
     }
   }
 }
