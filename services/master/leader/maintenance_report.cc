@@ -253,7 +253,18 @@ void MaintenanceReport::PlanRebalance(
 
 v1::RebalanceState MaintenanceReport::Describe(const RebalanceEpisode& episode,
                                                uint32_t moves_shown) {
-  const BalanceGoal& goal = episode.goal();
+  BalanceGoal goal = episode.goal();
+  if (episode.view().copysets() != nullptr) {
+    // One side offers more than will move, so each of its servers is shown with its proportion.
+    const auto expected = [&goal](uint64_t own, uint64_t all) {
+      const double part = static_cast<double>(goal.bytes()) / std::max(static_cast<double>(all), 1.0);
+      return static_cast<uint64_t>(static_cast<double>(own) * part);
+    };
+    for (ServerGoal& server : goal.servers) {
+      server.shed_bytes = expected(server.shed_bytes, goal.shed_bytes);
+      server.gain_bytes = expected(server.gain_bytes, goal.gain_bytes);
+    }
+  }
   const RebalanceEpisode::Progress& progress = episode.progress();
   const auto name = [this](ServerIndex server, auto& row) {
     if (const auto* const entry = leader_.fleet.directory().Find(server)) {
