@@ -560,6 +560,8 @@ export interface Capacity {
   /** How they would be stored; 1 + m stands for m + 1 copies. Set with usable_bytes. */
   data_fragments: number;
   parity_fragments: number;
+  /** The part of used_bytes that deleted objects take, and that usable_bytes counts as available. */
+  reclaimable_bytes: number;
 }
 
 export interface ChangeMemberRequest {
@@ -2955,6 +2957,13 @@ export interface ServerStatus {
   available_bytes?: number;
   /** a write has just failed on it, so new chunks may do without it */
   fails_writes: boolean;
+  /**
+   * An estimate of the part of used_bytes that only undo windows and the grace period hold. Writes take it when
+   * they need it. A master reports that of its group, and the admin service the sum.
+   */
+  deleted_bytes: number;
+  /** as in Heartbeat */
+  compacting_bytes: number;
 }
 
 export interface ServerUtilization {

@@ -46,7 +46,8 @@ class Capacity(_Message):
     usable_bytes: int
     data_fragments: int
     parity_fragments: int
-    def __init__(self, *, total_bytes: int | None = ..., used_bytes: int | None = ..., usable_bytes: int | None = ..., data_fragments: int | None = ..., parity_fragments: int | None = ...) -> None: ...
+    reclaimable_bytes: int
+    def __init__(self, *, total_bytes: int | None = ..., used_bytes: int | None = ..., usable_bytes: int | None = ..., data_fragments: int | None = ..., parity_fragments: int | None = ..., reclaimable_bytes: int | None = ...) -> None: ...
 
 class ChangeMembersRequest(_Message):
     class Change(_Enum):
@@ -817,7 +818,9 @@ class ServerStatus(_Message):
     device_id: int
     available_bytes: int
     fails_writes: bool
-    def __init__(self, *, server_id: str | None = ..., server_index: int | None = ..., address: str | None = ..., zone: str | None = ..., liveness: int | str | None = ..., admin_state: int | None = ..., capacity_bytes: int | None = ..., used_bytes: int | None = ..., utilization_pct: float | None = ..., chunk_count: int | None = ..., last_heartbeat_ms_ago: int | None = ..., health: str | None = ..., boot_epoch: int | None = ..., loading: bool | None = ..., quarantined_count: int | None = ..., name: str | None = ..., no_placement: bool | None = ..., device_id: int | None = ..., available_bytes: int | None = ..., fails_writes: bool | None = ...) -> None: ...
+    deleted_bytes: int
+    compacting_bytes: int
+    def __init__(self, *, server_id: str | None = ..., server_index: int | None = ..., address: str | None = ..., zone: str | None = ..., liveness: int | str | None = ..., admin_state: int | None = ..., capacity_bytes: int | None = ..., used_bytes: int | None = ..., utilization_pct: float | None = ..., chunk_count: int | None = ..., last_heartbeat_ms_ago: int | None = ..., health: str | None = ..., boot_epoch: int | None = ..., loading: bool | None = ..., quarantined_count: int | None = ..., name: str | None = ..., no_placement: bool | None = ..., device_id: int | None = ..., available_bytes: int | None = ..., fails_writes: bool | None = ..., deleted_bytes: int | None = ..., compacting_bytes: int | None = ...) -> None: ...
 
 class ServerUtilization(_Message):
     server_id: str
