@@ -168,8 +168,9 @@ void RaftLog::NextPiece() {
         }
         own_->bytes += file->bytes - own_->file.bytes;
         own_->file = *std::move(file);
-        if (!own_->done.empty() || growth_.verdict() != GrowthRule::Verdict::kAllowed) {
-          NextPiece();  // somebody waits
+        if (!own_->done.empty() || growth_.verdict() != GrowthRule::Verdict::kAllowed ||
+            (level_ >= kCheckpointFeatureLevel && machine_.WantsCheckpoint())) {
+          NextPiece();  // somebody waits, or the next one is already due
           return;
         }
         owner_.RunAfter(kPieceRests * (clock_.SteadyNow() - begun), [this, id, alive = alive_] {

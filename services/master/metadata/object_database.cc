@@ -285,7 +285,8 @@ void ObjectDatabase::Write(TableId table, const ObjectRecord& record) {
 void ObjectDatabase::Erase(TableId table, absl::string_view position) {
   EndSearches();
   const std::string key = RecordKey(table, position);
-  ++changes_;
+  constexpr uint64_t kEraseWeight = 6;  // its replay reads a table, and causes compactions
+  changes_ += kEraseWeight;
   store_->Erase(key);
   lost_values_.erase(key);
   if (IsListed(KindOf(table))) store_->Erase(ListingKey(table, position));
