@@ -51,6 +51,7 @@ v1::GetMaintenanceResponse MaintenanceReport::State(uint32_t moves_shown) {
   };
   add_stuck("repair or draining", leader_.repair.failing());
   add_stuck("rebalancing", leader_.rebalance.failing());
+  add_stuck("rebalancing into copysets", leader_.rebalance.failing_gathers());
   add_stuck("conversion", leader_.conversions.failing());
   for (const auto& [index, failing] : leader_.commands.failing_deletes()) {
     if (const v1::RegisteredServer* const server = leader_.fleet.directory().Find(index)) {

@@ -9,6 +9,7 @@
 #include "common/base/log.h"
 #include "common/types/error.h"
 #include "services/master/leader/leader.h"
+#include "services/master/maintenance/repair_planner.h"
 
 namespace ballast::master {
 namespace {
@@ -84,6 +85,10 @@ bool RebalanceLoop::IsWanted() const {
   return asked_ || leader_.fleet.directory().settings().rebalance_auto() != 2;
 }
 
+bool RebalanceLoop::MayGather(ChunkHandle handle) const {
+  return AllowsGathering() && !failing_gathers_.IsPaused(handle, leader_.Now());
+}
+
 bool RebalanceLoop::IsAnyNewlyOverfull() {
   const std::vector<ServerView>& servers = leader_.fleet.Servers().servers();
   return std::any_of(servers.begin(), servers.end(), [this](const ServerView& server) {
@@ -104,12 +109,15 @@ void RebalanceLoop::SeeOverfull() {
 
 void RebalanceLoop::Start() {
   asked_ = true;
+  gathering_stopped_ = false;
+  failing_gathers_.EndPauses();
   failing_.EndPauses();
   stopping_.reset();
   Tick();
 }
 
 void RebalanceLoop::Stop() {
+  gathering_stopped_ = true;
   asked_ = false;
   if (IsRunning()) {
     stopping_ = "stopped by an operator";
@@ -121,6 +129,11 @@ void RebalanceLoop::Tick() {
   const bool has_work = IsRunning() || IsWanted() || !overfull_.empty();
   failing_.Prune(
       [&](ChunkHandle handle) { return has_work && leader_.machine().HasChunk(handle); });
+  failing_gathers_.Prune([this](ChunkHandle handle) {
+    const std::optional<ChunkStatus> chunk = leader_.fleet.FindSettledChunk(handle);
+    return IsWanted() && !gathering_stopped_ && chunk.has_value() &&
+           Assess(leader_.fleet.Servers(), *chunk).need == ChunkNeed::kGather;
+  });
   if (!IsRunning()) {
     MaybeBegin();
     return;

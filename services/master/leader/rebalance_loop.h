@@ -40,7 +40,10 @@ class RebalanceLoop {
   void Stop();
 
   // Whether chunks may be gathered into copysets, which takes the same budget.
-  bool AllowsGathering() const { return IsWanted() && !IsRunning(); }
+  bool AllowsGathering() const { return IsWanted() && !IsRunning() && !gathering_stopped_; }
+  bool MayGather(ChunkHandle handle) const;
+  // Apart from repair's failures, so that they neither delay a repair nor are reported as one.
+  FailingChunks& failing_gathers() { return failing_gathers_; }
 
   // Makes a plan and does not carry it out. `done` runs on the executor, once, unless the term
   // ends. False: too many plans are being made.
@@ -94,7 +97,9 @@ class RebalanceLoop {
   SteadyTime not_before_;           // no new episode by itself
   std::set<ServerIndex> overfull_;  // servers that the last plan saw so
   bool only_overfull_ = false;      // the episode levels nothing
+  bool gathering_stopped_ = false;  // from Stop until Start
   FailingChunks failing_;
+  FailingChunks failing_gathers_;
   std::string note_;
   std::string held_;                  // why nothing may begin now, as of the last tick
   std::vector<uint64_t> heartbeats_;  // of the episode's servers when its last move ended

@@ -232,7 +232,7 @@ void RepairLoop::Tick() {
   failing_.Prune([this](ChunkHandle handle) {
     const std::optional<ChunkStatus> chunk = leader_.fleet.FindSettledChunk(handle);
     const auto need = chunk ? ClassOf(Assess(leader_.fleet.Servers(), *chunk)) : std::nullopt;
-    return need == NeedClass::kGather ? leader_.rebalance.AllowsGathering() : need.has_value();
+    return need.has_value() && need != NeedClass::kGather;
   });
   Repair();
 }
@@ -341,7 +341,7 @@ RepairQueue::Verdict RepairLoop::Take(ChunkHandle handle) {
   }
   switch (need) {
     case ChunkNeed::kGather:
-      return leader_.rebalance.AllowsGathering() ? Copy(*chunk, need) : RepairQueue::Verdict::kTaken;
+      return leader_.rebalance.MayGather(handle) ? Copy(*chunk, need) : RepairQueue::Verdict::kBlocked;
     case ChunkNeed::kCopy:
     case ChunkNeed::kDrain:
     case ChunkNeed::kSpread:
@@ -388,6 +388,7 @@ std::optional<RepairQueue::Verdict> RepairLoop::HoldFragment(const ChunkStatus& 
 RepairQueue::Verdict RepairLoop::Copy(const ChunkStatus& chunk, ChunkNeed need) {
   const ChunkHandle handle = chunk.handle;
   const CopyPurpose purpose = PurposeOf(need);
+  const bool gathers = need == ChunkNeed::kGather;
   const CopyScheduler& copies = leader_.copies.scheduler;
   const absl::StatusOr<PlannedCopy> planned =
       PlanCopy(leader_.fleet.Servers(), copies.loads(BudgetOf(purpose)), copies.limits().slots,
@@ -396,15 +397,16 @@ RepairQueue::Verdict RepairLoop::Copy(const ChunkStatus& chunk, ChunkNeed need) 
   if (planned.ok()) {
     offered = leader_.copies.OfferNow(
         {handle, planned->target, planned->trim_from, purpose},
-        life_.Guard([this, handle](const absl::StatusOr<CopyOutcome>& outcome) {
+        life_.Guard([this, handle, gathers](const absl::StatusOr<CopyOutcome>& outcome) {
+          FailingChunks& failures = gathers ? leader_.rebalance.failing_gathers() : failing_;
           const absl::Status status = outcome.ok() ? outcome->status : outcome.status();
           if (status.ok()) {
             blocked_.erase(handle);
-            failing_.OnSuccess(handle);
+            failures.OnSuccess(handle);
           } else {
             const absl::Duration pause = leader_.fleet.liveness.limits().interval;
-            Block(handle, status, pause);
-            failing_.OnFailure(handle, status, pause, leader_.Now());
+            if (!gathers) Block(handle, status, pause);
+            failures.OnFailure(handle, status, pause, leader_.Now());
           }
           queue_.Note({handle});
           repair_.Soon();
@@ -413,9 +415,8 @@ RepairQueue::Verdict RepairLoop::Copy(const ChunkStatus& chunk, ChunkNeed need) 
   if (offered.ok()) {
     return RepairQueue::Verdict::kTaken;
   }
-  if (ReasonOf(offered) == v1::REASON_OVERLOADED) {
-    return RepairQueue::Verdict::kBusy;
-  }
+  if (ReasonOf(offered) == v1::REASON_OVERLOADED) return RepairQueue::Verdict::kBusy;
+  if (gathers) return RepairQueue::Verdict::kBlocked;
   if (ReasonOf(offered) == v1::REASON_NO_SPACE) leader_.space.OnRepairBlocked();
   // No server can take it, but one with a damaged replica could if that were gone.
   const bool may_make_room = chunk.any_damaged() && chunk.counting() > 0 &&

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "common/types/feature_level.h"
 #include "common/types/limits.h"
 
@@ -15,6 +16,7 @@ constexpr size_t kSparesPerEntryMax = kEntryCommandsMax / 2;
 // Spares are used only for so long after a write that logged its draft. An older copy of the
 // metadata may know every spare, but is detected by that write's handles.
 constexpr uint64_t kSpareWindowMs = 10'000;
+constexpr uint64_t kInheritedSpareKeptMs = uint64_t{30} * 24 * 3'600'000;
 
 mlog::Result BegunWithSpare(const Draft& spare, const mlog::Command::BeginWrite& begin) {
   const uint64_t first = spare.allocated().front().first;
@@ -72,6 +74,41 @@ void SpareDrafts::OnProposing(const mlog::Command& command) {
   Fill(stock->second, shard.id(), stock->first, spare->expiry_ms, proposer_.NowMs());
 }
 
+bool SpareDrafts::Keeps(Fleet& fleet, const Shard& shard, const Draft& spare) {
+  const auto own = first_reserved_.find(shard.id());
+  const auto run = spare.allocated().front();
+  if ((own != first_reserved_.end() && spare.id.value() >= own->second.value()) ||
+      shard.IsQuarantined(run.first) ||
+      proposer_.NowMs() >= spare.due_ms() + kInheritedSpareKeptMs) {
+    return false;
+  }
+  bool used = false;
+  bool blocks_drain = false;
+  const auto visit = [&](const ReplicaMap::Special& replica) {
+    if (replica.handle > ChunkHandle(shard.id(), run.end() - 1)) return false;
+    const v1::RegisteredServer* const server = fleet.directory().Find(replica.server);
+    used = true;
+    blocks_drain = server != nullptr && server->state() == v1::SERVER_STATE_DRAINING;
+    return !blocks_drain;
+  };
+  fleet.replicas.ForEachSpecial(ChunkHandle(shard.id(), run.first), ServerIndex(), visit);
+  return used ? !blocks_drain : AwaitsReport(fleet, shard.id());
+}
+
+bool SpareDrafts::AwaitsReport(Fleet& fleet, ShardId shard) {
+  const auto is_awaited = [&](const v1::RegisteredServer* server) {
+    return server != nullptr && server->state() != v1::SERVER_STATE_REMOVED &&
+           !fleet.replicas.IsKnown(ServerIndex(server->server_index()), shard);
+  };
+  if (!fleet.directory().known() || is_awaited(fleet.directory().Find(awaited_))) return true;
+  const auto& servers = fleet.directory().registry().servers();
+  const auto found =
+      absl::c_find_if(servers, [&](const auto& server) { return is_awaited(&server); });
+  if (found == servers.end()) return false;
+  awaited_ = ServerIndex(found->server_index());
+  return true;
+}
+
 const Draft* SpareDrafts::Take(Slot& slot, const Shard& shard, uint64_t expiry_ms,
                                uint64_t now_ms) {
   if (slot.spare == DraftId() || now_ms >= slot.usable_until_ms) return nullptr;
@@ -95,11 +132,13 @@ bool SpareDrafts::Fill(Stock& stock, ShardId id, uint32_t handle_count, uint64_t
   command.mutable_reserve_draft()->set_expiry_ms(expiry_ms);
   const uint64_t until_ms = now_ms + expiry_ms;
   slot = {DraftId(), until_ms};
-  proposer_.Propose(std::move(command),
-                    life_.Guard([&slot, until_ms](const absl::StatusOr<mlog::Result>& result) {
-                      const bool reserved = result.ok() && result->code() == 0;
-                      slot = reserved ? Slot{DraftId(result->draft_id()), until_ms} : Slot();
-                    }));
+  proposer_.Propose(
+      std::move(command),
+      life_.Guard([this, &slot, id, until_ms](const absl::StatusOr<mlog::Result>& result) {
+        const bool reserved = result.ok() && result->code() == 0;
+        slot = reserved ? Slot{DraftId(result->draft_id()), until_ms} : Slot();
+        if (reserved) first_reserved_.try_emplace(id, slot.spare);
+      }));
   return true;
 }
 

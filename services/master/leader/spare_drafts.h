@@ -8,6 +8,7 @@
 
 #include "common/env/later.h"
 #include "protos/master_service.pb.h"
+#include "services/master/fleet/fleet.h"
 #include "services/master/leader/proposer.h"
 #include "services/master/metadata/master_machine.h"
 
@@ -33,6 +34,10 @@ class SpareDrafts {
   // Replaces the spare that the command binds, if any. Requires: its shard is served.
   void OnProposing(const mlog::Command& command);
 
+  // Whether a due spare must stay. If this metadata is an old copy, the chunks under another
+  // leader's spare may belong to an acknowledged write.
+  bool Keeps(Fleet& fleet, const Shard& shard, const Draft& spare);
+
  private:
   struct Slot {
     DraftId spare;                 // 0: being reserved
@@ -47,10 +52,14 @@ class SpareDrafts {
   static const Draft* Take(Slot& slot, const Shard& shard, uint64_t expiry_ms, uint64_t now_ms);
   // False if the slot is not empty, or the shard takes no spare.
   bool Fill(Stock& stock, ShardId id, uint32_t handle_count, uint64_t expiry_ms, uint64_t now_ms);
+  // Unlike Fleet::IsSettled, it also waits for dead servers.
+  bool AwaitsReport(Fleet& fleet, ShardId shard);
 
   const MasterMachine& machine_;
   Proposer& proposer_;
-  std::map<uint32_t, Stock> stocks_;  // by handle count; never erased
+  std::map<uint32_t, Stock> stocks_;           // by handle count; never erased
+  std::map<ShardId, DraftId> first_reserved_;  // in this term
+  ServerIndex awaited_;                        // AwaitsReport tries it first
   Lifetime life_;
 };
 

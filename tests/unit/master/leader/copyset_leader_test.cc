@@ -2,6 +2,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "gmock/gmock.h"
 #include "tests/support/placement_model.h"
 #include "tests/unit/master/leader/stripe_world.h"
 
@@ -76,6 +77,29 @@ TEST_F(CopysetLeaderTest, GathersOnlyWithAutomaticRebalancingAndAcrossAChangeOfL
   EXPECT_FALSE(IsScattered(HoldersOf(stripe, 6)));
   EXPECT_EQ(HoldersOf(replicated, 1).size(), 3u);
   EXPECT_FALSE(IsScattered(HoldersOf(replicated, 1)));
+}
+
+TEST_F(CopysetLeaderTest, FailedGatheringIsNotARepairAndStopPausesIt) {
+  uint32_t third = 3;
+  while (!IsScattered({ServerIndex(1), ServerIndex(2), ServerIndex(third)})) ++third;
+  Store({1, 2, third});
+  for (auto& disk : servers_) disk->refusals[v1::Command::kReplicate] = v1::REASON_COPY_FAILED;
+  settings_.set_rebalance_auto(1);
+  SetRegistry();
+  sim_.RunFor(absl::Minutes(5));
+  EXPECT_THAT(leader().report.State(0).stuck(),
+              ::testing::ElementsAre(::testing::StartsWith("rebalancing into copysets")));
+  EXPECT_TRUE(leader().repair.blocked().empty());
+
+  leader().rebalance.Stop();
+  sim_.RunFor(absl::Seconds(30));
+  const size_t attempts = Replicates();
+  sim_.RunFor(absl::Seconds(70));
+  EXPECT_EQ(Replicates(), attempts);
+  EXPECT_EQ(leader().report.State(0).stuck_size(), 0);
+
+  leader().rebalance.Start();
+  EXPECT_TRUE(sim_.RunUntilTrue([&] { return Replicates() > attempts; }, absl::Minutes(3)));
 }
 
 }  // namespace

@@ -47,5 +47,45 @@ TEST_F(OldSparesTest, AnOldCopyOfTheMetadataKeepsWhatWasWrittenWithItsSparesInAn
   EXPECT_TRUE(server(1).Holds(used));
 }
 
+class InheritedSparesTest : public HeartbeatWorld {
+ protected:
+  InheritedSparesTest() { StartServers(2); }
+
+  const Shard& SpareShard() { return *machine_.FindShard(ShardId(1)); }
+  size_t SpareCount() { return SpareShard().drafts().spares().size(); }
+  // Bypasses SpareDrafts, like an earlier leader. Returns the last spare's handle.
+  ChunkHandle Inherit(int count) {
+    mlog::Command reserve;
+    reserve.set_shard(1);
+    reserve.mutable_reserve_draft()->set_handle_count(1);
+    reserve.mutable_reserve_draft()->set_expiry_ms(10'000);
+    for (int i = 0; i < count; ++i) leader().proposer().Propose(reserve, [](const auto&) {});
+    sim_.RunFor(absl::Seconds(6));
+    return ChunkHandle(ShardId(1), SpareShard().allocated_mark());
+  }
+};
+
+TEST_F(InheritedSparesTest, OnlyAUsedOneStaysAndItBlocksNoDrain) {
+  const ChunkHandle used = Inherit(2);
+  server(1).Put(used);
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_EQ(SpareCount(), 1u);
+  EXPECT_TRUE(server(1).Holds(used));
+  EXPECT_EQ(leader().fsck.Page(ChunkHandle()).findings_size(), 0);
+  SetRegistry({{1, v1::SERVER_STATE_DRAINING}});
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_FALSE(server(1).Holds(used));
+}
+
+TEST_F(InheritedSparesTest, TheNewestStayUntilEveryServerHasReported) {
+  const ChunkHandle newest = Inherit(300);
+  LeadAnew();
+  server(2).Disconnect();
+  server(1).Connect();
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_EQ(SpareCount(), 256u);
+  EXPECT_TRUE(SpareShard().drafts().Owns(newest.sequence()));
+}
+
 }  // namespace
 }  // namespace ballast::master
