@@ -190,6 +190,11 @@ void CopyDriver::Finish(CopyEffects::Finished& finished) {
        {"purpose", CopyPurposeName(task.purpose)},
        {"bytes", finished.outcome.bytes_copied},
        {"error", status.message()}});
+  // Planning does not know the space that a server leaves free, so only its refusal shows this.
+  if (task.purpose == CopyPurpose::kRepair && ReasonOf(status) == v1::REASON_NO_SPACE &&
+      leader_.headroom.DeletedBytes(task.target) > 0) {
+    leader_.space.Reclaim(kChunkBytesMax);
+  }
   if (auto waiting = waiting_.extract(finished.copy)) {
     waiting.mapped()(std::move(finished.outcome));
   }

@@ -34,6 +34,15 @@ constexpr size_t kSkipsMax = 512;
 // Chunk servers probe their leader, and so find its successor at once.
 constexpr absl::Duration kFirstHeartbeatsWithin = absl::Seconds(2);
 
+// A write that one server will refuse takes no space. Promises for its retries would block the others.
+void PromiseIfAccepted(Fleet& fleet, const std::vector<ServerIndex>& servers, uint64_t bytes,
+                       SteadyTime now) {
+  for (const ServerIndex server : servers) {
+    if (fleet.FindReport(server)->available_bytes.value_or(bytes) < bytes) return;
+  }
+  for (const ServerIndex server : servers) fleet.Promise(server, bytes, now);
+}
+
 }  // namespace
 
 absl::Status RegistryUnknown() {
@@ -79,6 +88,8 @@ Leader::Leader(const LeaderContext& context, RaftTerm term)
       receiver(*this, context_.peers),
       tick_(context_.executor, [this] { Tick(); }) {
   context_.machine.SetObserver(this);
+  expiry.KeepSparesIf(
+      [this](const Shard& shard, const Draft& spare) { return spares.Keeps(fleet, shard, spare); });
   expiry.Start();
   history.Start();
   OnRegistryChanged();
@@ -369,8 +380,8 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
   std::vector<Placement> placements;
   for (const std::vector<ServerIndex>& chain : *chains) {
     Placement& placement = placements.emplace_back();
+    if (!request.is_fallback) PromiseIfAccepted(fleet, chain, request.chunk_bytes, Now());
     for (ServerIndex server : chain) {
-      if (!request.is_fallback) fleet.Promise(server, request.chunk_bytes, Now());
       placement.push_back(fleet.LocationOf(*fleet.directory().Find(server)));
     }
   }
@@ -390,8 +401,8 @@ std::vector<Placement> Leader::PlaceStripes(const PlacementRequest& request,
   for (const std::vector<ServerIndex>& stripe :
        PlaceStripesIn(fleet.copysets(), candidates, wish, rng_)) {
     Placement& placement = placements.emplace_back();
+    PromiseIfAccepted(fleet, stripe, wish.fragment_bytes, Now());
     for (const ServerIndex server : stripe) {
-      fleet.Promise(server, wish.fragment_bytes, Now());
       placement.push_back(fleet.LocationOf(*fleet.directory().Find(server)));
     }
   }

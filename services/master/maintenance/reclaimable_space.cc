@@ -16,6 +16,7 @@ namespace {
 constexpr uint64_t kDoomedChunksSampled = 2048;
 // More than the writes in flight to one disk.
 constexpr uint64_t kExhaustedBytesMax = MiB(256);
+constexpr uint64_t kWorthWaitingOneIn = 16;
 
 using ServerWeights = std::map<ServerIndex, double>;
 
@@ -72,15 +73,15 @@ void AddDeletedBytes(const Shard& shard, uint64_t samples, std::map<ServerIndex,
   }
 }
 
-// Whether a write gets more disks or domains if those with enough to reclaim join the `usable` ones.
-bool ReclaimingWidens(absl::Span<const DiskSpace> disks, size_t width,
+// Whether a write gets more disks or domains if those with 1/`one_in` of a headroom to reclaim join the `usable` ones.
+bool ReclaimingWidens(absl::Span<const DiskSpace> disks, size_t width, uint64_t one_in,
                       absl::FunctionRef<bool(const DiskSpace&)> usable) {
   const auto spread = [&](bool reclaimed) {
     size_t count = 0;
     std::set<absl::string_view> domains;
     for (const DiskSpace& disk : disks) {
       const bool has_enough =
-          disk.deleted_bytes + disk.compacting_bytes > HeadroomBytes(disk.capacity_bytes);
+          disk.deleted_bytes + disk.compacting_bytes > HeadroomBytes(disk.capacity_bytes) / one_in;
       if (!usable(disk) && !(reclaimed && has_enough)) continue;
       ++count;
       if (domains.size() < width) domains.insert(disk.domain);
@@ -107,21 +108,22 @@ uint64_t HeadroomBytes(uint64_t capacity_bytes) { return std::min(capacity_bytes
 
 HeadroomPlan PlanHeadroom(absl::Span<const DiskSpace> disks, size_t width) {
   HeadroomPlan plan;
-  plan.exhausted = ReclaimingWidens(disks, width, [](const DiskSpace& disk) {
+  plan.exhausted = ReclaimingWidens(disks, width, kWorthWaitingOneIn, [](const DiskSpace& disk) {
     return disk.free_bytes >= std::min(HeadroomBytes(disk.capacity_bytes) / 2, kExhaustedBytesMax);
   });
   // If compaction does not keep up, more garbage makes it copy less for each byte that it frees.
   const bool lacks_headroom =
-      plan.exhausted || ReclaimingWidens(disks, width, [](const DiskSpace& disk) {
+      plan.exhausted || ReclaimingWidens(disks, width, 1, [](const DiskSpace& disk) {
         return disk.free_bytes + disk.compacting_bytes >= HeadroomBytes(disk.capacity_bytes);
       });
   const bool helps = std::any_of(disks.begin(), disks.end(), [](const DiskSpace& disk) {
     const uint64_t headroom = HeadroomBytes(disk.capacity_bytes);
-    return disk.free_bytes < headroom && disk.deleted_bytes > headroom / 2;
+    return disk.free_bytes < headroom && disk.deleted_bytes > headroom / kWorthWaitingOneIn;
   });
   if (!lacks_headroom || !helps) return plan;
   for (const DiskSpace& disk : disks) {
-    plan.reclaim_bytes += std::min(HeadroomBytes(disk.capacity_bytes), disk.deleted_bytes / 2);
+    plan.reclaim_bytes +=
+        std::min(HeadroomBytes(disk.capacity_bytes), disk.deleted_bytes / (plan.exhausted ? 1 : 2));
   }
   return plan;
 }

@@ -30,12 +30,12 @@ struct DiskSpace {
 };
 
 struct HeadroomPlan {
-  uint64_t reclaim_bytes = 0;  // of the oldest deleted objects; at most half of them
+  uint64_t reclaim_bytes = 0;  // of the oldest deleted objects
   bool exhausted = false;      // writes have outrun reclamation, and are about to lose a disk
 };
 
 // For writes that need `width` disks, in as many domains as possible. It plans nothing if enough other disks
-// have headroom, or if deleted objects take less than the headroom of the disks that lack it.
+// have headroom, or if deleted objects take little of the disks that lack it.
 HeadroomPlan PlanHeadroom(absl::Span<const DiskSpace> disks, size_t width);
 
 }  // namespace ballast::master

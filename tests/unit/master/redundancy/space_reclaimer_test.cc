@@ -276,10 +276,10 @@ TEST(HeadroomPlanTest, ReclaimsOnlyIfThatGivesWritesAnotherDiskOrDomain) {
   EXPECT_EQ(PlanHeadroom(disks, 2).reclaim_bytes, 100u);
   disks[0].compacting_bytes = 40;
   EXPECT_EQ(PlanHeadroom(disks, 3).reclaim_bytes, 0u);
-  disks[0] = {"b", 3200, 0, 99};
+  disks[0] = {"b", 3200, 0, 5};
   EXPECT_EQ(PlanHeadroom(disks, 3).reclaim_bytes, 0u) << "it is full of live data";
   EXPECT_FALSE(PlanHeadroom(disks, 3).exhausted);
-  disks[0] = {"b", 3200, 0, 10, 500};
+  disks[0] = {"b", 3200, 0, 5, 500};
   EXPECT_EQ(PlanHeadroom(disks, 3).reclaim_bytes, 0u) << "only compaction helps";
   EXPECT_TRUE(PlanHeadroom(disks, 3).exhausted);
 }
