@@ -118,6 +118,7 @@ absl::Status Records::ForEach(absl::FunctionRef<bool(const v1::ObjectInfo&)> wan
     }
     std::vector<absl::StatusOr<BatchResult>> results;
     if (!gets.empty()) results = client_.Batch(gets, cancel);
+    if (cancel != nullptr && cancel->cancelled()) return absl::CancelledError("cancelled");
     size_t next = 0;
     for (const v1::ObjectInfo& object : objects) {
       const std::string name = object.key().substr(prefix_.size());
