@@ -114,7 +114,7 @@ bool Connection::Serve() {
   body_ = &body;
   if (head_->chunked() || head_->content_length() > kLargeBodyBytes) {
     buffers_.Join();
-    body.CallBeforeFirstRead([this] { buffers_.LimitReceiving(); });
+    body.CallBeforeFirstRead([this] { buffers_.LimitReceiving(head_->content_length()); });
   }
   Request request{head_->method(),
                   head_->target(),

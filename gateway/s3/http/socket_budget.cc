@@ -22,9 +22,18 @@ constexpr uint64_t kSocketShareBytesMin = KiB(128);
 constexpr uint64_t kSocketShareBytesAmple = MiB(4);
 // SO_BUF_LOCK. Before Linux 5.14, a limited connection stays so.
 constexpr int kBufferLockOption = 72;
+constexpr int kReceiveBufferLock = 2;
+constexpr int kWindowBytesMax = 1 << 30;
 
 void SetIntOption(int socket, int level, int name, int value) {
   setsockopt(socket, level, name, &value, sizeof(value));
+}
+
+uint64_t ReceiveBufferBytes(int socket) {
+  int bytes = 0;
+  socklen_t size = sizeof(bytes);
+  getsockopt(socket, SOL_SOCKET, SO_RCVBUF, &bytes, &size);
+  return static_cast<uint64_t>(bytes);
 }
 
 }  // namespace
@@ -55,11 +64,22 @@ int SocketBudget::Member::ShareBytes() {
                                          : static_cast<int>(std::max(share, kSocketShareBytesMin));
 }
 
-void SocketBudget::Member::LimitReceiving() {
+void SocketBudget::Member::LimitReceiving(std::optional<uint64_t> body_bytes) {
   const int bytes = ShareBytes();
-  if (std::exchange(receive_bytes_, bytes) == bytes) return;
+  if (receive_bytes_ == bytes && clamped_bytes_ == 0) return;
+  if (bytes > 0 && body_bytes.has_value() &&
+      ReceiveBufferBytes(socket_) > static_cast<uint64_t>(bytes) + clamped_bytes_ + *body_bytes) {
+    clamped_bytes_ += *body_bytes;
+    SetIntOption(socket_, SOL_SOCKET, kBufferLockOption, kReceiveBufferLock);
+    SetIntOption(socket_, IPPROTO_TCP, TCP_WINDOW_CLAMP, bytes);
+    return;
+  }
+  receive_bytes_ = bytes;
   // The kernel doubles the size.
   SetIntOption(socket_, SOL_SOCKET, bytes == 0 ? kBufferLockOption : SO_RCVBUF, bytes / 2);
+  if (std::exchange(clamped_bytes_, 0) > 0) {
+    SetIntOption(socket_, IPPROTO_TCP, TCP_WINDOW_CLAMP, kWindowBytesMax);
+  }
 }
 
 void SocketBudget::Member::LimitSending() {

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 
 #include "common/env/memory_budget.h"
 
@@ -29,8 +30,10 @@ class SocketBudget {
 
     void Join();
     // Call it just before a body is read. It may enlarge the buffer, which a waiting request would fill,
-    // and a window that has been offered cannot be withdrawn.
-    void LimitReceiving();
+    // and a window that has been offered cannot be withdrawn. So a buffer shrinks only with the body that uses
+    // up its window, or one of unknown length. Otherwise the kernel would drop packets of the next request
+    // while that waits, and the client's TCP would back off for as long again.
+    void LimitReceiving(std::optional<uint64_t> body_bytes = std::nullopt);
     // Bytes in flight are not limited.
     void LimitSending();
 
@@ -42,6 +45,7 @@ class SocketBudget {
     bool counted_ = false;
     int receive_bytes_ = 0;  // 0: the kernel decides
     int unsent_bytes_ = 0;
+    uint64_t clamped_bytes_ = 0;  // of the bodies since the window was clamped ahead of the buffer
   };
 
  private:

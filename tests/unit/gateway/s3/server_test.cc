@@ -134,23 +134,25 @@ TEST(SocketBudgetTest, StaysFarBelowTheMemoryAtWhichTheKernelDropsPackets) {
   }
 }
 
-TEST(SocketBudgetTest, ConnectionsDivideTheBudget) {
+TEST(SocketBudgetTest, ConnectionsDivideTheBudgetOnceTheirOfferedWindowsAreUsed) {
   SocketBudget budget(KiB(256));
   const int socket = ::socket(AF_INET, SOCK_STREAM, 0);
-  const auto limit = [socket](SocketBudget::Member& member) {
-    member.LimitReceiving();
+  SocketBudget::Member member(budget, socket);
+  const auto limit = [&](std::optional<uint64_t> body_bytes) {
+    member.LimitReceiving(body_bytes);
     int bytes = 0;
     socklen_t size = sizeof(bytes);
     getsockopt(socket, SOL_SOCKET, SO_RCVBUF, &bytes, &size);
     return static_cast<uint64_t>(bytes);
   };
-  SocketBudget::Member member(budget, socket);
+  EXPECT_EQ(limit(std::nullopt), KiB(256));
   {
     SocketBudget::Member other(budget, -1);
     other.Join();
-    EXPECT_EQ(limit(member), KiB(128));
+    EXPECT_EQ(limit(KiB(100)), KiB(256));
+    EXPECT_EQ(limit(KiB(100)), KiB(128));
   }
-  EXPECT_EQ(limit(member), KiB(256));
+  EXPECT_EQ(limit(KiB(100)), KiB(256));
   close(socket);
 }
 
