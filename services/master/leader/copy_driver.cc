@@ -15,6 +15,19 @@
 namespace ballast::master {
 namespace {
 
+// Whether a server other than the task's target could take its chunk.
+bool HasSpaceElsewhere(Fleet& fleet, const CopyTask& task) {
+  const std::optional<ChunkStatus> chunk = fleet.FindChunk(task.handle);
+  if (!chunk.has_value()) return true;
+  return std::ranges::any_of(fleet.Candidates({}), [&](const PlacementCandidate& other) {
+    const bool holds = chunk->Find(other.server) != nullptr ||
+                       (chunk->stripe.has_value() && chunk->stripe->HasSiblingOn(other.server));
+    return other.server != task.target && !holds &&
+           fleet.FindReport(other.server)->available_bytes.value_or(other.free_bytes) >=
+               chunk->length_bytes;
+  });
+}
+
 constexpr size_t kTextMax = 256;
 constexpr size_t kTrimsExaminedMax = 512;  // in one step, beside those that have just changed
 constexpr size_t kTrimEndsMax = 512;       // proposed and not answered yet
@@ -192,7 +205,7 @@ void CopyDriver::Finish(CopyEffects::Finished& finished) {
        {"error", status.message()}});
   // Planning does not know the space that a server leaves free, so only its refusal shows this.
   if (task.purpose == CopyPurpose::kRepair && ReasonOf(status) == v1::REASON_NO_SPACE &&
-      leader_.headroom.DeletedBytes(task.target) > 0) {
+      leader_.headroom.DeletedBytes(task.target) > 0 && !HasSpaceElsewhere(leader_.fleet, task)) {
     leader_.space.Reclaim(kChunkBytesMax);
   }
   if (auto waiting = waiting_.extract(finished.copy)) {
