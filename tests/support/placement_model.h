@@ -140,9 +140,10 @@ class PlacementModel {
   std::vector<PlacementCandidate> Candidates() const {
     std::vector<PlacementCandidate> candidates;
     for (const ServerView& d : disks) {
-      if (d.accepts)
+      if (d.accepts) {
         candidates.push_back(
             {d.server, d.zone, d.free_bytes(), false, d.capacity_bytes, false, d.domain});
+      }
     }
     return candidates;
   }
