@@ -31,6 +31,7 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     shardctl_log.proto
     master_history_log.proto
     master_parts_log.proto
+    master_records_log.proto
     master_log.proto)
 
 # The services of gateway/, which are served from their descriptors and need no stubs.

@@ -14,6 +14,7 @@
 #include "common/base/rng.h"
 #include "common/types/erasure_profile.h"
 #include "common/types/ids.h"
+#include "services/master/metadata/bundle_table.h"
 #include "services/master/metadata/chunk_record.h"
 
 namespace ballast::v1::master_log {
@@ -24,11 +25,19 @@ namespace ballast::master {
 
 class ChunkCut;
 
+// A compressed chunk's bytes before compression. Its record describes the stored bytes.
+struct ChunkContent {
+  uint32_t length_bytes = 0;
+  Crc32c crc32c;
+  friend bool operator==(const ChunkContent&, const ChunkContent&) = default;
+};
+
 // The sealed chunks of one shard, by sequence: replicated ones in RecordPages, coded ones in a StripeTable.
 //
 // An erasure-coded chunk appears as a record without replicas, and each of its fragments as a record like that of a
 // replicated chunk. Get, Update, FirstFrom and ForEach see what servers store: replicated chunks and fragments.
 // GetChunk and ForEachChunk also see coded chunks, and are for the sequences that objects name.
+// The pieces of a bundle are replicated chunks.
 //
 // Records are returned by value, or lent to a callback for the duration of the call. A callback may read the table,
 // and changes it only through the record that it was given.
@@ -43,7 +52,7 @@ class ChunkTable {
   // All records.
   size_t size() const { return size_; }
   size_t stored_count() const { return size_ - coded_count_; }    // without coded chunks
-  size_t chunk_count() const { return size_ - fragment_count_; }  // without fragments
+  size_t chunk_count() const;  // without fragments, and without the parity and dead members of bundles
   // Of all that servers store, each counted once.
   uint64_t length_sum() const { return length_sum_; }
 
@@ -99,6 +108,22 @@ class ChunkTable {
   // The reverse: the chunk, without replicas, and its fragments become independent records.
   void ClearStripe(uint64_t sequence);
 
+  // None unless the chunk is compressed.
+  std::optional<ChunkContent> ContentOf(uint64_t sequence) const;
+  // What a chunk with this record contributes to its object, compressed or not.
+  ChunkContent ContentOf(uint64_t sequence, const ChunkRecord& record) const;
+  // Requires: the chunk was just inserted, and the content is longer than it.
+  void SetContent(uint64_t sequence, ChunkContent content);
+  // The sum of content length minus stored length.
+  uint64_t compression_saved_bytes() const { return compression_saved_bytes_; }
+
+  const BundleTable& bundles() const;
+  // Adds a bundle, or changes its dead_mask and draining. Requires: the pieces are records that are part of no
+  // stripe and of no other bundle.
+  void SetBundle(const Bundle& bundle);
+  // The pieces become independent records. Requires: the bundle exists.
+  void ClearBundle(uint64_t first_parity);
+
   struct LayoutCount {
     uint64_t chunks = 0;
     uint64_t bytes = 0;
@@ -111,7 +136,7 @@ class ChunkTable {
   ChunkRecord& Insert(uint64_t sequence, const ChunkFacts& facts,
                       absl::Span<const ServerIndex> logged);
 
-  // False if there was no such chunk. Requires: it is part of no stripe.
+  // False if there was no such chunk. Requires: it is part of no stripe or bundle.
   bool Erase(uint64_t sequence);
 
   // Logged locations of an existing chunk: drops, then adds while fewer than 5 are logged. True if
@@ -129,7 +154,7 @@ class ChunkTable {
   void SetWanted(uint64_t begin, uint64_t end, uint32_t wanted_replicas);
 
   // For import's proof that every chunk has exactly one owner: false if there is no such chunk, it is
-  // a fragment or it was marked before. Marks are cleared by ClearMarks.
+  // a fragment, a bundle owns it or it was marked before. Marks are cleared by ClearMarks.
   bool Mark(uint64_t sequence);
   void ClearMarks();
 
@@ -160,12 +185,16 @@ class ChunkTable {
   void Keep(uint64_t sequence, const ChunkRecord& before);
   // `change` is 1 or -1.
   void CountLayout(const ChunkRecord& record, int change);
+  void CountBundle(const Bundle& bundle, int change);
+  // Like Keep. Returns the present bundle.
+  std::optional<Bundle> KeepBundle(uint64_t first_parity);
 
   std::shared_ptr<State> state_;  // cuts may outlive the table
   size_t size_ = 0;
   uint64_t length_sum_ = 0;
   size_t coded_count_ = 0;
   size_t fragment_count_ = 0;
+  uint64_t compression_saved_bytes_ = 0;
   uint64_t sequence_end_ = 0;  // above all that were ever inserted
   std::map<ErasureProfile, LayoutCount> layouts_;
 };
@@ -184,6 +213,10 @@ class ChunkCut {
   bool ReadPage(Fn&& fn) {
     return ReadNext([&fn](uint64_t sequence, const ChunkRecord& record) { fn(sequence, record); });
   }
+  // Of a chunk that ReadPage is visiting.
+  std::optional<ChunkContent> ContentOf(uint64_t sequence) const;
+  // The next bundle by first_parity; none if there is none left.
+  std::optional<Bundle> ReadBundle();
 
  private:
   friend class ChunkTable;
@@ -193,6 +226,9 @@ class ChunkCut {
   uint64_t next_ = 0;  // the sequences [next_, end_) are still to be read
   uint64_t end_ = 0;
   absl::btree_map<uint64_t, ChunkRecord> kept_;  // of those: what was there, empty if nothing was
+  std::map<uint64_t, ChunkContent> kept_contents_;
+  uint64_t next_parity_ = 0;  // likewise for bundles
+  std::map<uint64_t, std::optional<Bundle>> kept_bundles_;
 };
 
 // Told of what the log changes in the chunk tables of a machine, from inside Apply, so that a live
@@ -207,6 +243,9 @@ class ChunkObserver {
   virtual void OnTrimsChanged(ChunkHandle handle) = 0;
   // `record` is about to go; its holders hold garbage from now on.
   virtual void OnChunkRemoved(ChunkHandle handle, const ChunkRecord& record) = 0;
+  // A bundle was formed, lost a member, began to drain or ended. The table shows the new state: a bundle that ended
+  // is no longer in it, nor are its parity and dead members.
+  virtual void OnBundleChanged(ShardId /*shard*/, const Bundle& /*bundle*/) {}
   // The shard's whole state was replaced or dropped, or it came, was frozen or thawed: what its live
   // views say is of no use any more, nor is what was worked out over all shards served.
   virtual void OnShardReplaced(ShardId shard) = 0;
