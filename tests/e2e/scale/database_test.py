@@ -2,6 +2,7 @@
 """ballastd with more inline data than its cache holds: restarts, damaged tables and new disks."""
 
 import os
+import re
 import tempfile
 import unittest
 from pathlib import Path
@@ -13,6 +14,7 @@ from store_case import BALLASTD
 SMALL_CACHE = ("--cache-bytes", "8MiB")
 VALUE_BYTES = 60_000
 VALUES = 1200  # more than two checkpoints, and more than a start verifies
+LISTING_ENTRY = re.compile(rb"\0.{2,3}l(files|\.ballast)/", re.DOTALL)  # three lengths, then the key
 
 
 class DatabaseTest(DiskCase):
@@ -125,8 +127,11 @@ class DatabaseTest(DiskCase):
         disk = self.load_one_disk()
         self.stop()
         self.run_on(disk, *SMALL_CACHE)
-        for table in self.named_tables(disk):
-            garble(table, 100)  # the listing's entries come first in a table
+        # After a compaction, some tables begin with a record. A key needs either that or its listing entry.
+        tables = [table for table in self.named_tables(disk) if LISTING_ENTRY.match(table.read_bytes())]
+        self.assertTrue(tables)
+        for table in tables:
+            garble(table, 100)
         for flags in ([], ["--versions"]):
             self.assertEqual(self.call("ballast", "ls", *flags, "files/many/").count("files/many/"), VALUES)
 
