@@ -187,6 +187,14 @@ MasterService::Reactor* MasterService::Fsck(Context* context, const v1::FsckRequ
 MasterService::Reactor* MasterService::PurgeQuarantined(Context* context,
                                                         const v1::PurgeQuarantinedRequest* request,
                                                         v1::PurgeQuarantinedResponse*) {
+  if (request->interrupted_writes()) {
+    return AsLeader(context, absl::OkStatus(), [this](UnaryAnswer answer) {
+      leader().inherited_spares.Purge(
+          [this, answer = std::move(answer)](const absl::Status& status) mutable {
+            answer.Finish(rpcs_.WithHint(status));
+          });
+    });
+  }
   return ReadAsLeader(context, absl::OkStatus(), [this, request] {
     return leader().fsck.PurgeQuarantined(ChunkHandle(request->handle()), request->server_id());
   });

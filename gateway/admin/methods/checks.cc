@@ -71,7 +71,19 @@ absl::StatusOr<PurgeRound> RunPurgeRound(Call& call, const std::set<std::string>
   return round;
 }
 
+absl::Status PurgeInterruptedWrites(Call& call) {
+  client::MetadataClient& metadata = call.client.metadata();
+  v1::PurgeQuarantinedRequest request;
+  request.set_interrupted_writes(true);
+  return metadata.ForEachGroup([&](GroupId group) {
+    const absl::Status status =
+        metadata.Ask<v1::PurgeQuarantinedResponse>(group, request, call.control()).status();
+    return ReasonOf(status) == v1::REASON_UNKNOWN_SERVER ? absl::OkStatus() : status;
+  });
+}
+
 absl::Status PurgeAll(Call& call, const std::set<std::string>& servers) {
+  if (servers.empty()) RETURN_IF_ERROR(PurgeInterruptedWrites(call));
   PurgeRound previous;
   for (int idle = 0; idle < kPurgeIdleRoundsMax;) {
     ASSIGN_OR_RETURN(const PurgeRound round, RunPurgeRound(call, servers));

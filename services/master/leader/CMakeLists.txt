@@ -20,6 +20,7 @@ ballast_library(master_leader
     headroom_keeper.cc
     heartbeat_handler.cc
     history_loop.cc
+    inherited_spares.cc
     leader.cc
     maintenance_report.cc
     member.cc

@@ -16,8 +16,6 @@ constexpr uint64_t kRenewalMsMax = 30'000;
 constexpr uint64_t kLockClockStepMs = 60'000;
 // Of one batch, which takes some milliseconds to apply.
 constexpr uint64_t kExpiryBatchHandlesMax = 4096;
-// Leaves room for new spares, and for other due drafts in a command.
-constexpr size_t kKeptSparesMax = kSparesPerShardMax / 4;
 
 uint64_t CountDueHandles(const DoomedList& doomed, uint64_t now_ms, uint64_t most) {
   uint64_t handles = 0;
@@ -111,18 +109,12 @@ void ExpiryLoop::ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handl
     return awake_ms >= std::min(idle_ms, kRenewalMsMax);
   };
   mlog::Command drafts = command;
-  std::vector<DraftId> kept;
-  for (DraftId id : shard.drafts().Due(now_ms, kExpireMax)) {
+  for (DraftId id : shard.drafts().Due(now_ms, kExpireMax + kSparesPerShardMax)) {
+    if (static_cast<size_t>(drafts.expire_drafts().draft_ids_size()) == kExpireMax) break;
     const Draft& draft = *shard.drafts().FindDraftOrSpare(id);
     if (!had_time(draft.expiry_ms)) continue;
-    if (draft.spare() && keeps_spare_ && keeps_spare_(shard, draft)) {
-      kept.push_back(id);
-    } else {
-      drafts.mutable_expire_drafts()->add_draft_ids(id.value());
-    }
-  }
-  for (size_t i = 0; i + kKeptSparesMax < kept.size(); ++i) {
-    drafts.mutable_expire_drafts()->add_draft_ids(kept[i].value());
+    if (draft.spare() && keeps_spare_ && keeps_spare_(shard, draft)) continue;
+    drafts.mutable_expire_drafts()->add_draft_ids(id.value());
   }
   if (drafts.has_expire_drafts()) Propose(std::move(drafts));
   // A raised grace period postpones the chunks of deleted entries.

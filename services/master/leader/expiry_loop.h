@@ -44,7 +44,7 @@ class ExpiryLoop {
   void SetSessionIdle(uint64_t idle_ms) { session_idle_ms_ = idle_ms; }
   // Likewise; until told, what is doomed keeps its time.
   void SetGrace(uint64_t grace_ms) { grace_ms_ = grace_ms; }
-  // Decides which due spares stay. In each shard, only the newest 256 of those do.
+  // Decides which due spares stay.
   using SpareFilter = std::function<bool(const Shard&, const Draft&)>;
   void KeepSparesIf(SpareFilter keeps) { keeps_spare_ = std::move(keeps); }
   // An additional tick.

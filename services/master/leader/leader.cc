@@ -88,8 +88,9 @@ Leader::Leader(const LeaderContext& context, RaftTerm term)
       receiver(*this, context_.peers),
       tick_(context_.executor, [this] { Tick(); }) {
   context_.machine.SetObserver(this);
-  expiry.KeepSparesIf(
-      [this](const Shard& shard, const Draft& spare) { return spares.Keeps(fleet, shard, spare); });
+  expiry.KeepSparesIf([this](const Shard& shard, const Draft& spare) {
+    return !spares.Release(spare.id) && inherited_spares.Retain(shard, spare);
+  });
   expiry.Start();
   history.Start();
   OnRegistryChanged();

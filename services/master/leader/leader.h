@@ -25,6 +25,7 @@
 #include "services/master/leader/headroom_keeper.h"
 #include "services/master/leader/heartbeat_handler.h"
 #include "services/master/leader/history_loop.h"
+#include "services/master/leader/inherited_spares.h"
 #include "services/master/leader/maintenance_report.h"
 #include "services/master/leader/placement_view.h"
 #include "services/master/leader/proposer.h"
@@ -159,7 +160,8 @@ class Leader final : public ChunkObserver {
   ShardSender sender;
   ShardReceiver receiver;
   ChangeFeed change_feed;
-  SpareDrafts spares{context_.machine, context_.proposer};
+  SpareDrafts spares{context_.machine, context_.proposer, fleet};
+  InheritedSpares inherited_spares{*this};
 
  private:
   struct Complaint {

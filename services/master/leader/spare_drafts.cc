@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "absl/algorithm/container.h"
 #include "common/types/feature_level.h"
 #include "common/types/limits.h"
 
@@ -16,7 +15,6 @@ constexpr size_t kSparesPerEntryMax = kEntryCommandsMax / 2;
 // Spares are used only for so long after a write that logged its draft. An older copy of the
 // metadata may know every spare, but is detected by that write's handles.
 constexpr uint64_t kSpareWindowMs = 10'000;
-constexpr uint64_t kInheritedSpareKeptMs = uint64_t{30} * 24 * 3'600'000;
 
 mlog::Result BegunWithSpare(const Draft& spare, const mlog::Command::BeginWrite& begin) {
   const uint64_t first = spare.allocated().front().first;
@@ -49,64 +47,29 @@ std::optional<mlog::Result> SpareDrafts::TryBegin(const v1::BeginWriteRequest& r
   const uint64_t now_ms = proposer_.NowMs();
   const uint32_t handle_count = begin.chunk_count() + begin.fragment_count();
   Stock& stock = stocks_[handle_count];
-  stock.slots.resize(machine_.shard_count());
-  if (now_ms >= stock.wanted_until_ms) {
-    stock.wanted_until_ms = now_ms + kSpareWindowMs;
-    return std::nullopt;
+  stock.resize(machine_.shard_count());
+  if (now_ms < window_end_ms_) {
+    const Draft* const spare = Take(stock[command.shard()], shard, begin.expiry_ms(), now_ms);
+    if (spare != nullptr) return BegunWithSpare(*spare, begin);
   }
-  if (const Draft* spare = Take(stock.slots[command.shard()], shard, begin.expiry_ms(), now_ms)) {
-    return BegunWithSpare(*spare, begin);
-  }
+  window_end_ms_ = now_ms + kSpareWindowMs;
   size_t left = kSparesPerEntryMax;
-  for (uint32_t id = 0; id < stock.slots.size() && left > 0; ++id) {
+  for (uint32_t id = 0; id < stock.size() && left > 0; ++id) {
     if (Fill(stock, ShardId(id), handle_count, begin.expiry_ms(), now_ms)) --left;
   }
   return std::nullopt;
 }
 
 void SpareDrafts::OnProposing(const mlog::Command& command) {
+  if (command.has_abort_write()) Release(DraftId(command.abort_write().draft_id()));
   if (!command.seal_chunks().has_binding()) return;
   const Shard& shard = *machine_.FindShard(ShardId(command.shard()));
   const Draft* const spare = shard.drafts().FindSpare(DraftId(command.seal_chunks().draft_id()));
   if (spare == nullptr) return;
+  Release(spare->id);
   const auto stock = stocks_.find(static_cast<uint32_t>(spare->allocated_count()));
   if (stock == stocks_.end()) return;
   Fill(stock->second, shard.id(), stock->first, spare->expiry_ms, proposer_.NowMs());
-}
-
-bool SpareDrafts::Keeps(Fleet& fleet, const Shard& shard, const Draft& spare) {
-  const auto own = first_reserved_.find(shard.id());
-  const auto run = spare.allocated().front();
-  if ((own != first_reserved_.end() && spare.id.value() >= own->second.value()) ||
-      shard.IsQuarantined(run.first) ||
-      proposer_.NowMs() >= spare.due_ms() + kInheritedSpareKeptMs) {
-    return false;
-  }
-  bool used = false;
-  bool blocks_drain = false;
-  const auto visit = [&](const ReplicaMap::Special& replica) {
-    if (replica.handle > ChunkHandle(shard.id(), run.end() - 1)) return false;
-    const v1::RegisteredServer* const server = fleet.directory().Find(replica.server);
-    used = true;
-    blocks_drain = server != nullptr && server->state() == v1::SERVER_STATE_DRAINING;
-    return !blocks_drain;
-  };
-  fleet.replicas.ForEachSpecial(ChunkHandle(shard.id(), run.first), ServerIndex(), visit);
-  return used ? !blocks_drain : AwaitsReport(fleet, shard.id());
-}
-
-bool SpareDrafts::AwaitsReport(Fleet& fleet, ShardId shard) {
-  const auto is_awaited = [&](const v1::RegisteredServer* server) {
-    return server != nullptr && server->state() != v1::SERVER_STATE_REMOVED &&
-           !fleet.replicas.IsKnown(ServerIndex(server->server_index()), shard);
-  };
-  if (!fleet.directory().known() || is_awaited(fleet.directory().Find(awaited_))) return true;
-  const auto& servers = fleet.directory().registry().servers();
-  const auto found =
-      absl::c_find_if(servers, [&](const auto& server) { return is_awaited(&server); });
-  if (found == servers.end()) return false;
-  awaited_ = ServerIndex(found->server_index());
-  return true;
 }
 
 const Draft* SpareDrafts::Take(Slot& slot, const Shard& shard, uint64_t expiry_ms,
@@ -120,12 +83,14 @@ const Draft* SpareDrafts::Take(Slot& slot, const Shard& shard, uint64_t expiry_m
 
 bool SpareDrafts::Fill(Stock& stock, ShardId id, uint32_t handle_count, uint64_t expiry_ms,
                        uint64_t now_ms) {
-  Slot& slot = stock.slots[id.value()];
+  Slot& slot = stock[id.value()];
   if (now_ms < slot.usable_until_ms) return false;
   const Shard* const shard = machine_.FindShard(id);
   // Small objects gain the most, so other sizes must not crowd them out.
   const size_t limit = handle_count == 1 ? kSparesPerShardMax : kSparesPerShardMax / 2;
   if (shard == nullptr || !shard->owned() || shard->drafts().spares().size() >= limit) return false;
+  // In an old copy of the metadata, a spare would hide newer handles that are yet to be reported.
+  if (!fleet_.IsSettled(id)) return false;
   mlog::Command command;
   command.set_shard(id.value());
   command.mutable_reserve_draft()->set_handle_count(handle_count);
@@ -134,10 +99,10 @@ bool SpareDrafts::Fill(Stock& stock, ShardId id, uint32_t handle_count, uint64_t
   slot = {DraftId(), until_ms};
   proposer_.Propose(
       std::move(command),
-      life_.Guard([this, &slot, id, until_ms](const absl::StatusOr<mlog::Result>& result) {
+      life_.Guard([this, &slot, until_ms](const absl::StatusOr<mlog::Result>& result) {
         const bool reserved = result.ok() && result->code() == 0;
         slot = reserved ? Slot{DraftId(result->draft_id()), until_ms} : Slot();
-        if (reserved) first_reserved_.try_emplace(id, slot.spare);
+        if (reserved) reserved_.insert(slot.spare);
       }));
   return true;
 }

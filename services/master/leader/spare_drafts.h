@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "common/env/later.h"
@@ -15,7 +16,7 @@
 namespace ballast::master {
 
 // Lets writes begin without a log entry (docs/internals/protocols/write_path.md#spare-drafts). Keeps
-// one spare draft for each shard and each number of handles that writes repeatedly need.
+// one spare draft for each shard and each number of handles that writes need.
 //
 // Guarantees: it hands out only spares that it reserved itself, each at most once, so no two writes
 // share a handle, whatever other leaders do. It proposes only in the turn of a client's command,
@@ -23,8 +24,8 @@ namespace ballast::master {
 // Concurrency: on the executor. Ownership: lives for one term; the arguments outlive it.
 class SpareDrafts {
  public:
-  SpareDrafts(const MasterMachine& machine, Proposer& proposer)
-      : machine_(machine), proposer_(proposer) {}
+  SpareDrafts(const MasterMachine& machine, Proposer& proposer, Fleet& fleet)
+      : machine_(machine), proposer_(proposer), fleet_(fleet) {}
 
   // The result of a BeginWrite: a spare. Without one, the caller must propose the
   // command. Requires: its chunks are placed, and its shard is served.
@@ -34,32 +35,27 @@ class SpareDrafts {
   // Replaces the spare that the command binds, if any. Requires: its shard is served.
   void OnProposing(const mlog::Command& command);
 
-  // Whether a due spare must stay. If this metadata is an old copy, the chunks under another
-  // leader's spare may belong to an acknowledged write.
-  bool Keeps(Fleet& fleet, const Shard& shard, const Draft& spare);
+  // Forgets a spare that is about to end. False unless it was reserved in this term.
+  bool Release(DraftId spare) { return reserved_.erase(spare) > 0; }
 
  private:
   struct Slot {
     DraftId spare;                 // 0: being reserved
     uint64_t usable_until_ms = 0;  // group time; from then on the slot is empty
   };
-  struct Stock {
-    std::vector<Slot> slots;       // by shard
-    uint64_t wanted_until_ms = 0;  // another miss before this group time fills the slots
-  };
+  using Stock = std::vector<Slot>;  // by shard
 
   // Null if the slot has none that the write may use.
   static const Draft* Take(Slot& slot, const Shard& shard, uint64_t expiry_ms, uint64_t now_ms);
   // False if the slot is not empty, or the shard takes no spare.
   bool Fill(Stock& stock, ShardId id, uint32_t handle_count, uint64_t expiry_ms, uint64_t now_ms);
-  // Unlike Fleet::IsSettled, it also waits for dead servers.
-  bool AwaitsReport(Fleet& fleet, ShardId shard);
 
   const MasterMachine& machine_;
   Proposer& proposer_;
-  std::map<uint32_t, Stock> stocks_;           // by handle count; never erased
-  std::map<ShardId, DraftId> first_reserved_;  // in this term
-  ServerIndex awaited_;                        // AwaitsReport tries it first
+  Fleet& fleet_;
+  std::map<uint32_t, Stock> stocks_;  // by handle count; never erased
+  std::set<DraftId> reserved_;
+  uint64_t window_end_ms_ = 0;  // group time; the first write after it logs its draft
   Lifetime life_;
 };
 

@@ -14,6 +14,7 @@ ballast_library(master_maintenance
     copy_task.cc
     copyset_planner.cc
     default_replicas_planner.cc
+    evacuation.cc
     failing_chunks.cc
     garbage_planner.cc
     loss_breaker.cc

@@ -98,7 +98,8 @@ class ObjectDatabase {
   // The catalog of the result is the image for Open. Tables other than `owned` are dropped there.
   store::CheckpointWriter BeginCheckpoint(const std::vector<OwnedTable>& owned);
   bool WantsCheckpoint() const { return salvage_unsaved_ || store_->WantsCheckpoint(); }
-  // Calls of Write and Erase since the last one was begun.
+  // The cost of replaying what changed since the last one was begun: a Write counts as one, and an
+  // Erase as several, because its replay reads a table.
   uint64_t changes() const { return changes_; }
 
   // --- damage ---

@@ -13,7 +13,13 @@ using Stub = v1::Master::Stub;
 
 class SpareDraftsTest : public ServiceFixture {
  protected:
-  SpareDraftsTest() { Start(); }
+  SpareDraftsTest() {
+    Start();
+    v1::Registry without_servers;
+    without_servers.set_version(1);
+    *without_servers.mutable_settings() = DefaultSettings();
+    OnExecutor([&] { member_.OnRegistry(without_servers); });
+  }
 
   v1::BeginWriteRequest SpareRequest() {
     v1::BeginWriteRequest request = BeginRequest("k", 1);
@@ -26,10 +32,7 @@ class SpareDraftsTest : public ServiceFixture {
     return response;
   }
   v1::BeginWriteResponse Begin() { return Begin(SpareRequest()); }
-  void Stock() {
-    EXPECT_FALSE(Begin().spare());
-    EXPECT_FALSE(Begin().spare());
-  }
+  void Stock() { EXPECT_FALSE(Begin().spare()); }
   absl::Status Seal(const v1::BeginWriteResponse& begun, const std::string& key = "k") {
     v1::SealChunksRequest request;
     Identify(ShardOf("k"), request.mutable_request());
@@ -65,9 +68,8 @@ class SpareDraftsTest : public ServiceFixture {
   }
 };
 
-TEST_F(SpareDraftsTest, ReservesOnlyForRepeatedWritesThatAcceptSpares) {
+TEST_F(SpareDraftsTest, ReservesOnlyForWritesThatAcceptSpares) {
   for (int i = 0; i < 3; ++i) Begin(BeginRequest("k", 1));
-  Begin();
   EXPECT_EQ(Spares(), 0u);
   Begin();
   EXPECT_EQ(Spares(), kShards);
@@ -99,7 +101,7 @@ TEST_F(SpareDraftsTest, AWriteSurvivesItsLeaderAndNoHandleIsGivenTwice) {
     OnExecutor([&] { log_->SetRole(ReplicatedLog::Role::kFollower); });
     OnExecutor([&] { log_->SetRole(ReplicatedLog::Role::kLeader); });
   }
-  EXPECT_EQ(open.size(), 6u);
+  EXPECT_EQ(open.size(), 9u);
   for (const auto& begun : open) {
     EXPECT_OK(Seal(begun));
     EXPECT_OK(Commit(begun));
@@ -107,7 +109,6 @@ TEST_F(SpareDraftsTest, AWriteSurvivesItsLeaderAndNoHandleIsGivenTwice) {
 }
 
 TEST_F(SpareDraftsTest, TheRetryOfALoggedRequestGetsItsOwnDraft) {
-  Begin();
   const v1::BeginWriteRequest request = SpareRequest();
   const uint64_t draft = Begin(request).draft_id();
   ASSERT_EQ(Spares(), kShards);

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "services/master/maintenance/evacuation.h"
 #include "tests/unit/master/leader/heartbeat_world.h"
 
 namespace ballast::master {
@@ -12,7 +13,7 @@ TEST_F(OldSparesTest, AWriteAfterAPauseTakesHandlesThatNoOldCopyKnows) {
   mlog::Command begin;
   begin.mutable_request()->set_sequence(1);
   begin.mutable_begin_write()->set_chunk_count(1);
-  begin.mutable_begin_write()->set_expiry_ms(3'600'000);
+  begin.mutable_begin_write()->set_expiry_ms(30'000);
   StartServers(2);
   leader().proposer().Propose(open, [&](const absl::StatusOr<mlog::Result>& result) {
     begin.mutable_request()->set_session_id(result->session_id());
@@ -24,9 +25,17 @@ TEST_F(OldSparesTest, AWriteAfterAPauseTakesHandlesThatNoOldCopyKnows) {
     return leader().spares.TryBegin(request, begin).has_value();
   };
   EXPECT_FALSE(gets_spare_after(1));
-  EXPECT_FALSE(gets_spare_after(1));
   EXPECT_FALSE(gets_spare_after(11));
   EXPECT_TRUE(gets_spare_after(1));
+
+  const ChunkHandle abandoned(ShardId(0), 1);
+  server(1).Put(abandoned);
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_FALSE(server(1).Holds(abandoned)) << "a leader knows that it has not committed this";
+
+  LeadAnew();
+  EXPECT_FALSE(gets_spare_after(1));
+  EXPECT_FALSE(gets_spare_after(1)) << "the servers have not reported yet";
 }
 
 TEST_F(OldSparesTest, AnOldCopyOfTheMetadataKeepsWhatWasWrittenWithItsSparesInAnyShard) {
@@ -49,7 +58,7 @@ TEST_F(OldSparesTest, AnOldCopyOfTheMetadataKeepsWhatWasWrittenWithItsSparesInAn
 
 class InheritedSparesTest : public HeartbeatWorld {
  protected:
-  InheritedSparesTest() { StartServers(2); }
+  InheritedSparesTest() { StartServers(3); }
 
   const Shard& SpareShard() { return *machine_.FindShard(ShardId(1)); }
   size_t SpareCount() { return SpareShard().drafts().spares().size(); }
@@ -65,26 +74,93 @@ class InheritedSparesTest : public HeartbeatWorld {
   }
 };
 
-TEST_F(InheritedSparesTest, OnlyAUsedOneStaysAndItBlocksNoDrain) {
+TEST_F(InheritedSparesTest, AUsedOneStaysWithoutAFindingUntilItIsPurged) {
   const ChunkHandle used = Inherit(2);
   server(1).Put(used);
+  mlog::Entry later;
+  later.set_stamp_ms(uint64_t{400} * 86'400'000);
+  later.add_commands()->mutable_expire_drafts();
+  log_.Propose(later.SerializeAsString(), [](const auto&) {});
   sim_.RunFor(absl::Minutes(2));
   EXPECT_EQ(SpareCount(), 1u);
   EXPECT_TRUE(server(1).Holds(used));
   EXPECT_EQ(leader().fsck.Page(ChunkHandle()).findings_size(), 0);
-  SetRegistry({{1, v1::SERVER_STATE_DRAINING}});
-  sim_.RunFor(absl::Minutes(2));
+
+  const ChunkHandle in_flight = Inherit(1);
+  server(1).Put(in_flight);
+  leader().inherited_spares.Purge([](const absl::Status& status) { EXPECT_OK(status); });
+  sim_.RunFor(absl::Seconds(10));
   EXPECT_FALSE(server(1).Holds(used));
+  EXPECT_TRUE(server(1).Holds(in_flight));
 }
 
-TEST_F(InheritedSparesTest, TheNewestStayUntilEveryServerHasReported) {
-  const ChunkHandle newest = Inherit(300);
-  LeadAnew();
-  server(2).Disconnect();
-  server(1).Connect();
+TEST_F(InheritedSparesTest, ADrainMovesItsChunks) {
+  const ChunkHandle used = Inherit(1);
+  server(1).Put(used);
+  server(2).refusals = server(3).refusals = {{v1::Command::kReplicate, v1::REASON_NO_SPACE}};
+  SetRegistry({{1, v1::SERVER_STATE_DRAINING}});
+  sim_.RunFor(absl::Minutes(1));
+  EXPECT_TRUE(server(1).Holds(used));
+  server(3).refusals.clear();
   sim_.RunFor(absl::Minutes(2));
-  EXPECT_EQ(SpareCount(), 256u);
-  EXPECT_TRUE(SpareShard().drafts().Owns(newest.sequence()));
+  EXPECT_FALSE(server(1).Holds(used));
+  EXPECT_TRUE(server(3).Holds(used));
+}
+
+TEST_F(InheritedSparesTest, AllStayUntilEveryServerHasReportedAndDelayNoOtherExpiry) {
+  const ChunkHandle oldest = Inherit(1);
+  Inherit(kSparesPerShardMax - 1);
+  server(2).Put(oldest);
+  server(2).Disconnect();
+  LeadAnew();
+  server(1).Connect();
+  server(3).Connect();
+  mlog::Command begin;
+  begin.set_shard(1);
+  begin.mutable_open_session();
+  const uint64_t session = Propose(begin).session_id();
+  begin.mutable_request()->set_session_id(session);
+  begin.mutable_request()->set_sequence(1);
+  auto& write = *begin.mutable_begin_write();
+  write.set_key("k");
+  while (machine_.ShardOf(write.key()) != ShardId(1)) write.mutable_key()->push_back('k');
+  write.set_wanted_replicas(1);
+  write.set_required_replicas(1);
+  write.set_expiry_ms(30'000);
+  ASSERT_EQ(Propose(begin).text(), "");
+  sim_.RunFor(absl::Minutes(1));
+  EXPECT_EQ(SpareCount(), kSparesPerShardMax);
+  EXPECT_EQ(SpareShard().drafts().size(), 0u);
+
+  server(2).Connect();
+  KeepBeating(server(2));
+  sim_.RunFor(absl::Minutes(1));
+  EXPECT_EQ(SpareCount(), 1u);
+  EXPECT_TRUE(server(2).Holds(oldest));
+}
+
+TEST(EvacuationTest, KeepsTheNumberOfReplicasIfItCanAndAlwaysAnIntactOne) {
+  std::vector<ServerView> servers(3);
+  for (uint32_t i = 0; i < 3; ++i) {
+    servers[i].server = ServerIndex(i + 1);
+    servers[i].alive = servers[i].accepts = true;
+    servers[i].capacity_bytes = 1000;
+  }
+  servers[0].draining = true;
+  std::vector<ReplicaMap::Special> replicas = {{ChunkHandle(), ServerIndex(1), {1000, 7, false}},
+                                               {ChunkHandle(), ServerIndex(2), {1000, 7, false}}};
+  Rng rng(1);
+  const auto plan = [&](size_t wanted) {
+    return PlanEvacuation(ClusterView(servers), replicas[0], replicas, wanted, rng);
+  };
+  EXPECT_TRUE(plan(1).deletes);
+  EXPECT_EQ(plan(2).copy_to, ServerIndex(3));
+  servers[2].used_bytes = 1;
+  EXPECT_TRUE(plan(2).deletes);
+  replicas[1].facts.corrupt = true;
+  EXPECT_FALSE(plan(2).deletes);
+  replicas[1].facts.corrupt = servers[1].alive = false;
+  EXPECT_FALSE(plan(2).deletes);
 }
 
 }  // namespace

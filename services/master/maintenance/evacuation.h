@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <optional>
+
+#include "absl/types/span.h"
+#include "common/base/rng.h"
+#include "services/master/fleet/cluster_view.h"
+#include "services/master/fleet/replica_map.h"
+
+namespace ballast::master {
+
+// With neither, the replica has to wait.
+struct EvacuationStep {
+  std::optional<ServerIndex> copy_to = std::nullopt;
+  bool deletes = false;
+};
+
+// The next step for `leaving`, a replica on a draining server of a chunk that has no record.
+// `replicas` are all that are reported. The servers that stay get `wanted` intact replicas if they
+// can, and at least one, before it is deleted. Pure.
+EvacuationStep PlanEvacuation(const ClusterView& view, const ReplicaMap::Special& leaving,
+                              absl::Span<const ReplicaMap::Special> replicas, size_t wanted,
+                              Rng& rng);
+
+}  // namespace ballast::master
