@@ -31,6 +31,8 @@ constexpr int kUnderWayMax = 2;
 constexpr size_t kCrowd = 8;
 // A longer Batch of the caller's own has nothing to gain.
 constexpr int kOperationsMax = 16;
+// Smaller writes gain more from sharing calls than they lose by waiting.
+constexpr uint32_t kGatheredBeginBytesMax = 1 << 20;
 
 // The field that holds messages of this type; null if there is none.
 const FieldDescriptor* FieldOf(const Descriptor& holder, const Descriptor& type) {
@@ -98,6 +100,11 @@ class GatheringMasterApi final : public MasterApi {
 
   static bool CanGather(const Message& request) {
     const Descriptor* const type = request.GetDescriptor();
+    // With a spare it needs no log entry, but would wait for those of the other calls.
+    if (type == v1::BeginWriteRequest::descriptor()) {
+      const auto& begin = static_cast<const v1::BeginWriteRequest&>(request);
+      if (begin.accepts_spare() && begin.chunk_bytes() > kGatheredBeginBytesMax) return false;
+    }
     return type == v1::BatchRequest::descriptor()
                ? static_cast<const v1::BatchRequest&>(request).operations_size() <= kOperationsMax
                : FieldOf(*Operation::descriptor(), *type) != nullptr;

@@ -155,7 +155,9 @@ class MetadataClient {
   void ReportBadReplica(const v1::ReportBadReplicaRequest& report);
 
   // Counts a write with chunks. True once there were so many that more are likely to follow.
-  bool CountWrite() { return ++writes_ > kOccasionalWritesMax; }
+  bool CountWrite() { return writes_often_ || ++writes_ > kOccasionalWritesMax; }
+  // For servers: a mutation opens the sessions of all shards of its group, and CountWrite is true.
+  void ExpectManyWrites() { writes_often_ = true; }
 
   // Ends all sessions, one try each, best effort. For the end of a client's life.
   void CloseSessions();
@@ -222,6 +224,7 @@ class MetadataClient {
   const absl::Duration rpc_timeout_;
   RequestIdentity identity_;
   std::atomic<uint64_t> writes_{0};
+  std::atomic<bool> writes_often_{false};
 
   absl::Mutex open_mu_;
   std::set<ShardId> opening_ ABSL_GUARDED_BY(open_mu_);  // one thread each is opening a session

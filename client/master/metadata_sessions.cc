@@ -62,8 +62,9 @@ std::vector<ShardId> MetadataClient::ClaimShards(ShardId shard) {
   const std::set<ShardId> held = identity_.Shards();
   if (held.contains(shard)) return {};
   std::vector<ShardId> shards = {shard};
-  const bool doubles = held.size() >= kSessionsBeforeDoubling && shard.value() < groups.size();
-  const size_t count = doubles ? std::min(held.size(), kOpenSessionsMax) : 1;
+  size_t count = held.size() >= kSessionsBeforeDoubling ? held.size() : 1;
+  if (writes_often_ || count > kOpenSessionsMax) count = kOpenSessionsMax;
+  if (shard.value() >= groups.size()) count = 1;
   for (size_t step = 1; step < groups.size() && shards.size() < count; ++step) {
     const ShardId other((shard.value() + step) % groups.size());
     if (groups[other.value()] == groups[shard.value()] && !held.contains(other) &&

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/master/request_identity.h"
 
+#include <utility>
+
 namespace ballast::client {
 
 std::optional<v1::RequestId> RequestIdentity::Begin(ShardId shard) {
@@ -10,6 +12,7 @@ std::optional<v1::RequestId> RequestIdentity::Begin(ShardId shard) {
     return std::nullopt;
   }
   Session& session = it->second;
+  if (session.incomplete.empty()) session.previous_use = std::exchange(session.last_use, ++uses_);
   const uint64_t sequence = session.next_sequence++;
   session.incomplete.insert(sequence);
   v1::RequestId request;
@@ -30,14 +33,18 @@ void RequestIdentity::Finish(const v1::RequestId& request) {
 
 bool RequestIdentity::Adopt(ShardId shard, SessionId session) {
   absl::MutexLock lock(&mu_);
-  return sessions_.try_emplace(shard, Session{session, 1, {}}).second;
+  return sessions_.try_emplace(shard, Session{session, 1, {}, uses_}).second;
 }
 
 void RequestIdentity::Expire(SessionId session) {
   absl::MutexLock lock(&mu_);
   const auto it = sessions_.find(ShardOf(session));
   if (it != sessions_.end() && it->second.id == session) {
+    const uint64_t idle_since = it->second.previous_use;
     sessions_.erase(it);
+    std::erase_if(sessions_, [idle_since](const auto& other) {
+      return other.second.incomplete.empty() && other.second.last_use <= idle_since;
+    });
   }
 }
 

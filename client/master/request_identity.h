@@ -35,7 +35,8 @@ class RequestIdentity {
   bool Adopt(ShardId shard, SessionId session);
 
   // The server does not know this session any more: Begin will ask for a new one. Unknown ones are
-  // ignored (another thread was told first).
+  // ignored (another thread was told first). Sessions that have been idle for at least as long are
+  // forgotten too, which saves a refused request for each.
   void Expire(SessionId session);
 
   // Those that have a session.
@@ -49,10 +50,13 @@ class RequestIdentity {
     SessionId id;
     uint64_t next_sequence = 1;
     std::set<uint64_t> incomplete;
+    uint64_t last_use = 0;      // uses_ when it last stopped being idle, or was opened
+    uint64_t previous_use = 0;  // the last_use before that
   };
 
   absl::Mutex mu_;
   std::map<ShardId, Session> sessions_ ABSL_GUARDED_BY(mu_);
+  uint64_t uses_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
 // The shard of a session or draft id: its upper 16 bits.

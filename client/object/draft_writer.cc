@@ -122,7 +122,7 @@ absl::Status DraftWriter::Begin() {
 
 uint64_t DraftWriter::ChunksAhead() const {
   const uint64_t ahead =
-      source_.size_bytes().has_value() ? options_.allocate_ahead_bytes / chunk_bytes_ : 0;
+      source_.size_bytes().has_value() ? CeilDiv(options_.allocate_ahead_bytes, chunk_bytes_) : 0;
   return std::max<uint64_t>(std::min<uint64_t>(ahead, kAllocateChunksMax),
                             std::max(options_.puts_in_flight, 1));
 }

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/master/metadata_client.h"
 #include "client/object/chunk_buffer.h"
 #include "client/object/space_wait.h"
 #include "client/object/transfer_memory.h"
@@ -116,6 +117,7 @@ struct Endpoint::State {
 
 absl::StatusOr<std::unique_ptr<Endpoint>> Endpoint::Start(const EndpointOptions& options,
                                                           client::Client& client) {
+  client.metadata().ExpectManyWrites();
   auto state = std::make_unique<State>(options, client);
   RETURN_IF_ERROR(state->OpenLog(RequestLog::Kind::kAccess, options.access_log));
   if (options.audit_log != options.access_log) {  // which has all of its lines

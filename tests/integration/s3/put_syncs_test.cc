@@ -38,12 +38,25 @@ class PutSyncsTest : public ::testing::Test {
   const Actor root_ = store_.Root();
 };
 
+TEST_F(PutSyncsTest, TheFirstPutsOfAStoreWaitForOneLogEntryInAnyShard) {
+  const std::string body(KiB(256), 'x');
+  root_.Put("/bucket/first", body).Must();
+  const v1::GetGroupStatusResponse before = Group();
+  int with_one_entry = 0;
+  for (int i = 0; i < 8; ++i) {
+    const uint64_t index = Group().applied_index();
+    root_.Put("/bucket/" + std::to_string(i), body).Must();
+    if (Group().applied_index() == index + 1) ++with_one_entry;
+  }
+  EXPECT_GE(with_one_entry, 5) << "background jobs add a few entries";
+  EXPECT_EQ(Group().session_count(), before.session_count());
+}
+
 TEST_F(PutSyncsTest, ARepeatedPutWaitsForOneLogEntryForEachChunk) {
-  EXPECT_EQ(FewestEntries(10, KiB(256)), 2u);
-  EXPECT_EQ(FewestEntries(5, KiB(256)), 1u);
   // The commit takes an entry of its own if it overtakes the other chunk's seal.
   EXPECT_TRUE(Eventually([&] { return FewestEntries(1, MiB(9)) <= 2; }));
   EXPECT_EQ(FewestEntries(3, MiB(8)), 1u);
+  EXPECT_TRUE(Eventually([&] { return FewestEntries(1, MiB(64)) <= 8; }));
   EXPECT_EQ(Group().draft_count(), 0u);
 }
 

@@ -40,6 +40,16 @@ TEST_F(MetadataClientTest, OpensSessionsTogetherOnceItHasEight) {
   EXPECT_EQ(master_.executions("PutInline"), 200);
 }
 
+TEST_F(MetadataClientTest, AServerOpensAndReplacesAllSessionsTogether) {
+  metadata_.ExpectManyWrites();
+  for (int key = 0; key < 100; ++key) ASSERT_OK(PutValue(std::to_string(key), "1"));
+  EXPECT_EQ(master_.calls("OpenSessions"), 1);
+  master_.ForgetSessions();
+  for (int key = 99; key >= 0; --key) ASSERT_OK(PutValue(std::to_string(key), "2"));
+  EXPECT_EQ(master_.calls("OpenSessions"), 2);
+  EXPECT_EQ(master_.calls("PutInline"), 201);
+}
+
 TEST_F(MetadataClientTest, OpensOneSessionIfSeveralAreRefused) {
   int key = 0;
   while (master_.calls("OpenSessions") < 8) ASSERT_OK(PutValue(std::to_string(key++), "1"));
