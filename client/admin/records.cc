@@ -111,6 +111,18 @@ absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll(
 absl::Status Records::ForEach(absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted,
                               Cancellation* cancel,
                               absl::FunctionRef<void(const std::string&, Record&&)> visit) const {
+  ListOptions all;
+  all.cancel = cancel;
+  return Scan(all, wanted, [visit](const std::string& name, Record&& record) {
+    visit(name, std::move(record));
+    return true;
+  });
+}
+
+absl::Status Records::Scan(ListOptions range, absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted,
+                           absl::FunctionRef<bool(const std::string&, Record&&)> visit) const {
+  Cancellation* const cancel = range.cancel;
+  bool stopped = false;
   const auto read = [&](absl::Span<const v1::ObjectInfo> objects) -> absl::Status {
     std::vector<BatchOperation> gets;
     for (const v1::ObjectInfo& object : objects) {
@@ -132,19 +144,21 @@ absl::Status Records::ForEach(absl::FunctionRef<bool(const v1::ObjectInfo&)> wan
       if (IsUnreadableRecord(record.status()))
         record = Record{"", object.generation(), record.status()};
       RETURN_IF_ERROR(record.status());
-      visit(name, *std::move(record));
+      stopped = !visit(name, *std::move(record));
+      if (stopped) break;
     }
     return absl::OkStatus();
   };
-  ListOptions options;
-  options.prefix = prefix_.empty() ? std::string(kReservedPrefix) : prefix_;
-  options.cancel = cancel;
-  ObjectLister lister = client_.Lister(options);
-  for (bool more = true; more;) {
-    ASSIGN_OR_RETURN(auto page, lister.Next(kListPageMax));
-    more = page.size() == kListPageMax;
+  range.prefix.insert(0, prefix_);
+  if (range.prefix.empty()) range.prefix = std::string(kReservedPrefix);
+  if (!range.start_after.empty()) range.start_after.insert(0, prefix_);
+  ObjectLister lister = client_.Lister(range);
+  for (bool more = true; more && !stopped; range.limit *= 2) {
+    range.limit = std::clamp<size_t>(range.limit, 1, kListPageMax);
+    ASSIGN_OR_RETURN(auto page, lister.Next(range.limit));
+    more = page.size() == range.limit;
     std::erase_if(page, [wanted](const v1::ObjectInfo& object) { return !wanted(object); });
-    for (size_t begin = 0; begin < page.size(); begin += kRecordsPerBatch) {
+    for (size_t begin = 0; begin < page.size() && !stopped; begin += kRecordsPerBatch) {
       RETURN_IF_ERROR(read(absl::MakeConstSpan(page).subspan(begin, kRecordsPerBatch)));
     }
   }

@@ -51,6 +51,10 @@ class Records {
   // As ReadAll, in the order of the names, with one batch in memory at a time.
   absl::Status ForEach(absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted, Cancellation* cancel,
                        absl::FunctionRef<void(const std::string& name, Record&&)> visit) const;
+  // The same for the names that `range` selects by prefix and start_after, until `visit` returns false. It
+  // lists range.limit names first, and twice as many each further time.
+  absl::Status Scan(ListOptions range, absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted,
+                    absl::FunctionRef<bool(const std::string& name, Record&&)> visit) const;
   // `generation` is the one to replace, or 0 for a new record; GENERATION_MISMATCH otherwise.
   // INVALID_ARGUMENT if it is too large.
   absl::Status Write(absl::string_view name, const nlohmann::json& record, uint64_t generation,

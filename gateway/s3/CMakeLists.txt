@@ -67,7 +67,7 @@ if(BALLAST_GRPC)
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc model/missing_keys.cc
             model/unreadable_records.cc
-            model/bucket_record.cc model/deleted_buckets.cc model/undelete_planner.cc model/undo_window.cc
+            model/bucket_listing.cc model/bucket_record.cc model/deleted_buckets.cc model/undelete_planner.cc model/undo_window.cc
 
             local_operations.cc model/auto_encryption.cc model/snapshots.cc model/plain_attributes.cc model/plaintext_scan.cc model/view_name.cc model/views.cc
     DEPS common_replica_origin s3_admission s3_crypto s3_documents s3_metrics s3_rate_limiter s3_replication_rules

@@ -200,6 +200,29 @@ absl::StatusOr<std::vector<v1::UploadInfo>> ReadUploadEntries(Call& call, const 
   return entries;
 }
 
+// The start of `text` that may be part of a bucket's name, and so of a key.
+std::string BucketNamePart(absl::string_view text) {
+  constexpr size_t kNameBytesMax = 63;
+  text = text.substr(0, kNameBytesMax);
+  return std::string(text.begin(), std::find_if_not(text.begin(), text.end(), absl::ascii_isgraph));
+}
+
+// For an empty page. A caller without the right to list is denied, unless some bucket is visible.
+absl::Status AuthorizeEmptyBucketList(Call& call) {
+  absl::Status allowed = VisibleBuckets(call, {}).status();
+  if (allowed.ok()) return allowed;
+  RETURN_IF_ERROR(ScanReadable(call.buckets, client::ListOptions(), [&](Bucket&& bucket) {
+    if (IsCallersBucket(call, bucket)) allowed = absl::OkStatus();
+    return !allowed.ok();
+  }));
+  return allowed;
+}
+
+bool IsVisibleBucket(const Call& call, const Bucket& bucket) {
+  const auto visible = VisibleBuckets(call, {bucket});
+  return visible.ok() && !visible->empty();
+}
+
 }  // namespace
 
 absl::Status ListBuckets(Call& call) {
@@ -211,24 +234,21 @@ absl::Status ListBuckets(Call& call) {
                    DecodeToken(call.arguments.Text(param::kContinuationToken)));
   const absl::string_view prefix = call.arguments.Text(param::kPrefix);
   const absl::string_view region = call.arguments.Text(param::kBucketRegion);
-  ASSIGN_OR_RETURN(std::vector<Bucket> buckets, ListReadable(call.buckets));
-  ASSIGN_OR_RETURN(buckets, VisibleBuckets(call, std::move(buckets)));
   pugi::xml_document document;
   pugi::xml_node root = AddRoot(document, "ListAllMyBucketsResult");
   AddOwner(call, root, call.principal.id());
   if (!prefix.empty()) AddText(root, "Prefix", prefix);
   pugi::xml_node list = root.append_child("Buckets");
   uint64_t count = 0;
-  for (const Bucket& bucket : buckets) {
+  const auto add = [&](Bucket&& bucket) {
     const std::string& name = RequestedNameOf(bucket);
-    if (name <= after || !absl::StartsWith(name, prefix) ||
-        (!region.empty() && region != call.options.region)) {
-      continue;
+    if (name <= after || !absl::StartsWith(name, prefix) || !IsVisibleBucket(call, bucket)) {
+      return true;
     }
     if (++count > limit) {
       AddText(root, "ContinuationToken",
               absl::WebSafeBase64Escape(list.last_child().child_value("Name")));
-      break;
+      return false;
     }
     const pugi::xml_node one = list.append_child("Bucket");
     const View* const view = bucket.through.get();
@@ -237,7 +257,16 @@ absl::Status ListBuckets(Call& call) {
             XmlDate(view == nullptr ? bucket.created_unix_ms : view->created_unix_ms));
     AddText(one, "BucketRegion", call.options.region);
     if (view != nullptr) AddText(one, kViewOfElement, bucket.name);
+    return true;
+  };
+  if (region.empty() || region == call.options.region) {
+    client::ListOptions range;
+    range.prefix = BucketNamePart(prefix);
+    range.start_after = BucketNamePart(after);
+    range.limit = std::min<uint64_t>(limit, kListPageMax) + 1;
+    RETURN_IF_ERROR(ScanReadable(call.buckets, range, add));
   }
+  if (count == 0) RETURN_IF_ERROR(AuthorizeEmptyBucketList(call));
   return SendXml(call, ToText(document));
 }
 

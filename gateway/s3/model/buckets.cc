@@ -16,6 +16,7 @@
 #include "gateway/s3/model/auto_encryption.h"
 #include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/bucket_record.h"
+#include "gateway/s3/model/compression_setting.h"
 #include "gateway/s3/model/deleted_buckets.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/expiry_clock.h"
@@ -35,8 +36,6 @@ namespace ballast::s3 {
 namespace {
 
 constexpr int kTriesMax = 100;
-// An attribute of a record. A writer that does not know it drops it, so it is never out of date.
-constexpr char kPlainBucketEntry[] = "plain-bucket";
 
 client::MetadataPairs BucketAttributes(const Bucket& bucket) {
   client::MetadataPairs attributes;
@@ -172,47 +171,6 @@ absl::StatusOr<Bucket> Buckets::FindRecord(const std::string& name, Freshness fr
     known_.Forget(name);
   }
   return bucket;
-}
-
-absl::StatusOr<std::vector<Bucket>> Buckets::List() {
-  return Select([](const Bucket&) { return true; });
-}
-
-absl::StatusOr<std::vector<Bucket>> Buckets::ListRecords() {
-  return SelectRecords(/*with_plain=*/true, [](const Bucket&) { return true; });
-}
-
-absl::StatusOr<std::vector<Bucket>> Buckets::Select(Filter wanted) {
-  return SelectRecords(/*with_plain=*/true,
-                       [wanted](const Bucket& one) { return one.view.empty() && wanted(one); });
-}
-
-absl::StatusOr<std::vector<Bucket>> Buckets::SelectUnlessPlain(Filter wanted) {
-  return SelectRecords(/*with_plain=*/false,
-                       [wanted](const Bucket& one) { return one.view.empty() && wanted(one); });
-}
-
-absl::StatusOr<std::vector<Bucket>> Buckets::SelectRecords(bool with_plain, Filter wanted) {
-  const uint64_t epoch = epoch_;
-  std::vector<Bucket> buckets;
-  const auto reads = [with_plain](const v1::ObjectInfo& object) {
-    return with_plain || MetadataOf(object, kPlainBucketEntry) != "1";
-  };
-  const auto add = [&](const std::string& name, client::Records::Record&& record) {
-    if (!CheckBucketName(name).ok()) return;
-    absl::StatusOr<Bucket> bucket = DecodeBucket(name, record.text);
-    if (!bucket.ok()) {
-      bucket.emplace().name = name;  // without a generation; it hides no other bucket
-    } else {
-      bucket->generation = record.generation;
-      bucket->write_epoch = epoch;
-    }
-    if (bucket->state == Bucket::State::kDeleted || !wanted(*bucket)) return;
-    if (bucket->generation != 0) ParseSettings(*bucket);
-    buckets.push_back(*std::move(bucket));
-  };
-  RETURN_IF_ERROR(BucketRecords(client_).ForEach(reads, cancel_, add));
-  return buckets;
 }
 
 absl::StatusOr<std::vector<std::string>> Buckets::ListNames() { return ListFirstNames(SIZE_MAX); }
@@ -443,6 +401,10 @@ absl::StatusOr<Bucket> Buckets::SettleRules(const std::string& name) {
         ASSIGN_OR_RETURN(const UndoWindow window, UndoWindowOf(bucket));
         v1::UndoWindow& undo = *request.mutable_rules()->mutable_undo();
         if (window.has_value()) undo.set_window_ms(*window);
+      }
+      if (!bucket.compression.empty()) {
+        ASSIGN_OR_RETURN(const v1::Compression compression, ParseCompression(bucket.compression));
+        request.mutable_rules()->set_compression(compression);
       }
       request.set_revision(bucket.generation);
       request.set_write_epoch(bucket.write_epoch);

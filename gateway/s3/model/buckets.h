@@ -22,6 +22,9 @@ namespace ballast::s3 {
 // A recent record may be a second old.
 enum class Freshness { kRecent, kCurrent };
 
+// An attribute of a record. A writer that does not know it drops it, so it is never out of date.
+inline constexpr char kPlainBucketEntry[] = "plain-bucket";
+
 // The stored form of a bucket's settings. DATA_LOSS.
 std::string EncodeBucket(const Bucket& bucket);
 absl::StatusOr<Bucket> DecodeBucket(const std::string& name, const std::string& text);
@@ -47,6 +50,9 @@ class Buckets {
   // The same three, but they also return the records of views.
   absl::StatusOr<Bucket> FindRecord(const std::string& name, Freshness freshness);
   absl::StatusOr<std::vector<Bucket>> ListRecords();
+  // As ListRecords for a range of client::Records::Scan, until `visit` returns false.
+  using Visitor = absl::FunctionRef<bool(Bucket&&)>;
+  absl::Status ScanRecords(const client::ListOptions& range, Visitor visit);
   // Of all records, without reading them.
   absl::StatusOr<std::vector<std::string>> ListNames();
   absl::StatusOr<std::vector<std::string>> ListFirstNames(size_t count);
@@ -95,6 +101,7 @@ class Buckets {
   absl::StatusOr<Bucket> Load(const std::string& name);
   void ParseSettings(Bucket& bucket);
   absl::StatusOr<std::vector<Bucket>> SelectRecords(bool with_plain, Filter wanted);
+  absl::Status Scan(client::ListOptions range, bool with_plain, Filter wanted, Visitor visit);
   // Replaces bucket.generation, and updates it. False if the record has another one.
   absl::StatusOr<bool> Store(Bucket& bucket);
   // Fails if some group cannot store rules yet, before a record promises them.

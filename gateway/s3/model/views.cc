@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/views.h"
 
-#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "client/admin/records.h"
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
@@ -161,22 +161,32 @@ const std::string& RequestedNameOf(const Bucket& bucket) {
 }
 
 absl::StatusOr<std::vector<Bucket>> ListReadable(Buckets& buckets) {
-  ASSIGN_OR_RETURN(const std::vector<Bucket> records, buckets.ListRecords());
-  std::map<absl::string_view, const Bucket*> sources;
-  for (const Bucket& record : records) {
-    if (record.view.empty()) sources[record.name] = &record;
-  }
   std::vector<Bucket> readable;
-  for (const Bucket& record : records) {
-    if (record.view.empty()) {
-      readable.push_back(record);
-    } else if (absl::StatusOr<View> view = ViewOfRecord(record); view.ok()) {
-      const auto source = sources.find(view->of.bucket);
-      if (source == sources.end() || !IsViewOf(*view, *source->second)) continue;
-      readable.push_back(SeenThrough(*std::move(view), *source->second));
-    }
-  }
+  RETURN_IF_ERROR(ScanReadable(buckets, client::ListOptions(), [&readable](Bucket&& bucket) {
+    readable.push_back(std::move(bucket));
+    return true;
+  }));
   return readable;
+}
+
+absl::Status ScanReadable(Buckets& buckets, const client::ListOptions& range,
+                          Buckets::Visitor visit) {
+  absl::Status failure;
+  RETURN_IF_ERROR(buckets.ScanRecords(range, [&](Bucket&& record) {
+    if (record.view.empty()) return visit(std::move(record));
+    absl::StatusOr<View> view = ViewOfRecord(record);
+    if (!view.ok() || !CheckBucketName(view->of.bucket).ok()) return true;
+    absl::StatusOr<Bucket> source = buckets.FindRecord(view->of.bucket, Freshness::kCurrent);
+    if (source.ok()) {
+      return !IsViewOf(*view, *source) || visit(SeenThrough(*std::move(view), *std::move(source)));
+    }
+    if (ErrorOf(source.status()).name != kNoSuchBucket.name &&
+        !client::IsUnreadableRecord(source.status())) {
+      failure = source.status();
+    }
+    return failure.ok();
+  }));
+  return failure;
 }
 
 absl::StatusOr<View> AddView(Buckets& buckets, const std::string& name, const ViewName& of) {

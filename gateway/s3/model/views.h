@@ -56,6 +56,9 @@ const std::string& RequestedNameOf(const Bucket& bucket);
 // What ListBuckets shows, by that name: the buckets, and the listed views that show something, as FindReadable
 // returns them.
 absl::StatusOr<std::vector<Bucket>> ListReadable(Buckets& buckets);
+// The same, as Buckets::ScanRecords.
+absl::Status ScanReadable(Buckets& buckets, const client::ListOptions& range,
+                          Buckets::Visitor visit);
 
 // Adds a listed view. Errors: as FindReadable, NOT_FOUND for the snapshot, and BucketAlreadyExists.
 absl::StatusOr<View> AddView(Buckets& buckets, const std::string& name, const ViewName& of);
