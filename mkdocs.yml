@@ -61,6 +61,7 @@ nav:
           - operations/metadata.md
           - operations/redundancy.md
           - operations/erasure.md
+          - operations/compression.md
           - operations/copysets.md
           - operations/background_work.md
           - operations/scale.md

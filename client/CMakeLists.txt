@@ -11,13 +11,14 @@ ballast_library(client_record_format
 ballast_library(client_logic
   SOURCES cancellation.cc object/chunk_buffer.cc object/chunk_pages.cc object/chunk_reader.cc chunk/chunk_transport.cc client.cc master/cluster_memory.cc
           object/draft_writer.cc object/draft_writer_jobs.cc object/draft_writer_placement.cc
-          object/draft_writer_stripes.cc
+          object/draft_writer_compression.cc object/draft_writer_stripes.cc object/chunk_reader_compression.cc
           object/chunk_reader_stripes.cc object/read_ahead.cc object/read_shape.cc object/stripe_writer.cc file_sink.cc master/gathering_master_api.cc
           admin/maintenance_client.cc admin/member_status.cc master/metadata_batch.cc master/metadata_client.cc master/metadata_moves.cc master/metadata_sessions.cc object/object_copier.cc object/object_lister.cc object/object_reader.cc object/object_source.cc object/object_writer.cc pool/pool_ring.cc
           admin/disk_states.cc admin/machine_losses.cc admin/machines.cc admin/redundancy.cc admin/redundancy_rules.cc object/replica_counts.cc object/space_wait.cc object/write_guard.cc
           master/request_identity.cc master/retry_loop.cc master/retry_policy.cc master/routing_cache.cc admin/shard_arrival.cc master/shardctl_source.cc sink.cc source.cc object/transfer_memory.cc object/uploads.cc
           admin/capacity.cc admin/findings.cc admin/maintenance_findings.cc admin/metadata_findings.cc
           admin/key_findings.cc admin/node_findings.cc
+          admin/compression.cc
           admin/protection.cc admin/new_objects.cc admin/savings.cc admin/server_names.cc admin/status_words.cc object/versions.cc
           object/history.cc admin/survivor_findings.cc
   DEPS client_record_format client_upload common_cli common_env common_retry common_routing common_security common_types)

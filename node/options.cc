@@ -183,6 +183,8 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
               "Erasure coding of large objects: compact, auto, off, or K+M such as 4+2 (default: "
               "the previous "
               "value; initially compact, or off with --replicas)")
+      .String("--compression", &options.store.compression,
+              "Compress new objects: on or off (default: the previous value; initially on)")
       .Bool("--degraded", &options.store.degraded,
             "Start even if a missing disk is not named or may have newer metadata; its data is "
             "rebuilt from the remaining disks")

@@ -5,6 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/compression.h"
 #include "client/admin/protection.h"
 #include "client/public/cancellation.h"
 #include "common/base/status_macros.h"
@@ -30,6 +31,11 @@ absl::Status ApplyErasure(client::Client& client, const std::string& erasure) {
 
 }  // namespace
 
+absl::Status CheckCompressionFlag(const std::string& value) {
+  if (value.empty() || value == "on" || value == "off") return absl::OkStatus();
+  return InvalidArgument("--compression must be on or off");
+}
+
 absl::StatusOr<uint32_t> ApplySettings(client::Client& client, const SettingFlags& flags,
                                        uint32_t replicas_at_first,
                                        std::vector<std::string>& notes) {
@@ -52,6 +58,13 @@ absl::StatusOr<uint32_t> ApplySettings(client::Client& client, const SettingFlag
   }
   if (adapts || !flags.erasure.empty()) {
     RETURN_IF_ERROR(ApplyErasure(client, flags.erasure.empty() ? "compact" : flags.erasure));
+  }
+  const absl::Status status = flags.compression.empty()
+                                  ? client::CompressIfNew(client)
+                                  : client::SetCompression(client, flags.compression == "on");
+  if (!status.ok()) {
+    if (ReasonOf(status) != v1::REASON_NOT_SUPPORTED_YET) return status;
+    if (!absl::c_linear_search(notes, status.message())) notes.emplace_back(status.message());
   }
   ASSIGN_OR_RETURN(const v1::WatchResponse known, controller.Watch(v1::WatchRequest()));
   return known.registry().settings().default_replicas();

@@ -14,7 +14,10 @@ namespace ballast::standalone {
 struct SettingFlags {
   uint32_t replicas = 0;
   std::string erasure;
+  std::string compression = "";
 };
+
+absl::Status CheckCompressionFlag(const std::string& value);
 
 // Stores what the flags say, and the defaults of a new store. Returns the number of copies that is set now.
 absl::StatusOr<uint32_t> ApplySettings(client::Client& client, const SettingFlags& flags,

@@ -75,6 +75,7 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
   if (options.replicas > kReplicasMax) {
     return InvalidArgument(absl::StrCat("--replicas: at most ", kReplicasMax));
   }
+  RETURN_IF_ERROR(CheckCompressionFlag(options.compression));
   if (!options.erasure.empty()) {
     ASSIGN_OR_RETURN(const v1::Protection protection, client::ParseErasure(options.erasure));
     if (options.replicas != 0) {
@@ -209,8 +210,8 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
         [](security::StoredSecurity& next) { next.formats_pending = false; }));
   }
   RETURN_IF_ERROR(run([&]() -> absl::Status {
-    ASSIGN_OR_RETURN(replicas_, ApplySettings(*client_, {options.replicas, options.erasure},
-                                              replicas_at_first, notes_));
+    const SettingFlags flags{options.replicas, options.erasure, options.compression};
+    ASSIGN_OR_RETURN(replicas_, ApplySettings(*client_, flags, replicas_at_first, notes_));
     if (!recovered_alone_) return absl::OkStatus();
     v1::UpdateSettingsRequest request;
     request.set_min_replicas(1);

@@ -60,6 +60,7 @@ struct StoreOptions {
   uint64_t pack_bytes = chunkserver::kPackBytesDefault;  // as in chunkserver::Options
   std::vector<grpc::Service*> services =
       {};  // also served on the controller's port; they outlive the store
+  std::string compression = "";  // on or off. Empty: as it was; at first on.
 };
 
 // A whole cluster in one process: a shard controller, a master, a chunk server for each disk, and a client

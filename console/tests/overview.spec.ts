@@ -14,6 +14,12 @@ test("the overview shows redundancy, capacity and traffic", async ({ page, store
 
   await expect(page.getByRole("region", { name: "Capacity" })).toContainText(/Usable[\d.]+ .iB for new objects/);
 
+  const compression = page.getByRole("switch", { name: "Compress new objects" });
+  await compression.click();
+  await expect(compression).not.toBeChecked();
+  expect(await store.ballast("settings")).toMatchObject([{ compression: false }]);
+  await store.ballast("settings", "--compression", "on");
+
   // The three directories are on one device, whose space counts once.
   const [servers] = await store.ballast<{ capacity_bytes: number }[]>("servers");
   const capacity = page.getByRole("region", { name: "Capacity" });

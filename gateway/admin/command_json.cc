@@ -67,6 +67,7 @@ Json FlatServers(const google::protobuf::RepeatedPtrField<api::Server>& servers)
 Json FlatSettings(const v1::Settings& settings) {
   Json json = ToJson(settings);
   json["rebalance_auto"] = settings.rebalance_auto() != 2;
+  json["compression"] = settings.compression() == v1::COMPRESSION_ON;
   return json;
 }
 

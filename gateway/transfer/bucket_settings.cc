@@ -389,6 +389,7 @@ absl::Status PrepareBucket(BucketJob& job) {
         absl::StrCat("the Denies of the source's policy cannot be set (", denies.message(),
                      "); --force-settings imports without them"));
   }
+  if (job.before_objects != nullptr) job.before_objects();
   // An existing bucket may be public. A restriction could refuse the objects' ACLs, but then disables none.
   const bool restricts = existed && !job.copies_acls && !job.options.dry_run;
   for (const setting::Row& row : setting::Rows()) {

@@ -62,6 +62,8 @@ struct BucketJob {
                              const History& destination, absl::FunctionRef<void()> drain)>
       admit = nullptr;
   AclContext acls = {};
+  // Copies settings that S3 has no request for and that must precede the objects. May be null.
+  std::function<void()> before_objects = nullptr;
 
   StoreRequest Request(const std::string& key = "") const {
     StoreRequest request;

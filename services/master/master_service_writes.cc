@@ -74,6 +74,7 @@ grpc::ServerUnaryReactor* MasterService::BeginWrite(Context* context,
                      placements = *std::move(placements)](const mlog::Result& result) mutable {
           if (request->no_placement()) view_.LeaveToCaller(DraftId(result.draft_id()));
           FillBegun(shard, result, expiry_ms, std::move(placements), *response);
+          response->set_compress(ShouldCompress(machine_, view_, request->key()));
           AddStripes(shard, result.fragments(), std::move(stripes), *response->mutable_chunks());
           return absl::OkStatus();
         };

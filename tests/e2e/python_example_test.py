@@ -213,6 +213,12 @@ class FaultsTest(ForkingPythonCase):
         self.assertEqual(put.returncode, 0, errors.decode())
         self.assert_same(self.python_get("mid-write/master"), data)
 
+    def test_reads_what_another_client_has_compressed(self):
+        data = self.random_bytes(200_000, 1).hex().encode()
+        self.put("packed", data)
+        self.assertIn("compressed", self.cluster.ballast("stat", "packed").stdout)
+        self.assert_same(self.python_get("packed"), data)
+
     def test_an_interrupted_put_leaves_nothing(self):
         put = self.begin_put("stopped/k", "--chunk-bytes", 4 * MIB)
         put.stdin.write(bytes(10 * MIB))

@@ -18,6 +18,11 @@ class SmokeTest(ClusterCase):
                 self.put(f"sizes/{size}", data)
                 self.assert_same(self.get(f"sizes/{size}"), data)
 
+    def test_a_new_cluster_compresses(self):
+        self.put("zeros", bytes(MIB))
+        self.assertIn("compressed", self.cluster.ballast("stat", "zeros").stdout)
+        self.assert_same(self.get("zeros"), bytes(MIB))
+
     def test_lists_in_order_and_removes(self):
         for key in ("list/b", "list/a", "list/c"):
             self.put(key, key.encode())

@@ -293,6 +293,10 @@ void ReadSettings(const Fields& fields, WantedBucket& bucket) {
                                s3::CheckLifecycle);
   if (const auto owner = fields.Text("owner")) bucket.owner = {*owner, fields.LineOf("owner")};
   if (const auto limits = ReadLimits(fields)) bucket.limits = {*limits, fields.LineOf("limits")};
+  if (auto word = fields.Keyword("compression", {"true", "false", "default"})) {
+    if (*word != "default") *word = *word == "true" ? "on" : "off";
+    bucket.compression = {*word, fields.LineOf("compression")};
+  }
   if (const auto text = fields.Text("undo")) {
     const absl::StatusOr<s3::UndoWindow> window = s3::ParseUndoWindow(*text);
     fields.problems().Check(fields.LineOf("undo"), "undo", window.status());

@@ -63,6 +63,7 @@ class BucketPlanner {
     if (field == "quota") return PlanQuota();
     if (field == "limits") return PlanLimits();
     if (field == "undo") return PlanUndoWindow();
+    if (field == "compression") return PlanCompression();
     if (field == "anonymous") return PlanAcl();
     if (field == "policy") return PlanPolicy();
     if (field == "owner") return PlanOwner();
@@ -183,6 +184,18 @@ class BucketPlanner {
       request.set_window("default");
     }
     AddCall<v1::admin::UndoState>("undo", wanted_.undo_window_ms->line, request);
+    return absl::OkStatus();
+  }
+
+  absl::Status PlanCompression() {
+    if (!wanted_.compression.has_value()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const v1::admin::Bucket stored, ReadSummary());
+    const std::string& wanted = wanted_.compression->value;
+    if (stored.compression() == (wanted == "default" ? "" : wanted)) return absl::OkStatus();
+    v1::admin::SetBucketCompressionRequest request;
+    request.set_bucket(wanted_.name);
+    request.set_compression(wanted);
+    AddCall<v1::admin::Bucket>("compression", wanted_.compression->line, request);
     return absl::OkStatus();
   }
 

@@ -43,6 +43,7 @@ struct WantedBucket {
   std::optional<AtLine<std::optional<uint64_t>>> undo_window_ms;  // without a value: the default
   std::map<std::string, Setting> documents;  // of the settings without a member, by field
   std::optional<AtLine<v1::admin::RateLimits>> limits;
+  Setting compression;  // "on", "off" or "default"
 
   // The document of a setting that has one field, such as "cors".
   Setting& DocumentOf(absl::string_view field);

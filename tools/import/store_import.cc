@@ -28,13 +28,17 @@ struct NativeSettings {
   RateLimits limits;
 };
 
-// 0 if the bucket has none, or if the source does not tell.
-absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucket,
-                                   NativeSettings& native) {
+absl::StatusOr<StoreReply> RequestQuota(const StoreJob& job, const std::string& bucket) {
   StoreRequest request;
   request.admin_route = kQuotaRoute;
   request.query = {{"bucket", bucket}};
-  const absl::StatusOr<StoreReply> reply = job.source.CallWithRetries(request);
+  return job.source.CallWithRetries(request);
+}
+
+// 0 if the bucket has none, or if the source does not tell.
+absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucket,
+                                   NativeSettings& native) {
+  const absl::StatusOr<StoreReply> reply = RequestQuota(job, bucket);
   if (absl::IsUnavailable(reply.status())) return reply.status();
   if (absl::IsPermissionDenied(reply.status())) {
     job.report.AddNote("", "quotas", "the source's key may not read them (admin:GetBucketQuota)");
@@ -132,11 +136,44 @@ absl::Status CopyRateLimits(const StoreJob& job, const std::string& bucket,
   return absl::OkStatus();
 }
 
+absl::Status CopyCompression(const StoreJob& job, const std::string& bucket) {
+  const absl::StatusOr<StoreReply> reply = RequestQuota(job, bucket);
+  if (!reply.ok()) return absl::IsUnavailable(reply.status()) ? reply.status() : absl::OkStatus();
+  const auto json = nlohmann::json::parse(reply->body, nullptr, false);
+  const auto value = json.find("ballast_compression");
+  if (value == json.end() || (*value != "on" && *value != "off")) return absl::OkStatus();
+  api::SetBucketCompressionRequest set;
+  set.set_bucket(bucket);
+  set.set_compression(value->get<std::string>());
+  if (job.admin == nullptr) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("--destination-key cannot set it; run 'ballast bucket compression ", bucket,
+                     " ", set.compression(), "'"));
+  }
+  api::GetBucketRequest get;
+  get.set_bucket(bucket);
+  api::Bucket found;
+  if (const absl::Status status = job.admin(get, found); !job.options.dry_run) {
+    RETURN_IF_ERROR(status);
+  }
+  if (found.compression() == set.compression()) return absl::OkStatus();
+  if (found.has_compression() && !job.options.force_settings) return DifferentSettingError();
+  if (!job.options.dry_run) RETURN_IF_ERROR(job.admin(set, found));
+  ++job.report.counts.settings;
+  return absl::OkStatus();
+}
+
 absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
                              const std::vector<std::string>& prefixes) {
   BucketJob bucket_job{job.options, job.source, job.destination, job.report, job.cancel, bucket};
   bucket_job.consume = job.consume;
   bucket_job.admit = job.admit;
+  if (prefixes.front().empty() && bucket != kUnbucketed && !job.source.is_on_disks()) {
+    bucket_job.before_objects = [&job, &bucket] {
+      const absl::Status copied = CopyCompression(job, bucket);
+      if (!copied.ok()) job.report.AddNote(bucket, "compression", std::string(copied.message()));
+    };
+  }
   if (job.admin != nullptr && !job.source.is_on_disks()) {
     api::ListUsersResponse known;
     const absl::Status listed = job.admin(api::ListUsersRequest(), known);

@@ -6,6 +6,7 @@ import { maintenanceOf } from "../cluster/status";
 import type { Cluster } from "../cluster/useCluster";
 import { formatBytes, formatCount, Panel } from "../ui";
 import { Facts } from "../ui/Facts";
+import { CompressionSwitch } from "./CompressionSwitch";
 
 export function Capacity({ cluster: { status, disks } }: { cluster: Cluster }) {
   const { usedBytes, totalBytes } = capacityOf(disks);
@@ -37,9 +38,10 @@ export function Capacity({ cluster: { status, disks } }: { cluster: Cluster }) {
           "Large objects": profile?.parity_fragments
             ? `${profile.data_fragments}+${profile.parity_fragments} erasure coding`
             : replicas,
-          "Small objects": replicas,
+          "Small objects": replicas && profile?.parity_fragments ? `${replicas}, then erasure coding` : replicas,
         }}
       />
+      {status.settings && <CompressionSwitch settings={status.settings} />}
     </Panel>
   );
 }

@@ -35,6 +35,10 @@ test("quota, versioning, lock, tags and policy are saved, and errors are shown",
     { quota_bytes: 5 * 2 ** 30, limits: { requests_per_second: 0, bytes_per_second: 1.5 * 2 ** 20 } },
   ]);
 
+  await expect(page.getByLabel("Compress new objects")).toContainText("Follow the store (on)");
+  await page.getByLabel("Compress new objects").selectOption("off");
+  await expect.poll(() => store.ballast("bucket", "compression", "settings")).toMatchObject([{ compression: "off" }]);
+
   await page.getByRole("switch", { name: "Keep versions" }).click();
   await button(dialog(page, "Enable versioning?"), "Enable").click();
   await button(page, "Enable object lock").click();

@@ -20,6 +20,7 @@
 #include "gateway/admin/request_checks.h"
 #include "gateway/s3/local_operations.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/compression_setting.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/quotas.h"
@@ -40,6 +41,9 @@ api::Bucket BucketMessage(const s3::Bucket& bucket, const v1::BucketUsage& usage
   message.set_public_(s3::IsPublicBucket(bucket, RealClock().WallNow()));
   message.set_quota_bytes(bucket.quota_bytes);
   if (bucket.limits().any()) *message.mutable_limits() = LimitsMessage(bucket.limits());
+  if (!bucket.compression.empty() && bucket.compression != s3::kDefaultCompression) {
+    message.set_compression(bucket.compression);
+  }
   message.set_used_bytes(s3::UsedBytes(usage));
   message.set_objects(usage.objects());
   message.set_object_bytes(usage.object_bytes());
@@ -166,6 +170,21 @@ absl::StatusOr<api::Bucket> SetBucketLimits(Call& call,
   return ReadBucket(call, request.bucket());
 }
 
+absl::StatusOr<api::Bucket> SetBucketCompression(Call& call,
+                                                 const api::SetBucketCompressionRequest& request) {
+  RETURN_IF_ERROR(s3::ParseCompression(request.compression()).status());
+  RETURN_IF_ERROR(ReadBucket(call, request.bucket()).status());
+  s3::Buckets buckets(call.client);
+  ASSIGN_OR_RETURN(const s3::Bucket bucket, buckets.FindCurrent(request.bucket()));
+  if (!bucket.compression.empty() || request.compression() != s3::kDefaultCompression) {
+    RETURN_IF_ERROR(buckets.ChangeRules(request.bucket(), [&](s3::Bucket& record) {
+      record.compression = request.compression();
+      return absl::OkStatus();
+    }));
+  }
+  return ReadBucket(call, request.bucket());
+}
+
 }  // namespace
 
 void AddBucketMethods(Handlers& handlers) {
@@ -174,6 +193,7 @@ void AddBucketMethods(Handlers& handlers) {
   handlers.Add(GetBucket);
   handlers.Add(SetQuota);
   handlers.Add(SetBucketLimits);
+  handlers.Add(SetBucketCompression);
 }
 
 }  // namespace ballast::admin

@@ -62,6 +62,7 @@ absl::Status KeyRestorer::Copy(const v1::ObjectInfo& version, uint64_t current) 
   put.replicas = version.explicit_replicas() ? version.wanted_replicas() : 0;
   put.cancel = &call_.cancel;
   put.guard = Guard();
+  put.may_compress = !s3::IsEncrypted(version);
   for (const v1::UserMetadata& entry : version.metadata()) {
     if (s3::AttributeOf(entry.name()).PassesAsIs(s3::ObjectPath::kUndo))
       put.metadata.emplace_back(entry.name(), entry.value());

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/admin/cluster_nodes.h"
+#include "client/admin/compression.h"
 #include "client/admin/shard_arrival.h"
 #include "client/public/cancellation.h"
 #include "client/public/cluster_status.h"
@@ -85,7 +86,11 @@ absl::StatusOr<api::ShardChange> JoinGroup(Call& call, const api::JoinGroupReque
   }
   v1::JoinRequest request;
   *request.mutable_group() = wanted.group();
-  return ChangeShards<v1::JoinResponse>(call, request);
+  const absl::Status compression = client::CompressIfNew(call.client);
+  if (ReasonOf(compression) != v1::REASON_NOT_SUPPORTED_YET) RETURN_IF_ERROR(compression);
+  ASSIGN_OR_RETURN(api::ShardChange change, ChangeShards<v1::JoinResponse>(call, request));
+  if (!compression.ok()) change.add_warnings(std::string(compression.message()));
+  return change;
 }
 
 absl::StatusOr<api::ShardChange> RemoveGroup(Call& call, const api::RemoveGroupRequest& wanted) {

@@ -18,6 +18,7 @@
 #include "client/master/cache_age.h"
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
+#include "common/types/error.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/identity_transfer.h"
@@ -101,9 +102,16 @@ absl::Status ReturnToOwnSettings(client::Client& client, s3::Buckets& buckets,
 
 absl::Status ReceiveBucket(s3::Buckets& buckets, const api::BucketSettings& settings) {
   ASSIGN_OR_RETURN(s3::Bucket bucket, buckets.FindCurrent(settings.name()));
-  if (!bucket.view.empty() || standby::ApplyHarmless(settings, bucket).empty()) {
-    return absl::OkStatus();
+  if (!bucket.view.empty()) return absl::OkStatus();
+  if (!standby::ApplyHarmlessRules(settings, bucket).empty()) {
+    const absl::Status status = buckets.ChangeRules(settings.name(), [&](s3::Bucket& current) {
+      standby::ApplyHarmlessRules(settings, current);
+      return absl::OkStatus();
+    });
+    // An upgrade of this store must not hold up the other settings.
+    if (ReasonOf(status) != v1::REASON_NOT_SUPPORTED_YET) RETURN_IF_ERROR(status);
   }
+  if (standby::ApplyHarmless(settings, bucket).empty()) return absl::OkStatus();
   return buckets.Change(settings.name(),
                         [&](s3::Bucket& current) { standby::ApplyHarmless(settings, current); });
 }

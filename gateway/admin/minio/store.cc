@@ -122,6 +122,7 @@ Body GetBucketQuota(Exchange& exchange) {
   if (bucket.has_undo() && !bucket.undo().is_default()) {
     quota["ballast_undo_window_ms"] = bucket.undo().window_ms();
   }
+  if (bucket.has_compression()) quota["ballast_compression"] = bucket.compression();
   if (bucket.has_limits()) {
     quota["ballast_requests_per_second"] = bucket.limits().requests_per_second();
     quota["ballast_bytes_per_second"] = bucket.limits().bytes_per_second();

@@ -238,7 +238,14 @@ std::vector<std::string> ApplyHarmless(const api::BucketSettings& settings, s3::
 
 std::vector<std::string> ApplyRules(const api::BucketSettings& settings, s3::Bucket& bucket) {
   return ApplySelected(settings, bucket, [](Standby when, bool is_set) {
-    return when == Standby::kShardRule && is_set;
+    return (when == Standby::kShardRule || when == Standby::kShardRuleAtOnce) && is_set;
+  });
+}
+
+std::vector<std::string> ApplyHarmlessRules(const api::BucketSettings& settings,
+                                            s3::Bucket& bucket) {
+  return ApplySelected(settings, bucket, [](Standby when, bool is_set) {
+    return when == Standby::kShardRuleAtOnce && is_set;
   });
 }
 

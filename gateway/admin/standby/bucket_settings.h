@@ -42,6 +42,9 @@ api::BucketSettings ClosedTo(const std::string& bucket, const std::vector<std::s
 std::vector<std::string> ApplyHarmless(const api::BucketSettings& settings, s3::Bucket& bucket);
 // Those that need Buckets::ChangeRules. Object lock is never removed, and needs versioning.
 std::vector<std::string> ApplyRules(const api::BucketSettings& settings, s3::Bucket& bucket);
+// Those of them that do not wait for the promotion.
+std::vector<std::string> ApplyHarmlessRules(const api::BucketSettings& settings,
+                                            s3::Bucket& bucket);
 // All others.
 std::vector<std::string> ApplyWithheld(const api::BucketSettings& settings, s3::Bucket& bucket);
 

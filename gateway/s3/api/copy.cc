@@ -282,6 +282,7 @@ absl::StatusOr<v1::ObjectInfo> CopyToNewObject(Call& call, const FoundSource& so
   client::PutOptions put;
   put.replicas = call.options.replicas;
   put.guard = GuardOfContent(call, target.key.has_value());
+  put.may_compress = !target.key.has_value();
   ASSIGN_OR_RETURN(put.new_version, NewVersionOf(call, call.name.key));
   pin.ApplyTo(put);
   if (replaces_source) {
@@ -398,6 +399,7 @@ absl::Status UploadPartCopy(Call& call) {
                      CopyRange(call.arguments.Text(param::kCopyRange), PlainSizeOf(object)));
     RETURN_IF_ERROR(AwaitCopy(call, range.length_bytes.value_or(object.size_bytes())));
     client::PutOptions put;
+    put.may_compress = !key.has_value();
     if (StaysPrivate(from.bucket.promoted, object)) SetEntry(put.metadata, kAclName, kPrivate);
     const auto store = [&](client::Source& bytes, const client::PutOptions& options) {
       return call.client.uploads()

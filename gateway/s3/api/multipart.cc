@@ -82,6 +82,7 @@ absl::Status PutPart(Call& call) {
   ASSIGN_OR_RETURN(const std::optional<DataKey> key, OpenPartKey(call, target.upload));
   ASSIGN_OR_RETURN(Content content, Content::Open(call, {key, target.checksum, target.number}));
   client::PutOptions put;
+  put.may_compress = !key.has_value();
   put.metadata_at_end = [&content] { return content.Metadata(); };
   RETURN_IF_ERROR(call.client.uploads()
                       .PutPart(call.key(), target.upload_id, target.number, content.source(), put)

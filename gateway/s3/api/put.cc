@@ -79,6 +79,7 @@ absl::StatusOr<std::optional<DataKey>> PrepareNewObject(Call& call, absl::string
   ASSIGN_OR_RETURN(std::optional<DataKey> key, NewDataKey(call));
   put.replicas = call.options.replicas;
   put.guard = GuardOfContent(call, key.has_value());
+  put.may_compress = !key.has_value();
   return key;
 }
 

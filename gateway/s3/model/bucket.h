@@ -70,6 +70,8 @@ struct Bucket {
   // Stored; either needs feature level 12.
   uint64_t requests_per_second = 0;
   uint64_t bytes_per_second = 0;
+  // Stored: "on", "off" or "default"; empty if it never was set. Needs ChangeRules and feature level 13.
+  std::string compression = "";
 
   RateLimits limits() const { return {requests_per_second, bytes_per_second}; }
 };

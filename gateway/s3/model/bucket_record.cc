@@ -57,6 +57,11 @@ std::string EncodeBucket(const Bucket& bucket) {
     record.erase("requests_per_second");
     record.erase("bytes_per_second");
   }
+  if (bucket.compression.empty()) {
+    record.erase("compression");
+  } else {
+    client::RequireLevel(record, kSpaceSavingLevel);
+  }
   return client::RecordText(record);
 }
 

@@ -12,7 +12,8 @@ inline bool HasHistoryRules(const Bucket& bucket) {
 
 // Whether the shards have rules for it.
 inline bool HasShardRules(const Bucket& bucket) {
-  return !bucket.versioning.empty() || !bucket.notification.empty() || HasHistoryRules(bucket);
+  return !bucket.versioning.empty() || !bucket.notification.empty() || HasHistoryRules(bucket) ||
+         !bucket.compression.empty();
 }
 
 }  // namespace ballast::s3

@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/model/acl.h"
+#include "gateway/s3/model/compression_setting.h"
 #include "gateway/s3/model/cors.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_lock.h"
@@ -105,6 +106,16 @@ std::vector<Row> MakeRows() {
        .import = kByAdminApi,
        .minio = kNotInMinio,
        .apply = FileFields{"undo"}},
+      {.name = "compression",
+       .fields = {{"compression", &Bucket::compression}},
+       .check = [](const Bucket& bucket,
+                   Node) { return ParseCompression(bucket.compression).status(); },
+       .undo = kRestored,
+       .standby = kShardRuleAtOnce,
+       .replication = kByStandby,
+       .import = kByAdminApi,
+       .minio = kNotInMinio,
+       .apply = FileFields{"compression"}},
       {.name = "tags",
        .fields = {{"tagging", &Bucket::tagging}},
        .subresource = "tagging",

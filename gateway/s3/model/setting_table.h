@@ -51,10 +51,11 @@ struct Path {
 enum class Undo { kRestored };
 
 enum class Standby {
-  kAtOnce,       // it can neither delete nor publish objects, nor make a write fail
-  kAtPromotion,  // a demotion withdraws it
-  kProtection,   // at the promotion; a demotion does not remove it
-  kShardRule,    // at the promotion, by Buckets::ChangeRules; never removed
+  kAtOnce,           // it can neither delete nor publish objects, nor make a write fail
+  kAtPromotion,      // a demotion withdraws it
+  kProtection,       // at the promotion; a demotion does not remove it
+  kShardRule,        // at the promotion, by Buckets::ChangeRules; never removed
+  kShardRuleAtOnce,  // the same, and at once if possible: it says how the copies are stored
 };
 
 enum class Import {
@@ -64,7 +65,7 @@ enum class Import {
   kAfterObjects,
   kRestriction,  // as early as the objects' ACLs allow; a public policy waits for it
   kIfComplete,   // it can delete or publish objects, so both buckets must have the same ones
-  kByAdminApi,   // last; S3 has no request for it
+  kByAdminApi,   // S3 has no request for it
 };
 
 using FileFields = std::vector<absl::string_view>;

@@ -108,11 +108,12 @@ constexpr absl::string_view kUnusedActions =
     "ResetBucketReplicationState RestoreObject TagResource UntagResource";
 
 constexpr absl::string_view kAdminActionsOnBuckets[] = {
-    "admin:AddView",        "admin:AssignBucket",   "admin:CreateSnapshot", "admin:ExplainAccess",
-    "admin:ExplainObject",  "admin:ListDeleted",    "admin:ListSnapshots",  "admin:ListViews",
-    "admin:RemovePolicy",   "admin:RemoveSnapshot", "admin:RemoveView",     "admin:Rewind",
-    "admin:SetPolicy",      "admin:SetReplicas",    "admin:SetUndoWindow",  "admin:Undelete",
-    "admin:SetBucketLimits"};
+    "admin:AddView",        "admin:AssignBucket",    "admin:CreateSnapshot",
+    "admin:ExplainAccess",  "admin:ExplainObject",   "admin:ListDeleted",
+    "admin:ListSnapshots",  "admin:ListViews",       "admin:RemovePolicy",
+    "admin:RemoveSnapshot", "admin:RemoveView",      "admin:Rewind",
+    "admin:SetPolicy",      "admin:SetReplicas",     "admin:SetUndoWindow",
+    "admin:Undelete",       "admin:SetBucketLimits", "admin:SetBucketCompression"};
 
 }  // namespace
 

@@ -233,6 +233,8 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
         Begun& begun = begun_.at(place);
         FillBegun(begun.shard, result, begun.expiry_ms, std::move(begun.placements),
                   *outcome.mutable_begin_write());
+        outcome.mutable_begin_write()->set_compress(ShouldCompress(
+            *tools_.machine, *tools_.view, request_.operations(place).begin_write().key()));
         AddStripes(begun.shard, result.fragments(), std::move(begun.stripes),
                    *outcome.mutable_begin_write()->mutable_chunks());
         return;

@@ -146,6 +146,11 @@ std::vector<Placement> Member::PlaceStripes(const PlacementRequest& request,
   return leader_ == nullptr ? std::vector<Placement>() : leader_->PlaceStripes(request, profile);
 }
 
+v1::Compression Member::compression() const {
+  return leader_ == nullptr ? PlacementView::compression()
+                            : leader_->fleet.directory().settings().compression();
+}
+
 const ProtectionPolicy& Member::policy() const {
   return leader_ == nullptr ? PlacementView::policy() : leader_->conversions.policy();
 }
@@ -166,6 +171,11 @@ bool Member::AwaitsFirstHeartbeats() const {
 
 bool Member::MaySeal(const ChunkWrite& write, absl::Span<const ServerIndex> servers) const {
   return leader_ != nullptr && leader_->safety.MaySeal(write, servers, leader_->Now());
+}
+
+bool Member::SupportsViews() const {
+  return leader_ != nullptr && leader_->proposer().feature_level() >= kSpaceSavingLevel &&
+         leader_->fleet.AllSupportViews();
 }
 
 bool Member::MaySealStripe(absl::Span<const ServerIndex> servers) const {

@@ -86,9 +86,11 @@ class Member final : public PlacementView {
   std::vector<Placement> PlaceStripes(const PlacementRequest& request,
                                       ErasureProfile profile) override;
   const ProtectionPolicy& policy() const override;
+  v1::Compression compression() const override;
   Standing StandingOf(ServerIndex server) const override;
   bool AwaitsFirstHeartbeats() const override;
   bool MaySeal(const ChunkWrite& write, absl::Span<const ServerIndex> servers) const override;
+  bool SupportsViews() const override;
   bool MaySealStripe(absl::Span<const ServerIndex> servers) const override;
   void ReportBadReplica(ChunkHandle handle, absl::string_view server_id) override;
 

@@ -57,6 +57,11 @@ class PlacementView {
     static const auto* const kReplicasOnly = new ProtectionPolicy;
     return *kReplicasOnly;
   }
+  // The store's setting.
+  virtual v1::Compression compression() const { return v1::COMPRESSION_UNSPECIFIED; }
+
+  // Whether all masters and chunk servers can handle new compressed chunks and bundles.
+  virtual bool SupportsViews() const { return false; }
 
   // Replicas of a chunk that can be read, best first. Empty: none now.
   virtual std::vector<v1::ReplicaLocation> ReadableReplicas(ChunkHandle handle,

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/leader/write_replies.h"
 
+#include "common/types/buckets.h"
+#include "common/types/reserved_keys.h"
 #include "services/master/fleet/write_replicas.h"
 
 namespace ballast::master {
@@ -83,6 +85,17 @@ void AddStripes(ShardId shard, const v1::master_log::Run& fragments, StripePlace
       *fragment.add_replicas() = std::move(server);
     }
   }
+}
+
+bool ShouldCompress(const MasterMachine& machine, const PlacementView& view,
+                    absl::string_view key) {
+  const Shard* const shard = machine.FindShard(machine.ShardOf(key));
+  // Backups and offline tools read the store's own records.
+  if (shard == nullptr || IsReservedKey(key)) return false;
+  const v1::master_log::BucketRules* const rules = shard->FindRules(BucketOfKey(key));
+  const auto own = static_cast<v1::Compression>(rules == nullptr ? 0 : rules->compression());
+  return (own == v1::COMPRESSION_UNSPECIFIED ? view.compression() : own) == v1::COMPRESSION_ON &&
+         view.SupportsViews();
 }
 
 void FillBegun(ShardId shard, const v1::master_log::Result& result, uint32_t expiry_ms,

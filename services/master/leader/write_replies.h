@@ -89,6 +89,9 @@ void AddPlacements(ShardId shard, const v1::master_log::Run& allocated,
   }
 }
 
+// Whether the writer of a new object or part should compress it: as its bucket says, or else the store.
+bool ShouldCompress(const MasterMachine& machine, const PlacementView& view, absl::string_view key);
+
 // The answer to a BeginWrite that was executed.
 void FillBegun(ShardId shard, const v1::master_log::Result& result, uint32_t expiry_ms,
                std::vector<Placement> placements, v1::BeginWriteResponse& response);

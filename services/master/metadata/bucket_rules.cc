@@ -11,6 +11,7 @@
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
+#include "protos/common.pb.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {
@@ -64,7 +65,8 @@ absl::Status CheckReplication(const mlog::ReplicationTargets& replication) {
 
 bool RemovesRules(const mlog::BucketRules& rules) {
   return rules.versioning() == mlog::VERSIONING_UNSPECIFIED && !rules.has_notifications() &&
-         !rules.has_undo() && !rules.has_snapshots() && !rules.has_replication();
+         !rules.has_undo() && !rules.has_snapshots() && !rules.has_replication() &&
+         !rules.has_compression();
 }
 
 absl::Status CheckBucketName(absl::string_view bucket) {
@@ -93,6 +95,9 @@ absl::Status CheckBucketRules(const mlog::BucketRules& rules) {
   }
   if (rules.undo().window_ms() > kUndoWindowMsMax) {
     return InvalidArgument("rules: an undo window has at most 366 days");
+  }
+  if (!v1::Compression_IsValid(static_cast<int>(rules.compression()))) {
+    return InvalidArgument("rules: compression is unknown");
   }
   RETURN_IF_ERROR(CheckSnapshots(rules));
   RETURN_IF_ERROR(CheckReplication(rules.replication()));

@@ -113,6 +113,9 @@ mlog::BucketRules ToRules(const v1::SetBucketRulesRequest& request) {
   rules.set_default_mode(static_cast<mlog::RetentionMode>(request.rules().default_mode()));
   rules.set_default_retention_ms(request.rules().default_retention_ms());
   CopyHistoryRules(request.rules(), rules);
+  if (request.rules().has_compression()) {
+    rules.set_compression(static_cast<uint32_t>(request.rules().compression()));
+  }
   if (!request.rules().has_notifications()) return rules;
   mlog::Notifications& notifications = *rules.mutable_notifications();
   for (const v1::Subscription& one : request.rules().notifications().subscriptions()) {

@@ -161,6 +161,7 @@ absl::StatusOr<log::Command> CommandOf(const v1::UpdateSettingsRequest& request)
   if (request.has_rebalance_auto()) update->set_rebalance_auto(request.rebalance_auto());
   if (request.has_scrub_days()) update->set_scrub_days(request.scrub_days());
   if (request.has_master_groups()) update->set_master_groups(request.master_groups());
+  update->set_compression(static_cast<uint32_t>(request.compression()));
   if (request.has_set_protection()) LogProtection(request.set_protection(), *update);
   update->set_remove_protection(request.remove_protection());
   return command;
@@ -325,6 +326,7 @@ v1::Settings ToWire(const log::Settings& settings) {
   wire.set_rebalance_auto(settings.rebalance_auto() == 0 ? 1 : settings.rebalance_auto());
   wire.set_scrub_days(settings.scrub_days() == 0 ? kScrubDaysDefault : settings.scrub_days());
   wire.set_master_groups(settings.master_groups());
+  wire.set_compression(static_cast<v1::Compression>(settings.compression()));
   for (const log::Protection& protection : settings.protections()) {
     *wire.add_protections() = ToWire(protection);
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/shardctl/core/log_schema.h"
 
+#include "common/types/feature_level.h"
 #include "common/types/master_groups.h"
 #include "common/types/profile_choice.h"
 #include "protos/shardctl_log.pb.h"
@@ -15,6 +16,7 @@ std::vector<GatedField> GatedFields() {
       {"ClusterRecord.rotation", 10},
       {"Command.SetState.expected_node_id", 10},
       {"Command.UpdateSettings.compact", kCompactModeLevel},
+      {"Command.UpdateSettings.compression", kSpaceSavingLevel},
       {"Command.UpdateSettings.master_groups", kMasterGroupsLevel},
       {"Command.UpdateSettings.remove_protection", 5},
       {"Command.UpdateSettings.set_protection", 5},

@@ -8,6 +8,7 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/master_groups.h"
+#include "protos/common.pb.h"
 #include "services/shardctl/core/protections.h"
 
 namespace ballast::shardctl {
@@ -59,6 +60,7 @@ absl::Status ValidateSettings(const v1::shardctl_log::Settings& settings) {
   RETURN_IF_ERROR(InRange("rebalance_total_mbps", settings.rebalance_total_mbps(), 0, kMbpsMax));
   RETURN_IF_ERROR(InRange("rebalance_auto", settings.rebalance_auto(), 1, 2));
   RETURN_IF_ERROR(InRange("master_groups", settings.master_groups(), 0, kFixedGroupsMax));
+  RETURN_IF_ERROR(InRange("compression", settings.compression(), 0, v1::COMPRESSION_ON));
   RETURN_IF_ERROR(ValidateProtections(settings));
   return InRange("scrub_days", settings.scrub_days(), 1, 365);
 }
@@ -86,6 +88,7 @@ v1::shardctl_log::Settings MergeSettings(const v1::shardctl_log::Settings& setti
   if (update.has_rebalance_auto()) merged.set_rebalance_auto(update.rebalance_auto());
   if (update.has_scrub_days()) merged.set_scrub_days(update.scrub_days());
   if (update.has_master_groups()) merged.set_master_groups(update.master_groups());
+  if (update.compression() != 0) merged.set_compression(update.compression());
   MergeProtections(update, merged);
   // A cluster older than these settings.
   if (merged.rebalance_auto() == 0) merged.set_rebalance_auto(1);

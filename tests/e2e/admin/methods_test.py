@@ -107,6 +107,7 @@ def scenario(disk, public_key):
         ("CreateBucket", {"bucket": "files"}),
         ("SetQuota", {"bucket": "files", "quota": "1GiB"}),
         ("SetBucketLimits", {"bucket": "files", "limits": {"requests_per_second": 1000}}),
+        ("SetBucketCompression", {"bucket": "files", "compression": "on"}),
         ("GetBucket", {"bucket": "files"}),
         ("ListBuckets", {}),
         ("SetUndoWindow", {"bucket": "files", "window": "7d"}),

@@ -62,6 +62,7 @@ Bucket Sample(const std::string& name) {
   bucket.quota_bytes = 4096;
   bucket.requests_per_second = 5000;
   bucket.bytes_per_second = MiB(50);
+  bucket.compression = "off";
   bucket.undo = R"({"window_ms":3600000})";
   bucket.tagging = "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>";
   bucket.cors =
@@ -158,8 +159,9 @@ TEST_F(StandbySettingsTest, APromotedCopyHasTheSettings) {
   for (const Row& row : Rows()) {
     if (row.IsDefault(sample) || row.fields.front().name == std::string("created_unix_ms"))
       continue;
-    const bool in_force =
-        row.replication.how.has_value() || row.standby.how == s3::setting::Standby::kAtOnce;
+    const bool in_force = row.replication.how.has_value() ||
+                          row.standby.how == s3::setting::Standby::kAtOnce ||
+                          row.standby.how == s3::setting::Standby::kShardRuleAtOnce;
     EXPECT_EQ(!row.IsDefault(waiting), in_force) << row.name;
   }
   copy_.Admin("PromoteCopy");
@@ -496,6 +498,7 @@ buckets:
     quota: 4KiB
     limits: {requests: 5000, bandwidth: 50MiB/s}
     undo: 1h
+    compression: off
     tags: {a: b}
     cors: [{origins: ["*"], methods: [GET]}]
     website: {index: i.html, redirects: [{prefix: a/, new_key: b}]}

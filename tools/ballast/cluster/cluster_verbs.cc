@@ -49,11 +49,11 @@ absl::Status RunSettings(Command& command) {
 }
 
 // What can be set, in the order of --help.
-enum class Kind { kNumber, kBytes, kDuration, kSwitch, kGroupCount };
+enum class Kind { kNumber, kBytes, kDuration, kSwitch, kGroupCount, kCompression };
 struct Setting {
   const char* flag;
   Kind kind;
-  void (v1::UpdateSettingsRequest::*set)(uint32_t);
+  void (v1::UpdateSettingsRequest::*set)(uint32_t);  // null for kCompression
   const char* help;
 };
 constexpr Setting kSettings[] = {
@@ -87,6 +87,8 @@ constexpr Setting kSettings[] = {
     {"--master-groups", Kind::kGroupCount, &v1::UpdateSettingsRequest::set_master_groups,
      "Groups of masters in a cluster of ballastd, 1 to 64, each on five machines; auto: one for "
      "every six machines"},
+    {"--compression", Kind::kCompression, nullptr,
+     "on or off: compress new objects, unless they are encrypted or their bucket says otherwise"},
 };
 
 absl::StatusOr<uint64_t> ParseSetting(const Setting& setting, const std::string& text) {
@@ -101,6 +103,7 @@ absl::StatusOr<uint64_t> ParseSetting(const Setting& setting, const std::string&
     case Kind::kBytes:
       return ParseSize(setting.flag, text);
     case Kind::kSwitch:
+    case Kind::kCompression:
       if (text != "on" && text != "off") {
         return Misuse(absl::StrCat(setting.flag, " must be on or off"));
       }
@@ -128,7 +131,11 @@ absl::Status CheckSettings(const std::string& action, const std::vector<FlagText
     if (value > UINT32_MAX) {
       return Misuse(absl::StrCat(setting.flag, ": too large"));
     }
-    (options->settings.*setting.set)(static_cast<uint32_t>(value));
+    if (setting.kind == Kind::kCompression) {
+      options->settings.set_compression(value == 1 ? v1::COMPRESSION_ON : v1::COMPRESSION_OFF);
+    } else {
+      (options->settings.*setting.set)(static_cast<uint32_t>(value));
+    }
     options->changes_settings = true;
   }
   if (!action.empty() && action != "show" && action != "set") {

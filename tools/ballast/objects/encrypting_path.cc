@@ -35,14 +35,15 @@ class EncryptingPath final : public ObjectPath {
     if (!encrypts) return client_.Put(key, source, put);
     ASSIGN_OR_RETURN(PutResult result, service_.Put(key, source, put));
     const auto stored =
-        client_.metadata().GetVersion(key, std::nullopt, {put.cancel, {}}, 0, std::nullopt);
+        client_.metadata().GetStoredLayout(key, std::nullopt, {put.cancel, {}}, 0, std::nullopt);
     if (!stored.ok() || stored->object().generation() != result.generation) return result;
     result.version_id = stored->object().version_id();
     result.chunk_count = stored->object().chunk_count();
     if (result.chunk_count == 0) return result;
     result.least_replicas = result.wanted_replicas = stored->object().wanted_replicas();
     for (const v1::ChunkInfo& chunk : stored->chunks()) {
-      if (chunk.has_stripe()) continue;
+      if (chunk.has_stripe() || !chunk.assemblers().empty() || !chunk.assemblers().empty())
+        continue;
       result.least_replicas = std::min<uint32_t>(result.least_replicas, chunk.replicas_size());
     }
     return result;

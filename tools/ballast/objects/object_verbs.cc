@@ -196,25 +196,38 @@ absl::Status RunLs(Command& command) {
   return absl::OkStatus();
 }
 
+std::string LayoutOfChunk(const v1::ChunkInfo& chunk) {
+  const ErasureProfile profile = ErasureProfile::Of(chunk.stripe());
+  if (chunk.has_stripe() && profile.coded()) return profile.ToString();
+  return chunk.assemblers().empty() ? kReplicasLayout : kBundleLayout;
+}
+
 absl::Status RunStat(Command& command) {
   ASSIGN_OR_RETURN(const v1::ObjectInfo object,
                    Versions(*command.client, &command.cancel)
                        .Stat(command.options.key, command.options.version_id, command.as_of));
-  // The first page of chunks stands for a larger object. Without it, the rest is still shown.
+  // Without its chunks, the rest is still shown.
   std::set<std::string> layouts;
-  if (object.chunk_count() > 0) {
-    const auto located = command.client->metadata().GetVersion(
-        command.options.key, command.options.version_id, command.control(), 0, command.as_of);
-    if (located.ok() && located->object().generation() == object.generation()) {
-      for (const v1::ChunkInfo& chunk : located->chunks()) {
-        const ErasureProfile profile = ErasureProfile::Of(chunk.stripe());
-        layouts.insert(chunk.has_stripe() && profile.coded() ? profile.ToString()
-                                                             : kReplicasLayout);
-      }
+  uint64_t offset = 0;
+  uint64_t saved_bytes = 0;
+  while (object.chunk_count() > 0 && offset < object.size_bytes()) {
+    const auto located = command.client->metadata().GetStoredLayout(
+        command.options.key, command.options.version_id, command.control(), offset, command.as_of);
+    if (!located.ok() || located->object().generation() != object.generation() ||
+        located->chunks().empty()) {
+      saved_bytes = 0;
+      break;
+    }
+    for (const v1::ChunkInfo& chunk : located->chunks()) {
+      layouts.insert(LayoutOfChunk(chunk));
+      offset += chunk.length_bytes();
+      if (chunk.has_stored()) saved_bytes += chunk.length_bytes() - chunk.stored().length_bytes();
     }
   }
+  const uint64_t compressed_bytes = saved_bytes == 0 ? 0 : object.size_bytes() - saved_bytes;
   const v1::ObjectInfo shown = ObjectPathOf(command)->Shown(object);
-  return PrintEither(command, ObjectJson(shown, layouts), ObjectText(shown, layouts));
+  return PrintEither(command, ObjectJson(shown, layouts, compressed_bytes),
+                     ObjectText(shown, layouts, compressed_bytes));
 }
 
 // Says of each key what happened: a failure does not keep the others from being removed.

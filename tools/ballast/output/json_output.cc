@@ -85,8 +85,14 @@ std::string ObjectJson(const v1::ObjectInfo& object) {
 }
 
 std::string ObjectJson(const v1::ObjectInfo& object, const std::set<std::string>& layouts) {
+  return ObjectJson(object, layouts, 0);
+}
+
+std::string ObjectJson(const v1::ObjectInfo& object, const std::set<std::string>& layouts,
+                       uint64_t compressed_bytes) {
   Json json = Object(object);
   if (!layouts.empty()) json["layouts"] = layouts;
+  if (compressed_bytes != 0) json["compressed_bytes"] = compressed_bytes;
   return Dump(json);
 }
 

@@ -23,6 +23,9 @@ namespace ballast::client {
 std::string ObjectJson(const v1::ObjectInfo& object);
 // With the field "layouts", as for ObjectText, unless it is empty.
 std::string ObjectJson(const v1::ObjectInfo& object, const std::set<std::string>& layouts);
+// `compressed_bytes`: its stored size before redundancy; 0 if it is not compressed.
+std::string ObjectJson(const v1::ObjectInfo& object, const std::set<std::string>& layouts,
+                       uint64_t compressed_bytes);
 // As MessageJson; each replica also has "healthy" and "text".
 std::string ExplanationJson(const v1::ExplainResponse& explanation);
 std::string PutJson(const std::string& key, const PutResult& result, absl::Duration took);

@@ -161,6 +161,11 @@ std::string Table::ToString() const {
 std::string ObjectText(const v1::ObjectInfo& object) { return ObjectText(object, {}); }
 
 std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>& layouts) {
+  return ObjectText(object, layouts, 0);
+}
+
+std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>& layouts,
+                       uint64_t compressed_bytes) {
   Table table({kLeft, kLeft});
   table.Row({"key", PrintableKey(object.key())});
   table.Row({"size",
@@ -169,7 +174,9 @@ std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>
   table.Row({"crc32c", absl::StrFormat("%08x", object.crc32c())});
   std::vector<std::string> ways;
   for (const std::string& layout : layouts) {
-    if (layout != kReplicasLayout) ways.push_back("erasure-coded as " + layout);
+    if (layout == kReplicasLayout) continue;
+    ways.push_back(layout == kBundleLayout ? "erasure-coded in a bundle"
+                                           : "erasure-coded as " + layout);
   }
   if (ways.empty() || layouts.contains(kReplicasLayout)) {
     ways.push_back(Quantity(object.wanted_replicas(), "copy wanted", "copies wanted"));
@@ -182,6 +189,11 @@ std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>
                                                   layouts.size() == layouts.count(kReplicasLayout)
                                               ? " (the store's setting)"
                                               : "")});
+  if (compressed_bytes != 0) {
+    table.Row({"compressed", absl::StrFormat("to %s (%.1f%%)", FormatBytes(compressed_bytes),
+                                             100.0 * static_cast<double>(compressed_bytes) /
+                                                 static_cast<double>(object.size_bytes()))});
+  }
   table.Row({"modified", TimeText(object.modified_unix_ms())});
   if (object.version_id() != 0) table.Row({"version", VersionIdText(object.version_id())});
   if (object.noncurrent_unix_ms() != 0)
@@ -350,6 +362,7 @@ std::string SettingsText(const v1::Settings& settings) {
   table.Row({"scrub-days", absl::StrCat(settings.scrub_days())});
   table.Row({"master-groups",
              settings.master_groups() == 0 ? "auto" : absl::StrCat(settings.master_groups())});
+  table.Row({"compression", settings.compression() == v1::COMPRESSION_ON ? "on" : "off"});
   return table.ToString();
 }
 

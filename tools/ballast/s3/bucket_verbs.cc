@@ -11,8 +11,10 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/request_checks.h"
+#include "gateway/s3/model/compression_setting.h"
 #include "gateway/s3/model/undo_window.h"
 #include "protos/admin_s3.pb.h"
+#include "protos/shardctl_service.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/output/text_output.h"
 #include "tools/ballast/s3/verbs.h"
@@ -26,6 +28,7 @@ struct BucketFlags {
   std::string quota;
   std::optional<uint64_t> quota_bytes;
   bool object_lock = false;
+  std::string compression;
 };
 
 std::string LockText(const api::Bucket& bucket) {
@@ -115,11 +118,39 @@ absl::Status CheckQuota(BucketFlags& flags, const std::set<std::string>& given) 
   return absl::OkStatus();
 }
 
+absl::Status RunBucketCompression(client::Command& command, const BucketFlags& flags) {
+  api::GetBucketRequest get;
+  get.set_bucket(flags.bucket);
+  api::SetBucketCompressionRequest set;
+  set.set_bucket(flags.bucket);
+  set.set_compression(flags.compression);
+  ASSIGN_OR_RETURN(const auto bucket, flags.compression.empty() ? command.Call<api::Bucket>(get)
+                                                                : command.Call<api::Bucket>(set));
+  std::string state = bucket.compression();
+  if (state.empty()) {
+    state = "follows the store";
+    // A key may have rights to the bucket alone.
+    if (const auto store = command.Call<v1::Settings>(api::GetSettingsRequest()); store.ok()) {
+      state += store->compression() == v1::COMPRESSION_ON ? " (on)" : " (off)";
+    }
+  }
+  return client::PrintEither(
+      command, bucket,
+      absl::StrCat(bucket.name(), ": compression ", state,
+                   bucket.default_encryption() ? "; encrypted objects are never compressed" : "",
+                   "\n"));
+}
+
+absl::Status CheckCompression(const BucketFlags& flags, const std::set<std::string>& given) {
+  if (flags.bucket.empty()) return client::Misuse("BUCKET: the name is empty");
+  return given.contains("MODE") ? ParseCompression(flags.compression).status() : absl::OkStatus();
+}
+
 }  // namespace
 
 void AddBucketVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<BucketFlags>();
-  verbs.Add("bucket", "Create and list S3 buckets, and set quotas, limits and undo windows");
+  verbs.Add("bucket", "Create and list S3 buckets, and change their settings");
   verbs
       .Add("bucket create", "Create a private bucket, unless it exists",
            [flags](client::Command& command) { return RunBucketCreate(command, *flags); })
@@ -142,6 +173,15 @@ void AddBucketVerbs(client::Verbs& verbs) {
       .Positional("SIZE", &flags->quota,
                   "Limit for all versions and incomplete uploads, such as 500GiB, or none", false)
       .Footer("A change takes effect within a second. Example: ballast bucket quota photos 500GiB");
+  verbs
+      .Add(
+          "bucket compression", "Show or set whether a bucket's new objects are compressed",
+          [flags](client::Command& command) { return RunBucketCompression(command, *flags); },
+          [flags](const std::set<std::string>& given) { return CheckCompression(*flags, given); })
+      .Positional("BUCKET", &flags->bucket, "Bucket name")
+      .Positional("MODE", &flags->compression,
+                  "on, off, or default to follow 'ballast settings --compression'", false)
+      .Footer("Stored objects do not change. Example: ballast bucket compression logs on");
 }
 
 }  // namespace ballast::s3

@@ -10,6 +10,7 @@ import { getBucketPolicy, putBucketPolicy } from "../../s3/buckets";
 import { Panel } from "../../ui";
 import { BUCKETS } from "../queries";
 import { TagEditor } from "../TagEditor";
+import { Compression } from "./Compression";
 import { DeleteBucket } from "./DeleteBucket";
 import { Lifecycle } from "./Lifecycle";
 import { Limits } from "./Limits";
@@ -27,6 +28,7 @@ export function Settings({ bucket }: { bucket: string }) {
         <Stack>
           {role !== "user" && <Quota bucket={bucket} />}
           {role !== "user" && <Limits bucket={bucket} />}
+          {role !== "user" && <Compression bucket={bucket} />}
           <VersioningSetting bucket={bucket} />
           <LockDefault bucket={bucket} />
           <Panel title="Tags">

@@ -208,6 +208,7 @@ class Survey {
     Json state = root().Admin("GetBucket", {{"bucket", bucket}}).json();
     Note("root", "quota of " + bucket, state["quota_bytes"].dump());
     Note("root", "rate limits of " + bucket, state["limits"].dump());
+    Note("root", "compression of " + bucket, state["compression"].dump());
     Note("root", "undo window of " + bucket, state["undo"]["window_ms"].dump());
   }
 

@@ -166,6 +166,9 @@ void RandomStore::ChangeBucket(const std::string& bucket) {
                  {{"bucket", bucket}, {"limits", {{"bytes_per_second", 1 << 30}}}});
   }
   if (rng_.OneIn(3)) store_.Admin("SetUndoWindow", {{"bucket", bucket}, {"window", "2d"}});
+  if (bucket == "published") {
+    store_.Admin("SetBucketCompression", {{"bucket", bucket}, {"compression", "off"}});
+  }
   root_.Delete(path + "?policy").Must();
   if (!rng_.OneIn(4)) root_.Put(path + "?policy", RandomPolicy(rng_, bucket)).Must();
   if (bucket != "published" && rng_.OneIn(2)) {

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/status.h"
+#include "client/client_parts.h"
+
+namespace ballast::client {
+
+// Changes the store's setting, and waits up to 5 s for controllers that have just started.
+//   NOT_SUPPORTED_YET  a controller is down or of an earlier release; the message is for the operator
+absl::Status SetCompression(Client& client, bool on);
+
+// Turns compression on if no group of masters has ever joined and nobody has chosen a setting. The
+// controller's default must stay "off", because an upgraded store replays its log from that default.
+// Fails like SetCompression.
+absl::Status CompressIfNew(Client& client);
+
+}  // namespace ballast::client
