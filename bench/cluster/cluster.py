@@ -32,7 +32,7 @@ KEYS = 32
 WRK_REQUESTS = """
 local requests, sent = {}, 0
 function init(arguments)
-  local body = arguments[1] == "PUT" and string.rep("x", tonumber(arguments[2])) or nil
+  local body = arguments[1] == "PUT" and io.open("/dev/urandom", "rb"):read(tonumber(arguments[2])) or nil
   for i = 3, #arguments do requests[i - 2] = wrk.format(arguments[1], arguments[i], nil, body) end
 end
 function request()
@@ -148,7 +148,7 @@ def start_cluster(machines: list[Machine], secured: bool) -> Machine:
     request(gateway, "PUT", "/bench")
     for size, _ in SIZES.values():
         for key in range(KEYS):
-            request(gateway, "PUT", f"/bench/{size}-{key}", bytes(size))
+            request(gateway, "PUT", f"/bench/{size}-{key}", os.urandom(size))
     return gateway
 
 

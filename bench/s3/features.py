@@ -45,7 +45,7 @@ WRK_PATHS = """
 local paths, sent, run, method, body = {}, 0, os.time() .. "-"
 function init(arguments)
   method = arguments[1]
-  body = method == "PUT" and string.rep("x", tonumber(arguments[2])) or nil
+  body = method == "PUT" and io.open("/dev/urandom", "rb"):read(tonumber(arguments[2])) or nil
   for line in io.lines(arguments[3]) do paths[#paths + 1] = line end
 end
 function request()
@@ -120,7 +120,7 @@ class Store:
         for name, (size, connections, count) in SIZES.items():
             paths = {method: [[self.sign(method, f"/{bucket}/{size}-{key}") for key in range(count)]
                               for bucket in buckets] for method in ("GET", "PUT")}
-            self.put(sum(paths["PUT"], []), bytes(size))
+            self.put(sum(paths["PUT"], []), os.urandom(size))
             for method in methods:
                 rows += self.compare(f"{method} {name}", method, paths[method], size, connections)
         return rows
@@ -139,7 +139,7 @@ def undo(store: Store) -> Rows:
     rows = []
     for name, size in ("1 KiB", 1 << 10), ("16 KiB", 16 << 10):
         sides = [[store.sign("PUT", f"/{bucket}/{size}-{key}") for key in range(2000)] for bucket in buckets]
-        store.put(sides[0] + sides[1], bytes(size))
+        store.put(sides[0] + sides[1], os.urandom(size))
         rows += store.compare(f"replace {name}", "PUT", sides, size, 32)
     # A presigned URL names its key, so new keys are written anonymously.
     store.machine.output("ballast", "apply", "-", stdin=json.dumps(

@@ -64,7 +64,7 @@ def scrape(arguments: argparse.Namespace) -> Rows:
     rows = []
     with running(arguments, 6, EXPORTING) as machine:
         store = Store(machine, arguments)
-        store.put([store.sign("PUT", f"/bench/{key}") for key in range(arguments.objects)], bytes(8192))
+        store.put([store.sign("PUT", f"/bench/{key}") for key in range(arguments.objects)], os.urandom(8192))
         for method, path, setting in OPERATIONS:
             fetch(machine, 9000, method, store.sign(method, path, **({setting: ""} if setting else {})))
         series = sum(not line.startswith(b"#") for line in scrape_once(machine, "identity").splitlines())

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, NamedTuple
 
 from claims_store import LOST, Failure
+from mixed_content import mixed
 from raw_client import RawClient
 from s3_load import ACCESS_KEY, BUCKET, PART_BYTES, SECRET_KEY
 
@@ -141,7 +142,7 @@ class Ledger:
         self._put(machine, name, rng.randbytes(rng.choice((0, 100, 4000))))
 
     def _write_packed(self, machine, name, rng):
-        self._put(machine, name, rng.randbytes(rng.choice((5000, 30_000, 70_000, 200_000))))
+        self._put(machine, name, mixed(rng.randbytes(rng.choice((5000, 30_000, 70_000, 200_000)))))
 
     def _write_large(self, machine, name, rng):
         self._put(machine, name, rng.randbytes(rng.randrange(1_100_000, 1_500_000)))
@@ -156,7 +157,7 @@ class Ledger:
 
     def _write_versions(self, machine, name, rng):
         for size in (20_000, 200):
-            self._put(machine, name, rng.randbytes(size), VERSIONED)
+            self._put(machine, name, mixed(rng.randbytes(size)), VERSIONED)
 
     def _write_replaced(self, machine, name, rng):
         send(machine, "PUT", f"/{BUCKET}/{name}", body=rng.randbytes(10_000))
@@ -164,7 +165,7 @@ class Ledger:
 
     def _write_deleted(self, machine, name, rng, size=10_000):
         path = f"/{BUCKET}/{name}"
-        send(machine, "PUT", path, body=rng.randbytes(size))
+        send(machine, "PUT", path, body=mixed(rng.randbytes(size)))
         send(machine, "DELETE", path)
         self.record(machine, path[1:], lambda reader: get(reader, path) is None)
 
@@ -174,7 +175,7 @@ class Ledger:
     def _write_multipart(self, machine, name, rng):
         upload = Upload(machine, f"/{BUCKET}/{name}")
         if rng.random() < 0.1:  # only the last part can be small
-            upload.add_part(machine, rng.randbytes(PART_BYTES))
+            upload.add_part(machine, mixed(rng.randbytes(PART_BYTES)))
         upload.add_part(machine, rng.randbytes(100_000))
         upload.complete(machine)
         self.record(machine, upload.path[1:], lambda reader: get(reader, upload.path) == upload.data)

@@ -322,6 +322,7 @@ class ClientTest(ClusterCase):
         limit = 64 * MIB
         source = self.scratch / "sparse"
         with open(source, "wb") as out:
+            out.write(self.random_bytes(size // 2, 7))  # the other half is compressed
             out.truncate(size)
         commands = (("put", source, "memory/k", "--replicas", "2"), ("get", "memory/k", "-"),
                     ("get", "memory/k", self.scratch / "copy"), ("put", "-", "memory/p", *FEW_COPIES))

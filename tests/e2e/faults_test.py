@@ -211,7 +211,7 @@ class CrashTest(FaultCase):
         put.stdin.flush()
         poll_until(lambda: self.cluster.pid("shardctl"), 10, "shardctl runs")
         self.cluster.kill_process("shardctl")
-        rest = b"y" * (scaled(36, 80) * MIB)
+        rest = self.random_bytes(scaled(36, 80) * MIB, seed=8)
         out, err = put.communicate(rest, timeout=900)
         self.assertEqual(put.returncode, 0, err)
         self.cluster.start_process("shardctl")

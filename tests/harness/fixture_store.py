@@ -126,6 +126,9 @@ class FixtureStore(Cluster):
         content = {"objects": [{**self.query("stat", key), "sha256": digests[key]} for key in keys],
                    "settings": self.query("settings"), "pool": self.query("pool", "show", "caches"),
                    "servers": sorted(server["server_id"] for server in self.query("servers"))}
+        for item in content["objects"]:
+            if "layouts" in item:  # bundles form in the background
+                item["layouts"] = sorted({layout.replace("bundle", "replicas") for layout in item["layouts"]})
         if self.has_s3():
             content.update(s3=self._describe_s3(), keys=self.query("key", "list"), shards=self.query("shards"))
         return json.loads(json.dumps(content, default=str))

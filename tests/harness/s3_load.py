@@ -10,6 +10,7 @@ import boto3
 from botocore.config import Config
 
 from cluster_case import poll_until, scaled
+from mixed_content import mixed
 
 ACCESS_KEY, SECRET_KEY, BUCKET = "tester", "secret-of-the-tester", "files"
 SIZES = (0, 100, 4000, 5000, 30_000, 70_000, 200_000)
@@ -108,11 +109,11 @@ class Client(threading.Thread):
         elif choice < 0.15 and exists:
             entry.change(None, self.s3.delete_object)
         else:
-            data = self.rng.randbytes(self.rng.choice(self.load.sizes))
+            data = mixed(self.rng.randbytes(self.rng.choice(self.load.sizes)))
             entry.change(data, lambda **name: self.s3.put_object(**name, Body=data))
 
     def upload(self, entry):
-        pieces = [self.rng.randbytes(PART_BYTES), self.rng.randbytes(1000)]
+        pieces = [mixed(self.rng.randbytes(PART_BYTES)), self.rng.randbytes(1000)]
 
         def request(**name):
             name["UploadId"] = self.s3.create_multipart_upload(**name)["UploadId"]

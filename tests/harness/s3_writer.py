@@ -9,6 +9,8 @@ import threading
 from botocore.exceptions import BotoCoreError, ClientError
 from urllib3.exceptions import HTTPError
 
+from mixed_content import mixed
+
 PART_BYTES = 5 << 20
 UNAVAILABLE = (BotoCoreError, ClientError, HTTPError)
 
@@ -54,14 +56,14 @@ class Writer(threading.Thread):
         self.acknowledged[key] = self.uncertain.pop(key)
 
     def put(self, key):
-        data = self.rng.randbytes(self.rng.choice(self.SIZES))
+        data = mixed(self.rng.randbytes(self.rng.choice(self.SIZES)))
         self.change(key, data, lambda **name: self.s3.put_object(**name, Body=data))
 
     def delete(self, key):
         self.change(key, None, self.s3.delete_object)
 
     def upload(self, key):
-        pieces = [self.rng.randbytes(PART_BYTES), self.rng.randbytes(1000)]
+        pieces = [mixed(self.rng.randbytes(PART_BYTES)), self.rng.randbytes(1000)]
 
         def request(**name):
             name["UploadId"] = self.s3.create_multipart_upload(**name)["UploadId"]

@@ -5,6 +5,7 @@ has each original one replaced. No acknowledged write is lost, and no request to
 Without --full, only the leader is killed and unplugged, and only the first machine is replaced.
 """
 
+import os
 import shutil
 
 import machines_case
@@ -13,7 +14,7 @@ from machines_case import MachinesCase
 from s3_load import BUCKET, s3_client
 
 EARLY = {f"early/{number}": bytes([number]) * 100_000 for number in range(8 if FULL else 3)}
-DELETED = bytes(range(256)) * 10_000  # large enough for a stripe
+DELETED = os.urandom(2_560_000)  # large enough for a stripe
 
 
 def leader_first(members):
@@ -71,6 +72,8 @@ class GrowthTest(MachinesCase):
         self.assertEqual({name: (node["address"], node["zone"], node["disks"]) for name, node in nodes.items()},
                          {machine.name: (machine.address, machine.name, len(machine.disks)) for machine in (a, b, c)})
         self.assert_early_objects_on([a, b, c])
+        s3_client(c).put_object(Bucket=BUCKET, Key="early/0", Body=EARLY["early/0"])
+        self.assertTrue(all("compressed_bytes" in c.query("stat", f"{BUCKET}/{key}") for key in EARLY))
         self.wait_for_redundancy(c)
         self.assertRegex(c.output("ballast", "status").splitlines()[0], "^survives the loss of any 1 machine")
 

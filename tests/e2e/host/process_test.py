@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What ballastd and ballast inherit from their parent, and the conventions of daemons."""
 
+import os
 import shutil
 import socket
 import unittest
@@ -39,7 +40,7 @@ class ProcessTest(DiskCase):
         self.start("prlimit", f"--fsize={4 << 20}", BALLASTD, "disk")
         self.client = self.s3(KEY, SECRET)
         with self.assertRaises(ClientError) as refused:
-            self.put("late", b"x" * 6_000_000)
+            self.put("late", os.urandom(6_000_000))
         self.assertEqual(refused.exception.response["ResponseMetadata"]["HTTPStatusCode"], 507)
         self.assert_files(self.client)
         self.client.delete_object(Bucket="files", Key="large")

@@ -74,7 +74,7 @@ class BallastdMetricsTest(DiskCase):
         self.client.create_bucket(Bucket="files")
         before = self.until(lambda scrape: scrape.values("ballast_master_objects"))
         for number in range(3):
-            self.put(f"private-{number}", bytes(100_000))
+            self.put(f"private-{number}", os.urandom(100_000))
         self.get("private-0")
         with self.assertRaises(ClientError):
             self.get("private-missing")

@@ -35,7 +35,7 @@ class SpaceTest(SwitchCase):
         for disk in self.disks:
             for number in range(count):
                 shutil.copytree(disk / "files" / key, disk / f"files/{key}{number}")
-        self.environment.update(root_variables())
+        self.environment.update(root_variables(), BALLASTD_COMPRESSION="off")  # the objects are zeros
         self.command = (*self.inside, BALLASTD, *self.server(*self.paths))
         self.keys = self.left()
 

@@ -2,6 +2,7 @@
 """`status`, `stat`, `key list`, `user list` and `bucket list` show what is in effect."""
 
 import json
+import os
 import unittest
 
 from status_case import MIB, StatusCase
@@ -12,7 +13,7 @@ class NamesTest(StatusCase):
     def test_objects_profile_and_usable_space(self):
         s3 = self.serve("--erasure", "2+1", "d1", "d2", "d3")
         s3.create_bucket(Bucket="films")
-        s3.put_object(Bucket="films", Key="a", Body=bytes(2 * MIB))
+        s3.put_object(Bucket="films", Key="a", Body=os.urandom(2 * MIB))
         self.assertIn("1 chunk, erasure-coded as 2+1", self.ballast("stat", "films/a"))
         self.assertEqual(self.query("stat", "films/a")["layouts"], ["2+1"])
         text = self.ballast("status")

@@ -2,6 +2,7 @@
 """Writes a small store with the programs of one release and saves it in fixtures/ (see the README there)."""
 
 import argparse
+import os
 import shutil
 import subprocess
 import tempfile
@@ -303,6 +304,8 @@ def main():
     name = f"{arguments.release}-{arguments.kind}"
     if (FIXTURES / f"{name}.tar.xz").exists():
         parser.error(f"the fixture {name} exists; delete it first to replace it")
+    if arguments.kind in ("erasure", "labels", "index", "copies"):  # these depend on the sizes of their chunks
+        os.environ["BALLASTD_COMPRESSION"] = "off"
     # Always below /tmp, because ballastd records the paths of its disks.
     with fixture_addresses(), tempfile.TemporaryDirectory(prefix="ballast-fixture-", dir="/tmp") as folder:
         store = FixtureStore(folder, arguments.binaries)

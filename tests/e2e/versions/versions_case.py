@@ -4,11 +4,12 @@
 import email.utils
 import itertools
 import json
+import random
 
 from endpoints_case import EndpointsCase
 
 NUMBERS = itertools.count(1)
-CHUNKED = bytes(range(256)) * 800
+CHUNKED = random.Random(0).randbytes(204_800)
 
 
 class VersionsCase(EndpointsCase):
