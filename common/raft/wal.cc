@@ -24,7 +24,8 @@ constexpr uint64_t kSmallSegments = 64;
 // The first segment after a start. Later ones grow to the full size, so that a start, which reads
 // the last segment to its end, has little to read after a quiet run.
 constexpr uint64_t kFirstSegmentBytes = MiB(2);
-constexpr uint64_t kSegmentGrowth = 4;
+// Each is longer by one such part, which bounds the unused space beside a short log.
+constexpr uint64_t kSegmentGrowthParts = 4;
 
 std::string SegmentName(uint64_t number) { return absl::StrFormat("wal-%016x.log", number); }
 
@@ -260,7 +261,8 @@ absl::Status Wal::StartSegment(size_t record_bytes) {
   AppendWalRecord(header, WalPosition{.lsn = next_lsn_, .batch = next_lsn_}, state_, &content);
   const uint64_t least = content.size() + record_bytes;
   const uint64_t small = std::max(options_.segment_bytes / kSmallSegments, least);
-  const uint64_t grown = std::max(kFirstSegmentBytes, kSegmentGrowth * segment_end_);
+  const uint64_t grown =
+      std::max(kFirstSegmentBytes, segment_end_ + segment_end_ / kSegmentGrowthParts);
   uint64_t bytes = std::max(std::min(options_.segment_bytes, grown), least);
   absl::StatusOr<std::unique_ptr<File>> file = MakeSegment(fs_, folder_, number, bytes, content);
   while (absl::IsResourceExhausted(file.status()) && bytes > small) {

@@ -285,14 +285,14 @@ TEST_F(WalTest, OpensOnAFullDiskAndCutsNothing) {
 
 // A chunk server on the same disk leaves less than a whole segment.
 TEST_F(WalTest, SegmentsGrowToTheFullSizeAfterEveryStart) {
-  options_.segment_bytes = MiB(12);
+  options_.segment_bytes = MiB(3);
   Create();
   uint64_t index = 2;
   for (int start = 0; start < 2; ++start) {
     const auto wal = Open();
     ASSERT_OK(wal);
     EXPECT_EQ(fs_.FileSize(Segments().back()).value_or(0), MiB(2));
-    for (const uint64_t expected : {MiB(8), MiB(12)}) {
+    for (const uint64_t expected : {KiB(2560), MiB(3)}) {
       for (const size_t count = Segments().size(); Segments().size() == count; ++index) {
         ASSERT_OK((*wal)->Write({Entries(index, {Entry(1, std::string(MiB(1), 'x'))})}));
       }
