@@ -69,6 +69,11 @@ class File {
 
   // Descriptor for readahead and sendfile, or -1 where there is none (simulated files).
   virtual int descriptor() const { return -1; }
+
+  // Waits until the device has the dirty pages, without flushing its cache or the journal. Several files
+  // can then share those flushes; each still needs its Sync. False: the file system gains nothing by
+  // this, and nothing was done. An error counts as a failed Sync.
+  virtual absl::StatusOr<bool> AwaitWriteback() { return false; }
 };
 
 // Holds an exclusive lock until destroyed. The lock ends with the process, however it ends.

@@ -3,8 +3,10 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <linux/fs.h>
+#include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -112,6 +114,20 @@ class PosixFile final : public File {
   void StartWriteback(uint64_t offset, uint64_t bytes) override {
     sync_file_range(fd_, static_cast<off_t>(offset), static_cast<off_t>(bytes),
                     SYNC_FILE_RANGE_WRITE);
+  }
+
+  absl::StatusOr<bool> AwaitWriteback() override {
+    // These have put a file's new extents into their journal by the time its writeback ends.
+    struct statfs info;
+    if (fstatfs(fd_, &info) != 0 ||
+        (info.f_type != XFS_SUPER_MAGIC && info.f_type != EXT4_SUPER_MAGIC)) {
+      return false;
+    }
+    constexpr unsigned kFlags =
+        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+    if (sync_file_range(fd_, 0, 0, kFlags) == 0) return true;
+    if (errno == ENOSYS || errno == EPERM) return false;  // a sandbox
+    return ErrnoStatus(errno, "sync_file_range", path_);
   }
 
   void StartRead(uint64_t offset, uint64_t bytes) override {

@@ -101,6 +101,7 @@ class HoldingFileSystem::WritableFile final : public File {
   }
   absl::Status Sync() override { return file_->Sync(); }
   void StartWriteback(uint64_t at, uint64_t bytes) override { file_->StartWriteback(at, bytes); }
+  absl::StatusOr<bool> AwaitWriteback() override { return file_->AwaitWriteback(); }
   absl::Status Allocate(uint64_t bytes) override { return file_->Allocate(bytes); }
   void ReleaseZeros(uint64_t at, uint64_t bytes) override { file_->ReleaseZeros(at, bytes); }
   absl::StatusOr<uint64_t> Size() override { return file_->Size(); }

@@ -72,7 +72,7 @@ absl::Status StoreFromMemory(ChunkStore& store, const ChunkInMemory& chunk) {
   if (chunk.rarely_read) writer->KeepOutOfCache();
   ASSIGN_OR_RETURN(const VerifiedBlocks blocks, VerifiedBlocks::Verify({data}, chunk.blocks));
   RETURN_IF_ERROR(writer->Append(blocks));
-  return writer->Finish(chunk.length_bytes, chunk.crc32c);
+  return writer->FinishNew(chunk.length_bytes, chunk.crc32c);
 }
 
 }  // namespace

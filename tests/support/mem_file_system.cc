@@ -75,6 +75,12 @@ class MemFileSystem::MemFile final : public File {
 
   void StartWriteback(uint64_t, uint64_t) override {}
 
+  // It makes nothing durable.
+  absl::StatusOr<bool> AwaitWriteback() override {
+    absl::MutexLock lock(&fs_->mu_);
+    return fs_->awaits_writeback_;
+  }
+
   absl::Status Truncate(uint64_t bytes) override {
     CHECK(writable_) << path_;
     RETURN_IF_ERROR(fs_->Begin(absl::StrCat("truncate ", path_, " ", bytes)));

@@ -94,6 +94,12 @@ class MemFileSystem final : public FileSystem {
   // that want to act at a step. Not called with internal locks held. Null: none.
   void SetObserver(std::function<void(const std::string&)> observer);
 
+  // File::AwaitWriteback returns true from now on.
+  void SupportAwaitWriteback() {
+    absl::MutexLock lock(&mu_);
+    awaits_writeback_ = true;
+  }
+
   // Capacity for file bytes; writes beyond it fail with RESOURCE_EXHAUSTED.
   void SetSpace(uint64_t capacity_bytes);
 
@@ -138,6 +144,7 @@ class MemFileSystem final : public FileSystem {
   uint64_t generation_ ABSL_GUARDED_BY(mu_) = 0;  // grows at every crash; older handles are dead
   std::optional<uint64_t> fail_at_ ABSL_GUARDED_BY(mu_);
   bool failed_ ABSL_GUARDED_BY(mu_) = false;
+  bool awaits_writeback_ ABSL_GUARDED_BY(mu_) = false;
   std::string failing_syncs_ ABSL_GUARDED_BY(mu_);
   std::string failing_reads_ ABSL_GUARDED_BY(mu_);
   std::string vanished_ ABSL_GUARDED_BY(mu_);  // a folder; empty: none

@@ -44,7 +44,8 @@ void Compactor::OnStep(const absl::StatusOr<uint64_t>& cost_bytes, absl::Duratio
       pause = absl::ZeroDuration();
     } else if (*cost_bytes > 0) {
       const double rate = double{kBytesPerSecond} * std::max(foreground_factor_(), 0.1);
-      pause = absl::Seconds(static_cast<double>(*cost_bytes) / rate);
+      pause = absl::Seconds(static_cast<double>(*cost_bytes) / rate) - busy;
+      pause = std::max(pause, absl::ZeroDuration());
       if (!compaction_->short_of_space()) {
         pause = std::max(pause, budget_.PauseAfter(busy, store_.counters().requests()));
       }

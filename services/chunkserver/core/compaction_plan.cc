@@ -10,6 +10,8 @@ namespace {
 
 // The copies may fill one container and begin another.
 constexpr uint64_t kCopyOverheadBytes = 2 * kContainerPrefixBytes;
+constexpr absl::Duration kIdleWindow = absl::Seconds(3);
+constexpr uint64_t kIdleChangesMax = 3;  // in a window
 
 uint64_t GarbageBytes(const ContainerUsage& container) {
   const uint64_t needed = container.live_bytes + kContainerPrefixBytes + kIndexTrailerBytes;
@@ -20,40 +22,65 @@ bool FitsIntoRoom(const ContainerUsage& container, const CompactionLimits& limit
   return container.live_bytes + kCopyOverheadBytes <= limits.room_bytes;
 }
 
-bool IsWorthCopying(const ContainerUsage& container, const CompactionLimits& limits) {
-  return 32 * GarbageBytes(container) >=
-         (container.active ? limits.container_bytes : container.file_bytes);
+// Whether at least one in `parts` of it is garbage.
+bool HasGarbage(const ContainerUsage& container, const CompactionLimits& limits, uint64_t parts) {
+  const uint64_t garbage = GarbageBytes(container);
+  return parts * garbage >= container.file_bytes &&
+         (!container.active || std::max<uint64_t>(parts, 32) * garbage >= limits.container_bytes);
+}
+
+uint64_t GarbageParts(const CompactionLimits& limits, uint64_t bytes, uint64_t garbage_bytes) {
+  if (limits.short_of_space || (limits.idle && limits.crowded) || 6 * garbage_bytes > bytes) {
+    return 32;
+  }
+  return limits.idle || limits.crowded ? 8 : 2;
 }
 
 }  // namespace
 
-uint64_t LiveBytes(uint64_t length_bytes) { return RecordBytes(length_bytes) + kIndexEntryBytes; }
+uint64_t LiveBytes(uint64_t length_bytes) {
+  return NextRecordOffset(RecordBytes(length_bytes), length_bytes) + kIndexEntryBytes;
+}
+
+void CompactionCredit::Observe(SteadyTime now, uint64_t changes, uint64_t deleted_bytes) {
+  bytes_ += kCopiedPerDeleted * (deleted_bytes - deleted_bytes_);
+  deleted_bytes_ = deleted_bytes;
+  const bool busy = changes - changes_ > kIdleChangesMax;
+  if (busy || now - since_ >= kIdleWindow) {
+    idle_ = !busy;
+    since_ = now;
+    changes_ = changes;
+  }
+}
+
+void CompactionCredit::Spend(uint64_t copied_bytes) { bytes_ -= std::min(bytes_, copied_bytes); }
 
 std::optional<ContainerUsage> PlanCompaction(absl::Span<const ContainerUsage> containers,
                                              const CompactionLimits& limits) {
   uint64_t total_bytes = 0;
   uint64_t total_garbage_bytes = 0;
-  std::optional<ContainerUsage> worst;
-  std::optional<ContainerUsage> unindexed;
   for (const ContainerUsage& container : containers) {
     const uint64_t garbage = GarbageBytes(container);
     if (container.postponed) continue;
     if (container.live_bytes == 0 && (!container.active || garbage > 0)) return container;
     total_bytes += container.file_bytes;
     total_garbage_bytes += garbage;
-    if (!FitsIntoRoom(container, limits)) continue;
+  }
+  const uint64_t parts = GarbageParts(limits, total_bytes, total_garbage_bytes);
+  const bool uses_credit = limits.idle && 512 * total_garbage_bytes > total_bytes;
+  std::optional<ContainerUsage> worst;
+  std::optional<ContainerUsage> unindexed;
+  for (const ContainerUsage& container : containers) {
+    if (container.postponed || !FitsIntoRoom(container, limits)) continue;
     if (!container.active && !container.indexed && !container.large) unindexed = container;
-    if (IsWorthCopying(container, limits) &&
-        (!worst.has_value() ||
-         garbage * worst->file_bytes > GarbageBytes(*worst) * container.file_bytes)) {
+    const bool covered = uses_credit && container.live_bytes <= limits.credit_bytes;
+    if (HasGarbage(container, limits, covered ? 256 : parts) &&
+        (!worst.has_value() || GarbageBytes(container) * worst->file_bytes >
+                                   GarbageBytes(*worst) * container.file_bytes)) {
       worst = container;
     }
   }
-  if (worst.has_value() && (limits.short_of_space || 6 * total_garbage_bytes > total_bytes ||
-                            2 * GarbageBytes(*worst) >= worst->file_bytes)) {
-    return worst;
-  }
-  return unindexed;
+  return worst.has_value() ? worst : unindexed;
 }
 
 uint64_t CompactingBytes(absl::Span<const ContainerUsage> containers,
@@ -62,7 +89,7 @@ uint64_t CompactingBytes(absl::Span<const ContainerUsage> containers,
   uint64_t bytes = 0;
   for (const ContainerUsage& container : containers) {
     if (!container.postponed && FitsIntoRoom(container, limits) &&
-        IsWorthCopying(container, limits)) {
+        HasGarbage(container, limits, 32)) {
       bytes += GarbageBytes(container);
     }
   }
@@ -89,8 +116,8 @@ uint64_t PlanCompactionReserve(absl::Span<const ContainerUsage> containers,
   if (live_bytes == 0) return 0;
   // The size changes in steps, because each change costs a sync.
   const uint64_t step = limits.container_bytes / 32;
-  const uint64_t wanted =
-      limits.short_of_space ? live_bytes + kCopyOverheadBytes + step : live_bytes / 32;
+  const uint64_t wanted = limits.short_of_space ? live_bytes + kCopyOverheadBytes + step
+                                                : live_bytes / (limits.ample_space ? 512 : 32);
   return std::min(wanted / step * step, limits.container_bytes + kCopyOverheadBytes);
 }
 

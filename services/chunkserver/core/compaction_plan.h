@@ -6,6 +6,7 @@
 #include <set>
 
 #include "absl/types/span.h"
+#include "common/base/steady_time.h"
 
 // Which container to compact next, and how much space to keep for that. Pure.
 
@@ -21,23 +22,52 @@ struct ContainerUsage {
   bool large = false;       // it holds large records
 };
 
-// What a chunk takes in a sealed container: its record and its index entry.
+// What a chunk takes in a sealed container: its record with padding, and its index entry.
 uint64_t LiveBytes(uint64_t length_bytes);
 
 struct CompactionLimits {
   uint64_t container_bytes = 0;  // at which containers are sealed
   uint64_t room_bytes = 0;       // available for copies, including the reserve
   bool short_of_space = false;
+  bool crowded = false;       // the disk is more than about 4/5 full
+  bool idle = false;          // see CompactionCredit
+  uint64_t credit_bytes = 0;  // likewise
+  bool ample_space = false;   // the disk is unlikely to fill before the reserve can grow
+};
+
+// Bounds the write amplification of an idle disk: each deleted byte pays for copying kCopiedPerDeleted.
+// So little garbage stays after many deletes, and a few deletes do not rewrite a large disk.
+class CompactionCredit {
+ public:
+  static constexpr uint64_t kCopiedPerDeleted = 4;
+
+  // Both counts are totals. `changes`: chunks written or deleted.
+  void Observe(SteadyTime now, uint64_t changes, uint64_t deleted_bytes);
+  void Spend(uint64_t copied_bytes);
+
+  // Whether the last few seconds had next to no changes.
+  bool idle() const { return idle_; }
+  uint64_t bytes() const { return bytes_; }
+
+ private:
+  SteadyTime since_;
+  uint64_t changes_ = 0;  // at since_
+  uint64_t deleted_bytes_ = 0;
+  uint64_t bytes_ = 0;
+  bool idle_ = false;
 };
 
 // In order of preference:
 //  1. a container without chunks;
-//  2. the one with the largest share of garbage, if that is half of it; or 1/32 of it while space
-//     is short or garbage is more than 1/6 of all containers;
+//  2. the one with the largest share of garbage, if that is at least
+//       1/2;
+//       1/8 on a disk that is idle or crowded;
+//       1/32 on one that is both, is short of space, or has more than 1/6 of garbage in all;
+//       1/256 on an idle one with more than 1/512 of garbage in all, if the credit covers its chunks;
 //  3. one that is neither active nor indexed, because it has to be scanned after every start; but not a
 //     large one, which costs more to copy than to scan.
 // A container is chosen only if its chunks fit into the room. The active one must also have garbage
-// of 1/32 of a full container.
+// of 1/32 of a full container, or 1/256 by the last rule.
 std::optional<ContainerUsage> PlanCompaction(absl::Span<const ContainerUsage> containers,
                                              const CompactionLimits& limits);
 
@@ -51,7 +81,7 @@ std::set<uint32_t> ShrinkingContainers(absl::Span<const ContainerUsage> before,
                                        absl::Span<const ContainerUsage> now);
 
 // The size of the reserve. It is enough to compact any container while space is short, and at most
-// 1/32 of the live bytes otherwise.
+// 1/32 of the live bytes otherwise; 1/512 while space is ample.
 uint64_t PlanCompactionReserve(absl::Span<const ContainerUsage> containers,
                                const CompactionLimits& limits);
 

@@ -188,6 +188,9 @@ class ChunkStore {
   uint64_t packed_bytes_max() const { return packed_bytes_max_.load(); }
   // The directory may get the format that release 0.3 refuses. Does not block.
   void AllowLargeRecords() { packed_bytes_max_.store(options_.packing.chunk_bytes_max); }
+  // To be called once a second, on all disks at the same moment. Preallocates for single writes to a slow
+  // disk, and returns whether there are such writes. Frees what was preallocated once writes have ended.
+  bool AdjustPreallocation();
 
   // Makes a whole chunk of zeros that takes next to no space on the disk, though it is counted by
   // its length. Durable on return. Codes as StartWrite, and
@@ -237,7 +240,7 @@ class ChunkStore {
   //   NOT_FOUND / CHUNK_NOT_FOUND        not here, or being deleted
   //   FAILED_PRECONDITION                of another length; it is kept
   absl::Status Delete(ChunkHandle handle, uint32_t length_bytes);
-  // The same for many, with the outcome of each. It syncs each container and directory once. A container
+  // The same for many, with the outcome of each. Their containers share one flush. A container
   // that loses all its chunks is unlinked. After a crash, any of the chunks may still be there, whole.
   struct Deletion {
     ChunkHandle handle;
@@ -389,8 +392,6 @@ class ChunkStore {
   absl::Status AnnounceRemovals(absl::Span<const Removal> removals);
   void RemoveFiles(absl::Span<Removal> removals);
   void RemoveRecords(absl::Span<Removal> removals);
-  // Returns whether the container was unlinked, which needs a sync of its directory.
-  bool RemoveFromContainer(uint32_t number, absl::Span<Removal* const> removals);
   void EndRemovals(absl::Span<const Removal> removals);
 
   // --- packed chunks ---

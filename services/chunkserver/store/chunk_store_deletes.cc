@@ -80,34 +80,38 @@ void ChunkStore::RemoveRecords(absl::Span<Removal> removals) {
     if (removal.outcome.ok()) by_container[chunk.place.container].push_back(&removal);
   }
   std::vector<Removal*> unlinked;
+  std::vector<ContainerSet::Marks> marked;
   for (const auto& [number, own] : by_container) {
-    if (RemoveFromContainer(number, own)) unlinked.insert(unlinked.end(), own.begin(), own.end());
+    std::vector<ContainerRecord> records;
+    records.reserve(own.size());
+    for (const Removal* const removal : own) {
+      const auto& [handle, facts, place, verified_s] = removal->chunk;
+      records.push_back({handle, place.offset_bytes, facts.length_bytes, facts.crc32c});
+    }
+    // A held file is only hidden, and is back after a crash.
+    if (!files_are_held && containers_->UnlinkIfLast(number, records)) {
+      unlinked.insert(unlinked.end(), own.begin(), own.end());
+    } else {
+      marked.push_back({number, std::move(records)});
+    }
+  }
+  containers_->MarkAllDeleted(absl::MakeSpan(marked));
+  for (const ContainerSet::Marks& marks : marked) {
+    const absl::Status outcome =
+        absl::IsNotFound(marks.outcome) ? absl::OkStatus() : DiskError(marks.outcome);
+    for (Removal* const removal : by_container[marks.number]) {
+      removal->outcome = outcome;
+      removal->gone = marks.changed || outcome.ok();
+    }
   }
   if (!unlinked.empty()) {
     const absl::Status synced = DiskError(fs_.SyncDir(ContainersFolder(options_.folder)));
-    for (Removal* const removal : unlinked) removal->outcome = synced;
+    for (Removal* const removal : unlinked) {
+      removal->outcome = synced;
+      removal->gone = true;
+    }
   }
   EndRemovals(removals);
-}
-
-bool ChunkStore::RemoveFromContainer(uint32_t number, absl::Span<Removal* const> removals) {
-  std::vector<ContainerRecord> records;
-  records.reserve(removals.size());
-  for (const Removal* const removal : removals) {
-    const auto& [handle, facts, place, verified_s] = removal->chunk;
-    records.push_back({handle, place.offset_bytes, facts.length_bytes, facts.crc32c});
-  }
-  // A held file is only hidden, and is back after a crash.
-  const bool unlinked = !files_are_held && containers_->UnlinkIfLast(number, records);
-  bool gone = unlinked;
-  const absl::Status marked =
-      unlinked ? absl::OkStatus() : containers_->MarkDeleted(number, records, gone);
-  const absl::Status outcome = absl::IsNotFound(marked) ? absl::OkStatus() : DiskError(marked);
-  for (Removal* const removal : removals) {
-    removal->outcome = outcome;
-    removal->gone = gone || outcome.ok();
-  }
-  return unlinked;
 }
 
 void ChunkStore::EndRemovals(absl::Span<const Removal> removals) {
@@ -119,6 +123,8 @@ void ChunkStore::EndRemovals(absl::Span<const Removal> removals) {
     if (!removal.gone || !index_.Erase(handle)) continue;
     if (place.packed()) {
       ++deletes_;
+      ++counters_.packed_deletes;
+      counters_.packed_deleted_bytes += LiveBytes(facts.length_bytes);
       containers_->Release(place.container, facts.length_bytes);
     } else {
       net_written_bytes_ -= static_cast<int64_t>(ChunkFileBytesOnDisk(before->length_bytes));

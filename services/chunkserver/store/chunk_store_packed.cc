@@ -98,6 +98,11 @@ std::vector<absl::Status> ChunkStore::WritePacked(absl::Span<const SmallChunk> c
   return outcomes;
 }
 
+bool ChunkStore::AdjustPreallocation() {
+  absl::ReaderMutexLock using_containers(&containers_mu_);
+  return serving() && containers_->AdjustPreallocation();
+}
+
 std::shared_ptr<OpenChunk> ChunkStore::MakePacked(const ChunkIndex::Chunk& chunk,
                                                   std::shared_ptr<File> file,
                                                   uint64_t deletes) const {

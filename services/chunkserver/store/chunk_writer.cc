@@ -216,6 +216,11 @@ absl::Status ChunkWriter::Finish(uint64_t length_bytes, Crc32c crc32c) {
   return store_.file_commits_.Commit(*this);
 }
 
+absl::Status ChunkWriter::FinishNew(uint64_t length_bytes, Crc32c crc32c) {
+  new_handle_ = true;
+  return Finish(length_bytes, crc32c);
+}
+
 absl::Status ChunkWriter::Complete(uint64_t length_bytes, Crc32c crc32c) {
   CHECK(!prepared_);
   if (length_ == 0 || length_bytes != length_) {
@@ -281,8 +286,25 @@ absl::Status ChunkWriter::Commit() {
   return SyncNameAndPublish();
 }
 
-absl::Status ChunkWriter::RenameFile() {
+absl::Status ChunkWriter::BeforeRename() {
+  if (!new_handle_) return SyncFile();
+  const absl::StatusOr<bool> written = file_->AwaitWriteback();
+  RETURN_IF_ERROR(store_.DiskError(written.status()));
+  if (!*written) return SyncFile();
+  if (store_.HasDurableFolder(handle_)) return absl::OkStatus();
+  return store_.DiskError(store_.fs_.CreateDir(store_.layout_.ChunkFolder(handle_)));
+}
+
+absl::Status ChunkWriter::AfterRename() {
+  absl::Status synced = prepared_ ? absl::OkStatus() : SyncFile();
   file_.reset();
+  if (synced.ok()) return SyncNameAndPublish();
+  store_.fs_.Remove(store_.layout_.ChunkFile(handle_)).IgnoreError();
+  return synced;
+}
+
+absl::Status ChunkWriter::RenameFile() {
+  if (prepared_) file_.reset();
   RETURN_IF_ERROR(store_.DiskError(store_.markers_->Mark({.id = handle_.value()})));
   const absl::Status renamed = store_.fs_.RenameExclusive(path_, store_.layout_.ChunkFile(handle_));
   if (absl::IsAlreadyExists(renamed)) {

@@ -68,6 +68,11 @@ class ChunkWriter {
   // Prepare and Commit in one, with their errors. Concurrent calls share the syncs.
   absl::Status Finish(uint64_t length_bytes, Crc32c crc32c);
 
+  // Finish for a handle that nothing refers to unless this write is acknowledged, unlike that of a copy.
+  // It is as durable on return, with one journal commit instead of two. A power loss before that may
+  // leave a damaged file, which is garbage.
+  absl::Status FinishNew(uint64_t length_bytes, Crc32c crc32c);
+
   // From now on the chunk is written to a file of its own.
   absl::Status StopPacking();
 
@@ -94,6 +99,9 @@ class ChunkWriter {
   absl::Status SyncFile();
   absl::Status RenameFile();
   absl::Status SyncNameAndPublish();
+  // What a group does before and after RenameFile. One of them calls SyncFile.
+  absl::Status BeforeRename();
+  absl::Status AfterRename();
 
   // Data that reads as zero because it was never written.
   struct ZeroRun {
@@ -115,6 +123,7 @@ class ChunkWriter {
   std::vector<ZeroRun> zero_runs_;  // ascending, not touching
   Crc32c crc32c_;
   bool uncached_ = false;
+  bool new_handle_ = false;
   bool prepared_ = false;
   bool committed_ = false;
 };

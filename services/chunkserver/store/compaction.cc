@@ -20,6 +20,7 @@ constexpr absl::Duration kProgressInterval = absl::Seconds(10);
 constexpr absl::Duration kSampleIntervalMin = absl::Seconds(1);
 constexpr absl::Duration kSampleIntervalMax = absl::Seconds(5);
 constexpr uint64_t kUrgentBytesMax = GiB(4);
+constexpr uint64_t kAmpleBytesMin = GiB(2);
 
 uint64_t BatchBytes(const PackingOptions& options) { return options.container_bytes / 8; }
 
@@ -36,6 +37,8 @@ absl::StatusOr<uint64_t> Compaction::Work(SteadyTime now) {
   const ChangeMarkers::Change change(*store_.markers_);
   absl::ReaderMutexLock using_containers(&store_.containers_mu_);
   if (!store_.serving()) return 0;
+  const StoreCounters counters = store_.counters();
+  credit_.Observe(now, counters.writes + counters.packed_deletes, counters.packed_deleted_bytes);
   if (container_ == 0) RETURN_IF_ERROR(ChooseContainer(now));
   if (unconfirmed_ != 0) return kFileCostBytes;
   return container_ != 0 ? CompactBatch(now) : ConvertBatch(now);
@@ -63,7 +66,11 @@ absl::Status Compaction::ChooseContainer(SteadyTime now) {
       .container_bytes = options.packing.container_bytes,
       .room_bytes = usage.space->free_bytes + reserve_->bytes(),
       .short_of_space =
-          available < std::max(usage.chunk_bytes / 16, 2 * options.packing.container_bytes)};
+          available < std::max(usage.chunk_bytes / 16, 2 * options.packing.container_bytes),
+      .crowded = available < usage.chunk_bytes / 4,
+      .idle = credit_.idle(),
+      .credit_bytes = credit_.bytes(),
+      .ample_space = available >= kAmpleBytesMin};
   short_of_space_ = limits.short_of_space;
   urgent_ =
       available < std::clamp(usage.chunk_bytes / 32, 2 * limits.container_bytes, kUrgentBytesMax);
@@ -90,6 +97,7 @@ absl::Status Compaction::ChooseContainer(SteadyTime now) {
     return queued;
   }
   container_ = chosen->number;
+  if (limits.idle) credit_.Spend(chosen->live_bytes);
   return absl::OkStatus();
 }
 
@@ -128,7 +136,9 @@ void Compaction::Postpone(uint32_t number, SteadyTime now) {
 absl::StatusOr<uint64_t> Compaction::CompactBatch(SteadyTime now) {
   std::vector<ChunkIndex::Chunk> batch;
   uint64_t bytes = 0;
-  for (; !queue_.empty() && bytes < BatchBytes(store_.options_.packing); queue_.pop_front()) {
+  // A batch costs a hard disk five seeks, but writes wait behind a long one.
+  const uint64_t bytes_max = BatchBytes(store_.options_.packing) * (credit_.idle() ? 4 : 1);
+  for (; !queue_.empty() && bytes < bytes_max; queue_.pop_front()) {
     if (store_.PlaceOf(queue_.front().handle) != queue_.front().place) continue;  // deleted
     batch.push_back(queue_.front());
     bytes += RecordBytes(batch.back().facts.length_bytes);

@@ -75,6 +75,7 @@ class Compaction {
   uint32_t unconfirmed_ = 0;     // chosen, but known only from the stored index
   bool short_of_space_ = false;
   bool urgent_ = false;
+  CompactionCredit credit_;
   uint32_t container_ = 0;               // being emptied; 0: none
   std::deque<ChunkIndex::Chunk> queue_;  // its records that are still to be moved
   std::map<uint32_t, Postponed> postponed_;

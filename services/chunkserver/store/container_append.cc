@@ -15,13 +15,13 @@ namespace {
 constexpr uint64_t kDiskShareOfLargeContainer = 256;
 
 // Zeros are written ahead after so many syncs in a row that were slow, and of one short record each.
-constexpr uint32_t kLoneSyncsMin = 4;
+constexpr uint32_t kLoneSyncsMin = 2;
 constexpr absl::Duration kSlowSync = absl::Milliseconds(3);
 constexpr uint64_t kLoneRecordBytesMax = KiB(512);
-constexpr uint64_t kZeroedRecords = 32;
-constexpr uint64_t kRecordsPerTopUp = 16;
+constexpr uint64_t kZeroedRecords = 8;
 constexpr uint64_t kZeroedBytesMin = KiB(256);
-constexpr uint64_t kZeroedBytesMax = MiB(8);
+constexpr uint64_t kZeroedBytesMax = MiB(16);
+constexpr uint32_t kIdleIntervalsMin = 4;  // before preallocated space is freed
 constexpr uint64_t kFreeBytesForZerosMin = GiB(2);
 
 uint64_t EndOf(const ContainerRecord& record) {
@@ -152,8 +152,9 @@ absl::Status ContainerSet::SyncActive(Lane& lane, absl::Span<const ContainerReco
   Clock* const clock = options_.packing.clock;
   const bool lone =
       clock != nullptr && written.size() == 1 && written[0].length_bytes <= kLoneRecordBytesMax;
-  if (lone && lane.slow_lone_syncs >= kLoneSyncsMin) {
-    ZeroAhead(active, written[0]);
+  if (lone && lane.slow_lone_syncs >= kLoneSyncsMin &&
+      active.end_bytes + kRecordHeaderBytes > active.zeroed_bytes) {
+    ZeroAhead(active, std::max(kZeroedRecords * written[0].length_bytes, kZeroedBytesMin));
   }
   const SteadyTime begin = lone ? clock->SteadyNow() : SteadyTime();
   absl::Status durable = active.file->Sync();
@@ -167,23 +168,66 @@ absl::Status ContainerSet::SyncActive(Lane& lane, absl::Span<const ContainerReco
 
 // A sync that lengthens the file also writes the file system's journal: a second seek and a second
 // flush. Records that overwrite zeros leave that to one in many, but write each byte twice.
-//
-// A write waits for its slowest replica. So the handle chooses the records at which the zeros are topped
-// up, and the disks of all replicas do that at the same time.
-void ContainerSet::ZeroAhead(Active& active, const ContainerRecord& record) {
-  const bool tops_up = Rng(record.handle.value()).Below(kRecordsPerTopUp) == 0;
-  if (!tops_up && active.end_bytes + kRecordHeaderBytes <= active.zeroed_bytes) return;
-  const uint64_t wanted = std::clamp(kZeroedRecords * RecordBytes(record.length_bytes),
-                                     kZeroedBytesMin, kZeroedBytesMax);
+bool ContainerSet::ZeroAhead(Active& active, uint64_t wanted_bytes) {
   const uint64_t begin = std::max<uint64_t>(active.end_bytes, active.zeroed_bytes);
-  const uint64_t end = std::min(active.end_bytes + wanted, active.bytes_max);
+  const uint64_t end = std::min(active.end_bytes + wanted_bytes, active.bytes_max);
   if (end <= begin ||
       fs_.Space(options_.folder).value_or(SpaceInfo()).free_bytes < kFreeBytesForZerosMin) {
-    return;
+    return false;
   }
-  // The sync tells of a bad disk.
-  active.file->WriteAt(begin, std::string(end - begin, '\0')).IgnoreError();
+  const std::string zeros(kZeroedBytesMin, '\0');
+  for (uint64_t at = begin; at < end; at += zeros.size()) {
+    // The sync tells of a bad disk.
+    active.file->WriteAt(at, absl::string_view(zeros).substr(0, end - at)).IgnoreError();
+  }
   active.zeroed_bytes = end;
+  return true;
+}
+
+// A write waits for its slowest replica, so zeros cost least if all disks write them at the same time.
+bool ContainerSet::AdjustPreallocation() {
+  bool lone_writes = false;
+  for (Lane& lane : lanes_) {
+    {
+      absl::MutexLock lock(&mu_);
+      const auto decided = [&lane] { return !lane.appending || !lane.waiters.empty(); };
+      mu_.Await(absl::Condition(&decided));
+      if (!lane.waiters.empty()) continue;  // concurrent writes share their journal commits
+      lane.appending = true;
+    }
+    if (lane.active.has_value()) lone_writes |= AdjustActive(lane);
+    absl::MutexLock lock(&mu_);
+    EndAppendingLocked(lane);
+  }
+  return lone_writes;
+}
+
+bool ContainerSet::AdjustActive(Lane& lane) {
+  Active& active = *lane.active;
+  const uint64_t appended = active.end_bytes - active.adjusted_end_bytes;
+  active.adjusted_end_bytes = active.end_bytes;
+  if (appended == 0) {
+    if (++active.idle_intervals == kIdleIntervalsMin) {
+      lane.slow_lone_syncs = 0;
+      ReleasePreallocation(active);
+    }
+    return false;
+  }
+  active.idle_intervals = 0;
+  if (lane.slow_lone_syncs < kLoneSyncsMin) return false;
+  if (ZeroAhead(active, std::min(appended + appended / 2, kZeroedBytesMax)) &&
+      !active.file->Sync().ok()) {
+    CloseActive(lane, /*indexed=*/false);
+  }
+  return true;
+}
+
+// Also without zeros: XFS allocates beyond the end of a growing file, up to as much as the file has.
+void ContainerSet::ReleasePreallocation(Active& active) {
+  if (active.file->Size().value_or(0) >= active.end_bytes &&
+      active.file->Truncate(active.end_bytes).ok()) {
+    active.zeroed_bytes = 0;
+  }
 }
 
 // After a failure the container either has its former length, or is no longer active.
@@ -276,6 +320,7 @@ void ContainerSet::SealActive(Lane& lane) {
   absl::Status sealed;
   if (active.zeroed_bytes > active.end_bytes) sealed = active.file->Truncate(active.end_bytes);
   if (sealed.ok()) sealed = Extend(lane, {EncodeContainerIndex(KeyOf(active.id), active.records)});
+  if (sealed.ok()) ReleasePreallocation(active);
   if (sealed.ok()) sealed = active.file->Sync();
   if (!sealed.ok()) LogWarning("containers.not_sealed", {{"error", sealed.ToString()}});
   if (lane.active.has_value()) CloseActive(lane, sealed.ok());

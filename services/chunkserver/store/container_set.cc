@@ -8,6 +8,12 @@
 #include "common/base/status_macros.h"
 
 namespace ballast::chunkserver {
+namespace {
+
+// So many containers are open at once for their marks.
+constexpr size_t kMarkedTogetherMax = 64;
+
+}  // namespace
 
 ContainerSet::ContainerSet(FileSystem& fs, const ChunkStoreOptions& options, ChangeMarkers* markers)
     : fs_(fs), options_(options), markers_(markers), rng_(options.packing.seed) {
@@ -129,20 +135,44 @@ std::vector<IndexEntry> ContainerSet::TakeEntries(bool all) {
   return entries;
 }
 
-absl::Status ContainerSet::MarkDeleted(uint32_t number, absl::Span<const ContainerRecord> records,
-                                       bool& changed) {
-  ASSIGN_OR_RETURN(const uint64_t id, IdOf(number));
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
+absl::StatusOr<std::unique_ptr<File>> ContainerSet::WriteMarks(Marks& marks) {
+  ASSIGN_OR_RETURN(const uint64_t id, IdOf(marks.number));
+  ASSIGN_OR_RETURN(std::unique_ptr<File> file,
                    fs_.Open(ContainerPath(options_.folder, id), OpenMode::kReadWrite));
   // First, or after a crash the index could list a record that no scan would find.
   RETURN_IF_ERROR(Announce(id));
-  changed = true;
-  for (const ContainerRecord& record : records) {
+  marks.changed = true;
+  for (const ContainerRecord& record : marks.records) {
     RETURN_IF_ERROR(file->WriteAt(MarkOffset(record), EncodeMark(KeyOf(id), record)));
   }
-  const absl::Status synced = file->Sync();
-  if (!synced.ok()) Deactivate(number);
-  return synced;
+  return file;
+}
+
+// The device gets all marks at once, and may order its seeks. Marks change no extents, so the first sync
+// leaves the others nothing to flush.
+void ContainerSet::MarkAllDeleted(absl::Span<Marks> all) {
+  for (size_t first = 0; first < all.size(); first += kMarkedTogetherMax) {
+    std::vector<std::pair<Marks*, std::unique_ptr<File>>> written;
+    for (Marks& marks : all.subspan(first, kMarkedTogetherMax)) {
+      absl::StatusOr<std::unique_ptr<File>> file = WriteMarks(marks);
+      marks.outcome = file.status();
+      if (file.ok()) written.emplace_back(&marks, *std::move(file));
+    }
+    for (const auto& [marks, file] : written) file->StartWriteback(0, kContainerPrefixBytes);
+    for (const auto& [marks, file] : written) marks->outcome = file->AwaitWriteback().status();
+    for (const auto& [marks, file] : written) {
+      if (marks->outcome.ok()) marks->outcome = file->Sync();
+      if (!marks->outcome.ok()) Deactivate(marks->number);
+    }
+  }
+}
+
+absl::Status ContainerSet::MarkDeleted(uint32_t number, absl::Span<const ContainerRecord> records,
+                                       bool& changed) {
+  Marks marks{number, {records.begin(), records.end()}};
+  MarkAllDeleted(absl::MakeSpan(&marks, 1));
+  changed |= marks.changed;
+  return marks.outcome;
 }
 
 void ContainerSet::Release(uint32_t number, uint32_t length_bytes) {

@@ -52,6 +52,9 @@ class ContainerSet {
   // one with an error.
   void Append(absl::Span<NewRecord> records) ABSL_LOCKS_EXCLUDED(mu_);
 
+  // See ChunkStore::AdjustPreallocation.
+  bool AdjustPreallocation() ABSL_LOCKS_EXCLUDED(mu_);
+
   // Registers a container that was found on disk, with all of `contents.records` live.
   uint32_t Add(uint64_t id, const ContainerContents& contents);
 
@@ -73,6 +76,14 @@ class ContainerSet {
   // Durable on success. `changed` is set once a mark may have been written.
   absl::Status MarkDeleted(uint32_t number, absl::Span<const ContainerRecord> records,
                            bool& changed);
+  // The same for several containers, which share one flush of the device.
+  struct Marks {
+    uint32_t number = 0;
+    std::vector<ContainerRecord> records;
+    bool changed = false;
+    absl::Status outcome = {};
+  };
+  void MarkAllDeleted(absl::Span<Marks> all);
   // The record no longer counts as live.
   void Release(uint32_t number, uint32_t length_bytes);
 
@@ -129,8 +140,10 @@ class ContainerSet {
     std::unique_ptr<File> file;
     uint32_t end_bytes = 0;
     std::vector<ContainerRecord> records;
-    uint64_t bytes_max = 0;     // no record ends later, except the first
-    uint64_t zeroed_bytes = 0;  // the file's length, if that is more than end_bytes
+    uint64_t bytes_max = 0;           // no record ends later, except the first
+    uint64_t zeroed_bytes = 0;        // the file's length, if that is more than end_bytes
+    uint32_t adjusted_end_bytes = 0;  // end_bytes at the last AdjustPreallocation
+    uint32_t idle_intervals = 0;      // such calls in a row that found no append
   };
   struct Waiter {
     absl::Span<NewRecord* const> records;
@@ -155,7 +168,10 @@ class ContainerSet {
   absl::Status WriteRecords(Lane& lane, absl::Span<NewRecord* const> records,
                             absl::Span<const ContainerRecord> places);
   absl::Status SyncActive(Lane& lane, absl::Span<const ContainerRecord> written);
-  void ZeroAhead(Active& active, const ContainerRecord& record);
+  // Returns whether it wrote any.
+  bool ZeroAhead(Active& active, uint64_t wanted_bytes);
+  bool AdjustActive(Lane& lane);
+  static void ReleasePreallocation(Active& active);
   absl::Status Extend(Lane& lane, absl::Span<const absl::string_view> pieces);
   absl::Status CreateActive(Lane& lane);
   void SealActive(Lane& lane);
@@ -165,6 +181,7 @@ class ContainerSet {
   // The container, if its contents are known and its live records take exactly `live_bytes`.
   std::optional<Container> FindRemovable(uint32_t number, uint64_t live_bytes);
   absl::Status Announce(uint64_t id);
+  absl::StatusOr<std::unique_ptr<File>> WriteMarks(Marks& marks);
   static void Describe(const ContainerContents& contents, Container& container);
   void NoteChangeLocked(uint32_t number) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   uint32_t AddLocked(Container container) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

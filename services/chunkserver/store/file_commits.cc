@@ -29,13 +29,15 @@ absl::Status FileCommits::Commit(ChunkWriter& writer) {
 
 void FileCommits::CommitGroup(const std::vector<Waiter*>& group) {
   for (Waiter* const waiter : group) waiter->writer.StartSync();
-  // The last file's data is written last, so the journal commit of its sync covers the others.
-  for (auto it = group.rbegin(); it != group.rend(); ++it) (*it)->status = (*it)->writer.SyncFile();
+  // The last file's data is written last, so waiting for it, or its sync, covers the others.
+  for (auto it = group.rbegin(); it != group.rend(); ++it) {
+    (*it)->status = (*it)->writer.BeforeRename();
+  }
   for (Waiter* const waiter : group) {
     if (waiter->status.ok()) waiter->status = waiter->writer.RenameFile();
   }
   for (Waiter* const waiter : group) {
-    if (waiter->status.ok()) waiter->status = waiter->writer.SyncNameAndPublish();
+    if (waiter->status.ok()) waiter->status = waiter->writer.AfterRename();
   }
 }
 

@@ -12,7 +12,7 @@ namespace ballast::chunkserver {
 class ChunkWriter;
 
 // Group commit for the chunk files of one disk. The writers that wait together write their data in one
-// run, and then share two commits of the file system's journal. Separately, each would move a hard disk's
+// run, and then share one or two commits of the file system's journal. Separately, each would move a hard disk's
 // head between data and journal, and the others' data would delay each of its syncs.
 //
 // Guarantees: each file goes through the steps of Prepare and Commit, and fails alone.

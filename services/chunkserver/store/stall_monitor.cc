@@ -29,6 +29,9 @@ class WatchedFile final : public File {
   void StartWriteback(uint64_t offset, uint64_t bytes) override {
     Counted(*monitor_, *file_, &File::StartWriteback, offset, bytes);
   }
+  absl::StatusOr<bool> AwaitWriteback() override {
+    return Counted(*monitor_, *file_, &File::AwaitWriteback);
+  }
   void StartRead(uint64_t offset, uint64_t bytes) override {
     Counted(*monitor_, *file_, &File::StartRead, offset, bytes);
   }

@@ -14,6 +14,8 @@ struct StoreCounters {
   // Chunks that became corrupt, because they were unreadable or had wrong bytes.
   uint64_t read_errors = 0;
   uint64_t checksum_errors = 0;
+  uint64_t packed_deletes = 0;
+  uint64_t packed_deleted_bytes = 0;  // of their records
 
   uint64_t requests() const { return reads + writes; }
 };

@@ -143,6 +143,21 @@ TEST(CompactionPlanTest, ChoosesTheMostGarbageOnceItIsWorthCopying) {
   EXPECT_EQ(Chosen({Sealed(1, 99), Sealed(2, 99), Sealed(3, 99), Sealed(4, 45)}), 4u);
 }
 
+TEST(CompactionPlanTest, AnIdleOrCrowdedDiskToleratesLessGarbage) {
+  const auto copies = [](uint64_t live_percent, bool crowded, bool idle, uint64_t credit_bytes) {
+    return PlanCompaction({Sealed(1, live_percent)},
+                          {MiB(8), GiB(1), false, crowded, idle, credit_bytes})
+        .has_value();
+  };
+  EXPECT_FALSE(copies(86, false, false, GiB(1)));
+  EXPECT_TRUE(copies(86, true, false, 0));
+  EXPECT_TRUE(copies(86, false, true, 0));
+  EXPECT_FALSE(copies(95, true, false, 0));
+  EXPECT_TRUE(copies(95, true, true, 0));
+  EXPECT_FALSE(copies(99, true, true, MiB(7)));
+  EXPECT_TRUE(copies(99, false, true, MiB(8)));
+}
+
 TEST(CompactionPlanTest, WithoutRoomOnlyEmptyContainersAreChosen) {
   EXPECT_EQ(Chosen({Sealed(1, 10)}, true, /*room_bytes=*/0), 0u);
   EXPECT_EQ(Chosen({Sealed(1, 10), Sealed(2, 0)}, true, /*room_bytes=*/0), 2u);

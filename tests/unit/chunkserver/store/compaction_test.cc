@@ -57,6 +57,53 @@ TEST(CompactionSpaceTest, DiskUseFollowsTheLiveData) {
   EXPECT_EQ(disk.store->Usage().chunk_bytes, 0u);
 }
 
+// As in bundling: two of three records go, a few at a time and scattered.
+void TrimTwoThirds(PackedStore& disk, uint64_t chunks) {
+  for (uint64_t round = 0; round < 20; ++round) {
+    for (uint64_t n = 1 + round; n <= chunks; n += 30) ASSERT_OK(disk.Delete(n));
+    ASSERT_OK(disk.Compact());
+  }
+  ASSERT_OK(disk.Compact());
+}
+
+TEST(CompactionSpaceTest, AnIdleDiskKeepsNoGarbageAfterScatteredTrims) {
+  for (const uint64_t bytes : {KiB(16), KiB(100)}) {
+    PackedStore disk(MiB(4));
+    disk.options.packing.chunk_bytes_max = kPackBytesDefault;
+    ASSERT_OK(disk.Start());
+    const uint64_t chunks = MiB(12) / bytes;
+    for (uint64_t n = 1; n <= chunks; ++n) ASSERT_OK(disk.Put(n, bytes));
+    TrimTwoThirds(disk, chunks);
+    // A record of 100 KiB is padded by 2 %.
+    EXPECT_LE(disk.DiskBytes(), disk.expected.size() * bytes * 103 / 100) << bytes;
+    disk.ExpectExactly();
+  }
+}
+
+TEST(CompactionSpaceTest, ADiskThatIs90PercentFullFreesTheFirstTrims) {
+  PackedStore disk(KiB(512));
+  ASSERT_OK(disk.PutRange(1, 750));
+  const uint64_t before = disk.store->Usage().chunk_bytes;
+  disk.fs.SetSpace(before * 10 / 9 + KiB(512));  // and the reserve
+  for (uint64_t n = 1; n <= 750; n += 15) ASSERT_OK(disk.Delete(n));
+  ASSERT_OK(disk.Compact());
+  ASSERT_OK(disk.Compact());
+  EXPECT_LE(disk.store->Usage().chunk_bytes, before - 48 * KiB(16));
+  disk.ExpectExactly();
+}
+
+TEST(CompactionSpaceTest, AFewDeletesDoNotRewriteAnIdleDisk) {
+  PackedStore disk(KiB(512));
+  ASSERT_OK(disk.PutRange(1, 480));
+  const std::vector<std::string> containers = disk.FilesIn("containers");
+  ASSERT_EQ(containers.size(), 16u);
+  for (uint64_t n = 1; n <= 480; n += 30) ASSERT_OK(disk.Delete(n));
+  for (int hour = 0; hour < 4; ++hour) ASSERT_OK(disk.Compact());
+  int copied = 0;
+  for (const std::string& path : containers) copied += *disk.fs.Exists(path) ? 0 : 1;
+  EXPECT_EQ(copied, 2) << "16 deletes pay for 64 records";
+}
+
 TEST_F(CompactionTest, AnOpenChunkStaysReadableAfterItsContainerIsRemoved) {
   ASSERT_OK(PutRange(1, 12));
   const std::string path = Locate(1).first;

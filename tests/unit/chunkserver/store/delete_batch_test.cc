@@ -69,6 +69,22 @@ TEST_F(DeleteBatchTest, SyncsEachContainerOnce) {
   EXPECT_EQ(Count("sync folder"), 1) << "of the markers";
 }
 
+TEST_F(DeleteBatchTest, WritesAllMarksBeforeTheFirstFlush) {
+  ASSERT_OK(PutRange(1, 18));
+  EXPECT_EQ(DeleteAll({1, 7, 13}).size(), 3u);
+  ASSERT_GT(operations.size(), 3u);
+  operations.erase(operations.begin(), operations.end() - 3);
+  EXPECT_EQ(Count("sync /cs/containers/"), 3);
+}
+
+TEST_F(DeleteBatchTest, AContainerWhoseSyncFailsDoesNotFailTheOthers) {
+  ASSERT_OK(PutRange(1, 18));
+  const std::string data = expected[7];
+  fs.FailSyncs(Locate(7).first);
+  EXPECT_THAT(DeleteAll({1, 7, 13}), ::testing::ElementsAre(1, 13));
+  expected[7] = data;  // after the power loss
+}
+
 TEST_F(DeleteBatchTest, UnlinksEmptiedContainersWithoutMarks) {
   ASSERT_OK(PutRange(1, 15));
   std::vector<uint64_t> all(15);
@@ -136,13 +152,13 @@ TEST_F(DeleteBatchTest, AFullDiskReportsWhatCompactionWillFree) {
   EXPECT_EQ(store->compacting_bytes(), 0u);
 }
 
-// The batch has a sealed and the active container whole, part of another, and files. Returns whether it was interrupted.
+// The batch has a sealed and the active container whole, parts of two others, and files. Returns whether it was interrupted.
 bool CrashDuringBatch(uint64_t step, uint64_t seed) {
   BatchStore disk(/*keeps_index=*/seed % 2 == 0);
-  EXPECT_OK(disk.PutRange(1, 14));
-  for (const uint64_t file : {20, 21, 22}) EXPECT_OK(disk.Put(file, KiB(65)));
+  EXPECT_OK(disk.PutRange(1, 20));
+  for (const uint64_t file : {30, 31, 32}) EXPECT_OK(disk.Put(file, KiB(65)));
   EXPECT_OK(disk.store->stored_index().Save());
-  const std::vector<uint64_t> batch = {20, 1, 2, 3, 4, 5, 6, 8, 9, 13, 14, 21};
+  const std::vector<uint64_t> batch = {30, 1, 2, 3, 4, 5, 6, 8, 9, 14, 19, 20, 31};
   disk.fs.FailAfter(step);
   const std::vector<uint64_t> acknowledged = disk.DeleteAll(batch);
   disk.store->stored_index().Save().IgnoreError();

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <functional>
 #include <latch>
 #include <thread>
 #include <vector>
@@ -15,8 +16,12 @@ class FileCommitsTest : public ::testing::Test {
  protected:
   static constexpr uint64_t kChunks = 8;
 
-  void SetUp() override { ASSERT_OK(FormatFolder(fs_, kFolder, kCluster, kServer)); }
+  void SetUp() override {
+    ASSERT_OK(FormatFolder(fs_, kFolder, kCluster, kServer));
+    fs_.SupportAwaitWriteback();
+  }
 
+  static bool IsNew(uint64_t number) { return number % 2 == 0; }
   static ChunkHandle Handle(uint64_t number) { return ChunkHandle(ShardId(1), 1 + number); }
   static std::string Data(uint64_t number) { return RandomBytes(KiB(70), number); }
 
@@ -32,7 +37,9 @@ class FileCommitsTest : public ::testing::Test {
       const auto writer = store.StartWrite(Handle(number), data.size());
       absl::Status status = writer.ok() ? (*writer)->Append(Blocks(data)) : writer.status();
       written.count_down();
-      outcomes[number] = status.ok() ? (*writer)->Finish(data.size(), ComputeCrc32c(data)) : status;
+      const auto finish = IsNew(number) ? &ChunkWriter::FinishNew : &ChunkWriter::Finish;
+      outcomes[number] =
+          status.ok() ? std::invoke(finish, *writer, data.size(), ComputeCrc32c(data)) : status;
     };
     std::vector<std::jthread> threads(kChunks);
     for (uint64_t number = 0; number < kChunks; ++number)
@@ -42,13 +49,15 @@ class FileCommitsTest : public ::testing::Test {
     return outcomes;
   }
 
-  // After a power loss. A chunk that was not acknowledged may exist, but only whole.
+  // After a power loss. A chunk that was not acknowledged may exist, but a copy only whole.
   void ExpectAcknowledgedChunks(const std::vector<absl::Status>& outcomes, Rng* rng) {
     fs_.Crash(rng);
     ASSERT_OK_AND_ASSIGN(const auto store, OpenStore(fs_));
     for (uint64_t number = 0; number < kChunks; ++number) {
       if (!outcomes[number].ok() && !store->Stat(Handle(number)).ok()) continue;
-      EXPECT_TRUE(ReadWhole(*store, Handle(number)).value_or("") == Data(number)) << number;
+      const absl::StatusOr<std::string> read = ReadWhole(*store, Handle(number));
+      EXPECT_TRUE(read.ok() ? *read == Data(number) : IsNew(number) && !outcomes[number].ok())
+          << number;
       EXPECT_OK(store->Delete(Handle(number), 0));
     }
   }
@@ -68,6 +77,28 @@ TEST_F(FileCommitsTest, AFileWhoseSyncFailsDoesNotFailItsGroup) {
     }
   }
   ExpectAcknowledgedChunks(outcomes, nullptr);
+}
+
+TEST_F(FileCommitsTest, ANewFileWhoseSyncFailsLosesItsName) {
+  ASSERT_OK_AND_ASSIGN(const auto store, OpenStore(fs_));
+  fs_.FailSyncs(Handle(2).ToString());
+  EXPECT_FALSE(WriteTogether(*store)[2].ok());
+  EXPECT_FALSE(*fs_.Exists(store->layout().ChunkFile(Handle(2))));
+}
+
+TEST_F(FileCommitsTest, ANewFileIsRenamedBeforeTheFirstSync) {
+  ASSERT_OK_AND_ASSIGN(const auto store, OpenStore(fs_));
+  const std::string data = Data(0);
+  ASSERT_OK_AND_ASSIGN(const auto writer, store->StartWrite(Handle(0), data.size()));
+  ASSERT_OK(writer->Append(Blocks(data)));
+  std::vector<bool> renamed;
+  fs_.SetObserver([&](const std::string& operation) {
+    if (!absl::StartsWith(operation, "sync ")) return;
+    renamed.push_back(*fs_.Exists(store->layout().ChunkFile(Handle(0))));
+  });
+  EXPECT_OK(writer->FinishNew(data.size(), ComputeCrc32c(data)));
+  fs_.SetObserver(nullptr);
+  EXPECT_EQ(renamed, std::vector<bool>(3, true)) << "the file and two directories";
 }
 
 TEST_F(FileCommitsTest, APowerLossAtAnyStepOfAGroupKeepsWhatWasAcknowledged) {

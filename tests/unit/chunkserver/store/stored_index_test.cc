@@ -362,32 +362,48 @@ TEST(LargeRecordTest, LoneWritesToASlowDiskOverwriteZeros) {
   disk.ExpectExactly();
 }
 
-// The chunks in [first, last] whose write changed the length of their container.
-std::set<uint64_t> WritesThatZeroAhead(uint64_t first, uint64_t last) {
+// Eight intervals of ten single writes. Returns how many of the later ones lengthened the container.
+absl::StatusOr<int> WriteSingly(PackedStore& disk) {
+  int lengthened = 0;
+  for (uint64_t n = 1; n <= 80; ++n) {
+    const uint64_t before = disk.DiskBytes();
+    RETURN_IF_ERROR(disk.Put(n, KiB(8)));
+    if (n > 10 && disk.DiskBytes() != before) ++lengthened;
+    if (n % 10 == 0) disk.store->AdjustPreallocation();
+  }
+  for (int idle = 0; idle < 4; ++idle) disk.store->AdjustPreallocation();
+  return lengthened;
+}
+
+TEST(PreallocationTest, SingleWritesFindZerosWhichAnIdleDiskFrees) {
   SlowDiskClock clock;
   PackedStore disk(MiB(8));
   disk.options.packing.clock = &clock;
-  CHECK_OK(disk.Start());
-  std::set<uint64_t> found;
-  uint64_t bytes = 0;
-  for (uint64_t n = first; n <= last; ++n) {
-    CHECK_OK(disk.Put(n, KiB(8)));
-    const uint64_t now = *disk.fs.FileSize(disk.FilesIn("containers").front());
-    if (std::exchange(bytes, now) != now) found.insert(n);
-  }
-  disk.fs.Crash(nullptr);
-  CHECK_OK(disk.Start());
-  disk.ExpectExactly();
-  return found;
+  ASSERT_OK(disk.Start());
+  EXPECT_EQ(WriteSingly(disk).value(), 0);
+  EXPECT_EQ(*disk.fs.FileSize(disk.FilesIn("containers").front()), disk.store->Usage().chunk_bytes);
 }
 
-TEST(LargeRecordTest, TheReplicasOfAChunkZeroAheadAtTheSameWrites) {
-  std::set<uint64_t> early = WritesThatZeroAhead(1, 300);
-  std::set<uint64_t> late = WritesThatZeroAhead(8, 300);
-  for (auto* writes : {&early, &late}) std::erase_if(*writes, [](uint64_t n) { return n < 100; });
-  EXPECT_EQ(early, late);
-  EXPECT_GT(early.size(), 5u);
-  EXPECT_LT(early.size(), 30u);
+TEST(PreallocationTest, APowerLossAtAnyStepKeepsWhatWasAcknowledged) {
+  bool interrupted = true;
+  for (uint64_t step = 1; interrupted && !HasFailure(); ++step) {
+    SlowDiskClock clock;
+    PackedStore disk(MiB(1));
+    disk.options.packing.clock = &clock;
+    ASSERT_OK(disk.Start());
+    disk.fs.FailAfter(step);
+    // Zeros with a write, more in the background, their release, and a write behind that.
+    for (uint64_t n = 1; n <= 9 && disk.Put(n, KiB(32)).ok(); ++n) {
+      const int intervals = n == 6 ? 1 : n == 8 ? 5 : 0;
+      for (int i = 0; i < intervals; ++i) disk.store->AdjustPreallocation();
+    }
+    interrupted = disk.fs.failed();
+    Rng rng(step);
+    disk.fs.Crash(&rng);
+    ASSERT_OK(disk.Start());
+    disk.ExpectReadable();
+    EXPECT_EQ(disk.store->Usage().corrupt_count, 0u) << step;
+  }
 }
 
 TEST(SeekBudgetTest, AWalkPausesOnlyWhileClientsUseTheDisk) {
