@@ -147,6 +147,7 @@ nav:
           - internals/formats/job_reports.md
           - internals/formats/cloned_files.md
           - internals/formats/stripe.md
+          - internals/formats/compressed_chunk.md
       - Decisions:
           - internals/decisions/README.md
           - internals/decisions/0000-template.md
@@ -202,6 +203,7 @@ nav:
           - internals/decisions/0050-copysets.md
           - internals/decisions/0051-spare-drafts.md
           - internals/decisions/0052-shared-rules.md
+          - internals/decisions/0054-compression.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

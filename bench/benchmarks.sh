@@ -34,6 +34,13 @@ bench_cluster() {
   run_script cluster/cluster.py "$@"
 }
 
+bench_compression() {
+  unpack_wrk
+  install_packages <(echo 'zstd zstd') >&2
+  build_unless_given ballast ballastd
+  run_script s3/compression_cost.py "$@"
+}
+
 bench_configurations() {
   build_programs shardctl master ballast configurations_bench
   run_script cluster/configurations.py "$@"

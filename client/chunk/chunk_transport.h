@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "client/chunk/chunk_io.h"
 #include "client/chunk/chunk_upload.h"
+#include "client/chunk/frame_indexes.h"
 #include "client/chunk/verified_decodes.h"
 #include "common/env/clock.h"
 
@@ -64,6 +65,7 @@ class ServerHealth {
   }
 
   VerifiedDecodes& decodes() { return decodes_; }
+  FrameIndexes& frame_indexes() { return frame_indexes_; }
 
  private:
   struct Failure {
@@ -76,6 +78,7 @@ class ServerHealth {
 
   const absl::Duration memory_;
   VerifiedDecodes decodes_;
+  FrameIndexes frame_indexes_;
   mutable absl::Mutex mu_;
   std::map<std::string, Failure> failed_ ABSL_GUARDED_BY(mu_);  // bounded by kServerIndexMax
 };

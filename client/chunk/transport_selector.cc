@@ -12,6 +12,7 @@
 #include "common/base/status_macros.h"
 #include "common/rpc/bulk_limits.h"
 #include "common/types/error.h"
+#include "common/types/view_handle.h"
 
 namespace ballast::client {
 namespace {
@@ -81,6 +82,7 @@ TransportSelector::TransportSelector(ChunkIoOptions options)
 absl::StatusOr<ChunkRoute::ReadEnd> TransportSelector::ContinueRead(const ChunkReadRequest& request,
                                                                     RangeReceiver& receiver,
                                                                     ChunkSink sink) {
+  if (IsView(request.handle)) return network_.ContinueRead(request, receiver, sink);  // no file
   ASSIGN_OR_RETURN(ReadEnd end, in_process_.ContinueRead(request, receiver, sink));
   if (end == ReadEnd::kNotReached) {
     ASSIGN_OR_RETURN(end, same_host_.ContinueRead(request, receiver, sink));

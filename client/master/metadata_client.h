@@ -132,6 +132,10 @@ class MetadataClient {
   absl::StatusOr<v1::GetObjectResponse> GetVersion(
       const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
       uint64_t offset_bytes, const std::optional<v1::AsOf>& as_of = std::nullopt);
+  // As GetVersion, for a caller that understands ChunkInfo.stored and .assemblers.
+  absl::StatusOr<v1::GetObjectResponse> GetStoredLayout(
+      const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
+      uint64_t offset_bytes, const std::optional<v1::AsOf>& as_of = std::nullopt);
   // INVALID_ARGUMENT; RoutingCache::Find's.
   absl::StatusOr<ShardId> ShardOfKey(absl::string_view key);
 

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/env/process_memory.h"
 
@@ -139,6 +140,21 @@ bool ChunkBuffer::Spool(uint64_t filled, uint64_t step_bytes) {
   DiscardPagesAround({memory_->data(), capacity_bytes_}, {memory_->data() + filled, step_bytes});
   counted_.Return();
   return true;
+}
+
+absl::Status ChunkBuffer::Rewrite(uint64_t offset, absl::string_view bytes,
+                                  uint64_t memory_bytes_max) {
+  CHECK_LE(offset + bytes.size(), capacity_bytes_);
+  if (offset == 0) crc32c_.reset();
+  const bool outgrows = offset <= memory_bytes_max && offset + bytes.size() > memory_bytes_max;
+  if (file_.get() < 0 && outgrows && OpenFile()) {
+    RETURN_IF_ERROR(AppendToFile(0, {memory_->data(), offset}));
+    memory_.emplace(kFillStepBytes);
+    counted_.Return();
+  }
+  if (file_.get() >= 0) return AppendToFile(offset, bytes);
+  bytes.copy(memory_->data() + offset, bytes.size());
+  return absl::OkStatus();
 }
 
 absl::Status ChunkBuffer::Read(uint64_t offset, char* out, size_t bytes) const {

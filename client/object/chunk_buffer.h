@@ -30,6 +30,9 @@ class ChunkBuffer {
   // Replaces what it holds by what `source` gives, up to the capacity; returns how much that is.
   // If `transfer` is released meanwhile, the chunk continues in a file.
   absl::StatusOr<uint64_t> Fill(ChunkSource source, TransferMemory* transfer = nullptr);
+  // Writes new content in order from offset 0; the old bytes after it stay readable. Content that grows
+  // beyond `memory_bytes_max` moves to a file, without the old bytes. Requires: memory() is not shared.
+  absl::Status Rewrite(uint64_t offset, absl::string_view bytes, uint64_t memory_bytes_max);
   // Requires: it holds these bytes.
   absl::Status Read(uint64_t offset, char* out, size_t bytes) const;
   // What it holds, unless that is in a file. Fill leaves these bytes alone while they are shared.

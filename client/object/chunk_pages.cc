@@ -9,6 +9,7 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/stripe.h"
+#include "common/types/view_handle.h"
 
 namespace ballast::client {
 
@@ -35,7 +36,7 @@ absl::Status ChunkPages::CheckPage(const Page& page) const {
     const bool is_last = chunk.position() + 1 == object_.chunk_count();
     const bool stripe_fits =
         !chunk.has_stripe() || (ValidateStripe(chunk.stripe()).ok() &&
-                                chunk.stripe().length_bytes() == chunk.length_bytes());
+                                chunk.stripe().length_bytes() == StoredBytesOf(chunk));
     if (!follows || !stripe_fits || chunk.length_bytes() == 0 ||
         chunk.length_bytes() > kChunkBytesMax || chunk.position() >= object_.chunk_count() ||
         end < chunk.offset_bytes() || end > object_.size_bytes() ||
@@ -117,8 +118,12 @@ absl::StatusOr<v1::ChunkInfo> ChunkPages::Refetch(const v1::ChunkInfo& old) {
   request.set_first_position(old.position());
   request.set_count(1);
   ASSIGN_OR_RETURN(Page chunks, Fetch(std::move(request)));
-  if (chunks.front().handle() != old.handle()) {
+  if (StoredOf(ChunkHandle(chunks.front().handle())) != StoredOf(ChunkHandle(old.handle()))) {
     return absl::InternalError("a chunk handle changed within one generation");
+  }
+  absl::MutexLock lock(&mu_);
+  for (v1::ChunkInfo& listed : page_) {  // for its other pieces
+    if (listed.position() == old.position()) listed = chunks.front();
   }
   return std::move(chunks.front());
 }
@@ -127,6 +132,7 @@ absl::StatusOr<ChunkPages::Page> ChunkPages::Fetch(v1::GetChunksRequest request)
   request.set_key(object_.key());
   request.set_generation(object_.generation());
   request.set_with_stripes(true);
+  request.set_with_content(true);
   const auto response = metadata_.Ask<v1::GetChunksResponse>(request, control_);
   if (!response.ok()) {
     if (ReasonOf(response.status()) == v1::REASON_OBJECT_NOT_FOUND) {

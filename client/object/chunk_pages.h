@@ -14,6 +14,10 @@
 
 namespace ballast::client {
 
+inline uint64_t StoredBytesOf(const v1::ChunkInfo& chunk) {
+  return chunk.has_stored() ? chunk.stored().length_bytes() : chunk.length_bytes();
+}
+
 // The chunks of one generation of one object, fetched a page at a time as a reader gets to them.
 //
 // Guarantees: what it returns fits the object's facts (position, offset, length, no gap), whatever

@@ -7,6 +7,8 @@
 #include "client/master/retry_loop.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "common/types/limits.h"
+#include "common/types/view_handle.h"
 
 namespace ballast::client {
 namespace {
@@ -38,11 +40,13 @@ absl::StatusOr<Crc32c> ChunkReader::Read(Piece piece, Deliver deliver) {
   while (true) {
     const uint64_t delivered_before = attempt.delivered;
     const Leave leave = loop.tries() == 0 ? Leave::kAllButLast : Leave::kNone;
-    if (piece.chunk.has_stripe()) {
-      TryStripe(piece, leave, rng, deliver, attempt);
-    } else {
-      TryReplicas(piece, leave, rng, deliver, attempt);
+    if (piece.chunk.assemblers().empty()) {
+      TryContent(piece, leave, rng, deliver, attempt);
+      if (!attempt.complete && attempt.fatal.ok() && attempt.maybe_bundled && loop.tries() == 0) {
+        ASSIGN_OR_RETURN(piece.chunk, pages_.Refetch(piece.chunk));
+      }
     }
+    if (!piece.chunk.assemblers().empty()) TryMember(piece, leave, rng, deliver, attempt);
     RETURN_IF_ERROR(attempt.fatal);
     if (attempt.complete) {
       return attempt.crc32c;
@@ -62,6 +66,36 @@ absl::StatusOr<Crc32c> ChunkReader::Read(Piece piece, Deliver deliver) {
   }
 }
 
+void ChunkReader::TryMember(const Piece& piece, Leave leave, Rng& rng, Deliver deliver,
+                            Attempt& attempt) {
+  const bool has_holder = !piece.chunk.replicas().empty();
+  const bool view_first = AllFailedLately(piece.chunk.replicas());
+  bool all_wrong = true;
+  for (const bool from_view : {view_first, !view_first}) {
+    const bool has_alternative = has_holder && from_view == view_first && leave != Leave::kNone;
+    if (from_view) {
+      Piece view = piece;
+      view.chunk.set_handle(ViewOf(ChunkHandle(piece.chunk.handle())).value());
+      *view.chunk.mutable_replicas() = piece.chunk.assemblers();
+      TryReplicas(view, has_alternative ? Leave::kAll : leave, rng, deliver, attempt);
+    } else if (has_holder) {
+      TryContent(piece, has_alternative ? Leave::kAll : leave, rng, deliver, attempt);
+    }
+    if (attempt.complete || !attempt.fatal.ok()) return;
+    all_wrong &= attempt.all_wrong;
+  }
+  attempt.all_wrong = all_wrong;
+}
+
+void ChunkReader::TryStored(const Piece& piece, Leave leave, Rng& rng, Deliver deliver,
+                            Attempt& attempt) {
+  if (piece.chunk.has_stripe()) {
+    TryStripe(piece, leave, rng, deliver, attempt);
+  } else {
+    TryReplicas(piece, leave, rng, deliver, attempt);
+  }
+}
+
 void ChunkReader::TryReplicas(const Piece& piece, Leave leave, Rng& rng, Deliver deliver,
                               Attempt& attempt) {
   if (piece.chunk.replicas().empty()) {
@@ -72,11 +106,19 @@ void ChunkReader::TryReplicas(const Piece& piece, Leave leave, Rng& rng, Deliver
   attempt.all_wrong = !piece.chunk.replicas().empty();
   const std::vector<v1::ReplicaLocation> replicas = InOrder(piece.chunk, rng);
   for (const v1::ReplicaLocation& replica : replicas) {
-    attempt.has_alternative =
-        leave == Leave::kAll || (leave == Leave::kAllButLast && &replica != &replicas.back());
+    const bool is_last = &replica == &replicas.back() && !attempt.maybe_bundled;
+    attempt.has_alternative = leave == Leave::kAll || (leave == Leave::kAllButLast && !is_last);
     TryReplica(piece, replica, deliver, attempt);
     if (attempt.complete || !attempt.fatal.ok()) return;
   }
+}
+
+bool ChunkReader::AllFailedLately(
+    const google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& servers) const {
+  const SteadyTime now = RealClock().SteadyNow();
+  return std::all_of(servers.begin(), servers.end(), [&](const v1::ReplicaLocation& server) {
+    return health_.FailedLately(server.server_id(), now) || health_.IsOnSilentHost(server, now);
+  });
 }
 
 std::vector<v1::ReplicaLocation> ChunkReader::InOrder(const v1::ChunkInfo& chunk, Rng& rng) const {
@@ -164,6 +206,10 @@ void ChunkReader::TryReplica(const Piece& piece, const v1::ReplicaLocation& repl
       Annotate(status, absl::StrCat("reading chunk ", ChunkHandle(piece.chunk.handle()).ToString(),
                                     " from ", replica.address(), ": "));
   attempt.all_wrong &= ProblemOf(status) == v1::ReportBadReplicaRequest::PROBLEM_CHECKSUM;
+  attempt.maybe_bundled |= ReasonOf(status) == v1::REASON_CHUNK_NOT_FOUND &&
+                           piece.chunk.length_bytes() < kCodedChunkBytesMin;
+  // An assembler that lacks its inputs is not at fault.
+  if (IsView(request.handle) && ReasonOf(status) == v1::REASON_CHUNK_UNAVAILABLE) return;
   Report(piece, replica.server_id(), status, attempt);
   if (IsSilence(status)) {
     health_.FellSilent(replica, RealClock().SteadyNow());
@@ -178,7 +224,7 @@ void ChunkReader::Report(const Piece& piece, const std::string& server_id, const
   if (problem == v1::ReportBadReplicaRequest::PROBLEM_UNREACHABLE) {
     health_.Failed(server_id, RealClock().SteadyNow());
   }
-  if (!attempt.reported.insert(server_id).second) {
+  if (IsView(ChunkHandle(piece.chunk.handle())) || !attempt.reported.insert(server_id).second) {
     return;
   }
   v1::ReportBadReplicaRequest report;

@@ -41,6 +41,8 @@ struct Piece {
 // waits. Bad ones are reported once a piece. Of a stripe it reads the data fragments, and decodes the
 // range of one that fails from k others, with at most 5 MiB of memory. Nothing decoded is delivered before
 // the whole fragment has been decoded from the same k and has its checksum.
+// Pieces are ranges of the content: of a compressed chunk it reads the frames that cover them. If the holder of
+// a bundle's member fails, it continues with the member's view on the assemblers.
 // Concurrency: thread-safe. Ownership: everything given must outlive it.
 class ChunkReader {
  public:
@@ -70,6 +72,7 @@ class ChunkReader {
     Crc32c crc32c;           // of these
     bool complete = false;
     bool has_alternative = false;   // to the replica that is being tried
+    bool maybe_bundled = false;     // a listed replica of a small chunk is gone
     absl::Status fatal;             // not the replica's fault: ends the piece
     absl::Status last;              // why the last replica failed
     bool all_wrong = true;          // in this round every failure was wrong bytes
@@ -78,13 +81,21 @@ class ChunkReader {
   };
   // Which silent servers are left for another source.
   enum class Leave { kNone, kAllButLast, kAll };
+  class CompressedRead;
   class StripeRead;
 
+  // One round over a member of a bundle: its holders and its view.
+  void TryMember(const Piece& piece, Leave leave, Rng& rng, Deliver deliver, Attempt& attempt);
+  // One round over the stored bytes, which it decompresses if need be (chunk_reader_compression.cc).
+  void TryContent(const Piece& piece, Leave leave, Rng& rng, Deliver deliver, Attempt& attempt);
+  // One round over a range of the stored bytes.
+  void TryStored(const Piece& piece, Leave leave, Rng& rng, Deliver deliver, Attempt& attempt);
   // One round over the replicas of a chunk, or of a fragment.
   void TryReplicas(const Piece& piece, Leave leave, Rng& rng, Deliver deliver, Attempt& attempt);
   // One round over a stripe (chunk_reader_stripes.cc).
   void TryStripe(const Piece& piece, Leave leave, Rng& rng, Deliver deliver, Attempt& attempt);
 
+  bool AllFailedLately(const google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& servers) const;
   std::vector<v1::ReplicaLocation> InOrder(const v1::ChunkInfo& chunk, Rng& rng) const;
   // One replica; adds what it delivered to `attempt`.
   void TryReplica(const Piece& piece, const v1::ReplicaLocation& replica, Deliver deliver,

@@ -10,7 +10,6 @@
 #include "client/object/chunk_reader.h"
 #include "client/object/transfer_memory.h"
 #include "common/base/reed_solomon.h"
-#include "common/env/clock.h"
 #include "common/types/decode_sets.h"
 #include "common/types/error.h"
 #include "common/types/stripe.h"
@@ -117,13 +116,7 @@ class ChunkReader::StripeRead {
     return stripe_.fragments(static_cast<int>(index)).replicas();
   }
 
-  bool FailedLately(uint32_t index) const {
-    const SteadyTime now = RealClock().SteadyNow();
-    return absl::c_all_of(Replicas(index), [&](const v1::ReplicaLocation& replica) {
-      return reader_.health_.FailedLately(replica.server_id(), now) ||
-             reader_.health_.IsOnSilentHost(replica, now);
-    });
-  }
+  bool FailedLately(uint32_t index) const { return reader_.AllFailedLately(Replicas(index)); }
 
   Piece PieceOf(const StripeGeometry::Extent& extent, char* destination) const {
     const v1::Stripe::Fragment& fragment = stripe_.fragments(static_cast<int>(extent.index));

@@ -112,6 +112,7 @@ absl::Status DraftWriter::Begin() {
   required_replicas_ = std::max(response.required_replicas(), 1u);
   wanted_replicas_ = response.wanted_replicas();
   master_checks_safety_ = response.checks_safety();
+  compress_ = response.compress() && put_.may_compress;
   renew_every_ = absl::Milliseconds(std::max(response.expiry_ms(), 3u)) / 3;
   absl::MutexLock lock(&mu_);
   placements_.assign(response.chunks().begin(), response.chunks().end());
@@ -194,6 +195,10 @@ void DraftWriter::WorkerMain(bool extra) {
       break;
     }
     if (*job == nullptr) {
+      break;
+    }
+    if (const absl::Status compressed = Compress(**job, buffer); !compressed.ok()) {
+      Fail(compressed);
       break;
     }
     absl::Status stored = StoreChunk(**job);
@@ -407,7 +412,9 @@ bool DraftWriter::OnWritten(const Job& job, const ChunkWriteResult& result) {
     done_.resize(job.position + 1);
   }
   const bool rewritten = done_[job.position].length_bytes != 0;
-  done_[job.position] = {result.length_bytes, result.crc32c};
+  done_[job.position] = job.content.has_value()
+                            ? Done{job.content->length_bytes(), Crc32c{job.content->crc32c()}}
+                            : Done{result.length_bytes, result.crc32c};
   if (!rewritten) ++written_count_;
   if (job.is_last) chunk_count_ = job.position + 1;
   return part_.upload_id == 0 && written_count_ == chunk_count_ &&
@@ -423,6 +430,7 @@ absl::Status DraftWriter::Seal(const Job& job, const v1::ChunkPlacement& placeme
   sealed.set_position(job.position);
   sealed.set_length_bytes(result.length_bytes);
   sealed.set_crc32c(result.crc32c.value);
+  if (job.content.has_value()) *sealed.mutable_content() = *job.content;
   for (const v1::ReplicaLocation& server : chain) {
     if (!placement.has_stripe()) sealed.add_server_indexes(server.server_index());
     health_.Works(server.server_id());
@@ -434,6 +442,9 @@ absl::Status DraftWriter::Seal(const Job& job, const v1::ChunkPlacement& placeme
           : metadata_.Mutate<v1::SealChunksResponse>(std::move(request), Control()).status());
   unbound_ = false;
   TouchDraft();
+  if (put_.progress != nullptr && job.content.has_value()) {
+    put_.progress->bytes_done += job.content->length_bytes() - job.length_bytes;
+  }
   absl::MutexLock lock(&mu_);
   const uint32_t replicas =
       placement.has_stripe() ? wanted_replicas_ : static_cast<uint32_t>(chain.size());

@@ -74,6 +74,7 @@ class DraftWriter {
     v1::CopyChunkRequest copy;            // if it has sources, servers fetch the bytes
     const ChunkBuffer* buffer = nullptr;  // null: reread from the source
     bool is_last = false;                 // known to end the object
+    std::optional<v1::ByteFacts> content;  // if compressed; the rest then describes the stored bytes
   };
   // A chunk's stream is ended by its stall timeout; this only bounds a server that trickles.
   static constexpr absl::Duration kChunkTimeout = absl::Minutes(10);
@@ -106,6 +107,11 @@ class DraftWriter {
   absl::Status Locate(Job& job);
   absl::Status ReadStream(std::optional<ChunkBuffer>& buffer, bool extra, Job& job)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(source_mu_);
+
+  // Fetches a chunk of another object into `buffer`, to spare it many small reads. Leaves other jobs.
+  absl::Status FetchCopy(Job& job, std::optional<ChunkBuffer>& buffer);
+  // If that is wanted and saves space, the job's bytes become compressed ones in the worker's `buffer`.
+  absl::Status Compress(Job& job, std::optional<ChunkBuffer>& buffer);
 
   // Writes one chunk and seals it, on other servers again and again if need be.
   absl::Status StoreChunk(Job& job);
@@ -184,6 +190,7 @@ class DraftWriter {
   uint32_t required_replicas_ = 1;
   uint32_t wanted_replicas_ = 0;
   bool master_checks_safety_ = false;
+  bool compress_ = false;
   bool began_with_spare_ = false;
   std::atomic<bool> unbound_{false};  // it is a spare, and no seal has succeeded
   absl::Duration renew_every_;

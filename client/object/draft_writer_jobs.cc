@@ -11,6 +11,12 @@
 #include "common/types/limits.h"
 
 namespace ballast::client {
+namespace {
+
+// Chunks of another object wait in files beyond this much memory, unless a server admitted the copy.
+constexpr uint64_t kCopyMemoryBytesMax = MiB(32);
+
+}  // namespace
 
 uint64_t DraftWriter::ChunkBytes() const {
   if (source_.rereadable()) {
@@ -67,6 +73,22 @@ absl::Status DraftWriter::ReadJob(const Job& job, uint64_t offset, char* out, si
         "the source became shorter while it was being stored: ", *source_.size_bytes(),
         " bytes at first, now ", job.offset_bytes + offset + got, "; nothing was stored"));
   }
+  return absl::OkStatus();
+}
+
+absl::Status DraftWriter::FetchCopy(Job& job, std::optional<ChunkBuffer>& buffer) {
+  if (job.buffer != nullptr || source_.in_chunks() == nullptr) return absl::OkStatus();
+  const uint64_t limit = MemoryLimitFor(job.length_bytes);
+  buffer.emplace(job.length_bytes,
+                 transfer_ != nullptr ? limit : std::min(limit, kCopyMemoryBytesMax));
+  uint64_t offset = 0;
+  const auto read = [&](char* out, size_t bytes) -> absl::StatusOr<size_t> {
+    RETURN_IF_ERROR(ReadJob(job, std::exchange(offset, offset + bytes), out, bytes));
+    return bytes;
+  };
+  RETURN_IF_ERROR(buffer->Fill(read).status());
+  job.buffer = &*buffer;
+  if (!job.crc32c.has_value()) job.crc32c = buffer->crc32c();
   return absl::OkStatus();
 }
 

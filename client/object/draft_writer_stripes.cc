@@ -11,12 +11,6 @@
 #include "common/types/stripe.h"
 
 namespace ballast::client {
-namespace {
-
-// Chunks of another object wait in files beyond this much memory, unless a server admitted the copy.
-constexpr uint64_t kCopyMemoryBytesMax = MiB(32);
-
-}  // namespace
 
 std::vector<v1::ReplicaLocation> DraftWriter::StripeServers(
     const Job& job, const v1::ChunkPlacement& placement) const {
@@ -37,21 +31,7 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryStripe(const Job& job, v1::Stri
                                                         absl::Status* source_status) {
   Job held = job;
   std::optional<ChunkBuffer> fetched;
-  if (source_.in_chunks() != nullptr) {  // encoding would fetch it in many small reads
-    const uint64_t limit = MemoryLimitFor(job.length_bytes);
-    held.buffer = &fetched.emplace(
-        job.length_bytes, transfer_ != nullptr ? limit : std::min(limit, kCopyMemoryBytesMax));
-    uint64_t offset = 0;
-    *source_status =
-        fetched
-            ->Fill([&](char* out, size_t bytes) -> absl::StatusOr<size_t> {
-              RETURN_IF_ERROR(ReadJob(job, std::exchange(offset, offset + bytes), out, bytes));
-              return bytes;
-            })
-            .status();
-    RETURN_IF_ERROR(*source_status);
-    if (!held.crc32c.has_value()) held.crc32c = fetched->crc32c();
-  }
+  RETURN_IF_ERROR(*source_status = FetchCopy(held, fetched));
   const auto read = [&](uint64_t offset, char* out, size_t bytes) {
     return ReadJob(held, offset, out, bytes);
   };

@@ -381,8 +381,8 @@ absl::Status DeliverInline(const v1::GetObjectResponse& object, uint64_t begin, 
 absl::StatusOr<GetResult> ObjectReader::Get(const std::string& key, Sink& sink,
                                             const GetOptions& get) {
   ASSIGN_OR_RETURN(const auto object,
-                   metadata_.GetVersion(key, get.version_id, CallControl{get.cancel, {}},
-                                        get.offset_bytes, get.as_of));
+                   metadata_.GetStoredLayout(key, get.version_id, CallControl{get.cancel, {}},
+                                             get.offset_bytes, get.as_of));
   const uint64_t size = object.object().size_bytes();
   ByteRange range{.offset_bytes = get.offset_bytes, .length_bytes = get.length_bytes};
   if (get.choose_range) {
@@ -409,8 +409,9 @@ absl::StatusOr<GetResult> ObjectReader::Get(const std::string& key, Sink& sink,
 absl::StatusOr<std::unique_ptr<Source>> ObjectReader::OpenSource(const v1::ObjectInfo& object,
                                                                  ByteRange range,
                                                                  Cancellation* cancel) {
-  ASSIGN_OR_RETURN(auto found, metadata_.GetVersion(object.key(), object.version_id(),
-                                                    CallControl{cancel, {}}, range.offset_bytes));
+  ASSIGN_OR_RETURN(auto found,
+                   metadata_.GetStoredLayout(object.key(), object.version_id(),
+                                             CallControl{cancel, {}}, range.offset_bytes));
   if (found.object().generation() != object.generation()) {
     return MakeError(v1::REASON_GENERATION_GONE,
                      absl::StrCat("'", object.key(), "' was replaced while it was being copied"));

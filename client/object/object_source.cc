@@ -66,8 +66,8 @@ absl::StatusOr<v1::CopyChunkRequest> ObjectSource::PlanCopy(uint64_t offset) {
   if (piece.begin % kBlockBytes == 0 && blocks_end > piece.begin) {
     piece.end = blocks_end;
     const auto& replicas = piece.chunk.replicas();
-    copy.mutable_sources()->Add(replicas.begin(),
-                                replicas.begin() + std::min<int>(replicas.size(), kReplicasMax));
+    const int count = piece.chunk.has_stored() ? 0 : std::min<int>(replicas.size(), kReplicasMax);
+    copy.mutable_sources()->Add(replicas.begin(), replicas.begin() + count);
   } else {
     piece.end = std::min(piece.end, (piece.begin / kBlockBytes + 1) * kBlockBytes);
   }

@@ -10,7 +10,7 @@
 namespace ballast::client {
 
 // A range of one generation of a stored object, as what a Put to the same cluster reads. Such a Put has chunk
-// servers copy it; ReadAt is for what they cannot: inline values, parts of blocks, and whatever they failed at.
+// servers copy it; ReadAt is for what they cannot: inline values, parts of blocks, compressed chunks, and whatever they failed at.
 //
 // Thread-safe. Lifetime: all that it is given by reference or pointer outlives it. Failure: as ObjectReader::Get.
 class ObjectSource final : public Source {

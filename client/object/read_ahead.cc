@@ -47,8 +47,12 @@ std::vector<UpcomingRead> ReadAhead::Take() {
   for (const v1::ChunkInfo& chunk : pages_.AtHand(begin, end)) {
     if (!chunk.has_stripe()) continue;
     const uint64_t offset = chunk.offset_bytes();
-    AddReads(chunk.stripe(), std::max(begin, offset) - offset,
-             std::min<uint64_t>(end - offset, chunk.length_bytes()), reads);
+    // An estimate for a compressed chunk.
+    const auto stored = [&](uint64_t at) {
+      return at * StoredBytesOf(chunk) / chunk.length_bytes();
+    };
+    AddReads(chunk.stripe(), stored(std::max(begin, offset) - offset),
+             stored(std::min<uint64_t>(end - offset, chunk.length_bytes())), reads);
   }
   return reads;
 }

@@ -36,6 +36,7 @@ ReadShape ChooseOrderedShape(const ClientOptions& options, ChunkTransport& trans
     for (const v1::Stripe::Fragment& fragment : chunk.stripe().fragments()) {
       look(fragment.replicas());
       if (!fragment.replicas().empty() || chunk.length_bytes() > kWholeStripeBytesMax) continue;
+      if (chunk.has_stored()) continue;  // it is decoded in steps, however long the piece is
       const ErasureProfile profile = ErasureProfile::Of(chunk.stripe());
       aside_pct =
           std::max<uint64_t>(aside_pct, 100 * (profile.parity + 1) / std::max(profile.data, 1U));

@@ -47,6 +47,8 @@ struct PutOptions {
   std::optional<uint64_t> if_modified_unix_ms = std::nullopt;
   WriteGuard guard = nullptr;
   std::optional<v1::NewVersion> new_version = std::nullopt;
+  // False: never compressed, whatever the store and the bucket are set to.
+  bool may_compress = true;
 };
 
 struct PutResult {

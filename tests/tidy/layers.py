@@ -53,6 +53,7 @@ ONLY_IN = [
     (r"^curl/", r"gateway/s3/(http/curl_handles|notify/|oidc/)|gateway/transfer/"),
     (r"^rocksdb/", r"common/store/rocks_"),
     (r"^pugixml", r"gateway/(s3|transfer|replication|admin/standby)/|tools/"),
+    (r"^zstd\.h$", r"common/types/compressed_chunk\.cc"),
     (r"^xxhash\.h$", r"common/(routing|store)/|gateway/s3/body/checksum\.cc|tools/import/|tests/"),
     (r"^(grpc|grpcpp)/|\.grpc\.pb\.h$",
      rf"(?!{PURE})(common/rpc/|common/raft/|services/|client/|gateway/|tools/|node/|bench/|tests/|cmake/)"),

@@ -49,6 +49,11 @@ void FakeMaster::ChangeChunks(const std::string& key,
   for (v1::ChunkInfo& chunk : *objects_.at(key).mutable_chunks()) change(chunk);
 }
 
+void FakeMaster::SetCompression(bool compress) {
+  absl::MutexLock lock(&mu_);
+  compress_ = compress;
+}
+
 void FakeMaster::SetInlineBytes(uint64_t bytes) {
   absl::MutexLock lock(&mu_);
   inline_bytes_ = bytes;

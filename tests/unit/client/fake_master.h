@@ -46,6 +46,7 @@ class FakeMaster final : public MasterApi {
   void SetProfile(ErasureProfile profile);
   // Gives an object's chunks another layout within their generation, as a conversion does.
   void ChangeChunks(const std::string& key, const std::function<void(v1::ChunkInfo&)>& change);
+  void SetCompression(bool compress);
   void SetInlineBytes(uint64_t bytes);
   void SetDraftExpiryMs(uint32_t ms);
   void SetLeader(const std::string& address);  // empty: every address answers
@@ -191,6 +192,7 @@ class FakeMaster final : public MasterApi {
   std::set<std::string> hidden_ ABSL_GUARDED_BY(mu_);
   uint32_t wanted_ ABSL_GUARDED_BY(mu_) = 3;
   uint32_t required_ ABSL_GUARDED_BY(mu_) = 2;
+  bool compress_ ABSL_GUARDED_BY(mu_) = false;
   ErasureProfile profile_ ABSL_GUARDED_BY(mu_);
   uint64_t inline_bytes_ ABSL_GUARDED_BY(mu_) = 4096;
   uint32_t expiry_ms_ ABSL_GUARDED_BY(mu_) = 3600000;

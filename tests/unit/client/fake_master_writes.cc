@@ -84,6 +84,7 @@ absl::Status FakeMaster::BeginWrite(const v1::BeginWriteRequest& request,
   response->set_required_replicas(std::min(required_, draft.wanted));
   response->set_wanted_replicas(draft.wanted);
   response->set_expiry_ms(expiry_ms_);
+  response->set_compress(compress_);
   drafts_[response->draft_id()] = std::move(draft);
   return absl::OkStatus();
 }
@@ -160,6 +161,12 @@ absl::Status FakeMaster::CommitObject(const v1::CommitObjectRequest& request,
     chunk->set_position(static_cast<uint64_t>(object.chunks_size() - 1));
     chunk->set_length_bytes(sealed.length_bytes());
     chunk->set_crc32c(sealed.crc32c());
+    if (sealed.has_content()) {
+      chunk->mutable_stored()->set_length_bytes(sealed.length_bytes());
+      chunk->mutable_stored()->set_crc32c(sealed.crc32c());
+      chunk->set_length_bytes(sealed.content().length_bytes());
+      chunk->set_crc32c(sealed.content().crc32c());
+    }
     chunk->set_offset_bytes(offset);
     if (sealed.has_stripe()) *chunk->mutable_stripe() = sealed.stripe();
     for (const uint32_t index : sealed.server_indexes()) {
@@ -168,8 +175,8 @@ absl::Status FakeMaster::CommitObject(const v1::CommitObjectRequest& request,
       replica->set_server_id(absl::StrCat("s", index));
       replica->set_address(absl::StrCat("s", index, ":1"));
     }
-    offset += sealed.length_bytes();
-    crc = ConcatCrc32c(crc, Crc32c{sealed.crc32c()}, sealed.length_bytes());
+    offset += chunk->length_bytes();
+    crc = ConcatCrc32c(crc, Crc32c{chunk->crc32c()}, chunk->length_bytes());
   }
   response->set_size_bytes(is_upload ? offset : 0);
   response->set_crc32c(is_upload ? crc.value : 0);

@@ -4,7 +4,7 @@ ballast_test(base_test LABEL unit
   DEPS common_base common_types)
 ballast_test(types_test LABEL unit
   SOURCES types/error_test.cc types/ids_test.cc types/key_test.cc types/rpc_method_test.cc types/shard_config_test.cc
-          types/erasure_profile_test.cc types/shard_set_test.cc
+          types/compressed_chunk_test.cc types/erasure_profile_test.cc types/shard_set_test.cc
           routing/shard_router_test.cc
   DEPS common_types common_routing test_support)
 ballast_test(env_test LABEL unit
