@@ -23,11 +23,12 @@ namespace {
 
 constexpr absl::string_view kFrameIndexMagic = "BLSTZST1";
 constexpr uint64_t kFrameEntryBytes = 8;
-constexpr int kZstdLevel = 1;
+constexpr int kZstdLevel =
+    2;  // in frames, it shrinks data about as much as level 1 does in one piece
 constexpr uint64_t kProbeSampleBytes = KiB(4);
 constexpr uint64_t kProbeIntervalBytes = KiB(512);
 
-// The working memory of libzstd: less than 1 MiB.
+// The working memory of libzstd: about 1 MiB.
 struct ZstdState {
   std::unique_ptr<ZSTD_CCtx, size_t (*)(ZSTD_CCtx*)> compressor{ZSTD_createCCtx(), ZSTD_freeCCtx};
   std::unique_ptr<ZSTD_DCtx, size_t (*)(ZSTD_DCtx*)> decompressor{ZSTD_createDCtx(), ZSTD_freeDCtx};
@@ -60,7 +61,7 @@ class ZstdPool {
   }
 
  private:
-  ZstdPool() : idle_(std::clamp(2 * std::thread::hardware_concurrency(), 8U, 64U)) {}
+  ZstdPool() : idle_(std::clamp(2 * std::thread::hardware_concurrency(), 4U, 64U)) {}
 
   absl::Mutex mu_;
   absl::CondVar returned_;

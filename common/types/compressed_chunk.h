@@ -17,7 +17,7 @@
 namespace ballast {
 
 // Frame i holds the content from i * kFrameContentBytes on.
-inline constexpr uint64_t kFrameContentBytes = KiB(128);
+inline constexpr uint64_t kFrameContentBytes = KiB(256);
 
 // What the masters record of a compressed chunk.
 struct CompressedChunk {

@@ -42,8 +42,7 @@ class EncryptingPath final : public ObjectPath {
     if (result.chunk_count == 0) return result;
     result.least_replicas = result.wanted_replicas = stored->object().wanted_replicas();
     for (const v1::ChunkInfo& chunk : stored->chunks()) {
-      if (chunk.has_stripe() || !chunk.assemblers().empty() || !chunk.assemblers().empty())
-        continue;
+      if (chunk.has_stripe() || !chunk.assemblers().empty()) continue;
       result.least_replicas = std::min<uint32_t>(result.least_replicas, chunk.replicas_size());
     }
     return result;

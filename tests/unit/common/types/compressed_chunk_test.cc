@@ -23,8 +23,8 @@ class CompressedChunkTest : public ::testing::Test {
  protected:
   const std::string content_ = std::string(kFrameContentBytes, 'a') + "end";
   const std::string stored_ = absl::HexStringToBytes(
-      "28b52ffda0000002005500001061610100fbff39c002656e64"
-      "16000000f02a328119000000225dc1af03000200b50567664bfc1523424c53545a535431");
+      "28b52ffda0000004005400001061610100fbff39c00202001061010000656e64"
+      "1d000000e030bedf20000000225dc1af030004001e8ee45cb08abdc8424c53545a535431");
   const CompressedChunk chunk_{content_.size(), ComputeCrc32c(content_), stored_.size(), {}};
 };
 
@@ -44,7 +44,7 @@ TEST_F(CompressedChunkTest, NoFlippedBitOrTruncationYieldsOtherContent) {
 
 TEST_F(CompressedChunkTest, AnIndexWithItsChecksumMustStillFitTheChunk) {
   for (const size_t word : {0U, 1U, 2U, 3U}) {
-    for (const uint32_t value : {0U, 26U, UINT32_MAX}) {
+    for (const uint32_t value : {0U, 33U, UINT32_MAX}) {
       std::string index = stored_.substr(chunk_.index_offset());
       std::memcpy(index.data() + 4 * word, &value, 4);
       const Crc32c crc32c = ComputeCrc32c(index.substr(0, 16));
@@ -55,8 +55,8 @@ TEST_F(CompressedChunkTest, AnIndexWithItsChecksumMustStillFitTheChunk) {
 }
 
 TEST_F(CompressedChunkTest, AnyMixtureIsCompressedInPlaceOrLeftAsItIs) {
-  for (const uint64_t noise : {uint64_t{0}, KiB(1), kFrameContentBytes, KiB(256)}) {
-    for (const uint64_t text : {uint64_t{0}, uint64_t{40}, KiB(4), KiB(128), KiB(128) + 1}) {
+  for (const uint64_t noise : {uint64_t{0}, KiB(1), kFrameContentBytes, KiB(512)}) {
+    for (const uint64_t text : {uint64_t{0}, uint64_t{40}, KiB(4), KiB(256), KiB(256) + 1}) {
       const std::string content = Incompressible(noise) + testing::LogLines(text);
       std::string stored = content;
       const auto chunk = CompressChunk(stored);
