@@ -383,5 +383,37 @@ TEST_F(BatchCallTest, ABatchAsksForNoMoreChunksThanItsAnswerHolds) {
   EXPECT_THAT(check(), HasReason(v1::REASON_INVALID_ARGUMENT));
 }
 
+TEST_F(BatchCallTest, AWriteIsCompressedAsItsBucketOrElseTheStoreSaysOnceServersServeViews) {
+  const auto compresses = [&] {
+    request_.Clear();
+    AddBegin("b/k", 1);
+    RunIt();
+    return outcome(0).begin_write().compress();
+  };
+  uint64_t revision = 0;
+  const auto set_rule = [&](uint32_t compression) {
+    mlog::Command command;
+    command.set_shard(machine_.ShardOf("b/k").value());
+    mlog::BucketRules& rules = *command.mutable_set_bucket_rules();
+    rules.set_bucket("b");
+    rules.set_revision(++revision);
+    rules.set_compression(compression);
+    return Run(command).value().code() == 0;
+  };
+  view_.supports_views = true;
+  EXPECT_FALSE(compresses());
+  ASSERT_TRUE(set_rule(v1::COMPRESSION_ON));
+  EXPECT_TRUE(compresses());
+  view_.store_compression = v1::COMPRESSION_ON;
+  ASSERT_TRUE(set_rule(v1::COMPRESSION_OFF));
+  EXPECT_FALSE(compresses());
+  ASSERT_TRUE(set_rule(v1::COMPRESSION_UNSPECIFIED));
+  EXPECT_NE(machine_.FindShard(machine_.ShardOf("b/k"))->FindRules("b"), nullptr);
+  EXPECT_FALSE(set_rule(3));
+  EXPECT_TRUE(compresses());
+  view_.supports_views = false;
+  EXPECT_FALSE(compresses());
+}
+
 }  // namespace
 }  // namespace ballast::master

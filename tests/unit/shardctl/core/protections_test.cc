@@ -105,5 +105,16 @@ TEST_F(ProtectionsTest, OnlyUpdatesOfProtectionsNeedTheNewFeatureLevel) {
   EXPECT_EQ(level(Set("", 0, v1::ERASURE_MODE_COMPACT)), 8u);
 }
 
+TEST_F(ProtectionsTest, CompressionNeedsItsLevelAndAKnownValueAndOutlastsOtherUpdates) {
+  v1::UpdateSettingsRequest request;
+  request.set_compression(v1::COMPRESSION_ON);
+  EXPECT_EQ(machine_.RequiredLevel(CommandOf(request).value().SerializeAsString()).value(), 13u);
+  ASSERT_OK(Do(request));
+  request.set_compression(static_cast<v1::Compression>(3));
+  EXPECT_THAT(Do(request), HasReason(v1::REASON_INVALID_ARGUMENT));
+  ASSERT_OK(Do(Set("", 0)));
+  EXPECT_EQ(machine_.RegistryProto().settings().compression(), v1::COMPRESSION_ON);
+}
+
 }  // namespace
 }  // namespace ballast::shardctl
