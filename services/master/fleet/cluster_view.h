@@ -37,6 +37,8 @@ struct ServerView {
   bool managed = true;         // false: placement is not allowed; planners leave it alone
   bool overfull = false;       // it reports more used bytes than its capacity, which was lowered
   std::string domain = {};     // what fails together, for fragments: the zone, or else the host
+  uint64_t available_bytes = UINT64_MAX;  // the longest chunk that it would accept
+  bool derives_bundles = true;            // false: it runs an older release
 
   // Of what planners count as used; a server without capacity is full.
   double fill_pct() const {
@@ -47,6 +49,7 @@ struct ServerView {
   uint64_t free_bytes() const {
     return capacity_bytes > used_bytes ? capacity_bytes - used_bytes : 0;
   }
+  uint64_t writable_bytes() const { return std::min(free_bytes(), available_bytes); }
   friend bool operator==(const ServerView&, const ServerView&) = default;
 };
 
@@ -80,6 +83,8 @@ class ClusterView {
   uint32_t DomainAt(size_t position) const { return all_->domain[position]; }
   // SpreadLimit over the servers that are to stay, dead ones included. Requires: at most kFragmentsMax.
   uint32_t FragmentsPerDomain(uint32_t fragments) const { return all_->per_domain[fragments]; }
+  // Of the servers that take replicas, 0..1.
+  double free_share() const { return all_->free_bytes / std::max(all_->capacity_bytes, 1.0); }
   // True if a server in a zone that is not among `zones` takes replicas and has room for `bytes`.
   // O(zones given, squared).
   bool HasRoomOutside(absl::Span<const uint32_t> zones, uint64_t bytes) const {
@@ -107,7 +112,9 @@ class ClusterView {
         if (zone[i] == roomiest.size()) roomiest.emplace_back(0, number);
         if (servers[i].accepts && !servers[i].draining) {
           uint64_t& room = roomiest[zone[i]].first;
-          room = std::max(room, servers[i].free_bytes());
+          room = std::max(room, servers[i].writable_bytes());
+          free_bytes += static_cast<double>(servers[i].free_bytes());
+          capacity_bytes += static_cast<double>(servers[i].capacity_bytes);
         }
       }
       std::sort(roomiest.rbegin(), roomiest.rend());
@@ -131,6 +138,8 @@ class ClusterView {
     std::array<uint32_t, kFragmentsMax + 1> per_domain{};
     // Of each zone: room on the server there that takes replicas and has most of it. Most first.
     std::vector<std::pair<uint64_t, uint32_t>> roomiest;
+    double free_bytes = 0;
+    double capacity_bytes = 0;
   };
   std::shared_ptr<const All> all_;
   std::shared_ptr<const Copysets> copysets_;

@@ -8,6 +8,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "common/base/byte_units.h"
 #include "common/types/node_addresses.h"
 #include "common/types/server_place.h"
 #include "services/master/fleet/copysets.h"
@@ -16,6 +17,8 @@ namespace ballast::master {
 namespace {
 
 constexpr absl::Duration kZoneWaitMax = absl::Seconds(1);
+// What a chunk server needs beyond the length of a chunk: a header, and rounding to blocks.
+constexpr uint64_t kReplicaOverheadBytes = KiB(12);
 
 bool IsOnAny(const v1::RegisteredServer& server,
              const std::vector<const v1::RegisteredServer*>& machines) {
@@ -141,6 +144,11 @@ ClusterView Fleet::MakeView() const {
     if (const ServerReport* const report = FindReport(index)) {
       server.capacity_bytes = report->capacity_bytes;
       server.used_bytes = TakenBytes(index);
+      if (report->available_bytes.has_value()) {
+        server.available_bytes =
+            std::max(AvailableBytes(index), kReplicaOverheadBytes) - kReplicaOverheadBytes;
+      }
+      server.derives_bundles = report->supports_views;
       server.utilization_pct = report->utilization_pct;
       server.overfull = report->used_bytes > report->capacity_bytes;
       server.accepts =
@@ -275,6 +283,21 @@ uint64_t Fleet::FreeBytes(ServerIndex server) const {
   return report == nullptr
              ? 0
              : report->capacity_bytes - std::min(TakenBytes(server), report->capacity_bytes);
+}
+
+uint64_t Fleet::AvailableBytes(ServerIndex server) const {
+  const ServerReport* const report = FindReport(server);
+  return report != nullptr && report->available_bytes.has_value() ? *report->available_bytes
+                                                                  : FreeBytes(server);
+}
+
+bool Fleet::AllSupportViews() const {
+  const auto supports = [this](const v1::RegisteredServer& server) {
+    const ServerReport* const report = FindReport(IndexOf(server));
+    return (report != nullptr && report->supports_views) || server.no_placement() ||
+           liveness.state(IndexOf(server)) == LivenessState::kDead;
+  };
+  return directory_.known() && absl::c_all_of(directory_.registry().servers(), supports);
 }
 
 ServerCensus Fleet::Census() const {

@@ -42,6 +42,7 @@ struct ServerReport {
   std::optional<uint64_t> available_bytes = std::nullopt;
   bool supports_stripes = false;
   uint64_t compacting_bytes = 0;
+  bool supports_views = false;
   friend bool operator==(const ServerReport&, const ServerReport&) = default;
 };
 
@@ -92,6 +93,11 @@ class Fleet {
   // Room on a server after what is being written to it and was promised to others. 0 if it has not
   // reported.
   uint64_t FreeBytes(ServerIndex server) const;
+  // What the server would accept by its own account, which leaves out the space that it keeps free on
+  // its file system and knows of no promises. FreeBytes if it does not report that.
+  uint64_t AvailableBytes(ServerIndex server) const;
+  // Every server that is not dead has reported that it handles views and bundles.
+  bool AllSupportViews() const;
   // `bytes` will probably be written to `server`: counted as used until that shows in its reports,
   // or for three heartbeat intervals.
   void Promise(ServerIndex server, uint64_t bytes, SteadyTime now);

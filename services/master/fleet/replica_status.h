@@ -9,6 +9,7 @@
 #include "absl/container/inlined_vector.h"
 #include "common/types/ids.h"
 #include "services/master/fleet/cluster_view.h"
+#include "services/master/fleet/piece_set.h"
 #include "services/master/metadata/chunk_table.h"
 #include "services/master/metadata/trim_set.h"
 
@@ -78,7 +79,8 @@ inline ReplicaStatus JudgeReplica(ServerIndex server, uint8_t flags, const Repli
   return status;
 }
 
-// The stripe that a fragment belongs to. Only stripes with parity have one.
+// The stripe that a fragment belongs to. Only stripes with parity have one. A bundle is judged as a
+// stripe whose fragments are its pieces; `chunk` and `layout` are then as in PieceSet.
 struct StripeStatus {
   struct Holder {
     uint32_t index = 0;  // of the fragment
@@ -89,9 +91,34 @@ struct StripeStatus {
   StripeLayout layout;
   uint32_t index = 0;                                  // of the fragment that this describes
   absl::InlinedVector<Holder, kFragmentsMax> holders;  // of all fragments, by index
+  std::optional<Bundle> bundle = std::nullopt;
+  bool broken = false;  // the bundle has too few present pieces to decode
+
+  bool bundled() const { return bundle.has_value(); }
+  // The fragment is a whole chunk of an object, and can be read without its siblings.
+  bool is_member() const { return bundled() && bundle->IsLiveMember(index); }
+  bool dissolving() const { return bundled() && bundle->draining; }
+  // The member is getting its replicas back, and these are placed without regard to siblings.
+  bool unbundling() const { return (dissolving() || broken) && is_member(); }
 
   ChunkHandle HandleOf(uint32_t fragment) const {
-    return ChunkHandle(chunk.shard(), layout.first + fragment);
+    return ChunkHandle(chunk.shard(), bundled() ? bundle->piece(fragment) : layout.first + fragment);
+  }
+  bool complete() const {
+    return Fragments([](const ReplicaStatus& r) { return r.at_hand(); }) ==
+           static_cast<int>(layout.profile.fragments());
+  }
+  // Bit i: piece i of a bundle has several staying replicas, so its place is still open.
+  uint32_t UnplacedMask() const {
+    if (!bundled()) return 0;
+    uint32_t once = 0;
+    uint32_t twice = 0;
+    for (const Holder& holder : holders) {
+      if (!holder.replica.present() || holder.replica.draining) continue;
+      twice |= once & (1u << holder.index);
+      once |= 1u << holder.index;
+    }
+    return twice;
   }
   // Different fragments with such a replica: a second replica of a fragment adds no redundancy.
   template <typename Predicate>
@@ -109,13 +136,16 @@ struct StripeStatus {
   bool readable() const {
     return Copies([](const ReplicaStatus& r) { return r.counts; }) > 0;
   }
-  // Other fragments with such a replica, present ones only.
+  // Other fragments with such a replica, present ones only. Unplaced pieces do not count, because
+  // their replicas may cover all servers.
   template <typename Predicate>
   int Siblings(Predicate predicate) const {
+    if (unbundling()) return 0;
+    const uint32_t ignored = UnplacedMask() | (1u << index);
     int count = 0;
     for (const Holder& holder : holders) {
-      count +=
-          holder.index != index && holder.replica.present() && predicate(holder.replica) ? 1 : 0;
+      if ((ignored >> holder.index & 1) != 0) continue;
+      count += holder.replica.present() && predicate(holder.replica) ? 1 : 0;
     }
     return count;
   }
@@ -144,6 +174,22 @@ struct ChunkStatus {
   bool full = false;
   absl::InlinedVector<ReplicaStatus, ChunkRecord::kSlots> replicas;
   std::optional<StripeStatus> stripe = std::nullopt;  // if it is a fragment
+
+  bool bundled() const { return stripe.has_value() && stripe->bundled(); }
+  bool unbundling() const { return stripe.has_value() && stripe->unbundling(); }
+  // Draining a bundle frees space, so its copies may use some of what a server keeps free.
+  bool may_use_reserve() const { return unbundling() && stripe->dissolving(); }
+  // Its siblings decide where it may be, and not its other replicas.
+  bool placed_as_fragment() const { return stripe.has_value() && !stripe->unbundling(); }
+  // The number of replicas that would survive as many losses as its data does on such replicas.
+  template <typename Predicate>
+  int Copies(Predicate predicate) const {
+    if (!stripe.has_value()) return Count(predicate);
+    return std::max(stripe->Copies(predicate), stripe->is_member() ? Count(predicate) : 0);
+  }
+  int copies_at_hand() const {
+    return Copies([](const ReplicaStatus& r) { return r.at_hand(); });
+  }
 
   // It has no replica to copy, and its siblings can restore it.
   bool rebuildable() const { return stripe.has_value() && counting() == 0 && stripe->readable(); }
@@ -212,21 +258,20 @@ template <typename Judge>
 ChunkStatus StatusWithStripe(const ChunkTable& table, ChunkHandle handle, const ChunkRecord& record,
                              const Judge& judge) {
   ChunkStatus chunk = judge(handle, record);
-  const std::optional<CodedChunk> owner =
-      record.wanted_replicas() == 1 ? table.StripeOfFragment(handle.sequence()) : std::nullopt;
-  if (!owner.has_value()) return chunk;
-  const StripeLayout layout = owner->layout;
-  if (!layout.profile.coded()) return chunk;
+  const PieceSet pieces = PiecesOf(table, handle.sequence(), record);
+  if (!pieces.layout.profile.coded()) return chunk;
   StripeStatus& stripe = chunk.stripe.emplace();
-  stripe.chunk = ChunkHandle(handle.shard(), owner->sequence);
-  stripe.layout = layout;
-  stripe.index = static_cast<uint32_t>(handle.sequence() - layout.first);
-  table.ForEach(layout.first, layout.end(), [&](uint64_t sequence, const ChunkRecord& fragment) {
-    const ChunkStatus status = judge(ChunkHandle(handle.shard(), sequence), fragment);
-    for (const ReplicaStatus& replica : status.replicas) {
-      stripe.holders.push_back({static_cast<uint32_t>(sequence - layout.first), replica});
-    }
+  stripe.chunk = ChunkHandle(handle.shard(), pieces.name);
+  stripe.layout = pieces.layout;
+  stripe.index = pieces.IndexOf(handle.sequence());
+  stripe.bundle = pieces.bundle;
+  pieces.ForEach(table, [&](uint32_t index, const ChunkRecord& fragment) {
+    const ChunkStatus status = judge(stripe.HandleOf(index), fragment);
+    for (const ReplicaStatus& replica : status.replicas) stripe.holders.push_back({index, replica});
   });
+  stripe.broken =
+      stripe.bundled() && stripe.Copies([](const ReplicaStatus& r) { return r.present(); }) == 0;
+  if (!stripe.unbundling()) chunk.wanted_replicas = 1;
   return chunk;
 }
 

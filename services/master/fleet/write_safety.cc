@@ -107,8 +107,7 @@ WriteSafety::Spread WriteSafety::SpreadOf(absl::Span<const ServerIndex> servers)
 }
 
 bool WriteSafety::HasSpace(ServerIndex server, uint64_t bytes) const {
-  return fleet_.FreeBytes(server) >= bytes &&
-         fleet_.FindReport(server)->available_bytes.value_or(bytes) >= bytes;
+  return fleet_.FreeBytes(server) >= bytes && fleet_.AvailableBytes(server) >= bytes;
 }
 
 WriteSafety::Choice WriteSafety::ChoiceOf(const ChunkWrite& write, absl::Duration shared_excuse,

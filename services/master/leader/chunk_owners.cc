@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "services/master/fleet/piece_set.h"
+
 namespace ballast::master {
 namespace {
 
@@ -26,8 +28,9 @@ void ChunkOwnerSearch::Visit(const Shard& shard, const ObjectRecord& object) {
     claim(sequence);
     const auto record = shard.chunks().GetChunk(sequence);
     if (!record.has_value()) return;
-    if (const std::optional<StripeLayout> stripe = record->stripe()) {
-      for (uint64_t fragment = stripe->first; fragment < stripe->end(); ++fragment) claim(fragment);
+    const PieceSet pieces = PiecesOf(shard.chunks(), sequence, *record);
+    for (uint32_t i = 0; i < pieces.layout.profile.fragments(); ++i) {
+      if (!pieces.bundle.has_value() || !pieces.bundle->IsLiveMember(i)) claim(pieces.piece(i));
     }
   });
   visits_ += 1 + object.chunk_count();

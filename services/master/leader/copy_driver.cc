@@ -15,19 +15,6 @@
 namespace ballast::master {
 namespace {
 
-// Whether a server other than the task's target could take its chunk.
-bool HasSpaceElsewhere(Fleet& fleet, const CopyTask& task) {
-  const std::optional<ChunkStatus> chunk = fleet.FindChunk(task.handle);
-  if (!chunk.has_value()) return true;
-  return std::ranges::any_of(fleet.Candidates({}), [&](const PlacementCandidate& other) {
-    const bool holds = chunk->Find(other.server) != nullptr ||
-                       (chunk->stripe.has_value() && chunk->stripe->HasSiblingOn(other.server));
-    return other.server != task.target && !holds &&
-           fleet.FindReport(other.server)->available_bytes.value_or(other.free_bytes) >=
-               chunk->length_bytes;
-  });
-}
-
 constexpr size_t kTextMax = 256;
 constexpr size_t kTrimsExaminedMax = 512;  // in one step, beside those that have just changed
 constexpr size_t kTrimEndsMax = 512;       // proposed and not answered yet
@@ -42,6 +29,22 @@ absl::Status StatusOf(const v1::CommandResult& result) {
   return v1::Reason_IsValid(reason) && reason != v1::REASON_UNSPECIFIED
              ? MakeError(reason, text)
              : MakeError(v1::REASON_COPY_FAILED, text);
+}
+
+// How to compute a fragment from its siblings.
+v1::Command::Derivation RebuildOf(Leader& leader, const StripeStatus& stripe) {
+  const auto index = static_cast<int>(stripe.index);
+  v1::Command::Derivation derivation;
+  if (stripe.bundled()) {
+    *derivation.mutable_bundle() = leader.DescribeBundle(stripe.chunk.shard(), *stripe.bundle);
+    derivation.mutable_bundle()->mutable_pieces(index)->clear_replicas();
+  } else {
+    *derivation.mutable_source() = leader.DescribeStripe(stripe.chunk);
+    derivation.mutable_source()->mutable_fragments(index)->clear_replicas();
+  }
+  stripe.layout.profile.CopyTo(derivation);
+  derivation.set_index(stripe.index);
+  return derivation;
 }
 
 // A leader's knowledge as decisions about copies and trims see it.
@@ -87,7 +90,11 @@ class LeaderCopyView final : public CopyView {
     const int source = view.PositionOf(from);
     const int target = view.PositionOf(to);
     if (!chunk.has_value() || source < 0 || target < 0) return true;
-    if (chunk->stripe.has_value()) {
+    // It still relies on its place among its siblings.
+    if (chunk->unbundling() && chunk->present() < static_cast<int>(chunk->wanted_replicas)) {
+      return false;
+    }
+    if (chunk->placed_as_fragment()) {
       return chunk->stripe->FitsAt(view, target) || !chunk->stripe->FitsAt(view, source);
     }
     const auto is_shared = [&](int position) {
@@ -203,11 +210,6 @@ void CopyDriver::Finish(CopyEffects::Finished& finished) {
        {"purpose", CopyPurposeName(task.purpose)},
        {"bytes", finished.outcome.bytes_copied},
        {"error", status.message()}});
-  // Planning does not know the space that a server leaves free, so only its refusal shows this.
-  if (task.purpose == CopyPurpose::kRepair && ReasonOf(status) == v1::REASON_NO_SPACE &&
-      leader_.headroom.DeletedBytes(task.target) > 0 && !HasSpaceElsewhere(leader_.fleet, task)) {
-    leader_.space.Reclaim(kChunkBytesMax);
-  }
   if (auto waiting = waiting_.extract(finished.copy)) {
     waiting.mapped()(std::move(finished.outcome));
   }
@@ -229,10 +231,12 @@ void CopyDriver::OnCommandResult(ServerIndex server, const v1::CommandResult& re
     }
     leader_.checks.OnChecked(server, command->handle, status);
   } else if (command.has_value() && command->kind == CommandKind::kReplicate) {
+    leader_.parity_adoption.OnDerived(result);
     leader_.scrub.OnDerived(command->handle, status);
     leader_.checks.OnChecked(server, command->handle, status, /*of_parity=*/true);
   } else if (command.has_value() && command->kind == CommandKind::kLabel) {
     leader_.adoption.OnLabel(result);
+    leader_.parity_adoption.OnLabel(result);
   } else if (command.has_value() && command->kind == CommandKind::kKeep && status.ok()) {
     trims.OnKept(server, command->handle);
     leader_.commands.ledger.Cancel(server, CommandKind::kDelete, command->handle);
@@ -285,20 +289,11 @@ void CopyDriver::SendReplicate(const CopyEffects::Replicate& order) {
                             : v1::TRAFFIC_CLASS_REBALANCE);
   replicate.set_total_share_ppm(order.share_ppm);
   if (const std::optional<ChunkStatus> chunk = leader_.fleet.FindChunk(task.handle)) {
-    const auto at_hand = [](const ReplicaStatus& replica) { return replica.at_hand(); };
-    const int copies =
-        chunk->stripe.has_value() ? chunk->stripe->Copies(at_hand) : chunk->at_hand();
-    replicate.set_deferrable(task.purpose == CopyPurpose::kRepair && copies > 1);
+    replicate.set_deferrable(task.purpose == CopyPurpose::kRepair && chunk->copies_at_hand() > 1);
   }
   if (order.rebuilds) {
-    const StripeStatus stripe = *leader_.fleet.FindChunk(task.handle)->stripe;
-    v1::Command::Derivation& derivation = *replicate.mutable_derivation();
-    *derivation.mutable_source() = leader_.DescribeStripe(stripe.chunk);
-    derivation.mutable_source()
-        ->mutable_fragments(static_cast<int>(stripe.index))
-        ->clear_replicas();
-    stripe.layout.profile.CopyTo(derivation);
-    derivation.set_index(stripe.index);
+    *replicate.mutable_derivation() =
+        RebuildOf(leader_, *leader_.fleet.FindChunk(task.handle)->stripe);
   } else {
     for (ServerIndex source : order.sources) {
       *replicate.add_sources() = leader_.fleet.LocationOf(*leader_.fleet.directory().Find(source));
@@ -409,8 +404,13 @@ void CopyDriver::ProposeTrimEnd(const TrimStep& step) {
         if (!result.ok()) {
           return;  // the next tick tries again: a log that takes nothing refuses at once
         }
-        LogInfo(finished ? "master.trim_finished" : "master.trim_revoked",
-                {{"chunk", key.first.ToString()}, {"server", key.second.value()}});
+        // Bundling trims replicas of every small object.
+        const ChunkTable* const table = leader_.catalog().chunks(key.first.shard());
+        const bool routine =
+            finished && table != nullptr && table->bundles().Of(key.first.sequence()).has_value();
+        Log(routine ? LogLevel::kDebug : LogLevel::kInfo,
+            finished ? "master.trim_finished" : "master.trim_revoked",
+            {{"chunk", key.first.ToString()}, {"server", key.second.value()}});
         step_.Soon();
       }));
 }

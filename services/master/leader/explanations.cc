@@ -217,7 +217,7 @@ std::string MaintenanceReport::NeedOf(const ChunkStatus& chunk) {
       }
       return "no copy can be read: bring back one of its disks";
     case ChunkNeed::kCopy:
-      need = chunk.stripe.has_value() ? "is missing, and can be rebuilt from the other fragments"
+      need = chunk.rebuildable() ? "is missing, and can be rebuilt from the other fragments"
                                       : absl::StrCat("has ", chunk.at_hand(), " of ",
                                                      chunk.wanted_replicas, " replicas");
       break;
@@ -229,6 +229,9 @@ std::string MaintenanceReport::NeedOf(const ChunkStatus& chunk) {
       need = chunk.stripe.has_value()
                  ? "is too close to other fragments, and there is space elsewhere"
                  : "has two replicas in one zone, and there is room in another";
+      break;
+    case ChunkNeed::kUnbundle:
+      need = "is getting its replicas back, because its bundle is being replaced";
       break;
     case ChunkNeed::kGather:
       need = "is not within one copyset, and is moved while automatic rebalancing is on";
@@ -308,7 +311,15 @@ absl::StatusOr<v1::ChunkExplanation> MaintenanceReport::ExplainChunk(ChunkHandle
     }
     return explanation;
   }
-  if (chunk->stripe.has_value()) {
+  if (chunk->bundled()) {
+    const StripeStatus& bundle = *chunk->stripe;
+    const bool is_parity = bundle.index >= bundle.layout.profile.data;
+    explanation.set_standing(absl::StrCat(
+        is_parity ? "parity" : bundle.is_member() ? "member" : "deleted member", " of the ",
+        bundle.layout.profile.ToString(), " bundle ", bundle.chunk.ToString(), ", which has ",
+        bundle.Fragments([](const ReplicaStatus& r) { return r.at_hand() && !r.missing; }), " of ",
+        bundle.layout.profile.fragments(), " pieces"));
+  } else if (chunk->stripe.has_value()) {
     const StripeStatus& stripe = *chunk->stripe;
     explanation.set_standing(
         absl::StrCat(stripe.index < stripe.layout.profile.data ? "data" : "parity", " fragment ",

@@ -60,12 +60,13 @@ void Fsck::ExamineChunk(const ChunkStatus& chunk, v1::FsckResponse& response) {
     AddFinding(chunk.handle, kNoServer, kind, std::move(text), response);
   };
   const ChunkNeed need = Assess(leader_.fleet.Servers(), chunk).need;
-  if (chunk.stripe.has_value() && (need == ChunkNeed::kLost || need == ChunkNeed::kCopy)) {
+  if (chunk.stripe.has_value() && chunk.present() == 0 &&
+      (need != ChunkNeed::kNone || chunk.bundled())) {
     const StripeStatus& stripe = *chunk.stripe;
-    AddFinding(stripe.chunk, kNoServer,
+    AddFinding(stripe.bundled() ? chunk.handle : stripe.chunk, kNoServer,
                need == ChunkNeed::kLost ? Finding::KIND_LOST : Finding::KIND_SHORT,
                absl::StrCat(stripe.Fragments([](const ReplicaStatus& r) { return r.present(); }),
-                            " of ", stripe.layout.profile.fragments(), " fragments; ",
+                            " of ", stripe.layout.profile.fragments(), stripe.bundled() ? " pieces of its bundle; " : " fragments; ",
                             stripe.layout.profile.data, " are needed to read it"),
                response);
   } else if (chunk.stripe.has_value() && need == ChunkNeed::kSpread) {
@@ -234,7 +235,7 @@ void Fsck::AddChecks(const std::vector<CheckedReplica>& checked, v1::FsckRespons
   using Check = CheckedReplica::Outcome;
   for (auto first = checked.begin(); first != checked.end();) {
     const auto last = std::find_if(first, checked.end(), [&](const CheckedReplica& replica) {
-      return replica.handle != first->handle;
+      return replica.handle != first->handle || replica.of_parity != first->of_parity;
     });
     const ChunkTable* const table = leader_.catalog().chunks(first->handle.shard());
     // It may have been collected or converted while its replicas were being read.

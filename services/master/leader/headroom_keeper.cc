@@ -45,8 +45,7 @@ uint64_t HeadroomKeeper::DeletedBytes(ServerIndex server) {
 bool HeadroomKeeper::Admit(absl::Span<const PlacementCandidate> candidates, size_t width) {
   // Promises do not count: those of chunks of unknown length are mostly too large.
   const auto free_bytes = [this](const PlacementCandidate& candidate) {
-    return leader_.fleet.FindReport(candidate.server)
-        ->available_bytes.value_or(candidate.free_bytes);
+    return leader_.fleet.AvailableBytes(candidate.server);
   };
   const auto has_headroom = [&](const PlacementCandidate& candidate) {
     return free_bytes(candidate) >= HeadroomBytes(candidate.capacity_bytes);

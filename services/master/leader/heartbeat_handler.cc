@@ -68,6 +68,7 @@ ServerReport ReportOf(const v1::Heartbeat& heartbeat, const std::string& address
   report.address = address;
   report.device_id = heartbeat.device_id();
   report.supports_stripes = heartbeat.supports_stripes();
+  report.supports_views = heartbeat.supports_views();
   report.compacting_bytes = std::min(heartbeat.compacting_bytes(), report.used_bytes);
   if (heartbeat.has_available_bytes()) report.available_bytes = heartbeat.available_bytes();
   return report;

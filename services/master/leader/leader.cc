@@ -2,6 +2,7 @@
 #include "services/master/leader/leader.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -38,7 +39,7 @@ constexpr absl::Duration kFirstHeartbeatsWithin = absl::Seconds(2);
 void PromiseIfAccepted(Fleet& fleet, const std::vector<ServerIndex>& servers, uint64_t bytes,
                        SteadyTime now) {
   for (const ServerIndex server : servers) {
-    if (fleet.FindReport(server)->available_bytes.value_or(bytes) < bytes) return;
+    if (fleet.AvailableBytes(server) < bytes) return;
   }
   for (const ServerIndex server : servers) fleet.Promise(server, bytes, now);
 }
@@ -167,6 +168,7 @@ void Leader::Tick() {
   conversions.Tick();
   scrub.Tick();
   adoption.Tick();
+  parity_adoption.Tick();
   commands.Flush();
   CorrectLocations();
   default_replicas.Tick();
@@ -224,7 +226,8 @@ void Leader::DeleteGarbage() {
   std::optional<std::pair<ShardId, bool>> settled;
   const auto is_settled = [&](ShardId shard) {
     if (!settled.has_value() || settled->first != shard) {
-      settled.emplace(shard, fleet.IsSettled(shard));
+      // What the backup had deleted may have been restored and bundled since.
+      settled.emplace(shard, fleet.IsSettled(shard) && !parity_adoption.Awaits(shard));
     }
     return settled->second;
   };
@@ -412,9 +415,12 @@ std::vector<Placement> Leader::PlaceStripes(const PlacementRequest& request,
 
 v1::Stripe Leader::DescribeStripe(ChunkHandle chunk) {
   return master::DescribeStripe(machine().FindShard(chunk.shard())->chunks(), chunk,
-                                [this](ChunkHandle handle, const ChunkRecord& record) {
-                                  return ReadableReplicas(handle, record);
-                                });
+                                std::bind_front(&Leader::ReadableReplicas, this));
+}
+
+v1::Bundle Leader::DescribeBundle(ShardId shard, const Bundle& bundle) {
+  return master::DescribeBundle(machine().FindShard(shard)->chunks(), shard, bundle,
+                                std::bind_front(&Leader::ReadableReplicas, this));
 }
 
 std::string Leader::RoomToCome() const {

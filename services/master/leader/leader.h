@@ -36,6 +36,7 @@
 #include "services/master/leader/shard_sender.h"
 #include "services/master/leader/space_reclaimer.h"
 #include "services/master/leader/spare_drafts.h"
+#include "services/master/leader/parity_adoption.h"
 #include "services/master/leader/stripe_adoption.h"
 #include "services/master/leader/stripe_scrub.h"
 #include "services/master/leader/target_reservations.h"
@@ -112,6 +113,7 @@ class Leader final : public ChunkObserver {
   std::vector<Placement> PlaceStripes(const PlacementRequest& request, ErasureProfile profile);
   // Requires: the machine has this chunk.
   v1::Stripe DescribeStripe(ChunkHandle chunk);
+  v1::Bundle DescribeBundle(ShardId shard, const Bundle& bundle);
   PlacementView::Standing StandingOf(ServerIndex server) const;
   bool AwaitsFirstHeartbeats() const;
   void ReportBadReplica(ChunkHandle handle, absl::string_view server_id);
@@ -147,6 +149,7 @@ class Leader final : public ChunkObserver {
   ConversionLoop conversions;
   StripeScrub scrub;
   StripeAdoption adoption;
+  ParityAdoption parity_adoption{*this};
   DeepCheck checks;
   MaintenanceReport report;
   Fsck fsck;

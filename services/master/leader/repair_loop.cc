@@ -34,12 +34,6 @@ size_t CountReceivers(const ClusterView& view) {
                                            [](const ServerView& s) { return s.accepts; }));
 }
 
-CopyPurpose PurposeOf(ChunkNeed need) {
-  if (need == ChunkNeed::kGather) return CopyPurpose::kRebalance;
-  if (need == ChunkNeed::kDrain) return CopyPurpose::kDrain;
-  return need == ChunkNeed::kSpread ? CopyPurpose::kSpread : CopyPurpose::kRepair;
-}
-
 }  // namespace
 
 RepairLoop::RepairLoop(Leader& leader, const RepairLimits& limits)
@@ -161,6 +155,12 @@ void RepairLoop::OnShortWrite(ChunkHandle handle) {
   if (short_writes_.size() == kShortWritesMax) short_writes_.pop_back();
   short_writes_.push_front(handle);
   if (!receivers_.has_value()) receivers_ = CountReceivers(leader_.fleet.Servers());
+}
+
+void RepairLoop::OnBundleChanged(ShardId shard, const Bundle& bundle) {
+  if (!bundle.draining) return;
+  for (const uint64_t member : bundle.members) queue_.Note({ChunkHandle(shard, member)});
+  repair_.Soon();
 }
 
 void RepairLoop::QueueShortWrites(size_t receivers) {
@@ -285,11 +285,6 @@ void RepairLoop::SeeRound() {
   }
 }
 
-double RepairLoop::DrainedPct(ServerIndex server) const {
-  const auto progress = drains_.find(server);
-  return progress == drains_.end() ? 0 : progress->second.pct;
-}
-
 // --- repair --------------------------------------------------------------------------------------
 
 void RepairLoop::Repair() {
@@ -331,12 +326,11 @@ RepairQueue::Verdict RepairLoop::Take(ChunkHandle handle) {
   const std::optional<ChunkStatus> chunk = leader_.fleet.FindSettledChunk(handle);
   const ChunkNeed need =
       chunk.has_value() ? Assess(leader_.fleet.Servers(), *chunk).need : ChunkNeed::kNone;
-  const bool ends_in_delete =
-      need != ChunkNeed::kNone && need != ChunkNeed::kLost && need != ChunkNeed::kCopy;
-  if (ends_in_delete && leader_.fleet.replicas.HasChunksAbove(handle.shard())) {
+  if (need == ChunkNeed::kNone || need == ChunkNeed::kLost) return RepairQueue::Verdict::kTaken;
+  if (need != ChunkNeed::kCopy && leader_.fleet.replicas.HasChunksAbove(handle.shard())) {
     return Block(handle, absl::FailedPreconditionError(kMetadataMayBeOld), absl::ZeroDuration());
   }
-  if (need != ChunkNeed::kNone && need != ChunkNeed::kLost && chunk->stripe.has_value()) {
+  if (chunk->placed_as_fragment()) {
     if (const auto held = HoldFragment(*chunk)) return *held;
   }
   switch (need) {
@@ -345,6 +339,7 @@ RepairQueue::Verdict RepairLoop::Take(ChunkHandle handle) {
     case ChunkNeed::kCopy:
     case ChunkNeed::kDrain:
     case ChunkNeed::kSpread:
+    case ChunkNeed::kUnbundle:
       return Copy(*chunk, need);
     case ChunkNeed::kLeave:
       return Trim(handle, ChooseLeaving(*chunk), chunk->wanted_replicas);
@@ -374,8 +369,7 @@ std::optional<RepairQueue::Verdict> RepairLoop::HoldFragment(const ChunkStatus& 
     const auto until = awaited_until_.find(replica.server);
     return until != awaited_until_.end() && leader_.Now() < until->second;
   };
-  if (chunk.present() > 0 || chunk.Count(awaited) == 0 ||
-      stripe.Copies([](const ReplicaStatus& r) { return r.at_hand(); }) <= 1) {
+  if (chunk.present() > 0 || chunk.Count(awaited) == 0 || chunk.copies_at_hand() <= 1) {
     return std::nullopt;
   }
   return Block(
@@ -417,7 +411,8 @@ RepairQueue::Verdict RepairLoop::Copy(const ChunkStatus& chunk, ChunkNeed need) 
   }
   if (ReasonOf(offered) == v1::REASON_OVERLOADED) return RepairQueue::Verdict::kBusy;
   if (gathers) return RepairQueue::Verdict::kBlocked;
-  if (ReasonOf(offered) == v1::REASON_NO_SPACE) leader_.space.OnRepairBlocked();
+  const bool lacks_space = ReasonOf(offered) == v1::REASON_NO_SPACE;
+  if (lacks_space && need != ChunkNeed::kUnbundle) leader_.space.OnRepairBlocked();
   // No server can take it, but one with a damaged replica could if that were gone.
   const bool may_make_room = chunk.any_damaged() && chunk.counting() > 0 &&
                              chunk.counting() == chunk.present() && WhyNotRebalance().empty() &&

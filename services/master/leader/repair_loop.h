@@ -72,6 +72,8 @@ class RepairLoop {
   void OnRegistryChanged();
   // A chunk was sealed with less than its full protection. It does not wait for the walk.
   void OnShortWrite(ChunkHandle handle);
+  // Nor do the members of a draining bundle.
+  void OnBundleChanged(ShardId shard, const Bundle& bundle);
   // An operator's word that silent servers will not come back.
   void ReleaseBreaker();
 
@@ -95,7 +97,10 @@ class RepairLoop {
   // Why chunks cannot be repaired now; those not found so again for a round are forgotten. Bounded.
   const std::map<ChunkHandle, Blocked>& blocked() const { return blocked_; }
   // 0..100, of what a draining server held at most; never goes back.
-  double DrainedPct(ServerIndex server) const;
+  double DrainedPct(ServerIndex server) const {
+    const auto progress = drains_.find(server);
+    return progress == drains_.end() ? 0 : progress->second.pct;
+  }
 
  private:
   struct DrainProgress {

@@ -87,8 +87,7 @@ absl::Duration SpaceReclaimer::ReportDelay() const {
 }
 
 uint64_t SpaceReclaimer::FreeBytes(const PlacementCandidate& candidate) const {
-  const auto& available = leader_.fleet.FindReport(candidate.server)->available_bytes;
-  return std::min(candidate.free_bytes, available.value_or(candidate.free_bytes));
+  return std::min(candidate.free_bytes, leader_.fleet.AvailableBytes(candidate.server));
 }
 
 void SpaceReclaimer::OnRequest() {

@@ -33,10 +33,13 @@ void StripeScrub::Schedule() {
   }
 }
 
-ChunkHandle StripeScrub::ChunkOf(ChunkHandle handle) const {
+std::optional<PieceSet> StripeScrub::CodedPiecesOf(ChunkHandle handle) const {
   const ChunkTable* const table = leader_.catalog().chunks(handle.shard());
-  const auto chunk = table == nullptr ? std::nullopt : table->ChunkOfFragment(handle.sequence());
-  return chunk.has_value() ? ChunkHandle(handle.shard(), *chunk) : handle;
+  const auto record = table == nullptr ? std::nullopt : table->GetChunk(handle.sequence());
+  if (!record.has_value()) return std::nullopt;
+  PieceSet pieces = PiecesOf(*table, handle.sequence(), *record);
+  if (!pieces.layout.profile.coded()) return std::nullopt;
+  return pieces;
 }
 
 void StripeScrub::Suspect(ChunkHandle fragment) {
@@ -49,17 +52,35 @@ void StripeScrub::Suspect(ChunkHandle fragment) {
 }
 
 std::optional<ServerIndex> StripeScrub::CheckerOf(ChunkHandle chunk) const {
-  const ChunkTable* const table = leader_.catalog().chunks(chunk.shard());
-  if (table == nullptr || !table->GetChunk(chunk.sequence()).has_value()) return std::nullopt;
-  const v1::Stripe stripe = leader_.DescribeStripe(chunk);
-  const ErasureProfile profile = ErasureProfile::Of(stripe);
-  if (!profile.coded() || CountReadableFragments(stripe) < profile.fragments()) return std::nullopt;
-  return ServerIndex(stripe.fragments().rbegin()->replicas(0).server_index());
+  const std::optional<PieceSet> pieces = CodedPiecesOf(chunk);
+  if (!pieces.has_value() || pieces->name != chunk.sequence()) return std::nullopt;
+  const ChunkTable& table = *leader_.catalog().chunks(chunk.shard());
+  const ChunkRecord named = *table.GetChunk(chunk.sequence());
+  std::optional<ServerIndex> checker;
+  bool complete = true;
+  pieces->ForEach(table, [&](uint32_t index, const ChunkRecord& record) {
+    const auto replicas =
+        leader_.ReadableReplicas(ChunkHandle(chunk.shard(), pieces->piece(index)), record);
+    complete &= !replicas.empty();
+    if (!complete) return;
+    const ServerIndex server(replicas.front().server_index());
+    const ServerReport* const report = leader_.fleet.FindReport(server);
+    // On the server of the first parity, the check could be mistaken for that of its replica.
+    if (!pieces->bundle.has_value() ||
+        (report != nullptr && report->supports_views && named.FlagsOf(server) == 0)) {
+      checker = server;
+    }
+  });
+  return complete ? checker : std::nullopt;
 }
 
 uint64_t StripeScrub::Check(ChunkHandle chunk, v1::TrafficClass traffic) {
   const std::optional<ServerIndex> checker = CheckerOf(chunk);
   if (!checker.has_value()) return 0;
+  if (const std::optional<Bundle> bundle = CodedPiecesOf(chunk)->bundle) {
+    return leader_.commands.Replicate(
+        *checker, chunk, ParityCheck(leader_.DescribeBundle(chunk.shard(), *bundle), traffic));
+  }
   const v1::Stripe stripe = leader_.DescribeStripe(chunk);
   const uint64_t id = leader_.commands.Replicate(*checker, chunk, ParityCheck(stripe, traffic));
   if (id == 0) return 0;
@@ -74,10 +95,7 @@ std::optional<ChunkHandle> StripeScrub::Next() {
   for (const ChunkHandle suspect : suspects_) {
     if (CheckerOf(suspect).has_value()) return suspects_.extract(suspect).value();
   }
-  std::erase_if(suspects_, [this](ChunkHandle chunk) {
-    const ChunkTable* const table = leader_.catalog().chunks(chunk.shard());
-    return table == nullptr || !table->GetChunk(chunk.sequence()).has_value();
-  });
+  std::erase_if(suspects_, [this](ChunkHandle chunk) { return !CodedPiecesOf(chunk).has_value(); });
   for (size_t visits = 0; visits < kScrubVisitsMax && !due_.empty(); ++visits) {
     if (!due_.contains(position_.shard())) position_ = ChunkHandle(*due_.begin(), 0);
     const ShardId shard = position_.shard();
@@ -88,9 +106,10 @@ std::optional<ChunkHandle> StripeScrub::Next() {
       due_.erase(shard);
       continue;
     }
-    const ChunkHandle chunk = ChunkOf(ChunkHandle(shard, *next));
-    const std::optional<StripeLayout> stripe = table->GetChunk(chunk.sequence())->stripe();
-    if (stripe.has_value() && stripe->first == *next && CheckerOf(chunk).has_value()) return chunk;
+    const std::optional<PieceSet> pieces = CodedPiecesOf(ChunkHandle(shard, *next));
+    if (!pieces.has_value() || pieces->piece(0) != *next) continue;
+    const ChunkHandle chunk(shard, pieces->name);
+    if (CheckerOf(chunk).has_value()) return chunk;
   }
   return std::nullopt;
 }
@@ -106,7 +125,13 @@ void StripeScrub::Step() {
 }
 
 void StripeScrub::OnDerived(ChunkHandle handle, const absl::Status& status) {
-  if (ReasonOf(status) == v1::REASON_CHECKSUM_MISMATCH) leader_.conversions.Recode(ChunkOf(handle));
+  const std::optional<PieceSet> wrong =
+      ReasonOf(status) == v1::REASON_CHECKSUM_MISMATCH ? CodedPiecesOf(handle) : std::nullopt;
+  if (wrong.has_value() && wrong->bundle.has_value()) {
+    leader_.bundles.Recode(handle);
+  } else if (wrong.has_value()) {
+    leader_.conversions.Recode(ChunkHandle(handle.shard(), wrong->name));
+  }
   if (running_ != handle) return;
   running_.reset();
   Step();

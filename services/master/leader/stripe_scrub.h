@@ -9,13 +9,15 @@
 #include "common/base/steady_time.h"
 #include "common/types/ids.h"
 #include "protos/common.pb.h"
+#include "services/master/fleet/piece_set.h"
 
 namespace ballast::master {
 
 class Leader;
 
 // The part of the scrub that a single chunk server cannot do: it checks that the parity of each stripe
-// matches its data, has a stripe that fails coded again, and stores missing labels.
+// matches its data, has a stripe that fails coded again, and stores missing labels. A bundle counts as
+// a stripe, and its first parity as the chunk.
 //
 // One stripe is checked at a time, after repair and within the rate limit of rebalancing. Each shard has its
 // turn at a fixed time of the scrub period, so a new leader needs no record of the position.
@@ -38,8 +40,8 @@ class StripeScrub {
  private:
   void Schedule();
   std::optional<ChunkHandle> Next();
-  // The chunk of which this is a fragment, or else the handle itself.
-  ChunkHandle ChunkOf(ChunkHandle handle) const;
+  // None if there is no such record, or if it has no parity.
+  std::optional<PieceSet> CodedPiecesOf(ChunkHandle handle) const;
   void Step();
 
   Leader& leader_;

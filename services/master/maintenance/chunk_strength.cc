@@ -3,38 +3,68 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <utility>
+
+#include "absl/container/inlined_vector.h"
+#include "services/master/fleet/piece_set.h"
 
 namespace ballast::master {
 namespace {
 
-// How many replicas or fragments of a chunk each server, device or zone has.
+// Which pieces of a set each server, device or zone has. Masks have a bit for each piece.
 class PiecesByPlace {
  public:
-  void Add(uint64_t place) {
-    size_t at = 0;
-    while (at < size_ && places_[at] != place) ++at;
-    if (at == size_) places_[size_++] = place;
-    ++pieces_[at];
-    ++total_;
+  void Add(uint64_t place, uint32_t piece) {
+    auto at = std::ranges::find(places_, place, &Place::id);
+    if (at == places_.end()) at = places_.insert(at, Place{place, 0});
+    at->pieces |= 1u << piece;
   }
 
-  // The fewest places whose loss leaves fewer than `needed` pieces. It removes them.
-  int TakeFatalLosses(size_t needed) {
-    if (needed == 1) return static_cast<int>(size_);
+  // The fewest places whose loss destroys the pieces in `lost` and leaves fewer than `needed`.
+  int FatalLosses(uint32_t lost, int needed) const {
+    if (needed == 1) return static_cast<int>(places_.size());
+    uint32_t left = 0;
+    uint32_t replicated = 0;
     int losses = 0;
-    for (; total_ >= needed; ++losses) {
-      total_ -= std::exchange(*std::max_element(pieces_.begin(), pieces_.begin() + size_), 0);
+    absl::InlinedVector<int, kFragmentsMax> counts;
+    for (const Place& place : places_) {
+      if ((place.pieces & lost) != 0) {
+        ++losses;
+        continue;
+      }
+      replicated |= left & place.pieces;
+      left |= place.pieces;
+      counts.push_back(std::popcount(place.pieces));
     }
+    int excess = std::popcount(left) + 1 - needed;
+    if (replicated != 0) return SearchLosses(lost, left, excess);
+    for (; excess > 0; ++losses) excess -= std::exchange(*std::ranges::max_element(counts), 0);
     return losses;
   }
 
  private:
-  static_assert(ChunkRecord::kSlots <= kFragmentsMax);
-  std::array<uint64_t, kFragmentsMax> places_{};
-  std::array<uint8_t, kFragmentsMax> pieces_{};
-  size_t size_ = 0;
-  size_t total_ = 0;
+  struct Place {
+    uint64_t id;
+    uint32_t pieces;
+  };
+
+  // The fewest places that have all replicas of `lost` and of `count` pieces of `choices`.
+  int SearchLosses(uint32_t lost, uint32_t choices, int count) const {
+    if (count <= 0) {
+      return static_cast<int>(std::ranges::count_if(
+          places_, [lost](const Place& place) { return (place.pieces & lost) != 0; }));
+    }
+    int fewest = static_cast<int>(places_.size());
+    while (std::popcount(choices) >= count) {
+      const uint32_t piece = std::bit_floor(choices);
+      choices ^= piece;
+      fewest = std::min(fewest, SearchLosses(lost | piece, choices, count - 1));
+    }
+    return fewest;
+  }
+
+  absl::InlinedVector<Place, kFragmentsMax> places_;
 };
 
 }  // namespace
@@ -46,11 +76,10 @@ void Strength::LimitTo(const Strength& other) {
   below_wanted |= other.below_wanted;
 }
 
-int CopiesNeeded(const ChunkRecord& chunk, uint32_t wanted, std::optional<ErasureProfile> goal) {
-  const std::optional<StripeLayout> stripe = chunk.stripe();
-  const ErasureProfile profile = stripe.has_value() && stripe->profile.coded()
-                                     ? goal.value_or(stripe->profile)
-                                     : ErasureProfile();
+int StrengthMeter::CopiesNeeded(uint64_t sequence, const ChunkRecord& chunk, uint32_t wanted,
+                                std::optional<ErasureProfile> goal) const {
+  const ErasureProfile stored = PiecesOf(shard_.chunks(), sequence, chunk).layout.profile;
+  const ErasureProfile profile = stored.coded() ? goal.value_or(stored) : stored;
   return static_cast<int>(profile.coded() ? std::min(wanted, profile.parity + 1) : wanted);
 }
 
@@ -73,33 +102,39 @@ const StrengthMeter::Holder& StrengthMeter::HolderOf(ServerIndex server) {
 }
 
 Strength StrengthMeter::Measure(uint64_t sequence, const ChunkRecord& chunk) {
-  const std::optional<StripeLayout> stripe = chunk.stripe();
-  const bool coded = stripe.has_value() && stripe->profile.coded();
+  const PieceSet pieces = PiecesOf(shard_.chunks(), sequence, chunk);
+  const bool bundled = pieces.bundle.has_value();
+  const bool striped = pieces.layout.profile.coded() && !bundled;
   PiecesByPlace servers;
   PiecesByPlace devices;
   PiecesByPlace zones;
-  const auto add = [&](uint64_t stored, const ChunkRecord& record) {
+  const auto add = [&](uint32_t index, const ChunkRecord& record) {
+    const uint64_t stored = pieces.piece(index);
     bool counted = false;
     record.ForEachReplica([&](ServerIndex server, uint8_t flags) {
-      if (coded && counted) return;  // each fragment counts once
+      if (striped && counted) return;  // each fragment counts once
       Holder holder = HolderOf(server);
       holder.state.trimmed = !shard_.trims().empty() && shard_.trims().Contains(stored, server);
       const ReplicaStatus replica = JudgeReplica(server, flags, holder.state);
       if (!replica.at_hand() || replica.missing) return;
       counted = true;
-      servers.Add(server.value());
-      devices.Add(holder.device);
-      zones.Add(holder.zone);
+      servers.Add(server.value(), index);
+      devices.Add(holder.device, index);
+      zones.Add(holder.zone, index);
     });
   };
-  if (stripe.has_value()) {
-    shard_.chunks().ForEach(stripe->first, stripe->end(), add);
+  if (bundled || chunk.stripe().has_value()) {
+    pieces.ForEach(shard_.chunks(), add);
   } else {
-    add(sequence, chunk);
+    add(0, chunk);
   }
-  const size_t needed = coded ? stripe->profile.data : 1;
-  return {servers.TakeFatalLosses(needed), devices.TakeFatalLosses(needed),
-          zones.TakeFatalLosses(needed)};
+  // A member survives on its own replica, whatever becomes of its bundle.
+  const uint32_t own = bundled ? 1u << pieces.IndexOf(sequence) : 0;
+  const auto needed = static_cast<int>(pieces.layout.profile.data);
+  Strength strength;
+  strength.LimitTo({servers.FatalLosses(own, needed), devices.FatalLosses(own, needed),
+                    zones.FatalLosses(own, needed)});
+  return strength;
 }
 
 }  // namespace ballast::master

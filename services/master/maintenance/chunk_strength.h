@@ -23,10 +23,6 @@ struct Strength {
   friend auto operator<=>(const Strength&, const Strength&) = default;
 };
 
-// The copies that a chunk needs. A complete stripe of the profile `goal` lacks none, whatever its
-// parity. Without a goal, that is the profile that it has.
-int CopiesNeeded(const ChunkRecord& chunk, uint32_t wanted, std::optional<ErasureProfile> goal);
-
 // Measures the chunks of one shard. Valid while neither the shard nor the fleet changes.
 class StrengthMeter {
  public:
@@ -34,8 +30,12 @@ class StrengthMeter {
   StrengthMeter(const Shard& shard, Fleet& fleet, const std::set<ServerIndex>& failed)
       : shard_(shard), fleet_(fleet), failed_(failed) {}
 
-  // Does not set below_wanted. Requires: the record is not a fragment.
+  // Does not set below_wanted. Requires: the record is neither a fragment nor parity.
   Strength Measure(uint64_t sequence, const ChunkRecord& chunk);
+  // The copies that a chunk needs. A complete stripe or bundle of the profile `goal` lacks none,
+  // whatever its parity. Without a goal, that is the profile that it has.
+  int CopiesNeeded(uint64_t sequence, const ChunkRecord& chunk, uint32_t wanted,
+                   std::optional<ErasureProfile> goal) const;
 
  private:
   struct Holder {

@@ -59,8 +59,10 @@ bool ChunkTally::Step(const Shard& shard, StrengthMeter& meter, size_t& visits, 
     paused = visits >= visits_max;
     if (paused) return false;
     next_sequence_ = sequence + 1;
-    if (chunk.stripe().has_value() || ++records % kRecordsPerVisit == 0) ++visits;
-    Count(sequence, chunk, meter);
+    const BundleTable& bundles = shard.chunks().bundles();
+    const bool costly = chunk.stripe().has_value() || !bundles.empty();
+    if (costly || ++records % kRecordsPerVisit == 0) ++visits;
+    if (!bundles.Owns(sequence)) Count(sequence, chunk, meter);
     return !ambiguous_;
   };
   shard.chunks().ForEachWhole(next_sequence_, ChunkHandle::kSequenceMax + 1, visit);
@@ -75,7 +77,8 @@ void ChunkTally::Count(uint64_t sequence, const ChunkRecord& chunk, StrengthMete
   if (strength.copies < static_cast<int>(wanted)) {
     bool enough = false;
     for (const ErasureProfile& goal : goals_[wanted]) {
-      (strength.copies < CopiesNeeded(chunk, wanted, goal) ? strength.below_wanted : enough) = true;
+      const int needed = meter.CopiesNeeded(sequence, chunk, wanted, goal);
+      (strength.copies < needed ? strength.below_wanted : enough) = true;
     }
     ambiguous_ |= strength.below_wanted == enough;
   }

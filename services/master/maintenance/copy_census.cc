@@ -26,7 +26,7 @@ uint64_t MeasureRun(const Shard& shard, const Run& run, uint32_t wanted,
   uint64_t found = 0;
   shard.chunks().ForEachChunk(run.first, run.end(), [&](uint64_t own, const ChunkRecord& chunk) {
     Strength strength = meter.Measure(own, chunk);
-    strength.below_wanted = strength.copies < CopiesNeeded(chunk, wanted, goal);
+    strength.below_wanted = strength.copies < meter.CopiesNeeded(own, chunk, wanted, goal);
     weakest.LimitTo(strength);
     ++found;
   });

@@ -24,6 +24,11 @@ struct CopySlots {
   uint32_t outgoing_max = 16;                         // copies from it
   uint64_t incoming_bytes_max = uint64_t{128} << 20;  // to it; one copy may always go
 
+  // The rebuilds of a bundle's pieces are small and wait for several disks each, so more of them run at once.
+  CopySlots For(const ChunkStatus& chunk) const {
+    const uint32_t factor = chunk.bundled() && chunk.rebuildable() ? 2 : 1;
+    return {incoming_max * factor, outgoing_max * factor, incoming_bytes_max};
+  }
   bool MayReceive(const CopyLoad& load, uint64_t bytes) const {
     return load.incoming < incoming_max &&
            (load.incoming == 0 || load.incoming_bytes + bytes <= incoming_bytes_max);

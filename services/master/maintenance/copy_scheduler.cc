@@ -92,10 +92,11 @@ absl::Status CopyScheduler::CheckSlots(const Copy& copy, const ChunkStatus& chun
   if (begun >= limits_.under_way_max) {
     return Overloaded("the limit of concurrent copies is reached");
   }
-  if (!limits_.slots.MayReceive(loads.Of(copy.task.target), chunk.length_bytes)) {
+  const CopySlots slots = limits_.slots.For(chunk);
+  if (!slots.MayReceive(loads.Of(copy.task.target), chunk.length_bytes)) {
     return Overloaded("the target is busy with copies");
   }
-  return limits_.slots.MaySend(loads.Of(sources.front()))
+  return slots.MaySend(loads.Of(sources.front()))
              ? absl::OkStatus()
              : Overloaded("every server that has it is busy with copies");
 }
@@ -347,6 +348,7 @@ void CopyScheduler::ExamineReporting(CopyId id, Copy& copy, const CopyView& view
 // --- waiting -------------------------------------------------------------------------------------
 
 bool CopyScheduler::IsSiblingUnderWay(const StripeStatus& stripe) const {
+  if (stripe.unbundling()) return false;
   for (uint32_t i = 0; i < stripe.layout.profile.fragments(); ++i) {
     const auto tasks = by_chunk_.find(stripe.HandleOf(i));
     if (i != stripe.index && tasks != by_chunk_.end() && HasBegun(tasks->second.front()))

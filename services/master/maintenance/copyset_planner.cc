@@ -8,13 +8,14 @@
 
 #include "absl/algorithm/container.h"
 #include "common/base/rng.h"
+#include "services/master/maintenance/reclaimable_space.h"
 
 namespace ballast::master {
 namespace {
 
 // Bounds the cost of a chunk for which no set has space.
 constexpr size_t kGatheringSetsMax = 8;
-constexpr uint64_t kGatheringKeepsFreeOneIn = 10;
+constexpr double kGatheringKeepsFreeMax = 0.1;
 
 using HolderList = absl::InlinedVector<ServerIndex, kFragmentsMax>;
 
@@ -57,6 +58,7 @@ bool ShareASet(const Copysets& sets, const HolderList& holders) {
 bool IsAtRest(const ChunkStatus& chunk, size_t present) {
   const auto stays = [](const ReplicaStatus& r) { return r.counts && r.alive && !r.draining; };
   const bool coded = chunk.stripe.has_value();
+  if (coded && chunk.stripe->dissolving()) return false;
   const size_t wanted = coded ? chunk.stripe->layout.profile.fragments() : chunk.wanted_replicas;
   const auto staying =
       static_cast<size_t>(coded ? chunk.stripe->Fragments(stays) : chunk.Count(stays));
@@ -104,10 +106,11 @@ class Gathering {
  private:
   bool MayReceive(const HolderList& holders, ServerIndex target) const {
     const ServerView* const disk = view_.Find(target);
-    return disk != nullptr && disk->accepts &&
-           disk->free_bytes() >=
-               chunk_.length_bytes + disk->capacity_bytes / kGatheringKeepsFreeOneIn &&
-           !absl::c_linear_search(holders, target);
+    if (disk == nullptr || !disk->accepts || absl::c_linear_search(holders, target)) return false;
+    const double share = std::min(kGatheringKeepsFreeMax, view_.free_share() / 2);
+    const auto kept = static_cast<uint64_t>(share * static_cast<double>(disk->capacity_bytes));
+    return disk->free_bytes() >= chunk_.length_bytes + kept &&
+           disk->writable_bytes() >= chunk_.length_bytes + HeadroomBytes(disk->capacity_bytes);
   }
 
   bool KeepsDomains(const HolderList& holders, ServerIndex from, ServerIndex to) const {

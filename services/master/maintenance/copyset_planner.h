@@ -36,8 +36,9 @@ struct GatheringMove {
 };
 
 // The next move of this replicated chunk or fragment, if the whole chunk is healthy, is in no single
-// copyset, and a near one can take all of it. The move costs no failure domain and fills no disk above
-// 90 %. It adds to the nearest such set, so moves cannot cycle.
+// copyset, and a near one can take all of it. The move costs no failure domain and leaves its target
+// 10 % free, or half of the cluster's free share if that is less, and always its headroom.
+// It adds to the nearest such set, so moves cannot cycle.
 std::optional<GatheringMove> PlanGathering(const ClusterView& view, const ChunkStatus& chunk);
 
 }  // namespace ballast::master

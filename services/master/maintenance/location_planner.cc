@@ -2,6 +2,7 @@
 #include "services/master/maintenance/location_planner.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "services/master/fleet/read_order.h"
 #include "services/master/fleet/replica_status.h"
@@ -142,20 +143,26 @@ static uint32_t CountReadable(const ReplicaMap& replicas, const LocationPlanner:
 
 void LocationPlanner::Count(const ReplicaMap& replicas, const Inputs& inputs, ChunkHandle handle,
                             const ChunkTable& table, const TrimSet* trims) {
-  const std::optional<CodedChunk> owner = table.StripeOfFragment(handle.sequence());
-  const StripeLayout stripe =
-      owner.has_value() ? owner->layout : StripeLayout{handle.sequence(), {}};
-  if (stripe.first != handle.sequence()) return;  // a stripe is counted once
-  uint32_t fragments = 0;
+  const PieceSet pieces = PiecesOf(table, handle.sequence(), *table.Get(handle.sequence()));
+  if (pieces.piece(0) != handle.sequence()) return;  // a set is counted once
+  const ErasureProfile profile = pieces.layout.profile;
+  uint32_t readable_mask = 0;
   bool is_short = false;
-  table.ForEach(stripe.first, stripe.end(), [&](uint64_t sequence, const ChunkRecord& record) {
-    const uint32_t readable =
-        CountReadable(replicas, inputs, ChunkHandle(handle.shard(), sequence), record, trims);
-    fragments += readable > 0 ? 1 : 0;
-    is_short |= readable < record.wanted_replicas();
+  pieces.ForEach(table, [&](uint32_t index, const ChunkRecord& record) {
+    const ChunkHandle piece(handle.shard(), pieces.piece(index));
+    const uint32_t readable = CountReadable(replicas, inputs, piece, record, trims);
+    readable_mask |= (readable > 0 ? 1u : 0u) << index;
+    is_short |= readable < (profile.coded() ? 1 : record.wanted_replicas());
   });
-  counting_.without_live_replica += fragments < stripe.profile.data ? 1 : 0;
-  counting_.below_wanted += is_short ? 1 : 0;
+  const bool decodable = std::popcount(readable_mask) >= static_cast<int>(profile.data);
+  const auto count_chunk = [&](bool readable) {
+    counting_.without_live_replica += readable ? 0 : 1;
+    counting_.below_wanted += is_short ? 1 : 0;
+  };
+  if (!pieces.bundle.has_value()) return count_chunk(decodable);
+  for (uint32_t i = 0; i < profile.data; ++i) {
+    if (pieces.bundle->IsLiveMember(i)) count_chunk(decodable || (readable_mask >> i & 1) != 0);
+  }
 }
 
 std::vector<LocationChange> LocationPlanner::Step(ReplicaMap& replicas, ChunkCatalog& catalog,

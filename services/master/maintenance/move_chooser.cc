@@ -94,7 +94,7 @@ void MoveChooser::SeeHeatMax() {
 
 bool MayMoveTo(const ClusterView& view, const ChunkStatus& chunk, const ReplicaStatus& from,
                int position) {
-  if (chunk.stripe.has_value()) {
+  if (chunk.placed_as_fragment()) {
     const auto target = static_cast<size_t>(position);
     return chunk.Find(view.at(target).server) == nullptr && chunk.stripe->FitsAt(view, target);
   }

@@ -26,7 +26,7 @@ std::optional<Copies> CopiesWithout(ServerIndex server, const ChunkStatus& chunk
     return std::nullopt;
   }
   return stripe.has_value()
-             ? Copies{static_cast<int>(stripe->layout.profile.parity + 1), stripe->Copies(other)}
+             ? Copies{static_cast<int>(stripe->layout.profile.parity + 1), chunk.Copies(other)}
              : Copies{static_cast<int>(chunk.wanted_replicas), chunk.Count(other)};
 }
 
@@ -70,7 +70,7 @@ size_t RemovalCheck::LookAtKept(const Scene& scene, const Runs& chunks) {
       }
       const bool can_be_saved =
           chunk.stripe.has_value()
-              ? chunk.stripe->Copies([](const ReplicaStatus& r) { return r.present(); }) > 0
+              ? chunk.Copies([](const ReplicaStatus& r) { return r.present(); }) > 0
               : copies->others < scene.staying;
       result_.set_chunks_short(result_.chunks_short() + (can_be_saved ? 1 : 0));
     }

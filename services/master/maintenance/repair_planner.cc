@@ -2,6 +2,7 @@
 #include "services/master/maintenance/repair_planner.h"
 
 #include <algorithm>
+#include <bit>
 #include <tuple>
 
 #include "absl/algorithm/container.h"
@@ -45,7 +46,7 @@ bool CouldSpreadFragment(const ClusterView& view, const ChunkStatus& chunk) {
   if (chunk.Count(crowded) == 0) return false;
   for (size_t i = 0; i < view.size(); ++i) {
     const ServerView& server = view.at(i);
-    if (server.accepts && !server.draining && server.free_bytes() >= chunk.length_bytes &&
+    if (server.accepts && !server.draining && server.writable_bytes() >= chunk.length_bytes &&
         chunk.Find(server.server) == nullptr && chunk.stripe->FitsAt(view, i)) {
       return true;
     }
@@ -59,7 +60,29 @@ Assessment AssessMissing(const StripeStatus& stripe) {
     return {ChunkNeed::kCopy, stripe.Copies([](const ReplicaStatus& r) { return r.at_hand(); })};
   }
   const bool awaited = stripe.Copies([](const ReplicaStatus& r) { return r.present(); }) > 0;
-  return {awaited ? ChunkNeed::kNone : ChunkNeed::kLost, 0};
+  const bool loses_data = !stripe.bundled() || stripe.is_member();
+  return {loses_data && !awaited ? ChunkNeed::kLost : ChunkNeed::kNone, 0};
+}
+
+bool HasFittingReplica(const ClusterView& view, const ChunkStatus& chunk) {
+  return chunk.Count([&](const ReplicaStatus& r) {
+    return r.counts && chunk.stripe->FitsAt(view, static_cast<size_t>(r.position));
+  }) > 0;
+}
+
+// The surplus of a bundle's piece protects it until the bundle is complete and the piece has a place
+// of its own. Pieces take their places in order, so that two do not choose the same.
+bool KeepsSurplus(const ClusterView& view, const ChunkStatus& chunk) {
+  if (!chunk.bundled()) return false;
+  const StripeStatus& bundle = *chunk.stripe;
+  return bundle.dissolving() || !bundle.complete() || !HasFittingReplica(view, chunk) ||
+         std::countr_zero(bundle.UnplacedMask()) != static_cast<int>(bundle.index);
+}
+
+bool IsMisplaced(const ClusterView& view, const ChunkStatus& chunk) {
+  if (!chunk.stripe.has_value()) return CouldSpread(view, chunk);
+  return !chunk.stripe->dissolving() && !HasFittingReplica(view, chunk) &&
+         CouldSpreadFragment(view, chunk);
 }
 
 // A rebuilt fragment may replace a damaged one, since its server may be the only one without a sibling.
@@ -81,22 +104,25 @@ template <typename Predicate>
 TargetSearch FindTargets(const ClusterView& view, const CopyLoads& loads, const CopySlots& slots,
                          const ChunkStatus& chunk, Predicate among) {
   TargetSearch search;
+  const CopySlots limits = slots.For(chunk);
+  const bool derives_piece = chunk.bundled() && chunk.rebuildable();
   for (size_t i = 0; i < view.size(); ++i) {
     const ServerView& server = view.at(i);
     if (!server.accepts || server.draining || !among(server.server) ||
-        !MayHold(chunk, server.server)) {
+        !MayHold(chunk, server.server) || (derives_piece && !server.derives_bundles)) {
       continue;
     }
     search.any_may = true;
-    if (server.free_bytes() < chunk.length_bytes) {
+    const uint64_t space = chunk.may_use_reserve() ? server.free_bytes() : server.writable_bytes();
+    if (space < chunk.length_bytes) {
       continue;
     }
     search.any_roomy = true;
-    const bool new_zone = chunk.stripe.has_value()
+    const bool new_zone = chunk.placed_as_fragment()
                               ? chunk.stripe->FitsAt(view, i)
                               : !HasZone(view, chunk, view.ZoneAt(i), ServerIndex(0));
     search.any_new_zone |= new_zone;
-    if (!slots.MayReceive(loads.Of(server.server), chunk.length_bytes)) {
+    if (!limits.MayReceive(loads.Of(server.server), chunk.length_bytes)) {
       continue;
     }
     if (new_zone && !search.found_new_zone) {
@@ -113,8 +139,7 @@ TargetSearch FindTargets(const ClusterView& view, const CopyLoads& loads, const 
 // Whether several losses have left it unable to survive another.
 bool IsCritical(const ChunkStatus& chunk) {
   if (!chunk.stripe.has_value()) return chunk.wanted_replicas > 2 && chunk.at_hand() == 1;
-  return chunk.stripe->layout.profile.parity > 1 &&
-         chunk.stripe->Copies([](const ReplicaStatus& r) { return r.at_hand(); }) == 1;
+  return chunk.stripe->layout.profile.parity > 1 && chunk.copies_at_hand() == 1;
 }
 
 // Within the chunk's copyset, unless only other servers have space or a new zone, or a free slot for
@@ -160,7 +185,9 @@ Assessment Assess(const ClusterView& view, const ChunkStatus& chunk) {
   const int at_hand = chunk.at_hand();
   if (present < wanted) {
     // Without a source there is nothing to do yet: the expected ones are awaited.
-    return chunk.counting() == 0 ? Assessment{} : Assessment{ChunkNeed::kCopy, at_hand};
+    if (chunk.counting() == 0) return {};
+    const bool is_protected = chunk.unbundling() && chunk.stripe->complete();
+    return {is_protected ? ChunkNeed::kUnbundle : ChunkNeed::kCopy, chunk.copies_at_hand()};
   }
   if (at_hand < present) {
     // Whether the others come back is not known yet. Only a last copy does not wait for that.
@@ -175,18 +202,22 @@ Assessment Assess(const ClusterView& view, const ChunkStatus& chunk) {
   if (staying < present) {
     return {ChunkNeed::kLeave, staying};
   }
-  if (staying > wanted) {
+  if (staying > wanted && !KeepsSurplus(view, chunk)) {
     return {ChunkNeed::kTrim, 0};
   }
   if (chunk.any_damaged()) {
     return {ChunkNeed::kDamaged, 0};
   }
-  const bool could_spread =
-      chunk.stripe.has_value() ? CouldSpreadFragment(view, chunk) : CouldSpread(view, chunk);
-  if (could_spread) {
+  if (IsMisplaced(view, chunk)) {
     return {ChunkNeed::kSpread, 0};
   }
   return PlanGathering(view, chunk).has_value() ? Assessment{ChunkNeed::kGather, 0} : Assessment{};
+}
+
+CopyPurpose PurposeOf(ChunkNeed need) {
+  if (need == ChunkNeed::kGather) return CopyPurpose::kRebalance;
+  if (need == ChunkNeed::kDrain || need == ChunkNeed::kUnbundle) return CopyPurpose::kDrain;
+  return need == ChunkNeed::kSpread ? CopyPurpose::kSpread : CopyPurpose::kRepair;
 }
 
 absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& loads,
@@ -216,7 +247,7 @@ absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& l
     if (targets.any_roomy) {
       return MakeError(v1::REASON_OVERLOADED, "every eligible server is busy with copies");
     }
-    if (!targets.any_may && chunk.stripe.has_value()) {
+    if (!targets.any_may && chunk.placed_as_fragment()) {
       return MakeError(v1::REASON_TOO_FEW_SERVERS,
                        "every disk holds another fragment of the stripe: add or replace a disk, or "
                        "remove the lost one, and the stripe is converted to a shorter one");
@@ -227,7 +258,7 @@ absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& l
                            "every disk that accepts data already has a copy: add disks");
   }
   const SourceList sources = RankSources(chunk, ServerIndex(0), loads, slots);
-  if (sources.empty() || !slots.MaySend(loads.Of(sources.front()))) {
+  if (sources.empty() || !slots.For(chunk).MaySend(loads.Of(sources.front()))) {
     return MakeError(v1::REASON_OVERLOADED, "every server that has it is busy with copies");
   }
   copy.target = view.at(Draw(view, targets.found, rng)).server;
@@ -245,19 +276,24 @@ ServerIndex ChooseLeaving(const ChunkStatus& chunk) {
 }
 
 ServerIndex ChooseSurplus(const ClusterView& view, const ChunkStatus& chunk) {
-  using Choice = std::tuple<bool, int, double, ServerIndex>;
-  Choice best{false, 0, -1.0, ServerIndex(0)};
+  using Choice = std::tuple<bool, bool, int, double, ServerIndex>;
+  Choice best{false, false, 0, -1.0, ServerIndex(0)};
   for (const ReplicaStatus& replica : chunk.replicas) {
     if (!replica.counts || replica.draining) {
       continue;
     }
     const ServerView& server = view.at(static_cast<size_t>(replica.position));
     const bool spare_zone =
-        chunk.stripe.has_value()
+        chunk.placed_as_fragment()
             ? !chunk.stripe->FitsAt(view, static_cast<size_t>(replica.position))
             : HasZone(view, chunk, view.ZoneAt(static_cast<size_t>(replica.position)),
                       replica.server);
-    const Choice choice{spare_zone, NearestSets(view, chunk, replica.server).held(),
+    // A sibling whose place is still open may need this server.
+    const bool shared =
+        chunk.bundled() && chunk.stripe->Fragments([&](const ReplicaStatus& r) {
+          return r.present() && r.server == replica.server;
+        }) > 1;
+    const Choice choice{spare_zone, shared, NearestSets(view, chunk, replica.server).held(),
                         server.fill_pct(), replica.server};
     best = std::max(best, choice);
   }

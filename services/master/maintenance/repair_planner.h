@@ -9,6 +9,7 @@
 #include "services/master/fleet/cluster_view.h"
 #include "services/master/fleet/replica_status.h"
 #include "services/master/maintenance/copy_loads.h"
+#include "services/master/maintenance/copy_task.h"
 
 namespace ballast::master {
 
@@ -24,6 +25,7 @@ enum class ChunkNeed : uint8_t {
   kDamaged,  // just as many as are wanted, and a damaged one beside them
   kSpread,   // just as many as are wanted, in fewer zones than could be
   kGather,   // just as many as are wanted, but not in one copyset
+  kUnbundle,  // a member of a draining bundle lacks replicas, and the bundle still protects it
 };
 
 struct Assessment {
@@ -36,6 +38,9 @@ struct Assessment {
 // The one rule for what is wrong with a chunk, for repair, status, fsck and explanations alike.
 // `view`: the one that the chunk was made with. Pure; O(replicas) for few replicas.
 Assessment Assess(const ClusterView& view, const ChunkStatus& chunk);
+
+// Of the copy that meets this need.
+CopyPurpose PurposeOf(ChunkNeed need);
 
 struct PlannedCopy {
   ServerIndex target;

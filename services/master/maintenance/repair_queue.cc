@@ -24,6 +24,7 @@ std::optional<NeedClass> ClassOf(const Assessment& assessment) {
                                        : NeedClass::kMoreLeft;
     case ChunkNeed::kDrain:
     case ChunkNeed::kLeave:
+    case ChunkNeed::kUnbundle:
       return NeedClass::kDrain;
     case ChunkNeed::kSpread:
       return NeedClass::kSpread;

@@ -23,7 +23,7 @@ enum class NeedClass : uint8_t {
   kOneLeft = 0,  // one replica is at hand, more are wanted
   kTwoLeft = 1,
   kMoreLeft = 2,
-  kDrain = 3,    // on a server that is to be emptied
+  kDrain = 3,    // on a server or in a bundle that is to be emptied
   kSpread = 4,   // in fewer zones than could be
   kDamaged = 5,  // a damaged replica beside those that are wanted
   kSurplus = 6,  // more replicas than wanted

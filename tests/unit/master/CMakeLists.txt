@@ -35,6 +35,7 @@ ballast_test(master_stripes_test LABEL unit
     fleet/protection_policy_test.cc fleet/stripe_placement_test.cc leader/stripe_rebalance_test.cc
     maintenance/conversion_test.cc maintenance/stripe_search_test.cc maintenance/fragment_repair_test.cc metadata/stripes_test.cc
     leader/fsck_test.cc leader/stripe_maintenance_test.cc redundancy/stripe_census_test.cc
+    redundancy/bundle_health_test.cc
   DEPS master_leader test_support)
 ballast_test(master_copysets_test LABEL unit FAST_HEAP
   SOURCES leader/copyset_leader_test.cc maintenance/copysets_test.cc

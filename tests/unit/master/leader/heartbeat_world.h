@@ -81,6 +81,8 @@ class FakeChunkServer final : public HeartbeatSink {
         std::min(100.0, 100.0 * static_cast<double>(used) / static_cast<double>(capacity_bytes)));
     heartbeat.set_health(health);
     heartbeat.set_supports_stripes(supports_stripes);
+    heartbeat.set_supports_views(supports_views);
+    if (available_bytes.has_value()) heartbeat.set_available_bytes(*available_bytes);
     heartbeat.set_address(absl::StrCat("127.0.0.1:", 7600 + index_));
     for (uint32_t shard = 0; shard < shard_count; ++shard) {
       v1::ShardReport report = MakeReport(ShardId(shard));
@@ -139,6 +141,8 @@ class FakeChunkServer final : public HeartbeatSink {
   bool is_small = false;      // so that what it holds shows in its used bytes
   bool no_placement = false;  // as registered
   bool supports_stripes = false;
+  bool supports_views = false;
+  std::optional<uint64_t> available_bytes;
   // Carries a command out in place of this class, and fills its result. False: it did not.
   std::function<bool(const v1::Command&, v1::CommandResult&)> intercept;
   int answers = 0;

@@ -200,6 +200,18 @@ TEST_P(CopysetPlanningTest, OlderChunksAreGatheredWithEachPieceMovingAtMostOnce)
   }
 }
 
+TEST_P(CopysetPlanningTest, ANearlyFullClusterGathersToo) {
+  Grow(252);
+  model_.uses_copysets = false;
+  model_.Write(20);
+  model_.uses_copysets = true;
+  ASSERT_GT(model_.CountScattered(), 0u);
+  for (ServerView& disk : model_.disks) disk.used_bytes = disk.capacity_bytes / 100 * 93;
+  model_.Gather();
+  EXPECT_EQ(model_.CountScattered(), 0u);
+  for (const ServerView& disk : model_.disks) EXPECT_LT(disk.fill_pct(), 96.6);
+}
+
 INSTANTIATE_TEST_SUITE_P(Layouts, CopysetPlanningTest,
                          ::testing::Values(CopysetCase{{1, 2}, 3}, CopysetCase{{1, 2}, 28},
                                            CopysetCase{{4, 2}, 3}, CopysetCase{{4, 2}, 28},

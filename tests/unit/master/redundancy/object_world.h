@@ -9,15 +9,16 @@
 
 namespace ballast::master {
 
-// A leader with three chunk servers and committed objects, all in shard 0. Nothing is repaired.
+// A leader with chunk servers and committed objects, all in shard 0. Nothing is repaired.
 class ObjectWorld : public HeartbeatWorld {
  protected:
   using Servers = std::vector<uint32_t>;
 
-  explicit ObjectWorld(RepairLimits repair = NoRepair(), const Database& database = {})
+  explicit ObjectWorld(RepairLimits repair = NoRepair(), const Database& database = {},
+                       uint32_t servers = 3)
       : HeartbeatWorld(repair, database) {
     settings_.set_default_replicas(2);
-    StartServers(3);
+    StartServers(servers);
   }
 
   void SetDefault(uint32_t replicas) {
