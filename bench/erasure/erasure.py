@@ -19,6 +19,8 @@ Rows:
   rebuild   six-disks: the rate at which a replaced disk fills, from 5 % to 95 % of its former contents.
   start     hard-disks: from a start with empty caches, after kill -9, to the first GET. It is measured with --objects
             of 256 KiB, and with 100 times as many.
+  rebuild-small  hard-disks, Ballast only: from a start with one emptied disk to full redundancy, with 5,000 objects
+            of 100 KiB as copies and as bundles.
 
 The store "limit" is reference_server, which does only the unavoidable work: HTTP without signatures, MD5, 4+2 coding,
 CRC32C, appending to one file on each disk, syncing, and TLS between machines. It keeps its metadata in memory, so it

@@ -37,6 +37,7 @@ LOADS = {"64MiB": Load("64 MiB", 64 * MIB, 16, 4),
          "256KiB-single": Load("256 KiB on one connection", MIB // 4, 4096, 1)}
 WARM_UP_OBJECTS = 8
 GROWTH = 100
+REBUILT_OBJECTS = 5000
 REST_SECONDS = 2
 Stored = dict[Load, LargeObjects]
 
@@ -183,6 +184,26 @@ def hard_disk_starts(store: Store, disks: HardDisks, report: Report) -> None:
         report.add(store.name, f"cold start with {count:,} objects, s", cold_start_seconds(store, disks, objects))
 
 
+def hard_disk_rebuild(store: Store, disks: HardDisks, erasure: str, report: Report) -> None:
+    machine = store.machines[0]
+    disk = machine.disks[-1]
+    with disks.without_delays():
+        machine.output("ballast", "protection", "--erasure", erasure)
+        LargeObjects(store, 100 << 10, 32).put_rate(REBUILT_OBJECTS)
+        wait_converted(store)
+        time.sleep(5 * REST_SECONDS)  # for trims and compaction
+        machine.kill()
+        run("find", disk, "-mindepth", "1", "-delete")
+    disks.drop_caches()
+    begin = time.monotonic()
+    store.launch(machine)
+    while machine.run("ballast", "status", "--check").returncode != 0:
+        if time.monotonic() - begin > 5 * TIMEOUT_SECONDS:
+            raise RuntimeError(f"the disk was not rebuilt: {machine.run('ballast', 'status').stdout}")
+        time.sleep(0.5)
+    report.add(store.name, f"rebuilding a disk of small objects with --erasure {erasure}, s", time.monotonic() - begin)
+
+
 def hard_disks(name: str, rows: list[str], arguments: argparse.Namespace, report: Report) -> None:
     if loads := loads_of(rows):
         with on_hard_disks(name, arguments) as (store, disks), running(store):
@@ -190,6 +211,10 @@ def hard_disks(name: str, rows: list[str], arguments: argparse.Namespace, report
     if "start" in rows and name != Reference.name:
         with on_hard_disks(name, arguments) as (store, disks), disks.without_delays(), running(store):
             hard_disk_starts(store, disks, report)
+    if "rebuild-small" in rows and name == CodedBallast.name:
+        for erasure in ("off", "4+2"):
+            with on_hard_disks(name, arguments) as (store, disks), running(store):
+                hard_disk_rebuild(store, disks, erasure, report)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -204,5 +229,5 @@ LAYOUTS = {
                         ["64MiB", "4MiB", "64MiB-single", "degraded", "rebuild"]),
     "cluster": Layout(cluster, ["ballast", "minio", "minio-tls", "limit"], ["64MiB", "4MiB", "256KiB"]),
     "hard-disks": Layout(hard_disks, ["ballast", "minio", "limit"],
-                         ["64MiB", "4MiB", "256KiB", "256KiB-single", "start"]),
+                         ["64MiB", "4MiB", "256KiB", "256KiB-single", "start", "rebuild-small"]),
 }

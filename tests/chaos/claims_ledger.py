@@ -9,6 +9,7 @@ import re
 from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, NamedTuple
 
+from bundle_samples import bundle_samples, key_in_shard
 from claims_store import LOST, Failure
 from mixed_content import mixed
 from raw_client import RawClient
@@ -142,7 +143,13 @@ class Ledger:
         self._put(machine, name, rng.randbytes(rng.choice((0, 100, 4000))))
 
     def _write_packed(self, machine, name, rng):
-        self._put(machine, name, mixed(rng.randbytes(rng.choice((5000, 30_000, 70_000, 200_000)))))
+        """All are in one shard, so that bundles form during the faults."""
+        data = mixed(rng.randbytes(rng.choice((5000, 30_000, 70_000, 200_000))))
+        self._put(machine, key_in_shard(BUCKET, name, shard=1), data)
+
+    def _write_bundled(self, machine, *_):
+        for key, data in bundle_samples(BUCKET).items():
+            self._put(machine, key, data)
 
     def _write_large(self, machine, name, rng):
         self._put(machine, name, rng.randbytes(rng.randrange(1_100_000, 1_500_000)))
@@ -160,7 +167,7 @@ class Ledger:
             self._put(machine, name, mixed(rng.randbytes(size)), VERSIONED)
 
     def _write_replaced(self, machine, name, rng):
-        send(machine, "PUT", f"/{BUCKET}/{name}", body=rng.randbytes(10_000))
+        send(machine, "PUT", f"/{BUCKET}/{key_in_shard(BUCKET, name, shard=1)}", body=rng.randbytes(10_000))
         self._write_packed(machine, name, rng)
 
     def _write_deleted(self, machine, name, rng, size=10_000):

@@ -3,13 +3,15 @@
 
 import contextlib
 import itertools
+import json
 import random
 import signal
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from claims_ledger import KINDS, Ledger, RequestError, admin
+from bundle_samples import bundle_samples, is_compressed_member
+from claims_ledger import BUCKET, KINDS, Ledger, RequestError, admin
 from claims_plan import claimed_loss
 from claims_store import BROKEN, LOST, SLOW, UNAVAILABLE, WAIT_SECONDS, Failure, describe_exit, exit_status, wait
 from loop_disk import OpenGate
@@ -43,14 +45,26 @@ class Round:
             raise Failure(SLOW, "the new store did not become healthy")
         self.ledger.create_buckets(self.spared)
         self.command = getattr(self, f"prepare_{self.plan.operation.replace('-', '_')}")()
-        for kind in [*self.kinds, "large", "file", "file", "file"]:
+        for kind in ["bundled", *self.kinds, "large", "file", "file", "file"]:
             if not wait(lambda: self.ledger.write(self.spared, "before", kind), pause_seconds=1):
                 raise Failure(SLOW, f"the new store accepts no write of the kind '{kind}'")
+        if len(self.store.disks) >= 6 and self.plan.operation != "protection":
+            self.await_bundles()
         if self.plan.moment == "copy":
             self.verify(covered=self.lose_during_copy())
         else:
             self.lose_what_is_claimed()
             self.verify()
+
+    def await_bundles(self):
+        keys = itertools.cycle(bundle_samples(BUCKET))
+
+        def is_bundled():
+            done = self.spared.run("ballast", "stat", "--json", f"{BUCKET}/{next(keys)}")
+            return done.returncode == 0 and is_compressed_member(json.loads(done.stdout))
+        if not wait(is_bundled, pause_seconds=1):
+            raise Failure(BROKEN, f"small objects were not compressed and bundled within {WAIT_SECONDS} s")
+        self.story.append("bundled")
 
     def write(self, stage, kind, machine=None):
         self.writes.append(self.pool.submit(self.ledger.write, machine or self.spared, stage, kind))

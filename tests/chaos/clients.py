@@ -8,6 +8,8 @@ import subprocess
 import threading
 import time
 
+from mixed_content import mixed
+
 CALL_SECONDS = 60      # what a command may take before it gives up
 HANG_SECONDS = 240     # and before we give up on it
 CHUNK_BYTES = 1 << 19  # so that a few megabytes are several chunks
@@ -22,7 +24,7 @@ class Value:
         self.number, self.size = number, size
 
     def data(self):
-        return random.Random(self.number).randbytes(self.size)
+        return mixed(random.Random(self.number).randbytes(self.size))
 
     def __repr__(self):
         return f"v{self.number}({self.size})"

@@ -4,6 +4,7 @@ loses what was not synced. Fails if an acknowledged write is lost, a request to 
 does not heal by itself, or memory, threads or descriptors grow. Needs root."""
 
 import argparse
+import contextlib
 import os
 import random
 import re
@@ -15,6 +16,7 @@ import threading
 import time
 from pathlib import Path
 
+from bundle_samples import bundle_samples, is_compressed_member
 from cluster_case import BINARIES
 from hosts import enter_namespaces, run
 from local_cluster import poll_until
@@ -22,7 +24,7 @@ from loop_disk import LoopDisk, without_loop_devices
 from machine_faults import damage_files, fill, unfill
 from machines import Machine, has_designed_voters
 from machines_case import FOUNDER
-from s3_load import PAUSE_SECONDS, SIZES_WITH_STRIPES, Load
+from s3_load import BUCKET, PAUSE_SECONDS, SIZES_WITH_STRIPES, Load, s3_client
 
 HEAL_SECONDS = 180
 # What a process may use, as factor and addend of the most that any used before the first fault. Each disk keeps up to
@@ -58,6 +60,18 @@ class JoinedChaos:
             machine.start("--join", self.machines[0].invite())
         self.load.add(*self.machines)
         self.heal()
+        with contextlib.closing(s3_client(self.machines[0])) as s3:
+            for key, data in bundle_samples(BUCKET).items():
+                s3.put_object(Bucket=BUCKET, Key=key, Body=data)
+        self.check_bundles()
+
+    def check_bundles(self):
+        first, samples = self.machines[0], bundle_samples(BUCKET)
+        poll_until(lambda: any(is_compressed_member(first.query("stat", f"{BUCKET}/{key}")) for key in samples),
+                   HEAL_SECONDS, "small objects are compressed and bundled")
+        with contextlib.closing(s3_client(first)) as s3:
+            for key, data in samples.items():
+                assert s3.get_object(Bucket=BUCKET, Key=key)["Body"].read() == data, f"{key} has the wrong content"
 
     def heal(self):
         def is_whole():
@@ -183,6 +197,7 @@ class JoinedChaos:
             print(time.strftime("%T"), fault, machine, flush=True)
             getattr(self, f"fault_{fault}")(machine)
             self.heal()
+            self.check_bundles()
             for machine in self.machines:
                 used = usage(machine)
                 print(f"  {machine}:", *(f"{name} {value}" for name, value in used.items()), flush=True)

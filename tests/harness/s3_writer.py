@@ -34,8 +34,11 @@ class Writer(threading.Thread):
         self.counts = collections.Counter()
         self.violations = []
 
+    def key_for(self, name):
+        return name
+
     def run(self):
-        keys = [f"{self.name}/{number}" for number in range(self.KEYS)]
+        keys = [self.key_for(f"{self.name}/{number}") for number in range(self.KEYS)]
         while not self.stop.wait(self.PAUSE_SECONDS):
             number = min(self.rng.randrange(self.KEYS), self.rng.randrange(self.KEYS))
             action = self.rng.choices((self.put, self.check, self.delete, self.upload), self.WEIGHTS)[0]
@@ -47,7 +50,7 @@ class Writer(threading.Thread):
                     self.counts["unavailable"] += 1
             # Some keys are retired, so that their objects live through all later faults.
             if keys[number] in self.uncertain or self.rng.random() < 0.01:
-                keys[number] += "+"
+                keys[number] = self.key_for(keys[number] + "+")
 
     def change(self, key, data, request):
         self.acknowledged.setdefault(key, None)

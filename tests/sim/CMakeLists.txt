@@ -11,7 +11,7 @@ ballast_test(chunk_sim_test LABEL sim
     chunk_sim_test.cc chunk_workload.cc chunk_world.cc chunk_zone_checker.cc order_checker.cc raft_group.cc
     chunk_container_checker.cc container_view.cc sim_chunk_server.cc sim_chunk_sources.cc sim_process.cc
     chunk_liveness_checker.cc chunk_stripe_checker.cc chunk_stripe_faults.cc chunk_stripe_workload.cc
-    reference_code.cc stripe_sim_test.cc
+    chunk_bundle_checker.cc reference_code.cc stripe_sim_test.cc
   ALONE claim_sim_test.cc sim_master.cc
   DEPS client_logic sim_groups chunkserver_control common_raft_driver raft_shim_for_tests common_retry
        test_support)

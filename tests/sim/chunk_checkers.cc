@@ -88,6 +88,7 @@ std::vector<ChunkChecker::Place> ChunkChecker::OnCommit(size_t group, RaftIndex 
   if (const auto broken = log_.Apply(group, index, command); !broken.empty()) Violate(broken);
   CheckHeldBack();
   CheckNewStripes();
+  CheckBundleChanges();
   std::vector<Place> fresh;
   std::map<Place, absl::Duration> trims;
   log_.ForEachShard([&](const master::Shard& shard) {
@@ -264,6 +265,7 @@ void ChunkChecker::Examine(DiskId id, ChunkHandle handle) {
   const bool sound = !disk.lost && (HasSoundFile(disk, handle) || SoundRecords(disk, handle) > 0);
   if (it->second.stripe.has_value()) ExamineFragment(id, handle, it->second, sound);
   if (sound) {
+    OnSoundPiece(id, handle, it->second);
     it->second.sound.insert(id);
     it->second.rotten.erase(id);
   } else if (it->second.sound.erase(id) > 0) {
@@ -306,6 +308,7 @@ bool ChunkChecker::IsDoomed(ChunkHandle handle) const {
 }
 
 void ChunkChecker::CheckNotLost(ChunkHandle handle, const Chunk& chunk) {
+  if (const auto bundle = BundleOf(handle)) return CheckMembersNotLost(handle.shard(), *bundle);
   const bool lost = IsFragment(chunk) ? !IsDecodable(*chunk.stripe) : chunk.sound.empty();
   if (lost && chunk.acked && Needed(handle, chunk)) {
     Violate(absl::StrCat("I1: chunk ", handle.ToString(), " cannot be restored from the disks"));
@@ -413,7 +416,7 @@ void ChunkChecker::CheckRemoval(DiskId id, ChunkHandle handle) {
     Violate(absl::StrCat("I2: ", name, " is removed with ", others, " others, to keep are ",
                          trim->keep, "; ", Describe(handle, chunk)));
   }
-  const size_t wanted = std::min<size_t>(log_.FindChunk(handle)->wanted_replicas(), chunk.acked_on);
+  const size_t wanted = std::min<size_t>(WantedOf(handle), chunk.acked_on);
   if (calm_ && static_cast<size_t>(others) < wanted) {
     Violate(absl::StrCat("I2: ", name, " is removed with ", others,
                          " others though nothing went wrong, wanted are ", wanted));
@@ -426,6 +429,7 @@ bool ChunkChecker::MayDestroy(DiskId disk, ChunkHandle handle) const {
     return true;
   }
   if (IsFragment(it->second)) return MayDestroyFragments(disk, *it->second.stripe, handle);
+  if (BundleOf(handle).has_value()) return MayDestroyPiece(disk, handle, /*whole_disk=*/false);
   const bool matters =
       Needed(handle, it->second) || (it->second.server_acked && log_.IsReferenced(handle));
   if (!matters) {
@@ -440,6 +444,7 @@ bool ChunkChecker::MayDestroy(DiskId disk) const {
   const absl::Duration known = sim_.SteadyNow().SinceOrigin() + kLossIsKnown;
   return std::all_of(chunks_.begin(), chunks_.end(), [&](const auto& entry) {
     if (IsFragment(entry.second)) return MayDestroyFragments(disk, *entry.second.stripe, {});
+    if (BundleOf(entry.first)) return MayDestroyPiece(disk, entry.first, /*whole_disk=*/true);
     const bool told_in_time = known < entry.second.held_back.value_or(absl::ZeroDuration());
     return told_in_time || MayDestroy(disk, entry.first);
   });
@@ -552,16 +557,16 @@ std::string ChunkChecker::Unfinished() const {
     const auto unseen = std::count_if(disks_.begin(), disks_.end(), [h = handle](const auto& disk) {
       return !disk->lost && disk->unseen.contains(h);
     });
-    if (chunk.sound.size() + static_cast<size_t>(unseen) < record->wanted_replicas() &&
+    if (chunk.sound.size() + static_cast<size_t>(unseen) < WantedOf(handle) &&
         CouldHaveOneMore(handle, chunk)) {
       add("chunk ", handle.ToString(), " has ", chunk.sound.size(), " replicas, wanted are ",
-          record->wanted_replicas());
+          WantedOf(handle));
     }
     for (size_t id = 0; id < disks_.size(); ++id) {
       const Disk& disk = *disks_[id];
       const bool noticed = !disk.lost && !chunk.sound.contains(static_cast<DiskId>(id)) &&
                            !disk.unseen.contains(handle);
-      if (noticed && unseen == 0 && chunk.sound.size() >= record->wanted_replicas() &&
+      if (noticed && unseen == 0 && chunk.sound.size() >= WantedOf(handle) &&
           lying.contains({id, handle})) {
         add("chunk ", handle.ToString(), " lies damaged on server ", disk.server.value());
       }

@@ -53,6 +53,12 @@ using DiskId = size_t;
 //       and no handle is reserved
 //   spread  no fragment is sent to a server that has held a sibling since the stripe was logged
 //
+// For bundles:
+//
+//   I1  each live member is sound or k pieces are, also when the bundle is formed or dissolved
+//   I3  logged parity has the bytes that the format defines
+//   I7  in the end none is draining, each has the policy's parity, and pieces are spread like fragments
+//
 // Bytes that the faults destroyed are on the faults' account: MayDestroy says what they may. A
 // replica that they took counts for I2 only where somebody could know no better: if its server was
 // told to read it after the trim was logged and before the fault; and until some time after the
@@ -148,6 +154,8 @@ class ChunkChecker {
   }
   // The fragments of each logged stripe that has parity.
   std::vector<std::vector<ChunkHandle>> LoggedStripes() const;
+  // The pieces of each logged bundle.
+  std::vector<std::vector<ChunkHandle>> LoggedBundles() const;
 
   // --- liveness ---
   // A master process began; `running` is its own running time.
@@ -177,6 +185,9 @@ class ChunkChecker {
     uint64_t stripes_written = 0;
     uint64_t conversions = 0;  // to another profile
     uint64_t rebuilds = 0;     // of fragments without a sound replica
+    uint64_t bundles_formed = 0;
+    uint64_t bundles_dissolved = 0;
+    uint64_t pieces_rebuilt = 0;
   };
   const Counts& counts() const { return counts_; }
 
@@ -271,6 +282,18 @@ class ChunkChecker {
   // True if at most m fragments are lost without those on this disk, or without `only` there.
   bool MayDestroyFragments(DiskId disk, ChunkHandle first, std::optional<ChunkHandle> only) const;
 
+  std::optional<master::Bundle> BundleOf(ChunkHandle piece) const;
+  // Of a logged chunk, not counting what a draining bundle has yet to copy.
+  uint32_t WantedOf(ChunkHandle handle) const;
+  void AddParity(ChunkHandle handle, const v1::Command::Derivation& derivation);
+  // Before `chunk.sound` gets the disk.
+  void OnSoundPiece(DiskId disk, ChunkHandle handle, const Chunk& chunk);
+  void CheckBundleChanges();
+  void CheckNewBundle(ShardId shard, const master::Bundle& bundle);
+  void CheckMembersNotLost(ShardId shard, const master::Bundle& bundle);
+  // MayDestroy for a piece of a bundle, alone or with all others on the disk.
+  bool MayDestroyPiece(DiskId disk, ChunkHandle piece, bool whole_disk) const;
+
   SimScheduler& sim_;
   const uint64_t seed_;
   CommittedLogs log_;
@@ -294,6 +317,8 @@ class ChunkChecker {
   // By Stripe::whole. Attempts to convert a chunk share them.
   std::map<std::pair<const std::string*, ErasureProfile>, std::vector<Bytes>> encodings_;
   std::function<void(ChunkHandle, DiskId)> on_derived_;
+  std::map<ChunkHandle, master::Bundle> bundles_;  // as of the last commit, by first parity
+  std::set<ChunkHandle> awaited_parity_;           // ordered, and not yet stored
   bool old_folder_ = false;
   bool calm_ = true;
   Counts counts_;

@@ -70,6 +70,7 @@ ChunkCluster::ChunkCluster(uint64_t seed, const Profile& profile)
              .masters = master_addresses_,
              .cluster_id = kCluster,
              .stripes = profile.stripes,
+             .bundles = profile.bundles,
              .master_at = [this](const std::string& address) -> SimMaster* {
                for (const MasterSlot& slot : masters_) {
                  if (slot.place.address == address) {
@@ -355,8 +356,13 @@ bool ChunkCluster::AllQuiet() const {
 void ChunkCluster::ReadEverything() {
   for (const auto& client : clients_) {
     std::optional<std::string> missing;
-    client->ReadAll([&](std::string problems) { missing = std::move(problems); });
-    RunUntil([&] { return missing.has_value(); }, absl::Minutes(1));
+    // These servers serve no views, so a damaged member is readable only once it has been rebuilt.
+    const int tries_max = checker_.LoggedBundles().empty() ? 1 : 5;
+    for (int tries = 0; tries < tries_max && missing != ""; ++tries) {
+      if (std::exchange(missing, std::nullopt).has_value()) RunFor(absl::Seconds(20));
+      client->ReadAll([&](std::string problems) { missing = std::move(problems); });
+      if (!RunUntil([&] { return missing.has_value(); }, absl::Minutes(1))) break;
+    }
     if (missing != "" && violation().empty()) {
       checker_.Violate(absl::StrCat("I7: not readable: ", missing.value_or("no answer")));
     }

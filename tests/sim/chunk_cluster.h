@@ -49,6 +49,7 @@ class ChunkCluster {
     size_t zones = 3;       // servers are dealt to them in turn
     bool stripes = false;   // clients also write chunks that are long enough to be coded
     uint32_t replicas = 3;  // a write requires one fewer
+    bool bundles = false;   // with stripes: only small chunks instead, which live longer
   };
 
   ChunkCluster(uint64_t seed, const Profile& profile);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The part of the checker that is about erasure-coded chunks.
 #include <algorithm>
+#include <iterator>
 
 #include "absl/strings/str_cat.h"
 #include "services/chunkserver/core/chunk_format.h"
@@ -42,6 +43,13 @@ std::string PolicyBreach(const master::ProtectionPolicy& policy, const master::S
     const ErasureProfile profile = chunk.length_bytes() < kCodedChunkBytesMin
                                        ? ErasureProfile()
                                        : policy.ProfileFor(object.key(), rule);
+    if (const auto bundle = shard.chunks().bundles().Of(sequence)) {
+      const ErasureProfile goal = policy.ProfileFor(object.key(), rule);
+      if (bundle->profile.parity != goal.parity) {
+        absl::StrAppend(&out, "\n  ", object.key(), " is in a bundle of ",
+                        bundle->profile.ToString(), ", the policy says ", goal.ToString());
+      }
+    }
     const uint32_t replicas = shard.chunks().Find(layout.first)->wanted_replicas();
     if (layout.profile != profile || replicas != (profile.coded() ? 1 : rule.wanted)) {
       absl::StrAppend(&out, "\n  chunk ", ChunkHandle(shard.id(), sequence).ToString(), " of ",
@@ -84,6 +92,7 @@ void ChunkChecker::OnCopyOrder(DiskId disk, ChunkHandle handle,
                                const v1::Command::Replicate& order) {
   const v1::Command::Derivation& derivation = order.derivation();
   if (derivation.check_only()) return;
+  if (derivation.has_bundle()) return AddParity(handle, derivation);
   if (order.has_derivation()) {
     const ChunkHandle first(handle.value() - derivation.index());
     if (!stripes_.contains(first)) {
@@ -246,7 +255,12 @@ std::string ChunkChecker::Unprotected(const v1::Settings& settings,
       return true;
     });
   });
-  for (const std::vector<ChunkHandle>& fragments : LoggedStripes()) {
+  for (const auto& [name, bundle] : bundles_) {
+    if (bundle.draining) absl::StrAppend(&out, "\n  bundle ", name.ToString(), " is draining");
+  }
+  std::vector<std::vector<ChunkHandle>> sets = LoggedStripes();
+  std::ranges::move(LoggedBundles(), std::back_inserter(sets));
+  for (const std::vector<ChunkHandle>& fragments : sets) {
     const auto add = [&](const auto&... what) {
       absl::StrAppend(&out, "\n  stripe ", fragments.front().ToString(), " has ", what...);
     };
@@ -254,8 +268,10 @@ std::string ChunkChecker::Unprotected(const v1::Settings& settings,
     for (const auto& [zone, ids] : by_zone) {
       size_t in_zone = 0;
       for (const DiskId id : ids) {
-        const auto held = static_cast<size_t>(std::ranges::count_if(
-            fragments, [&](ChunkHandle handle) { return Holds(*disks_[id], handle); }));
+        const auto held =
+            static_cast<size_t>(std::ranges::count_if(fragments, [&](ChunkHandle handle) {
+              return Holds(*disks_[id], handle) || disks_[id]->unseen.contains(handle);
+            }));
         if (held > 1) add(held, " fragments on server ", disks_[id]->server.value());
         in_zone += held;
       }

@@ -49,7 +49,7 @@ void ChunkFaults::NextStripeFault() {
   Later(absl::Milliseconds(cluster_.rng().Between(500, 5000)), [this] {
     if (!active_) return;
     const uint64_t dice = cluster_.rng().Below(10);
-    if (dice < 3) {
+    if (dice < (cluster_.profile().bundles ? 1u : 3u)) {
       ChangeProtectionAtRandom(cluster_);
       Did("protection changed");
     } else if (dice < 9) {
@@ -75,7 +75,9 @@ bool ChunkFaults::RotIfAllowed(DiskId disk, ChunkHandle handle) {
 
 void ChunkFaults::RotSomeStripe() {
   Rng& rng = cluster_.rng();
-  const std::vector<std::vector<ChunkHandle>> stripes = cluster_.checker().LoggedStripes();
+  const std::vector<std::vector<ChunkHandle>> stripes = cluster_.profile().bundles
+                                                            ? cluster_.checker().LoggedBundles()
+                                                            : cluster_.checker().LoggedStripes();
   if (stripes.empty()) return;
   const std::vector<ChunkHandle>& fragments = stripes[rng.Below(stripes.size())];
   for (uint64_t left = rng.Between(1, 2); left > 0; --left) {

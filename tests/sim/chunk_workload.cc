@@ -13,7 +13,6 @@
 namespace ballast::testing {
 namespace {
 
-constexpr size_t kKeysPerClient = 5;
 constexpr int kTriesMax = 12;
 constexpr int kChunkTriesMax = 4;
 constexpr absl::Duration kCallTimeout = absl::Milliseconds(1500);
@@ -212,7 +211,8 @@ void SimClient::Next() {
 }
 
 std::string SimClient::SomeKey(size_t client) {
-  return absl::StrCat("client", client, "/key", world_.rng().Below(kKeysPerClient));
+  const size_t keys = world_.bundles ? 24 : 5;
+  return absl::StrCat("client", client, "/key", world_.rng().Below(keys));
 }
 
 std::string SimClient::SomeBytes(uint64_t length) {
@@ -227,7 +227,7 @@ void SimClient::StartPut() {
   Rng& rng = world_.rng();
   put->key = SomeKey(number_);
   put->slow = rng.OneIn(world_.stripes ? 40 : 12);
-  const bool large = world_.stripes && rng.OneIn(2);
+  const bool large = world_.stripes && !world_.bundles && rng.OneIn(2);
   put->encodes = large && rng.OneIn(2);
   const uint64_t count = large ? 2 : rng.Between(1, 3);
   const uint64_t length = large          ? SomeCodedLength()

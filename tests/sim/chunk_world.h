@@ -57,6 +57,7 @@ struct ChunkWorld {
   const std::vector<std::vector<std::string>>& masters;  // addresses, of groups 1, 2, ...
   std::string cluster_id;
   bool stripes = false;  // ChunkCluster::Profile
+  bool bundles = false;  // likewise
   // The process that listens at an address now; null if none does.
   std::function<SimMaster*(const std::string& address)> master_at;
   std::function<SimChunkServer*(const std::string& address)> server_at;

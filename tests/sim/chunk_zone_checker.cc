@@ -25,7 +25,7 @@ std::string ChunkChecker::Unspread(const std::map<DiskId, std::string>& zones) c
     }
     const uint64_t room = 2 * (chunk.bytes->size() + chunkserver::kChunkPrefixBytes);
     for (const auto& [id, zone] : zones) {
-      if (used.size() < record->wanted_replicas() && !used.contains(zone) && !disks_[id]->lost &&
+      if (used.size() < WantedOf(handle) && !used.contains(zone) && !disks_[id]->lost &&
           FreeBytes(*disks_[id]) > room) {
         return absl::StrCat("\n  chunk ", handle.ToString(), " is in ", used.size(),
                             " zones, although there is room in ", zone, " on server ",

@@ -73,6 +73,9 @@ class ClaimRun {
       protection.set_failures(cluster_.profile().replicas - 1);
       protection.set_mode(v1::ERASURE_MODE_AUTO);
       cluster_.shardctl().SetProtection(protection);
+      if (!cluster_.profile().bundles) return;
+      const auto formed = [this] { return cluster_.checker().counts().bundles_formed >= 3; };
+      EXPECT_TRUE(cluster_.RunUntil(formed, absl::Minutes(2)));
     } else if (rng().OneIn(2)) {
       const size_t added = cluster_.AddServer();
       cluster_.RunFor(absl::Seconds(2));
@@ -162,7 +165,8 @@ void DestroyWhatIsClaimed(size_t machines, size_t disks_each) {
     profile.heartbeat_ms = 5000;
     profile.capacity_bytes = MiB(256);
     profile.packs = seed % 2 == 0;
-    profile.stripes = profile.servers == 6 && seed % 8 == 5;
+    profile.bundles = profile.servers == 6 && seed % 8 == 6;
+    profile.stripes = profile.bundles || (profile.servers == 6 && seed % 8 == 5);
     ClaimRun run(seed, profile);
     losses += run.Run() > 0 ? 1 : 0;
     ASSERT_EQ(run.violation(), "") << "again: BALLAST_SIM_SEEDS=" << seed;

@@ -21,14 +21,21 @@ std::string ReferenceFragment(absl::string_view chunk, ErasureProfile profile, u
   const size_t share = (chunk.size() + profile.data - 1) / profile.data;
   const size_t piece = (share + 4095) / 4096 * 4096;
   if (index < profile.data) return std::string(chunk.substr(index * piece, piece));
-  std::string parity(piece, '\0');
-  for (uint32_t column = 0; column < profile.data; ++column) {
+  std::vector<absl::string_view> data(profile.data);
+  for (uint32_t i = 0; i < profile.data; ++i) data[i] = chunk.substr(i * piece, piece);
+  return ReferenceParity(data, piece, index);
+}
+
+std::string ReferenceParity(const std::vector<absl::string_view>& data, size_t bytes,
+                            uint32_t index) {
+  std::string parity(bytes, '\0');
+  for (uint32_t column = 0; column < data.size(); ++column) {
     std::array<char, 256> quotients{};
     for (uint32_t quotient = 0; quotient < 256; ++quotient) {
       quotients[FieldProduct(quotient, index ^ column)] = static_cast<char>(quotient);
     }
     char* out = parity.data();
-    for (const char byte : chunk.substr(column * piece, piece)) {
+    for (const char byte : data[column]) {
       *out++ ^= quotients[static_cast<uint8_t>(byte)];
     }
   }

@@ -43,7 +43,7 @@ class StripeSimTest : public ::testing::Test {
                         ::testing::UnitTest::GetInstance()->current_test_info()->name(), "'");
   }
 
-  static void RunUnderFaults(uint64_t seeds, bool real_logs, size_t groups) {
+  static void RunUnderFaults(uint64_t seeds, bool real_logs, size_t groups, bool bundles = false) {
     const auto [first, last] = StripeSeeds(seeds);
     std::map<std::string, uint64_t> total;
     for (uint64_t seed = first; seed <= last; ++seed) {
@@ -55,13 +55,14 @@ class StripeSimTest : public ::testing::Test {
       profile.real_logs = real_logs;
       profile.shards = static_cast<uint32_t>(rng.Between(1, 4));
       profile.surplus_hold_intervals = rng.OneIn(3) ? 60 : 4;
-      profile.packs = seed % 3 == 1;
+      profile.packs = bundles ? seed % 3 != 0 : seed % 3 == 1;
+      profile.bundles = bundles;
       ChunkCluster cluster(seed, profile);
       const ChunkChecker::Counts& counts = cluster.checker().counts();
       ChangeProtectionAtRandom(cluster);
       cluster.StartClients();
       cluster.StartMoving();
-      cluster.RunFor(absl::Seconds(10));
+      cluster.RunFor(absl::Seconds(bundles ? 20 : 10));
       total["conversions under faults"] -= counts.conversions;
       ChunkFaults faults(cluster, /*harsh=*/seed % 2 == 0);
       faults.Start();
@@ -75,19 +76,24 @@ class StripeSimTest : public ::testing::Test {
       total["stripes written"] += counts.stripes_written;
       total["conversions"] += counts.conversions;
       total["rebuilds"] += counts.rebuilds;
+      total["bundles formed"] += counts.bundles_formed;
+      total["bundles dissolved"] += counts.bundles_dissolved;
+      total["pieces rebuilt"] += counts.pieces_rebuilt;
       total["shards migrated"] += cluster.checker().log().migrations();
       for (const auto& [kind, count] : faults.done()) total[kind] += count;
     }
     std::cout << "seeds " << first << ".." << last << ":\n";
     for (const auto& [kind, count] : total) std::cout << "  " << count << " x " << kind << "\n";
     if (last - first + 1 < seeds) return;  // a single run may lack any of these
-    for (const char* kind : {"stripes written", "conversions under faults", "rebuilds"}) {
+    const auto of_stripes = {"stripes written", "conversions under faults", "rebuilds"};
+    const auto of_bundles = {"bundles formed", "bundles dissolved", "pieces rebuilt"};
+    for (const char* kind : bundles ? of_bundles : of_stripes) {
       EXPECT_GT(total[kind], 0u) << kind;
     }
     EXPECT_GE(total["shards migrated"], (groups - 1) * seeds);
   }
 
-  // Leaves the cluster at rest, with at least two stripes of this profile.
+  // Leaves the cluster at rest, with at least two stripes or bundles of this profile.
   static void Fill(ChunkCluster& cluster, ErasureProfile profile) {
     v1::Protection protection;
     protection.set_failures(profile.parity);
@@ -95,13 +101,17 @@ class StripeSimTest : public ::testing::Test {
     profile.CopyTo(protection);
     cluster.shardctl().SetProtection(protection);
     for (size_t i = 0; i < cluster.profile().clients; ++i) cluster.client(i).FollowPolicyOnly();
-    for (int round = 0; round < 10 && cluster.checker().LoggedStripes().size() < 2; ++round) {
+    const auto count = [&cluster] {
+      const ChunkChecker& checker = cluster.checker();
+      return (cluster.profile().bundles ? checker.LoggedBundles() : checker.LoggedStripes()).size();
+    };
+    for (int round = 0; round < 10 && count() < 2; ++round) {
       cluster.StartClients();
       cluster.RunFor(absl::Seconds(8));
       cluster.Converge();
     }
     ASSERT_EQ(cluster.violation(), "");
-    ASSERT_GE(cluster.checker().LoggedStripes().size(), 2u);
+    ASSERT_GE(count(), 2u);
     cluster.checker().OnFault();
   }
 
@@ -132,6 +142,42 @@ TEST_F(StripeSimTest, KeepsItsPromisesWhileShardsMigrate) {
 
 TEST_F(StripeSimTest, KeepsItsPromisesOnRealLogs) {
   RunUnderFaults(/*seeds=*/Scaled(2, 4), /*real_logs=*/true, /*groups=*/1);
+}
+
+TEST_F(StripeSimTest, KeepsItsPromisesWithBundles) {
+  RunUnderFaults(/*seeds=*/Scaled(4, 20), /*real_logs=*/false, /*groups=*/1, /*bundles=*/true);
+}
+
+TEST_F(StripeSimTest, KeepsItsPromisesWithBundlesWhileShardsMigrate) {
+  RunUnderFaults(/*seeds=*/Scaled(3, 10), /*real_logs=*/true, /*groups=*/2, /*bundles=*/true);
+}
+
+// Two disks are replaced at once. Then a drain leaves too few disks, so it must shorten the bundles.
+TEST_F(StripeSimTest, KeepsItsPromisesWithBundlesWhileDisksAreReplacedAndRemoved) {
+  const auto [first, last] = StripeSeeds(1);
+  for (uint64_t seed = first; seed <= last; ++seed) {
+    ChunkCluster::Profile profile = CodedProfile(6, 8);
+    profile.shards = 1;
+    profile.bundles = profile.packs = true;
+    ChunkCluster cluster(seed, profile);
+    ASSERT_NO_FATAL_FAILURE(Fill(cluster, {4, 2})) << Again(seed);
+    ChunkChecker& checker = cluster.checker();
+    for (const size_t server : {0, 1}) {
+      cluster.AddServer();
+      cluster.LoseServer(server);
+    }
+    cluster.RunFor(absl::Seconds(25));
+    cluster.Converge();
+    cluster.SetDraining(2, true);
+    Await(cluster, "the drain does not end", absl::Minutes(10),
+          [&] { return checker.ChunksOn(cluster.disk_id(2)).empty(); });
+    cluster.LoseServer(2);
+    Await(cluster, "no shorter bundle is formed", absl::Minutes(10),
+          [&] { return !checker.LoggedBundles().empty(); });
+    cluster.Converge();
+    ASSERT_EQ(cluster.violation(), "") << Again(seed);
+    EXPECT_GT(checker.counts().pieces_rebuilt, 0u) << Again(seed);
+  }
 }
 
 // The stripe has k+m files throughout, and the surplus one is not trimmed in this time.

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Loses and damages up to two disks of ballastd at once, while S3 clients use large objects and the protection
-changes so often that conversions keep running.
+"""Loses and damages up to two disks of ballastd at once, while S3 clients use large and small objects and the
+protection changes so often that conversions and bundling keep running.
 
 Every acknowledged byte must be readable during and after each fault, and full redundancy must return."""
 
@@ -15,6 +15,7 @@ import threading
 import time
 import unittest
 
+from bundle_samples import bundle_samples, is_compressed_member, key_in_shard
 from chunk_replicas import replicas
 from cluster_case import CALL_SECONDS
 from disk_case import KEY, SECRET, empty, flip_bit
@@ -34,6 +35,16 @@ class LargeWriter(Writer):
     SIZES = (70_000, MIB - 1, MIB, MIB + 1, 2 * MIB + 4097, 3 * MIB, 4 * MIB + 1, 9 * MIB + 77)
     WEIGHTS = (50, 40, 6, 4)
     PAUSE_SECONDS = 0.5
+
+
+class SmallWriter(Writer):
+    KEYS = 60
+    SIZES = (20_000, 20_000, 70_000)
+    WEIGHTS = (40, 55, 5, 0)
+    PAUSE_SECONDS = 0.2
+
+    def key_for(self, name):
+        return key_in_shard(BUCKET, name, shard=1)
 
 
 class ErasureChaos(ErasureCase):
@@ -126,6 +137,9 @@ class ErasureChaos(ErasureCase):
                 pass
         self.wait_until(redundant, "full redundancy")
 
+    def has_bundles(self):
+        return any(is_compressed_member(self.query("stat", f"{BUCKET}/{key}")) for key in bundle_samples(BUCKET))
+
     def forget_replaced_disks(self):
         servers = self.query("servers")
         newest = {server["name"]: server for server in sorted(servers, key=lambda server: server["server_index"])}
@@ -140,10 +154,14 @@ class ErasureChaos(ErasureCase):
         self.ballast("settings", "--grace", "20s", "--rebalance-mbps-total", "20")
         for number in range(8):
             self.write(f"constant/{number}", (number + 1) * MIB + number)
+        for key, data in bundle_samples(BUCKET).items():
+            self.objects[key] = data
+            self.client.put_object(Bucket=BUCKET, Key=key, Body=data)
+        self.wait_until(self.has_bundles, "small objects are compressed and bundled")
         self.writers = [LargeWriter(self.s3(KEY, SECRET), f"writer{number}", self.seed) for number in range(2)]
+        self.writers.append(SmallWriter(self.s3(KEY, SECRET), "small", self.seed))
         changer = threading.Thread(target=self.change_protection, daemon=True)
         self.addCleanup(self.finished.set)
-        changer.start()
         for writer in self.writers:
             writer.start()
             self.addCleanup(writer.stop.set)
@@ -157,7 +175,10 @@ class ErasureChaos(ErasureCase):
             state = self.query("protection")
             print(f"chaos: {fault.__name__} {' '.join(disk.name for disk in disks)}; stored as "
                   f"{', '.join(state['layouts'])}{'; converting' if state['converting'] else ''}", flush=True)
-            self.counts.update({"faults": 1, "faults during a conversion": state["converting"]})
+            self.counts.update({"faults": 1, "faults during a conversion": state["converting"],
+                                "faults with bundles": self.has_bundles()})
+            if self.counts["faults"] == 1:
+                changer.start()
             fault(disks)
             self.settle()
             self.forget_replaced_disks()
@@ -179,10 +200,12 @@ class ErasureChaos(ErasureCase):
         self.ballast("protection", BUCKET, "--inherit")
         self.ballast("protection", "--erasure", "4+2")
         self.await_layout("4+2")
+        self.wait_until(self.has_bundles, "small objects are bundled again")
         self.await_clean_fsck()
         self.verify()
         self.kill()
         self.assertGreater(self.counts["put"], 0)
+        self.assertGreater(self.counts["faults with bundles"], 0)
         self.assertGreater(self.counts["chunks converted"], 0)
         print(f"chaos: nothing lost on {self.disk_count} disks: {dict(self.counts)}", flush=True)
 

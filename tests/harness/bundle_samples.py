@@ -1,0 +1,25 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Small objects that a store compresses and bundles. Keys at random rarely share a shard, as members must."""
+
+import itertools
+import random
+
+import xxhash
+
+SHARDS = 256
+
+
+def key_in_shard(bucket, prefix, shard=0):
+    keys = (f"{prefix}-{number}" for number in itertools.count())
+    return next(key for key in keys if xxhash.xxh64_intdigest(f"{bucket}/{key}") % SHARDS == shard)
+
+
+def bundle_samples(bucket, count=8):
+    """Contents by key."""
+    return {key_in_shard(bucket, f"bundled/{number}"): random.Random(number).randbytes(20_000).hex().encode()
+            for number in range(count)}
+
+
+def is_compressed_member(stat):
+    """Takes the output of `ballast stat --json`."""
+    return stat.get("layouts") == ["bundle"] and "compressed_bytes" in stat
