@@ -112,6 +112,7 @@ nav:
           - internals/protocols/replication.md
           - internals/protocols/delivery.md
           - internals/protocols/stripes.md
+          - internals/protocols/chunk_views.md
           - internals/protocols/moves.md
           - internals/protocols/healing.md
           - internals/protocols/shard_migration.md
@@ -130,6 +131,7 @@ nav:
           - internals/formats/event_queue.md
           - internals/formats/shared_rules.md
           - internals/formats/spare_draft.md
+          - internals/formats/bundle.md
           - internals/formats/auxiliary_table.md
           - internals/formats/identity_records.md
           - internals/formats/master_folder.md

@@ -124,6 +124,7 @@ std::string GroupDirectoryName(uint32_t group) {
 absl::StatusOr<DiskSurvey> SurveyDisks(FileSystem& fs, const std::vector<std::string>& paths,
                                        const format::Header& backup, bool lock) {
   DiskSurvey survey;
+  survey.cluster_id = backup.cluster_id();
   for (const std::string& path : paths) {
     Disk& disk = survey.disks.emplace_back();
     disk.path = path;

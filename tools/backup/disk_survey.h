@@ -32,6 +32,7 @@ struct DiskSurvey {
   ChunkInventory chunks;
   uint64_t highest_fence = 0;  // configuration part, over all shards
   std::vector<std::unique_ptr<FileLock>> locks;
+  std::string cluster_id = {};
 };
 
 // Reads what the disks hold. With `lock`, no server can start on them while the result lives.

@@ -38,13 +38,13 @@ constexpr absl::Duration kClockSkewMax = absl::Minutes(5);
 constexpr FeatureLevel kRebasedLevel = 1;
 
 // The chunks that cannot be read from the disks in any layout.
-std::set<uint64_t> MissingChunks(FileSystem& fs, const DiskSurvey& survey,
+std::set<uint64_t> MissingChunks(ConvertedChunks& search, const DiskSurvey& survey,
                                  const master::Shard& shard) {
   const std::map<uint64_t, master::LostChunk> lost =
       master::FindLostChunks(shard.chunks(), 1, ChunkHandle::kSequenceMax, [&](uint64_t sequence) {
         return survey.chunks.Count(shard.id(), sequence - 1, sequence) > 0;
       });
-  const std::set<uint64_t> converted = FindConvertedChunks(fs, survey, shard, lost);
+  const std::set<uint64_t> converted = search.Find(shard, lost);
   std::set<uint64_t> missing;
   for (const auto& [sequence, chunk] : lost) {
     if (!converted.contains(sequence)) missing.insert(sequence);
@@ -53,11 +53,11 @@ std::set<uint64_t> MissingChunks(FileSystem& fs, const DiskSurvey& survey,
 }
 
 // `survey` is null if the disks say nothing about the chunks.
-void ReportShard(FileSystem& fs, const master::Shard& shard, const DiskSurvey* survey,
+void ReportShard(ConvertedChunks& search, const master::Shard& shard, const DiskSurvey* survey,
                  RestoreReport& report) {
   const ChunkInventory* const chunks = survey == nullptr ? nullptr : &survey->chunks;
   const std::set<uint64_t> missing =
-      survey == nullptr ? std::set<uint64_t>() : MissingChunks(fs, *survey, shard);
+      survey == nullptr ? std::set<uint64_t>() : MissingChunks(search, *survey, shard);
   const auto present = [&](const master::Run& run) {
     return missing.lower_bound(run.first) == missing.lower_bound(run.end());
   };
@@ -304,8 +304,9 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   const bool compare = !options.separate && !options.disks.empty();
   RestoreReport report;
   std::optional<client::SealedSecret> sample;
+  ConvertedChunks search(fs, survey);
   const auto visit = [&](const master::Shard& shard) {
-    ReportShard(fs, shard, compare ? &survey : nullptr, report);
+    ReportShard(search, shard, compare ? &survey : nullptr, report);
     if (!sample.has_value()) sample = FindSample(shard);
   };
   ASSIGN_OR_RETURN(const BackupContents contents, VerifyBackup(backup, visit));

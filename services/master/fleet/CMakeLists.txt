@@ -1,6 +1,7 @@
 # Pure: what chunk servers say of themselves and hold; who lives, who may get replicas.
 ballast_library(master_fleet
   SOURCES
+    bundle_placement.cc
     copyset_placement.cc
     copysets.cc
     fleet.cc

@@ -2,11 +2,15 @@
 ballast_library(master_leader
   SOURCES
     batch_call.cc
+    bundle_drainer.cc
+    bundle_former.cc
+    bundle_loop.cc
     census_queue.cc
     change_feed.cc
     command_sender.cc
     conversion_loop.cc
     policy_tracker.cc
+    parity_adoption.cc
     stripe_adoption.cc
     stripe_info.cc
     stripe_scrub.cc
@@ -15,6 +19,7 @@ ballast_library(master_leader
     default_replicas_loop.cc
     expiry_loop.cc
     explanations.cc
+    chunk_locations.cc
     chunk_owners.cc
     fsck.cc
     headroom_keeper.cc
@@ -37,6 +42,7 @@ ballast_library(master_leader
     space_reclaimer.cc
     spare_drafts.cc
     target_reservations.cc
+    write_placement.cc
     write_replies.cc
   ALONE propose_all.cc
   DEPS master_maintenance common_env)

@@ -222,6 +222,7 @@ void CopyDriver::OnCommandResult(ServerIndex server, const v1::CommandResult& re
   const absl::Status status = StatusOf(result);
   scheduler.OnResult(server, result.command_id(), status, result.bytes());
   leader_.conversions.OnCommandResult(server, result.command_id(), status);
+  leader_.bundles.OnCommandResult(server, result.command_id(), status);
   if (command.has_value() && command->kind == CommandKind::kVerify) {
     if (status.ok()) {
       leader_.fleet.replicas.OnVerified(server, command->handle);
@@ -276,6 +277,7 @@ void CopyDriver::Step() {
   }
   if (!effects.finished.empty()) {
     step_.Soon();  // others may begin
+    leader_.bundles.OnReport();
   }
 }
 
@@ -290,6 +292,7 @@ void CopyDriver::SendReplicate(const CopyEffects::Replicate& order) {
   replicate.set_total_share_ppm(order.share_ppm);
   if (const std::optional<ChunkStatus> chunk = leader_.fleet.FindChunk(task.handle)) {
     replicate.set_deferrable(task.purpose == CopyPurpose::kRepair && chunk->copies_at_hand() > 1);
+    replicate.set_uses_reserve(chunk->may_use_reserve() || leader_.bundles.IsForming(task.handle));
   }
   if (order.rebuilds) {
     *replicate.mutable_derivation() =

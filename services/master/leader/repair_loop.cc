@@ -327,6 +327,7 @@ RepairQueue::Verdict RepairLoop::Take(ChunkHandle handle) {
   const ChunkNeed need =
       chunk.has_value() ? Assess(leader_.fleet.Servers(), *chunk).need : ChunkNeed::kNone;
   if (need == ChunkNeed::kNone || need == ChunkNeed::kLost) return RepairQueue::Verdict::kTaken;
+  if (leader_.parity_adoption.Holds(*chunk)) return RepairQueue::Verdict::kBlocked;
   if (need != ChunkNeed::kCopy && leader_.fleet.replicas.HasChunksAbove(handle.shard())) {
     return Block(handle, absl::FailedPreconditionError(kMetadataMayBeOld), absl::ZeroDuration());
   }

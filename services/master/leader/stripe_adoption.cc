@@ -2,6 +2,7 @@
 #include "services/master/leader/stripe_adoption.h"
 
 #include "common/base/log.h"
+#include "common/types/bundle.h"
 #include "common/types/stripe.h"
 #include "services/master/leader/leader.h"
 #include "services/master/leader/propose_all.h"
@@ -38,37 +39,43 @@ void StripeAdoption::Tick() {
   Step();
 }
 
-std::map<uint64_t, LostChunk> StripeAdoption::FindLost(ShardId shard, uint64_t begin,
+std::map<uint64_t, LostChunk> StripeAdoption::FindLost(ShardId shard, bool small, uint64_t begin,
                                                        uint64_t end) {
   const ChunkTable* const table = leader_.catalog().chunks(shard);
   if (table == nullptr) return {};
-  // By reports, because the log still names the servers of the backup's time. Small chunks are skipped.
+  // By reports, because the log still names the servers of the backup's time.
   std::map<uint64_t, LostChunk> lost = FindLostChunks(*table, begin, end, [&](uint64_t sequence) {
-    if (table->Get(sequence)->length_bytes() < kFragmentBytesMin) return true;
+    const uint32_t length = table->Get(sequence)->length_bytes();
+    if (small ? length > kBundlePieceBytesMax : length < kFragmentBytesMin) return true;
     const std::optional<ChunkStatus> piece = leader_.fleet.FindChunk(ChunkHandle(shard, sequence));
     return piece.has_value() && piece->counting() > 0;
   });
-  std::erase_if(lost, [](const auto& chunk) {
-    return chunk.second.facts.length_bytes < kCodedChunkBytesMin;
+  std::erase_if(lost, [small](const auto& chunk) {
+    return (chunk.second.facts.length_bytes < kCodedChunkBytesMin) != small;
   });
   return lost;
 }
 
 bool StripeAdoption::MayBeNeeded(ShardId shard, uint32_t length_bytes) {
-  if (length_bytes < kFragmentBytesMin) return false;
+  return (length_bytes >= kFragmentBytesMin && HasLost(shard, /*small=*/false)) ||
+         (length_bytes <= kBundlePieceBytesMax &&
+          (HasLost(shard, /*small=*/true) || leader_.parity_adoption.MayNeedParity(shard)));
+}
+
+bool StripeAdoption::HasLost(ShardId shard, bool small) {
   if (!leader_.fleet.IsSettled(shard)) return true;
   const uint64_t transitions = leader_.fleet.liveness.transition_count();
-  if (const auto known = scans_.find(shard); known != scans_.end()) {
+  if (const auto known = scans_.find({shard, small}); known != scans_.end()) {
     const Scan& scan = known->second;
     if (scan.lost.has_value()) {
-      if (!FindLost(shard, *scan.lost, *scan.lost + 1).empty()) return true;
+      if (!FindLost(shard, small, *scan.lost, *scan.lost + 1).empty()) return true;
     } else if (scan.transitions == transitions && leader_.Now() < scan.valid_until) {
       return false;
     }
   }
-  const std::map<uint64_t, LostChunk> lost = FindLost(shard);
-  scans_[shard] = {lost.empty() ? std::nullopt : std::optional(lost.begin()->first),
-                   leader_.Now() + leader_.fleet.liveness.limits().interval, transitions};
+  const std::map<uint64_t, LostChunk> lost = FindLost(shard, small);
+  scans_[{shard, small}] = {lost.empty() ? std::nullopt : std::optional(lost.begin()->first),
+                            leader_.Now() + leader_.fleet.liveness.limits().interval, transitions};
   return !lost.empty();
 }
 

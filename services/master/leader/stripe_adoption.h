@@ -49,9 +49,10 @@ class StripeAdoption {
   void Step();
   // False if there is no further shard in this round.
   bool BeginNext();
-  // Of the chunks that are long enough to have been converted, with sequences in [begin, end).
-  std::map<uint64_t, LostChunk> FindLost(ShardId shard, uint64_t begin = 0,
+  // Of the chunks with sequences in [begin, end) that are long enough for a stripe, or with `small` too short.
+  std::map<uint64_t, LostChunk> FindLost(ShardId shard, bool small = false, uint64_t begin = 0,
                                          uint64_t end = ChunkHandle::kSequenceMax);
+  bool HasLost(ShardId shard, bool small);
   void Finish();
 
   Leader& leader_;
@@ -60,7 +61,7 @@ class StripeAdoption {
   std::optional<ShardId> next_;  // where the round goes on; none: it has ended
   // The liveness transitions and the digest of quarantined replicas at the start of the round.
   std::optional<std::pair<uint64_t, uint64_t>> round_;
-  std::map<ShardId, Scan> scans_;  // a cache for MayBeNeeded
+  std::map<std::pair<ShardId, bool>, Scan> scans_;  // a cache for HasLost
   LaterRun step_;
   Lifetime life_;
 };

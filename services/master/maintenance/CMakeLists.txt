@@ -2,6 +2,11 @@
 ballast_library(master_maintenance
   SOURCES
     balance_goal.cc
+    bundle_drain_queue.cc
+    bundle_finder.cc
+    bundle_grouping.cc
+    bundle_pace.cc
+    bundle_planner.cc
     chunk_strength.cc
     chunk_tally.cc
     command_ledger.cc
@@ -24,6 +29,7 @@ ballast_library(master_maintenance
     removal_check.cc
     repair_planner.cc
     repair_queue.cc
+    stray_bundles.cc
     stripe_search.cc
     trim_planner.cc
     utilisation.cc

@@ -160,6 +160,13 @@ std::map<uint64_t, LostChunk> FindLostChunks(const ChunkTable& table, uint64_t b
   std::map<uint64_t, LostChunk> lost;
   table.ForEachChunk(begin, end, [&](uint64_t at, const ChunkRecord& record) {
     if (table.ChunkOfFragment(at).has_value()) return;
+    if (const std::optional<Bundle> bundle = table.bundles().Of(at)) {
+      if (!bundle->IsLiveMember(bundle->IndexOf(at)) || is_stored(at)) return;
+      uint32_t pieces = 0;
+      for (uint32_t i = 0; i < bundle->piece_count(); ++i)
+        pieces += is_stored(bundle->piece(i)) ? 1 : 0;
+      if (pieces >= bundle->profile.data) return;
+    }
     const StripeLayout layout = record.stripe().value_or(StripeLayout{at, {}});
     uint32_t stored = 0;
     for (uint64_t sequence = layout.first; sequence < layout.end(); ++sequence) {

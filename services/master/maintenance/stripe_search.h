@@ -22,7 +22,8 @@ struct LostChunk {
   uint64_t first_fragment = 0;  // of its present layout; 0: it has replicas
 };
 
-// The chunks with sequences in [begin, end) that have no replica, or too few fragments to be decoded.
+// The chunks with sequences in [begin, end) that have no replica, and cannot be decoded from a stripe or
+// bundle. Parity chunks and dead members are not included.
 // `is_stored` takes the sequence of a replicated chunk or of a fragment.
 std::map<uint64_t, LostChunk> FindLostChunks(const ChunkTable& table, uint64_t begin, uint64_t end,
                                              absl::FunctionRef<bool(uint64_t)> is_stored);

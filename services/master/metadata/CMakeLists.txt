@@ -4,6 +4,9 @@ ballast_library(master_metadata
     as_of_reads.cc
     auxiliary_table.cc
     bucket_rules.cc
+    bundle_codec.cc
+    bundle_table.cc
+    chunk_import.cc
     chunk_record.cc
     chunk_table.cc
     commands.cc
@@ -42,6 +45,7 @@ ballast_library(master_metadata
     results.cc
     session_table.cc
     shard.cc
+    shard_bundles.cc
     shard_events.cc
     shard_export.cc
     shard_image.cc

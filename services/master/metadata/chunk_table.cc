@@ -49,13 +49,27 @@ struct ChunkTable::State {
     });
   }
 
+  std::optional<ChunkContent> ContentOf(uint64_t sequence) {
+    const PackedMap::Cursor at = contents.LowerBound(sequence);
+    if (at.key() != sequence) return std::nullopt;
+    const uint64_t packed = PackedMap::NumberOf(at.value());
+    return ChunkContent{static_cast<uint32_t>(packed >> 32), Crc32c{static_cast<uint32_t>(packed)}};
+  }
+
   RecordPages pages;
   StripeTable stripes;
+  BundleTable bundles;
+  PackedMap contents;  // length << 32 | checksum
   PackedMap heat_epochs;  // by sequence / kPageRecords, for the pages with any heat
   std::vector<ChunkCut*> cuts;
 };
 
 ChunkTable::ChunkTable() : state_(std::make_shared<State>()) {}
+
+size_t ChunkTable::chunk_count() const {
+  const BundleTable::Counts& bundled = bundles().counts();
+  return size_ - fragment_count_ - bundled.parity_chunks - bundled.dead_members;
+}
 
 void ChunkTable::Visit(const RecordQuery& query, RecordVisitor visitor) const {
   state_->Visit(query, visitor);
@@ -125,6 +139,13 @@ bool ChunkTable::Erase(uint64_t sequence) {
   length_sum_ -= record.length_bytes();
   CountLayout(record, -1);
   --size_;
+  if (const std::optional<ChunkContent> content = ContentOf(sequence)) {
+    for (ChunkCut* const cut : state_->cuts) {
+      if (cut->kept_.contains(sequence)) cut->kept_contents_.try_emplace(sequence, *content);
+    }
+    compression_saved_bytes_ -= content->length_bytes - record.length_bytes();
+    state_->contents.Erase(sequence);
+  }
   // No walk will come to an empty page and let its heat decay.
   const uint64_t page = sequence / kPageRecords;
   if (state_->heat_epochs.LowerBound(page).key() == page &&
@@ -175,6 +196,69 @@ void ChunkTable::ClearStripe(uint64_t sequence) {
   length_sum_ += record.length_bytes();
   fragment_count_ -= stripe.profile.fragments();
   --coded_count_;
+}
+
+std::optional<ChunkContent> ChunkTable::ContentOf(uint64_t sequence) const {
+  return state_->ContentOf(sequence);
+}
+
+ChunkContent ChunkTable::ContentOf(uint64_t sequence, const ChunkRecord& record) const {
+  return ContentOf(sequence).value_or(ChunkContent{record.length_bytes(), record.crc32c()});
+}
+
+void ChunkTable::SetContent(uint64_t sequence, ChunkContent content) {
+  const auto record = GetChunk(sequence);
+  CHECK(record.has_value() && content.length_bytes > record->length_bytes()) << " sequence " << sequence;
+  compression_saved_bytes_ += content.length_bytes - record->length_bytes();
+  state_->contents.PutNumber(sequence, uint64_t{content.length_bytes} << 32 | content.crc32c.value);
+}
+
+const BundleTable& ChunkTable::bundles() const { return state_->bundles; }
+
+void ChunkTable::SetBundle(const Bundle& bundle) {
+  CHECK(bundle.profile.coded() && bundle.members.size() == bundle.profile.data);
+  if (const std::optional<Bundle> before = KeepBundle(bundle.first_parity)) CountBundle(*before, -1);
+  state_->bundles.Put(bundle);
+  CountBundle(bundle, 1);
+}
+
+void ChunkTable::ClearBundle(uint64_t first_parity) {
+  const std::optional<Bundle> bundle = KeepBundle(first_parity);
+  CHECK(bundle.has_value()) << " sequence " << first_parity;
+  CountBundle(*bundle, -1);
+  state_->bundles.Erase(*bundle);
+}
+
+std::optional<Bundle> ChunkTable::KeepBundle(uint64_t first_parity) {
+  std::optional<Bundle> bundle = bundles().Of(first_parity);
+  for (ChunkCut* const cut : state_->cuts) {
+    if (first_parity >= cut->next_parity_ && first_parity < cut->end_) {
+      cut->kept_bundles_.try_emplace(first_parity, bundle);
+    }
+  }
+  return bundle;
+}
+
+void ChunkTable::CountBundle(const Bundle& bundle, int change) {
+  BundleTable::Counts& counts = state_->bundles.counts_;
+  counts.bundles += change;
+  counts.draining += bundle.draining ? change : 0;
+  for (uint32_t i = 0; i < bundle.piece_count(); ++i) {
+    const ChunkRecord* const record = state_->pages.Find(bundle.piece(i));
+    CHECK(record != nullptr) << " sequence " << bundle.piece(i);
+    const auto count = [&](uint64_t& chunks, uint64_t& bytes) {
+      chunks += change;
+      bytes += uint64_t{record->length_bytes()} * change;
+    };
+    if (bundle.IsLiveMember(i)) {
+      count(counts.live_members, counts.live_bytes);
+    } else if (i < bundle.profile.data) {
+      count(counts.dead_members, counts.dead_bytes);
+    } else {
+      count(counts.parity_chunks, counts.parity_bytes);
+      CountLayout(*record, -change);  // its trailer can make it long enough for a stripe
+    }
+  }
 }
 
 void ChunkTable::CountLayout(const ChunkRecord& record, int change) {
@@ -258,6 +342,7 @@ void ChunkTable::SetWanted(uint64_t begin, uint64_t end, uint32_t wanted_replica
 }
 
 bool ChunkTable::Mark(uint64_t sequence) {
+  if (bundles().Owns(sequence)) return false;
   bool marked = false;
   state_->VisitOne(sequence, {.coded = true, .fragments = false, .writes = true},
                    [&marked](ChunkRecord& record) {
@@ -277,7 +362,7 @@ void ChunkTable::ClearMarks() {
 
 size_t ChunkTable::memory_bytes() const {
   return state_->pages.memory_bytes() + state_->stripes.memory_bytes() +
-         state_->heat_epochs.memory_bytes();
+         state_->heat_epochs.memory_bytes() + state_->bundles.memory_bytes() + state_->contents.memory_bytes();
 }
 
 void ChunkTable::Keep(uint64_t sequence, const ChunkRecord& before) {
@@ -315,7 +400,29 @@ bool ChunkCut::ReadNext(absl::FunctionRef<void(uint64_t, const ChunkRecord&)> re
                 });
   read_kept(next_);
   kept_.erase(kept_.begin(), kept);
+  kept_contents_.erase(kept_contents_.begin(), kept_contents_.lower_bound(next_));
   return true;
+}
+
+std::optional<ChunkContent> ChunkCut::ContentOf(uint64_t sequence) const {
+  const auto kept = kept_contents_.find(sequence);
+  if (kept != kept_contents_.end()) return kept->second;
+  return state_->ContentOf(sequence);
+}
+
+std::optional<Bundle> ChunkCut::ReadBundle() {
+  while (true) {
+    std::optional<Bundle> bundle = state_->bundles.FirstFrom(next_parity_);
+    uint64_t first = bundle.has_value() ? bundle->first_parity : end_;
+    if (const auto kept = kept_bundles_.begin(); kept != kept_bundles_.end() && kept->first <= first) {
+      first = kept->first;
+      bundle = std::move(kept->second);
+      kept_bundles_.erase(kept);
+    }
+    if (first >= end_) return std::nullopt;
+    next_parity_ = first + 1;
+    if (bundle.has_value()) return bundle;
+  }
 }
 
 }  // namespace ballast::master

@@ -30,6 +30,10 @@ struct ChunkContent {
   uint32_t length_bytes = 0;
   Crc32c crc32c;
   friend bool operator==(const ChunkContent&, const ChunkContent&) = default;
+
+  bool IsValidFor(uint32_t stored_bytes) const {
+    return stored_bytes > 0 && length_bytes > stored_bytes && length_bytes <= kChunkBytesMax;
+  }
 };
 
 // The sealed chunks of one shard, by sequence: replicated ones in RecordPages, coded ones in a StripeTable.

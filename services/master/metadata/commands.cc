@@ -220,6 +220,8 @@ mlog::Command ToCommand(ShardId shard, const v1::SealChunksRequest& request) {
     out.set_position(chunk.position());
     out.set_length_bytes(chunk.length_bytes());
     out.set_crc32c(chunk.crc32c());
+    out.set_content_bytes(chunk.content().length_bytes());
+    out.set_content_crc32c(chunk.content().crc32c());
     *out.mutable_server_indexes() = chunk.server_indexes();
     if (chunk.has_stripe()) *out.mutable_stripe() = ToSealed(chunk.stripe());
   }

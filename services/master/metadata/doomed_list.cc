@@ -118,9 +118,20 @@ mlog::Doomed DoomedList::ToProto(const DoomedEntry& entry) {
 }
 
 std::optional<uint64_t> DiskBytesOf(const DoomedEntry& entry, const ChunkTable& table) {
-  const auto stripe = table.GetChunk(entry.chunks.front().first)->stripe();
-  if (!stripe.has_value() || !stripe->profile.coded()) return std::nullopt;
-  return entry.size_bytes * stripe->profile.fragments() / stripe->profile.data;
+  const uint64_t first = entry.chunks.front().first;
+  const std::optional<Bundle> bundle = table.bundles().Of(first);
+  const ErasureProfile profile =
+      bundle ? bundle->profile : table.GetChunk(first)->stripe().value_or(StripeLayout()).profile;
+  uint64_t saved = 0;
+  const auto add_saved = [&](uint64_t sequence, const ChunkRecord& record) {
+    saved += table.ContentOf(sequence, record).length_bytes - record.length_bytes();
+  };
+  for (const Run& run : entry.chunks) {
+    if (table.compression_saved_bytes() > 0) table.ForEachChunk(run.first, run.end(), add_saved);
+  }
+  const uint64_t stored = entry.size_bytes - saved;
+  if (profile.coded()) return stored * profile.fragments() / profile.data;
+  return saved == 0 ? std::nullopt : std::optional(stored * entry.wanted_replicas);
 }
 
 bool DoomedList::Import(const mlog::Doomed& proto, uint64_t last_generation, ChunkTable& table) {
@@ -150,8 +161,9 @@ bool DoomedList::Import(const mlog::Doomed& proto, uint64_t last_generation, Chu
     count += run.count();
     if (count > kChunksPerObjectMax) return false;
     for (uint64_t i = 0; i < run.count(); ++i) {
-      if (!table.Mark(run.first_sequence() + i)) return false;
-      bytes += table.GetChunk(run.first_sequence() + i)->length_bytes();
+      const uint64_t sequence = run.first_sequence() + i;
+      if (!table.Mark(sequence)) return false;
+      bytes += table.ContentOf(sequence, *table.GetChunk(sequence)).length_bytes;
     }
     entry.chunks.push_back({run.first_sequence(), run.count()});
   }

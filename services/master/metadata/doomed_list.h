@@ -41,7 +41,7 @@ struct DoomedEntry {
   bool restorable() const { return !removing && undo != mlog::Doomed::UNDO_UNSPECIFIED; }
 };
 
-// DoomedEntry::disk_bytes, judged by the entry's first chunk.
+// DoomedEntry::disk_bytes, with the layout of the entry's first chunk.
 std::optional<uint64_t> DiskBytesOf(const DoomedEntry& entry, const ChunkTable& table);
 
 // The doomed chunks of one shard, ordered by (due time, generation). They count as referenced, and

@@ -65,8 +65,8 @@ void Draft::Seal(uint64_t position, uint64_t sequence, const ChunkTable& table) 
 void Draft::ExtendPrefix(uint64_t sequence, const ChunkTable& table) {
   const auto chunk = table.GetChunk(sequence);
   CHECK(chunk.has_value()) << " sequence " << sequence;
-  const uint32_t length = chunk->length_bytes();
-  prefix_crc32c_ = ConcatCrc32c(prefix_crc32c_, chunk->crc32c(), length);
+  const auto [length, crc32c] = table.ContentOf(sequence, *chunk);
+  prefix_crc32c_ = ConcatCrc32c(prefix_crc32c_, crc32c, length);
   prefix_bytes_ += length;
   if (!prefix_.empty() && prefix_.back().run.end() == sequence) {
     ++prefix_.back().run.count;

@@ -108,10 +108,12 @@ std::vector<MasterMachine::ChunkView> MasterMachine::ViewChunks(const Shard& sha
   uint64_t position = 0;
   uint64_t offset = 0;
   const auto view = [&](uint64_t sequence, const ChunkRecord& record) {
-    const uint64_t end = offset + record.length_bytes();
+    const std::optional<ChunkContent> content = shard.chunks().ContentOf(sequence);
+    const uint64_t end = offset + (content ? content->length_bytes : record.length_bytes());
     if (first.offset_bytes.has_value() ? *first.offset_bytes < end : first.position <= position) {
       const auto copy = std::make_shared<const ChunkRecord>(record);
-      views.push_back({ChunkHandle(shard.id(), sequence), position, offset, copy.get(), copy});
+      views.push_back(
+          {ChunkHandle(shard.id(), sequence), position, offset, copy.get(), copy, content});
     }
     ++position;
     offset = end;

@@ -87,4 +87,15 @@ class PackedMap {
   int64_t compact_credit_ = 0;  // in entries
 };
 
+// The distance between two keys, with its sign in the lowest bit.
+inline uint64_t LinkBetween(uint64_t from, uint64_t to) {
+  return to > from ? (to - from) << 1 : (from - to) << 1 | 1;
+}
+inline uint64_t FollowLink(uint64_t from, uint64_t link) {
+  return (link & 1) == 0 ? from + (link >> 1) : from - (link >> 1);
+}
+inline uint64_t FollowLink(uint64_t from, absl::Span<const uint8_t> link) {
+  return FollowLink(from, PackedMap::NumberOf(link));
+}
+
 }  // namespace ballast::master

@@ -352,6 +352,9 @@ absl::Status Check(const v1::SealChunksRequest& request) {
     if (static_cast<size_t>(chunk.server_indexes_size()) > kReplicasMax) {
       return InvalidArgument("chunks.server_indexes must be up to 5 different servers");
     }
+    if (chunk.has_content() && chunk.content().length_bytes() == 0) {
+      return InvalidArgument("chunks.content.length_bytes is 0");
+    }
     if (chunk.has_stripe()) RETURN_IF_ERROR(CheckFragments(chunk));
   }
   return absl::OkStatus();
@@ -450,8 +453,8 @@ void FillInfo(const ObjectRecord& object, v1::ObjectInfo& info) {
 void FillInfo(const MasterMachine::ChunkView& chunk, v1::ChunkInfo& info) {
   info.set_handle(chunk.handle.value());
   info.set_position(chunk.position);
-  info.set_length_bytes(chunk.record->length_bytes());
-  info.set_crc32c(chunk.record->crc32c().value);
+  info.set_length_bytes(chunk.content ? chunk.content->length_bytes : chunk.record->length_bytes());
+  info.set_crc32c((chunk.content ? chunk.content->crc32c : chunk.record->crc32c()).value);
   info.set_offset_bytes(chunk.offset_bytes);
 }
 

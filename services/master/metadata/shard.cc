@@ -183,6 +183,12 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
       return {};
     case mlog::Command::kConvertChunk:
       return ConvertChunk(command.convert_chunk());
+    case mlog::Command::kFormBundle:
+      return FormBundle(command.form_bundle());
+    case mlog::Command::kDrainBundle:
+      return DrainBundle(command.drain_bundle().first_parity());
+    case mlog::Command::kDissolveBundle:
+      return DissolveBundle(command.dissolve_bundle().first_parity());
     case mlog::Command::kSkipHandles:
       return SkipHandles(ChunkHandle(command.skip_handles().seen_handle()));
     case mlog::Command::kApplyConfiguration:
@@ -267,6 +273,7 @@ void Shard::Doom(const ObjectRecord& object, uint64_t grace_ms, uint64_t now_ms,
 }
 
 void Shard::EraseChunk(uint64_t sequence) {
+  if (MarkMemberDead(sequence)) return;
   EraseFragments(sequence);
   if (observer_ != nullptr) {
     const auto record = chunks_.Get(sequence);

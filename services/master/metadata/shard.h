@@ -39,6 +39,7 @@ namespace ballast::master {
 // Invariants (import proves them of foreign bytes):
 //  * every chunk of the chunk table belongs to exactly one object, version, draft or doomed entry, and
 //    every chunk these name is in the table; every fragment belongs to exactly one chunk;
+//    parity chunks and dead members belong to exactly one bundle, which has a live member;
 //  * a key has at most one null entry; its newest entry is its object, or else a delete marker;
 //  * handles, drafts, sessions and generations come from counters that never go back, so none is
 //  ever
@@ -219,6 +220,7 @@ class Shard {
   class Importer;
   class Reading;
   class Reconciler;
+  friend class ChunkImport;
 
   std::unique_ptr<ShardPieces> BeginPieces(const ImageStamp& stamp, bool with_tables) const;
   // By TableKind.
@@ -341,7 +343,10 @@ class Shard {
   mlog::Result ReserveHandles(const mlog::Command::ReserveHandles& op);
   mlog::Result ConvertChunk(const mlog::Command::ConvertChunk& op);
   // False, and nothing changes, unless all of the run is quarantined and unused.
-  bool TakeFromQuarantine(Run run);
+  // `with_next` also releases the handle after it.
+  bool TakeFromQuarantine(Run run, bool with_next);
+  // Ends the reservation that begins with this run. False if there is none.
+  bool TakeReservation(Run run);
   // For a chunk that the draft has not sealed yet. Adds the fragments' handles to `handles`.
   absl::Status CheckSealedStripe(const Draft& draft, const mlog::SealedChunk& chunk,
                                  std::set<uint64_t>& handles) const;
@@ -349,6 +354,16 @@ class Shard {
   void AddFragments(uint64_t sequence, const mlog::SealedStripe& stripe);
   // Does nothing to a chunk without fragments.
   void EraseFragments(uint64_t sequence);
+  // shard_bundles.cc
+  mlog::Result FormBundle(const mlog::Command::FormBundle& op);
+  mlog::Result DrainBundle(uint64_t first_parity);
+  mlog::Result DissolveBundle(uint64_t first_parity);
+  // These two also insert and erase its parity and dead members.
+  void AddBundle(const Bundle& bundle, const mlog::Command::FormBundle& op);
+  void EndBundle(const Bundle& bundle);
+  void TrimAllBut(uint64_t sequence, ServerIndex keeper);
+  // False if the chunk is in no bundle.
+  bool MarkMemberDead(uint64_t sequence);
   // shard_uploads.cc
   mlog::Result BeginUpload(const mlog::Command::BeginUpload& op, uint64_t now_ms);
   mlog::Result FinishPart(const mlog::Command::FinishPart& op, uint64_t now_ms);

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
-#include <limits>
-#include <queue>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -11,12 +9,12 @@
 #include "common/types/inline_records.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
+#include "services/master/metadata/chunk_import.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/history_import.h"
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/shard.h"
 #include "services/master/metadata/shard_reading.h"
-#include "services/master/metadata/stripe_codec.h"
 
 // A shard's image: import of bytes that nobody vouches for.
 
@@ -26,11 +24,11 @@ namespace {
 // Records come in ascending rank.
 int RankOf(int kind) {
   using Record = mlog::ImageRecord;
-  static constexpr int kOrder[] = {Record::kShardHeader, Record::kObject,     Record::kVersion,
-                                   Record::kAuxiliary,   Record::kChunkPage,  Record::kDraft,
-                                   Record::kDoomed,      Record::kTrim,       Record::kSession,
-                                   Record::kBucketRules, Record::kEvent,      Record::kUndoState,
-                                   Record::kTargetState, Record::kEventQueue, Record::kReceived};
+  static constexpr int kOrder[] = {
+      Record::kShardHeader, Record::kObject,      Record::kVersion,     Record::kAuxiliary,
+      Record::kChunkPage,   Record::kBundle,      Record::kDraft,       Record::kDoomed,
+      Record::kTrim,        Record::kSession,     Record::kBucketRules, Record::kEvent,
+      Record::kUndoState,   Record::kTargetState, Record::kEventQueue,  Record::kReceived};
   return static_cast<int>(std::find(std::begin(kOrder), std::end(kOrder), kind) - kOrder);
 }
 
@@ -68,10 +66,6 @@ class Shard::Importer {
   bool ImportObject(const mlog::Object& proto, bool in_history);
   // Whether a version may follow the entries that have been imported.
   bool FollowsInHistory(const mlog::Object& proto) const;
-  bool ImportPage(const mlog::ChunkPage& page);
-  // Joins coded chunks and their fragments as soon as both have been read, since they then take less
-  // memory: those whose fragments are below `end`.
-  bool LinkStripes(uint64_t end = std::numeric_limits<uint64_t>::max());
   bool ImportTrim(const mlog::TrimRecord& proto);
   bool ImportRecord(const mlog::ImageRecord& record);
   // A counter's id of this shard that has been given out.
@@ -88,21 +82,14 @@ class Shard::Importer {
     return absl::DataLossError(absl::StrCat("image of shard ", shard_.id_.value(), ": ", what));
   }
 
-  struct EndsLater {
-    bool operator()(const CodedChunk& a, const CodedChunk& b) const {
-      return a.layout.end() > b.layout.end();
-    }
-  };
-
   Shard& shard_;
   const bool of_checkpoint_;
   // Of the objects that are not inline, so that they need not be read again: size and number of runs.
   std::vector<std::pair<uint64_t, size_t>> chunked_;
   Runs runs_;
-  std::priority_queue<CodedChunk, std::vector<CodedChunk>, EndsLater> stripes_;  // not linked yet
+  ChunkImport chunks_{shard_};
   ObjectFacts last_;  // of the latest object; its memory is used again
   HistoryImport history_;
-  uint64_t next_sequence_ = 1;
   uint64_t received_bytes_ = 0;
   int last_case_ = mlog::ImageRecord::kShardHeader;
 };
@@ -228,78 +215,6 @@ bool Shard::Importer::ImportObject(const mlog::Object& proto, bool in_history) {
   return true;
 }
 
-bool Shard::Importer::ImportPage(const mlog::ChunkPage& page) {
-  const int count = page.length_bytes_size();
-  const uint64_t first = page.first_sequence();
-  if (count == 0 || static_cast<size_t>(count) > kChunkPageMax || first < next_sequence_ ||
-      first > shard_.allocated_mark_ ||
-      static_cast<uint64_t>(count) - 1 > shard_.allocated_mark_ - first ||
-      page.crc32c_size() != count || page.wanted_replicas_size() != count ||
-      page.server_count_size() != count) {
-    return false;
-  }
-  int at = 0;  // in server_indexes
-  for (int i = 0; i < count; ++i) {
-    const ChunkFacts facts{page.length_bytes(i), Crc32c{page.crc32c(i)}, page.wanted_replicas(i)};
-    const uint32_t server_count = page.server_count(i);
-    if (server_count > kReplicasMax ||
-        server_count > static_cast<uint32_t>(page.server_indexes_size() - at)) {
-      return false;
-    }
-    if (facts.length_bytes == 0) {
-      if (server_count != 0) return false;
-      continue;
-    }
-    if (facts.length_bytes > kChunkBytesMax || facts.wanted_replicas == 0 ||
-        facts.wanted_replicas > kReplicasMax) {
-      return false;
-    }
-    ServerList servers;
-    for (uint32_t k = 0; k < server_count; ++k) {
-      const ServerIndex server(page.server_indexes(at++));
-      if (server.value() == 0 || server.value() > kServerIndexMax ||
-          (!servers.empty() && servers.back() >= server)) {
-        return false;
-      }
-      servers.push_back(server);
-    }
-    if (shard_.IsReserved(first + i)) return false;
-    shard_.chunks_.Insert(first + i, facts, servers);
-  }
-  next_sequence_ = first + count;
-  uint64_t next_coded = first;
-  for (const mlog::ChunkPage::Coded& coded : page.coded()) {
-    const auto chunk = shard_.chunks_.Get(coded.sequence());
-    if (!chunk || coded.sequence() < next_coded || chunk->CountWith(0) > 0) return false;
-    next_coded = coded.sequence() + 1;
-    const std::optional<StripeLayout> stripe = ParseLayout(coded.layout(), chunk->length_bytes());
-    if (!stripe.has_value()) return false;
-    stripes_.push({coded.sequence(), *stripe});
-  }
-  return at == page.server_indexes_size() && LinkStripes(next_sequence_);
-}
-
-bool Shard::Importer::LinkStripes(uint64_t end) {
-  ChunkTable& table = shard_.chunks_;
-  for (; !stripes_.empty() && stripes_.top().layout.end() <= end; stripes_.pop()) {
-    const auto [sequence, stripe] = stripes_.top();
-    const ChunkRecord chunk = *table.Get(sequence);
-    if (table.ChunkOfFragment(sequence).has_value()) return false;
-    const StripeGeometry geometry{stripe.profile, chunk.length_bytes()};
-    for (uint32_t i = 0; i < stripe.profile.fragments(); ++i) {
-      const auto fragment = table.Get(stripe.first + i);
-      if (!fragment || stripe.first + i == sequence || table.ChunkOfFragment(stripe.first + i) ||
-          fragment->length_bytes() != geometry.FragmentBytes(i) ||
-          fragment->wanted_replicas() != (stripe.profile.coded() ? 1 : chunk.wanted_replicas())) {
-        return false;
-      }
-    }
-    table.SetStripe(sequence, stripe);
-  }
-  table.Shrink();
-  return true;
-}
-
 bool Shard::Importer::ImportTrim(const mlog::TrimRecord& proto) {
   const ChunkHandle handle(proto.handle());
   const ServerIndex server(proto.server_index());
@@ -335,7 +250,9 @@ bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
     case mlog::ImageRecord::kTargetState:
       return HistoryImport::ImportTarget(record.target_state(), shard_.targets_);
     case mlog::ImageRecord::kChunkPage:
-      return ImportPage(record.chunk_page());
+      return chunks_.ImportPage(record.chunk_page());
+    case mlog::ImageRecord::kBundle:
+      return chunks_.ImportBundle(record.bundle());
     case mlog::ImageRecord::kDraft:
       return IsIssued(record.draft().draft_id(), shard_.last_draft_) &&
              (record.draft().spare() || shard_.CheckKey(record.draft().key()).ok()) &&
@@ -359,7 +276,9 @@ bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
 
 absl::Status Shard::Importer::Import(const mlog::ImageRecord& record) {
   const int kind = record.record_case();
-  if (!record.has_chunk_page() && !LinkStripes()) return Damaged("a stripe is inconsistent");
+  if (!record.has_chunk_page() && !chunks_.LinkStripes()) {
+    return Damaged("a stripe is inconsistent");
+  }
   if (RankOf(kind) < RankOf(last_case_) || !ImportRecord(record)) {
     return absl::DataLossError(
         absl::StrCat("image of shard ", shard_.id_.value(), ": bad record of kind ", kind));
@@ -373,7 +292,8 @@ bool Shard::Importer::ClaimChunks(absl::Span<const Run> runs, uint64_t size_byte
   for (const Run& run : runs) {
     for (uint64_t i = 0; i < run.count; ++i) {
       if (!shard_.chunks_.Mark(run.first + i)) return false;
-      bytes += shard_.chunks_.GetChunk(run.first + i)->length_bytes();
+      const ChunkRecord record = *shard_.chunks_.GetChunk(run.first + i);
+      bytes += shard_.chunks_.ContentOf(run.first + i, record).length_bytes;
     }
   }
   return bytes == size_bytes;
@@ -407,7 +327,7 @@ absl::Status Shard::Importer::AdoptTables() {
 }
 
 absl::Status Shard::Importer::Finish() {
-  if (!LinkStripes()) return Damaged("a stripe is inconsistent");
+  if (!chunks_.LinkStripes()) return Damaged("a stripe is inconsistent");
   RETURN_IF_ERROR(of_checkpoint_ ? AdoptTables() : CheckOwners());
   if (!HistoryImport::MatchesRules(shard_.targets_, shard_.rules_.Replicated()) ||
       (!of_checkpoint_ &&
@@ -452,7 +372,7 @@ absl::Status Shard::Reading::Take() {
     return absl::OkStatus();
   }
   has_times_ = !record_.has_object() && !record_.has_version() && !record_.has_auxiliary() &&
-               !record_.has_chunk_page();
+               !record_.has_chunk_page() && !record_.has_bundle();
   return has_times_ ? absl::OkStatus() : importer_->Import(record_);
 }
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "common/base/status_macros.h"
 #include "common/types/limits.h"
+#include "services/master/metadata/bundle_codec.h"
 #include "services/master/metadata/object_codec.h"
 #include "services/master/metadata/stripe_codec.h"
 
@@ -144,7 +145,12 @@ absl::Status ShardPieces::Fill(size_t bytes, store::BlockingRead* pending) {
           AppendChunk(sequence, chunk);
         })) {
       FlushPage();
-      chunks_.reset();
+      if (const std::optional<Bundle> bundle = chunks_->ReadBundle()) {
+        *record.mutable_bundle() = ToLogged(*bundle);
+        writer_.Append(record);
+      } else {
+        chunks_.reset();
+      }
     }
   }
   while (has_room() && !sections_.empty()) {
@@ -186,6 +192,13 @@ void ShardPieces::AppendChunk(uint64_t sequence, const ChunkRecord& chunk) {
   page.add_wanted_replicas(chunk.wanted_replicas());
   page.add_server_count(static_cast<uint32_t>(servers.size()));
   for (ServerIndex server : servers) page.add_server_indexes(server.value());
+  const std::optional<ChunkContent> content = chunks_->ContentOf(sequence);
+  if (content.has_value() || !page.content_bytes().empty()) {
+    page.mutable_content_bytes()->Resize(page.length_bytes_size() - 1, 0);
+    page.mutable_content_crc32c()->Resize(page.length_bytes_size() - 1, 0);
+    page.add_content_bytes(content ? content->length_bytes : 0);
+    page.add_content_crc32c(content ? content->crc32c.value : 0);
+  }
   if (const std::optional<StripeLayout> stripe = chunk.stripe()) {
     mlog::ChunkPage::Coded& coded = *page.add_coded();
     coded.set_sequence(sequence);

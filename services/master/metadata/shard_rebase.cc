@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/types/buckets.h"
+#include "common/types/view_handle.h"
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/shard.h"
 
@@ -20,7 +21,7 @@ constexpr absl::Time kCounterEpoch = absl::FromUnixSeconds(1'735'689'600);  // 2
 constexpr uint64_t kCountsPerMs = 64;
 
 constexpr uint64_t kSkip = Shard::kSkippedHandles;
-constexpr uint64_t kCounterMax = ChunkHandle::kSequenceMax - 256 * kSkip;
+constexpr uint64_t kCounterMax = kViewBit - 256 * kSkip;
 
 uint64_t AdvanceCounter(uint64_t known, absl::Time now) {
   const auto ms = static_cast<uint64_t>(

@@ -197,11 +197,12 @@ class Shard::Reconciler {
     facts.modified_unix_ms = unix_ms_;
     facts.replica_source = mlog::REPLICA_SOURCE_DEFAULT;
     for (const uint64_t sequence : sequences) {
-      const ChunkFacts chunk = shard_.chunks_.GetChunk(sequence)->facts();
+      const ChunkRecord record = *shard_.chunks_.GetChunk(sequence);
+      const ChunkContent chunk = shard_.chunks_.ContentOf(sequence, record);
       AppendRun(facts.chunks, {sequence, 1});
       facts.size_bytes += chunk.length_bytes;
       facts.crc32c = ConcatCrc32c(facts.crc32c, chunk.crc32c, chunk.length_bytes);
-      facts.wanted_replicas = std::max(facts.wanted_replicas, chunk.wanted_replicas);
+      facts.wanted_replicas = std::max(facts.wanted_replicas, record.wanted_replicas());
     }
     for (const Run& run : facts.chunks) {
       shard_.chunks_.SetWanted(run.first, run.end(), facts.wanted_replicas);

@@ -57,15 +57,21 @@ mlog::Result Shard::ReserveHandles(const mlog::Command::ReserveHandles& op) {
   return result;
 }
 
-bool Shard::TakeFromQuarantine(Run run) {
+bool Shard::TakeReservation(Run run) {
+  const auto reservation = reserved_.find(run.first);
+  if (reservation == reserved_.end() || reservation->second < run.end()) return false;
+  reserved_.erase(reservation);
+  return true;
+}
+
+bool Shard::TakeFromQuarantine(Run run, bool with_next) {
   for (uint64_t sequence = run.first; sequence < run.end(); ++sequence) {
     if (!IsQuarantined(sequence) || IsReserved(sequence) ||
         chunks_.GetChunk(sequence).has_value() || drafts_.Owns(sequence)) {
       return false;
     }
   }
-  // The next handle was the conversion's too. It is unused, or a parity fragment that the adopter has not seen.
-  if (IsQuarantined(run.end())) ++run.count;
+  if (with_next && IsQuarantined(run.end())) ++run.count;
   // The exemption lets them be collected once no chunk refers to them.
   const auto after =
       std::partition_point(quarantine_exempt_.begin(), quarantine_exempt_.end(),
@@ -85,6 +91,7 @@ mlog::Result Shard::ConvertChunk(const mlog::Command::ConvertChunk& op) {
   const uint64_t sequence = handle.sequence();
   const auto chunk = handle.shard() == id_ ? chunks_.GetChunk(sequence) : std::nullopt;
   if (!chunk.has_value() || chunks_.ChunkOfFragment(sequence).has_value() ||
+      chunks_.bundles().Of(sequence).has_value() ||
       chunk->stripe().value_or(StripeLayout()).first != op.if_first_fragment() ||
       chunk->wanted_replicas() != op.if_wanted_replicas()) {
     return Refusal(v1::REASON_CHUNK_NOT_FOUND, "the chunk was removed or has changed");
@@ -92,16 +99,14 @@ mlog::Result Shard::ConvertChunk(const mlog::Command::ConvertChunk& op) {
   const auto layout =
       CheckStripe(op.stripe(), chunk->length_bytes(), chunk->crc32c().value, op.adopts());
   if (!layout.ok()) return Refusal(layout.status());
+  const Run fragments{layout->first, layout->profile.fragments()};
   if (op.adopts()) {
-    if (!TakeFromQuarantine({layout->first, layout->profile.fragments()})) {
+    // The next handle was the conversion's too. It is unused, or a parity fragment that the adopter has not seen.
+    if (!TakeFromQuarantine(fragments, /*with_next=*/true)) {
       return Refusal(v1::REASON_INVALID_ARGUMENT, "the fragments' handles are not quarantined");
     }
-  } else {
-    const auto reservation = reserved_.find(layout->first);
-    if (reservation == reserved_.end() || reservation->second < layout->end()) {
-      return Refusal(v1::REASON_INVALID_ARGUMENT, "the fragments' handles are not reserved");
-    }
-    reserved_.erase(reservation);
+  } else if (!TakeReservation(fragments)) {
+    return Refusal(v1::REASON_INVALID_ARGUMENT, "the fragments' handles are not reserved");
   }
   if (chunk->stripe().has_value()) {
     EraseFragments(sequence);

@@ -9,6 +9,7 @@
 #include "absl/strings/strip.h"
 #include "common/base/check.h"
 #include "common/types/limits.h"
+#include "common/types/view_handle.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/draft_replicas.h"
 #include "services/master/metadata/shard.h"
@@ -24,6 +25,11 @@ mlog::Result DescribeDraft(const Draft& draft) {
   result.set_wanted_replicas(draft.wanted_replicas);
   result.set_required_replicas(draft.required_replicas);
   return result;
+}
+
+std::optional<ChunkContent> SealedContent(const mlog::SealedChunk& chunk) {
+  if (chunk.content_bytes() == 0 && chunk.content_crc32c() == 0) return std::nullopt;
+  return ChunkContent{chunk.content_bytes(), Crc32c{chunk.content_crc32c()}};
 }
 
 mlog::Result TooManyFragments() {
@@ -77,7 +83,7 @@ Draft* Shard::FindWriting(uint64_t draft_id) {
 }
 
 bool Shard::CanAllocate(uint64_t count) const {
-  return count <= ChunkHandle::kSequenceMax - allocated_mark_;
+  return allocated_mark_ + count < kViewBit;
 }
 
 mlog::Run Shard::AllocateFor(Draft& draft, uint64_t count) {
@@ -182,6 +188,10 @@ absl::Status Shard::CheckSeal(const Draft& draft, const mlog::SealedChunk& chunk
   if (chunk.length_bytes() == 0 || chunk.length_bytes() > kChunkBytesMax) {
     return InvalidArgument("chunks.length_bytes is not 1..64 MiB");
   }
+  const std::optional<ChunkContent> content = SealedContent(chunk);
+  if (content.has_value() && !content->IsValidFor(chunk.length_bytes())) {
+    return InvalidArgument("chunks.content must be longer than the chunk, and at most 64 MiB");
+  }
   ServerList servers;
   for (uint32_t index : chunk.server_indexes()) {
     if (index == 0 || index > kServerIndexMax || servers.size() == kReplicasMax ||
@@ -201,6 +211,7 @@ absl::Status Shard::CheckSeal(const Draft& draft, const mlog::SealedChunk& chunk
   if (!record.has_value() && sealed_there == 0) return absl::OkStatus();
   // Where the replicas are may have changed since the first time; what the chunk is may not.
   if (!record.has_value() || sealed_there != handle.sequence() ||
+      chunks_.ContentOf(sealed_there) != content ||
       record->length_bytes() != chunk.length_bytes() ||
       record->crc32c() != Crc32c{chunk.crc32c()}) {
     return InvalidArgument("chunks: sealed before, with other facts");
@@ -246,6 +257,7 @@ mlog::Result Shard::SealChunks(const mlog::Command::SealChunks& op, uint64_t now
     const ChunkFacts facts{chunk->length_bytes(), Crc32c{chunk->crc32c()}, draft->wanted_replicas};
     const ServerList servers(chunk->server_indexes().begin(), chunk->server_indexes().end());
     ChunkRecord& record = chunks_.Insert(handle.sequence(), facts, servers);
+    if (const auto content = SealedContent(*chunk)) chunks_.SetContent(handle.sequence(), *content);
     draft->Seal(position, handle.sequence(), chunks_);
     if (chunk->has_stripe()) {
       AddFragments(handle.sequence(), chunk->stripe());

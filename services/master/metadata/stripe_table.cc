@@ -29,16 +29,6 @@ uint16_t LoadHalf(const uint8_t* at) {
 
 void StoreHalf(uint8_t* at, uint16_t half) { std::memcpy(at, &half, sizeof(half)); }
 
-// A distance with its sign in the lowest bit.
-uint64_t LinkBetween(uint64_t from, uint64_t to) {
-  return to > from ? (to - from) << 1 : (from - to) << 1 | 1;
-}
-
-uint64_t FollowLink(uint64_t from, absl::Span<const uint8_t> bytes) {
-  const uint64_t link = PackedMap::NumberOf(bytes);
-  return (link & 1) == 0 ? from + (link >> 1) : from - (link >> 1);
-}
-
 }  // namespace
 
 // A view of a stripe's bytes:

@@ -34,7 +34,7 @@ ballast_test(master_stripes_test LABEL unit
   SOURCES
     fleet/protection_policy_test.cc fleet/stripe_placement_test.cc leader/stripe_rebalance_test.cc
     maintenance/conversion_test.cc maintenance/stripe_search_test.cc maintenance/fragment_repair_test.cc metadata/stripes_test.cc
-    leader/fsck_test.cc leader/stripe_maintenance_test.cc redundancy/stripe_census_test.cc
+    leader/chunk_locations_test.cc leader/fsck_test.cc leader/stripe_maintenance_test.cc redundancy/stripe_census_test.cc
     redundancy/bundle_health_test.cc
   DEPS master_leader test_support)
 ballast_test(master_copysets_test LABEL unit FAST_HEAP
@@ -50,6 +50,7 @@ ballast_test(master_leader_test LABEL unit FAST_HEAP
     leader/relayed_heartbeat_test.cc leader/write_safety_test.cc
   DEPS master_leader test_support)
 ballast_test(master_updates_test LABEL unit SOURCES metadata/shard_updates_test.cc metadata/spares_test.cc
+    leader/parity_adoption_test.cc metadata/shard_bundles_test.cc
   ALONE leader/old_spares_test.cc
   DEPS master_leader test_support)
 ballast_test(master_database_test LABEL unit TIMEOUT 600
