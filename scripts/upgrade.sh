@@ -29,7 +29,7 @@ upgrade_from() {
     build_release "$commit" ballast ballastd chunkserver gateway master s3gateway shardctl
     previous="$BALLAST_TOP/build/releases/$commit/build/release/bin"
   fi
-  BALLAST_PREVIOUS_BIN="$previous" released_clients "$clients"
+  BALLAST_PREVIOUS_BIN="$previous" released_clients "$clients" "${clients/ClientsOf/CodedDataFor}"
   BALLAST_PREVIOUS_BIN="$previous" watched rolling_upgrade 300 "$PYTHON" -B tests/e2e/upgrade/rolling_upgrade.py "$@"
   [ "$commit" != 66f5f9d6 ] || BALLAST_PREVIOUS_BIN="$previous" watched joined_upgrade 600 \
     "$PYTHON" -B tests/e2e/upgrade/joined_upgrade.py
@@ -41,5 +41,5 @@ run_rolling_upgrade() {
   upgrade_from a0fa220 "${BALLAST_PREVIOUS_BIN:-}" ClientsOf02Test From02Test BallastdBackTo02Test
   upgrade_from bc812f6 "${BALLAST_RELEASE_03_BIN:-}" ClientsOf03Test From03Test
   upgrade_from 66f5f9d6 "${BALLAST_RELEASE_10_BIN:-}" ClientsOf10Test From10Test
-  released_clients ClientsOf01Test CppExamplesTest
+  released_clients ClientsOf01Test CodedDataFor01Test CppExamplesTest
 }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/types/stripe.h"
 
+#include "absl/algorithm/container.h"
 #include "common/base/crc32c.h"
+#include "common/types/bundle.h"
 #include "common/types/error.h"
 
 namespace ballast {
@@ -12,7 +14,15 @@ absl::Status ValidateStripe(const v1::Stripe& stripe) {
       static_cast<uint32_t>(stripe.fragments_size()) != geometry.profile.fragments()) {
     return InvalidArgument("stripe: its profile, length and fragments do not match");
   }
-  return absl::OkStatus();
+  if (!stripe.has_bundle()) return absl::OkStatus();
+  const auto is_chunk = [&](const v1::Bundle::Piece& piece) {
+    return piece.handle() == stripe.fragments(0).handle() &&
+           piece.length_bytes() == stripe.length_bytes();
+  };
+  if (geometry.profile.coded() || absl::c_none_of(stripe.bundle().pieces(), is_chunk)) {
+    return InvalidArgument("stripe: the chunk is not a piece of its bundle");
+  }
+  return ValidateBundle(stripe.bundle());
 }
 
 uint32_t CombineFragments(const StripeGeometry& geometry, absl::Span<const uint32_t> crc32c) {

@@ -23,7 +23,8 @@ ballast_library(chunkserver_control
           control/copy_task.cc control/disk_watch.cc control/gate_chain.cc control/group_session.cc
           control/compactor.cc control/heartbeater.cc control/scrubber.cc
           control/fragment_stream.cc control/neighbors.cc control/range_fetch.cc
-          control/stripe_assembler.cc
+          control/stripe_assembler.cc control/bundle_assembler.cc control/content_reader.cc
+          control/copy_batcher.cc control/copy_order.cc
   ALONE control/traffic_control.cc
   DEPS chunkserver_store common_retry)
 
@@ -31,6 +32,7 @@ if(BALLAST_GRPC)
   ballast_library(chunkserver_service
     SOURCES chain_forwarder.cc chunk_data_service.cc data_context.cc local_service.cc read_stream.cc
             bulk_request.cc request_memory.cc small_chunks.cc store_directory.cc stripe_finder.cc write_stream.cc
+            assembled_read.cc assembly_queue.cc
     DEPS chunkserver_control common_rpc)
   # Many chunk servers behind one endpoint, without heartbeats: for those who speak for them.
   ballast_library(chunkserver_hosting

@@ -7,11 +7,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/synchronization/notification.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/bulk_frame.h"
 #include "common/types/blocks.h"
 #include "common/types/error.h"
+#include "services/chunkserver/assembled_read.h"
 #include "services/chunkserver/block_range.h"
 #include "services/chunkserver/small_chunks.h"
 
@@ -20,6 +22,19 @@ namespace {
 
 // So much is still in the processor's cache when it has been read, checked and encrypted.
 constexpr uint64_t kBlocksPerFrame = 4;
+
+// Calls `start` with a callback, and blocks until that has received the result.
+template <typename Result, typename Start>
+Result AwaitCallback(const Start& start) {
+  Result result;
+  absl::Notification done;
+  start([&](Result received) {
+    result = std::move(received);
+    done.Notify();
+  });
+  done.WaitForNotification();
+  return result;
+}
 
 // Methods that return bool say whether the connection can carry another request.
 class BulkRequest {
@@ -98,6 +113,7 @@ class BulkRequest {
       writer_.reset();
     }
     chunk_.reset();
+    view_.reset();
     ReturnBuffer();
     packing_memory_.reset();
     if (std::exchange(entered_, false)) context_.Leave(DataContext::Caller::kBulk);
@@ -163,7 +179,7 @@ class BulkRequest {
     // A packed chunk of one frame keeps that frame's grant, for the writer's copy.
     if (needs_slots_ || packing_memory_ != nullptr) frame_memory_.reset();
     return std::exchange(writer_, nullptr)
-        ->Finish(part.finish().length_bytes(), Crc32c{part.finish().crc32c()});
+        ->FinishNew(part.finish().length_bytes(), Crc32c{part.finish().crc32c()});
   }
 
   absl::StatusOr<BlockRange> BeginRead(const v1::ReadChunkRequest& request) {
@@ -173,6 +189,11 @@ class BulkRequest {
     }
     ASSIGN_OR_RETURN(const ServedStore* const served,
                      context_.directory.FindOrOnly(request.server_id()));
+    if (AssembledRead::ServesView(*served, request)) {
+      const auto open = [&](auto done) { AssembledRead::Open(context_, *served, request, done); };
+      ASSIGN_OR_RETURN(view_, AwaitCallback<absl::StatusOr<std::unique_ptr<AssembledRead>>>(open));
+      return BlocksToRead(request, view_->length_bytes());
+    }
     store_ = served->store;
     const DiskSlots::Slot slot(context_.bulk_slots);
     ASSIGN_OR_RETURN(chunk_, store_->Open(ChunkHandle(request.handle())));
@@ -181,6 +202,13 @@ class BulkRequest {
   }
 
   absl::StatusOr<size_t> ReadBlocks(uint64_t first, uint64_t count) {
+    if (view_ != nullptr) {
+      const uint64_t offset = first * kBlockBytes;
+      const size_t bytes = std::min(count * kBlockBytes, view_->length_bytes() - offset);
+      const auto read = [&](auto done) { view_->Read(offset, bytes, buffer_->data(), done); };
+      RETURN_IF_ERROR(AwaitCallback<absl::Status>(read));
+      return bytes;
+    }
     const DiskSlots::Slot slot(context_.bulk_slots);
     return store_->ReadBlocks(*chunk_, first, count, buffer_->data());
   }
@@ -198,11 +226,15 @@ class BulkRequest {
       v1::BulkFrame response;
       v1::ReadChunkResponse& blocks = *response.mutable_blocks();
       blocks.set_offset_bytes(block * kBlockBytes);
+      const absl::string_view data(buffer_->data(), *bytes);
       for (uint64_t i = 0; i < count; ++i) {
-        blocks.add_block_crc32c(chunk_->header.blocks[block + i].value);
+        const Crc32c crc = view_ == nullptr
+                               ? chunk_->header.blocks[block + i]
+                               : ComputeCrc32c(data.substr(i * kBlockBytes, kBlockBytes));
+        blocks.add_block_crc32c(crc.value);
       }
       if (block + count == range->end) response.mutable_outcome();
-      if (!SendFrame(stream_, response, {buffer_->data(), *bytes}).ok()) return false;
+      if (!SendFrame(stream_, response, data).ok()) return false;
       ReturnBuffer();
     }
     return true;
@@ -222,6 +254,7 @@ class BulkRequest {
   bool needs_slots_ = false;       // writer_ may have a file
   ChunkStore* store_ = nullptr;
   std::shared_ptr<const OpenChunk> chunk_;
+  std::unique_ptr<AssembledRead> view_;  // instead of chunk_
 };
 
 }  // namespace

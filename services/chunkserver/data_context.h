@@ -20,6 +20,7 @@
 #include "common/rpc/bulk_channel.h"
 #include "common/rpc/bulk_limits.h"
 #include "protos/chunkserver_data_service.pb.h"
+#include "services/chunkserver/assembly_queue.h"
 #include "services/chunkserver/control/traffic_control.h"
 #include "services/chunkserver/disk_slots.h"
 #include "services/chunkserver/request_memory.h"
@@ -87,9 +88,10 @@ class DataContext {
       BufferPool::Make(kSmallTransferBytesMax, 2 * ProcessBulkLimits().idle_buffers_max);
   DiskMemory bulk_memory;
   DiskSlots bulk_slots{options.bulk_disk_slots};
-  // Reads that assemble a chunk. Each takes up to k messages of memory and of streams elsewhere.
+  // Messages that are assembled at once. Each takes up to k streams elsewhere.
   static constexpr int kAssembliesMax = 32;
-  std::atomic<int> assemblies{0};
+  AssemblyQueue assembly_queue{bulk_memory.packing, kAssembliesMax};
+  std::atomic<int> assemblies{0};  // ReadChunk calls that assemble a chunk
   // Loads that nobody waits for yet. They get at most half of the disk's threads.
   std::atomic<uint32_t> reads_ahead{0};
 

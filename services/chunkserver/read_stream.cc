@@ -11,7 +11,6 @@
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
 #include "services/chunkserver/block_range.h"
-#include "services/chunkserver/control/chunk_copier.h"
 #include "services/chunkserver/stripe_finder.h"
 
 namespace ballast::chunkserver {
@@ -45,6 +44,7 @@ ReadStream::ReadStream(DataContext& context, grpc::CallbackServerContext& call,
 ReadStream::~ReadStream() {
   call_.reset();
   if (assembler_ != nullptr) --context_.assemblies;
+  assembler_.reset();
   context_.Leave(DataContext::CallerOf(request_), this);
 }
 
@@ -174,6 +174,7 @@ absl::Status ReadStream::Open() {
       (gate_ == nullptr ? message_bytes : std::min(message_bytes, gate_->PieceBytes())) /
       kBlockBytes;
   ASSIGN_OR_RETURN(served_, context_.directory.FindOrOnly(request_.server_id()));
+  if (AssembledRead::ServesView(*served_, request_)) return absl::OkStatus();
   store_ = served_->store;
   ASSIGN_OR_RETURN(chunk_, store_->Open(ChunkHandle(request_.handle())));
   RETURN_IF_ERROR(SelectBlocks(chunk_->header.length_bytes));
@@ -209,19 +210,17 @@ bool ReadStream::MayAssemble() const {
          !request_.stored_only() && request_.traffic() == v1::TRAFFIC_CLASS_UNSPECIFIED;
 }
 
-void ReadStream::FindStripe(const absl::Status& not_found) {
-  // So that a silent server is left before the reader leaves this one.
-  constexpr absl::Duration kFragmentTimeout = absl::Seconds(2);
-  served_->stripes->Find(
-      ChunkHandle(request_.handle()), [this, self = shared_from_this(), not_found,
-                                       kFragmentTimeout](std::optional<v1::Stripe> stripe) {
-        if (!stripe.has_value()) return EndWork(not_found);
-        assembler_ =
-            served_->copier->Assemble(*std::move(stripe), {request_.traffic(), kFragmentTimeout});
-        if (++context_.assemblies > DataContext::kAssembliesMax) {
+void ReadStream::FindStripe() {
+  AssembledRead::Open(
+      context_, *served_, request_,
+      [this, self = shared_from_this()](absl::StatusOr<std::unique_ptr<AssembledRead>> opened) {
+        if (!opened.ok()) return EndWork(opened.status());
+        assembler_ = *std::move(opened);
+        // The other half is left for the reads that the assemblies of other servers wait for.
+        if (static_cast<size_t>(context_.assemblies++) > context_.options.streams_max / 2) {
           return EndWork(MakeError(v1::REASON_OVERLOADED, "too many chunks are being assembled"));
         }
-        const absl::Status selected = SelectBlocks(assembler_->chunk_bytes());
+        const absl::Status selected = SelectBlocks(assembler_->length_bytes());
         selected.ok() ? AssembleOne() : EndWork(selected);
       });
 }
@@ -230,9 +229,9 @@ void ReadStream::AssembleOne() {
   std::unique_ptr<BufferPool::Buffer> buffer = context_.read_buffers->Take();
   const uint64_t offset = next_block_ * kBlockBytes;
   next_block_ = std::min(next_block_ + blocks_at_once_, end_block_);
-  const uint64_t bytes = std::min(next_block_ * kBlockBytes, assembler_->chunk_bytes()) - offset;
+  const uint64_t bytes = std::min(next_block_ * kBlockBytes, assembler_->length_bytes()) - offset;
   char* const out = buffer->data();
-  assembler_->Read({}, 0, offset, bytes, out,
+  assembler_->Read(offset, bytes, out,
                    [self = shared_from_this(), buffer = std::move(buffer), offset,
                     bytes](const absl::Status& status) mutable {
                      if (!status.ok()) return self->EndWork(status);
@@ -263,7 +262,10 @@ void ReadStream::EndWork(absl::StatusOr<grpc::ByteBuffer> message) {
 void ReadStream::Work() {
   if (assembler_ != nullptr) return AssembleOne();
   absl::Status status = chunk_ == nullptr ? Open() : absl::OkStatus();
-  if (ReasonOf(status) == v1::REASON_CHUNK_NOT_FOUND && MayAssemble()) return FindStripe(status);
+  const bool is_view = status.ok() && chunk_ == nullptr;
+  if (is_view || (ReasonOf(status) == v1::REASON_CHUNK_NOT_FOUND && MayAssemble())) {
+    return FindStripe();
+  }
   while (status.ok()) {
     absl::StatusOr<grpc::ByteBuffer> message = ReadOne();
     status = message.status();

@@ -15,7 +15,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/steady_time.h"
 #include "protos/chunkserver_data_service.pb.h"
-#include "services/chunkserver/control/stripe_assembler.h"
+#include "services/chunkserver/assembled_read.h"
 #include "services/chunkserver/data_context.h"
 
 namespace ballast::chunkserver {
@@ -60,9 +60,9 @@ class ReadStream final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
   absl::Status Open();
   absl::Status SelectBlocks(uint64_t length);
   absl::StatusOr<grpc::ByteBuffer> ReadOne();
-  // For a chunk that is not stored here and may be erasure-coded. These end the piece of work later.
+  // For a view, or a chunk that is not stored here and may be coded. These end the piece of work later.
   bool MayAssemble() const;
-  void FindStripe(const absl::Status& not_found);
+  void FindStripe();
   void AssembleOne();
   void EndWork(absl::StatusOr<grpc::ByteBuffer> message) ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -83,8 +83,8 @@ class ReadStream final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
 
   // Used by Work alone, which runs once at a time.
   const ServedStore* served_ = nullptr;
-  ChunkStore* store_ = nullptr;                 // of the server meant
-  std::shared_ptr<StripeAssembler> assembler_;  // instead of chunk_
+  ChunkStore* store_ = nullptr;               // of the server meant
+  std::unique_ptr<AssembledRead> assembler_;  // instead of chunk_
   std::shared_ptr<const OpenChunk> chunk_;
   // When a client began to wait for its first data; none: it is no client, or has got them.
   std::optional<SteadyTime> waits_since_;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/request_memory.h"
 
+#include <algorithm>
 #include <atomic>
 
 #include "common/env/clock.h"
@@ -89,5 +90,7 @@ DiskMemory::DiskMemory()
 }
 
 DiskMemory::~DiskMemory() { --disks_in_process; }
+
+uint64_t SmallCopyMemoryBytes() { return std::min(ProcessBulkLimits().server_bytes / 4, MiB(48)); }
 
 }  // namespace ballast::chunkserver

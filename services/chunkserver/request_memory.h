@@ -69,7 +69,10 @@ class DiskMemory {
 
   RequestMemory small_frames;  // of requests up to kSmallTransferBytesMax
   RequestMemory large_frames;
-  RequestMemory packing;  // chunks of several frames that are collected for a container
+  RequestMemory packing;  // chunks of several frames for a container, and assembled reads
 };
+
+// CommandLimits::small_copy_bytes_max for the memory of this process.
+uint64_t SmallCopyMemoryBytes();
 
 }  // namespace ballast::chunkserver

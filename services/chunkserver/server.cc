@@ -206,10 +206,11 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
                                                        *server->pacer_, server->pacer_gate_);
   server->copier_ = std::make_unique<ChunkCopier>(
       *server->store_, [disk = server->disk_.get()](Task task) { disk->Post(std::move(task)); },
-      *server->sources_, *server->control_, RealClock(), ChunkCopierOptions());
+      *server->sources_, *server->control_, RealClock(),
+      ChunkCopierOptions{.small_copy_bytes_max = SmallCopyMemoryBytes()});
   server->stripes_ = std::make_unique<StripeFinder>(
       server->identity_->cluster_id(), server->gate_,
-      [raw = server.get()](ShardId shard) { return raw->heartbeater_->LeaderOf(shard); });
+      [raw = server.get()](ShardId shard) { return raw->heartbeater_->LeadersFor(shard); });
   server->directory_.Add(ServedStore{.server_id = server->identity_->server_id(),
                                      .boot_epoch = server->identity_->boot_epoch(),
                                      .store = server->store_.get(),
@@ -401,7 +402,10 @@ void Server::State::Scan() {
 }
 
 void Server::State::SaveIndex() {
-  const absl::Status saved = store_->stored_index().Save();
+  // Single writes would wait for the index's seeks, and leave a start little to read.
+  const bool defer =
+      store_->AdjustPreallocation() && absl::ToUnixSeconds(RealClock().WallNow()) % 4 != 0;
+  const absl::Status saved = defer ? absl::OkStatus() : store_->stored_index().Save();
   if (!saved.ok()) LogWarning("chunk_store.index_not_saved", {{"error", saved.message()}});
   // A write waits for the slowest of its disks, so they all sync their indexes at the same moment.
   const absl::Duration late = (RealClock().WallNow() - absl::UnixEpoch()) % kIndexInterval;

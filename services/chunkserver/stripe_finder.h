@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "common/rpc/channel_pool.h"
@@ -24,18 +25,23 @@ class StripeFinder {
   // `leader_of` runs behind `gate`, and returns an address or nothing.
   StripeFinder(std::string cluster_id, std::shared_ptr<PostGate> gate,
                std::function<std::string(ShardId)> leader_of);
+  // The leaders are asked in turn until one knows the chunk's shard.
+  using LeadersFor = std::function<std::vector<std::string>(ShardId)>;
+  StripeFinder(std::string cluster_id, std::shared_ptr<PostGate> gate, LeadersFor leaders_for);
 
   // Until this is called the cluster has no stripes, and a missing chunk costs no call to a master.
   void Enable() { enabled_ = true; }
   bool enabled() const { return enabled_; }
 
-  // `done` runs once, on another thread, with a valid stripe or nothing.
+  // `done` runs once, on another thread, with a valid stripe or nothing. `chunk` may be a view.
   void Find(ChunkHandle chunk, Done done);
 
  private:
+  void Ask(ChunkHandle chunk, std::vector<std::string> leaders, Done done);
+
   const std::string cluster_id_;
   const std::shared_ptr<PostGate> gate_;
-  const std::function<std::string(ShardId)> leader_of_;
+  const LeadersFor leaders_for_;
   ChannelPool channels_;
   std::atomic<bool> enabled_{false};
 };

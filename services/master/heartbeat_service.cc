@@ -214,8 +214,9 @@ grpc::ServerUnaryReactor* HeartbeatService::FindStripe(grpc::CallbackServerConte
   }
   grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
   member_.executor().Post([this, response, chunk = ChunkHandle(request->handle()),
+                           for_view = request->for_view(),
                            answer = UnaryAnswer(reactor, NotLeaderError(""))]() mutable {
-    absl::StatusOr<v1::Stripe> stripe = member_.FindStripe(chunk);
+    absl::StatusOr<v1::Stripe> stripe = member_.FindStripe(chunk, for_view);
     if (stripe.ok()) *response = *stripe;
     answer.Finish(stripe.status());
   });

@@ -136,6 +136,7 @@ MasterService::Reactor* MasterService::Explain(Context* context, const v1::Expla
       page.set_generation(response->object().generation());
       page.set_first_position(request->first_position());
       page.set_count(kChunksExplainedMax);
+      page.set_with_content(true);
       v1::GetChunksResponse chunks;
       if (response->object().chunk_count() > 0) {
         const absl::Status read = ReadChunks(machine_, view_, page, chunks);

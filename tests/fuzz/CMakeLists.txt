@@ -18,6 +18,7 @@ function(ballast_fuzz name)
 endfunction()
 
 ballast_fuzz(admin_json DEPS admin_messages)    # admin_json_fuzz.cc
+ballast_fuzz(bundle_trailer DEPS common_types)  # bundle_trailer_fuzz.cc
 ballast_fuzz(compressed_chunk DEPS common_types)  # compressed_chunk_fuzz.cc
 ballast_fuzz(gateway_input DEPS gateway_front)  # gateway_input_fuzz.cc
 ballast_fuzz(master_image DEPS master_metadata)  # master_image_fuzz.cc

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "services/chunkserver/control/copy_batcher.h"
 #include "services/chunkserver/control/copy_task.h"
 
 namespace ballast::chunkserver {
@@ -15,7 +16,8 @@ ChunkCopier::ChunkCopier(ChunkStore& store, PostBlocking post_blocking, ChunkSou
       sources_(sources),
       executor_(executor),
       clock_(clock),
-      options_(options) {
+      options_(options),
+      batcher_(std::make_shared<CopyBatcher>(store, post_blocking_)) {
   CHECK(options_.message_bytes >= kBlockBytes && options_.message_bytes <= kBulkPayloadBytesMax &&
         options_.message_bytes % kBlockBytes == 0)
       << options_.message_bytes;

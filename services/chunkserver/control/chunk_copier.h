@@ -33,6 +33,9 @@ struct ChunkCopierOptions {
   absl::Duration source_timeout = absl::Minutes(45);
   // Data a message, where no gate asks for less.
   uint64_t message_bytes = KiB(512);
+  // As in CommandLimits.
+  size_t small_copies_max = 32;
+  uint64_t small_copy_bytes_max = MiB(48);
 };
 
 // What to copy: Command.Replicate, or CopyChunk.
@@ -47,6 +50,7 @@ struct CopyOrder {
   v1::TrafficClass traffic = v1::TRAFFIC_CLASS_UNSPECIFIED;  // sources are told
   std::shared_ptr<TrafficGate> gate;                         // what is received; null: no limit
   std::optional<v1::Command::Derivation> derivation;         // instead of sources; valid
+  bool uses_reserve = false;                                 // as in Command.Replicate
 };
 
 struct CopyResult {
@@ -57,6 +61,7 @@ struct CopyResult {
   Crc32c crc32c = {};  // of the chunk, if OK
 };
 
+class CopyBatcher;
 class CopyTask;
 
 // Makes replicas here of chunks that other chunk servers hold.
@@ -108,6 +113,7 @@ class ChunkCopier {
   Executor& executor_;
   Clock& clock_;
   const ChunkCopierOptions options_;
+  const std::shared_ptr<CopyBatcher> batcher_;
 
   absl::Mutex mu_;
   bool cancelled_ ABSL_GUARDED_BY(mu_) = false;

@@ -2,10 +2,13 @@
 #include "services/chunkserver/control/command_runner.h"
 
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/types/bundle.h"
 #include "common/types/error.h"
 
 namespace ballast::chunkserver {
@@ -42,6 +45,32 @@ bool IsRebuild(const v1::Command::Replicate& replicate) {
   return replicate.has_derivation() && !replicate.derivation().is_new();
 }
 
+absl::StatusOr<std::optional<v1::Bundle>> ReadBundleTrailer(ChunkStore& store, ChunkHandle handle) {
+  ASSIGN_OR_RETURN(const ReplicaFacts facts, store.Stat(handle));
+  if (facts.length_bytes > kBundlePieceBytesMax) return std::optional<v1::Bundle>();
+  ASSIGN_OR_RETURN(const std::shared_ptr<const OpenChunk> chunk, store.Open(handle));
+  const size_t blocks = chunk->header.blocks.size();
+  std::string data(blocks * kBlockBytes, '\0');
+  ASSIGN_OR_RETURN(const size_t bytes, store.ReadBlocks(*chunk, 0, blocks, data.data()));
+  return ParseBundleTrailer(handle, {data.data(), bytes});
+}
+
+v1::CommandResult ReadLabel(ChunkStore& store, LabelStore& labels, const v1::Command& command) {
+  const ChunkHandle handle(command.handle());
+  const absl::StatusOr<std::optional<v1::StripeLabel>> label = labels.Get(handle);
+  v1::CommandResult result = MakeCommandResult(command, label.status());
+  if (!label.ok()) return result;
+  if (label->has_value()) {
+    *result.mutable_label() = **label;
+    return result;
+  }
+  const absl::StatusOr<std::optional<v1::Bundle>> bundle = ReadBundleTrailer(store, handle);
+  if (bundle.ok() && bundle->has_value()) *result.mutable_bundle() = **bundle;
+  // A damaged replica has no trailer, however often it is asked.
+  if (bundle.ok() || absl::IsDataLoss(bundle.status())) return result;
+  return MakeCommandResult(command, bundle.status());
+}
+
 }  // namespace
 
 CommandRunner::CommandRunner(ChunkStore& store, ServerIdentity& identity, FenceTable fences,
@@ -57,14 +86,18 @@ CommandRunner::CommandRunner(ChunkStore& store, ServerIdentity& identity, FenceT
       copier_(copier),
       traffic_(traffic),
       on_result_(std::move(on_result)),
-      queue_(CommandLimits{.commands_max = kCommandsMax, .copies_max = copier.options().copies_max},
+      queue_(CommandLimits{.commands_max = kCommandsMax,
+                           .copies_max = copier.options().copies_max,
+                           .small_copies_max = copier.options().small_copies_max,
+                           .small_copy_bytes_max = copier.options().small_copy_bytes_max},
              std::move(fences)) {}
 
 void CommandRunner::Take(uint64_t source,
                          const google::protobuf::RepeatedPtrField<v1::Command>& commands,
                          SteadyTime ordered_after) {
   for (const v1::Command& command : commands) {
-    if (std::optional<v1::CommandResult> refused = queue_.Offer(source, command, ordered_after)) {
+    const bool is_packed = store_.PlaceOf(ChunkHandle(command.handle())).packed();
+    if (auto refused = queue_.Offer(source, command, ordered_after, is_packed)) {
       on_result_(
           QueuedCommand{.source = source, .command = command, .ordered_after = ordered_after},
           *std::move(refused));
@@ -141,28 +174,21 @@ absl::Status CommandRunner::Execute(ChunkStore& store, const v1::Command& comman
 
 void CommandRunner::Run(QueuedCommand queued) {
   post_blocking_([this, gate = gate_, &store = store_, queued = std::move(queued)] {
-    const absl::Status status = Execute(store, queued.command);
-    gate->Post([this, queued, status] { OnDone(queued, status, 0); });
+    const auto result = MakeCommandResult(queued.command, Execute(store, queued.command));
+    gate->Post([this, queued, result] { OnDone(queued, result); });
   });
 }
 
 void CommandRunner::RunLabel(QueuedCommand queued) {
-  post_blocking_([this, gate = gate_, labels = labels_, queued = std::move(queued)] {
+  post_blocking_([this, gate = gate_, &store = store_, labels = labels_,
+                  queued = std::move(queued)] {
     const v1::Command& command = queued.command;
     const ChunkHandle handle(command.handle());
-    v1::CommandResult result;
-    if (command.label().has_label()) {
-      result = MakeCommandResult(command, labels->Put(handle, command.label().label()));
-    } else {
-      const absl::StatusOr<std::optional<v1::StripeLabel>> stored = labels->Get(handle);
-      result = MakeCommandResult(command, stored.status());
-      if (stored.ok() && stored->has_value()) *result.mutable_label() = **stored;
-    }
-    gate->Post([this, queued, result] {
-      queue_.Finish(queued);
-      on_result_(queued, result);
-      Advance();
-    });
+    const v1::CommandResult result =
+        command.label().has_label()
+            ? MakeCommandResult(command, labels->Put(handle, command.label().label()))
+            : ReadLabel(store, *labels, command);
+    gate->Post([this, queued, result] { OnDone(queued, result); });
   });
 }
 
@@ -175,6 +201,7 @@ void CommandRunner::RunCopy(QueuedCommand queued) {
   if (replicate.has_derivation()) order.derivation = replicate.derivation();
   if (replicate.derivation().is_new()) order.crc32c.reset();
   order.traffic = replicate.traffic();
+  order.uses_reserve = replicate.uses_reserve();
   if (traffic_ != nullptr) {
     order.gate = traffic_->GateForCopy(replicate.traffic(), replicate.total_share_ppm(),
                                        replicate.deferrable());
@@ -190,18 +217,25 @@ void CommandRunner::RunCopy(QueuedCommand queued) {
       labels->Put(ChunkHandle(command.handle()), command.replicate().label(), durable)
           .IgnoreError();
     }
-    if (result.bytes > 0 && IsRebuild(command.replicate())) {
+    absl::Status status = result.status;
+    const v1::Command::Derivation& derivation = command.replicate().derivation();
+    if (status.ok() && derivation.has_bundle() && !derivation.check_only()) {
+      // CHECKSUM_MISMATCH would mean wrong parity.
+      const absl::Status read = store.Verify(ChunkHandle(command.handle())).status();
+      if (!read.ok()) status = MakeError(v1::REASON_COPY_FAILED, read.message());
+    } else if (result.bytes > 0 && IsRebuild(command.replicate())) {
       // The master would ask for this next. Damage is reported like any other.
       store.Verify(ChunkHandle(command.handle())).IgnoreError();
     }
-    gate->Post([this, queued, result] { OnDone(queued, result.status, result.bytes); });
+    v1::CommandResult outcome = MakeCommandResult(command, status, result.bytes);
+    if (status.ok() && derivation.has_bundle()) outcome.set_crc32c(result.crc32c.value);
+    gate->Post([this, queued, outcome] { OnDone(queued, outcome); });
   });
 }
 
-void CommandRunner::OnDone(const QueuedCommand& queued, const absl::Status& status,
-                           uint64_t bytes) {
+void CommandRunner::OnDone(const QueuedCommand& queued, const v1::CommandResult& result) {
   queue_.Finish(queued);
-  on_result_(queued, MakeCommandResult(queued.command, status, bytes));
+  on_result_(queued, result);
   Advance();
 }
 

@@ -58,7 +58,7 @@ class CommandRunner {
   void RunDeletes(const QueuedCommand& first);
   void RunCopy(QueuedCommand queued);
   void RunLabel(QueuedCommand queued);
-  void OnDone(const QueuedCommand& queued, const absl::Status& status, uint64_t bytes);
+  void OnDone(const QueuedCommand& queued, const v1::CommandResult& result);
   static absl::Status Execute(ChunkStore& store, const v1::Command& command);
 
   ChunkStore& store_;

@@ -12,7 +12,8 @@
 #include "common/base/status_macros.h"
 #include "common/types/blocks.h"
 #include "common/types/error.h"
-#include "services/chunkserver/control/fragment_stream.h"
+#include "services/chunkserver/control/copy_batcher.h"
+#include "services/chunkserver/control/copy_order.h"
 #include "services/chunkserver/core/command_queue.h"
 
 namespace ballast::chunkserver {
@@ -20,30 +21,6 @@ namespace {
 
 // Gates with limits below about 20 MB/s ask for shorter pieces than this.
 constexpr uint64_t kLowLimitPieceBytes = KiB(256);
-
-std::vector<std::string> NamesOf(const CopyOrder& order) {
-  if (order.derivation.has_value()) return {"the stripe"};
-  std::vector<std::string> names;
-  for (const v1::ReplicaLocation& source : order.sources) {
-    names.push_back(source.address());
-  }
-  return names;
-}
-
-// The bytes that count against the limit for each byte stored.
-uint64_t GateWeight(const CopyOrder& order, const ChunkSources& sources) {
-  if (!order.derivation.has_value()) return 1;
-  const v1::Command::Derivation& derivation = *order.derivation;
-  const bool combines = derivation.index() >= derivation.data_fragments() ||
-                        ErasureProfile::Of(derivation) == ErasureProfile::Of(derivation.source());
-  uint64_t remote = 0;
-  for (const v1::Stripe::Fragment& fragment : derivation.source().fragments()) {
-    for (const v1::ReplicaLocation& replica : fragment.replicas()) {
-      remote += sources.IsNeighbor(replica) ? 0 : 1;
-    }
-  }
-  return combines && remote > 0 ? derivation.data_fragments() : 1;
-}
 
 // What is wrong on this side: the two reasons a master acts on, and the rest.
 absl::Status OwnFailure(const absl::Status& status) {
@@ -96,6 +73,7 @@ bool CopyTask::HasWorkLocked() const {
       return true;
     case Phase::kReceiving:
       return ended_ || (failure_.ok() && !queue_.empty());
+    case Phase::kStoring:
     case Phase::kEnded:
       break;
   }
@@ -272,9 +250,11 @@ void CopyTask::OnStallTimer(uint64_t attempt) {
 // False: the chunk is here already. True: writer_ is ready, or a trial run is to be made.
 absl::StatusOr<bool> CopyTask::Reserve() {
   written_crc_ = Crc32c();
+  collected_.reset();
   const absl::StatusOr<ReplicaFacts> held = copier_.store_.LookFor(order_.handle);
-  if (order_.derivation.has_value() && order_.crc32c.has_value() &&
-      (order_.derivation->check_only() || (held.ok() && held->state == ReplicaState::kCorrupt))) {
+  if (order_.derivation.has_value() &&
+      (order_.derivation->check_only() ||
+       (order_.crc32c.has_value() && held.ok() && held->state == ReplicaState::kCorrupt))) {
     return true;
   }
   if (held.ok()) {
@@ -291,7 +271,11 @@ absl::StatusOr<bool> CopyTask::Reserve() {
   if (ReasonOf(held.status()) != v1::REASON_CHUNK_NOT_FOUND) {
     return held.status();
   }
-  ASSIGN_OR_RETURN(writer_, copier_.store_.StartWrite(order_.handle, order_.length_bytes));
+  ASSIGN_OR_RETURN(
+      writer_, copier_.store_.StartWrite(order_.handle, order_.length_bytes, order_.uses_reserve));
+  if (MayBatch(order_) && order_.length_bytes <= copier_.store_.packed_bytes_max()) {
+    collected_.emplace().reserve(order_.length_bytes);
+  }
   return true;
 }
 
@@ -344,16 +328,8 @@ void CopyTask::OpenSource() {
 std::shared_ptr<SourceStream> CopyTask::OpenStream(const SourcePlan::Try& next,
                                                    uint64_t message_bytes, SourceEvents events) {
   if (order_.derivation.has_value()) {
-    // Shorter than the stall timeout, so that one silent server leaves time for another.
-    const absl::Duration timeout = copier_.options_.stall_timeout / 2;
-    const bool is_new = order_.derivation->is_new();
-    const StripeAssembler::Options options = {.traffic = order_.traffic,
-                                              .timeout = timeout,
-                                              .verifies = is_new || verifies_inputs_,
-                                              .recomputes_parity = is_new};
-    return StreamFragment(copier_.Assemble(order_.derivation->source(), options),
-                          ErasureProfile::Of(*order_.derivation), order_.derivation->index(),
-                          message_bytes, copier_.post_blocking_, std::move(events));
+    return StreamDerivation(copier_, order_, verifies_inputs_, message_bytes,
+                            copier_.post_blocking_, std::move(events));
   }
   SourceRequest request;
   request.source = order_.sources[next.source];
@@ -373,12 +349,15 @@ void CopyTask::StoreMessage(const SourceMessage& message) {
   if (!blocks.ok()) {
     bad_source = blocks.status();
   } else if (const absl::Status stored =
-                 writer_ == nullptr ? absl::OkStatus() : writer_->Append(*blocks);
+                 writer_ == nullptr || collected_ ? absl::OkStatus() : writer_->Append(*blocks);
              !stored.ok()) {
     // INVALID_ARGUMENT is about what came, all else about the disk.
     (absl::IsInvalidArgument(stored) ? bad_source : fatal_) = stored;
   } else {
     written_crc_ = AppendBlocks(written_crc_, message.blocks, blocks->bytes());
+    for (const absl::string_view piece : message.pieces) {
+      if (collected_.has_value()) collected_->append(piece.data(), piece.size());
+    }
   }
   absl::MutexLock lock(&mu_);
   --held_;
@@ -404,7 +383,10 @@ void CopyTask::CloseSource() {
     }
     stream_.reset();
   }
-  if (failure.status.ok() && writer_ == nullptr) {
+  if (failure.status.ok() && collected_.has_value()) {
+    if (written_crc_ == order_.crc32c.value_or(written_crc_)) return StoreCollected();
+    failure.status = MakeError(v1::REASON_CHECKSUM_MISMATCH, "the data does not have its checksum");
+  } else if (failure.status.ok() && writer_ == nullptr) {
     if (EndTrial()) return;
     failure.status =
         MakeError(v1::REASON_CHECKSUM_MISMATCH, "the decoded data does not have its checksum");
@@ -443,8 +425,28 @@ void CopyTask::CloseSource() {
   }
 }
 
+void CopyTask::StoreCollected() {
+  writer_.reset();
+  {
+    absl::MutexLock lock(&mu_);
+    phase_ = Phase::kStoring;
+  }
+  auto stored = [this, self = shared_from_this()](const absl::Status& status) {
+    collected_.reset();
+    result_ = status.ok() ? CopyResult{status, order_.length_bytes, written_crc_}
+                          : CopyResult{OwnFailure(status), 0, {}};
+    // Pieces are read back at their end. On this thread, a batch is read in order and without seeks.
+    if (IsBundlePiece(order_)) return End();
+    absl::MutexLock lock(&mu_);
+    phase_ = Phase::kEnding;
+    KickLocked();
+  };
+  copier_.batcher_->Write({order_.handle, *collected_, written_crc_, order_.uses_reserve},
+                          std::move(stored));
+}
+
 bool CopyTask::EndTrial() {
-  if (written_crc_ != order_.crc32c) return false;
+  if (written_crc_ != order_.crc32c.value_or(written_crc_)) return false;
   if (order_.derivation->check_only()) {
     EndWith(absl::OkStatus(), 0);
   } else if (const absl::Status deleted = copier_.store_.Delete(order_.handle, 0); !deleted.ok()) {
@@ -471,7 +473,8 @@ void CopyTask::End() {
     working_ = false;
   }
   if (result_.status.ok()) {
-    Log(order_.source_handle.has_value() ? LogLevel::kDebug : LogLevel::kInfo,
+    const bool is_routine = order_.source_handle.has_value() || IsBundlePiece(order_);
+    Log(is_routine ? LogLevel::kDebug : LogLevel::kInfo,
         "chunk_copier.copied", {{"chunk", order_.handle.ToString()}, {"bytes", result_.bytes}});
   } else {
     LogWarning("chunk_copier.failed", {{"chunk", order_.handle.ToString()},

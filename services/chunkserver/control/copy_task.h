@@ -5,6 +5,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
@@ -36,6 +37,7 @@ class CopyTask final : public std::enable_shared_from_this<CopyTask> {
   enum class Phase {
     kOpening,    // to do: reserve space and open the next source
     kReceiving,  // from stream_
+    kStoring,    // collected_ waits for its batch
     kEnding,     // no further source is asked; what is left is removed
     kEnded,      // result_ is final
   };
@@ -52,6 +54,7 @@ class CopyTask final : public std::enable_shared_from_this<CopyTask> {
   absl::StatusOr<bool> Reserve();
   std::shared_ptr<SourceStream> OpenStream(const SourcePlan::Try& next, uint64_t message_bytes,
                                            SourceEvents events);
+  void StoreCollected() ABSL_LOCKS_EXCLUDED(mu_);
   // True if the trial run has decided what comes next; false if its data was wrong.
   bool EndTrial() ABSL_LOCKS_EXCLUDED(mu_);
   void StoreMessage(const SourceMessage& message) ABSL_LOCKS_EXCLUDED(mu_);
@@ -76,6 +79,7 @@ class CopyTask final : public std::enable_shared_from_this<CopyTask> {
   SourcePlan plan_;
   std::unique_ptr<ChunkWriter> writer_;  // null in a trial run, which only computes the checksum
   Crc32c written_crc_;                   // of what writer_ has got
+  std::optional<std::string> collected_;  // of a copy for a batch; writer_ then only reserves
   absl::Status fatal_;                   // no other source would do better
   bool verifies_inputs_ = false;         // a derivation from the first choice of inputs was wrong
   CopyResult result_;

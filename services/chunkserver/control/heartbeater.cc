@@ -162,6 +162,15 @@ std::string Heartbeater::LeaderOf(ShardId shard) const {
   return session == sessions_.end() ? "" : session->second->leader_address();
 }
 
+std::vector<std::string> Heartbeater::LeadersFor(ShardId shard) const {
+  std::vector<std::string> leaders = {LeaderOf(shard)};
+  for (const auto& [group, session] : sessions_) {
+    if (session->leader_address() != leaders.front()) leaders.push_back(session->leader_address());
+  }
+  std::erase(leaders, "");
+  return leaders;
+}
+
 void Heartbeater::SyncSessions() {
   if (!registered_ || !disk_.usage().has_value() || stopping_ || config_version_ == 0) {
     return;
@@ -261,6 +270,7 @@ v1::Heartbeat Heartbeater::MakeHeartbeat() {
   heartbeat.set_incoming_bytes(usage.incoming_bytes);
   heartbeat.set_device_id(options_.device_id);
   heartbeat.set_supports_stripes(true);
+  heartbeat.set_supports_views(true);
   heartbeat.set_available_bytes(AvailableIn(usage));
   heartbeat.set_compacting_bytes(store_.compacting_bytes());
   least_reported_bytes_ = std::min(least_reported_bytes_, heartbeat.available_bytes());

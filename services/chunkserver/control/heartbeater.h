@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -73,6 +74,8 @@ class Heartbeater {
 
   // The address of the master that probably leads the shard's group; empty if none is known.
   std::string LeaderOf(ShardId shard) const;
+  // That one and then those of the other groups, one of which serves the shard until it has migrated.
+  std::vector<std::string> LeadersFor(ShardId shard) const;
   // What heartbeats report. Sets `why` if the disk is degraded or failed.
   v1::ServerHealth Health(std::string* why) const;
   const DiskWatch& disk() const { return disk_; }

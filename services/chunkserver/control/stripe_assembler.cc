@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/reed_solomon.h"
 #include "common/types/error.h"
+#include "services/chunkserver/control/bundle_assembler.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -66,11 +67,14 @@ StripeAssembler::StripeAssembler(v1::Stripe stripe, const Options& options, Chun
 
 void StripeAssembler::Cancel() {
   std::vector<std::weak_ptr<RangeFetch>> fetches;
+  std::shared_ptr<BundleAssembler> bundle;
   {
     absl::MutexLock lock(&mu_);
     cancelled_ = true;
     fetches = fetches_;
+    bundle = bundle_.lock();
   }
+  if (bundle != nullptr) bundle->Cancel();
   for (const std::weak_ptr<RangeFetch>& weak : fetches) {
     if (const auto fetch = weak.lock()) fetch->Cancel();
   }
@@ -151,7 +155,30 @@ absl::StatusOr<StripeAssembler::Inputs> StripeAssembler::ChooseInputs(uint32_t m
                                 last_failure_.ok() ? "" : ": ", last_failure_.message()));
 }
 
+void StripeAssembler::DecodeFromBundle(const Extent& extent, char* out, Done done) {
+  if (!piece_.empty()) {
+    piece_.copy(out, extent.bytes, extent.offset);
+    return done(absl::OkStatus());
+  }
+  const auto bundle = std::make_shared<BundleAssembler>(
+      stripe_.bundle(), ChunkHandle(stripe_.fragments(0).handle()), options_, sources_,
+      post_blocking_,
+      [self = shared_from_this(), extent, out,
+       done = std::move(done)](absl::StatusOr<std::string> piece) mutable {
+        if (!piece.ok()) return done(piece.status());
+        self->piece_ = *std::move(piece);
+        self->DecodeFromBundle(extent, out, std::move(done));
+      });
+  {
+    absl::MutexLock lock(&mu_);
+    bundle_ = bundle;
+    if (cancelled_) bundle->Cancel();
+  }
+  bundle->Start();
+}
+
 void StripeAssembler::Decode(const Extent& extent, char* out, Done done) {
+  if (stripe_.has_bundle()) return DecodeFromBundle(extent, out, std::move(done));
   absl::ReleasableMutexLock lock(&mu_);
   const absl::StatusOr<Inputs> inputs = ChooseInputs(extent.index);
   const bool trusted = !options_.verifies || (inputs.ok() && verified_[extent.index] == *inputs);

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -16,10 +17,13 @@
 
 namespace ballast::chunkserver {
 
+class BundleAssembler;
+
 // Produces ranges of a chunk, or of any fragment of any profile, from the fragments that the chunk has
 // now. A fragment that cannot be read or fails a checksum is decoded from k others. A replica that has
 // failed is not asked again. Before any range of a fragment is decoded, the whole fragment is, and other sets
 // of k are tried until it has its checksum; if none gives that, the read fails with CHECKSUM_MISMATCH.
+// A piece of a bundle that cannot be read is computed whole, and kept for later reads.
 //
 // One read may run at a time, of at most 1 MiB, and takes up to k times that in memory, or k * k times
 // for parity from a degraded stripe. Its `done` runs once, on the blocking pool, when nothing uses `out`
@@ -34,6 +38,7 @@ class StripeAssembler final : public std::enable_shared_from_this<StripeAssemble
     absl::Duration timeout;          // of one range from one replica
     bool verifies = true;            // false: the caller checks the checksum of the whole result
     bool recomputes_parity = false;  // also where the chunk has that very fragment
+    bool checks_parity = false;      // of a bundle: no other input replaces one of the first k
   };
 
   // Requires: a valid stripe.
@@ -48,6 +53,9 @@ class StripeAssembler final : public std::enable_shared_from_this<StripeAssemble
   void Cancel() ABSL_LOCKS_EXCLUDED(mu_);
 
   uint64_t chunk_bytes() const { return geometry_.chunk_bytes; }
+  // The computed piece of a bundle. Only between reads.
+  size_t kept_bytes() const { return piece_.size(); }
+  void DropKept() { std::string().swap(piece_); }
 
  private:
   using Extent = StripeGeometry::Extent;
@@ -63,6 +71,7 @@ class StripeAssembler final : public std::enable_shared_from_this<StripeAssemble
   // Decodes from the best inputs, and from others for as long as these fail.
   void Decode(const Extent& extent, char* out, Done done) ABSL_LOCKS_EXCLUDED(mu_);
   void DecodeFrom(const Inputs& inputs, const Extent& extent, char* out, Done done);
+  void DecodeFromBundle(const Extent& extent, char* out, Done done) ABSL_LOCKS_EXCLUDED(mu_);
   // Decodes the rest of a whole fragment, and records whether its inputs are right.
   void Continue(const std::shared_ptr<Trial>& trial) ABSL_LOCKS_EXCLUDED(mu_);
   absl::StatusOr<Inputs> ChooseInputs(uint32_t missing) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -74,6 +83,7 @@ class StripeAssembler final : public std::enable_shared_from_this<StripeAssemble
   const Options options_;
   ChunkSources& sources_;
   const PostBlocking post_blocking_;
+  std::string piece_;  // belongs to the running read
 
   absl::Mutex mu_;
   bool cancelled_ ABSL_GUARDED_BY(mu_) = false;
@@ -82,6 +92,7 @@ class StripeAssembler final : public std::enable_shared_from_this<StripeAssemble
   std::map<uint32_t, Inputs> verified_ ABSL_GUARDED_BY(mu_);  // by the decoded fragment
   absl::Status last_failure_ ABSL_GUARDED_BY(mu_);
   std::vector<std::weak_ptr<RangeFetch>> fetches_ ABSL_GUARDED_BY(mu_);
+  std::weak_ptr<BundleAssembler> bundle_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace ballast::chunkserver

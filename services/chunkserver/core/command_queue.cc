@@ -9,6 +9,7 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
+#include "common/types/bundle.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/shard_config.h"
@@ -65,6 +66,35 @@ absl::Status ValidateDerivation(const v1::Command::Derivation& derivation, uint3
   return absl::OkStatus();
 }
 
+absl::Status ValidatePieceDerivation(const v1::Command& command) {
+  const v1::Command::Derivation& derivation = command.replicate().derivation();
+  const v1::Bundle& bundle = derivation.bundle();
+  RETURN_IF_ERROR(ValidateBundle(bundle));
+  for (const v1::Bundle::Piece& piece : bundle.pieces()) {
+    RETURN_IF_ERROR(ValidateSources(piece.replicas()));
+  }
+  if (derivation.index() >= ErasureProfile::Of(bundle).fragments() ||
+      (derivation.is_new() && derivation.index() < bundle.data_fragments())) {
+    return InvalidArgument("the derivation has an invalid index");
+  }
+  const v1::Bundle::Piece& piece = bundle.pieces(static_cast<int>(derivation.index()));
+  if (piece.length_bytes() != command.replicate().length_bytes() ||
+      (piece.handle() != command.handle() && !derivation.check_only())) {
+    return InvalidArgument("the derivation describes another piece of the bundle");
+  }
+  return absl::OkStatus();
+}
+
+// The memory for the inputs and the result. 0 if it is not a small copy.
+uint64_t SmallCopyBytes(const v1::Command::Replicate& order) {
+  if (order.derivation().has_bundle()) {
+    const v1::Bundle& bundle = order.derivation().bundle();
+    return uint64_t{bundle.pieces().rbegin()->length_bytes()} * (bundle.data_fragments() + 2);
+  }
+  const uint64_t length = order.length_bytes();
+  return order.has_derivation() || length >= kCodedChunkBytesMin ? 0 : 2 * length;
+}
+
 absl::Status ValidateReplicate(const v1::Command::Replicate& order) {
   if (order.has_derivation()) return ValidateDerivation(order.derivation(), order.length_bytes());
   if (order.sources_size() < 1 || order.sources_size() > kCopySourcesMax) {
@@ -101,6 +131,7 @@ absl::Status Validate(const v1::Command& command) {
       if (command.replicate().has_label()) {
         RETURN_IF_ERROR(ValidateLabel(ChunkHandle(command.handle()), command.replicate().label()));
       }
+      if (command.replicate().derivation().has_bundle()) return ValidatePieceDerivation(command);
       return ValidateReplicate(command.replicate());
     case v1::Command::ORDER_NOT_SET:
       break;
@@ -140,7 +171,13 @@ CommandQueue::CommandQueue(const CommandLimits& limits, FenceTable durable)
       verifies_{.running = 0, .most = limits.verifies_max},
       others_{.running = 0, .most = limits.others_max} {}
 
-CommandQueue::Slots& CommandQueue::SlotsFor(const v1::Command& command) {
+CommandQueue::Slots& CommandQueue::SlotsFor(const Entry& entry) {
+  const v1::Command& command = entry.queued.command;
+  if (entry.memory_bytes > 0) {
+    const bool is_repair = command.replicate().traffic() == v1::TRAFFIC_CLASS_REPAIR;
+    return is_repair ? small_repairs_ : small_copies_;
+  }
+  if (command.has_verify() && entry.is_packed) return packed_verifies_;
   return command.has_replicate() ? copies_ : command.has_verify() ? verifies_ : others_;
 }
 
@@ -153,6 +190,11 @@ void CommandQueue::ForgetDeletes(uint64_t source) {
 
 std::optional<v1::CommandResult> CommandQueue::Offer(uint64_t source, const v1::Command& command,
                                                      SteadyTime ordered_after) {
+  return Offer(source, command, ordered_after, /*is_packed=*/false);
+}
+
+std::optional<v1::CommandResult> CommandQueue::Offer(uint64_t source, const v1::Command& command,
+                                                     SteadyTime ordered_after, bool is_packed) {
   if (const absl::Status valid = Validate(command); !valid.ok()) {
     return MakeCommandResult(command, valid);
   }
@@ -193,7 +235,9 @@ std::optional<v1::CommandResult> CommandQueue::Offer(uint64_t source, const v1::
       .queued = QueuedCommand{.source = source, .command = command, .ordered_after = ordered_after},
       .fence_version = fences_.version(),
       .running = false,
-      .cancelled = false});
+      .cancelled = false,
+      .is_packed = is_packed,
+      .memory_bytes = limits_.small_copies_max > 0 ? SmallCopyBytes(command.replicate()) : 0});
   return std::nullopt;
 }
 
@@ -212,7 +256,7 @@ std::optional<CommandQueue::Next> CommandQueue::TakeNext() {
       return next;
     }
     const bool is_free = busy.insert(command.handle()).second;
-    Slots& slots = SlotsFor(command);
+    Slots& slots = SlotsFor(*it);
     if (it->running || !is_free || it->fence_version > durable_version_) {
       continue;
     }
@@ -226,11 +270,12 @@ std::optional<CommandQueue::Next> CommandQueue::TakeNext() {
       queue_.erase(it);
       return next;
     }
-    if (slots.running >= slots.most) {
+    if (slots.running >= slots.most || slots.memory_bytes > limits_.small_copy_bytes_max) {
       continue;
     }
     it->running = true;
     ++slots.running;
+    slots.memory_bytes += it->memory_bytes;
     return next;
   }
   return std::nullopt;
@@ -241,7 +286,9 @@ void CommandQueue::Finish(const QueuedCommand& done) {
     return entry.running && Same(entry.queued.command, done.command);
   });
   CHECK(it != queue_.end()) << done.command.handle();
-  --SlotsFor(done.command).running;
+  Slots& slots = SlotsFor(*it);
+  --slots.running;
+  slots.memory_bytes -= it->memory_bytes;
   queue_.erase(it);
 }
 

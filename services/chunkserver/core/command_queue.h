@@ -29,6 +29,11 @@ struct CommandLimits {
   size_t verifies_max = 2;     // of these, Verifies that run
   size_t others_max = 2;       // of these, others that run
   size_t wanted_max = 4096;    // chunks whose last Keep or Replicate is remembered one by one
+  // Replicates of chunks below 1 MiB and of pieces of bundles have these limits instead, once for repairs and
+  // once for the rest, which may be paced. 0 copies: they count as any others.
+  size_t small_copies_max = 0;
+  uint64_t small_copy_bytes_max = 0;  // none starts while those that run take more memory
+  size_t packed_verifies_max = 4;
 };
 
 // Orders of masters, waiting to be carried out.
@@ -51,6 +56,9 @@ class CommandQueue {
   // ABORTED for a late Delete) and that is to be sent back. None: it is queued, or was already.
   std::optional<v1::CommandResult> Offer(uint64_t source, const v1::Command& command,
                                          SteadyTime ordered_after = SteadyTime());
+  // The same for a chunk that may be known to be in a container.
+  std::optional<v1::CommandResult> Offer(uint64_t source, const v1::Command& command,
+                                         SteadyTime ordered_after, bool is_packed);
 
   // The stream has ended on which `source` gave commands: its Deletes that have not begun are
   // forgotten, without a result. A master that still wants them gives them again; one that has lost
@@ -89,6 +97,8 @@ class CommandQueue {
     bool running = false;
     bool cancelled = false;  // by a Keep
     bool batched = false;
+    bool is_packed = false;
+    uint64_t memory_bytes = 0;  // > 0 for a small copy
   };
 
   const CommandLimits limits_;
@@ -100,11 +110,15 @@ class CommandQueue {
   struct Slots {
     size_t running = 0;
     size_t most = 0;
+    uint64_t memory_bytes = 0;
   };
-  Slots& SlotsFor(const v1::Command& command);
+  Slots& SlotsFor(const Entry& entry);
   Slots copies_;
   Slots verifies_;
   Slots others_;
+  Slots small_repairs_{.most = limits_.small_copies_max};
+  Slots small_copies_{.most = limits_.small_copies_max};
+  Slots packed_verifies_{.most = limits_.packed_verifies_max};
   bool batch_running_ = false;
 };
 

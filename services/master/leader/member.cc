@@ -5,11 +5,15 @@
 
 #include "common/base/log.h"
 #include "common/types/error.h"
+#include "common/types/view_handle.h"
+#include "services/master/leader/chunk_locations.h"
 
 namespace ballast::master {
 namespace {
 
 constexpr absl::Duration kConfigurationRetry = absl::Milliseconds(500);
+// As long as clients avoid a server that has failed.
+constexpr absl::Duration kDoubtPeriod = absl::Seconds(30);
 
 }  // namespace
 
@@ -155,14 +159,35 @@ const ProtectionPolicy& Member::policy() const {
   return leader_ == nullptr ? PlacementView::policy() : leader_->conversions.policy();
 }
 
-absl::StatusOr<v1::Stripe> Member::FindStripe(ChunkHandle chunk) {
+absl::StatusOr<v1::Stripe> Member::FindStripe(ChunkHandle chunk, bool for_view) {
   if (leader_ == nullptr) return NotLeading();
   const Shard* const shard = machine_.FindShard(chunk.shard());
-  const auto record = shard == nullptr ? std::nullopt : shard->chunks().GetChunk(chunk.sequence());
-  if (!record.has_value() || !record->stripe().has_value()) {
-    return MakeError(v1::REASON_CHUNK_NOT_FOUND, "this group has no such stripe");
+  if (shard == nullptr || !shard->serving()) return machine_.Serving(chunk.shard()).status();
+  return DescribeForAssembler(shard->chunks(), chunk, for_view, *this);
+}
+
+bool Member::IsDoubted(ServerIndex server) const {
+  if (leader_ == nullptr || leader_->fleet.liveness.state(server) != LivenessState::kAlive) {
+    return true;
   }
-  return leader_->DescribeStripe(chunk);
+  const auto doubt = doubted_until_.find(server);
+  return doubt != doubted_until_.end() && clock_.SteadyNow() < doubt->second;
+}
+
+Placement Member::ViewServers(Placement servers) const {
+  if (leader_ == nullptr || servers.empty()) return servers;
+  const auto is_older = [&](const auto& server) {
+    const ServerReport* const report = leader_->fleet.FindReport(ServerIndex(server.server_index()));
+    return report != nullptr && !report->supports_views;
+  };
+  std::erase_if(servers, is_older);
+  for (const v1::RegisteredServer& server : directory_.registry().servers()) {
+    if (!servers.empty()) break;
+    if (!is_older(server) && !IsDoubted(ServerIndex(server.server_index()))) {
+      servers.push_back(leader_->fleet.LocationOf(server));
+    }
+  }
+  return servers;
 }
 
 bool Member::AwaitsFirstHeartbeats() const {
@@ -187,8 +212,13 @@ PlacementView::Standing Member::StandingOf(ServerIndex server) const {
 }
 
 void Member::ReportBadReplica(ChunkHandle handle, absl::string_view server_id) {
-  if (leader_ != nullptr) {
-    leader_->ReportBadReplica(handle, server_id);
+  const v1::RegisteredServer* const server = directory_.FindById(server_id);
+  const Shard* const shard = machine_.FindShard(handle.shard());
+  if (leader_ == nullptr || server == nullptr || shard == nullptr) return;
+  leader_->ReportBadReplica(StoredOf(handle), server_id);
+  // The reader asks for the chunk's locations next, often before heartbeats show the fault.
+  if (IsView(handle) || shard->chunks().bundles().Of(handle.sequence()).has_value()) {
+    doubted_until_[ServerIndex(server->server_index())] = clock_.SteadyNow() + kDoubtPeriod;
   }
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -72,7 +73,7 @@ class Member final : public PlacementView {
                         HeartbeatHandler::UnaryDone done);
 
   // ChunkServerControl.FindStripe.
-  absl::StatusOr<v1::Stripe> FindStripe(ChunkHandle chunk);
+  absl::StatusOr<v1::Stripe> FindStripe(ChunkHandle chunk, bool for_view = false);
 
   Executor& executor() { return executor_; }
   MasterMachine& machine() { return machine_; }
@@ -87,6 +88,8 @@ class Member final : public PlacementView {
                                       ErasureProfile profile) override;
   const ProtectionPolicy& policy() const override;
   v1::Compression compression() const override;
+  bool IsDoubted(ServerIndex server) const override;
+  Placement ViewServers(Placement servers) const override;
   Standing StandingOf(ServerIndex server) const override;
   bool AwaitsFirstHeartbeats() const override;
   bool MaySeal(const ChunkWrite& write, absl::Span<const ServerIndex> servers) const override;
@@ -105,6 +108,7 @@ class Member final : public PlacementView {
   Proposer proposer_;
   ServerDirectory directory_;
   std::string leader_address_;
+  std::map<ServerIndex, SteadyTime> doubted_until_;
   std::deque<ShardConfig> configurations_;  // ascending, not applied as far as we know
   bool proposing_ = false;                  // the first of them
   LaterRun propose_configuration_;

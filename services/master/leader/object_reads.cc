@@ -12,7 +12,7 @@
 #include "common/types/limits.h"
 #include "common/types/lost_content.h"
 #include "common/types/shard_set.h"
-#include "services/master/leader/stripe_info.h"
+#include "services/master/leader/chunk_locations.h"
 #include "services/master/metadata/as_of_reads.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/replication_calls.h"
@@ -23,42 +23,17 @@
 namespace ballast::master {
 namespace {
 
-// For a reader without a codec: servers that assemble the chunk. Those that hold a fragment run a release
-// that can.
-void AddAssemblers(const v1::Stripe& stripe, v1::ChunkInfo& info) {
-  if (CountReadableFragments(stripe) < stripe.data_fragments()) return;
-  for (const v1::Stripe::Fragment& fragment : stripe.fragments()) {
-    for (const v1::ReplicaLocation& server : fragment.replicas()) {
-      if (static_cast<uint32_t>(info.replicas_size()) < kReplicasMax) *info.add_replicas() = server;
-    }
-  }
-}
-
-template <typename Response>
+template <typename Request, typename Response>
 void AddChunks(const MasterMachine& machine, const std::vector<MasterMachine::ChunkView>& chunks,
-               const PlacementView& view, bool with_stripes, Response& response) {
-  const auto readable = [&](ChunkHandle handle, const ChunkRecord& record) {
-    return view.ReadableReplicas(handle, record);
-  };
-  size_t stripe_bytes = 0;
+               const PlacementView& view, const Request& request, Response& response) {
+  size_t coded_bytes = 0;
   for (const MasterMachine::ChunkView& chunk : chunks) {
-    if (stripe_bytes > kReplyBytesTarget / 2) return;
+    if (coded_bytes > kReplyBytesTarget / 2) return;
     v1::ChunkInfo& info = *response.add_chunks();
     FillInfo(chunk, info);
-    if (chunk.record->stripe().has_value()) {
-      v1::Stripe stripe =
-          DescribeStripe(machine.FindShard(chunk.handle.shard())->chunks(), chunk.handle, readable);
-      if (with_stripes) {
-        stripe_bytes += stripe.ByteSizeLong();
-        *info.mutable_stripe() = std::move(stripe);
-      } else {
-        AddAssemblers(stripe, info);
-      }
-      continue;
-    }
-    for (v1::ReplicaLocation& replica : view.ReadableReplicas(chunk.handle, *chunk.record)) {
-      *info.add_replicas() = std::move(replica);
-    }
+    LocateChunk(machine.FindShard(chunk.handle.shard())->chunks(), chunk.handle, view,
+                {request.with_stripes(), request.with_content()}, info);
+    if (info.has_stripe() || !info.assemblers().empty()) coded_bytes += info.ByteSizeLong();
   }
 }
 
@@ -178,7 +153,7 @@ absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
   ASSIGN_OR_RETURN(const auto chunks,
                    machine.FindChunks(request.key(), object->generation(),
                                       {.offset_bytes = request.offset_bytes()}, kChunkPageMax));
-  AddChunks(machine, chunks, view, request.with_stripes(), response);
+  AddChunks(machine, chunks, view, request, response);
   return absl::OkStatus();
 }
 
@@ -189,7 +164,7 @@ absl::Status ReadChunks(const MasterMachine& machine, const PlacementView& view,
   ASSIGN_OR_RETURN(
       const auto chunks,
       machine.FindChunks(request.key(), Generation(request.generation()), first, request.count()));
-  AddChunks(machine, chunks, view, request.with_stripes(), response);
+  AddChunks(machine, chunks, view, request, response);
   return absl::OkStatus();
 }
 

@@ -67,6 +67,11 @@ class PlacementView {
   virtual std::vector<v1::ReplicaLocation> ReadableReplicas(ChunkHandle handle,
                                                             const ChunkRecord& record) const = 0;
 
+  // Whether reads that can do without this server should: it is suspect, or has lately failed a reader.
+  virtual bool IsDoubted(ServerIndex /*server*/) const { return false; }
+  // Those of `servers` that serve views, or another server if all run an older release.
+  virtual Placement ViewServers(Placement servers) const { return servers; }
+
   // What became of a server to which something was written, as far as this leader knows.
   enum class Standing {
     kThere,    // it lives, or has been silent for less than a window: what it holds counts
@@ -95,7 +100,7 @@ class PlacementView {
   }
   bool IsLeftToCaller(DraftId draft) const { return left_to_callers_.contains(draft); }
 
-  // A reader's complaint; triggers verification, nothing else. Unknown names are ignored.
+  // A reader's complaint; triggers verification and doubt, nothing else. Unknown names are ignored.
   virtual void ReportBadReplica(ChunkHandle handle, absl::string_view server_id) = 0;
 
  private:

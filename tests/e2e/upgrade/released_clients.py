@@ -12,8 +12,11 @@ import subprocess
 import sys
 import unittest
 from pathlib import Path
+from unittest import mock
 
-from cluster_case import BINARIES, CALL_SECONDS, TOP, ClusterCase
+from cluster_case import BINARIES, CALL_SECONDS, TOP, ClusterCase, poll_until
+from coded_reads import BUCKET, CodedReads
+from raw_client import RawClient
 
 COMMITS = {"0.1": "fae2140", "0.2": "a0fa220", "0.3": "bc812f6", "1.0": "66f5f9d6"}
 SIZES = (0, 100, 5000, 200_000, (17 << 20) + 5)  # inline, packed, and more than one chunk of some clients
@@ -104,6 +107,79 @@ class AllClients(PythonExamples):
         self.assertEqual([reply["type"] for reply in replies], ["init_ok", "write_ok", "read_ok", "error"], replies)
         self.assertEqual((replies[2]["value"], replies[3]["code"]), ("plain text", 20))
         self.assertEqual(self.get("gateway/old"), b'{"a":1}')
+
+
+class CodedData(CodedReads):
+    """The clients of a RELEASE know neither compression nor bundles."""
+
+    def python_get(self, key):
+        return self.call(sys.executable, "-B", self.sources(self.RELEASE) / "examples/python/ballast.py",
+                         "get", key, "-")
+
+    def command_get(self, key):
+        return self.call(AllClients.program("ballast"), "get", key, "-")
+
+    def command_copy(self, key):
+        self.call(AllClients.program("ballast"), "cp", key, f"{BUCKET}/copy")
+        return self.take_copy()
+
+    def s3_ranges(self, key):
+        return b"".join(self.s3.send("GET", f"/{key}", headers={"Range": f"bytes={part}"}).body
+                        for part in ("0-70000", "70001-70001", "70002-"))
+
+    def s3_copy(self, key):
+        response = self.s3.send("PUT", f"/{BUCKET}/copy", headers={"x-amz-copy-source": key})
+        self.assertEqual((response.status, response.code), (200, None), response.body)
+        return self.take_copy()
+
+    def take_copy(self):
+        data = self.get(f"{BUCKET}/copy")
+        self.cluster.ballast("rm", f"{BUCKET}/copy")
+        return data
+
+    def start_readers(self):
+        if self.RELEASE == "0.1":
+            return [self.python_get]
+        with mock.patch.object(self.cluster, "binaries", AllClients.program("s3gateway").parent):
+            self.s3 = RawClient(**self.cluster.start_s3())
+        self.assertEqual(self.s3.send("PUT", f"/{BUCKET}").status, 200)
+        return [self.command_get, self.s3_ranges, self.python_get, self.command_copy, self.s3_copy]
+
+    def test_compressed_chunks_and_members_are_read_and_copied_while_servers_fail(self):
+        readers = self.start_readers()
+        self.store_coded_objects()
+        self.check_reads(readers, "healthy")
+        for reader in readers:
+            self.forget_reports()
+            self.check_damage(reader)
+        self.forget_reports()
+        self.check_freeze(readers)
+        self.forget_reports()
+        self.check_kills(readers)
+        poll_until(lambda: [server["liveness"] for server in self.query("servers")].count("dead") == 2, 10,
+                   "the master has given up both servers")
+        self.check_reads(readers, "lost")
+
+    def forget_reports(self):
+        """Otherwise the master would lead the next reader past the server that has failed before."""
+        self.cluster.restart_process("master1")
+        self.cluster.wait_ready()
+
+
+class CodedDataFor01Test(CodedData, ReleasedCase):
+    RELEASE = "0.1"
+
+
+class CodedDataFor02Test(CodedData, ReleasedCase):
+    RELEASE = "0.2"
+
+
+class CodedDataFor03Test(CodedData, ReleasedCase):
+    RELEASE = "0.3"
+
+
+class CodedDataFor10Test(CodedData, ReleasedCase):
+    RELEASE = "1.0"
 
 
 class ClientsOf01Test(PythonExamples, ReleasedCase):

@@ -13,5 +13,5 @@ ballast_test(chunkserver_copy_test LABEL integration
   SOURCES chunk_copy_test.cc
   DEPS chunkserver_hosting client_chunk_io test_support)
 ballast_test(chunkserver_bulk_test LABEL integration
-  SOURCES bulk_transport_test.cc transfer_limits_test.cc
+  SOURCES assembly_queue_test.cc bulk_transport_test.cc transfer_limits_test.cc
   DEPS chunkserver_service client_chunk_io test_support)

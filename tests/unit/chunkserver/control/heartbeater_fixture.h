@@ -44,6 +44,7 @@ class HeartbeaterFixture : public ::testing::Test {
     ASSERT_OK(FormatFolder(fs_, kFolder, kCluster, kServer));
     ASSERT_OK_AND_ASSIGN(identity_, ServerIdentity::Open(fs_, kFolder));
     ChunkStoreOptions options = StoreOptions(GiB(1));
+    options.packing.chunk_bytes_max = pack_bytes_;
     options.on_news = [this] { gate_->Post([this] { heartbeater_->OnNews(); }); };
     store_ = std::make_unique<ChunkStore>(fs_, options);
     executor_ = world_.MakeExecutor();
@@ -125,6 +126,7 @@ class HeartbeaterFixture : public ::testing::Test {
   bool disk_hangs_ = false;  // then its tasks stay here:
   std::vector<Task> hanging_;
   int registrations_ = 0;
+  uint64_t pack_bytes_ = 0;  // before SetUp
   uint32_t scrub_days_ = 0;
   std::vector<absl::Status> fatal_;
 };

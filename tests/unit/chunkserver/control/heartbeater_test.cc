@@ -247,7 +247,7 @@ TEST_F(HeartbeaterTest, ASlowCopyHoldsUpNeitherHeartbeatsNorOtherCommands) {
     v1::Command::Replicate& order = *copy.mutable_replicate();
     order.add_sources()->set_address("127.0.0.1:1");
     order.mutable_sources(0)->set_server_id(kServer);
-    order.set_length_bytes(5);
+    order.set_length_bytes(MiB(1));
     *reply.add_commands() = copy;
   }
   *reply.add_commands() = Delete(99, held, 5);

@@ -41,9 +41,12 @@ class FakePlacementView final : public PlacementView {
   std::vector<v1::ReplicaLocation> ReadableReplicas(ChunkHandle,
                                                     const ChunkRecord& record) const override {
     std::vector<v1::ReplicaLocation> replicas;
-    for (ServerIndex server : record.LoggedServers()) replicas.push_back(Location(server.value()));
+    for (ServerIndex server : record.LoggedServers()) {
+      if (!unreadable.contains(server.value())) replicas.push_back(Location(server.value()));
+    }
     return replicas;
   }
+  bool IsDoubted(ServerIndex server) const override { return doubted.contains(server.value()); }
   Standing StandingOf(ServerIndex server) const override {
     return gone.contains(server.value())      ? Standing::kGone
            : unheard.contains(server.value()) ? Standing::kUnheard
@@ -60,6 +63,8 @@ class FakePlacementView final : public PlacementView {
   uint32_t servers = 3;
   std::set<uint32_t> gone;     // by index; others are there, also those that get no chunks
   std::set<uint32_t> unheard;  // likewise
+  std::set<uint32_t> unreadable;
+  std::set<uint32_t> doubted;
   std::vector<PlacementRequest> requests;
   std::vector<std::string> complaints;
 };

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader/chunk_locations.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "common/types/error.h"
+#include "common/types/view_handle.h"
+#include "services/master/leader/stripe_info.h"
+#include "services/master/metadata/bundle_table.h"
+
+namespace ballast::master {
+namespace {
+
+using ServerLocations = std::vector<v1::ReplicaLocation>;
+
+auto ReadableIn(const PlacementView& view) {
+  return [&view](ChunkHandle handle, const ChunkRecord& record) {
+    return view.ReadableReplicas(handle, record);
+  };
+}
+
+auto TrustedIn(const PlacementView& view) {
+  return [&view](const v1::ReplicaLocation& server) {
+    return !view.IsDoubted(ServerIndex(server.server_index()));
+  };
+}
+
+void AppendLocations(ServerLocations servers,
+                     google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& out) {
+  for (v1::ReplicaLocation& server : servers) {
+    const bool is_listed = absl::c_any_of(out, [&](const v1::ReplicaLocation& listed) {
+      return listed.server_index() == server.server_index();
+    });
+    if (!is_listed && static_cast<uint32_t>(out.size()) < kReplicasMax) out.Add(std::move(server));
+  }
+}
+
+// None if the chunk cannot be decoded.
+ServerLocations HoldersOfFragments(const v1::Stripe& stripe) {
+  ServerLocations holders;
+  if (CountReadableFragments(stripe) < stripe.data_fragments()) return holders;
+  for (const v1::Stripe::Fragment& fragment : stripe.fragments()) {
+    holders.insert(holders.end(), fragment.replicas().begin(), fragment.replicas().end());
+  }
+  return holders;
+}
+
+// None if the member is lost. While it is readable, m are named: one of them survives what the bundle does.
+ServerLocations HoldersOfOtherPieces(const ChunkTable& table, const Bundle& bundle,
+                                     ChunkHandle member, bool is_readable,
+                                     const PlacementView& view) {
+  ServerLocations holders;
+  uint32_t trusted = 0;
+  const uint32_t own = bundle.IndexOf(member.sequence());
+  for (uint32_t step = 1; step < bundle.piece_count(); ++step) {
+    const ChunkHandle piece(member.shard(), bundle.piece((own + step) % bundle.piece_count()));
+    ServerLocations replicas = view.ReadableReplicas(piece, *table.Get(piece.sequence()));
+    if (replicas.empty()) continue;
+    holders.push_back(std::move(replicas.front()));
+    if (is_readable && TrustedIn(view)(holders.back()) && ++trusted == bundle.profile.parity) break;
+  }
+  if (!is_readable && holders.size() < bundle.profile.data) holders.clear();
+  return holders;
+}
+
+ServerLocations AssemblersAmong(ServerLocations servers, const PlacementView& view) {
+  absl::c_stable_partition(servers, TrustedIn(view));
+  return view.ViewServers(std::move(servers));
+}
+
+// Removes the replicas on doubted servers if `needed` parts remain, so that no assembler waits for them.
+template <typename Parts>
+bool SkipDoubted(Parts& parts, uint32_t needed, const PlacementView& view) {
+  const auto remains = [&](const auto& part) {
+    return absl::c_any_of(part.replicas(), TrustedIn(view));
+  };
+  if (static_cast<uint32_t>(absl::c_count_if(parts, remains)) < needed) return false;
+  for (auto& part : parts) {
+    auto& replicas = *part.mutable_replicas();
+    for (int i = replicas.size() - 1; i >= 0; --i) {
+      if (!TrustedIn(view)(replicas.Get(i))) replicas.DeleteSubrange(i, 1);
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+void LocateChunk(const ChunkTable& table, ChunkHandle chunk, const PlacementView& view,
+                 ReaderAbilities reader, v1::ChunkInfo& info) {
+  const ChunkRecord record = *table.GetChunk(chunk.sequence());
+  const std::optional<ChunkContent> content = table.ContentOf(chunk.sequence());
+  const bool needs_view = content.has_value() && !reader.with_content;
+  info.set_handle((needs_view ? ViewOf(chunk) : chunk).value());
+  info.set_length_bytes(content.has_value() ? content->length_bytes : record.length_bytes());
+  info.set_crc32c((content.has_value() ? content->crc32c : record.crc32c()).value);
+  if (content.has_value() && reader.with_content) {
+    info.mutable_stored()->set_length_bytes(record.length_bytes());
+    info.mutable_stored()->set_crc32c(record.crc32c().value);
+  }
+  if (record.stripe().has_value()) {
+    v1::Stripe stripe = DescribeStripe(table, chunk, ReadableIn(view));
+    if (needs_view) {
+      AppendLocations(AssemblersAmong(HoldersOfFragments(stripe), view), *info.mutable_replicas());
+    } else if (reader.with_stripes) {
+      *info.mutable_stripe() = std::move(stripe);
+    } else {  // whoever holds a fragment runs a release that assembles stripes
+      AppendLocations(HoldersOfFragments(stripe), *info.mutable_replicas());
+    }
+    return;
+  }
+  ServerLocations holders = view.ReadableReplicas(chunk, record);
+  ServerLocations others;
+  if (const std::optional<Bundle> bundle = table.bundles().Of(chunk.sequence())) {
+    others = HoldersOfOtherPieces(table, *bundle, chunk, !holders.empty(), view);
+  }
+  const bool avoids_holders =
+      !reader.with_content && !others.empty() && absl::c_none_of(holders, TrustedIn(view));
+  if (needs_view || avoids_holders) {
+    holders.insert(holders.end(), others.begin(), others.end());
+    auto* servers = info.mutable_replicas();
+    if (!needs_view && reader.with_stripes) {
+      // This reader asks only for stored bytes, and refuses a chunk whose handle changes.
+      ErasureProfile().CopyTo(*info.mutable_stripe());
+      info.mutable_stripe()->set_length_bytes(info.length_bytes());
+      info.mutable_stripe()->set_crc32c(info.crc32c());
+      v1::Stripe::Fragment& fragment = *info.mutable_stripe()->add_fragments();
+      fragment.set_handle(ViewOf(chunk).value());
+      fragment.set_crc32c(info.crc32c());
+      servers = fragment.mutable_replicas();
+    }
+    return AppendLocations(AssemblersAmong(std::move(holders), view), *servers);
+  }
+  for (v1::ReplicaLocation& holder : holders) *info.add_replicas() = std::move(holder);
+  if (!others.empty() && (reader.with_content || !reader.with_stripes)) {
+    AppendLocations(AssemblersAmong(std::move(others), view),
+                    reader.with_content ? *info.mutable_assemblers() : *info.mutable_replicas());
+  }
+}
+
+absl::StatusOr<v1::Stripe> DescribeForAssembler(const ChunkTable& table, ChunkHandle chunk,
+                                                bool for_view, const PlacementView& view) {
+  const auto record = table.GetChunk(chunk.sequence());
+  const std::optional<Bundle> bundle = table.bundles().Of(chunk.sequence());
+  if (!record.has_value() || !(for_view || record->stripe().has_value() || bundle.has_value())) {
+    return MakeError(v1::REASON_CHUNK_NOT_FOUND, "this group has no such stripe");
+  }
+  v1::Stripe stripe = DescribeStripe(table, chunk, ReadableIn(view));
+  if (const std::optional<ChunkContent> content = table.ContentOf(chunk.sequence())) {
+    stripe.mutable_content()->set_length_bytes(content->length_bytes);
+    stripe.mutable_content()->set_crc32c(content->crc32c.value);
+  }
+  if (bundle.has_value()) {
+    *stripe.mutable_bundle() = DescribeBundle(table, chunk.shard(), *bundle, ReadableIn(view));
+    if (SkipDoubted(*stripe.mutable_bundle()->mutable_pieces(), bundle->profile.data, view)) {
+      SkipDoubted(*stripe.mutable_fragments(), 0, view);
+    }
+  } else if (for_view) {
+    SkipDoubted(*stripe.mutable_fragments(), stripe.data_fragments(), view);
+  }
+  return stripe;
+}
+
+}  // namespace ballast::master
