@@ -9,17 +9,28 @@
 #include "services/master/maintenance/evacuation.h"
 
 namespace ballast::master {
+namespace {
 
-bool InheritedSpares::Retain(const Shard& shard, const Draft& spare) {
+std::map<ChunkHandle, std::vector<ReplicaMap::Special>> ChunksOfSpare(const ReplicaMap& replicas,
+                                                                      ShardId shard,
+                                                                      const Draft& spare) {
   const Run run = spare.allocated().front();
-  if (shard.IsQuarantined(run.first)) return false;  // which protects its chunks, and shows them
   std::map<ChunkHandle, std::vector<ReplicaMap::Special>> chunks;
   const auto visit = [&](const ReplicaMap::Special& replica) {
-    if (replica.handle > ChunkHandle(shard.id(), run.end() - 1)) return false;
+    if (replica.handle > ChunkHandle(shard, run.end() - 1)) return false;
     chunks[replica.handle].push_back(replica);
     return true;
   };
-  leader_.fleet.replicas.ForEachSpecial(ChunkHandle(shard.id(), run.first), ServerIndex(), visit);
+  replicas.ForEachSpecial(ChunkHandle(shard, run.first), ServerIndex(), visit);
+  return chunks;
+}
+
+}  // namespace
+
+bool InheritedSpares::Retain(const Shard& shard, const Draft& spare) {
+  // The quarantine protects its chunks as well, and shows them.
+  if (shard.IsQuarantined(spare.allocated().front().first)) return false;
+  const auto chunks = ChunksOfSpare(leader_.fleet.replicas, shard.id(), spare);
   for (const auto& [handle, replicas] : chunks) Evacuate(handle, replicas);
   return !chunks.empty() || AwaitsReport(shard.id());
 }
@@ -88,7 +99,10 @@ void InheritedSpares::Purge(absl::AnyInvocable<void(absl::Status)> done) {
     mlog::Command command;
     command.set_shard(shard.value());
     for (const auto& [id, spare] : leader_.machine().FindShard(shard)->drafts().spares()) {
-      if (spare.due_ms() <= now_ms) command.mutable_expire_drafts()->add_draft_ids(id.value());
+      if (spare.due_ms() <= now_ms &&
+          !ChunksOfSpare(leader_.fleet.replicas, shard, spare).empty()) {
+        command.mutable_expire_drafts()->add_draft_ids(id.value());
+      }
     }
     if (command.has_expire_drafts()) commands.push_back(std::move(command));
   }

@@ -28,7 +28,7 @@ class InheritedSpares {
   // off draining servers.
   bool Retain(const Shard& shard, const Draft& spare);
 
-  // Expires all due spares. Failure: the log's.
+  // Expires the due spares under which chunks are reported. Failure: the log's.
   void Purge(absl::AnyInvocable<void(absl::Status)> done);
 
  private:

@@ -10,22 +10,27 @@ namespace ballast::master {
 EvacuationStep PlanEvacuation(const ClusterView& view, const ReplicaMap::Special& leaving,
                               absl::Span<const ReplicaMap::Special> replicas, size_t wanted,
                               Rng& rng) {
+  // It cannot be copied, and a power loss during the write may have left no better one.
+  if (leaving.facts.corrupt) return {.deletes = true};
   size_t staying = 0;
+  bool all_hold_it = true;
   std::vector<ServerIndex> targets;
   for (const ServerView& server : view.servers()) {
-    if (!server.alive || !server.managed || server.draining) continue;
+    if (!server.managed || server.draining) continue;
     const auto held = absl::c_find_if(replicas, [&](const ReplicaMap::Special& replica) {
       return replica.server == server.server;
     });
     if (held != replicas.end()) {
-      if (!held->facts.corrupt && (leaving.facts.corrupt || held->facts == leaving.facts))
-        ++staying;
-    } else if (server.accepts && server.free_bytes() >= leaving.facts.length_bytes) {
+      if (server.alive && held->facts == leaving.facts) ++staying;
+      continue;
+    }
+    all_hold_it = false;
+    if (server.accepts && server.free_bytes() >= leaving.facts.length_bytes) {
       targets.push_back(server.server);
     }
   }
-  if (staying >= wanted || targets.empty() || leaving.facts.corrupt)
-    return {.deletes = staying > 0};
+  if (staying >= wanted || all_hold_it) return {.deletes = staying > 0};
+  if (targets.empty()) return {};
   return {.copy_to = targets[rng.Below(targets.size())]};
 }
 

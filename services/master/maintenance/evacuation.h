@@ -18,8 +18,8 @@ struct EvacuationStep {
 };
 
 // The next step for `leaving`, a replica on a draining server of a chunk that has no record.
-// `replicas` are all that are reported. The servers that stay get `wanted` intact replicas if they
-// can, and at least one, before it is deleted. Pure.
+// `replicas` are all that are reported. Before an intact one is deleted, the servers that stay have
+// `wanted` intact replicas; or one each, of which at least one is intact. Pure.
 EvacuationStep PlanEvacuation(const ClusterView& view, const ReplicaMap::Special& leaving,
                               absl::Span<const ReplicaMap::Special> replicas, size_t wanted,
                               Rng& rng);

@@ -109,7 +109,7 @@ void AddCheckVerbs(Verbs& verbs) {
       .Bool("--deep", &options.deep, "Read and verify every copy on disk now")
       .String("--purge", &options.purge,
               "Delete this quarantined chunk (16 hexadecimal digits) from --server; 'all' deletes "
-              "every quarantined chunk")
+              "every quarantined chunk, and what crashes left of unfinished writes")
       .Environment("")
       .Texts("--server", &options.servers, "Server to purge the chunk from")
       .Environment("")

@@ -156,11 +156,15 @@ TEST(EvacuationTest, KeepsTheNumberOfReplicasIfItCanAndAlwaysAnIntactOne) {
   EXPECT_TRUE(plan(1).deletes);
   EXPECT_EQ(plan(2).copy_to, ServerIndex(3));
   servers[2].used_bytes = 1;
+  EXPECT_FALSE(plan(2).deletes || plan(2).copy_to.has_value());
+  servers.pop_back();
   EXPECT_TRUE(plan(2).deletes);
   replicas[1].facts.corrupt = true;
   EXPECT_FALSE(plan(2).deletes);
   replicas[1].facts.corrupt = servers[1].alive = false;
   EXPECT_FALSE(plan(2).deletes);
+  replicas[0].facts.corrupt = true;
+  EXPECT_TRUE(plan(2).deletes);
 }
 
 }  // namespace
