@@ -106,6 +106,8 @@ class OrderedStore {
   // To be called about once a second. Starts to remove what erased keys have left in the way of cursors,
   // if they have been slowed down, and returns whether it did.
   virtual bool Maintain() { return false; }
+  // While limited, the cache holds little more than indexes: for reads that will not be repeated.
+  virtual void LimitCache(bool /*limited*/) {}
   // True if a checkpoint would allow much disk space to be freed.
   virtual bool WantsCheckpoint() const = 0;
 

@@ -32,8 +32,9 @@ constexpr uint64_t kBufferedErasesMax = 50'000;
 constexpr uint64_t kSkippedErasesMax = 100'000;
 constexpr uint64_t kFlushedErasesMin = 2048;
 constexpr uint64_t kEmptyRangeErasesMin = 256;
-constexpr uint64_t kEntryOverheadBytes = 40;  // in a write buffer
-constexpr int kRepairsMax = 16;               // for one read
+constexpr uint64_t kEntryOverheadBytes = 40;      // in a write buffer
+constexpr int kRepairsMax = 16;                   // for one read
+constexpr uint64_t kTableBytesPerIndexByte = 64;  // with filters, for small records
 constexpr size_t kSpacerBytes = KiB(8);
 constexpr uint64_t kObsoleteBytesMin = MiB(64);
 constexpr uint64_t kFullCompactionBytesMax = MiB(256);
@@ -247,8 +248,9 @@ rocksdb::Status EnableFileDeletions(rocksdb::DB& db) {
 class RocksStore final : public OrderedStore, public std::enable_shared_from_this<RocksStore> {
  public:
   RocksStore(const std::shared_ptr<TableDirectory>& directory, uint64_t buffer_bytes,
-             std::string spacers)
+             uint64_t cache_bytes, std::string spacers)
       : buffer_bytes_(buffer_bytes),
+        cache_bytes_(cache_bytes),
         spacers_(std::move(spacers)),
         memory_(rocksdb::NewMemEnv(rocksdb::Env::Default())),
         files_(std::make_shared<RocksFiles>(*memory_, directory)),
@@ -341,6 +343,12 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
     return due;
   }
 
+  void LimitCache(bool limited) override {
+    const uint64_t index_bytes = files_->live_bytes() / kTableBytesPerIndexByte;
+    cache_->SetCapacity(limited ? std::min(cache_bytes_, cache_bytes_ / 32 + index_bytes)
+                                : cache_bytes_);
+  }
+
   bool WantsCheckpoint() const override {
     return lacks_spacers_ ||
            files_->obsolete_bytes() > std::max(kObsoleteBytesMin, files_->live_bytes() / 4);
@@ -364,7 +372,8 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
     files_->set_damaged(!all_intact);
     Salvaged salvaged;
     if (all_intact) return salvaged;
-    const auto copy = std::make_shared<RocksStore>(files_->directory(), buffer_bytes_, spacers_);
+    const auto copy =
+        std::make_shared<RocksStore>(files_->directory(), buffer_bytes_, cache_bytes_, spacers_);
     RETURN_IF_ERROR(copy->Open("", cache_, run_of_));
     for (const LiveTable& live : tables) {
       RETURN_IF_ERROR(CopyIntactBlocks(live, *copy, salvaged.gaps));
@@ -477,6 +486,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   }
 
   const uint64_t buffer_bytes_;
+  const uint64_t cache_bytes_;
   const std::string spacers_;
   const std::unique_ptr<rocksdb::Env> memory_;
   const std::shared_ptr<RocksFiles> files_;
@@ -505,11 +515,12 @@ StoreOpener RocksOpener(uint64_t memory_bytes, RunOfKey run_of) {
 StoreOpener RocksOpener(uint64_t memory_bytes, RunOfKey run_of, absl::string_view spacers) {
   // One buffer fills while another is flushed.
   const uint64_t buffer_bytes = std::min(memory_bytes / 6, MiB(64));
-  return [buffer_bytes, run_of, keys = std::string(spacers),
-          cache = rocksdb::NewLRUCache(memory_bytes - 2 * buffer_bytes, 3)](
+  const uint64_t cache_bytes = memory_bytes - 2 * buffer_bytes;
+  return [buffer_bytes, cache_bytes, run_of, keys = std::string(spacers),
+          cache = rocksdb::NewLRUCache(cache_bytes, 3)](
              const std::shared_ptr<TableDirectory>& directory,
              absl::string_view catalog) -> absl::StatusOr<std::shared_ptr<OrderedStore>> {
-    auto store = std::make_shared<RocksStore>(directory, buffer_bytes, keys);
+    auto store = std::make_shared<RocksStore>(directory, buffer_bytes, cache_bytes, keys);
     RETURN_IF_ERROR(store->Open(catalog, cache, run_of));
     return store;
   };

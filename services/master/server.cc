@@ -127,6 +127,7 @@ struct Server::State {
   std::optional<SteadyTime> handed_over_;  // because of damage; on the executor
   std::function<bool()> scrub_failed_;     // may be null
   bool scrub_had_failed_ = false;
+  RaftIndex replay_end_;  // the last entry that the log had at the start
   const ReadPool read_pool_ = [this](Task task) { readers_->Post(std::move(task)); };
   MasterMachine machine_;
   std::unique_ptr<GrpcShardPeers> peers_;
@@ -280,6 +281,7 @@ absl::Status Server::State::OpenLog(const Options& own,
       member_.SetLeaderAddress(members.leader_address());
       publisher_.OnMembers(members);
     });
+    replay_end_ = log_->state().last;
     Sweep();
   });
   if (own.exports_metrics) {
@@ -317,6 +319,9 @@ void Server::State::Sweep() {
   if (log_ != nullptr) {
     const bool failed = scrub_failed_ && scrub_failed_();
     if (!std::exchange(scrub_had_failed_, failed) && failed) machine_.SuspectDamage();
+    // The replay reads a block for each record that it removes, and none of them is needed again.
+    const ReplicatedLog::State state = log_->state();
+    machine_.LimitCache(state.applied < std::min(replay_end_, state.last));
     const auto sweep = [this] {
       if (log_ == nullptr) return;
       executor_->RunAfter(machine_.Sweep() ? kSweepPause : kSweepCheck, [this] { Sweep(); });

@@ -81,6 +81,8 @@ class MasterMachine : public StateMachine {
   bool Sweep();
   // What should run before Sweep, so that it does not wait for a disk; may be null.
   store::BlockingRead PlanSweep();
+  // As OrderedStore::LimitCache.
+  void LimitCache(bool limited);
   // What should run before a key, or one of its versions, is read or written, so that this does not wait
   // for a disk. Adds nothing if the records are cached.
   void PlanPrefetch(absl::string_view key, uint64_t version_id, std::vector<Prefetch>& plan) const;

@@ -117,6 +117,10 @@ store::BlockingRead MasterMachine::PlanSweep() {
   return database_ == nullptr ? nullptr : database_->PlanSweep(kSweepRecords);
 }
 
+void MasterMachine::LimitCache(bool limited) {
+  if (database_ != nullptr) database_->store()->LimitCache(limited);
+}
+
 bool MasterMachine::Sweep() {
   if (database_ == nullptr) return false;
   SalvageIfDamaged();
