@@ -217,7 +217,14 @@ void Member::ReportBadReplica(ChunkHandle handle, absl::string_view server_id) {
   if (leader_ == nullptr || server == nullptr || shard == nullptr) return;
   leader_->ReportBadReplica(StoredOf(handle), server_id);
   // The reader asks for the chunk's locations next, often before heartbeats show the fault.
-  if (IsView(handle) || shard->chunks().bundles().Of(handle.sequence()).has_value()) {
+  bool doubts = IsView(handle);
+  if (shard->chunks().bundles().Of(handle.sequence()).has_value()) {
+    // A reader with a list from before the bundle also reports the replicas that were trimmed.
+    for (const auto& holder : ReadableReplicas(handle, *shard->chunks().Get(handle.sequence()))) {
+      doubts |= holder.server_index() == server->server_index();
+    }
+  }
+  if (doubts) {
     doubted_until_[ServerIndex(server->server_index())] = clock_.SteadyNow() + kDoubtPeriod;
   }
 }
