@@ -168,9 +168,12 @@ void ParityAdoption::Step() {
   }
   leader_.commands.Flush();
   if (!search.unanswered.empty() || !search.jobs.empty() || search.logging > 0) return;
-  if (search.adopted > 0)
+  if (search.adopted > 0) {
+    // Their profile may not be the one that the restored settings want.
+    leader_.bundles.Rescan(search.shard);
     LogInfo("master.bundles_adopted",
             {{"shard", search.shard.value()}, {"bundles", search.adopted}});
+  }
   search_.reset();
   step_.Soon();
 }

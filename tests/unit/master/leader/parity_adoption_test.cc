@@ -99,9 +99,10 @@ class ParityAdoptionTest : public StripeWorld {
       piece.set_crc32c(i < 4 ? CrcOf(pieces[i]) : 0);
     }
     trailers_[first_parity] = trailers_[first_parity + 1] = bundle;
-    for (const int i : present)
+    for (const int i : present) {
       server(i + 1).Put(ChunkHandle(pieces[i]),
                         {bundle.pieces(i).length_bytes(), CrcOf(pieces[i]), false});
+    }
   }
   void Restart() {
     LeadAnew();
