@@ -112,6 +112,23 @@ TEST_F(GatheringMasterApiTest, WhatWaitsGoesTogetherAndEachHasItsOwnOutcome) {
   EXPECT_LE(master_.calls("GetObject") + master_.calls("Batch"), kThreads);
 }
 
+TEST_F(GatheringMasterApiTest, ALargeWriteAsksForItsSpareWithoutWaitingForOtherCalls) {
+  std::thread first([&] { Stat("key").IgnoreError(); });
+  std::thread second([&] { Stat("key").IgnoreError(); });
+  EXPECT_TRUE(gate_->AwaitArrived(2));
+  std::thread begin([&] {
+    v1::BeginWriteRequest request;
+    request.set_key("key");
+    request.set_accepts_spare(true);
+    request.set_chunk_bytes(8 << 20);
+    v1::BeginWriteResponse response;
+    api_->Call("m1:1", {}, request, &response).IgnoreError();
+  });
+  EXPECT_TRUE(gate_->AwaitArrived(3));
+  gate_->Open();
+  for (std::thread* thread : {&first, &second, &begin}) thread->join();
+}
+
 TEST_F(GatheringMasterApiTest, TwoCallsThatEndTogetherFreeTwoWays) {
   for (int round = 0; round < 20; ++round) {
     std::vector<std::thread> threads;

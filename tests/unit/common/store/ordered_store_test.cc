@@ -235,6 +235,26 @@ TEST_F(StoreTest, ACachedReadNeverMistakesAMissForAbsence) {
   EXPECT_GT(misses, 100);
 }
 
+class LargeCacheTest : public StoreTest {
+  StoreOpener Opener() override { return RocksOpener(MiB(6)); }
+};
+
+TEST_F(LargeCacheTest, KeepsFewBlocksWhileItIsLimited) {
+  Fill(2000);
+  ASSERT_OK(Open(TakeCheckpoint().catalog));
+  const auto cached_after_reading = [&] {
+    EXPECT_TRUE(Content() == model_);
+    for (int i = 0; i < 2000; i += 10) EXPECT_OK(store_->Get(Key(i), Access::kNormal));
+    int cached = 0;
+    for (int i = 0; i < 2000; ++i) cached += store_->Get(Key(i), Access::kCachedOnly).ok() ? 1 : 0;
+    return cached;
+  };
+  store_->LimitCache(true);
+  EXPECT_LT(cached_after_reading(), 500);
+  store_->LimitCache(false);
+  EXPECT_EQ(cached_after_reading(), 2000);
+}
+
 TEST_F(StoreTest, AReusedCachedCursorFindsEachRangeOrReportsAMiss) {
   Fill(2000);
   Change(1500);
