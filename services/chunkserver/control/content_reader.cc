@@ -4,9 +4,24 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "common/base/status_macros.h"
 
 namespace ballast::chunkserver {
+namespace {
+
+template <typename Parts>
+void RemoveDoubted(const v1::Stripe& stripe, Parts& parts) {
+  for (auto& part : parts) {
+    for (int i = part.replicas_size() - 1; i >= 0; --i) {
+      if (absl::c_linear_search(stripe.doubted_servers(), part.replicas(i).server_index())) {
+        part.mutable_replicas()->DeleteSubrange(i, 1);
+      }
+    }
+  }
+}
+
+}  // namespace
 
 ContentReader::ContentReader(ChunkCopier& copier, v1::Stripe stripe,
                              const StripeAssembler::Options& options)
@@ -17,7 +32,10 @@ ContentReader::ContentReader(ChunkCopier& copier, v1::Stripe stripe,
       options_(options) {
   // Frames have checksums, so a whole fragment is decoded only after one of them was wrong.
   options_.verifies = !stripe_.has_content();
-  assembler_ = copier_.Assemble(stripe_, options_);
+  v1::Stripe trusted = stripe_;
+  RemoveDoubted(stripe_, *trusted.mutable_fragments());
+  if (trusted.has_bundle()) RemoveDoubted(stripe_, *trusted.mutable_bundle()->mutable_pieces());
+  assembler_ = copier_.Assemble(std::move(trusted), options_);
 }
 
 uint64_t ContentReader::MemoryBytes(uint64_t bytes) const {
@@ -31,7 +49,6 @@ uint64_t ContentReader::MemoryBytes(uint64_t bytes) const {
 }
 
 void ContentReader::Read(uint64_t offset, uint64_t bytes, char* out, Done done) {
-  if (!stripe_.has_content()) return assembler_->Read({}, 0, offset, bytes, out, std::move(done));
   offset_ = offset;
   end_ = offset + bytes;
   out_ = out;
@@ -39,7 +56,26 @@ void ContentReader::Read(uint64_t offset, uint64_t bytes, char* out, Done done) 
   Advance();
 }
 
+void ContentReader::OnRead(const absl::Status& status) {
+  const bool may_recover = (!status.ok() && !stripe_.doubted_servers().empty()) ||
+                           (absl::IsDataLoss(status) && !options_.verifies);
+  if (may_recover && !std::exchange(retried_, true)) {
+    options_.verifies = true;
+    assembler_ = copier_.Assemble(stripe_, options_);
+  } else if (!status.ok() || offset_ == end_ || !stripe_.has_content()) {
+    return std::exchange(done_, nullptr)(status);
+  }
+  Advance();
+}
+
 void ContentReader::Advance() {
+  // OnRead may replace assembler_ before its Read has returned.
+  const std::shared_ptr<StripeAssembler> current = assembler_;
+  if (!stripe_.has_content()) {
+    return current->Read(
+        {}, 0, offset_, end_ - offset_, out_,
+        [self = shared_from_this()](const absl::Status& status) { self->OnRead(status); });
+  }
   // FrameIndex::Parse refuses a chunk that is not valid.
   uint64_t begin = chunk_.valid() ? chunk_.index_offset() : chunk_.stored_bytes;
   uint64_t end = chunk_.stored_bytes;
@@ -52,19 +88,12 @@ void ContentReader::Advance() {
   }
   auto stored = std::make_shared<std::string>(end - begin, '\0');
   char* const data = stored->data();
-  // The callback may replace assembler_ before this call has returned.
-  const std::shared_ptr<StripeAssembler> assembler = assembler_;
-  assembler->Read(
+  current->Read(
       {}, 0, begin, end - begin, data,
-      [this, self = shared_from_this(), stored = std::move(stored)](absl::Status status) mutable {
-        if (status.ok()) status = Consume(*stored);
+      [self = shared_from_this(), stored = std::move(stored)](absl::Status status) mutable {
+        if (status.ok()) status = self->Consume(*stored);
         stored.reset();
-        if (absl::IsDataLoss(status) && !std::exchange(options_.verifies, true)) {
-          assembler_ = copier_.Assemble(stripe_, options_);
-        } else if (!status.ok() || offset_ == end_) {
-          return std::exchange(done_, nullptr)(status);
-        }
-        Advance();
+        self->OnRead(status);
       });
 }
 

@@ -11,6 +11,7 @@
 namespace ballast::chunkserver {
 
 // Reads ranges of a chunk's content: its stored bytes, decompressed if the stripe has `content`.
+// Doubted servers are asked only after a read has failed without them.
 // Reads have the contract of StripeAssembler's. The copier outlives them.
 class ContentReader final : public std::enable_shared_from_this<ContentReader> {
  public:
@@ -30,8 +31,9 @@ class ContentReader final : public std::enable_shared_from_this<ContentReader> {
   StripeAssembler& assembler() { return *assembler_; }
 
  private:
-  // Reads the index, or the next frames.
+  // Reads the range, or of a compressed chunk the index or the next frames.
   void Advance();
+  void OnRead(const absl::Status& status);
   absl::Status Consume(absl::string_view stored);
 
   ChunkCopier& copier_;
@@ -40,6 +42,7 @@ class ContentReader final : public std::enable_shared_from_this<ContentReader> {
   StripeAssembler::Options options_;
   std::shared_ptr<StripeAssembler> assembler_;
   std::optional<FrameIndex> index_;
+  bool retried_ = false;  // with all servers and all checks
 
   // What is left of the running read.
   uint64_t offset_ = 0;

@@ -61,7 +61,9 @@ ServerLocations HoldersOfOtherPieces(const ChunkTable& table, const Bundle& bund
     ServerLocations replicas = view.ReadableReplicas(piece, *table.Get(piece.sequence()));
     if (replicas.empty()) continue;
     holders.push_back(std::move(replicas.front()));
-    if (is_readable && TrustedIn(view)(holders.back()) && ++trusted == bundle.profile.parity) break;
+    // A further replica, as in a draining bundle, may be on the server of another piece.
+    if (replicas.size() == 1 && TrustedIn(view)(holders.back())) ++trusted;
+    if (is_readable && trusted == bundle.profile.parity) break;
   }
   if (!is_readable && holders.size() < bundle.profile.data) holders.clear();
   return holders;
@@ -72,20 +74,13 @@ ServerLocations AssemblersAmong(ServerLocations servers, const PlacementView& vi
   return view.ViewServers(std::move(servers));
 }
 
-// Removes the replicas on doubted servers if `needed` parts remain, so that no assembler waits for them.
 template <typename Parts>
-bool SkipDoubted(Parts& parts, uint32_t needed, const PlacementView& view) {
-  const auto remains = [&](const auto& part) {
-    return absl::c_any_of(part.replicas(), TrustedIn(view));
-  };
-  if (static_cast<uint32_t>(absl::c_count_if(parts, remains)) < needed) return false;
-  for (auto& part : parts) {
-    auto& replicas = *part.mutable_replicas();
-    for (int i = replicas.size() - 1; i >= 0; --i) {
-      if (!TrustedIn(view)(replicas.Get(i))) replicas.DeleteSubrange(i, 1);
+void NameDoubted(const Parts& parts, const PlacementView& view, v1::Stripe& stripe) {
+  for (const auto& part : parts) {
+    for (const v1::ReplicaLocation& server : part.replicas()) {
+      if (!TrustedIn(view)(server)) stripe.add_doubted_servers(server.server_index());
     }
   }
-  return true;
 }
 
 }  // namespace
@@ -156,11 +151,9 @@ absl::StatusOr<v1::Stripe> DescribeForAssembler(const ChunkTable& table, ChunkHa
   }
   if (bundle.has_value()) {
     *stripe.mutable_bundle() = DescribeBundle(table, chunk.shard(), *bundle, ReadableIn(view));
-    if (SkipDoubted(*stripe.mutable_bundle()->mutable_pieces(), bundle->profile.data, view)) {
-      SkipDoubted(*stripe.mutable_fragments(), 0, view);
-    }
+    NameDoubted(stripe.bundle().pieces(), view, stripe);
   } else if (for_view) {
-    SkipDoubted(*stripe.mutable_fragments(), stripe.data_fragments(), view);
+    NameDoubted(stripe.fragments(), view, stripe);
   }
   return stripe;
 }

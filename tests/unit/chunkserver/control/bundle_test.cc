@@ -280,6 +280,19 @@ TEST_F(BundleTest, ACompressedMemberIsDecodedOnceIfItsHolderIsDamaged) {
   EXPECT_TRUE(absl::IsDataLoss(ReadContentOf(stripe, 0, 1).status()));
 }
 
+TEST_F(BundleTest, ADoubtedHolderIsAskedOnlyIfDecodingFails) {
+  Form({"hello", "abc"}, 1);
+  v1::Stripe stripe = DescribeMissingPiece(bundle_, 0);
+  Place(0, 1, "hello", *stripe.mutable_fragments(0));
+  stripe.mutable_fragments(0)->mutable_replicas(0)->set_server_index(7);
+  stripe.add_doubted_servers(7);
+  Holder(0).stall_after = 0;
+  EXPECT_EQ(ReadContentOf(stripe, 1, 4).value(), "ello");
+  Holder(0).stall_after = SIZE_MAX;
+  Holder(1).bad_message = 0;
+  EXPECT_EQ(ReadContentOf(stripe, 1, 4).value(), "ello");
+}
+
 TEST_F(BundleTest, ACompressedStripeIsReadDespiteALostFragmentAndWrongParity) {
   std::string stored;
   v1::Stripe stripe;

@@ -81,16 +81,13 @@ TEST_F(ChunkLocationsTest, AMemberHasServersAsLongAsItCanBeDecoded) {
   EXPECT_EQ(Indexes(Locate(4, kStripes).replicas()), "4");
 }
 
-TEST_F(ChunkLocationsTest, AnAssemblerSkipsDoubtedServersOnlyIfItCan) {
-  const auto holders = [&] {
-    const v1::Stripe stripe = DescribeForAssembler(table_, Handle(1), true, view_).value();
-    EXPECT_TRUE(ValidateStripe(stripe).ok());
-    return Indexes(stripe.fragments(0).replicas());
-  };
-  view_.doubted = {1, 2};
-  EXPECT_EQ(holders(), "");
-  view_.doubted.insert(3);
-  EXPECT_EQ(holders(), "1");
+TEST_F(ChunkLocationsTest, AnAssemblerLearnsAllReplicasAndWhichAreDoubted) {
+  view_.doubted = {1, 7};
+  const v1::Stripe stripe = DescribeForAssembler(table_, Handle(1), true, view_).value();
+  EXPECT_TRUE(ValidateStripe(stripe).ok());
+  EXPECT_EQ(Indexes(stripe.fragments(0).replicas()), "1");
+  ASSERT_EQ(stripe.doubted_servers_size(), 1);
+  EXPECT_EQ(stripe.doubted_servers(0), 1u);
 }
 
 TEST_F(ChunkLocationsTest, AServerOfAnOlderReleaseLearnsNothingAboutAView) {
