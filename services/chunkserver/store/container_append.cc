@@ -5,6 +5,7 @@
 
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/env/held_files.h"
 #include "services/chunkserver/store/container_set.h"
 #include "services/chunkserver/store/server_identity.h"
 
@@ -207,7 +208,8 @@ bool ContainerSet::AdjustActive(Lane& lane) {
   const uint64_t appended = active.end_bytes - active.adjusted_end_bytes;
   active.adjusted_end_bytes = active.end_bytes;
   if (appended == 0) {
-    if (++active.idle_intervals == kIdleIntervalsMin) {
+    // A backup may be copying the file.
+    if (!files_are_held && ++active.idle_intervals == kIdleIntervalsMin) {
       lane.slow_lone_syncs = 0;
       ReleasePreallocation(active);
     }

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
+#include "common/env/held_files.h"
 #include "services/chunkserver/core/seek_budget.h"
 #include "services/chunkserver/store/folder_audit.h"
 #include "services/chunkserver/store/sealed_text.h"
@@ -371,7 +372,6 @@ absl::StatusOr<int> WriteSingly(PackedStore& disk) {
     if (n > 10 && disk.DiskBytes() != before) ++lengthened;
     if (n % 10 == 0) disk.store->AdjustPreallocation();
   }
-  for (int idle = 0; idle < 4; ++idle) disk.store->AdjustPreallocation();
   return lengthened;
 }
 
@@ -381,6 +381,12 @@ TEST(PreallocationTest, SingleWritesFindZerosWhichAnIdleDiskFrees) {
   disk.options.packing.clock = &clock;
   ASSERT_OK(disk.Start());
   EXPECT_EQ(WriteSingly(disk).value(), 0);
+  const uint64_t with_zeros = disk.DiskBytes();
+  for (const bool held : {true, false}) {
+    files_are_held = held;
+    for (int idle = 0; idle < 4; ++idle) disk.store->AdjustPreallocation();
+    EXPECT_EQ(disk.DiskBytes() == with_zeros, held);
+  }
   EXPECT_EQ(*disk.fs.FileSize(disk.FilesIn("containers").front()), disk.store->Usage().chunk_bytes);
 }
 
