@@ -55,6 +55,18 @@ bool CanBeMember(const Shard& shard, const FormOp& op, int index) {
                                                ServerIndex(op.server_indexes(index))));
 }
 
+// Makes the pending trims of a chunk that loses its parity wait for all wanted replicas. False if it has none.
+bool KeepWantedReplicas(TrimSet& trims, uint64_t sequence) {
+  ServerList servers;
+  trims.ForEachFrom({sequence, ServerIndex(0)}, [&](uint64_t chunk, ServerIndex server, uint32_t) {
+    if (chunk == sequence) servers.push_back(server);
+    return chunk == sequence;
+  });
+  trims.RemoveChunk(sequence);
+  for (const ServerIndex server : servers) trims.Add(sequence, server, 0);
+  return !servers.empty();
+}
+
 mlog::Result NoSuchBundle() { return Refusal(v1::REASON_CHUNK_NOT_FOUND, "no such bundle"); }
 
 }  // namespace
@@ -76,7 +88,7 @@ mlog::Result Shard::FormBundle(const FormOp& op) {
   }
   if (bundle->dead_mask == (1 << members) - 1)
     return Refusal(v1::REASON_CHUNK_NOT_FOUND, "no member is in use");
-  if (trims_.size() + bundle->members.size() * kReplicasMax > kTrimsPerShardMax) {
+  if (!op.adopts() && trims_.size() + bundle->members.size() * kReplicasMax > kTrimsPerShardMax) {
     return Refusal(v1::REASON_OVERLOADED, "too many trims are under way in this shard");
   }
   const Run parity{bundle->first_parity, bundle->profile.parity};
@@ -164,7 +176,12 @@ bool Shard::MarkMemberDead(uint64_t sequence) {
 void Shard::EndBundle(const Bundle& bundle) {
   chunks_.ClearBundle(bundle.first_parity);
   for (uint32_t i = 0; i < bundle.piece_count(); ++i) {
-    if (!bundle.IsLiveMember(i)) EraseChunk(bundle.piece(i));
+    const uint64_t piece = bundle.piece(i);
+    if (!bundle.IsLiveMember(i)) {
+      EraseChunk(piece);
+    } else if (KeepWantedReplicas(trims_, piece) && observer_ != nullptr) {
+      observer_->OnTrimsChanged(ChunkHandle(id_, piece));
+    }
   }
   if (observer_ != nullptr) observer_->OnBundleChanged(id_, bundle);
 }

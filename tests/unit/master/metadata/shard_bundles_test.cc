@@ -210,6 +210,19 @@ TEST_F(ShardBundlesTest, ABundleDissolvesOnlyWhenItsLiveMembersHaveTheirReplicas
   EXPECT_THAT(Dissolve(5), RefusedFor(v1::REASON_CHUNK_NOT_FOUND));
 }
 
+TEST_F(ShardBundlesTest, ATrimThatOutlivesItsBundleKeepsAllWantedReplicas) {
+  Apply(FormOf(1, 2, Reserve()));
+  Erase(1);
+  Drain(5);
+  mlog::Command copied;
+  auto& change = *copied.mutable_update_locations()->add_changes();
+  change.set_handle(2);
+  for (const uint32_t server : {4, 5}) change.add_add_servers(server);
+  m_.Apply(copied);
+  ASSERT_THAT(Dissolve(5), Succeeded());
+  EXPECT_EQ(m_.shard().trims().KeepOf(2, ServerIndex(3)), 0u);
+}
+
 TEST_F(ShardBundlesTest, ParityThatIsLongEnoughForAStripeIsNeverConverted) {
   const uint64_t longest = Put(kCodedChunkBytesMin - 1);
   const uint64_t parity = Reserve();
@@ -227,7 +240,9 @@ TEST_F(ShardBundlesTest, ParityThatIsLongEnoughForAStripeIsNeverConverted) {
 TEST_F(ShardBundlesTest, AnAdoptionTrimsNothingAndReleasesOnlyItsParityFromQuarantine) {
   Restore();
   EXPECT_THAT(Apply(FormOf(98, 99, 100, true)), RefusedFor(v1::REASON_CHUNK_NOT_FOUND));
-  ASSERT_THAT(Apply(FormOf(1, 99, 100, true)), Succeeded());
+  Form op = FormOf(1, 99, 100, true);
+  op.set_server_indexes(3, 0);
+  ASSERT_THAT(Apply(op), Succeeded());
   EXPECT_TRUE(m_.shard().trims().empty());
   EXPECT_EQ(Standings(98, 102), "qrrrq");
   ExpectImageRoundTrips();
