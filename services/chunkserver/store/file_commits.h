@@ -30,6 +30,8 @@ class FileCommits {
     absl::CondVar wake = {};
   };
 
+  // Takes the waiters, and those that arrive while their data is being written.
+  std::vector<Waiter*> WriteGroup() ABSL_LOCKS_EXCLUDED(mu_);
   static void CommitGroup(const std::vector<Waiter*>& group);
 
   absl::Mutex mu_;  // a leaf
