@@ -30,6 +30,11 @@ v1::ReportBadReplicaRequest::Problem ProblemOf(const absl::Status& status) {
   return v1::ReportBadReplicaRequest::PROBLEM_UNREACHABLE;
 }
 
+// An assembler that cannot read other servers is still fit for other chunks.
+bool LacksInputs(const absl::Status& status) {
+  return ReasonOf(status) == v1::REASON_CHUNK_UNAVAILABLE;
+}
+
 }  // namespace
 
 absl::StatusOr<Crc32c> ChunkReader::Read(Piece piece, Deliver deliver) {
@@ -208,12 +213,10 @@ void ChunkReader::TryReplica(const Piece& piece, const v1::ReplicaLocation& repl
   attempt.all_wrong &= ProblemOf(status) == v1::ReportBadReplicaRequest::PROBLEM_CHECKSUM;
   attempt.maybe_bundled |= ReasonOf(status) == v1::REASON_CHUNK_NOT_FOUND &&
                            piece.chunk.length_bytes() < kCodedChunkBytesMin;
-  // An assembler that lacks its inputs is not at fault.
-  if (IsView(request.handle) && ReasonOf(status) == v1::REASON_CHUNK_UNAVAILABLE) return;
   Report(piece, replica.server_id(), status, attempt);
   if (IsSilence(status)) {
     health_.FellSilent(replica, RealClock().SteadyNow());
-  } else if (absl::IsUnavailable(status)) {
+  } else if (absl::IsUnavailable(status) && !LacksInputs(status)) {
     health_.Failed(replica, RealClock().SteadyNow());
   }
 }
@@ -221,10 +224,10 @@ void ChunkReader::TryReplica(const Piece& piece, const v1::ReplicaLocation& repl
 void ChunkReader::Report(const Piece& piece, const std::string& server_id, const absl::Status& why,
                          Attempt& attempt) {
   const auto problem = ProblemOf(why);
-  if (problem == v1::ReportBadReplicaRequest::PROBLEM_UNREACHABLE) {
+  if (problem == v1::ReportBadReplicaRequest::PROBLEM_UNREACHABLE && !LacksInputs(why)) {
     health_.Failed(server_id, RealClock().SteadyNow());
   }
-  if (IsView(ChunkHandle(piece.chunk.handle())) || !attempt.reported.insert(server_id).second) {
+  if (!attempt.reported.insert(server_id).second) {
     return;
   }
   v1::ReportBadReplicaRequest report;

@@ -28,11 +28,14 @@ absl::Status DraftWriter::Compress(Job& job, std::optional<ChunkBuffer>& buffer)
   const bool in_place = job.buffer != nullptr;
   const uint64_t memory_bytes_max = in_place ? UINT64_MAX : options_.stream_chunk_bytes;
   if (!in_place) buffer.emplace(job.length_bytes, MemoryLimitFor(job.length_bytes));
+  absl::Status written;
   const auto write = [&](uint64_t offset, absl::string_view bytes) {
-    return buffer->Rewrite(offset, bytes, memory_bytes_max);
+    return written = buffer->Rewrite(offset, bytes, memory_bytes_max);
   };
-  ASSIGN_OR_RETURN(const std::optional<CompressedChunk> chunk,
-                   CompressChunk(job.length_bytes, read, write));
+  const auto outcome = CompressChunk(job.length_bytes, read, write);
+  if (!in_place && !written.ok()) return absl::OkStatus();  // uncompressed, it needs no buffer
+  RETURN_IF_ERROR(outcome.status());
+  const std::optional<CompressedChunk>& chunk = *outcome;
   if (!chunk.has_value()) return absl::OkStatus();
   if (job.crc32c.value_or(chunk->content_crc32c) != chunk->content_crc32c) {
     return MakeError(v1::REASON_CHECKSUM_MISMATCH,
