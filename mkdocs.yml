@@ -112,6 +112,7 @@ nav:
           - internals/protocols/replication.md
           - internals/protocols/delivery.md
           - internals/protocols/stripes.md
+          - internals/protocols/bundles.md
           - internals/protocols/chunk_views.md
           - internals/protocols/moves.md
           - internals/protocols/healing.md
@@ -205,6 +206,7 @@ nav:
           - internals/decisions/0050-copysets.md
           - internals/decisions/0051-spare-drafts.md
           - internals/decisions/0052-shared-rules.md
+          - internals/decisions/0053-bundles.md
           - internals/decisions/0054-compression.md
   - Development:
       - source/CONTRIBUTING.md

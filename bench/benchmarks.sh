@@ -21,6 +21,11 @@ etcd_program() { command -v etcd || { unpack etcd etcd-server && echo build/deps
 
 bench_build() { run_script development/build.py "$@"; }
 
+bench_bundles() {
+  build_unless_given ballast ballastd
+  run_script s3/bundles.py "$@"
+}
+
 bench_clients() {
   local script
   install_packages <(echo 'python3-boto3 boto3') >&2

@@ -180,7 +180,7 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
           "--replicas", &options.store.replicas,
           "Copies of each object, 1 to 5; 0: the previous value, initially one per disk, at most 3")
       .String("--erasure", &options.store.erasure,
-              "Erasure coding of large objects: compact, auto, off, or K+M such as 4+2 (default: "
+              "Erasure coding: compact, auto, off, or K+M such as 4+2 (default: "
               "the previous "
               "value; initially compact, or off with --replicas)")
       .String("--compression", &options.store.compression,

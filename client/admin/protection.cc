@@ -40,6 +40,7 @@ v1::ProtectionState SumOfGroups(const std::vector<MaintenanceClient::OfGroup>& g
       total.set_chunks(total.chunks() + usage.chunks());
       total.set_bytes(total.bytes() + usage.bytes());
     }
+    sum.set_bundles(sum.bundles() || state.bundles());
     sum.set_converting(sum.converting() || state.converting());
     sum.set_shards_left(sum.shards_left() + state.shards_left());
     sum.set_shards_total(sum.shards_total() + state.shards_total());

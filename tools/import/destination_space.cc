@@ -20,6 +20,7 @@ namespace {
 
 constexpr int kMeasureAttemptsMax = 120;
 constexpr absl::Duration kMeasureAgainAfter = absl::Milliseconds(500);
+constexpr absl::Duration kSettledAfter = absl::Seconds(15);
 
 class VolumeFinder {
  public:
@@ -115,6 +116,7 @@ std::map<std::string, BucketLayout> LayoutsOf(const api::GetStatusResponse& stat
       const ErasureProfile profile = ErasureProfile::Of(rule);
       if (layouts.contains(rule.bucket()) && profile.valid() && profile.fragments() <= disks) {
         layouts[rule.bucket()].profile = profile;
+        layouts[rule.bucket()].bundles = group.state().protection().bundles();
       }
     }
   }
@@ -133,6 +135,11 @@ DestinationSpace SpaceOfStatus(const api::GetStatusResponse& status,
   DestinationSpace space;
   space.heartbeat_interval = absl::Milliseconds(status.settings().heartbeat_interval_ms());
   space.layouts = LayoutsOf(status, static_cast<uint32_t>(accepting.size()));
+  for (const api::GroupMaintenance& group : status.maintenance()) {
+    const v1::ProtectionState& state = group.state().protection();
+    space.converting |= state.converting();
+    space.chunks_converted += state.chunks_converted();
+  }
   VolumeFinder finder(source_disks, space);
   for (const api::Master& member : status.members()) {
     for (const auto& directory : member.status().node_storage().disks()) {
@@ -162,6 +169,23 @@ absl::StatusOr<DestinationSpace> MeasureDestination(const AdminCall& admin,
   }
   return absl::UnavailableError(
       "the store's free space is not known: some disks have not reported");
+}
+
+absl::StatusOr<DestinationSpace> MeasureSettledDestination(
+    const AdminCall& admin, const std::vector<std::string>& source_disks,
+    const client::Cancellation& cancel) {
+  DestinationSpace space;
+  std::optional<double> most_left;
+  for (absl::Duration waited; waited < kSettledAfter; waited += kMeasureAgainAfter) {
+    if (cancel.WaitFor(kMeasureAgainAfter)) return absl::CancelledError("interrupted");
+    ASSIGN_OR_RETURN(space, MeasureDestination(admin, source_disks, cancel));
+    if (!space.converting && space.chunks_converted == 0) break;
+    const double left = SpaceLeft(space.volumes, {}, /*with_reserves=*/false);
+    if (most_left.has_value() && left <= *most_left) continue;
+    most_left = left;
+    waited = absl::ZeroDuration();
+  }
+  return space;
 }
 
 }  // namespace ballast::s3::importer

@@ -22,6 +22,8 @@ struct DestinationSpace {
   absl::Duration heartbeat_interval;
   std::map<uint64_t, size_t> volume_of_device;  // by st_dev, for those of this machine
   std::map<std::string, BucketLayout> layouts;  // by bucket; "" is the store's
+  bool converting = false;
+  uint64_t chunks_converted = 0;
 
   const BucketLayout& LayoutOf(const std::string& bucket) const {
     return layouts.at(layouts.contains(bucket) ? bucket : "");
@@ -33,5 +35,10 @@ struct DestinationSpace {
 absl::StatusOr<DestinationSpace> MeasureDestination(const AdminCall& admin,
                                                     const std::vector<std::string>& source_disks,
                                                     const client::Cancellation& cancel);
+
+// Measures until bundling and compaction have stopped freeing space. Errors as above.
+absl::StatusOr<DestinationSpace> MeasureSettledDestination(
+    const AdminCall& admin, const std::vector<std::string>& source_disks,
+    const client::Cancellation& cancel);
 
 }  // namespace ballast::s3::importer

@@ -89,7 +89,8 @@ absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Ca
 std::string SpaceNeeds::ExplainShortage() const {
   return absl::StrCat(
       "it takes ", FormatBytes(written_bytes), " in this store",
-      copies > 1 ? absl::StrCat(", which keeps ", copies, " copies of objects below 1 MiB") : "",
+      copies > 1 ? absl::StrCat(", which keeps ", copies, " copies of what it cannot erasure-code")
+                 : "",
       "; deleting MinIO's objects frees ", FormatBytes(freed_bytes),
       " on the store's disks, and at the fullest point they would lack ",
       FormatBytes(missing_to_consume_bytes));

@@ -110,7 +110,15 @@ absl::StatusOr<SpaceNeeds> DiskImport::Forecast(Store* destination, const AdminC
   EmptyStore nothing(cancel);
   const StoreJob job{options, source, destination == nullptr ? nothing : *destination, report,
                      cancel};
-  return ForecastSpace(job, deployment, buckets, space, with_reserves);
+  ASSIGN_OR_RETURN(const SpaceNeeds needs,
+                   ForecastSpace(job, deployment, buckets, space, with_reserves));
+  if (needs.missing_to_consume_bytes == 0 || (!space.converting && space.chunks_converted == 0))
+    return needs;
+  // An interrupted import leaves small objects that still have all their replicas.
+  ASSIGN_OR_RETURN(const DestinationSpace settled,
+                   MeasureSettledDestination(admin, disks.paths, cancel));
+  report.counts.versions = 0;
+  return ForecastSpace(job, deployment, buckets, settled, with_reserves);
 }
 
 absl::Status DiskImport::Run(Store& destination, const AdminCall& admin, Report& report) const {

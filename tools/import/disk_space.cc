@@ -129,6 +129,7 @@ class ForecastWalk {
     job_.report.counts.versions += source.size();
     BucketLayout fewer = layout;
     fewer.copies = std::max(layout.copies, 2u) - 1;
+    fewer.bundles = false;  // --replicas may turn erasure coding off
     const std::vector<size_t> missing = EntriesToCopy(source, destination);
     size_t pass = 0;
     for (const size_t index : missing) {
@@ -196,10 +197,12 @@ absl::Status SpaceGate::Admit(const BucketJob& job, const History& source,
   if (space_.layouts.empty()) {
     ASSIGN_OR_RETURN(space_, MeasureDestination(admin_, source_disks_, job.cancel));
   }
+  BucketLayout as_written = space_.LayoutOf(job.bucket);
+  as_written.bundles = false;
   SpaceUse use;
   for (const size_t index : EntriesToCopy(source, destination)) {
     if (job.versioning.now != Versioning::kEnabled && !source[index].is_null()) break;
-    use += SpaceOfEntry(space_.LayoutOf(job.bucket), source[index]);
+    use += SpaceOfEntry(as_written, source[index]);
   }
   credit_bytes_ -= use.chunk_bytes + use.metadata_bytes * kReplicasMax;
   if (credit_bytes_ >= 0) return absl::OkStatus();
@@ -207,7 +210,9 @@ absl::Status SpaceGate::Admit(const BucketJob& job, const History& source,
   const absl::Duration timeout =
       std::max(kRoomWaitMin, kRoomWaitHeartbeats * space_.heartbeat_interval);
   for (absl::Duration waited; waited < timeout; waited += kRoomPollInterval) {
+    const uint64_t converted = space_.chunks_converted;
     ASSIGN_OR_RETURN(space_, MeasureDestination(admin_, source_disks_, job.cancel));
+    if (space_.chunks_converted != converted) waited = absl::ZeroDuration();
     // The other half is for disks that fill unevenly.
     credit_bytes_ = SpaceLeft(space_.reported_volumes, use, /*with_reserves=*/false) / 2;
     if (credit_bytes_ >= 0) return absl::OkStatus();

@@ -26,6 +26,10 @@ constexpr double kDatabaseReserveBytesMax = MiB(512);
 constexpr double kLogBytesPerRecordByte = 8;
 constexpr double kLogSegmentsMax = 5;
 constexpr double kUnevenFillShare = 0.01;
+// A tight bundle's parity is at most this much longer than its average member.
+constexpr double kParityPadding = 1.125;
+// Each shard's leftovers cost about one chunk.
+constexpr double kLeftoverChunks = 256;
 
 uint64_t EncryptedBytes(uint64_t bytes) { return bytes + 40 + bytes / kBlockBytes * 32; }
 
@@ -37,8 +41,14 @@ SpaceUse SpaceOfChunks(const BucketLayout& layout, uint64_t bytes, uint64_t coun
            : piece > kBlockBytes ? kLargeRecordOverheadBytes
                                  : kSmallRecordOverheadBytes;
   const double row = static_cast<double>(std::max(piece, KiB(2))) * static_cast<double>(count);
-  return {row * (coded ? layout.profile.fragments() : layout.copies), row,
-          static_cast<double>(count * kChunkRecordBytes)};
+  const auto metadata = static_cast<double>(count * kChunkRecordBytes);
+  const ErasureProfile profile = layout.profile;
+  if (coded) return {row * profile.fragments(), row, metadata};
+  if (!layout.bundles || !profile.coded()) return {row * layout.copies, row, metadata};
+  const double bundled = row * (1 + kParityPadding * profile.parity / profile.data);
+  return {bundled, bundled / profile.fragments(), metadata,
+          std::max(row * layout.copies - bundled, 0.0),
+          kLeftoverChunks * static_cast<double>(piece)};
 }
 
 double RoomForChunks(const Volume& volume, const SpaceUse& use, bool with_reserves) {
@@ -58,6 +68,8 @@ SpaceUse& SpaceUse::operator+=(const SpaceUse& more) {
   chunk_bytes += more.chunk_bytes;
   row_bytes += more.row_bytes;
   metadata_bytes += more.metadata_bytes;
+  bundling_saves_bytes += more.bundling_saves_bytes;
+  leftover_bytes_max = std::max(leftover_bytes_max, more.leftover_bytes_max);
   return *this;
 }
 
@@ -99,7 +111,8 @@ double SpaceLeft(absl::Span<const Volume> volumes, const SpaceUse& use, bool wit
       use.row_bytes == 0 ? 1
                          : static_cast<uint32_t>(std::ceil(use.chunk_bytes / use.row_bytes - 1e-3));
   const double left = UsableBytes(domains, {width, 0}, SpreadLimit(counts, width)) -
-                      use.chunk_bytes * (with_reserves ? 1 + kUnevenFillShare : 1);
+                      use.chunk_bytes * (with_reserves ? 1 + kUnevenFillShare : 1) -
+                      use.leftover_bytes();
   return overdrawn == 0 ? left : std::min(left, 0.0) - overdrawn;
 }
 
@@ -142,7 +155,7 @@ uint64_t SpaceForecast::missing_bytes() const {
 }
 
 uint64_t SpaceForecast::written_bytes() const {
-  double bytes = use_.chunk_bytes;
+  double bytes = use_.chunk_bytes + use_.leftover_bytes();
   for (const Volume& volume : volumes_) bytes += use_.metadata_bytes * volume.metadata_copies;
   return static_cast<uint64_t>(bytes);
 }

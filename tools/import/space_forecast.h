@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -28,12 +29,18 @@ struct BucketLayout {
   uint32_t copies = 1;
   ErasureProfile profile = {};
   uint64_t inline_bytes = kInlineBytesDefault;
+  bool bundles = false;  // small chunks count as erasure-coded, which they are soon after the write
 };
 
 struct SpaceUse {
   double chunk_bytes = 0;     // on all disks together
   double row_bytes = 0;       // of those, the most that one disk can hold
   double metadata_bytes = 0;  // of one copy
+  // What bundling saves, and the most of that which is lost because each shard has chunks left over.
+  double bundling_saves_bytes = 0;
+  double leftover_bytes_max = 0;
+
+  double leftover_bytes() const { return std::min(bundling_saves_bytes, leftover_bytes_max); }
 
   SpaceUse& operator+=(const SpaceUse& more);
 };

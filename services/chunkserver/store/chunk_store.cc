@@ -81,8 +81,9 @@ absl::Status ChunkStore::Reserve(uint64_t more_bytes, Backing backing) {
   if (IsOutOfInodes(space)) return MakeError(v1::REASON_NO_SPACE, kOutOfInodesText);
   absl::MutexLock lock(&mu_);
   const uint64_t taken = index_.bytes_on_disk() + containers_->bytes() + reserved_bytes_;
-  const uint64_t disk_bytes = backing == Backing::kDisk ? more_bytes : 0;
-  const uint64_t left_free = BytesLeftFree(space);
+  const uint64_t disk_bytes = backing == Backing::kNone ? 0 : more_bytes;
+  uint64_t left_free = BytesLeftFree(space);
+  if (backing == Backing::kReserve) left_free -= left_free / 4;
   if (taken + more_bytes > CapacityBytes(space) || disk_bytes + left_free > space.free_bytes) {
     return MakeError(
         v1::REASON_NO_SPACE,
@@ -130,7 +131,8 @@ void ChunkStore::Publish(ChunkHandle handle, const ReplicaFacts& facts, uint64_t
 }
 
 absl::StatusOr<std::unique_ptr<ChunkWriter>> ChunkStore::StartWrite(ChunkHandle handle,
-                                                                    uint64_t length_hint_bytes) {
+                                                                    uint64_t length_hint_bytes,
+                                                                    bool uses_reserve) {
   if (!serving()) {
     return NotServing();
   }
@@ -155,7 +157,7 @@ absl::StatusOr<std::unique_ptr<ChunkWriter>> ChunkStore::StartWrite(ChunkHandle 
   if (length_hint_bytes > 0) {
     const uint64_t bytes =
         small ? RecordBytes(length_hint_bytes) : ChunkFileBytesOnDisk(length_hint_bytes);
-    RETURN_IF_ERROR(Reserve(bytes, Backing::kDisk));
+    RETURN_IF_ERROR(Reserve(bytes, uses_reserve ? Backing::kReserve : Backing::kDisk));
     writer->reserved_bytes_ = bytes;
     writer->length_hint_bytes_ = length_hint_bytes;
     // What comes in one message is written at once, which shows as early whether there is room.

@@ -173,7 +173,13 @@ class ChunkStore {
   //   ALREADY_EXISTS / CHUNK_EXISTS      the handle is, or is being, stored here
   //   RESOURCE_EXHAUSTED / NO_SPACE      nothing is kept
   absl::StatusOr<std::unique_ptr<ChunkWriter>> StartWrite(ChunkHandle handle,
-                                                          uint64_t length_hint_bytes);
+                                                          uint64_t length_hint_bytes) {
+    return StartWrite(handle, length_hint_bytes, /*uses_reserve=*/false);
+  }
+  // `uses_reserve`: the hinted length may take a quarter of what is left free on the file system.
+  absl::StatusOr<std::unique_ptr<ChunkWriter>> StartWrite(ChunkHandle handle,
+                                                          uint64_t length_hint_bytes,
+                                                          bool uses_reserve);
 
   // Stores whole chunks with one sync, and returns the outcome of each, with the codes of StartWrite
   // and ChunkWriter. Requires: none is longer than packed_bytes_max(). Concurrent calls share the sync. Data
@@ -182,6 +188,7 @@ class ChunkStore {
     ChunkHandle handle;
     absl::string_view data;
     Crc32c crc32c;
+    bool uses_reserve = false;
   };
   std::vector<absl::Status> WritePacked(absl::Span<const SmallChunk> chunks);
   // Never decreases.
@@ -332,7 +339,7 @@ class ChunkStore {
   friend class StoredIndex;
 
   // What the writer needs: see ChunkWriter.
-  enum class Backing { kDisk, kNone };  // whether the disk must have the bytes free, too
+  enum class Backing { kDisk, kReserve, kNone };  // whether the disk must have the bytes free, too
   absl::Status Reserve(uint64_t more_bytes, Backing backing);
   StoreUsage UsageLocked(const std::optional<SpaceInfo>& space) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

@@ -65,7 +65,7 @@ std::vector<absl::Status> ChunkStore::WritePacked(absl::Span<const SmallChunk> c
     if (CombineBlocks(blocks, chunk.data.size()) != chunk.crc32c) {
       return MakeError(v1::REASON_CHECKSUM_MISMATCH, "the chunk does not match its checksum");
     }
-    return StartWrite(chunk.handle, chunk.data.size());
+    return StartWrite(chunk.handle, chunk.data.size(), chunk.uses_reserve);
   };
   std::vector<absl::Status> outcomes;
   std::vector<std::pair<size_t, std::unique_ptr<ChunkWriter>>> writers;  // hold handles and space

@@ -57,7 +57,10 @@ void ConversionLoop::UpdatePolicy() {
   last_error_.clear();
   planner_ = {};
   failing_ = {};
-  for (const ShardId shard : leader_.catalog().owned_shards()) planner_.Scan(shard);
+  for (const ShardId shard : leader_.catalog().owned_shards()) {
+    planner_.Scan(shard);
+    leader_.bundles.Rescan(shard);
+  }
 }
 
 void ConversionLoop::Tick() {
@@ -146,12 +149,12 @@ void ConversionLoop::Find() {
   if (!planner_.idle()) step_.After(kScanPause);
 }
 
-std::string ConversionLoop::WhyNotBegin() const {
+std::string ConversionLoop::WhyNotBegin(bool yields_to_repair) const {
   if (!may_make_stripes()) return tracker_.why_no_stripes();
   if (std::string why = leader_.repair.WhyNotRebalance(); !why.empty()) return why;
   if (tracker_.provisional()) return "a disk has not reported yet: start it or remove it";
-  return leader_.copies.scheduler.loads(CopyBudget::kRepair).under_way() > 0 ? "repair comes first"
-                                                                             : "";
+  const bool repairs = leader_.copies.scheduler.loads(CopyBudget::kRepair).under_way() > 0;
+  return yields_to_repair && repairs ? "repair comes first" : "";
 }
 
 size_t ConversionLoop::AttemptsMax() const {
@@ -375,7 +378,11 @@ void ConversionLoop::ReleaseAbandoned() {
   }
   for (const ShardId shard : leader_.catalog().owned_shards()) {
     for (const auto& [first, end] : leader_.machine().FindShard(shard)->reserved()) {
-      if (reserving.contains(shard) || used.contains(ChunkHandle(shard, first))) continue;
+      const ChunkHandle handle(shard, first);
+      if (reserving.contains(shard) || used.contains(handle) ||
+          leader_.bundles.UsesReservation(handle)) {
+        continue;
+      }
       mlog::Command command;
       command.set_shard(shard.value());
       command.mutable_release_handles()->set_first_sequence(first);
@@ -411,6 +418,7 @@ v1::ProtectionState ConversionLoop::State() const {
     usage.set_bytes(sum.bytes);
   }
   std::set<ShardId> unfinished = to_retry_;
+  leader_.bundles.Describe(state, unfinished);
   for (const MisstoredChunk& chunk : queue_) unfinished.insert(chunk.handle.shard());
   for (const auto& [chunk, attempt] : attempts_) unfinished.insert(chunk.shard());
   for (const ShardId shard : leader_.catalog().owned_shards()) {
@@ -425,10 +433,12 @@ v1::ProtectionState ConversionLoop::State() const {
   state.set_shards_total(static_cast<uint32_t>(total));
   state.set_shards_left(
       static_cast<uint32_t>(std::min(total, unfinished.size() + planner_.shards_left())));
-  state.set_converting(state.shards_left() > 0 || !planner_.idle() || proposed_ > 0);
+  state.set_converting(state.converting() || state.shards_left() > 0 || !planner_.idle() ||
+                       proposed_ > 0);
   if (state.shards_left() > 0 || !may_make_stripes()) {
     const std::string why = WhyNotBegin();
-    state.set_waiting_for(why.empty() ? last_error_ : why);
+    if (!why.empty() || !last_error_.empty())
+      state.set_waiting_for(why.empty() ? last_error_ : why);
   }
   return state;
 }

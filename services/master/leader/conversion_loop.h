@@ -40,7 +40,10 @@ class ConversionLoop {
   // The chunk's parity does not match its data: it gets a new stripe of the same profile.
   void Recode(ChunkHandle chunk);
 
+  // Empty if conversions may begin.
+  std::string WhyNotBegin(bool yields_to_repair = true) const;
   bool IsConverting(ChunkHandle chunk) const { return attempts_.contains(chunk); }
+  // Includes the work of BundleLoop.
   v1::ProtectionState State() const;
   const FailingChunks& failing() const { return failing_; }
 
@@ -56,7 +59,6 @@ class ConversionLoop {
   void Find();
   void BeginRecodes();
   void BeginSome();
-  std::string WhyNotBegin() const;
   absl::StatusOr<ConversionTask> Plan(const MisstoredChunk& chunk, const ChunkTable& table);
   void Begin(ConversionTask task);
   void Advance(ChunkHandle chunk, Attempt& attempt);

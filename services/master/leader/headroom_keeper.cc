@@ -5,10 +5,8 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "common/base/log.h"
 #include "common/types/history.h"
 #include "services/master/leader/leader.h"
-#include "services/master/leader/shorten_grace.h"
 #include "services/master/maintenance/reclaimable_space.h"
 
 namespace ballast::master {
@@ -55,12 +53,14 @@ bool HeadroomKeeper::Admit(absl::Span<const PlacementCandidate> candidates, size
     exhausted_since_.clear();
     return true;
   }
+  const uint64_t bundling_bytes = leader_.bundles.ComingBytes() / candidates.size();
   std::vector<DiskSpace> disks;
   disks.reserve(candidates.size());
   for (const PlacementCandidate& candidate : candidates) {
-    disks.push_back({candidate.domain, candidate.capacity_bytes, free_bytes(candidate),
-                     DeletedBytes(candidate.server),
-                     leader_.fleet.FindReport(candidate.server)->compacting_bytes});
+    disks.push_back(
+        {candidate.domain, candidate.capacity_bytes, free_bytes(candidate),
+         DeletedBytes(candidate.server),
+         leader_.fleet.FindReport(candidate.server)->compacting_bytes + bundling_bytes});
   }
   const HeadroomPlan plan = PlanHeadroom(disks, width);
   const auto can_free_more = [&](const PlacementCandidate& candidate) {
@@ -69,7 +69,8 @@ bool HeadroomKeeper::Admit(absl::Span<const PlacementCandidate> candidates, size
                kBackloggedDeletes;
   };
   if (plan.reclaim_bytes > 0 && absl::c_any_of(candidates, can_free_more)) {
-    Reclaim(plan.reclaim_bytes, plan.exhausted);
+    leader_.space.ReclaimAhead(plan.reclaim_bytes,
+                               plan.exhausted ? kExhaustedStepPause : kHeadroomStepPause);
   }
   // Narrower writes wait too, or a stripe would become replicas, which take more space.
   const SteadyTime now = leader_.Now();
@@ -79,20 +80,6 @@ bool HeadroomKeeper::Admit(absl::Span<const PlacementCandidate> candidates, size
   return exhausted_since_.empty() || absl::c_any_of(exhausted_since_, [&](const auto& entry) {
            return now - entry.second >= kExhaustedWaitMax;
          });
-}
-
-void HeadroomKeeper::Reclaim(uint64_t bytes, bool exhausted) {
-  const absl::Duration pause = exhausted ? kExhaustedStepPause : kHeadroomStepPause;
-  if (logging_ || (last_step_.has_value() && leader_.Now() - *last_step_ < pause)) return;
-  if (leader_.fleet.CountUnsettled() > 0) return;  // their garbage is not deleted yet
-  LogInfo("master.reclaiming_space", {{"bytes", bytes}});
-  logging_ = true;
-  EndOldestGraces(leader_.machine(), leader_.proposer(), bytes,
-                  life_.Guard([this](const absl::Status&) {
-                    logging_ = false;  // after a failure, a later write starts again
-                    last_step_ = leader_.Now();
-                    leader_.expiry.RunNow();
-                  }));
 }
 
 }  // namespace ballast::master

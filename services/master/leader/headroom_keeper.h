@@ -4,11 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 
 #include "absl/types/span.h"
 #include "common/base/steady_time.h"
-#include "common/env/later.h"
 #include "services/master/fleet/placement.h"
 
 namespace ballast::master {
@@ -33,17 +31,12 @@ class HeadroomKeeper {
   void Refresh();
 
  private:
-  void Reclaim(uint64_t bytes, bool exhausted);
-
   Leader& leader_;
   std::map<ServerIndex, uint64_t> deleted_;
   uint64_t deleted_sum_ = 0;  // that the estimate was made for
   SteadyTime estimated_;
   SteadyTime next_refresh_;
   std::map<size_t, SteadyTime> exhausted_since_;  // by width
-  std::optional<SteadyTime> last_step_;
-  bool logging_ = false;
-  Lifetime life_;
 };
 
 }  // namespace ballast::master

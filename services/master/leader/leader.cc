@@ -10,12 +10,10 @@
 #include "absl/algorithm/container.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
-#include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "services/master/fleet/copyset_placement.h"
 #include "services/master/fleet/read_order.h"
 #include "services/master/leader/propose_all.h"
 #include "services/master/leader/stripe_info.h"
@@ -34,15 +32,6 @@ constexpr size_t kLocationChangesMax = 512;
 constexpr size_t kSkipsMax = 512;
 // Chunk servers probe their leader, and so find its successor at once.
 constexpr absl::Duration kFirstHeartbeatsWithin = absl::Seconds(2);
-
-// A write that one server will refuse takes no space. Promises for its retries would block the others.
-void PromiseIfAccepted(Fleet& fleet, const std::vector<ServerIndex>& servers, uint64_t bytes,
-                       SteadyTime now) {
-  for (const ServerIndex server : servers) {
-    if (fleet.AvailableBytes(server) < bytes) return;
-  }
-  for (const ServerIndex server : servers) fleet.Promise(server, bytes, now);
-}
 
 }  // namespace
 
@@ -166,6 +155,7 @@ void Leader::Tick() {
   repair.Tick();
   rebalance.Tick();
   conversions.Tick();
+  bundles.Tick();
   scrub.Tick();
   adoption.Tick();
   parity_adoption.Tick();
@@ -290,18 +280,21 @@ void Leader::OnSessionEnded(ServerIndex server) {
   commands.OnSessionEnded(server);
   copies.trims.OnSessionEnded(server);
   conversions.OnSessionEnded(server);
+  bundles.OnSessionEnded(server);
 }
 
 void Leader::OnListed(ServerIndex server, const ReplicaMap::Ingested& ingested) {
   fleet.KeepPromises(server, ingested.appeared);
   locations.Note(ingested.odd);
   conversions.OnReport();
+  bundles.OnReport();
   for (const ChunkHandle handle : ingested.odd) {
     copies.trims.OnUnsound(server, handle);
   }
 }
 
 void Leader::CountReads(ChunkHandle handle, uint64_t reads) {
+  bundles.OnClientReads(reads);
   if (ChunkTable* const table = catalog_.chunks(handle.shard())) {
     table->AddReads(handle.sequence(), reads, HeatEpoch(), rng_);
   }
@@ -327,6 +320,11 @@ void Leader::OnChunkRemoved(ChunkHandle handle, const ChunkRecord& record) {
   fleet.replicas.OnChunkRemoved(handle, record);
 }
 
+void Leader::OnBundleChanged(ShardId shard, const Bundle& bundle) {
+  repair.OnBundleChanged(shard, bundle);
+  bundles.OnBundleChanged(shard, bundle);
+}
+
 void Leader::OnShardReplaced(ShardId shard) {
   catalog_.Invalidate();
   fleet.OnShardReplaced(shard);
@@ -335,6 +333,7 @@ void Leader::OnShardReplaced(ShardId shard) {
   // A late response must not revoke a trim for which another group has sent a delete since.
   commands.ledger.CancelAll(CommandKind::kKeep, shard);
   conversions.OnShardReplaced(shard);
+  bundles.Rescan(shard);
   reservations.OnShardReplaced(shard, Now());
   receiver.StepSoon();
 }
@@ -347,71 +346,10 @@ void Leader::OnKeyChanged(ShardId shard, const mlog::QueuedEvent& change) {
 
 void Leader::OnObjectChanged(ShardId shard, absl::string_view key, Generation generation) {
   conversions.OnObjectChanged(shard, key, generation);
+  bundles.OnObjectChanged(shard, key, generation);
 }
 
 // --- placement -----------------------------------------------------------------------------------
-
-absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementRequest& request) {
-  if (!fleet.directory().known()) {
-    return RegistryUnknown();
-  }
-  const ChunksToPlace wish{request.chunk_count, request.wanted_replicas, request.required_replicas,
-                           request.chunk_bytes};
-  safety.OnFailures(request.draft, request.failed_ids, Now());
-  const ChunkWrite write{request.draft, request.wanted_replicas, request.required_replicas,
-                         request.chunk_bytes};
-  ASSIGN_OR_RETURN(const std::vector<PlacementCandidate> candidates,
-                   safety.Candidates(write, request.avoid_server_ids, Now(), rng_));
-  if (!headroom.Admit(candidates, request.wanted_replicas)) {
-    v1::ErrorDetail detail;
-    detail.set_reason(v1::REASON_NO_SPACE);
-    detail.set_retry_after_ms(100);  // so that the writer does not call ReclaimSpace
-    return MakeError(detail, "the space of deleted objects is being reclaimed");
-  }
-  space.OnPlacement(candidates, wish);
-  const absl::StatusOr<Chains> chains =
-      PlaceChunksIn(fleet.copysets(), candidates, fleet.Census(), wish, rng_);
-  if (!chains.ok()) {
-    if (ReasonOf(chains.status()) != v1::REASON_NO_SPACE) return chains.status();
-    space.OnRefusal(candidates, wish);
-    return MakeError(v1::REASON_NO_SPACE, absl::StrCat(chains.status().message(), RoomToCome()));
-  }
-  if (request.wanted_replicas > 1 && !chains->empty() &&
-      fleet.AwaitsAnotherZone(chains->front(), request.avoid_server_ids, Now())) {
-    return NotReadyError("waiting for heartbeats from the chunk servers of a second zone",
-                         kHeartbeatsRetry);
-  }
-  std::vector<Placement> placements;
-  for (const std::vector<ServerIndex>& chain : *chains) {
-    Placement& placement = placements.emplace_back();
-    if (!request.is_fallback) PromiseIfAccepted(fleet, chain, request.chunk_bytes, Now());
-    for (ServerIndex server : chain) {
-      placement.push_back(fleet.LocationOf(*fleet.directory().Find(server)));
-    }
-  }
-  return placements;
-}
-
-std::vector<Placement> Leader::PlaceStripes(const PlacementRequest& request,
-                                            ErasureProfile profile) {
-  const StripeGeometry geometry{profile, request.chunk_bytes};
-  if (!profile.coded() || !geometry.valid() || !conversions.may_make_stripes()) return {};
-  const std::vector<PlacementCandidate> candidates = fleet.Candidates(request.avoid_server_ids);
-  if (!headroom.Admit(candidates, profile.fragments())) return {};
-  const StripesToPlace wish{request.chunk_count, profile.fragments(),
-                            conversions.policy().FragmentsPerDomain(profile),
-                            geometry.piece_bytes()};
-  std::vector<Placement> placements;
-  for (const std::vector<ServerIndex>& stripe :
-       PlaceStripesIn(fleet.copysets(), candidates, wish, rng_)) {
-    Placement& placement = placements.emplace_back();
-    PromiseIfAccepted(fleet, stripe, wish.fragment_bytes, Now());
-    for (const ServerIndex server : stripe) {
-      placement.push_back(fleet.LocationOf(*fleet.directory().Find(server)));
-    }
-  }
-  return placements;
-}
 
 v1::Stripe Leader::DescribeStripe(ChunkHandle chunk) {
   return master::DescribeStripe(machine().FindShard(chunk.shard())->chunks(), chunk,
@@ -421,15 +359,6 @@ v1::Stripe Leader::DescribeStripe(ChunkHandle chunk) {
 v1::Bundle Leader::DescribeBundle(ShardId shard, const Bundle& bundle) {
   return master::DescribeBundle(machine().FindShard(shard)->chunks(), shard, bundle,
                                 std::bind_front(&Leader::ReadableReplicas, this));
-}
-
-std::string Leader::RoomToCome() const {
-  const MasterMachine::Doomed doomed = machine().SumDoomed();
-  if (doomed.disk_bytes == 0) {
-    return "";
-  }
-  return absl::StrCat("; ", FormatBytes(doomed.disk_bytes),
-                      " of deleted objects are being reclaimed");
 }
 
 std::vector<v1::ReplicaLocation> Leader::ReadableReplicas(ChunkHandle handle,

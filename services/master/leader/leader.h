@@ -13,6 +13,7 @@
 #include "common/raft/read_pool.h"
 #include "services/master/fleet/fleet.h"
 #include "services/master/fleet/write_safety.h"
+#include "services/master/leader/bundle_loop.h"
 #include "services/master/leader/census_queue.h"
 #include "services/master/leader/change_feed.h"
 #include "services/master/leader/command_sender.h"
@@ -123,6 +124,7 @@ class Leader final : public ChunkObserver {
   void OnLocationsChanged(ChunkHandle handle, ChunkRecord& record) override;
   void OnTrimsChanged(ChunkHandle handle) override;
   void OnChunkRemoved(ChunkHandle handle, const ChunkRecord& record) override;
+  void OnBundleChanged(ShardId shard, const Bundle& bundle) override;
   void OnShardReplaced(ShardId shard) override;
   void OnObjectChanged(ShardId shard, absl::string_view key, Generation generation) override;
   bool WatchesKey(absl::string_view key) const override { return change_feed.Wants(key); }
@@ -147,6 +149,7 @@ class Leader final : public ChunkObserver {
   RepairLoop repair;
   RebalanceLoop rebalance;
   ConversionLoop conversions;
+  BundleLoop bundles{*this};
   StripeScrub scrub;
   StripeAdoption adoption;
   ParityAdoption parity_adoption{*this};

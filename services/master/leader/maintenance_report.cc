@@ -53,6 +53,7 @@ v1::GetMaintenanceResponse MaintenanceReport::State(uint32_t moves_shown) {
   add_stuck("rebalancing", leader_.rebalance.failing());
   add_stuck("rebalancing into copysets", leader_.rebalance.failing_gathers());
   add_stuck("conversion", leader_.conversions.failing());
+  add_stuck("bundling", leader_.bundles.failing());
   for (const auto& [index, failing] : leader_.commands.failing_deletes()) {
     if (const v1::RegisteredServer* const server = leader_.fleet.directory().Find(index)) {
       add_stuck("deletion on " + server->name(), failing);

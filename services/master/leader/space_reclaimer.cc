@@ -46,7 +46,14 @@ void SpaceReclaimer::Reclaim(uint64_t bytes) {
   for (const PlacementCandidate& candidate : leader_.fleet.Candidates({})) {
     if (leader_.fleet.FindReport(candidate.server)->compacting_bytes > 0) last_progress_ = now;
   }
+  if (leader_.bundles.Hurry()) last_progress_ = now;
   Step(waiting_since_, bytes);
+}
+
+void SpaceReclaimer::ReclaimAhead(uint64_t bytes, absl::Duration pause) {
+  if (logging_ || (last_step_.has_value() && leader_.Now() - *last_step_ < pause)) return;
+  if (leader_.fleet.CountUnsettled() > 0) return;  // their garbage is not deleted yet
+  EndGraces(bytes, /*takes_all=*/false);
 }
 
 bool SpaceReclaimer::Step(SteadyTime since, uint64_t bytes) {
@@ -56,18 +63,24 @@ bool SpaceReclaimer::Step(SteadyTime since, uint64_t bytes) {
   if (doomed.handles == 0) return false;
   const SteadyTime now = leader_.Now();
   const absl::Duration step_time = kRemovalDelay + ReportDelay();
-  bool takes_all = machine.SumDeletedRecordBytes() == 0 || step_time > kStepsTimeMax ||
-                   now - since >= kStepsTimeMax;
+  const bool takes_all = machine.SumDeletedRecordBytes() == 0 || step_time > kStepsTimeMax ||
+                         now - since >= kStepsTimeMax;
   if (!takes_all && InProgress() && last_step_.has_value() && now - *last_step_ < step_time) {
     return false;
   }
-  if (!takes_all) bytes = std::max({bytes, doomed.disk_bytes / kStepDivisor, uint64_t{1}});
+  return EndGraces(takes_all ? doomed.disk_bytes
+                             : std::max({bytes, doomed.disk_bytes / kStepDivisor, uint64_t{1}}),
+                   takes_all);
+}
+
+bool SpaceReclaimer::EndGraces(uint64_t bytes, bool takes_all) {
+  const MasterMachine& machine = leader_.machine();
   if (!InProgress()) {
     LogInfo("master.reclaiming_space",
-            {{"bytes", takes_all ? doomed.disk_bytes : std::min(bytes, doomed.disk_bytes)}});
+            {{"bytes", std::min(bytes, machine.SumDoomed().disk_bytes)}});
   }
   logging_ = true;
-  last_step_ = now;
+  last_step_ = leader_.Now();
   auto done = life_.Guard([this](const absl::Status&) {
     logging_ = false;  // after a failure the writer's next attempt starts again
     last_progress_ = leader_.Now();
@@ -105,6 +118,7 @@ void SpaceReclaimer::OnRepairBlocked() {
   const SteadyTime now = leader_.Now();
   if (repair_checked_.has_value() && now - *repair_checked_ < absl::Seconds(1)) return;
   const SteadyTime checked = std::exchange(repair_checked_, now).value_or(now);
+  leader_.bundles.Hurry();
   if (repair_shortage_.has_value()) {
     const bool took_all = repair_shortage_->took_all;
     if (took_all && now - repair_shortage_->since < kShortageBackoff) return;

@@ -28,6 +28,8 @@ class SpaceReclaimer {
 
   // For a writer that waits and retries. Starts if there are deleted objects, and takes at least `bytes` of them.
   void Reclaim(uint64_t bytes = 0);
+  // Takes `bytes` of the oldest before any writer waits, unless the last step was within `pause`.
+  void ReclaimAhead(uint64_t bytes, absl::Duration pause);
   // A writer has asked for it, perhaps because of another group. Entries that can be restored give way only if some
   // server is nearly full.
   void OnRequest();
@@ -57,6 +59,8 @@ class SpaceReclaimer {
 
   // One step for a shortage that began at `since`. Returns whether it has started and takes all.
   bool Step(SteadyTime since, uint64_t bytes);
+  // Logs a step; the result is as above.
+  bool EndGraces(uint64_t bytes, bool takes_all);
   uint64_t FreeBytes(const PlacementCandidate& candidate) const;
   absl::Duration ReportDelay() const;
 

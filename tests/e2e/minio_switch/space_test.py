@@ -67,8 +67,15 @@ class SpaceTest(SwitchCase):
                      "--destination", self.url)
 
     @slow
+    def test_disks_that_are_70_percent_full_of_small_objects_move(self):
+        self.mount_four(600, "small", 1208)
+        self.assertGreater(shutil.disk_usage(self.disks[0]).used, 0.7 * (600 << 20))
+        self.assert_consumes()
+
+    @slow
     def test_the_advice_on_copies_works(self):
         self.mount_four(600, "small", 1208)
+        self.environment.update(BALLASTD_ERASURE="off")
         self.assertIn("--replicas 2", self.refusal(*self.command, *CONSUME))
         self.assert_consumes("--replicas", "2")
 

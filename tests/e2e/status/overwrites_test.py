@@ -17,6 +17,7 @@ from status_case import BALLASTD, MIB, SECONDS, StatusCase
 
 DATA = os.urandom(5 * MIB)
 WRITERS = 8
+SMALL_KIB = [16, 16, 100, 100, 100, 500, 900]
 
 
 def available_in_metrics(address):
@@ -46,19 +47,73 @@ class OverwritesTest(StatusCase):
         self.assertGreater(self.query("status")["capacity"]["usable_bytes"], 0.8 * empty)
         poll_until(lambda: available_in_metrics(metrics) > 0.8 * empty, SECONDS, "the metric")
 
-    @full_only
-    def test_a_store_that_is_85_percent_full_takes_overwrites(self):
-        disks = [self.mount(f"d{n}", 512) for n in range(6)]
-        self.start(BALLASTD, *disks)
+    def start_six_disks(self, mib, *flags):
+        self.disks = [self.mount(f"d{n}", mib) for n in range(6)]
+        self.start(BALLASTD, *flags, *self.disks)
         s3 = self.s3()
         s3.create_bucket(Bucket="files")
-        seed = random.randrange(1 << 32)
-        print("seed", seed)
-        rng, objects = random.Random(seed), []  # the offset and size of each in DATA
-        while sum(shutil.disk_usage(disk).used for disk in disks) < 0.85 * len(disks) * 512 * MIB:
-            size = rng.choice([16, 16, 100, 100, 100, 500, 900, 4000]) << 10
-            self.put(s3, len(objects), DATA[:size])
-            objects.append((0, size))
+        self.seed = random.randrange(1 << 32)
+        print("seed", self.seed)
+        self.objects = []  # the offset and size of each in DATA
+        return s3
+
+    def fullness(self):
+        return sum(usage.used / usage.total for usage in map(shutil.disk_usage, self.disks)) / len(self.disks)
+
+    def fill(self, s3, share, sizes_kib):
+        rng = random.Random(self.seed + len(self.objects))
+        while self.fullness() < share:
+            size = rng.choice(sizes_kib) << 10
+            self.put(s3, len(self.objects), DATA[:size])
+            self.objects.append((0, size))
+
+    def settled_fullness(self):
+        """After bundling and compaction."""
+        history = []
+
+        def settled():
+            history.append(self.fullness())
+            return len(history) > 5 and history[-6] - history[-1] < 0.001 and not self.query("protection")["converting"]
+        poll_until(settled, 600, "disk use has settled", 1)
+        return history[-1]
+
+    def assert_contents(self, s3):
+        for key, (offset, size) in enumerate(self.objects):
+            self.assertTrue(s3.get_object(Bucket="files", Key=str(key))["Body"].read() == DATA[offset:offset + size])
+        self.await_redundancy(objects_below_wanted=0)
+
+    @full_only
+    def test_full_disks_are_converted_and_free_deleted_members(self):
+        s3 = self.start_six_disks(384, "--erasure", "off")
+        self.fill(s3, 0.9, [300])
+        self.ballast("protection", "--erasure", "4+2")
+        self.assertLess(self.settled_fullness(), 0.6)
+        for key in range(0, len(self.objects), 4):
+            self.put(s3, key, b"")
+            self.objects[key] = (0, 0)
+        for disk in self.disks:  # up to the 32 MiB that are kept from writers
+            self.call("fallocate", "-l", str(shutil.disk_usage(disk).free - 32 * MIB), disk / "filler")
+        self.ballast("free")
+        self.assertLess(self.settled_fullness(), 0.85)
+        self.assert_contents(s3)
+
+    @full_only
+    def test_a_store_that_is_85_percent_full_takes_overwrites(self):
+        s3 = self.start_six_disks(512)
+        self.fill(s3, 0.85, [*SMALL_KIB, 4000])
+        self.assert_takes_overwrites(s3, per_second=float("inf"))
+
+    @full_only
+    def test_bundles_that_fill_85_percent_take_overwrites(self):
+        s3 = self.start_six_disks(512)
+        while not self.objects or self.settled_fullness() < 0.85:
+            # New objects shrink to about half.
+            self.fill(s3, min(0.9, 0.855 + (0.85 - self.fullness()) / 2), SMALL_KIB)
+        print(f"{self.fullness():.1%} full with {sum(size for _, size in self.objects) // MIB} MiB of objects")
+        self.assert_takes_overwrites(s3, per_second=float(os.environ.get("BALLAST_OVERWRITES_PER_SECOND", 10)))
+
+    def assert_takes_overwrites(self, s3, per_second):
+        seed, objects = self.seed, self.objects
         end = time.monotonic() + float(os.environ.get("BALLAST_OVERWRITE_SECONDS", 60))
 
         def overwrite(writer):
@@ -68,13 +123,12 @@ class OverwritesTest(StatusCase):
                 offset, size = objects[key] = own.randrange(MIB), objects[key][1]
                 self.put(s3, key, DATA[offset:offset + size])
                 durations.append(time.monotonic() - began)
+                time.sleep(max(0, WRITERS / per_second - durations[-1]))
             return durations
         with ThreadPoolExecutor(WRITERS) as pool:
             durations = sum(pool.map(overwrite, range(WRITERS)), [])
         print(f"{len(durations)} overwrites of {len(objects)} objects; the slowest took {max(durations):.1f} s")
-        for key, (offset, size) in enumerate(objects):
-            self.assertTrue(s3.get_object(Bucket="files", Key=str(key))["Body"].read() == DATA[offset:offset + size])
-        self.await_redundancy(objects_below_wanted=0)
+        self.assert_contents(s3)
 
 
 if __name__ == "__main__":

@@ -38,7 +38,8 @@ ballast_test(master_stripes_test LABEL unit
     redundancy/bundle_health_test.cc
   DEPS master_leader test_support)
 ballast_test(master_copysets_test LABEL unit FAST_HEAP
-  SOURCES leader/copyset_leader_test.cc maintenance/copysets_test.cc
+  SOURCES leader/bundle_loop_test.cc leader/copyset_leader_test.cc maintenance/bundle_planning_test.cc
+    maintenance/copysets_test.cc
   DEPS master_leader test_support)
 ballast_test(master_leader_test LABEL unit FAST_HEAP
   SOURCES

@@ -24,6 +24,20 @@ TEST(SpaceForecastTest, RedundancyDependsOnTheSizeOfEachChunk) {
   EXPECT_NEAR(UseOfObject(MiB(8) + KiB(512), kFourDisks).chunk_bytes / kMegabyte, 17.5, 0.1);
 }
 
+TEST(SpaceForecastTest, BundlesLetAMinioMoveThatIs70PercentFullOfSmallObjects) {
+  for (const bool bundles : {false, true}) {
+    SpaceForecast forecast(std::vector<Volume>(6, VolumeWith(300)), /*with_reserves=*/true);
+    const SpaceUse use =
+        UseOfObject(KiB(900), {.copies = 3, .profile = {4, 2}, .bundles = bundles});
+    for (int key = 0; key < 3000; ++key) {
+      forecast.Write(0, use);
+      for (size_t disk = 0; disk < 6; ++disk) forecast.Free(0, disk, 700 * kMegabyte / 3000);
+    }
+    forecast.EndBucket();
+    EXPECT_EQ(forecast.missing_bytes() == 0, bundles);
+  }
+}
+
 TEST(SpaceForecastTest, OneLargeDiskDoesNotHoldTwoCopies) {
   const SpaceUse use = UseOfObject(MiB(100), {2});
   EXPECT_LT(SpaceLeft({VolumeWith(900), VolumeWith(90)}, use, false), 0);

@@ -114,9 +114,8 @@ void AddProtectionVerb(Verbs& verbs) {
       .Environment("")
       .Bool("--wait", &flags->wait, "Wait until stored data has been converted")
       .Footer(
-          "Stored data is converted in the background. Chunks under 1 MiB, and objects with a "
-          "requested "
-          "number of replicas, stay replicated. Example: ballast protection --survive 2");
+          "Stored data is converted in the background. Objects with a requested "
+          "number of replicas stay replicated. Example: ballast protection --survive 2");
 }
 
 }  // namespace ballast::client

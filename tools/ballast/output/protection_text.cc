@@ -26,7 +26,7 @@ std::string ConversionText(const v1::ProtectionState& state) {
 
 std::string ProtectionText(const ProtectionStatus& status) {
   std::string text = absl::StrFormat("%-20s  %-7s  %-7s  %-13s  %-6s  %s\n", "BUCKET", "SURVIVE",
-                                     "ERASURE", "LARGE OBJECTS", "COPIES", "DISK PER BYTE");
+                                     "ERASURE", "STORED AS", "COPIES", "DISK PER BYTE");
   std::string notes;
   for (const admin::ProtectionRow& row : admin::ProtectionRows(status)) {
     absl::StrAppendFormat(&text, "%-20s  %-7d  %-7s  %-13s  %-6d  %.2f\n",

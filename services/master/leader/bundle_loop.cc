@@ -1,0 +1,325 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader/bundle_loop.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/log.h"
+#include "common/types/error.h"
+#include "services/master/leader/leader.h"
+#include "services/master/maintenance/reclaimable_space.h"
+
+namespace ballast::master {
+namespace {
+
+constexpr size_t kBundleVisitsMax = 1024;
+// Events are collected for this long, so that their commands share messages and log entries.
+constexpr absl::Duration kBundleStepPause = absl::Milliseconds(5);
+// Periods in heartbeat intervals. A chunk is bundled when it is one interval old.
+constexpr int kQuietIntervals = 2;
+constexpr int kShardQuietIntervals = 60;
+constexpr int kDeathIntervals = 6;  // the other members may be deleted too
+constexpr int kFailurePauseIntervalsMax = 12;
+// Replaces those periods while space is short.
+constexpr absl::Duration kHurriedPeriod = absl::Milliseconds(500);
+constexpr absl::Duration kHurryAfterRefusal = absl::Seconds(5);
+constexpr uint64_t kShortBelowHeadrooms = 4;
+// Bytes in flight: a quarter of the available space, within these limits.
+constexpr uint64_t kBundleBudgetBytesMin = MiB(8);
+constexpr uint64_t kBundleBudgetBytesMax = MiB(128);
+constexpr uint64_t kWorkingSpaceOneIn = 64;
+constexpr uint64_t kFreeForCostlierOneIn = 10;
+
+}  // namespace
+
+// Of the disks that accept data.
+struct BundleLoop::Conditions {
+  size_t disks = 0;
+  uint64_t budget_bytes = 0;
+  bool hurries = false;
+  bool exhausted = false;  // little more than the reserves is left
+  bool compacting = false;
+  bool may_grow = false;
+};
+
+BundleLoop::BundleLoop(Leader& leader)
+    : leader_(leader),
+      former_(leader, [this] { step_.After(kBundleStepPause); }),
+      drainer_(leader, [this] { step_.After(kBundleStepPause); }),
+      step_(leader.executor(), [this] { Step(); }) {}
+
+bool BundleLoop::enabled() const { return leader_.conversions.policy().enabled(); }
+
+absl::Duration BundleLoop::interval() const { return leader_.fleet.liveness.limits().interval; }
+
+// --- events --------------------------------------------------------------------------------------
+
+void BundleLoop::Rescan(ShardId shard) {
+  former_.Cancel(shard);
+  planner_.Forget(shard);
+  const ChunkTable* const table = leader_.catalog().chunks(shard);
+  if (table == nullptr || !enabled()) return;
+  has_bundles_ |= !table->bundles().empty();
+  paused_until_ = leader_.Now();
+  last_error_.clear();
+  finder_.Scan(shard);
+}
+
+void BundleLoop::OnObjectChanged(ShardId shard, absl::string_view key, Generation generation) {
+  if (!enabled()) return;
+  finder_.NoteObject(shard, key, generation);
+  pace_.OnRequests(1, absl::ZeroDuration(), leader_.Now());
+}
+
+void BundleLoop::OnBundleChanged(ShardId shard, const Bundle& bundle) {
+  has_bundles_ = true;
+  if (enabled()) finder_.NoteBundle(shard, bundle);
+}
+
+void BundleLoop::OnClientReads(uint64_t count) {
+  pace_.OnRequests(count, interval(), leader_.Now());
+}
+
+void BundleLoop::OnCommandResult(ServerIndex server, uint64_t command_id,
+                                 const absl::Status& status) {
+  former_.OnCommandResult(server, command_id, status);
+  OnReport();
+}
+
+void BundleLoop::OnReport() {
+  if (in_flight() > 0) step_.After(kBundleStepPause);
+}
+
+void BundleLoop::Recode(ChunkHandle piece) {
+  const ChunkTable* const table = leader_.catalog().chunks(piece.shard());
+  const auto bundle = table == nullptr ? std::nullopt : table->bundles().Of(piece.sequence());
+  if (!bundle.has_value() || bundle->draining) return;
+  const ChunkHandle handle(piece.shard(), bundle->first_parity);
+  if (!planner_.drains.Contains(handle))
+    LogError("master.unsafe_bundle", {{"parity", handle.ToString()}});
+  planner_.drains.Add({DrainReason::kUnsafe, 0, leader_.Now(), handle});
+}
+
+// --- a step --------------------------------------------------------------------------------------
+
+void BundleLoop::Step() {
+  coming_bytes_ = 0;
+  const ServerDirectory& directory = leader_.fleet.directory();
+  if (!enabled() || directory.recalled() || (finder_.idle() && planner_.idle() && in_flight() == 0))
+    return;
+  const SteadyTime now = leader_.Now();
+  for (const BundleFormer::Outcome& outcome : former_.Step()) OnEnded(outcome);
+  for (const ChunkHandle bundle : drainer_.Step()) {
+    planner_.drains.Remove(bundle);
+    planner_.drains.Add({DrainReason::kStalled, 0, now, bundle});
+    last_error_ = "small objects that leave a bundle lack replicas";
+  }
+  if (finder_.Step({leader_.machine(), leader_.conversions.policy(), planner_,
+                    directory.registry().version(), now},
+                   kBundleVisitsMax)) {
+    step_.After(kBundleStepPause);
+  }
+  const Conditions conditions = Survey();
+  obstacle_ = WhyNotBegin(conditions.hurries);
+  if (!finder_.has_noted_bundles()) BeginSome(conditions);
+  leader_.commands.Flush();
+  if (obstacle_.empty() && failure_pause_ < interval()) coming_bytes_ = CountComingBytes();
+  if (planner_.idle()) {
+    failing_ = {};
+    failure_pause_ = absl::ZeroDuration();
+    last_error_.clear();
+  }
+  failing_.Prune([this](ChunkHandle chunk) { return leader_.machine().HasChunk(chunk); });
+}
+
+BundleLoop::Conditions BundleLoop::Survey() const {
+  Conditions conditions;
+  uint64_t available = 0;
+  uint64_t capacity = 0;
+  uint64_t headroom = 0;
+  for (const ServerView& server : leader_.fleet.Servers().servers()) {
+    // Restoring redundancy may take any space.
+    conditions.may_grow |= server.managed && !server.live;
+    if (!server.accepts) continue;
+    ++conditions.disks;
+    available += leader_.fleet.AvailableBytes(server.server);
+    capacity += server.capacity_bytes;
+    headroom += HeadroomBytes(server.capacity_bytes);
+    conditions.compacting |= leader_.fleet.FindReport(server.server)->compacting_bytes > 0;
+  }
+  conditions.budget_bytes = std::clamp(available / 4, kBundleBudgetBytesMin, kBundleBudgetBytesMax);
+  conditions.hurries = leader_.Now() < hurry_until_ || available < headroom * kShortBelowHeadrooms;
+  conditions.exhausted = conditions.hurries && conditions.budget_bytes == kBundleBudgetBytesMin;
+  conditions.may_grow |= available > capacity / kFreeForCostlierOneIn;
+  return conditions;
+}
+
+std::string BundleLoop::WhyNotBegin(bool hurries) const {
+  if (leader_.proposer().feature_level() < kSpaceSavingLevel)
+    return "a master runs an older release";
+  // Repair may be waiting for the same space.
+  if (std::string why = leader_.conversions.WhyNotBegin(/*yields_to_repair=*/!hurries);
+      !why.empty())
+    return why;
+  return leader_.fleet.AllSupportViews() ? "" : "a chunk server runs an older release";
+}
+
+bool BundleLoop::MayChange(ShardId shard) const {
+  return leader_.fleet.IsSettled(shard) && !leader_.fleet.replicas.HasChunksAbove(shard) &&
+         !leader_.parity_adoption.Awaits(shard);
+}
+
+void BundleLoop::BeginSome(const Conditions& conditions) {
+  const SteadyTime now = leader_.Now();
+  const BundlePlanner::Timing timing =
+      conditions.hurries ? BundlePlanner::Timing{kHurriedPeriod, kHurriedPeriod * 2,
+                                                 kHurriedPeriod * 4, conditions.exhausted}
+                         : BundlePlanner::Timing{interval(), interval() * kQuietIntervals,
+                                                 interval() * kShardQuietIntervals};
+  for (size_t left = pace_.Allowance(in_flight(), conditions.hurries, now); left > 0; --left) {
+    if (planner_.Plan(leader_.machine(), timing, now)) return step_.After(kBundleStepPause);
+    const bool may_form = planner_.has_group() && obstacle_.empty() && now >= paused_until_ &&
+                          former_.parity_bytes() < conditions.budget_bytes;
+    // Drains get at most half of the places, since they add work for forming.
+    const bool may_drain =
+        drainer_.size() < (may_form ? former_.size() : BundlePace::kInFlightMax / 2) &&
+        drainer_.copy_bytes() < conditions.budget_bytes;
+    const auto drain = planner_.drains.Take([&](const BundleDrainQueue::Drain& queued) {
+      return may_drain && IsDue(queued, conditions);
+    });
+    if (drain.has_value()) {
+      drainer_.Begin(drain->bundle);
+    } else if (may_form) {
+      BeginForming(planner_.TakeGroup(), conditions.hurries);
+    } else {
+      return;
+    }
+    pace_.OnBegun(now);
+  }
+}
+
+bool BundleLoop::IsDue(const BundleDrainQueue::Drain& drain, const Conditions& conditions) const {
+  const absl::Duration age = leader_.Now() - drain.since;
+  if (drain.reason == DrainReason::kUnsafe) return true;
+  if (drain.reason == DrainReason::kStalled) return age >= interval();
+  // A drain takes space until its members are bundled again, and their surplus replicas compacted away.
+  if (!obstacle_.empty() || (conditions.hurries && planner_.has_group()) ||
+      (conditions.exhausted && (former_.size() > 0 || conditions.compacting))) {
+    return false;
+  }
+  if (drain.reason == DrainReason::kCostlierProfile) return conditions.may_grow;
+  if (drain.reason == DrainReason::kProfile) return true;
+  if (conditions.disks < leader_.conversions.policy().ProfileOfBucket("").fragments()) return false;
+  return drain.reason == DrainReason::kRefill ||
+         age >= (conditions.hurries ? kHurriedPeriod : interval() * kDeathIntervals);
+}
+
+// --- forming -------------------------------------------------------------------------------------
+
+bool BundleLoop::IsCurrent(const BundleGroup& group) const {
+  const ChunkTable* const table = leader_.catalog().chunks(group.members.front().shard());
+  return table != nullptr && absl::c_all_of(group.members, [&](ChunkHandle member) {
+           const auto record = table->Get(member.sequence());
+           return record.has_value() && record->wanted_replicas() == group.wanted_replicas &&
+                  !table->bundles().Of(member.sequence()).has_value();
+         });
+}
+
+void BundleLoop::BeginForming(BundleGroup group, bool hurries) {
+  const auto must_wait = [this](ChunkHandle member) {
+    const std::optional<ChunkStatus> chunk = leader_.fleet.FindChunk(member);
+    return !chunk.has_value() || !MayChange(member.shard()) ||
+           BundleFormer::PossibleKeepers(*chunk).empty() || former_.IsForming(member) ||
+           failing_.IsPaused(member, leader_.Now());
+  };
+  if (IsCurrent(group) && absl::c_none_of(group.members, must_wait)) {
+    // The rate of rebalancing would limit the writers that wait.
+    return former_.Begin(std::move(group),
+                         hurries ? v1::TRAFFIC_CLASS_REPAIR : v1::TRAFFIC_CLASS_REBALANCE);
+  }
+  for (const ChunkHandle member : group.members)
+    Release(member, must_wait(member) ? leader_.Now() + interval() : SteadyTime());
+}
+
+void BundleLoop::OnEnded(const BundleFormer::Outcome& outcome) {
+  const std::vector<ChunkHandle>& members = outcome.group.members;
+  const SteadyTime now = leader_.Now();
+  for (const ChunkHandle member : members)
+    Release(member, outcome.status.ok() ? SteadyTime() : now);
+  if (outcome.status.ok()) {
+    totals_.set_chunks_converted(totals_.chunks_converted() + members.size());
+    totals_.set_bytes_converted(totals_.bytes_converted() + outcome.member_bytes);
+    for (const ChunkHandle member : members) failing_.OnSuccess(member);
+    failure_pause_ = absl::ZeroDuration();
+    last_error_.clear();
+    leader_.space.OnProgress();
+    return;
+  }
+  if (absl::IsCancelled(outcome.status) || !IsCurrent(outcome.group)) return;
+  last_error_ =
+      absl::StrCat("small objects stay replicated for now (", outcome.status.message(), ")");
+  const bool is_fault = ReasonOf(outcome.status) != v1::REASON_NO_SPACE;
+  if (is_fault) {
+    totals_.set_conversions_failed(totals_.conversions_failed() + 1);
+    failing_.OnFailure(members.front(), outcome.status, interval(), now);
+  }
+  if (now < paused_until_) return;
+  failure_pause_ = std::clamp(failure_pause_ * 2, interval() / 32,
+                              interval() * (is_fault ? kFailurePauseIntervalsMax : 1));
+  paused_until_ = now + failure_pause_;
+  if (is_fault)
+    LogWarning("master.bundling_failed",
+               {{"chunk", members.front().ToString()}, {"error", last_error_}});
+}
+
+void BundleLoop::Release(ChunkHandle member, SteadyTime since) {
+  const ShardId shard = member.shard();
+  if (leader_.catalog().chunks(shard) == nullptr) return;
+  if (!planner_.Release(*leader_.machine().FindShard(shard), member.sequence(), since,
+                        leader_.Now())) {
+    finder_.Scan(shard);
+  }
+}
+
+// --- space ---------------------------------------------------------------------------------------
+
+bool BundleLoop::Hurry() {
+  hurry_until_ = leader_.Now() + kHurryAfterRefusal;
+  return coming_bytes_ > 0;
+}
+
+uint64_t BundleLoop::CountComingBytes() const {
+  uint64_t bytes = planner_.UnplannedBytes() + former_.parity_bytes() + drainer_.copy_bytes();
+  if (planner_.drains.empty()) return bytes;
+  for (const ShardId shard : leader_.catalog().owned_shards()) {
+    bytes += leader_.catalog().chunks(shard)->bundles().counts().dead_bytes;
+  }
+  return bytes;
+}
+
+void BundleLoop::KeepWorkingSpace(std::vector<PlacementCandidate>& candidates) const {
+  if (!has_bundles_) return;
+  for (PlacementCandidate& disk : candidates) {
+    disk.free_bytes -= std::min(
+        {disk.free_bytes, disk.capacity_bytes / kWorkingSpaceOneIn, kBundleBudgetBytesMin});
+  }
+}
+
+void BundleLoop::Describe(v1::ProtectionState& state, std::set<ShardId>& unfinished) const {
+  state.set_chunks_converted(state.chunks_converted() + totals_.chunks_converted());
+  state.set_bytes_converted(state.bytes_converted() + totals_.bytes_converted());
+  state.set_conversions_failed(state.conversions_failed() + totals_.conversions_failed());
+  // Until an upgrade is complete, small chunks are stored as they should be.
+  state.set_bundles(leader_.proposer().feature_level() >= kSpaceSavingLevel);
+  if (!state.bundles() || (finder_.idle() && planner_.idle())) return;
+  state.set_converting(true);
+  state.set_waiting_for(obstacle_.empty() ? last_error_ : obstacle_);
+  for (const ShardId shard : leader_.catalog().owned_shards()) {
+    if (finder_.IsScanning(shard) || planner_.HasWork(shard)) unfinished.insert(shard);
+  }
+}
+
+}  // namespace ballast::master

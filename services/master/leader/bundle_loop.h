@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "common/env/later.h"
+#include "protos/protection.pb.h"
+#include "services/master/fleet/placement.h"
+#include "services/master/leader/bundle_drainer.h"
+#include "services/master/leader/bundle_former.h"
+#include "services/master/maintenance/bundle_finder.h"
+#include "services/master/maintenance/bundle_pace.h"
+#include "services/master/maintenance/bundle_planner.h"
+#include "services/master/maintenance/failing_chunks.h"
+
+namespace ballast::master {
+
+class Leader;
+
+// Erasure-codes small chunks in the background, and frees the space of deleted members
+// (docs/internals/protocols/bundles.md). It yields to clients and to repair, unless space is short. Everything that
+// it knows is found again by the next leader's scan.
+//
+// Concurrency: everything on the executor. Events only take notes, so they may come from inside Apply.
+class BundleLoop {
+ public:
+  explicit BundleLoop(Leader& leader);
+
+  void Tick() { Step(); }
+  // The shard has come, left or been replaced, or the protection policy has changed.
+  void Rescan(ShardId shard);
+  void OnObjectChanged(ShardId shard, absl::string_view key, Generation generation);
+  void OnBundleChanged(ShardId shard, const Bundle& bundle);
+  void OnClientReads(uint64_t count);
+  void OnCommandResult(ServerIndex server, uint64_t command_id, const absl::Status& status);
+  void OnSessionEnded(ServerIndex server) { former_.OnSessionEnded(server); }
+  void OnReport();
+  // The parity of this piece's bundle cannot be relied on, so its members get their replicas back.
+  void Recode(ChunkHandle piece);
+
+  // A writer waits for space. True if some will be freed.
+  bool Hurry();
+  // Roughly what dead members and replicas of new chunks will give back on all disks; 0 while that is held up.
+  uint64_t ComingBytes() const { return coming_bytes_; }
+  // Hides from writers the space that draining needs on disks with a configured capacity.
+  void KeepWorkingSpace(std::vector<PlacementCandidate>& candidates) const;
+
+  // False while the shard's metadata may not match the disks.
+  bool MayChange(ShardId shard) const;
+  bool IsForming(ChunkHandle chunk) const { return former_.IsForming(chunk); }
+  bool UsesReservation(ChunkHandle first) const { return former_.UsesReservation(first); }
+  const FailingChunks& failing() const { return failing_; }
+  // Adds this loop's totals and obstacle to `state`, and the shards with work left to `unfinished`.
+  void Describe(v1::ProtectionState& state, std::set<ShardId>& unfinished) const;
+
+ private:
+  struct Conditions;
+
+  bool enabled() const;
+  size_t in_flight() const { return former_.size() + drainer_.size(); }
+  absl::Duration interval() const;
+  void Step();
+  Conditions Survey() const;
+  std::string WhyNotBegin(bool hurries) const;
+  void BeginSome(const Conditions& conditions);
+  bool IsDue(const BundleDrainQueue::Drain& drain, const Conditions& conditions) const;
+  void BeginForming(BundleGroup group, bool hurries);
+  bool IsCurrent(const BundleGroup& group) const;
+  void OnEnded(const BundleFormer::Outcome& outcome);
+  // The member's age counts from `since`.
+  void Release(ChunkHandle member, SteadyTime since);
+  uint64_t CountComingBytes() const;
+
+  Leader& leader_;
+  BundleFinder finder_;
+  BundlePlanner planner_;
+  BundlePace pace_;
+  BundleFormer former_;
+  BundleDrainer drainer_;
+  FailingChunks failing_;
+  SteadyTime hurry_until_;
+  SteadyTime paused_until_;  // after a failure
+  absl::Duration failure_pause_;
+  std::string obstacle_;    // as of the last step
+  std::string last_error_;  // since the last success
+  uint64_t coming_bytes_ = 0;
+  bool has_bundles_ = false;  // at some time in this term
+  v1::ProtectionState totals_;
+  LaterRun step_;
+};
+
+}  // namespace ballast::master

@@ -1,0 +1,273 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/maintenance/bundle_planner.h"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "common/types/profile_choice.h"
+#include "services/master/maintenance/bundle_grouping.h"
+
+namespace ballast::master {
+namespace {
+
+constexpr size_t kUnplannedPerShardMax = 256;
+constexpr size_t kHeldChunksMax = 65536;
+constexpr size_t kPooledChunksPerStep = 2048;
+
+bool IsTightBundle(const ChunkTable& table, const Bundle& bundle, ErasureProfile wanted) {
+  absl::InlinedVector<uint32_t, kDataFragmentsMax> lengths;
+  for (const uint64_t member : bundle.members) lengths.push_back(table.Get(member)->length_bytes());
+  return bundle.profile == wanted && IsTight(lengths, wanted);
+}
+
+template <typename Chunk>
+std::vector<uint32_t> LengthsOfPooled(const std::vector<Chunk>& chunks) {
+  std::vector<uint32_t> lengths;
+  lengths.reserve(chunks.size());
+  for (const Chunk& chunk : chunks) lengths.push_back(chunk.length_bytes);
+  return lengths;
+}
+
+}  // namespace
+
+// What the members of a bundle have in common.
+struct BundlePlanner::Kind {
+  ErasureProfile profile;
+  uint32_t wanted_replicas = 0;
+  friend auto operator<=>(const Kind&, const Kind&) = default;
+};
+
+struct BundlePlanner::Sortable {
+  ChunkHandle handle;
+  uint32_t length_bytes = 0;
+  uint64_t first_parity = 0;  // 0: it is in no bundle
+};
+
+void BundlePlanner::Pool::CountUnplanned(const Candidate& candidate, uint32_t length_bytes) {
+  if (unplanned++ == 0 || candidate.since < oldest_unplanned) oldest_unplanned = candidate.since;
+  unplanned_bytes += length_bytes;
+}
+
+// --- events --------------------------------------------------------------------------------------
+
+void BundlePlanner::Add(const Shard& shard, uint64_t sequence, const Candidate& candidate,
+                        SteadyTime now) {
+  if (const auto held = held_.find(ChunkHandle(shard.id(), sequence)); held != held_.end()) {
+    held->second.profile = candidate.profile;
+  } else if (Insert(shard, sequence, candidate, now)) {
+    pools_[shard.id()].added_at = added_at_ = now;
+  }
+}
+
+bool BundlePlanner::Insert(const Shard& shard, uint64_t sequence, const Candidate& candidate,
+                           SteadyTime now) {
+  const ChunkTable& table = shard.chunks();
+  const auto record = table.Get(sequence);
+  const std::optional<Bundle> bundle = table.bundles().Of(sequence);
+  const ErasureProfile wanted = candidate.profile;
+  Pool& pool = pools_[shard.id()];
+  if (const auto known = pool.chunks.find(sequence); known != pool.chunks.end()) {
+    // A scan knows less than a commit.
+    if (known->second.profile == wanted && candidate.generation == Generation(0)) return false;
+    pool.chunks.erase(known);
+  }
+  if (!record.has_value() ||
+      (bundle.has_value() ? IsTightBundle(table, *bundle, wanted) : !wanted.coded())) {
+    return false;
+  }
+  if (bundle.has_value() &&
+      (bundle->profile.parity != wanted.parity || bundle->profile.data > wanted.data)) {
+    const uint32_t replicas = record->wanted_replicas();
+    const bool grows =
+        DiskBytesPerByte(wanted, replicas) > DiskBytesPerByte(bundle->profile, replicas);
+    drains.Add({grows ? DrainReason::kCostlierProfile : DrainReason::kProfile, 0, now,
+                ChunkHandle(shard.id(), bundle->first_parity)});
+    held_[ChunkHandle(shard.id(), sequence)] = candidate;
+    return false;
+  }
+  pool.chunks[sequence] = candidate;
+  pool.CountUnplanned(candidate, record->length_bytes());
+  if (pool.chunks.size() > 1 || pool.unplanned > 1) active_.insert(shard.id());
+  return !bundle.has_value();
+}
+
+void BundlePlanner::ExamineBundle(ShardId shard, const Bundle& bundle, SteadyTime now) {
+  if (!bundle.draining && bundle.dead_mask == 0) return;
+  drains.Add({bundle.draining ? DrainReason::kUnsafe : DrainReason::kDeadMembers,
+              static_cast<uint8_t>(bundle.profile.data - std::popcount(bundle.dead_mask)), now,
+              ChunkHandle(shard, bundle.first_parity)});
+}
+
+bool BundlePlanner::OnBundleEnded(const Shard& shard, const Bundle& bundle,
+                                  std::optional<ErasureProfile> profile, SteadyTime now) {
+  drains.Remove(ChunkHandle(shard.id(), bundle.first_parity));
+  bool complete = true;
+  for (const uint64_t member : bundle.members) {
+    const ChunkHandle handle(shard.id(), member);
+    Hold(handle);
+    const auto held = held_.extract(handle);
+    if (!shard.chunks().Get(member).has_value()) continue;
+    if (held.empty() && !profile.has_value()) {
+      complete = false;
+      continue;
+    }
+    // Also one that only undo keeps, or it would take more space than before.
+    Add(shard, member,
+        {held.empty() ? *profile : held.mapped().profile, Generation(0), SteadyTime()}, now);
+  }
+  return complete;
+}
+
+void BundlePlanner::Forget(ShardId shard) {
+  pools_.erase(shard);
+  active_.erase(shard);
+  drains.RemoveShard(shard);
+  while (HoldsAny(shard)) held_.erase(held_.lower_bound(ChunkHandle(shard, 0)));
+  std::erase_if(ready_,
+                [&](const BundleGroup& group) { return group.members[0].shard() == shard; });
+}
+
+BundleGroup BundlePlanner::TakeGroup() {
+  BundleGroup group = std::move(ready_.front());
+  ready_.pop_front();
+  return group;
+}
+
+bool BundlePlanner::Release(const Shard& shard, uint64_t sequence, SteadyTime since,
+                            SteadyTime now) {
+  const auto held = held_.extract(ChunkHandle(shard.id(), sequence));
+  if (held.empty()) return false;
+  Insert(shard, sequence, {held.mapped().profile, held.mapped().generation, since}, now);
+  return true;
+}
+
+void BundlePlanner::Hold(ChunkHandle chunk) {
+  if (const auto pooled = pools_[chunk.shard()].chunks.extract(chunk.sequence())) {
+    held_[chunk] = pooled.mapped();
+  }
+}
+
+// --- planning ------------------------------------------------------------------------------------
+
+bool BundlePlanner::Plan(const MasterMachine& machine, const Timing& timing, SteadyTime now) {
+  size_t examined = 0;
+  for (size_t left = active_.size(); left > 0 && ready_.empty(); --left) {
+    if (examined >= kPooledChunksPerStep) return true;
+    const auto next = active_.lower_bound(next_);
+    const ShardId shard = next == active_.end() ? *active_.begin() : *next;
+    next_ = shard.Next();
+    const Pool& pool = pools_[shard];
+    const bool quiet = now - added_at_ >= timing.quiet || now - pool.added_at >= timing.shard_quiet;
+    const bool forms_loose = timing.exhausted || (quiet && !HoldsAny(shard));
+    if ((pool.unplanned > 0 && now - pool.oldest_unplanned >= timing.age) ||
+        (pool.has_loose_groups && forms_loose)) {
+      examined += pool.chunks.size();
+      PlanPool(*machine.FindShard(shard), timing, forms_loose, now);
+    }
+    if (pool.unplanned == 0 && !pool.has_loose_groups) active_.erase(shard);
+  }
+  return false;
+}
+
+std::map<BundlePlanner::Kind, std::vector<BundlePlanner::Sortable>> BundlePlanner::Sort(
+    const Shard& shard, SteadyTime ripe) {
+  Pool& pool = pools_[shard.id()];
+  pool.unplanned = pool.unplanned_bytes = 0;
+  std::map<Kind, std::vector<Sortable>> kinds;
+  for (auto it = pool.chunks.begin(); it != pool.chunks.end();) {
+    const auto [sequence, candidate] = *it++;
+    const ChunkHandle handle(shard.id(), sequence);
+    const auto record = shard.chunks().Get(sequence);
+    const std::optional<Bundle> bundle = shard.chunks().bundles().Of(sequence);
+    const uint64_t first_parity = bundle.has_value() ? bundle->first_parity : 0;
+    if (!record.has_value() ||
+        (bundle.has_value() ? IsTightBundle(shard.chunks(), *bundle, candidate.profile)
+                            : shard.doomed().Find(candidate.generation) != nullptr)) {
+      pool.chunks.erase(sequence);
+    } else if (drains.Contains(ChunkHandle(shard.id(), first_parity))) {
+      Hold(handle);
+    } else if (candidate.since > ripe) {
+      pool.CountUnplanned(candidate, record->length_bytes());
+    } else {
+      kinds[{candidate.profile, record->wanted_replicas()}].push_back(
+          {handle, record->length_bytes(), first_parity});
+    }
+  }
+  // Equal lengths stay in the order of writing, which tends to be that of deletion.
+  for (auto& [kind, chunks] : kinds) {
+    absl::c_stable_sort(chunks, [](const Sortable& a, const Sortable& b) {
+      return a.length_bytes > b.length_bytes;
+    });
+  }
+  return kinds;
+}
+
+void BundlePlanner::PlanPool(const Shard& shard, const Timing& timing, bool forms_loose,
+                             SteadyTime now) {
+  Pool& pool = pools_[shard.id()];
+  pool.has_loose_groups = false;
+  const auto is_held = [this](const Sortable& chunk) { return held_.contains(chunk.handle); };
+  for (auto& entry : Sort(shard, now - timing.age)) {
+    const Kind& kind = entry.first;
+    std::vector<Sortable>& all = entry.second;
+    std::vector<Sortable> unbundled = all;
+    std::erase_if(unbundled, [](const Sortable& chunk) { return chunk.first_parity != 0; });
+    const auto form = [&](const std::vector<LengthGroup>& groups) {
+      for (const LengthGroup& range : groups) {
+        BundleGroup group{
+            {}, {static_cast<uint32_t>(range.count), kind.profile.parity}, kind.wanted_replicas};
+        for (size_t i = 0; i < range.count; ++i)
+          Hold(group.members.emplace_back(unbundled[range.first + i].handle));
+        ready_.push_back(std::move(group));
+      }
+      std::erase_if(unbundled, is_held);
+      std::erase_if(all, is_held);
+    };
+    form(PlanTightGroups(LengthsOfPooled(unbundled), kind.profile));
+
+    // Each refill leads to a tight bundle, so this ends.
+    bool refills = false;
+    for (const LengthGroup& range : PlanTightGroups(LengthsOfPooled(all), kind.profile)) {
+      for (const Sortable& chunk : absl::MakeSpan(all).subspan(range.first, range.count)) {
+        if (chunk.first_parity == 0 || timing.exhausted) continue;
+        drains.Add({DrainReason::kRefill, 0, now, ChunkHandle(shard.id(), chunk.first_parity)});
+        Hold(chunk.handle);
+        refills = true;
+      }
+    }
+    const std::vector<LengthGroup> loose =
+        PlanLooseGroups(LengthsOfPooled(unbundled), kind.profile, kind.wanted_replicas);
+    if (forms_loose && !refills) {
+      form(loose);
+    } else {
+      pool.has_loose_groups |= !loose.empty();
+    }
+  }
+}
+
+// --- queries -------------------------------------------------------------------------------------
+
+bool BundlePlanner::HoldsAny(ShardId shard) const {
+  const auto first = held_.lower_bound(ChunkHandle(shard, 0));
+  return first != held_.end() && first->first.shard() == shard;
+}
+
+bool BundlePlanner::IsFull(ShardId shard) const {
+  const auto pool = pools_.find(shard);
+  return held_.size() >= kHeldChunksMax ||
+         (pool != pools_.end() && pool->second.unplanned >= kUnplannedPerShardMax);
+}
+
+bool BundlePlanner::HasWork(ShardId shard) const {
+  return active_.contains(shard) || HoldsAny(shard) || drains.ContainsShard(shard);
+}
+
+uint64_t BundlePlanner::UnplannedBytes() const {
+  uint64_t bytes = 0;
+  for (const ShardId shard : active_) bytes += pools_.at(shard).unplanned_bytes;
+  return bytes;
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <string>
+#include <vector>
+
+#include "tests/unit/master/leader/healing_fixture.h"
+#include "tests/unit/master/metadata/machine_fixture.h"
+
+namespace ballast::master {
+namespace {
+
+// Six servers with the profile 4+2, and small objects in shard 0.
+class BundleLoopTest : public HealingTest {
+ protected:
+  BundleLoopTest() {
+    settings_.add_protections()->set_mode(v1::ERASURE_MODE_AUTO);
+    StartServers(6);
+    for (const auto& one : servers_) {
+      one->supports_stripes = one->supports_views = true;
+      one->intercept = [this](const v1::Command& command, v1::CommandResult& result) {
+        if (!command.replicate().derivation().check_only()) return false;
+        if (!decodes_) result.set_code(static_cast<uint32_t>(absl::StatusCode::kDataLoss));
+        return true;
+      };
+    }
+    Eager();
+    Pass(6);
+  }
+
+  void Pass(int seconds) { sim_.RunFor(absl::Seconds(seconds)); }
+  const Shard& shard() { return *machine_.FindShard(ShardId(0)); }
+  BundleTable::Counts counts() { return shard().chunks().bundles().counts(); }
+
+  // With `shift` 0, all are on the same three servers.
+  void Put(int count, ReplicaSource source = mlog::REPLICA_SOURCE_DEFAULT, uint32_t shift = 1) {
+    for (int i = 0; i < count; ++i) {
+      const auto number = static_cast<uint32_t>(keys_.size());
+      keys_.push_back(KeyIn(0, kShards, static_cast<int>(1000 * number)));
+      mlog::Command command;
+      auto& begin = *command.mutable_begin_write();
+      begin.set_key(keys_.back());
+      begin.set_wanted_replicas(3);
+      begin.set_replica_source(source);
+      begin.set_required_replicas(2);
+      begin.set_chunk_count(1);
+      begin.set_expiry_ms(TestMachine::kExpiryMs);
+      const mlog::Result begun = Apply(command);
+      const ChunkHandle handle(ShardId(0), begun.allocated().first_sequence());
+      std::vector<uint32_t> holders = {0, 1, 2};
+      for (uint32_t& index : holders) {
+        index = (index + number * shift) % 6 + 1;
+        server(index).Put(handle);
+      }
+      Seal({begun.draft_id(), handle}, holders);
+      auto& commit = *command.mutable_commit();
+      commit.set_key(keys_.back());
+      commit.set_draft_id(begun.draft_id());
+      commit.set_chunk_count(1);
+      commit.set_size_bytes(1000);
+      commit.set_crc32c(7);
+      EXPECT_THAT(Apply(command), Succeeded());
+    }
+  }
+  void Delete(size_t number, uint64_t grace_ms = 0) {
+    mlog::Command command;
+    command.mutable_delete_object()->set_key(keys_[number]);
+    command.mutable_delete_object()->set_grace_ms(grace_ms);
+    EXPECT_THAT(Apply(command), Succeeded());
+  }
+  void Elect() {
+    LeadAnew();
+    for (uint32_t index = 1; index <= 6; ++index) Return(index);
+  }
+  // The replicas on all servers, once the leader says that it has finished.
+  size_t SettledReplicas() {
+    Pass(3);
+    for (int i = 0; i < 120 && leader().conversions.State().converting(); ++i) Pass(1);
+    EXPECT_FALSE(leader().conversions.State().converting())
+        << leader().conversions.State().waiting_for();
+    Pass(3);
+    size_t replicas = 0;
+    for (uint64_t sequence = 1; sequence <= shard().allocated_mark(); ++sequence) {
+      replicas += Holders(ChunkHandle(ShardId(0), sequence)).size();
+    }
+    return replicas;
+  }
+
+  std::vector<std::string> keys_;
+  bool decodes_ = true;
+};
+
+TEST_F(BundleLoopTest, ABurstBeyondThePoolIsFoundByAScan) {
+  Put(600);
+  EXPECT_EQ(SettledReplicas(), 900u);
+  EXPECT_EQ(leader().conversions.State().chunks_converted(), 600u);
+}
+
+TEST_F(BundleLoopTest, AMemberWithoutAKeeperOfItsOwnIsMoved) {
+  Put(4, mlog::REPLICA_SOURCE_DEFAULT, 0);
+  EXPECT_EQ(SettledReplicas(), 6u);
+}
+
+TEST_F(BundleLoopTest, AShortBundleIsRefilledAlsoByTheNextLeader) {
+  Put(2);
+  EXPECT_EQ(SettledReplicas(), 4u);
+  Elect();
+  Put(2);
+  EXPECT_EQ(SettledReplicas(), 6u);
+}
+
+TEST_F(BundleLoopTest, RequestedReplicasDraftsAndDeletedObjectsAreLeftAlone) {
+  Put(4);
+  for (size_t i = 0; i < 4; ++i) {
+    Delete(i, 600'000);
+    Store({1, 2, 3});
+  }
+  for (const size_t replicas : {24, 36}) {
+    EXPECT_EQ(SettledReplicas(), replicas);
+    Elect();
+    EXPECT_EQ(SettledReplicas(), replicas);
+    Put(4, mlog::REPLICA_SOURCE_EXPLICIT);
+  }
+}
+
+TEST_F(BundleLoopTest, SurvivorsAreRegroupedAndAWhollyDeletedBundleCopiesNothing) {
+  Put(12);
+  Put(1, mlog::REPLICA_SOURCE_EXPLICIT);
+  ASSERT_EQ(SettledReplicas(), 21u);
+  const size_t copies = Replicates();
+  for (size_t i = 0; i < 4; ++i) {
+    Delete(i);
+    Pass(3);
+  }
+  EXPECT_EQ(SettledReplicas(), 15u);
+  EXPECT_EQ(Replicates(), copies);
+  for (const size_t i : {4, 5, 6, 8}) Delete(i);
+  EXPECT_EQ(SettledReplicas(), 9u);
+}
+
+TEST_F(BundleLoopTest, AFullStoreFreesDeadMembersWhileWritersWait) {
+  Put(4);
+  ASSERT_EQ(SettledReplicas(), 6u);
+  for (const auto& one : servers_) one->available_bytes = 0;
+  Pass(5);
+  EXPECT_FALSE(leader().bundles.Hurry());
+  Delete(0);
+  sim_.RunUntilTrue([&] { return counts().draining > 0; }, absl::Seconds(5));
+  EXPECT_TRUE(leader().bundles.Hurry());
+  EXPECT_EQ(SettledReplicas(), 5u);
+}
+
+TEST_F(BundleLoopTest, NothingIsTrimmedUntilParityDecodesAndAllServersAreUpgraded) {
+  server(6).supports_views = false;
+  Pass(5);
+  Put(4);
+  Pass(20);
+  EXPECT_EQ(Replicates(), 0u);
+  server(6).supports_views = true;
+  decodes_ = false;
+  Pass(20);
+  EXPECT_EQ(counts().bundles, 0u);
+  EXPECT_GT(leader().conversions.State().conversions_failed(), 0u);
+  decodes_ = true;
+  EXPECT_EQ(SettledReplicas(), 6u);
+}
+
+TEST_F(BundleLoopTest, BundlesFollowTheProtectionAcrossAnElection) {
+  Put(8);
+  ASSERT_EQ(SettledReplicas(), 12u);
+  v1::Protection& protection = *settings_.mutable_protections(0);
+  protection.set_mode(v1::ERASURE_MODE_FIXED);
+  ErasureProfile{2, 2}.CopyTo(protection);
+  SetRegistry();
+  sim_.RunUntilTrue([&] { return counts().draining > 0; }, absl::Seconds(5));
+  Elect();
+  EXPECT_EQ(SettledReplicas(), 16u);
+  ErasureProfile{4, 2}.CopyTo(protection);
+  SetRegistry();
+  EXPECT_EQ(SettledReplicas(), 12u);
+  protection.Clear();
+  SetRegistry();
+  EXPECT_EQ(SettledReplicas(), 24u);
+}
+
+}  // namespace
+}  // namespace ballast::master

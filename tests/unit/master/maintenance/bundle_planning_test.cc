@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <map>
+#include <set>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "gtest/gtest.h"
+#include "services/master/fleet/bundle_placement.h"
+#include "services/master/maintenance/bundle_drain_queue.h"
+#include "services/master/maintenance/bundle_grouping.h"
+#include "services/master/maintenance/bundle_pace.h"
+#include "tests/support/placement_model.h"
+
+namespace ballast::master {
+namespace {
+
+using LengthGroups = std::vector<LengthGroup>;
+
+TEST(BundleGroupingTest, TightGroupsSkipChunksThatWouldPadTheOthers) {
+  EXPECT_EQ(
+      PlanTightGroups({900'000, 100'000, 99'000, 90'000, 88'000, 20'000, 20'000, 20'000}, {4, 2}),
+      (LengthGroups{{1, 4}}));
+}
+
+TEST(BundleGroupingTest, LooseGroupsAreValidAndSaveSpace) {
+  EXPECT_EQ(PlanLooseGroups({900'000, 800'000, 9000, 8000, 7000}, {4, 2}, 3),
+            (LengthGroups{{0, 4}}));
+  EXPECT_EQ(PlanLooseGroups({9000, 8000}, {4, 2}, 3), (LengthGroups{{0, 2}}));
+  EXPECT_TRUE(PlanLooseGroups({9000, 8000}, {4, 2}, 2).empty());
+  EXPECT_TRUE(PlanLooseGroups({9000, 8000}, {8, 3}, 4).empty());
+}
+
+TEST(BundleDrainQueueTest, TakesTheMostWastefulBundleThatIsDueOnce) {
+  BundleDrainQueue queue;
+  const auto add = [&](uint64_t bundle, uint8_t live) {
+    queue.Add({DrainReason::kDeadMembers, live, SteadyTime(), ChunkHandle(bundle)});
+  };
+  const auto take_with = [&](int live_min) {
+    const auto drain = queue.Take(
+        [&](const BundleDrainQueue::Drain& one) { return one.live_members >= live_min; });
+    return drain.has_value() ? drain->bundle.value() : 0;
+  };
+  for (const uint64_t bundle : {1, 2, 3}) add(bundle, 3);
+  add(3, 1);
+  EXPECT_EQ(take_with(2), 1u);
+  add(1, 1);
+  EXPECT_EQ(take_with(0), 3u);
+  queue.Remove(ChunkHandle(2));
+  EXPECT_EQ(take_with(0), 0u);
+}
+
+TEST(BundlePaceTest, YieldsToBusyClientsUnlessTheyNeedTheSpace) {
+  // In steps of 100 ms, each of which completes its work.
+  const auto working_steps = [](int steps_per_request, bool hurries) {
+    BundlePace pace;
+    int working = 0;
+    for (int step = 0; step < 1000; ++step) {
+      const SteadyTime now = SteadyTime() + absl::Milliseconds(100 * step);
+      if (step % steps_per_request == 0) pace.OnRequests(1, absl::ZeroDuration(), now);
+      if (pace.Allowance(0, hurries, now) == 0) continue;
+      pace.OnBegun(now);
+      ++working;
+    }
+    return working;
+  };
+  EXPECT_NEAR(working_steps(1, false), 65, 10);
+  EXPECT_EQ(working_steps(1, true), 1000);
+  EXPECT_EQ(working_steps(5, false), 1000);
+}
+
+std::vector<PlacementCandidate> DisksForBundles(uint32_t count, uint32_t machines) {
+  std::vector<PlacementCandidate> disks(count);
+  for (uint32_t i = 0; i < count; ++i) {
+    disks[i].server = ServerIndex(i + 1);
+    disks[i].free_bytes = 1000;
+    disks[i].domain = absl::StrCat(i % machines);
+  }
+  return disks;
+}
+
+TEST(BundlePlacementTest, MembersStayWhereTheyAreEvenOnFullDisks) {
+  std::vector<PlacementCandidate> disks = DisksForBundles(5, 1);
+  const ServerIndex a(1), b(2), c(3);
+  const std::vector<ServerList> holders = {{a, b, c, ServerIndex(4)}, {a, b}, {a}};
+  for (int i = 0; i < 3; ++i) disks[i].free_bytes = 0;
+  Rng rng(1);
+  for (int round = 0; round < 20; ++round) {
+    EXPECT_EQ(PlaceBundle(nullptr, disks, holders, {1, 5, 5, 10}, rng),
+              (std::vector{c, b, a, ServerIndex(4), ServerIndex(5)}));
+  }
+  disks[4].free_bytes = 0;
+  EXPECT_TRUE(PlaceBundle(nullptr, disks, holders, {1, 5, 5, 10}, rng).empty());
+}
+
+TEST(BundlePlacementTest, StaysWithinOneCopysetAndTheLimitOfEachDomain) {
+  PlacementModel model({4, 2});
+  for (uint32_t i = 0; i < 300; ++i) model.AddDisk(i % 3, 100);
+  const auto sets = Copysets::Of(model.registry);
+  const std::vector<PlacementCandidate> disks = DisksForBundles(300, 3);
+  Rng rng(1);
+  for (int round = 0; round < 100; ++round) {
+    std::vector<ServerList> holders(4);
+    for (ServerList& list : holders)
+      list = {disks[rng.Below(150)].server, disks[150 + rng.Below(150)].server};
+    const std::vector<ServerIndex> placed =
+        PlaceBundle(sets.get(), disks, holders, {1, 6, 2, 10}, rng);
+    ASSERT_EQ(std::set<ServerIndex>(placed.begin(), placed.end()).size(), 6u);
+    std::map<uint32_t, int> on_machine;
+    for (const ServerIndex server : placed) EXPECT_LE(++on_machine[server.value() % 3], 2);
+    EXPECT_TRUE(absl::c_any_of(sets->SetsOf(placed[0]), [&](Copysets::Id set) {
+      return absl::c_all_of(placed,
+                            [&](ServerIndex server) { return sets->Contains(set, server); });
+    }));
+  }
+}
+
+}  // namespace
+}  // namespace ballast::master
