@@ -10,10 +10,31 @@ namespace ballast::master {
 namespace {
 
 constexpr absl::Duration kBundleDrainTimeout = absl::Minutes(1);
+constexpr size_t kLostBundlesPerTick = 16;
 
 std::optional<Bundle> FindDrainedBundle(Leader& leader, ChunkHandle handle) {
   const ChunkTable* const table = leader.catalog().chunks(handle.shard());
   return table == nullptr ? std::nullopt : table->bundles().Of(handle.sequence());
+}
+
+bool IsLostMember(const ChunkStatus& piece) {
+  return piece.stripe->is_member() && piece.present() == 0 && !piece.rebuildable();
+}
+
+// Whether a member's replicas survive as many lost zones as its bundle does.
+bool ReplicasAreSpread(const ClusterView& view, const ChunkStatus& member, uint32_t replicas) {
+  std::set<absl::string_view> own;
+  std::set<absl::string_view> all;
+  for (const StripeStatus::Holder& holder : member.stripe->holders) {
+    if (!holder.replica.counts || holder.replica.draining) continue;
+    const absl::string_view zone = view.Find(holder.replica.server)->zone;
+    all.insert(zone);
+    if (holder.index == member.stripe->index) own.insert(zone);
+  }
+  const ErasureProfile profile = member.stripe->layout.profile;
+  const uint32_t survived =
+      profile.parity / std::max(view.FragmentsPerDomain(profile.fragments()), 1u);
+  return own.size() >= std::min<size_t>(all.size(), std::min(replicas, survived + 1));
 }
 
 }  // namespace
@@ -32,8 +53,8 @@ void BundleDrainer::Begin(ChunkHandle handle) {
   Advance(handle, *bundle, drain);
 }
 
-std::vector<ChunkHandle> BundleDrainer::Step() {
-  std::vector<ChunkHandle> stalled;
+BundleDrainer::GivenUp BundleDrainer::Step() {
+  GivenUp given_up;
   for (auto it = drains_.begin(); it != drains_.end();) {
     const auto current = it++;
     auto& [handle, drain] = *current;
@@ -43,10 +64,32 @@ std::vector<ChunkHandle> BundleDrainer::Step() {
       Advance(handle, *bundle, drain);
       continue;
     }
-    if (bundle.has_value()) stalled.push_back(handle);
+    if (HasLostMember(handle)) {
+      lost_.insert(given_up.lost.emplace_back(handle));
+    } else if (bundle.has_value()) {
+      given_up.stalled.push_back(handle);
+    }
     drains_.erase(current);
   }
-  return stalled;
+  return given_up;
+}
+
+bool BundleDrainer::HasLostMember(ChunkHandle handle) const {
+  const std::optional<Bundle> bundle = FindDrainedBundle(leader_, handle);
+  return bundle.has_value() && std::ranges::any_of(bundle->members, [&](uint64_t member) {
+           return IsLostMember(*leader_.fleet.FindChunk(ChunkHandle(handle.shard(), member)));
+         });
+}
+
+std::vector<ChunkHandle> BundleDrainer::TakeRecovered() {
+  std::vector<ChunkHandle> recovered;
+  auto it = lost_.lower_bound(next_lost_);
+  for (size_t left = kLostBundlesPerTick; left > 0 && it != lost_.end(); --left) {
+    const ChunkHandle handle = *it++;
+    if (!HasLostMember(handle)) lost_.erase(recovered.emplace_back(handle));
+  }
+  next_lost_ = it == lost_.end() ? ChunkHandle() : *it;
+  return recovered;
 }
 
 void BundleDrainer::Advance(ChunkHandle handle, const Bundle& bundle, Drain& drain) {
@@ -80,13 +123,20 @@ bool BundleDrainer::VerifyReplicas(ChunkHandle member, uint32_t replicas_max, Dr
   if (leader_.copies.scheduler.HasChunk(member) || leader_.copies.IsLoggingTrim(member))
     return false;
   const ChunkStatus chunk = *leader_.fleet.FindChunk(member);
-  if (chunk.present() == 0 && !chunk.rebuildable()) drain.deadline = leader_.Now();
+  if (IsLostMember(chunk)) drain.deadline = leader_.Now();
+  const uint32_t needed = std::min(chunk.wanted_replicas, replicas_max);
   uint32_t firm = 0;
   for (const ReplicaStatus& replica : chunk.replicas) {
-    if (replica.counts && !replica.verified) leader_.commands.Verify(replica.server, member);
-    firm += replica.logged && replica.firm() ? 1 : 0;
+    if (!replica.counts) continue;
+    // Without a new copy, nothing else would read the replica that remains.
+    if (!replica.verified || (needed == 1 && !drain.reread.contains(member))) {
+      if (leader_.commands.Verify(replica.server, member) != 0) drain.reread.insert(member);
+    } else if (replica.logged && replica.firm() &&
+               !leader_.commands.ledger.IsUnderWay(replica.server, CommandKind::kVerify, member)) {
+      ++firm;
+    }
   }
-  return firm >= std::min(chunk.wanted_replicas, replicas_max);
+  return firm >= needed && ReplicasAreSpread(leader_.fleet.Servers(), chunk, needed);
 }
 
 uint64_t BundleDrainer::copy_bytes() const {

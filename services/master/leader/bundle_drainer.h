@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -25,8 +26,14 @@ class BundleDrainer {
       : leader_(leader), wake_(std::move(wake)) {}
 
   void Begin(ChunkHandle bundle);
-  // Returns the bundles that it has given up, because they failed or took too long. They may still be draining.
-  std::vector<ChunkHandle> Step();
+  // Drains that it has given up. Their bundles may still be draining.
+  struct GivenUp {
+    std::vector<ChunkHandle> stalled;  // they failed or took too long
+    std::vector<ChunkHandle> lost;     // a member cannot be read
+  };
+  GivenUp Step();
+  // Examines a few of the lost ones, and returns those that are no longer so.
+  std::vector<ChunkHandle> TakeRecovered();
 
   size_t size() const { return drains_.size(); }
   // Of the replicas that the drains add.
@@ -37,15 +44,19 @@ class BundleDrainer {
     SteadyTime deadline;
     uint64_t copy_bytes = 0;
     bool logging = false;
+    std::set<ChunkHandle> reread;  // members for which a Verify was sent
   };
 
   void Advance(ChunkHandle handle, const Bundle& bundle, Drain& drain);
-  // True once the member has enough verified replicas. Gives the drain up if the member is lost.
+  bool HasLostMember(ChunkHandle handle) const;
+  // True once the member no longer needs the parity.
   bool VerifyReplicas(ChunkHandle member, uint32_t replicas_max, Drain& drain);
 
   Leader& leader_;
   const std::function<void()> wake_;
   std::map<ChunkHandle, Drain> drains_;
+  std::set<ChunkHandle> lost_;
+  ChunkHandle next_lost_;
   Lifetime life_;
 };
 

@@ -37,12 +37,12 @@ constexpr uint64_t kFreeForCostlierOneIn = 10;
 
 // Of the disks that accept data.
 struct BundleLoop::Conditions {
-  size_t disks = 0;
   uint64_t budget_bytes = 0;
   bool hurries = false;
   bool exhausted = false;  // little more than the reserves is left
   bool compacting = false;
   bool may_grow = false;
+  bool lacks_disks = false;  // for the store's profile
 };
 
 BundleLoop::BundleLoop(Leader& leader)
@@ -99,11 +99,29 @@ void BundleLoop::Recode(ChunkHandle piece) {
   if (!bundle.has_value() || bundle->draining) return;
   const ChunkHandle handle(piece.shard(), bundle->first_parity);
   if (!planner_.drains.Contains(handle))
-    LogError("master.unsafe_bundle", {{"parity", handle.ToString()}});
+    LogError("master.wrong_parity", {{"chunk", handle.ToString()}});
   planner_.drains.Add({DrainReason::kUnsafe, 0, leader_.Now(), handle});
 }
 
 // --- a step --------------------------------------------------------------------------------------
+
+void BundleLoop::Tick() {
+  for (const ChunkHandle bundle : drainer_.TakeRecovered()) finder_.Scan(bundle.shard());
+  Step();
+}
+
+void BundleLoop::StepDrains() {
+  const BundleDrainer::GivenUp given_up = drainer_.Step();
+  for (const ChunkHandle bundle : given_up.stalled) {
+    planner_.drains.Remove(bundle);
+    planner_.drains.Add({DrainReason::kStalled, 0, leader_.Now(), bundle});
+    last_error_ = "small objects that leave a bundle lack replicas";
+  }
+  for (const ChunkHandle bundle : given_up.lost) {
+    planner_.ForgetBundle(
+        bundle.shard(), *leader_.catalog().chunks(bundle.shard())->bundles().Of(bundle.sequence()));
+  }
+}
 
 void BundleLoop::Step() {
   coming_bytes_ = 0;
@@ -112,20 +130,19 @@ void BundleLoop::Step() {
     return;
   const SteadyTime now = leader_.Now();
   for (const BundleFormer::Outcome& outcome : former_.Step()) OnEnded(outcome);
-  for (const ChunkHandle bundle : drainer_.Step()) {
-    planner_.drains.Remove(bundle);
-    planner_.drains.Add({DrainReason::kStalled, 0, now, bundle});
-    last_error_ = "small objects that leave a bundle lack replicas";
-  }
+  StepDrains();
   if (finder_.Step({leader_.machine(), leader_.conversions.policy(), planner_,
                     directory.registry().version(), now},
                    kBundleVisitsMax)) {
     step_.After(kBundleStepPause);
   }
   const Conditions conditions = Survey();
+  traffic_ = conditions.hurries ? v1::TRAFFIC_CLASS_REPAIR : v1::TRAFFIC_CLASS_REBALANCE;
   obstacle_ = WhyNotBegin(conditions.hurries);
   if (!finder_.has_noted_bundles()) BeginSome(conditions);
   leader_.commands.Flush();
+  if (obstacle_.empty() && conditions.lacks_disks)
+    obstacle_ = "the profile needs more working disks";
   if (obstacle_.empty() && failure_pause_ < interval()) coming_bytes_ = CountComingBytes();
   if (planner_.idle()) {
     failing_ = {};
@@ -137,6 +154,7 @@ void BundleLoop::Step() {
 
 BundleLoop::Conditions BundleLoop::Survey() const {
   Conditions conditions;
+  size_t disks = 0;
   uint64_t available = 0;
   uint64_t capacity = 0;
   uint64_t headroom = 0;
@@ -144,7 +162,7 @@ BundleLoop::Conditions BundleLoop::Survey() const {
     // Restoring redundancy may take any space.
     conditions.may_grow |= server.managed && !server.live;
     if (!server.accepts) continue;
-    ++conditions.disks;
+    ++disks;
     available += leader_.fleet.AvailableBytes(server.server);
     capacity += server.capacity_bytes;
     headroom += HeadroomBytes(server.capacity_bytes);
@@ -154,6 +172,7 @@ BundleLoop::Conditions BundleLoop::Survey() const {
   conditions.hurries = leader_.Now() < hurry_until_ || available < headroom * kShortBelowHeadrooms;
   conditions.exhausted = conditions.hurries && conditions.budget_bytes == kBundleBudgetBytesMin;
   conditions.may_grow |= available > capacity / kFreeForCostlierOneIn;
+  conditions.lacks_disks = disks < leader_.conversions.policy().ProfileOfBucket("").fragments();
   return conditions;
 }
 
@@ -193,7 +212,7 @@ void BundleLoop::BeginSome(const Conditions& conditions) {
     if (drain.has_value()) {
       drainer_.Begin(drain->bundle);
     } else if (may_form) {
-      BeginForming(planner_.TakeGroup(), conditions.hurries);
+      BeginForming(planner_.TakeGroup());
     } else {
       return;
     }
@@ -201,7 +220,7 @@ void BundleLoop::BeginSome(const Conditions& conditions) {
   }
 }
 
-bool BundleLoop::IsDue(const BundleDrainQueue::Drain& drain, const Conditions& conditions) const {
+bool BundleLoop::IsDue(const BundleDrainQueue::Drain& drain, const Conditions& conditions) {
   const absl::Duration age = leader_.Now() - drain.since;
   if (drain.reason == DrainReason::kUnsafe) return true;
   if (drain.reason == DrainReason::kStalled) return age >= interval();
@@ -210,9 +229,13 @@ bool BundleLoop::IsDue(const BundleDrainQueue::Drain& drain, const Conditions& c
       (conditions.exhausted && (former_.size() > 0 || conditions.compacting))) {
     return false;
   }
-  if (drain.reason == DrainReason::kCostlierProfile) return conditions.may_grow;
+  if (drain.reason == DrainReason::kCostlierProfile) {
+    if (!conditions.may_grow)
+      last_error_ = "the new protection takes more space, and the disks are 90% full";
+    return conditions.may_grow;
+  }
   if (drain.reason == DrainReason::kProfile) return true;
-  if (conditions.disks < leader_.conversions.policy().ProfileOfBucket("").fragments()) return false;
+  if (conditions.lacks_disks) return false;
   return drain.reason == DrainReason::kRefill ||
          age >= (conditions.hurries ? kHurriedPeriod : interval() * kDeathIntervals);
 }
@@ -228,7 +251,7 @@ bool BundleLoop::IsCurrent(const BundleGroup& group) const {
          });
 }
 
-void BundleLoop::BeginForming(BundleGroup group, bool hurries) {
+void BundleLoop::BeginForming(BundleGroup group) {
   const auto must_wait = [this](ChunkHandle member) {
     const std::optional<ChunkStatus> chunk = leader_.fleet.FindChunk(member);
     return !chunk.has_value() || !MayChange(member.shard()) ||
@@ -236,9 +259,7 @@ void BundleLoop::BeginForming(BundleGroup group, bool hurries) {
            failing_.IsPaused(member, leader_.Now());
   };
   if (IsCurrent(group) && absl::c_none_of(group.members, must_wait)) {
-    // The rate of rebalancing would limit the writers that wait.
-    return former_.Begin(std::move(group),
-                         hurries ? v1::TRAFFIC_CLASS_REPAIR : v1::TRAFFIC_CLASS_REBALANCE);
+    return former_.Begin(std::move(group), traffic_);
   }
   for (const ChunkHandle member : group.members)
     Release(member, must_wait(member) ? leader_.Now() + interval() : SteadyTime());

@@ -29,7 +29,7 @@ class BundleLoop {
  public:
   explicit BundleLoop(Leader& leader);
 
-  void Tick() { Step(); }
+  void Tick();
   // The shard has come, left or been replaced, or the protection policy has changed.
   void Rescan(ShardId shard);
   void OnObjectChanged(ShardId shard, absl::string_view key, Generation generation);
@@ -43,6 +43,8 @@ class BundleLoop {
 
   // A writer waits for space. True if some will be freed.
   bool Hurry();
+  // For the copies of this work. The rate of rebalancing would limit writers that need its space.
+  v1::TrafficClass traffic() const { return traffic_; }
   // Roughly what dead members and replicas of new chunks will give back on all disks; 0 while that is held up.
   uint64_t ComingBytes() const { return coming_bytes_; }
   // Hides from writers the space that draining needs on disks with a configured capacity.
@@ -63,11 +65,12 @@ class BundleLoop {
   size_t in_flight() const { return former_.size() + drainer_.size(); }
   absl::Duration interval() const;
   void Step();
+  void StepDrains();
   Conditions Survey() const;
   std::string WhyNotBegin(bool hurries) const;
   void BeginSome(const Conditions& conditions);
-  bool IsDue(const BundleDrainQueue::Drain& drain, const Conditions& conditions) const;
-  void BeginForming(BundleGroup group, bool hurries);
+  bool IsDue(const BundleDrainQueue::Drain& drain, const Conditions& conditions);
+  void BeginForming(BundleGroup group);
   bool IsCurrent(const BundleGroup& group) const;
   void OnEnded(const BundleFormer::Outcome& outcome);
   // The member's age counts from `since`.
@@ -81,6 +84,7 @@ class BundleLoop {
   BundleFormer former_;
   BundleDrainer drainer_;
   FailingChunks failing_;
+  v1::TrafficClass traffic_ = v1::TRAFFIC_CLASS_REBALANCE;
   SteadyTime hurry_until_;
   SteadyTime paused_until_;  // after a failure
   absl::Duration failure_pause_;

@@ -293,6 +293,9 @@ void CopyDriver::SendReplicate(const CopyEffects::Replicate& order) {
   if (const std::optional<ChunkStatus> chunk = leader_.fleet.FindChunk(task.handle)) {
     replicate.set_deferrable(task.purpose == CopyPurpose::kRepair && chunk->copies_at_hand() > 1);
     replicate.set_uses_reserve(chunk->may_use_reserve() || leader_.bundles.IsForming(task.handle));
+    if (replicate.uses_reserve() && task.purpose != CopyPurpose::kRepair) {
+      replicate.set_traffic(leader_.bundles.traffic());
+    }
   }
   if (order.rebuilds) {
     *replicate.mutable_derivation() =

@@ -120,6 +120,14 @@ bool BundlePlanner::OnBundleEnded(const Shard& shard, const Bundle& bundle,
   return complete;
 }
 
+void BundlePlanner::ForgetBundle(ShardId shard, const Bundle& bundle) {
+  drains.Remove(ChunkHandle(shard, bundle.first_parity));
+  for (const uint64_t member : bundle.members) {
+    pools_[shard].chunks.erase(member);
+    held_.erase(ChunkHandle(shard, member));
+  }
+}
+
 void BundlePlanner::Forget(ShardId shard) {
   pools_.erase(shard);
   active_.erase(shard);

@@ -50,6 +50,8 @@ class BundlePlanner {
   // are left out, and the result is false.
   bool OnBundleEnded(const Shard& shard, const Bundle& bundle,
                      std::optional<ErasureProfile> profile, SteadyTime now);
+  // Forgets a bundle and its members until the next scan.
+  void ForgetBundle(ShardId shard, const Bundle& bundle);
   void Forget(ShardId shard);
 
   // Plans a few pools unless a group is ready. True if it should be called again soon. Requires: every bundle that

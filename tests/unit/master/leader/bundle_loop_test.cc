@@ -148,6 +148,20 @@ TEST_F(BundleLoopTest, AFullStoreFreesDeadMembersWhileWritersWait) {
   EXPECT_EQ(SettledReplicas(), 5u);
 }
 
+TEST_F(BundleLoopTest, ADrainWithALostMemberWaitsForItWithoutCountingAsWork) {
+  Put(4);
+  ASSERT_EQ(SettledReplicas(), 6u);
+  const Bundle bundle = *shard().chunks().bundles().FirstFrom(0);
+  for (const uint32_t i : {3, 4, 5}) {
+    const ChunkHandle piece(ShardId(0), bundle.piece(i));
+    server(*Holders(piece).begin()).Lose(piece);
+  }
+  Delete(0);
+  EXPECT_EQ(SettledReplicas(), 7u);
+  server(1).Put(ChunkHandle(ShardId(0), bundle.piece(3)));
+  EXPECT_EQ(SettledReplicas(), 5u);
+}
+
 TEST_F(BundleLoopTest, NothingIsTrimmedUntilParityDecodesAndAllServersAreUpgraded) {
   server(6).supports_views = false;
   Pass(5);
