@@ -202,7 +202,8 @@ void CopyDriver::End(const absl::Status& status) {
 void CopyDriver::Finish(CopyEffects::Finished& finished) {
   const CopyTask& task = finished.task;
   const absl::Status& status = finished.outcome.status;
-  Log(status.ok() ? LogLevel::kInfo : LogLevel::kWarning,
+  const bool unbundles = task.purpose == CopyPurpose::kDrain && task.trim_from == ServerIndex(0);
+  Log(status.ok() ? (unbundles ? LogLevel::kDebug : LogLevel::kInfo) : LogLevel::kWarning,
       status.ok() ? "master.replica_copied" : "master.copy_failed",
       {{"chunk", task.handle.ToString()},
        {"target", task.target.value()},

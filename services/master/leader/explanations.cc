@@ -218,8 +218,8 @@ std::string MaintenanceReport::NeedOf(const ChunkStatus& chunk) {
       return "no copy can be read: bring back one of its disks";
     case ChunkNeed::kCopy:
       need = chunk.rebuildable() ? "is missing, and can be rebuilt from the other fragments"
-                                      : absl::StrCat("has ", chunk.at_hand(), " of ",
-                                                     chunk.wanted_replicas, " replicas");
+                                 : absl::StrCat("has ", chunk.at_hand(), " of ",
+                                                chunk.wanted_replicas, " replicas");
       break;
     case ChunkNeed::kDrain:
     case ChunkNeed::kLeave:

@@ -66,7 +66,8 @@ void Fsck::ExamineChunk(const ChunkStatus& chunk, v1::FsckResponse& response) {
     AddFinding(stripe.bundled() ? chunk.handle : stripe.chunk, kNoServer,
                need == ChunkNeed::kLost ? Finding::KIND_LOST : Finding::KIND_SHORT,
                absl::StrCat(stripe.Fragments([](const ReplicaStatus& r) { return r.present(); }),
-                            " of ", stripe.layout.profile.fragments(), stripe.bundled() ? " pieces of its bundle; " : " fragments; ",
+                            " of ", stripe.layout.profile.fragments(),
+                            stripe.bundled() ? " pieces of its bundle; " : " fragments; ",
                             stripe.layout.profile.data, " are needed to read it"),
                response);
   } else if (chunk.stripe.has_value() && need == ChunkNeed::kSpread) {

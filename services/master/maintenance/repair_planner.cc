@@ -80,7 +80,7 @@ bool KeepsSurplus(const ClusterView& view, const ChunkStatus& chunk) {
 }
 
 bool IsMisplaced(const ClusterView& view, const ChunkStatus& chunk) {
-  if (!chunk.stripe.has_value()) return CouldSpread(view, chunk);
+  if (!chunk.placed_as_fragment()) return CouldSpread(view, chunk);
   return !chunk.stripe->dissolving() && !HasFittingReplica(view, chunk) &&
          CouldSpreadFragment(view, chunk);
 }
