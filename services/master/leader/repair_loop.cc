@@ -139,7 +139,7 @@ void RepairLoop::OnRegistryChanged() {
     if (server.state() == v1::SERVER_STATE_REMOVED) {
       breaker_.OnBack(ServerIndex(server.server_index()), leader_.Now());
       lost_.OnBack(ServerIndex(server.server_index()));
-      drains_.erase(ServerIndex(server.server_index()));
+      drains_.Forget(ServerIndex(server.server_index()));
     }
   }
   const ServerDirectory& directory = leader_.fleet.directory();
@@ -264,25 +264,7 @@ void RepairLoop::SeeRound() {
     const bool old = it->second.round + 1 < round_ && it->second.until <= leader_.Now();
     it = old && !failing_.IsPaused(it->first, leader_.Now()) ? blocked_.erase(it) : std::next(it);
   }
-  const auto& draining = queue_.counts().draining;
-  for (const ServerView& server : leader_.fleet.Servers().servers()) {
-    if (!server.draining) {
-      drains_.erase(server.server);
-      continue;
-    }
-    if (!server.live) {
-      continue;  // what it holds is not known now
-    }
-    DrainProgress& progress = drains_[server.server];
-    const auto left = draining.find(server.server);
-    const uint64_t bytes = left == draining.end() ? 0 : left->second.bytes;
-    progress.bytes_most = std::max(progress.bytes_most, bytes);
-    const double pct =
-        progress.bytes_most == 0
-            ? 100
-            : 100 - 100 * static_cast<double>(bytes) / static_cast<double>(progress.bytes_most);
-    progress.pct = std::max(progress.pct, pct);
-  }
+  drains_.Update(leader_.fleet.Servers(), queue_.counts());
 }
 
 // --- repair --------------------------------------------------------------------------------------

@@ -15,6 +15,7 @@
 #include "common/env/later.h"
 #include "services/master/fleet/liveness.h"
 #include "services/master/fleet/replica_status.h"
+#include "services/master/maintenance/drain_progress.h"
 #include "services/master/maintenance/failing_chunks.h"
 #include "services/master/maintenance/loss_breaker.h"
 #include "services/master/maintenance/lost_servers.h"
@@ -97,17 +98,9 @@ class RepairLoop {
   // Why chunks cannot be repaired now; those not found so again for a round are forgotten. Bounded.
   const std::map<ChunkHandle, Blocked>& blocked() const { return blocked_; }
   // 0..100, of what a draining server held at most; never goes back.
-  double DrainedPct(ServerIndex server) const {
-    const auto progress = drains_.find(server);
-    return progress == drains_.end() ? 0 : progress->second.pct;
-  }
+  double DrainedPct(ServerIndex server) const { return drains_.PctOf(server); }
 
  private:
-  struct DrainProgress {
-    uint64_t bytes_most = 0;
-    double pct = 0;
-  };
-
   void Walk(size_t examine_max);
   void Repair();
   RepairQueue::Verdict Take(ChunkHandle handle);
@@ -145,7 +138,7 @@ class RepairLoop {
   std::vector<ServerIndex> away_;  // as seen at the last tick
   uint64_t round_ = 0;
   std::map<ChunkHandle, Blocked> blocked_;
-  std::map<ServerIndex, DrainProgress> drains_;
+  DrainProgress drains_;
   std::map<ServerIndex, SteadyTime> awaited_until_;  // dead servers that may only be rebooting
   size_t trims_proposed_ = 0;
   std::deque<ChunkHandle> short_writes_;  // until they need no copy that could be made now
