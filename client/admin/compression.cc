@@ -16,6 +16,8 @@ absl::Status SetCompression(Client& client, bool on) {
     // An earlier release ignores the field.
     if (response.ok() && response->settings().compression() == v1::COMPRESSION_UNSPECIFIED) break;
     if (ReasonOf(response.status()) != v1::REASON_NOT_SUPPORTED_YET) return response.status();
+    ASSIGN_OR_RETURN(const auto cluster, client.controller().Query(v1::QueryRequest()));
+    if (cluster.configuration().version() != 0) break;
     RealPacer().Wait(absl::Milliseconds(50), nullptr);
   }
   if (!on) return absl::OkStatus();  // nobody can have turned it on

@@ -6,7 +6,7 @@
 
 namespace ballast::client {
 
-// Changes the store's setting, and waits up to 5 s for controllers that have just started.
+// Changes the store's setting. In a new store, it waits up to 5 s for the controllers' feature level.
 //   NOT_SUPPORTED_YET  a controller is down or of an earlier release; the message is for the operator
 absl::Status SetCompression(Client& client, bool on);
 

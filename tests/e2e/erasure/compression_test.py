@@ -15,7 +15,7 @@ from fixture_store import FixtureStore, fixture_addresses
 
 SSE_S3 = {"ServerSideEncryption": "AES256"}
 SSE_C = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
-FRAME = 128 << 10
+FRAME = 256 << 10
 
 
 def text(size, seed=0):
