@@ -18,7 +18,7 @@ from namespaces import FOUNDER, Rows, new_machines, run_parts
 from paths import TOP
 
 CONVERSION_SECONDS_MAX = 3600
-SETTLE_SECONDS = 8
+SETTLE_SECONDS = 15
 
 
 def disk_bytes(machine: Machine) -> int:

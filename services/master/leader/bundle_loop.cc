@@ -22,10 +22,15 @@ constexpr absl::Duration kBundleStepPause = absl::Milliseconds(5);
 constexpr int kQuietIntervals = 2;
 constexpr int kShardQuietIntervals = 60;
 constexpr int kDeathIntervals = 6;  // the other members may be deleted too
+constexpr int kBacklogIntervals = 6;
+constexpr int kSteadyIntervals = 12;
 constexpr int kFailurePauseIntervalsMax = 12;
 // Replaces those periods while space is short.
 constexpr absl::Duration kHurriedPeriod = absl::Milliseconds(500);
 constexpr absl::Duration kHurryAfterRefusal = absl::Seconds(5);
+constexpr absl::Duration kClientsGoneAfter = absl::Seconds(1);
+// The pauses for clients shrink to nothing as the available share falls from twice this to this.
+constexpr double kYieldsAboveShare = 0.125;
 constexpr uint64_t kShortBelowHeadrooms = 4;
 // Bytes in flight: a quarter of the available space, within these limits.
 constexpr uint64_t kBundleBudgetBytesMin = MiB(8);
@@ -38,6 +43,7 @@ constexpr uint64_t kFreeForCostlierOneIn = 10;
 // Of the disks that accept data.
 struct BundleLoop::Conditions {
   uint64_t budget_bytes = 0;
+  double yielding = 0;  // as for BundlePace
   bool hurries = false;
   bool exhausted = false;  // little more than the reserves is left
   bool compacting = false;
@@ -71,16 +77,20 @@ void BundleLoop::Rescan(ShardId shard) {
 void BundleLoop::OnObjectChanged(ShardId shard, absl::string_view key, Generation generation) {
   if (!enabled()) return;
   finder_.NoteObject(shard, key, generation);
-  pace_.OnRequests(1, absl::ZeroDuration(), leader_.Now());
+  const SteadyTime now = leader_.Now();
+  pace_.OnRequests(1, now + kClientsGoneAfter);
+  commits_.Extend(interval() * (kQuietIntervals + 1), now);
 }
 
 void BundleLoop::OnBundleChanged(ShardId shard, const Bundle& bundle) {
   has_bundles_ = true;
+  if (bundle.dead_mask != 0 && !bundle.draining)
+    deaths_.Extend(interval() * kDeathIntervals, leader_.Now());
   if (enabled()) finder_.NoteBundle(shard, bundle);
 }
 
 void BundleLoop::OnClientReads(uint64_t count) {
-  pace_.OnRequests(count, interval(), leader_.Now());
+  pace_.OnRequests(count, leader_.Now() + interval() + kClientsGoneAfter);
 }
 
 void BundleLoop::OnCommandResult(ServerIndex server, uint64_t command_id,
@@ -106,6 +116,7 @@ void BundleLoop::Recode(ChunkHandle piece) {
 // --- a step --------------------------------------------------------------------------------------
 
 void BundleLoop::Tick() {
+  pace_.Tick(leader_.Now());
   for (const ChunkHandle bundle : drainer_.TakeRecovered()) finder_.Scan(bundle.shard());
   Step();
 }
@@ -115,6 +126,7 @@ void BundleLoop::StepDrains() {
   for (const ChunkHandle bundle : given_up.stalled) {
     planner_.drains.Remove(bundle);
     planner_.drains.Add({DrainReason::kStalled, 0, leader_.Now(), bundle});
+    drains_stall_ = true;
     last_error_ = "small objects that leave a bundle lack replicas";
   }
   for (const ChunkHandle bundle : given_up.lost) {
@@ -146,6 +158,7 @@ void BundleLoop::Step() {
   if (obstacle_.empty() && failure_pause_ < interval()) coming_bytes_ = CountComingBytes();
   if (planner_.idle()) {
     failing_ = {};
+    drains_stall_ = false;
     failure_pause_ = absl::ZeroDuration();
     last_error_.clear();
   }
@@ -170,6 +183,9 @@ BundleLoop::Conditions BundleLoop::Survey() const {
   }
   conditions.budget_bytes = std::clamp(available / 4, kBundleBudgetBytesMin, kBundleBudgetBytesMax);
   conditions.hurries = leader_.Now() < hurry_until_ || available < headroom * kShortBelowHeadrooms;
+  const double share = static_cast<double>(available) / static_cast<double>(capacity + 1);
+  conditions.yielding =
+      conditions.hurries ? 0 : std::clamp(share / kYieldsAboveShare - 1, 0.0, 1.0);
   conditions.exhausted = conditions.hurries && conditions.budget_bytes == kBundleBudgetBytesMin;
   conditions.may_grow |= available > capacity / kFreeForCostlierOneIn;
   conditions.lacks_disks = disks < leader_.conversions.policy().ProfileOfBucket("").fragments();
@@ -198,7 +214,7 @@ void BundleLoop::BeginSome(const Conditions& conditions) {
                                                  kHurriedPeriod * 4, conditions.exhausted}
                          : BundlePlanner::Timing{interval(), interval() * kQuietIntervals,
                                                  interval() * kShardQuietIntervals};
-  for (size_t left = pace_.Allowance(in_flight(), conditions.hurries, now); left > 0; --left) {
+  for (size_t left = pace_.Allowance(in_flight(), conditions.yielding, now); left > 0; --left) {
     if (planner_.Plan(leader_.machine(), timing, now)) return step_.After(kBundleStepPause);
     const bool may_form = planner_.has_group() && obstacle_.empty() && now >= paused_until_ &&
                           former_.parity_bytes() < conditions.budget_bytes;
@@ -276,6 +292,7 @@ void BundleLoop::OnEnded(const BundleFormer::Outcome& outcome) {
     for (const ChunkHandle member : members) failing_.OnSuccess(member);
     failure_pause_ = absl::ZeroDuration();
     last_error_.clear();
+    drains_stall_ = false;
     leader_.space.OnProgress();
     return;
   }
@@ -313,8 +330,8 @@ bool BundleLoop::Hurry() {
 }
 
 uint64_t BundleLoop::CountComingBytes() const {
-  uint64_t bytes = planner_.UnplannedBytes() + former_.parity_bytes() + drainer_.copy_bytes();
-  if (planner_.drains.empty()) return bytes;
+  uint64_t bytes = planner_.UnplannedBytes(leader_.Now()) + former_.parity_bytes();
+  if (planner_.drains.empty() || drains_stall_) return bytes;
   for (const ShardId shard : leader_.catalog().owned_shards()) {
     bytes += leader_.catalog().chunks(shard)->bundles().counts().dead_bytes;
   }
@@ -336,10 +353,17 @@ void BundleLoop::Describe(v1::ProtectionState& state, std::set<ShardId>& unfinis
   // Until an upgrade is complete, small chunks are stored as they should be.
   state.set_bundles(leader_.proposer().feature_level() >= kSpaceSavingLevel);
   if (!state.bundles() || (finder_.idle() && planner_.idle())) return;
-  state.set_converting(true);
+  const SteadyTime now = leader_.Now();
+  const absl::Duration steady = interval() * kSteadyIntervals;
+  state.set_converting(!commits_.HasLasted(steady, now) && !deaths_.HasLasted(steady, now));
   state.set_waiting_for(obstacle_.empty() ? last_error_ : obstacle_);
+  const bool routine = planner_.drains.all_routine() && state.waiting_for().empty();
   for (const ShardId shard : leader_.catalog().owned_shards()) {
-    if (finder_.IsScanning(shard) || planner_.HasWork(shard)) unfinished.insert(shard);
+    if (finder_.IsScanning(shard) ||
+        (routine ? planner_.HasUnplanned(shard, now - interval() * kBacklogIntervals)
+                 : planner_.HasWork(shard))) {
+      unfinished.insert(shard);
+    }
   }
 }
 

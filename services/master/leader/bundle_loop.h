@@ -55,11 +55,25 @@ class BundleLoop {
   bool IsForming(ChunkHandle chunk) const { return former_.IsForming(chunk); }
   bool UsesReservation(ChunkHandle first) const { return former_.UsesReservation(first); }
   const FailingChunks& failing() const { return failing_; }
-  // Adds this loop's totals and obstacle to `state`, and the shards with work left to `unfinished`.
+  // Adds this loop's totals and obstacle to `state`, and the shards with a backlog to `unfinished`. Keeping up with
+  // steady writes or deletes does not count as converting.
   void Describe(v1::ProtectionState& state, std::set<ShardId>& unfinished) const;
 
  private:
   struct Conditions;
+  // Events that follow each other within some gap.
+  struct Streak {
+    SteadyTime began;
+    SteadyTime ends;
+
+    void Extend(absl::Duration gap, SteadyTime now) {
+      if (now > ends) began = now;
+      ends = now + gap;
+    }
+    bool HasLasted(absl::Duration time, SteadyTime now) const {
+      return now <= ends && now - began >= time;
+    }
+  };
 
   bool enabled() const;
   size_t in_flight() const { return former_.size() + drainer_.size(); }
@@ -85,6 +99,9 @@ class BundleLoop {
   BundleDrainer drainer_;
   FailingChunks failing_;
   v1::TrafficClass traffic_ = v1::TRAFFIC_CLASS_REBALANCE;
+  Streak commits_;
+  Streak deaths_;
+  bool drains_stall_ = false;  // since the last success
   SteadyTime hurry_until_;
   SteadyTime paused_until_;  // after a failure
   absl::Duration failure_pause_;

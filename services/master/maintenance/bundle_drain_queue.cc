@@ -2,6 +2,13 @@
 #include "services/master/maintenance/bundle_drain_queue.h"
 
 namespace ballast::master {
+namespace {
+
+size_t CountUnusual(DrainReason reason) {
+  return reason == DrainReason::kRefill || reason == DrainReason::kDeadMembers ? 0 : 1;
+}
+
+}  // namespace
 
 void BundleDrainQueue::Add(const Drain& drain) {
   const auto [entry, is_new] = all_.try_emplace(drain.bundle, drain);
@@ -9,6 +16,8 @@ void BundleDrainQueue::Add(const Drain& drain) {
   const bool more_urgent =
       std::tie(drain.reason, drain.live_members) < std::tie(queued.reason, queued.live_members);
   if (is_new || (more_urgent && waiting_.erase(queued) > 0)) {
+    if (!is_new) unusual_ -= CountUnusual(queued.reason);
+    unusual_ += CountUnusual(drain.reason);
     queued = drain;
     waiting_.insert(drain);
   }
@@ -17,6 +26,7 @@ void BundleDrainQueue::Add(const Drain& drain) {
 void BundleDrainQueue::Remove(ChunkHandle bundle) {
   const auto entry = all_.find(bundle);
   if (entry == all_.end()) return;
+  unusual_ -= CountUnusual(entry->second.reason);
   waiting_.erase(entry->second);
   all_.erase(entry);
 }

@@ -47,12 +47,15 @@ class BundleDrainQueue {
   std::optional<Drain> Take(absl::FunctionRef<bool(const Drain&)> is_due);
 
   bool empty() const { return all_.empty(); }
+  // Whether all are for refills and dead members, which ordinary writes and deletes cause.
+  bool all_routine() const { return unusual_ == 0; }
   bool Contains(ChunkHandle bundle) const { return all_.contains(bundle); }
   bool ContainsShard(ShardId shard) const;
 
  private:
   absl::btree_map<ChunkHandle, Drain> all_;
   absl::btree_set<Drain> waiting_;
+  size_t unusual_ = 0;
 };
 
 }  // namespace ballast::master

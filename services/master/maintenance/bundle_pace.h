@@ -3,29 +3,38 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 
 #include "absl/time/time.h"
 #include "common/base/steady_time.h"
 
 namespace ballast::master {
 
-// How many bundles may be formed or drained at once. While clients make more than five requests a second, the work
-// is done in batches of about a quarter of a second, which take 1/16 of the time. Pure; not thread-safe.
+// How many bundles may be formed or drained at once. While there are clients, the work is done in batches of about a
+// quarter of a second. A batch's speed shows what the store can do, and the pause after it grows with the
+// clients' share of that, to 15 times the batch. Pure; not thread-safe.
 class BundlePace {
  public:
   static constexpr size_t kInFlightMax = 64;
 
-  // `report_interval`: how long it may be until further requests of this kind become known.
-  void OnRequests(uint64_t count, absl::Duration report_interval, SteadyTime now);
+  // `next_by`: if clients continue, further requests of this kind will be known by then.
+  void OnRequests(uint64_t count, SteadyTime next_by);
+  // Call it at every tick.
+  void Tick(SteadyTime now);
 
-  // How many may begin now. Call it whenever some have ended. `hurries`: clients need the space.
-  size_t Allowance(size_t in_flight, bool hurries, SteadyTime now);
-  void OnBegun(SteadyTime now) { batch_began_ = now; }
+  // How many may begin now. Call it whenever some have ended. `yielding`, 0..1, scales the pauses.
+  size_t Allowance(size_t in_flight, double yielding, SteadyTime now);
+  void OnBegun(SteadyTime now) {
+    batch_began_ = now;
+    ++begun_;
+  }
 
  private:
-  SteadyTime busy_until_;
-  std::optional<SteadyTime> batch_began_;
+  uint64_t uncounted_ = 0;
+  SteadyTime counted_at_;
+  SteadyTime clients_until_;
+  double requests_per_second_ = 0;
+  size_t begun_ = 0;  // in the running batch
+  SteadyTime batch_began_;
   SteadyTime next_batch_;
   size_t batch_size_ = 4;
 };

@@ -272,9 +272,16 @@ bool BundlePlanner::HasWork(ShardId shard) const {
   return active_.contains(shard) || HoldsAny(shard) || drains.ContainsShard(shard);
 }
 
-uint64_t BundlePlanner::UnplannedBytes() const {
+bool BundlePlanner::HasUnplanned(ShardId shard, SteadyTime added_until) const {
+  return active_.contains(shard) && pools_.at(shard).unplanned > 0 &&
+         pools_.at(shard).oldest_unplanned <= added_until;
+}
+
+uint64_t BundlePlanner::UnplannedBytes(SteadyTime now) const {
   uint64_t bytes = 0;
-  for (const ShardId shard : active_) bytes += pools_.at(shard).unplanned_bytes;
+  for (const ShardId shard : active_) {
+    if (HasUnplanned(shard, now)) bytes += pools_.at(shard).unplanned_bytes;
+  }
   return bytes;
 }
 

@@ -66,9 +66,10 @@ class BundlePlanner {
   // More chunks of this shard would only take memory.
   bool IsFull(ShardId shard) const;
   bool HasWork(ShardId shard) const;
+  bool HasUnplanned(ShardId shard, SteadyTime added_until) const;
   bool idle() const { return active_.empty() && held_.empty() && drains.empty(); }
   // The lengths of the chunks that have been added and not planned yet.
-  uint64_t UnplannedBytes() const;
+  uint64_t UnplannedBytes(SteadyTime now) const;
 
   BundleDrainQueue drains;
 

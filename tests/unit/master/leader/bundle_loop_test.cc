@@ -94,6 +94,16 @@ TEST_F(BundleLoopTest, ABurstBeyondThePoolIsFoundByAScan) {
   EXPECT_EQ(leader().conversions.State().chunks_converted(), 600u);
 }
 
+TEST_F(BundleLoopTest, SteadyWritesAreNoEndlessConversion) {
+  for (int second = 0; second < 70; ++second) {
+    Put(1);
+    Pass(1);
+    ASSERT_EQ(leader().conversions.State().shards_left(), 0u);
+  }
+  EXPECT_FALSE(leader().conversions.State().converting());
+  EXPECT_GE(counts().bundles, 15u);
+}
+
 TEST_F(BundleLoopTest, AMemberWithoutAKeeperOfItsOwnIsMoved) {
   Put(4, mlog::REPLICA_SOURCE_DEFAULT, 0);
   EXPECT_EQ(SettledReplicas(), 6u);

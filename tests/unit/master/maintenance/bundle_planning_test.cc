@@ -50,23 +50,25 @@ TEST(BundleDrainQueueTest, TakesTheMostWastefulBundleThatIsDueOnce) {
   EXPECT_EQ(take_with(0), 0u);
 }
 
-TEST(BundlePaceTest, YieldsToBusyClientsUnlessTheyNeedTheSpace) {
-  // In steps of 100 ms, each of which completes its work.
-  const auto working_steps = [](int steps_per_request, bool hurries) {
+TEST(BundlePaceTest, YieldsInProportionToTheLoadUnlessClientsNeedTheSpace) {
+  // In steps of 200 ms, each of which completes its batch.
+  const auto working_steps = [](int requests_per_second, double yielding) {
     BundlePace pace;
     int working = 0;
     for (int step = 0; step < 1000; ++step) {
-      const SteadyTime now = SteadyTime() + absl::Milliseconds(100 * step);
-      if (step % steps_per_request == 0) pace.OnRequests(1, absl::ZeroDuration(), now);
-      if (pace.Allowance(0, hurries, now) == 0) continue;
-      pace.OnBegun(now);
-      ++working;
+      const SteadyTime now = SteadyTime() + absl::Milliseconds(200 * step);
+      pace.OnRequests(requests_per_second / 5, now);
+      pace.Tick(now);
+      const size_t allowed = pace.Allowance(0, yielding, now);
+      for (size_t i = 0; i < allowed; ++i) pace.OnBegun(now);
+      working += allowed > 0 ? 1 : 0;
     }
     return working;
   };
-  EXPECT_NEAR(working_steps(1, false), 65, 10);
-  EXPECT_EQ(working_steps(1, true), 1000);
-  EXPECT_EQ(working_steps(5, false), 1000);
+  EXPECT_NEAR(working_steps(2000, 1), 63, 3);
+  EXPECT_GT(working_steps(200, 1), 300);
+  EXPECT_EQ(working_steps(2000, 0), 1000);
+  EXPECT_EQ(working_steps(0, 1), 1000);
 }
 
 std::vector<PlacementCandidate> DisksForBundles(uint32_t count, uint32_t machines) {
