@@ -222,6 +222,8 @@ export interface AdminMethods {
   SetQuota: { request: SetQuotaRequest; response: Bucket; streams: false };
   /** Limits the requests and bandwidth of a bucket and its views, at each S3 endpoint. NOT_FOUND. */
   SetBucketLimits: { request: SetBucketLimitsRequest; response: Bucket; streams: false };
+  /** Sets whether a bucket's new objects are compressed. Requires feature level 13. NOT_FOUND. */
+  SetBucketCompression: { request: SetBucketCompressionRequest; response: Bucket; streams: false };
   /** Sets how long a bucket's deleted and replaced objects can be restored. It also applies to those that are kept. */
   SetUndoWindow: { request: SetUndoWindowRequest; response: UndoState; streams: false };
   /** One page of the deleted and replaced objects that can be restored. NOT_FOUND. */
@@ -495,6 +497,8 @@ export interface Bucket {
   undo?: UndoState;
   /** absent: none */
   limits?: RateLimits;
+  /** "on" or "off"; absent: it follows the store */
+  compression?: string;
 }
 
 /** What a key or user may do in one bucket: any of "list", "read", "write" and "delete". */
@@ -646,6 +650,13 @@ export interface ChunkExplanationReplica {
   /** "counts, verified", "trimmed", "on a dead server", ... */
   standing: string;
 }
+
+/** Whether new chunks are compressed. Requires feature level 13. */
+export type Compression =
+  /** of a bucket: as the store; of a store: off */
+  | "COMPRESSION_UNSPECIFIED"
+  | "COMPRESSION_OFF"
+  | "COMPRESSION_ON";
 
 export interface Controller {
   address: string;
@@ -2247,6 +2258,8 @@ export interface ProtectionState {
   waiting_for: string;
   /** of the settings that this reflects */
   registry_version: number;
+  /** chunks under 1 MiB are erasure-coded too, after they were written */
+  bundles: boolean;
 }
 
 export interface ProtectionStateProfile {
@@ -2973,6 +2986,12 @@ export interface ServerUtilization {
   utilization_pct: number;
 }
 
+export interface SetBucketCompressionRequest {
+  bucket?: string;
+  /** "on", "off", or "default" to follow the store */
+  compression?: string;
+}
+
 export interface SetBucketLimitsRequest {
   bucket?: string;
   /** at least one of its fields is required */
@@ -3080,6 +3099,8 @@ export interface Settings {
   protections: Protection[];
   /** The number of master groups in a cluster of ballastd, 1..64; 0, the default: it follows the machines. */
   master_groups: number;
+  /** Of new objects, unless their bucket has its own setting. Unspecified, as in an upgraded store: off. */
+  compression: Compression;
 }
 
 /** At the source: the state of the identities and bucket settings at one destination. */
@@ -3096,6 +3117,7 @@ export interface SettingsProgress {
 export interface ShardChange {
   /** that has the change */
   config_version: number;
+  warnings: string[];
 }
 
 export interface ShardExplanation {
@@ -3325,6 +3347,8 @@ export interface UpdateSettingsRequest {
   remove_protection?: string;
   /** requires feature level 10 */
   master_groups?: number;
+  /** requires feature level 13; unspecified: unchanged */
+  compression?: Compression;
 }
 
 /** An absent field stays as it is. */

@@ -35,10 +35,10 @@ class AdminMethods(AdminCalls):
             rebalance_server_mbps: int | None = None, rebalance_total_mbps: int | None = None,
             rebalance_auto: int | None = None, scrub_days: int | None = None,
             set_protection: m.Protection | dict[str, Any] | None = None, remove_protection: str | None = None,
-            master_groups: int | None = None) -> m.Settings:
+            master_groups: int | None = None, compression: int | str | None = None) -> m.Settings:
         """Changes the settings that are present in the request, and returns all. `set_protection`: These two require
         feature level 5. `remove_protection`: of this bucket, which then follows the store. `master_groups`: requires
-        feature level 10."""
+        feature level 10. `compression`: requires feature level 13; unspecified: unchanged."""
         return self._call("UpdateSettings", "EFFECT_IDEMPOTENT", m.UpdateSettingsRequest, m.Settings,
                           default_replicas=default_replicas, min_replicas=min_replicas, inline_bytes=inline_bytes,
                           heartbeat_interval_ms=heartbeat_interval_ms, draft_expiry_ms=draft_expiry_ms,
@@ -46,7 +46,7 @@ class AdminMethods(AdminCalls):
                           repair_total_mbps=repair_total_mbps, rebalance_server_mbps=rebalance_server_mbps,
                           rebalance_total_mbps=rebalance_total_mbps, rebalance_auto=rebalance_auto,
                           scrub_days=scrub_days, set_protection=set_protection, remove_protection=remove_protection,
-                          master_groups=master_groups)
+                          master_groups=master_groups, compression=compression)
 
     def get_protection(self, *, bucket: str | None = None) -> m.ProtectionReport:
         """What data survives and how it is coded, for the store and for each bucket with a rule. `bucket`: only to warn
@@ -600,6 +600,12 @@ class AdminMethods(AdminCalls):
         least one of its fields is required."""
         return self._call("SetBucketLimits", "EFFECT_IDEMPOTENT", m.SetBucketLimitsRequest, m.Bucket, bucket=bucket,
                           limits=limits)
+
+    def set_bucket_compression(self, *, bucket: str | None = None, compression: str | None = None) -> m.Bucket:
+        """Sets whether a bucket's new objects are compressed. Requires feature level 13. NOT_FOUND. `compression`:
+        "on", "off", or "default" to follow the store."""
+        return self._call("SetBucketCompression", "EFFECT_IDEMPOTENT", m.SetBucketCompressionRequest, m.Bucket,
+                          bucket=bucket, compression=compression)
 
     def set_undo_window(
             self, *, bucket: str | None = None, window_ms: int | None = None, window: str | None = None) -> m.UndoState:

@@ -103,6 +103,11 @@ class ChunkExplanation(_Message):
     fragments: Sequence[ChunkExplanation]
     def __init__(self, *, handle: int | None = ..., length_bytes: int | None = ..., wanted_replicas: int | None = ..., heat: float | None = ..., replicas: Sequence[ChunkExplanation.Replica | dict[str, Any]] | None = ..., need: str | None = ..., history: Sequence[str] | None = ..., standing: str | None = ..., data_fragments: int | None = ..., parity_fragments: int | None = ..., fragments: Sequence[ChunkExplanation | dict[str, Any]] | None = ...) -> None: ...
 
+class Compression(_Enum):
+    COMPRESSION_UNSPECIFIED: int
+    COMPRESSION_OFF: int
+    COMPRESSION_ON: int
+
 class ControllerAddress(_Message):
     node_id: int
     address: str
@@ -611,7 +616,8 @@ class ProtectionState(_Message):
     conversions_failed: int
     waiting_for: str
     registry_version: int
-    def __init__(self, *, profiles: Sequence[ProtectionState.Profile | dict[str, Any]] | None = ..., layouts: Sequence[LayoutUsage | dict[str, Any]] | None = ..., converting: bool | None = ..., shards_left: int | None = ..., shards_total: int | None = ..., chunks_converted: int | None = ..., bytes_converted: int | None = ..., conversions_failed: int | None = ..., waiting_for: str | None = ..., registry_version: int | None = ...) -> None: ...
+    bundles: bool
+    def __init__(self, *, profiles: Sequence[ProtectionState.Profile | dict[str, Any]] | None = ..., layouts: Sequence[LayoutUsage | dict[str, Any]] | None = ..., converting: bool | None = ..., shards_left: int | None = ..., shards_total: int | None = ..., chunks_converted: int | None = ..., bytes_converted: int | None = ..., conversions_failed: int | None = ..., waiting_for: str | None = ..., registry_version: int | None = ..., bundles: bool | None = ...) -> None: ...
 
 class Reason(_Enum):
     REASON_UNSPECIFIED: int
@@ -844,7 +850,8 @@ class Settings(_Message):
     scrub_days: int
     protections: Sequence[Protection]
     master_groups: int
-    def __init__(self, *, default_replicas: int | None = ..., min_replicas: int | None = ..., inline_bytes: int | None = ..., heartbeat_interval_ms: int | None = ..., draft_expiry_ms: int | None = ..., grace_ms: int | None = ..., session_idle_ms: int | None = ..., repair_server_mbps: int | None = ..., repair_total_mbps: int | None = ..., rebalance_server_mbps: int | None = ..., rebalance_total_mbps: int | None = ..., rebalance_auto: int | None = ..., scrub_days: int | None = ..., protections: Sequence[Protection | dict[str, Any]] | None = ..., master_groups: int | None = ...) -> None: ...
+    compression: int
+    def __init__(self, *, default_replicas: int | None = ..., min_replicas: int | None = ..., inline_bytes: int | None = ..., heartbeat_interval_ms: int | None = ..., draft_expiry_ms: int | None = ..., grace_ms: int | None = ..., session_idle_ms: int | None = ..., repair_server_mbps: int | None = ..., repair_total_mbps: int | None = ..., rebalance_server_mbps: int | None = ..., rebalance_total_mbps: int | None = ..., rebalance_auto: int | None = ..., scrub_days: int | None = ..., protections: Sequence[Protection | dict[str, Any]] | None = ..., master_groups: int | None = ..., compression: int | str | None = ...) -> None: ...
 
 class ShardExplanation(_Message):
     shard: int
@@ -883,7 +890,8 @@ class UpdateSettingsRequest(_Message):
     set_protection: Protection
     remove_protection: str
     master_groups: int
-    def __init__(self, *, default_replicas: int | None = ..., min_replicas: int | None = ..., inline_bytes: int | None = ..., heartbeat_interval_ms: int | None = ..., draft_expiry_ms: int | None = ..., grace_ms: int | None = ..., session_idle_ms: int | None = ..., repair_server_mbps: int | None = ..., repair_total_mbps: int | None = ..., rebalance_server_mbps: int | None = ..., rebalance_total_mbps: int | None = ..., rebalance_auto: int | None = ..., scrub_days: int | None = ..., set_protection: Protection | dict[str, Any] | None = ..., remove_protection: str | None = ..., master_groups: int | None = ...) -> None: ...
+    compression: int
+    def __init__(self, *, default_replicas: int | None = ..., min_replicas: int | None = ..., inline_bytes: int | None = ..., heartbeat_interval_ms: int | None = ..., draft_expiry_ms: int | None = ..., grace_ms: int | None = ..., session_idle_ms: int | None = ..., repair_server_mbps: int | None = ..., repair_total_mbps: int | None = ..., rebalance_server_mbps: int | None = ..., rebalance_total_mbps: int | None = ..., rebalance_auto: int | None = ..., scrub_days: int | None = ..., set_protection: Protection | dict[str, Any] | None = ..., remove_protection: str | None = ..., master_groups: int | None = ..., compression: int | str | None = ...) -> None: ...
 
 class UserMetadata(_Message):
     name: str
@@ -1019,7 +1027,8 @@ class Bucket(_Message):
     default_retention: str
     undo: UndoState
     limits: RateLimits
-    def __init__(self, *, name: str | None = ..., created_unix_ms: int | None = ..., versioning: str | None = ..., object_lock: bool | None = ..., default_encryption: bool | None = ..., public: bool | None = ..., quota_bytes: int | None = ..., used_bytes: int | None = ..., objects: int | None = ..., object_bytes: int | None = ..., noncurrent_versions: int | None = ..., noncurrent_bytes: int | None = ..., delete_markers: int | None = ..., uploads: int | None = ..., upload_bytes: int | None = ..., default_retention: str | None = ..., undo: UndoState | dict[str, Any] | None = ..., limits: RateLimits | dict[str, Any] | None = ...) -> None: ...
+    compression: str
+    def __init__(self, *, name: str | None = ..., created_unix_ms: int | None = ..., versioning: str | None = ..., object_lock: bool | None = ..., default_encryption: bool | None = ..., public: bool | None = ..., quota_bytes: int | None = ..., used_bytes: int | None = ..., objects: int | None = ..., object_bytes: int | None = ..., noncurrent_versions: int | None = ..., noncurrent_bytes: int | None = ..., delete_markers: int | None = ..., uploads: int | None = ..., upload_bytes: int | None = ..., default_retention: str | None = ..., undo: UndoState | dict[str, Any] | None = ..., limits: RateLimits | dict[str, Any] | None = ..., compression: str | None = ...) -> None: ...
 
 class BucketRights(_Message):
     bucket: str
@@ -2131,6 +2140,11 @@ class Server(_Message):
     status: ServerStatus
     def __init__(self, *, registered: RegisteredServer | dict[str, Any] | None = ..., status: ServerStatus | dict[str, Any] | None = ...) -> None: ...
 
+class SetBucketCompressionRequest(_Message):
+    bucket: str
+    compression: str
+    def __init__(self, *, bucket: str | None = ..., compression: str | None = ...) -> None: ...
+
 class SetBucketLimitsRequest(_Message):
     bucket: str
     limits: RateLimits
@@ -2197,7 +2211,8 @@ class SettingsProgress(_Message):
 
 class ShardChange(_Message):
     config_version: int
-    def __init__(self, *, config_version: int | None = ...) -> None: ...
+    warnings: Sequence[str]
+    def __init__(self, *, config_version: int | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
 class ShardMap(_Message):
     class Group(_Message):
