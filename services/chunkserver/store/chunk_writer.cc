@@ -216,6 +216,8 @@ absl::Status ChunkWriter::Finish(uint64_t length_bytes, Crc32c crc32c) {
   return store_.file_commits_.Commit(*this);
 }
 
+// A torn file never counts as a replica. A client seals a handle only if every server that it wrote to has
+// acknowledged, and takes a new handle after any error, CHUNK_EXISTS included. No repair concerns an unsealed one.
 absl::Status ChunkWriter::FinishNew(uint64_t length_bytes, Crc32c crc32c) {
   new_handle_ = true;
   return Finish(length_bytes, crc32c);
