@@ -16,6 +16,10 @@ constexpr uint64_t kFetchedTrailingFactor = 8;
 constexpr size_t kPieceBytes = MiB(1);  // of an image; made and written without a pause
 constexpr int kPieceRests = 2;          // as long as a piece took, so many times
 constexpr int kFetchesServedMax = 4;    // pages being read at once; more are asked for again
+// Small images of a checkpoint share a turn. Under load each turn waits behind a batch of commands, and
+// a start replays all that were applied meanwhile.
+constexpr size_t kSmallImagesPerTurn = 16;
+constexpr size_t kSmallImageBytes = kPieceBytes / kSmallImagesPerTurn;
 
 }  // namespace
 
@@ -114,6 +118,7 @@ void RaftLog::CountSnapshotBytes(const std::vector<SnapshotFile>& files) {
 // One piece a turn; the next is made when this one is on disk, and after a rest, in which clients have the
 // executor and the disk for themselves.
 void RaftLog::NextPiece() {
+  std::vector<std::pair<std::string, std::string>> small_images;  // by name; written before `piece`
   std::string piece;
   while (piece.empty()) {
     if (own_->pieces == nullptr) {
@@ -143,7 +148,20 @@ void RaftLog::NextPiece() {
                          ? machine_.BeginImage(own_->file.name)
                          : std::move(own_->checkpoint_images[own_->files.size()]);
       piece = own_->pieces->Next(kPieceBytes);
-      break;  // also an empty image is a file
+      if (own_->files.size() + 1 >= own_->checkpoint_images.size() ||
+          piece.size() >= kSmallImageBytes || small_images.size() == kSmallImagesPerTurn) {
+        break;  // also an empty image is a file
+      }
+      if (const std::string more = own_->pieces->Next(kPieceBytes); !more.empty()) {
+        piece += more;
+        break;
+      }
+      own_->bytes += piece.size();
+      own_->files.push_back(
+          {.name = own_->file.name, .bytes = piece.size(), .crc = ComputeCrc32c(piece)});
+      own_->pieces.reset();
+      small_images.emplace_back(own_->file.name, std::exchange(piece, {}));
+      continue;
     }
     piece = own_->pieces->Next(kPieceBytes);
     if (piece.empty()) {
@@ -154,7 +172,11 @@ void RaftLog::NextPiece() {
   const SnapshotId id = own_->id;
   const SteadyTime begun = clock_.SteadyNow();
   OnSnapshots<absl::StatusOr<SnapshotFile>>(
-      [id, file = own_->file, piece = std::move(piece)](RaftDisk& disk) {
+      [id, file = own_->file, piece = std::move(piece),
+       small_images = std::move(small_images)](RaftDisk& disk) -> absl::StatusOr<SnapshotFile> {
+        for (const auto& [name, image] : small_images) {
+          RETURN_IF_ERROR(disk.WritePage(id, name, 0, image));
+        }
         return disk.WritePiece(id, file, piece);
       },
       [this, id, begun](absl::StatusOr<SnapshotFile> file) {

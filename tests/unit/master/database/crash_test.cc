@@ -20,6 +20,23 @@ namespace {
 
 constexpr int kKeys = 12;
 
+class TaskCounter final : public Executor {
+ public:
+  void Post(Task task) override {
+    ++posted;
+    thread_->Post(std::move(task));
+  }
+  TimerId RunAfter(absl::Duration delay, Task task) override {
+    return thread_->RunAfter(delay, std::move(task));
+  }
+  void Cancel(TimerId id) override { thread_->Cancel(id); }
+
+  std::atomic<int> posted{0};
+
+ private:
+  const std::unique_ptr<Executor> thread_ = MakeThreadExecutor("snapshots");
+};
+
 class LoneMaster {
  public:
   static RaftLogOptions Options(uint64_t seed, FeatureLevel level) {
@@ -36,8 +53,8 @@ class LoneMaster {
     return options;
   }
 
-  LoneMaster(FileSystem& fs, uint64_t seed, FeatureLevel level)
-      : machine_(GroupId(1), 1, store::RocksOpener(KiB(96))) {
+  LoneMaster(FileSystem& fs, uint64_t seed, FeatureLevel level, uint32_t shards = 1)
+      : machine_(GroupId(1), shards, store::RocksOpener(KiB(96))) {
     RaftLogOptions options = Options(seed, level);
     options.on_failure = [this](const absl::Status&) { failed_ = true; };
     auto log =
@@ -60,6 +77,7 @@ class LoneMaster {
   }
 
   const absl::Status& status() const { return status_; }
+  int snapshot_tasks() const { return snapshots_->posted; }
 
   bool Propose(const mlog::Command& command) {
     mlog::Entry entry;
@@ -101,13 +119,30 @@ class LoneMaster {
 
   std::unique_ptr<Executor> owner_ = MakeThreadExecutor("owner");
   std::unique_ptr<Executor> disk_ = MakeThreadExecutor("disk");
-  std::unique_ptr<Executor> snapshots_ = MakeThreadExecutor("snapshots");
+  std::unique_ptr<TaskCounter> snapshots_ = std::make_unique<TaskCounter>();
   LoopbackTransport transport_;
   MasterMachine machine_;
   std::atomic<bool> failed_{false};
   absl::Status status_;
   std::unique_ptr<RaftLog> log_;
 };
+
+TEST(CheckpointTurnsTest, SmallImagesAreWrittenTogether) {
+  constexpr uint32_t kImages = 256;
+  testing::MemFileSystem fs;
+  ASSERT_OK(RaftLog::Format(fs, LoneMaster::Options(1, kCheckpointFeatureLevel)));
+  {
+    LoneMaster master(fs, 1, kCheckpointFeatureLevel, kImages);
+    mlog::Command configure;
+    configure.mutable_apply_configuration()->set_version(1);
+    configure.mutable_apply_configuration()->mutable_shard_owner()->Resize(kImages, 1);
+    ASSERT_TRUE(master.Propose(configure));
+    ASSERT_TRUE(master.Snapshot());
+    EXPECT_GT(fs.List("/log/snapshot").value().size(), kImages);
+    EXPECT_LT(master.snapshot_tasks(), 100);
+  }
+  EXPECT_OK(LoneMaster(fs, 2, kCheckpointFeatureLevel, kImages).status());
+}
 
 // Write n goes to key n % kKeys.
 struct Writes {
