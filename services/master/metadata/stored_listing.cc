@@ -79,12 +79,12 @@ void StoredListing::SkipFolder(absl::string_view folder) {
 }
 
 void StoredListing::SkipVersions(absl::string_view key) {
-  constexpr int kStepsMax = 8;  // a seek costs about as much
+  constexpr int kVersionStepsMax = 8;  // a seek costs about as much
   Source& source = sources_.back();
   if (source.kind != TableKind::kVersions) return;
   for (int steps = 0; source.moment != nullptr && KeyOfVersionPosition(source.position) == key;
        ++steps) {
-    if (steps == kStepsMax) {
+    if (steps == kVersionStepsMax) {
       source.cursor->Seek(ListingPrefix(TableKind::kVersions, key) + '\1');
       return Settle(source);
     }
