@@ -15,7 +15,7 @@ import boto3
 from botocore.config import Config
 
 from chunk_replicas import replicas
-from cluster_case import BINARIES, CALL_SECONDS, poll_until
+from cluster_case import BINARIES, CALL_SECONDS, full_only, poll_until
 from local_cluster import free_ports
 
 FIXTURE = Path(__file__).with_name("format1.backup")
@@ -318,6 +318,44 @@ class BallastdTest(StoreCase):
                 (("restore", __file__, self.scratch), 1, "not a Ballast backup")):
             self.assertIn(message, self.ballast(*arguments, code=code).stderr)
         self.assertEqual(list(self.scratch.iterdir()), [])
+
+
+class OldCopyTest(StoreCase):
+
+    def save_master(self, name):
+        shutil.copytree(self.disks[0] / "master", self.scratch / name)
+
+    def start_with_master(self, name):
+        self.kill()
+        for master in list(self.scratch.glob("disk*/master")):
+            shutil.rmtree(master)
+            shutil.copytree(self.scratch / name, master)
+        self.start()
+
+    @full_only
+    def test_an_object_written_just_after_the_copy_survives_a_drain(self):
+        self.create()
+        self.ballast("settings", "--draft-expiry", "5s")
+        for number in range(40):
+            self.put(f"before{number}")
+        self.save_master("old")
+        chunk = self.put_chunk("after")
+        self.save_master("new")
+        self.start_with_master("old")
+        self.assertNotIn("after", self.keys())
+        holder = next(disk for disk in self.disks if chunk in self.chunks(disk))
+        self.ballast("disk", "drain", holder)
+        poll_until(lambda: not self.chunks(holder), 30, "the disk is empty")
+        self.assertEqual(self.chunks().count(chunk), 2)
+        self.start_with_master("new")
+        self.assertEqual(self.get("after"), self.objects["after"])
+        self.start_with_master("old")
+
+        def purged():
+            self.ballast("fsck", "--purge", "all")
+            return chunk not in self.chunks()
+
+        poll_until(purged, 30, "the chunk is purged")
 
 
 if __name__ == "__main__":

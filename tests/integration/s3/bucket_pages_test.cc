@@ -48,7 +48,7 @@ TEST_F(BucketPagesTest, APageSkipsTheBucketsOfOthers) {
   const Reply last = user.Get(target + "&continuation-token=" + first.Xml("ContinuationToken"));
   EXPECT_THAT(last.XmlAll("Name"), ElementsAre("paged8"));
   EXPECT_THAT(last.XmlAll("ContinuationToken"), IsEmpty());
-  EXPECT_THAT(root_.Get(target + "&continuation-token=__8").Must().XmlAll("Name"), IsEmpty());
+  EXPECT_THAT(root_.Get(target + "&continuation-token=w6Q").Must().XmlAll("Name"), IsEmpty());
   EXPECT_THAT(root_.Get(target + std::string(1015, 'x')).Must().XmlAll("Name"), IsEmpty());
 }
 

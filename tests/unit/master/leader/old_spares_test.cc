@@ -77,6 +77,7 @@ class InheritedSparesTest : public HeartbeatWorld {
 TEST_F(InheritedSparesTest, AUsedOneStaysWithoutAFindingUntilItIsPurged) {
   const ChunkHandle used = Inherit(2);
   server(1).Put(used);
+  sim_.RunFor(absl::Seconds(6));
   mlog::Entry later;
   later.set_stamp_ms(uint64_t{400} * 86'400'000);
   later.add_commands()->mutable_expire_drafts();
