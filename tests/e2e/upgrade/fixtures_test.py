@@ -10,6 +10,7 @@ import unittest
 
 from botocore.exceptions import ClientError
 
+import bundle_records
 import index_records
 import large_records
 import level3_records
@@ -236,6 +237,21 @@ class FixturesTest(unittest.TestCase):
         large_records.restore(store)
         level3_records.check(self, store, level3_records.NAMES[0])
         self.assertEqual([one["held_versions"] for one in store.query("snapshot", "list")["snapshots"]], [1])
+
+    def test_level13_bundles(self) -> None:
+        bundle_records.check(self, self.check("level13-bundles"))
+
+    def restore_bundles(self, backup: str) -> None:
+        store = self.new_store()
+        store.unpack("level13-bundles")
+        bundle_records.check_restore(self, store, backup)
+
+    @unittest.skipUnless(FULL, "only with --full")
+    def test_a_backup_from_before_the_bundles_survives_two_lost_disks(self) -> None:
+        self.restore_bundles(bundle_records.BACKUPS[0])
+
+    def test_a_backup_with_other_bundles_survives_two_lost_disks(self) -> None:
+        self.restore_bundles(bundle_records.BACKUPS[1])
 
     def test_mirror2_metadata(self) -> None:
         store = self.check("mirror2-metadata")

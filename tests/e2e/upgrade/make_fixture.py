@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import tempfile
 
+import bundle_records
 import index_records
 import large_records
 import level3_records
@@ -290,12 +291,21 @@ def write_rules(store: FixtureStore, writer: Writer) -> None:
     use_spare_drafts(store, writer)
 
 
+def write_bundles(store: FixtureStore, writer: Writer) -> None:
+    start_ballastd(store, writer, disk_count=6)
+    writer.s3_records()
+    bundle_records.write_before_snapshot(store)
+    writer.force_master_snapshot()
+    bundle_records.write_after_snapshot(store)
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
              "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata,
              "history": write_history, "copies": write_copies, "rotation": write_rotation,
-             "survivors": write_survivors, "records": write_records, "queues": write_queues, "rules": write_rules}
+             "survivors": write_survivors, "records": write_records, "queues": write_queues, "rules": write_rules,
+             "bundles": write_bundles}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)
