@@ -211,8 +211,7 @@ void SimClient::Next() {
 }
 
 std::string SimClient::SomeKey(size_t client) {
-  const size_t keys = world_.bundles ? 24 : 5;
-  return absl::StrCat("client", client, "/key", world_.rng().Below(keys));
+  return absl::StrCat("client", client, "/key", world_.rng().Below(world_.bundles ? 24 : 5));
 }
 
 std::string SimClient::SomeBytes(uint64_t length) {
@@ -501,6 +500,7 @@ void SimClient::Read(const std::string& key, std::function<void(std::string)> do
   v1::GetObjectRequest get;
   get.set_key(key);
   get.set_with_stripes(true);
+  get.set_with_content(true);
   Call({get}, [this, key, done = std::move(done)](const MasterAnswer& answer) {
     if (ReasonOf(answer.status) == v1::REASON_OBJECT_NOT_FOUND) {
       done("");

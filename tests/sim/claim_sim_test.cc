@@ -74,8 +74,12 @@ class ClaimRun {
       protection.set_mode(v1::ERASURE_MODE_AUTO);
       cluster_.shardctl().SetProtection(protection);
       if (!cluster_.profile().bundles) return;
+      // Chunks of unequal lengths are bundled when writes pause.
+      cluster_.RunFor(absl::Seconds(10));
+      for (size_t i = 0; i < cluster_.profile().clients; ++i) cluster_.client(i).Stop();
       const auto formed = [this] { return cluster_.checker().counts().bundles_formed >= 3; };
       EXPECT_TRUE(cluster_.RunUntil(formed, absl::Minutes(2)));
+      cluster_.StartClients();
     } else if (rng().OneIn(2)) {
       const size_t added = cluster_.AddServer();
       cluster_.RunFor(absl::Seconds(2));

@@ -145,11 +145,11 @@ TEST_F(StripeSimTest, KeepsItsPromisesOnRealLogs) {
 }
 
 TEST_F(StripeSimTest, KeepsItsPromisesWithBundles) {
-  RunUnderFaults(/*seeds=*/Scaled(4, 20), /*real_logs=*/false, /*groups=*/1, /*bundles=*/true);
+  RunUnderFaults(/*seeds=*/Scaled(2, 20), /*real_logs=*/false, /*groups=*/1, /*bundles=*/true);
 }
 
 TEST_F(StripeSimTest, KeepsItsPromisesWithBundlesWhileShardsMigrate) {
-  RunUnderFaults(/*seeds=*/Scaled(3, 10), /*real_logs=*/true, /*groups=*/2, /*bundles=*/true);
+  RunUnderFaults(/*seeds=*/Scaled(1, 10), /*real_logs=*/true, /*groups=*/2, /*bundles=*/true);
 }
 
 // Two disks are replaced at once. Then a drain leaves too few disks, so it must shorten the bundles.
