@@ -253,6 +253,9 @@ TEST_F(SpaceReclaimerTest, DeletedBytesAreAttributedToTheirDisks) {
 TEST_F(SpaceReclaimerTest, TheOldestGiveWayBeforeADiskIsFullAndWritesWaitBriefly) {
   const std::vector<ChunkHandle> chunks = KeepDeleted(8);
   const auto admits = [&](uint64_t free_bytes) {
+    server(1).available_bytes = free_bytes;
+    server(1).Beat(kShards);
+    sim_.RunFor(absl::Milliseconds(10));
     const PlacementCandidate disk{
         .server = ServerIndex(1), .zone = "", .free_bytes = free_bytes, .capacity_bytes = 32'000};
     const bool admitted = leader().headroom.Admit({disk}, 1);
