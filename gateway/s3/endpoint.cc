@@ -69,8 +69,7 @@ void PrepareClient(client::ClientOptions& options) {
   options.stream_memory_bytes = budget.transfer_bytes / 4 * 3 + budget.pipeline_bytes;
   options.allocate_ahead_bytes = MiB(64);
   options.puts_in_flight = shape.chunks_in_flight;
-  // A hard disk commits the fragments that wait together, so more of them mean fewer seeks for each.
-  options.extra_puts_in_flight = static_cast<uint32_t>(6 - shape.chunks_in_flight);
+  options.extra_puts_in_flight = static_cast<uint32_t>(4 - shape.chunks_in_flight);
   options.prefer_local_replicas = true;
   options.widen_pieces = true;
   options.bulk_transport = true;
