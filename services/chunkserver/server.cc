@@ -161,6 +161,7 @@ struct Server::State {
       false;  // the heartbeats still have the previous address and zone; on registrar_
   bool wants_large_records_;                  // and has not asked yet; on registrar_
   std::unique_ptr<Heartbeater> heartbeater_;  // used on control_
+  bool beats_ = false;  // on control_; reads arrive before heartbeater_ exists
   std::unique_ptr<ShardctlWatcher> watcher_;
   std::unique_ptr<Executor> registrar_;  // calls to shardctl, which block
   std::unique_ptr<Executor> scan_;
@@ -209,8 +210,9 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
       *server->sources_, *server->control_, RealClock(),
       ChunkCopierOptions{.small_copy_bytes_max = SmallCopyMemoryBytes()});
   server->stripes_ = std::make_unique<StripeFinder>(
-      server->identity_->cluster_id(), server->gate_,
-      [raw = server.get()](ShardId shard) { return raw->heartbeater_->LeadersFor(shard); });
+      server->identity_->cluster_id(), server->gate_, [raw = server.get()](ShardId shard) {
+        return raw->beats_ ? raw->heartbeater_->LeadersFor(shard) : std::vector<std::string>();
+      });
   server->directory_.Add(ServedStore{.server_id = server->identity_->server_id(),
                                      .boot_epoch = server->identity_->boot_epoch(),
                                      .store = server->store_.get(),
@@ -306,6 +308,7 @@ void Server::State::StartControl(FileSystem& fs, const Options& options, FenceTa
       std::move(heartbeat), *control_, RealClock(), gate_, *store_, *identity_, std::move(fences),
       post_blocking, *copier_, *traffic_, *streams_, std::move(callbacks));
   control_->Post([this] { heartbeater_->Start(); });
+  control_->Post([this] { beats_ = true; });
   ShardctlWatcherOptions watch;
   watch.addresses = options.shardctl;
   watch.cluster_id = identity_->cluster_id();

@@ -35,8 +35,12 @@ std::vector<absl::Status> DeleteUnexpired(ChunkStore& store, const std::vector<Q
     outcomes[positions[i]] = deleted[i];
     if (!deleted[i].ok()) continue;
     const auto cause = batch[positions[i]].command.delete_replica().cause();
-    LogInfo("command_runner.deleted", {{"chunk", deletions[i].handle.ToString()},
-                                       {"cause", v1::Command::Delete::Cause_Name(cause)}});
+    // Forming a bundle trims two replicas of every small chunk.
+    const bool is_routine = cause == v1::Command::Delete::CAUSE_TRIM &&
+                            deletions[i].length_bytes < kCodedChunkBytesMin;
+    Log(is_routine ? LogLevel::kDebug : LogLevel::kInfo, "command_runner.deleted",
+        {{"chunk", deletions[i].handle.ToString()},
+         {"cause", v1::Command::Delete::Cause_Name(cause)}});
   }
   return outcomes;
 }

@@ -473,7 +473,8 @@ void CopyTask::End() {
     working_ = false;
   }
   if (result_.status.ok()) {
-    const bool is_routine = order_.source_handle.has_value() || IsBundlePiece(order_);
+    const bool is_routine =
+        order_.source_handle.has_value() || IsBundlePiece(order_) || order_.uses_reserve;
     Log(is_routine ? LogLevel::kDebug : LogLevel::kInfo,
         "chunk_copier.copied", {{"chunk", order_.handle.ToString()}, {"bytes", result_.bytes}});
   } else {
