@@ -47,6 +47,31 @@ v1::Command::Derivation RebuildOf(Leader& leader, const StripeStatus& stripe) {
   return derivation;
 }
 
+enum class MemberTrim { kDelete, kWait, kRevoke };
+
+// The trim of a member relies on its bundle as well as on the replica that it keeps. Damaged replicas
+// and those on draining servers go regardless, since a rebuild or a drain may be waiting for that.
+MemberTrim JudgeMemberTrim(Fleet& fleet, const TrimStep& step) {
+  const std::optional<ChunkStatus> chunk = fleet.FindChunk(step.handle);
+  if (!chunk.has_value() || !chunk->bundled() || !chunk->stripe->is_member()) {
+    return MemberTrim::kDelete;
+  }
+  const std::optional<ReplicaFacts> held = fleet.replicas.HeldFacts(step.server, step.handle);
+  if (!held.has_value() || held->corrupt ||
+      fleet.directory().Find(step.server)->state() == v1::SERVER_STATE_DRAINING) {
+    return MemberTrim::kDelete;
+  }
+  if (chunk->unbundling()) {
+    return chunk->present() < static_cast<int>(chunk->wanted_replicas) ? MemberTrim::kRevoke
+                                                                       : MemberTrim::kDelete;
+  }
+  const int readable =
+      chunk->stripe->Fragments([](const ReplicaStatus& r) { return r.counts && r.alive; });
+  return readable < static_cast<int>(chunk->stripe->layout.profile.fragments())
+             ? MemberTrim::kWait
+             : MemberTrim::kDelete;
+}
+
 // A leader's knowledge as decisions about copies and trims see it.
 class LeaderCopyView final : public CopyView {
  public:
@@ -375,6 +400,10 @@ uint64_t CopyDriver::CarryOut(const TrimStep& step) {
     case TrimStep::Kind::kDelete:
       // The entry in flight may end this trim, or take away a replica that was checked for it.
       if (IsLoggingTrim(step.handle)) return 0;
+      if (const auto verdict = JudgeMemberTrim(leader_.fleet, step); verdict != MemberTrim::kDelete) {
+        if (verdict == MemberTrim::kRevoke) leader_.commands.Keep(step.server, step.handle);
+        return 0;
+      }
       return leader_.commands.Delete(step.server, step.handle, step.length_bytes,
                                      v1::Command::Delete::CAUSE_TRIM);
     case TrimStep::Kind::kVerify:

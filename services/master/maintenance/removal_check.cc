@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -16,6 +17,26 @@ struct Copies {
   int others = 0;  // without the server
 };
 
+// A lower bound for a member, whose bundle may have several pieces on one server while it is drained:
+// each server counts for one piece, and pieces without a choice come first.
+template <typename Predicate>
+int CopiesOfMember(const ChunkStatus& member, Predicate remains) {
+  StripeStatus apart = *member.stripe;
+  const uint32_t unplaced = apart.UnplacedMask();
+  apart.holders.clear();
+  std::set<ServerIndex> servers;
+  for (uint32_t pieces : {~unplaced, unplaced}) {
+    for (const StripeStatus::Holder& holder : member.stripe->holders) {
+      if ((pieces >> holder.index & 1) != 0 && remains(holder.replica) &&
+          servers.insert(holder.replica.server).second) {
+        pieces &= ~(1u << holder.index);
+        apart.holders.push_back(holder);
+      }
+    }
+  }
+  return std::max({apart.Copies(remains), member.Count(remains), std::min(member.Copies(remains), 1)});
+}
+
 std::optional<Copies> CopiesWithout(ServerIndex server, const ChunkStatus& chunk) {
   const auto own = [&](const ReplicaStatus& r) {
     return r.server == server && !r.damaged && !r.trimmed && !r.missing;
@@ -26,7 +47,8 @@ std::optional<Copies> CopiesWithout(ServerIndex server, const ChunkStatus& chunk
     return std::nullopt;
   }
   return stripe.has_value()
-             ? Copies{static_cast<int>(stripe->layout.profile.parity + 1), chunk.Copies(other)}
+             ? Copies{static_cast<int>(stripe->layout.profile.parity + 1),
+                      chunk.bundled() ? CopiesOfMember(chunk, other) : chunk.Copies(other)}
              : Copies{static_cast<int>(chunk.wanted_replicas), chunk.Count(other)};
 }
 

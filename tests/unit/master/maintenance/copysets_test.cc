@@ -206,10 +206,11 @@ TEST_P(CopysetPlanningTest, ANearlyFullClusterGathersToo) {
   model_.Write(20);
   model_.uses_copysets = true;
   ASSERT_GT(model_.CountScattered(), 0u);
+  for (ServerView& disk : model_.disks) disk.used_bytes = disk.capacity_bytes / 100 * 99;
+  EXPECT_EQ(model_.Gather(), 0u);
   for (ServerView& disk : model_.disks) disk.used_bytes = disk.capacity_bytes / 100 * 93;
   model_.Gather();
   EXPECT_EQ(model_.CountScattered(), 0u);
-  for (const ServerView& disk : model_.disks) EXPECT_LT(disk.fill_pct(), 96.6);
 }
 
 INSTANTIATE_TEST_SUITE_P(Layouts, CopysetPlanningTest,

@@ -106,12 +106,13 @@ class BundleHealthTest : public ObjectWorld {
     }
     return handles;
   }
-  uint64_t ObjectsLostWithout(uint32_t removed) {
+  auto CheckRemovalOf(uint32_t removed) {
     RemovalCheck check{ServerIndex(removed)};
     const auto reports = [this](ShardId shard) { return leader().fleet.ReportsOf(shard); };
     EXPECT_FALSE(check.Step(machine_, leader().fleet.Servers(), reports, 1000));
-    return check.result().objects_lost();
+    return check.result();
   }
+  uint64_t ObjectsLostWithout(uint32_t removed) { return CheckRemovalOf(removed).objects_lost(); }
 
   std::vector<std::string> member_keys_;
   std::vector<ChunkHandle> pieces_;
@@ -152,6 +153,35 @@ TEST_F(BundleHealthTest, CopiesBesideSiblingsDoNotDegradeADrainingBundle) {
   EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 0, 0, 4));
   EXPECT_EQ(leader().report.Repair().bytes_short(), 0u);
   EXPECT_THAT(leader().fsck.Page(ChunkHandle()).findings(), IsEmpty());
+}
+
+TEST_F(BundleHealthTest, ACopyBesideASiblingDoesNotMakeARemovalSafe) {
+  server(2).Put(pieces_[0]);
+  Pass(1);
+  EXPECT_EQ(CheckRemovalOf(1).chunks_short(), 4u);
+  server(7).Put(pieces_[0]);
+  Pass(1);
+  EXPECT_EQ(CheckRemovalOf(1).chunks_short(), 0u);
+}
+
+TEST_F(BundleHealthTest, TheReplicasOfANewBundleStayWhileItLacksParity) {
+  pieces_ = StoreBundle();
+  LosePieces({4, 5});
+  EXPECT_THAT(HoldersOf(pieces_[0]), ElementsAre(1, 2, 3));
+  SetRegistry({{3, v1::SERVER_STATE_DRAINING}});
+  Pass(3);
+  EXPECT_THAT(HoldersOf(pieces_[0]), ElementsAre(1, 2));
+  for (const uint32_t i : {4, 5})
+    server(i + 1).Put(pieces_[i], {BundleParityBytes(4, 1000), 7, false});
+  Pass(3);
+  ExpectOneServerEach();
+}
+
+TEST_F(BundleHealthTest, DrainingANewBundleRevokesItsTrims) {
+  pieces_ = StoreBundle();
+  DrainTheBundle();
+  Pass(2);
+  EXPECT_THAT(Readable(pieces_[0]), ::testing::UnorderedElementsAre(1, 2, 3));
 }
 
 TEST_F(BundleHealthTest, ADeepCheckFindsWrongParityAndHasTheBundleReplaced) {
