@@ -97,7 +97,7 @@ class BallastdMetricsTest(DiskCase):
 
     def test_damage_and_lost_disks_show_with_their_repair(self):
         disks = self.paths(3)
-        self.serve(disks, "--replicas", "2")
+        self.serve(disks, "--replicas", "2", "--compression", "off")  # the backlog counts stored bytes
         self.call("ballast", "settings", "--heartbeat-interval", "1s")
         self.store_files(self.client)
         self.assertEqual(Scrape(self.metrics).values("ballast_node_disk_up"), [1, 1, 1])
