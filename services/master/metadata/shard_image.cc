@@ -32,6 +32,13 @@ int RankOf(int kind) {
   return static_cast<int>(std::find(std::begin(kOrder), std::end(kOrder), kind) - kOrder);
 }
 
+bool HasReservedHandle(const mlog::Draft& draft, const std::map<uint64_t, uint64_t>& reserved) {
+  return std::any_of(draft.allocated().begin(), draft.allocated().end(), [&](const mlog::Run& run) {
+    const auto after = reserved.lower_bound(run.first_sequence() + run.count());
+    return after != reserved.begin() && std::prev(after)->second > run.first_sequence();
+  });
+}
+
 bool ImportVersionFacts(const mlog::Object& proto, bool in_history, ObjectFacts& facts) {
   facts.has_version_id = proto.has_version_id();
   facts.in_history = in_history;
@@ -256,6 +263,7 @@ bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
     case mlog::ImageRecord::kDraft:
       return IsIssued(record.draft().draft_id(), shard_.last_draft_) &&
              (record.draft().spare() || shard_.CheckKey(record.draft().key()).ok()) &&
+             !HasReservedHandle(record.draft(), shard_.reserved_) &&
              shard_.drafts_.Import(record.draft(), shard_.allocated_mark_, shard_.chunks_);
     case mlog::ImageRecord::kDoomed:
       return shard_.CheckKey(record.doomed().key()).ok() &&
