@@ -39,7 +39,7 @@ TEST(GrowthTest, OnlyNewValuesWritesAndChunksGrow) {
               ::testing::ElementsAre("put_inline", "begin_write", "allocate_chunks", "begin_upload",
                                      "update_metadata", "reserve_handles", "reserve_draft",
                                      "receive_shard"));
-  EXPECT_EQ(operations->field_count(), 46) << "a new operation: may it grow the state?";
+  EXPECT_EQ(operations->field_count(), 49) << "a new operation: may it grow the state?";
 }
 
 }  // namespace
