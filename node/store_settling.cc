@@ -32,7 +32,9 @@ absl::Status Store::RunStartStep(const WaitObserver& observer,
 
 // They can take longer than the controllers, for example to load much metadata or record new addresses.
 absl::Status Store::AwaitMasters(const StoreOptions& options) {
-  const client::CallControl control{nullptr, client::RetryLimits{.total = kAwaitMajorityStep}};
+  // The usual backoff would add up to a quarter to the time of their replay.
+  const client::RetryLimits limits{.total = kAwaitMajorityStep, .wait_max = absl::Milliseconds(50)};
+  const client::CallControl control{nullptr, limits};
   return AwaitCluster(options.on_waiting, [&] {
     const absl::Status status =
         client_->metadata()
