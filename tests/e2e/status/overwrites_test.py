@@ -107,8 +107,7 @@ class OverwritesTest(StatusCase):
     def test_bundles_that_fill_85_percent_take_overwrites(self):
         s3 = self.start_six_disks(512)
         while not self.objects or self.settled_fullness() < 0.85:
-            # New objects shrink to about half.
-            self.fill(s3, min(0.9, 0.855 + (0.85 - self.fullness()) / 2), SMALL_KIB)
+            self.fill(s3, 0.88, SMALL_KIB)
         print(f"{self.fullness():.1%} full with {sum(size for _, size in self.objects) // MIB} MiB of objects")
         self.assert_takes_overwrites(s3, per_second=float(os.environ.get("BALLAST_OVERWRITES_PER_SECOND", 10)))
 
