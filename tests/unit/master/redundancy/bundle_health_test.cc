@@ -178,9 +178,10 @@ TEST_F(BundleHealthTest, TheReplicasOfANewBundleStayWhileItLacksParity) {
 }
 
 TEST_F(BundleHealthTest, DrainingANewBundleRevokesItsTrims) {
+  for (auto& disk : servers_) disk->supports_views = false;  // so that no new bundle forms
   pieces_ = StoreBundle();
   DrainTheBundle();
-  Pass(2);
+  Pass(10);
   EXPECT_THAT(Readable(pieces_[0]), ::testing::UnorderedElementsAre(1, 2, 3));
 }
 
