@@ -71,8 +71,11 @@ class ClaimRun {
     if (cluster_.profile().stripes) {
       v1::Protection protection;
       protection.set_failures(cluster_.profile().replicas - 1);
-      protection.set_mode(cluster_.profile().bundles ? v1::ERASURE_MODE_COMPACT
-                                                     : v1::ERASURE_MODE_AUTO);
+      protection.set_mode(v1::ERASURE_MODE_AUTO);
+      if (cluster_.profile().bundles) {  // in three zones, the automatic profile is replicas
+        protection.set_mode(v1::ERASURE_MODE_FIXED);
+        ErasureProfile{4, 2}.CopyTo(protection);
+      }
       cluster_.shardctl().SetProtection(protection);
       if (!cluster_.profile().bundles) return;
       // Chunks of unequal lengths are bundled when writes pause.
