@@ -104,6 +104,7 @@ bool RemoveRefusedLimits(const absl::Status& refusal, api::ReceiveSettingsReques
   for (api::BucketSettings& bucket : *page.mutable_buckets()) {
     nlohmann::json others = ParseJson(bucket.others()).value_or(nlohmann::json::object());
     removed |= others.erase("requests_per_second") + others.erase("bytes_per_second") > 0;
+    removed |= others.erase("compression") > 0;  // such a destination lacks it too
     bucket.set_others(others.dump());
     if (others.empty()) bucket.clear_others();
   }

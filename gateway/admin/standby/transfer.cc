@@ -178,7 +178,8 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
     page.mutable_left_out()->Add(left_out.begin(), left_out.end());
     auto posted = Post(store, page);
     if (RemoveRefusedLimits(posted.status(), page)) {
-      constexpr char kWarning[] = "rate limits are left out: upgrade the destination";
+      constexpr char kWarning[] =
+          "compression and rate limits are left out: upgrade the destination";
       if (!absl::c_linear_search(result.warnings, kWarning)) result.warnings.emplace_back(kWarning);
       posted = Post(store, page);
     }
