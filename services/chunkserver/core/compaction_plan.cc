@@ -29,10 +29,10 @@ bool HasGarbage(const ContainerUsage& container, const CompactionLimits& limits,
          (!container.active || std::max<uint64_t>(parts, 32) * garbage >= limits.container_bytes);
 }
 
-uint64_t GarbageParts(const CompactionLimits& limits, uint64_t bytes, uint64_t garbage_bytes) {
-  if (limits.short_of_space || (limits.idle && limits.crowded) || 6 * garbage_bytes > bytes) {
-    return 32;
-  }
+// Undo can keep a busy disk short of space for good, and at 1/32 each freed byte costs 31 copied ones.
+uint64_t GarbageParts(const CompactionLimits& limits) {
+  if (limits.short_of_space) return limits.has_headroom && !limits.idle ? 8 : 32;
+  if (limits.idle && limits.crowded) return 32;
   return limits.idle || limits.crowded ? 8 : 2;
 }
 
@@ -66,7 +66,7 @@ std::optional<ContainerUsage> PlanCompaction(absl::Span<const ContainerUsage> co
     total_bytes += container.file_bytes;
     total_garbage_bytes += garbage;
   }
-  const uint64_t parts = GarbageParts(limits, total_bytes, total_garbage_bytes);
+  const uint64_t parts = 6 * total_garbage_bytes > total_bytes ? 32 : GarbageParts(limits);
   const bool uses_credit = limits.idle && 512 * total_garbage_bytes > total_bytes;
   std::optional<ContainerUsage> worst;
   std::optional<ContainerUsage> unindexed;
@@ -89,7 +89,7 @@ uint64_t CompactingBytes(absl::Span<const ContainerUsage> containers,
   uint64_t bytes = 0;
   for (const ContainerUsage& container : containers) {
     if (!container.postponed && FitsIntoRoom(container, limits) &&
-        HasGarbage(container, limits, 32)) {
+        HasGarbage(container, limits, GarbageParts(limits))) {
       bytes += GarbageBytes(container);
     }
   }

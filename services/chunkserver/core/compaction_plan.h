@@ -33,6 +33,7 @@ struct CompactionLimits {
   bool idle = false;          // see CompactionCredit
   uint64_t credit_bytes = 0;  // likewise
   bool ample_space = false;   // the disk is unlikely to fill before the reserve can grow
+  bool has_headroom = false;  // writes can go on for a while, even if space is short
 };
 
 // Bounds the write amplification of an idle disk: each deleted byte pays for copying kCopiedPerDeleted.
@@ -62,7 +63,7 @@ class CompactionCredit {
 //  2. the one with the largest share of garbage, if that is at least
 //       1/2;
 //       1/8 on a disk that is idle or crowded;
-//       1/32 on one that is both, is short of space, or has more than 1/6 of garbage in all;
+//       1/32 on one that is both, is short of space without headroom, or has more than 1/6 of garbage in all;
 //       1/256 on an idle one with more than 1/512 of garbage in all, if the credit covers its chunks;
 //  3. one that is neither active nor indexed, because it has to be scanned after every start; but not a
 //     large one, which costs more to copy than to scan.

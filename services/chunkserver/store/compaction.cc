@@ -70,7 +70,10 @@ absl::Status Compaction::ChooseContainer(SteadyTime now) {
       .crowded = available < usage.chunk_bytes / 4,
       .idle = credit_.idle(),
       .credit_bytes = credit_.bytes(),
-      .ample_space = available >= kAmpleBytesMin};
+      .ample_space = available >= kAmpleBytesMin,
+      .has_headroom =
+          available >= std::clamp<uint64_t>(usage.chunk_bytes / 48, options.packing.container_bytes,
+                                            kUrgentBytesMax)};
   short_of_space_ = limits.short_of_space;
   urgent_ =
       available < std::clamp(usage.chunk_bytes / 32, 2 * limits.container_bytes, kUrgentBytesMax);

@@ -135,6 +135,17 @@ uint32_t Chosen(const std::vector<ContainerUsage>& containers, bool short_of_spa
       .number;
 }
 
+TEST(CompactionPlanTest, ABusyDiskWithHeadroomWaitsForAnEighthOfGarbage) {
+  CompactionLimits limits{MiB(8), GiB(1), /*short_of_space=*/true};
+  limits.has_headroom = true;
+  EXPECT_FALSE(PlanCompaction({Sealed(1, 92)}, limits).has_value());
+  EXPECT_EQ(CompactingBytes({Sealed(1, 92)}, limits), 0u);
+  EXPECT_TRUE(PlanCompaction({Sealed(1, 86)}, limits).has_value());
+  limits.idle = true;
+  EXPECT_TRUE(PlanCompaction({Sealed(1, 92)}, limits).has_value());
+  EXPECT_GT(CompactingBytes({Sealed(1, 92)}, limits), 0u);
+}
+
 TEST(CompactionPlanTest, ChoosesTheMostGarbageOnceItIsWorthCopying) {
   EXPECT_EQ(Chosen({Sealed(1, 99), Sealed(2, 75)}), 0u);
   EXPECT_EQ(Chosen({Sealed(1, 99), Sealed(2, 75)}, /*short_of_space=*/true), 2u);
