@@ -100,7 +100,7 @@ std::string DataLines(const Store& store) {
         &text, "default      ",
         profile.coded() ? absl::StrCat(profile.ToString(), " erasure coding, and ") : "",
         Counted(store.replicas(), "copy", "copies"),
-        profile.coded() ? " of small objects, on " : " of each object, on ",
+        profile.coded() ? " of new small objects, on " : " of each object, on ",
         Counted(store.disks(), "disk", "disks"),
         store.replicas() == 1 ? ": what a disk holds is lost with it" : "", "\n");
   }
