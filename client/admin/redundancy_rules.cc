@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
@@ -110,7 +111,7 @@ class Assessment {
   Redundancy Run(const GroupCopies& copies, const Groups& groups) && {
     all_readable_ = AreAllReadable(status_, copies);
     AssessSilentNodes();
-    AssessObjects(copies);
+    AssessObjects(copies, groups);
     const NewObjects new_objects = PredictNewObjects(status_, disks_, groups);
     AssessNewObjects(new_objects);
     AssessMetadata();
@@ -255,7 +256,7 @@ class Assessment {
     return losses;
   }
 
-  void AssessObjects(const GroupCopies& copies) {
+  void AssessObjects(const GroupCopies& copies, const Groups& groups) {
     if (status_.members.empty()) Unknown("no group of masters is known");
     uint64_t shards = 0;
     for (const absl::Span<const MemberStatus> members : ByGroup(status_.members)) {
@@ -292,10 +293,16 @@ class Assessment {
       Unknown(waiting.empty() ? UncountedText() : waiting);
     }
     if (const uint64_t count = result_.objects_unavailable; count > 0) {
+      const bool searching = absl::c_any_of(groups, [](const auto& group) {
+        return absl::StrContains(group.maintenance.repair().quarantined(), "searching for parity");
+      });
       Summarize(MakeFinding(
           Finding::CODE_OBJECTS_UNREADABLE, Finding::SEVERITY_CRITICAL, {},
           Quantity(count, "object has", "objects have") + " no readable copy",
-          {"bring back missing disks and machines; to list the objects", "ballast fsck"}));
+          searching ? Remedy{"wait, and delete nothing: the store is still searching for parity "
+                             "that may recover them"}
+                    : Remedy{"bring back missing disks and machines; to list the objects",
+                             "ballast fsck"}));
     }
     if (const uint64_t count = result_.objects_with_one_copy; count > 0) {
       details_.push_back(Quantity(count, "object has", "objects have") + " one copy");

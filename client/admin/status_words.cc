@@ -117,6 +117,10 @@ CopyState StateOfCopy(const std::string& standing) {
 
 absl::Status ExplainRefusedPurge(const absl::Status& status) {
   if (ReasonOf(status) != v1::REASON_UNSAFE_CHANGE) return status;
+  if (absl::StrContains(status.message(), "searching for parity")) {
+    return MakeError(v1::REASON_UNSAFE_CHANGE,
+                     absl::StrCat("the purge was refused: ", status.message()));
+  }
   return MakeError(v1::REASON_UNSAFE_CHANGE,
                    absl::StrCat("the purge was refused: ", status.message(),
                                 "; 'ballast fsck' lists the objects that cannot be read: bring "

@@ -193,7 +193,8 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
   if (report.newer_chunks > 0) {
     absl::StrAppend(
         &text, Counted(report.newer_chunks, "chunk"),
-        " written after the backup will stay in quarantine until 'ballast fsck --purge all'\n");
+        " written after the backup will be quarantined; after the start, the store adopts the "
+        "parity and fragments it needs, and the rest stays until 'ballast fsck --purge all'\n");
   }
   return text + LostText(report.header) + MissingObjectsAndRecordsText(report, options);
 }

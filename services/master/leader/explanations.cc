@@ -319,6 +319,18 @@ absl::StatusOr<v1::ChunkExplanation> MaintenanceReport::ExplainChunk(ChunkHandle
         bundle.layout.profile.ToString(), " bundle ", bundle.chunk.ToString(), ", which has ",
         bundle.Fragments([](const ReplicaStatus& r) { return r.at_hand() && !r.missing; }), " of ",
         bundle.layout.profile.fragments(), " pieces"));
+    for (uint32_t i = 0; i < bundle.layout.profile.fragments(); ++i) {
+      const std::optional<ChunkStatus> piece = leader_.fleet.FindChunk(bundle.HandleOf(i));
+      if (!piece.has_value() || piece->handle == handle) continue;
+      std::string places;
+      for (const ReplicaStatus& replica : piece->replicas) {
+        if (!replica.at_hand() || replica.missing) continue;
+        absl::StrAppend(&places, places.empty() ? "on " : ", ", NameOf(replica.server));
+      }
+      if (places.empty()) places = "unavailable";
+      explanation.add_history(absl::StrCat("now: ", i < bundle.layout.profile.data ? "member " : "parity ",
+                                           piece->handle.ToString(), " is ", places));
+    }
   } else if (chunk->stripe.has_value()) {
     const StripeStatus& stripe = *chunk->stripe;
     explanation.set_standing(

@@ -344,8 +344,16 @@ absl::Status Fsck::PurgeQuarantined(ChunkHandle handle, absl::string_view server
                      "it is not quarantined: the metadata accounts for this handle");
   }
   if (leader_.adoption.MayBeNeeded(handle.shard(), facts->length_bytes)) {
+    for (const ShardId shard : leader_.catalog().owned_shards()) {
+      if (!leader_.parity_adoption.Awaits(shard)) continue;
+      // Clients match "searching for parity".
+      return MakeError(v1::REASON_UNSAFE_CHANGE,
+                       "the store is still searching for parity, which may recover objects that "
+                       "seem lost; delete nothing, wait, and try again");
+    }
     return MakeError(v1::REASON_UNSAFE_CHANGE,
-                     "it may hold data of an object that cannot be read now; start all disks, and "
+                     "it may hold data of an object that cannot be read now; start all disks, "
+                     "wait some minutes while the store recovers what it can from them, and only "
                      "then restore or delete the objects that 'ballast fsck' reports as lost");
   }
   leader_.commands.Delete(server, handle, facts->length_bytes, v1::Command::Delete::CAUSE_PURGE);

@@ -96,7 +96,7 @@ v1::RepairState MaintenanceReport::Repair() {
   }
   std::map<std::string, uint64_t, std::less<>> reasons;
   for (const auto& [handle, blocked] : repair.blocked()) {
-    ++reasons[blocked.why];
+    if (leader_.machine().HasChunk(handle)) ++reasons[blocked.why];
   }
   for (const auto& [why, count] : reasons) {
     state.add_blocked(absl::StrCat(count, count == 1 ? " chunk: " : " chunks: ", why));
@@ -122,12 +122,17 @@ std::string MaintenanceReport::Quarantined() {
   const bool was_old = absl::c_any_of(leader_.catalog().owned_shards(), [&](ShardId shard) {
     return leader_.catalog().marks(shard).quarantined_below > 0;
   });
+  // Clients match "searching for parity".
+  const bool searching = absl::c_any_of(leader_.catalog().owned_shards(), [&](ShardId shard) {
+    return leader_.parity_adoption.Awaits(shard);
+  });
   return replicas == 0 || !was_old
              ? ""
              : absl::StrCat(
                    "older metadata was restored: ", replicas,
                    " replicas that it cannot account for are kept so that no chunk is lost "
-                   "('ballast fsck' names them)");
+                   "('ballast fsck' names them)",
+                   searching ? "; the store is still searching for parity among them" : "");
 }
 
 // --- drains --------------------------------------------------------------------------------------

@@ -49,6 +49,9 @@ class BundlesTest(ErasureCase):
 
     def test_deletes_and_changes_of_protection_regroup_the_members(self):
         self.create_with_bundles()
+        explanation = self.ballast("explain", f"{BUCKET}/{next(iter(self.objects))}")
+        self.assertIn("in 1 chunk, bundled", explanation)
+        self.assertEqual((explanation.count("now: member "), explanation.count("now: parity ")), (3, 2))
         self.delete(list(self.objects)[:6])
         self.await_pieces(4 + 6)
         self.ballast("protection", "--erasure", "off")
@@ -66,6 +69,7 @@ class BundlesTest(ErasureCase):
         self.ballast("drain", str(self.disks[5]))
         poll_until(lambda: not replicas(self.disks[5] / "chunkserver"), 60, "the disk is empty")
         self.await_clean_fsck()
+        self.assertNotIn("this group has no such chunk", self.ballast("status"))
         self.take_away(*self.disks[3:5])
         self.assert_objects()
 

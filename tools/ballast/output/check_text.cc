@@ -73,9 +73,15 @@ std::string ExplanationText(const v1::ExplainResponse& explanation, const Server
     const bool coded = absl::c_any_of(explanation.chunks(), [](const v1::ChunkExplanation& chunk) {
       return chunk.parity_fragments() > 0;
     });
+    const bool bundled =
+        !explanation.chunks().empty() &&
+        absl::c_all_of(explanation.chunks(), [](const v1::ChunkExplanation& chunk) {
+          return absl::StartsWith(chunk.standing(), "member of ");
+        });
     const std::string wanted =
-        coded ? "erasure-coded"
-              : Quantity(object.wanted_replicas(), "replica wanted", "replicas wanted");
+        coded     ? "erasure-coded"
+        : bundled ? "bundled"
+                  : Quantity(object.wanted_replicas(), "replica wanted", "replicas wanted");
     absl::StrAppend(
         &text, PrintableKey(object.key()), ": generation ", object.generation(), ", ",
         FormatBytes(object.size_bytes()),

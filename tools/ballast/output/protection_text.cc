@@ -50,6 +50,9 @@ std::string ProtectionText(const ProtectionStatus& status) {
                     FormatBytes(usage.bytes()), " in ", usage.chunks(),
                     usage.chunks() == 1 ? " chunk\n" : " chunks\n");
   }
+  if (!status.state.layouts().empty()) {
+    text += "these totals omit chunks under 1 MiB, whether bundled or replicated\n";
+  }
   const std::string conversion = ConversionText(status.state);
   if (!conversion.empty()) {
     absl::StrAppend(&text, conversion, "\n");
