@@ -6,6 +6,7 @@ add_subdirectory(same_answers)
 
 ballast_test(s3_rules_test LABEL integration
   ALONE
+    bucket_creation_test.cc
     bucket_pages_test.cc
     bucket_settings_test.cc
     failing_items_test.cc
