@@ -49,7 +49,7 @@ def measure(machine: Machine, size: int, arguments: argparse.Namespace) -> dict[
 
 
 def space(arguments: argparse.Namespace) -> Rows:
-    rows = []
+    rows: Rows = []
     for kib in arguments.kib or (16, 100, 900):
         with new_machines(arguments, "a", disks=6) as (machine,):
             machine.start(env=FOUNDER)
