@@ -20,7 +20,7 @@ import level7_records
 import level8_records
 import level9_records
 import level12_records
-from cluster_case import FULL, poll_until
+from cluster_case import FULL, full_only, poll_until
 from disk_case import garble
 from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, content_of, fixture_addresses
 from make_fixture import UPDATED_KEYS
@@ -97,6 +97,7 @@ class FixturesTest(unittest.TestCase):
     def test_a0fa220_ballastd(self):
         self.check("a0fa220-ballastd")
 
+    @full_only
     def test_format3_ballastd(self):
         self.check("format3-ballastd")
 
@@ -114,6 +115,7 @@ class FixturesTest(unittest.TestCase):
                          [False, True, True])
         store.ballast("credentials", "--out", store.path("issued"))  # the authority's key still opens
 
+    @full_only
     def test_level3_versions(self):
         store = self.check("level3-versions")
         for name in level3_records.NAMES:
@@ -160,6 +162,7 @@ class FixturesTest(unittest.TestCase):
     def test_level6_events(self):
         level6_records.check(self, self.check("level6-events"))
 
+    @full_only
     def test_level7_imports(self):
         store = self.check("level7-imports")
         for name in level7_records.NAMES:
@@ -171,6 +174,7 @@ class FixturesTest(unittest.TestCase):
             self.assertGreaterEqual(store.query("stat", f"{name}/k")["generation"], 1 << 32)
             level7_records.check(self, store, name)
 
+    @full_only
     def test_level8_labels(self):
         level8_records.check(self, self.check("level8-labels"))
 
@@ -181,6 +185,7 @@ class FixturesTest(unittest.TestCase):
         self.assertEqual(level8_records.restore(store)["missing_objects"], [])
         level8_records.check(self, store)
 
+    @full_only
     def test_level8_index(self) -> None:
         index_records.check(self, self.check("level8-index"))
 
@@ -246,7 +251,7 @@ class FixturesTest(unittest.TestCase):
         store.unpack("level13-bundles")
         bundle_records.check_restore(self, store, backup)
 
-    @unittest.skipUnless(FULL, "only with --full")
+    @full_only
     def test_a_backup_from_before_the_bundles_survives_two_lost_disks(self) -> None:
         self.restore_bundles(bundle_records.BACKUPS[0])
 
