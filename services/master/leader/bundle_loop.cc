@@ -308,9 +308,10 @@ void BundleLoop::OnEnded(const BundleFormer::Outcome& outcome) {
   failure_pause_ = std::clamp(failure_pause_ * 2, interval() / 32,
                               interval() * (is_fault ? kFailurePauseIntervalsMax : 1));
   paused_until_ = now + failure_pause_;
-  if (is_fault)
+  if (is_fault) {
     LogWarning("master.bundling_failed",
                {{"chunk", members.front().ToString()}, {"error", last_error_}});
+  }
 }
 
 void BundleLoop::Release(ChunkHandle member, SteadyTime since) {
