@@ -118,6 +118,10 @@ void MasterService::RunPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer,
   });
 }
 
+void MasterService::CountLoad(uint64_t weight) {
+  if (weight > 0 && member_.leader() != nullptr) leader().bundles.OnClientRequest(weight);
+}
+
 void MasterService::FailRead(UnaryAnswer answer, const absl::Status& status) {
   if (!absl::IsDataLoss(status) || !on_damage_) return answer.Finish(status);
   member_.executor().Post([this, status, answer = std::move(answer)]() mutable {
@@ -198,14 +202,22 @@ grpc::ServerUnaryReactor* MasterService::Batch(Context* context, const v1::Batch
       [this, request, response, commands = std::move(commands)](UnaryAnswer answer) mutable {
         std::vector<Prefetch> plan;
         PlanPrefetch(machine_, *request, plan);
-        for (const mlog::Command& command : commands) PlanPrefetch(machine_, command, plan);
+        uint64_t weight = 0;  // a read has an empty command
+        for (const mlog::Command& command : commands) {
+          PlanPrefetch(machine_, command, plan);
+          weight += RequestWeight(command);
+        }
+        CountLoad(weight);
         AfterPrefetch(
             std::move(plan), std::move(answer),
             [this, request, response, commands = std::move(commands)](UnaryAnswer loaded) mutable {
               const auto spares = [this] { return member_.leader() ? &leader().spares : nullptr; };
               RunBatch({&machine_, &view_, &proposer_, spares}, *request, std::move(commands),
-                       *response,
-                       [loaded = std::move(loaded)]() mutable { loaded.Finish(absl::OkStatus()); });
+                       *response, [this, response, loaded = std::move(loaded)]() mutable {
+                         for (const auto& outcome : response->outcomes())
+                           CountLoad(RequestWeight(outcome.get_object()) - 1);
+                         loaded.Finish(absl::OkStatus());
+                       });
             });
       });
 }
@@ -219,7 +231,10 @@ grpc::ServerUnaryReactor* MasterService::StatObject(Context* context,
   checked.Update(CheckMayRead(*context, request->key()));
   return ReadKeyAsLeader(
       context, checked, [this, request](auto& plan) { PlanReadPrefetch(machine_, *request, plan); },
-      [this, request, response] { return ReadInfo(machine_, *request, *response); });
+      [this, request, response] {
+        CountLoad(IsReservedKey(request->key()) ? 0 : 1);
+        return ReadInfo(machine_, *request, *response);
+      });
 }
 
 grpc::ServerUnaryReactor* MasterService::GetObject(Context* context,
@@ -229,7 +244,11 @@ grpc::ServerUnaryReactor* MasterService::GetObject(Context* context,
   checked.Update(CheckMayRead(*context, request->key()));
   return ReadKeyAsLeader(
       context, checked, [this, request](auto& plan) { PlanReadPrefetch(machine_, *request, plan); },
-      [this, request, response] { return ReadObject(machine_, view_, *request, *response); });
+      [this, request, response] {
+        absl::Status read = ReadObject(machine_, view_, *request, *response);
+        CountLoad(IsReservedKey(request->key()) ? 0 : RequestWeight(*response));
+        return read;
+      });
 }
 
 grpc::ServerUnaryReactor* MasterService::GetChunks(Context* context,
@@ -250,6 +269,7 @@ grpc::ServerUnaryReactor* MasterService::ListObjects(Context* context,
   checked.Update(CheckMayRead(*context, request->prefix()));
   const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
   return AsLeader(context, checked, [this, request, response, hidden](UnaryAnswer answer) {
+    CountLoad(ListingWeight(request->prefix()));
     ScanBehindBarrier(std::move(answer), [=, this] {
       if (request->has_as_of()) return PlanListAsOf(machine_, *request, *response);
       Prefetch work = run_read_ ? PlanList(machine_, *request, *response, hidden) : nullptr;

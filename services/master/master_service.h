@@ -197,6 +197,8 @@ class MasterService final : public v1::Master::CallbackService {
   void AfterPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer, Work work);
   void RunPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer,
                    absl::AnyInvocable<void(UnaryAnswer)> work);
+  // Background work yields to this load.
+  void CountLoad(uint64_t weight);
   // From any thread.
   void FailRead(UnaryAnswer answer, const absl::Status& status);
   // Proposes make_command() for a shard that is served here; answers with fill(result) once it was

@@ -9,6 +9,7 @@
 #include "services/master/leader/prefetch_plan.h"
 #include "services/master/leader/replica_check.h"
 #include "services/master/leader/write_replies.h"
+#include "services/master/maintenance/request_weight.h"
 #include "services/master/master_service.h"
 
 // The ways a call of MasterService goes, for the files that hold its methods.
@@ -96,6 +97,7 @@ void MasterService::Propose(mlog::Command command, UnaryAnswer answer, Fill fill
     answer.Finish(there);
     return;
   }
+  CountLoad(RequestWeight(command));
   if (member_.leader() != nullptr) leader().spares.OnProposing(command);
   proposer_.Propose(std::move(command), [this, answer = std::move(answer), fill = std::move(fill)](
                                             absl::StatusOr<mlog::Result> result) mutable {

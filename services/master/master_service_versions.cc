@@ -30,6 +30,7 @@ grpc::ServerUnaryReactor* MasterService::ListVersions(Context* context,
     });
   };
   return AsLeader(context, checked, [this, request, list](UnaryAnswer answer) {
+    CountLoad(ListingWeight(request->prefix()));
     std::vector<Prefetch> plan;
     if (!request->start_after().empty()) machine_.PlanPrefetch(request->start_after(), 0, plan);
     AfterPrefetch(std::move(plan), std::move(answer), list);

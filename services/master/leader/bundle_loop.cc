@@ -78,7 +78,6 @@ void BundleLoop::OnObjectChanged(ShardId shard, absl::string_view key, Generatio
   if (!enabled()) return;
   finder_.NoteObject(shard, key, generation);
   const SteadyTime now = leader_.Now();
-  pace_.OnRequests(1, now + kClientsGoneAfter);
   commits_.Extend(interval() * (kQuietIntervals + 1), now);
 }
 
@@ -87,6 +86,10 @@ void BundleLoop::OnBundleChanged(ShardId shard, const Bundle& bundle) {
   if (bundle.dead_mask != 0 && !bundle.draining)
     deaths_.Extend(interval() * kDeathIntervals, leader_.Now());
   if (enabled()) finder_.NoteBundle(shard, bundle);
+}
+
+void BundleLoop::OnClientRequest(uint64_t weight) {
+  pace_.OnRequests(weight, leader_.Now() + kClientsGoneAfter);
 }
 
 void BundleLoop::OnClientReads(uint64_t count) {

@@ -34,6 +34,7 @@ class BundleLoop {
   void Rescan(ShardId shard);
   void OnObjectChanged(ShardId shard, absl::string_view key, Generation generation);
   void OnBundleChanged(ShardId shard, const Bundle& bundle);
+  void OnClientRequest(uint64_t weight);  // request_weight.h
   void OnClientReads(uint64_t count);
   void OnCommandResult(ServerIndex server, uint64_t command_id, const absl::Status& status);
   void OnSessionEnded(ServerIndex server) { former_.OnSessionEnded(server); }

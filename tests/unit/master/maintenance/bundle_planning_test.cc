@@ -10,6 +10,7 @@
 #include "services/master/maintenance/bundle_drain_queue.h"
 #include "services/master/maintenance/bundle_grouping.h"
 #include "services/master/maintenance/bundle_pace.h"
+#include "services/master/maintenance/request_weight.h"
 #include "tests/support/placement_model.h"
 
 namespace ballast::master {
@@ -69,6 +70,20 @@ TEST(BundlePaceTest, YieldsInProportionToTheLoadUnlessClientsNeedTheSpace) {
   EXPECT_GT(working_steps(200, 1), 300);
   EXPECT_EQ(working_steps(2000, 0), 1000);
   EXPECT_EQ(working_steps(0, 1), 1000);
+}
+
+TEST(BundlePaceTest, CountsDeletesListingsAndTheBytesOfTransfersAsLoad) {
+  mlog::Command command;
+  command.mutable_delete_object();
+  EXPECT_EQ(RequestWeight(command), 1u);
+  command.mutable_seal_chunks()->add_chunks()->set_length_bytes(MiB(8));
+  EXPECT_EQ(RequestWeight(command), 65u);
+  v1::GetObjectResponse read;
+  EXPECT_EQ(RequestWeight(read), 1u);
+  read.mutable_object()->set_size_bytes(GiB(100));
+  EXPECT_EQ(RequestWeight(read), 257u);
+  EXPECT_GT(ListingWeight("photos/"), 1u);
+  EXPECT_EQ(ListingWeight(kReservedPrefix), 0u);
 }
 
 std::vector<PlacementCandidate> DisksForBundles(uint32_t count, uint32_t machines) {
