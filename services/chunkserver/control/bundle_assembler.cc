@@ -62,8 +62,11 @@ absl::StatusOr<std::vector<uint32_t>> BundleAssembler::ChooseInputs() {
     return MakeError(v1::REASON_CHECKSUM_MISMATCH,
                      "the bundle's parity does not match its members");
   }
+  // New parity and checks are obsolete once a piece has been deleted.
+  const bool obsolete = (options_.recomputes_parity || options_.checks_parity) &&
+                        ReasonOf(last_failure_) == v1::REASON_CHUNK_NOT_FOUND;
   return MakeError(
-      v1::REASON_CHUNK_UNAVAILABLE,
+      obsolete ? v1::REASON_CHUNK_NOT_FOUND : v1::REASON_CHUNK_UNAVAILABLE,
       absl::StrCat("fewer than ", bundle_.data_fragments(), " pieces of the bundle can be read",
                    last_failure_.ok() ? "" : ": ", last_failure_.message()));
 }

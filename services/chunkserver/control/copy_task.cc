@@ -478,8 +478,10 @@ void CopyTask::End() {
     Log(is_routine ? LogLevel::kDebug : LogLevel::kInfo,
         "chunk_copier.copied", {{"chunk", order_.handle.ToString()}, {"bytes", result_.bytes}});
   } else {
-    LogWarning("chunk_copier.failed", {{"chunk", order_.handle.ToString()},
-                                       {"error", std::string(result_.status.message())}});
+    // A member may be deleted while its bundle forms. A replica that is lost is reported by its server.
+    const bool is_routine = (IsBundlePiece(order_) || order_.uses_reserve) && plan_.NoSourceHasChunk();
+    Log(is_routine ? LogLevel::kDebug : LogLevel::kWarning, "chunk_copier.failed",
+        {{"chunk", order_.handle.ToString()}, {"error", result_.status.message()}});
   }
   ChunkCopier::OnDone on_done = std::move(on_done_);
   on_done(result_);

@@ -29,6 +29,13 @@ void SourcePlan::OnFailed(const Failure& failure) {
   failures_.push_back(failure.status);
 }
 
+bool SourcePlan::NoSourceHasChunk() const {
+  return !Next().has_value() &&
+         std::all_of(failures_.begin(), failures_.end(), [](const absl::Status& status) {
+           return ReasonOf(status) == v1::REASON_CHUNK_NOT_FOUND;
+         });
+}
+
 absl::Status SourcePlan::GiveUp(size_t text_bytes_max) const {
   // Each source has its share, so that the last one is told of, too.
   const size_t share = text_bytes_max / std::max<size_t>(failures_.size(), 1);

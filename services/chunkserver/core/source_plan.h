@@ -37,6 +37,8 @@ class SourcePlan {
 
   // UNAVAILABLE / COPY_FAILED: which source failed why, within `text_bytes_max`.
   absl::Status GiveUp(size_t text_bytes_max) const;
+  // Whether every source has answered that it does not have the chunk.
+  bool NoSourceHasChunk() const;
 
  private:
   const std::vector<std::string> names_;

@@ -4,6 +4,8 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/log.h"
+#include "common/types/error.h"
 #include "services/chunkserver/control/bundle_assembler.h"
 #include "services/chunkserver/control/content_reader.h"
 #include "tests/support/coded_chunk.h"
@@ -195,6 +197,24 @@ TEST_F(BundleTest, NewParityIsComputedOnlyFromIntactMembers) {
   Holder(2).data[7] ^= 1;
   EXPECT_EQ(Execute(Derive(5, true)).reason(), uint32_t{v1::REASON_COPY_FAILED});
   EXPECT_FALSE(store_->Stat(HandleOf(5)).ok());
+}
+
+TEST_F(BundleTest, AMemberThatIsDeletedWhileItsBundleFormsCausesNoWarning) {
+  const auto warns = [&](const v1::Command& command) {
+    ::testing::internal::CaptureStderr();
+    EXPECT_EQ(Execute(command).reason(), uint32_t{v1::REASON_COPY_FAILED});
+    return ::testing::internal::GetCapturedStderr().find("W chunk_copier.failed") !=
+           std::string::npos;
+  };
+  SetLogLevel(LogLevel::kInfo);
+  FormWithout(0b110000);
+  Holder(2).messages_max = 0;
+  Holder(2).end = MakeError(v1::REASON_CHUNK_NOT_FOUND, "deleted");
+  EXPECT_FALSE(warns(Derive(5, true)));
+  EXPECT_FALSE(warns(Derive(5, false, true)));
+  EXPECT_TRUE(warns(Derive(5))) << "a rebuild";
+  Holder(2).end = absl::UnavailableError("connection refused");
+  EXPECT_TRUE(warns(Derive(5, true)));
 }
 
 TEST_F(BundleTest, ARebuildAvoidsWrongParityAndStoresNoWrongResult) {
