@@ -272,6 +272,7 @@ v1::Heartbeat Heartbeater::MakeHeartbeat() {
   heartbeat.set_supports_stripes(true);
   heartbeat.set_supports_views(true);
   heartbeat.set_available_bytes(AvailableIn(usage));
+  // From 4/5 full on, and including what a busy disk leaves for later: see CompactingBytes.
   heartbeat.set_compacting_bytes(store_.compacting_bytes());
   least_reported_bytes_ = std::min(least_reported_bytes_, heartbeat.available_bytes());
   if (usage.capacity_bytes > 0) {

@@ -2,12 +2,16 @@
 #include "services/chunkserver/core/compaction_plan.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "services/chunkserver/core/container_format.h"
 
 namespace ballast::chunkserver {
 namespace {
 
+// A container takes at most this part of the disk, so that compacting it takes little from writers.
+constexpr uint64_t kContainersPerDiskMin = 256;
+constexpr uint64_t kSealedBytesMin = MiB(2);  // of which the prefix is 1 %
 // The copies may fill one container and begin another.
 constexpr uint64_t kCopyOverheadBytes = 2 * kContainerPrefixBytes;
 constexpr absl::Duration kIdleWindow = absl::Seconds(3);
@@ -36,7 +40,43 @@ uint64_t GarbageParts(const CompactionLimits& limits) {
   return limits.idle || limits.crowded ? 8 : 2;
 }
 
+bool IsEmptied(const ContainerUsage& container) {
+  return !container.postponed && container.live_bytes == 0 &&
+         (!container.active || GarbageBytes(container) > 0);
+}
+
+std::vector<ContainerUsage> WorthCompacting(absl::Span<const ContainerUsage> containers,
+                                            const CompactionLimits& limits) {
+  uint64_t total_bytes = 0;
+  uint64_t total_garbage_bytes = 0;
+  for (const ContainerUsage& container : containers) {
+    if (container.postponed) continue;
+    total_bytes += container.file_bytes;
+    total_garbage_bytes += GarbageBytes(container);
+  }
+  const bool uses_credit = limits.idle && 512 * total_garbage_bytes > total_bytes;
+  const auto parts = [&](const ContainerUsage& container) -> uint64_t {
+    if (uses_credit && container.live_bytes <= limits.credit_bytes) return 256;
+    if (6 * total_garbage_bytes > total_bytes) return 32;
+    return container.active && !limits.idle && limits.has_headroom ? 2 : GarbageParts(limits);
+  };
+  std::vector<ContainerUsage> worth;
+  for (const ContainerUsage& container : containers) {
+    if (IsEmptied(container) || (!container.postponed && FitsIntoRoom(container, limits) &&
+                                 HasGarbage(container, limits, parts(container)))) {
+      worth.push_back(container);
+    }
+  }
+  return worth;
+}
+
 }  // namespace
+
+uint64_t PlanContainerBytes(uint64_t capacity_bytes, uint64_t container_bytes, bool large) {
+  return std::clamp<uint64_t>(
+      capacity_bytes / kContainersPerDiskMin, std::min(container_bytes, kSealedBytesMin),
+      container_bytes * (large ? kLargeContainerBytesMax / kContainerBytesMax : 1));
+}
 
 uint64_t LiveBytes(uint64_t length_bytes) {
   return NextRecordOffset(RecordBytes(length_bytes), length_bytes) + kIndexEntryBytes;
@@ -57,26 +97,16 @@ void CompactionCredit::Spend(uint64_t copied_bytes) { bytes_ -= std::min(bytes_,
 
 std::optional<ContainerUsage> PlanCompaction(absl::Span<const ContainerUsage> containers,
                                              const CompactionLimits& limits) {
-  uint64_t total_bytes = 0;
-  uint64_t total_garbage_bytes = 0;
-  for (const ContainerUsage& container : containers) {
-    const uint64_t garbage = GarbageBytes(container);
-    if (container.postponed) continue;
-    if (container.live_bytes == 0 && (!container.active || garbage > 0)) return container;
-    total_bytes += container.file_bytes;
-    total_garbage_bytes += garbage;
-  }
-  const uint64_t parts = 6 * total_garbage_bytes > total_bytes ? 32 : GarbageParts(limits);
-  const bool uses_credit = limits.idle && 512 * total_garbage_bytes > total_bytes;
-  std::optional<ContainerUsage> worst;
   std::optional<ContainerUsage> unindexed;
   for (const ContainerUsage& container : containers) {
+    if (IsEmptied(container)) return container;
     if (container.postponed || !FitsIntoRoom(container, limits)) continue;
     if (!container.active && !container.indexed && !container.large) unindexed = container;
-    const bool covered = uses_credit && container.live_bytes <= limits.credit_bytes;
-    if (HasGarbage(container, limits, covered ? 256 : parts) &&
-        (!worst.has_value() || GarbageBytes(container) * worst->file_bytes >
-                                   GarbageBytes(*worst) * container.file_bytes)) {
+  }
+  std::optional<ContainerUsage> worst;
+  for (const ContainerUsage& container : WorthCompacting(containers, limits)) {
+    if (!worst.has_value() ||
+        GarbageBytes(container) * worst->file_bytes > GarbageBytes(*worst) * container.file_bytes) {
       worst = container;
     }
   }
@@ -85,13 +115,12 @@ std::optional<ContainerUsage> PlanCompaction(absl::Span<const ContainerUsage> co
 
 uint64_t CompactingBytes(absl::Span<const ContainerUsage> containers,
                          const CompactionLimits& limits) {
-  if (!limits.short_of_space) return 0;
+  if (!limits.short_of_space && !limits.crowded) return 0;
+  CompactionLimits when_idle = limits;
+  when_idle.idle = true;
   uint64_t bytes = 0;
-  for (const ContainerUsage& container : containers) {
-    if (!container.postponed && FitsIntoRoom(container, limits) &&
-        HasGarbage(container, limits, GarbageParts(limits))) {
-      bytes += GarbageBytes(container);
-    }
+  for (const ContainerUsage& container : WorthCompacting(containers, when_idle)) {
+    bytes += GarbageBytes(container);
   }
   return bytes;
 }

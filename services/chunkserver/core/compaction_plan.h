@@ -25,6 +25,9 @@ struct ContainerUsage {
 // What a chunk takes in a sealed container: its record with padding, and its index entry.
 uint64_t LiveBytes(uint64_t length_bytes);
 
+// The size at which a new container is sealed. `container_bytes`: as in PackingOptions.
+uint64_t PlanContainerBytes(uint64_t capacity_bytes, uint64_t container_bytes, bool large);
+
 struct CompactionLimits {
   uint64_t container_bytes = 0;  // at which containers are sealed
   uint64_t room_bytes = 0;       // available for copies, including the reserve
@@ -67,12 +70,14 @@ class CompactionCredit {
 //       1/256 on an idle one with more than 1/512 of garbage in all, if the credit covers its chunks;
 //  3. one that is neither active nor indexed, because it has to be scanned after every start; but not a
 //     large one, which costs more to copy than to scan.
-// A container is chosen only if its chunks fit into the room. The active one must also have garbage
-// of 1/32 of a full container, or 1/256 by the last rule.
+// A container is chosen only if its chunks fit into the room. An active one must also have garbage
+// of 1/32 of a full container, or 1/256 by the last rule. Its chunks may be about to be trimmed, so on
+// a busy disk with headroom 1/8 is not enough.
 std::optional<ContainerUsage> PlanCompaction(absl::Span<const ContainerUsage> containers,
                                              const CompactionLimits& limits);
 
-// The garbage of all containers that PlanCompaction would choose while space is short; otherwise 0.
+// The garbage of all containers that PlanCompaction would choose if the disk were idle, as it is when
+// writers wait. 0 unless the disk is crowded or short of space.
 uint64_t CompactingBytes(absl::Span<const ContainerUsage> containers,
                          const CompactionLimits& limits);
 

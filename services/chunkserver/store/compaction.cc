@@ -78,7 +78,7 @@ absl::Status Compaction::ChooseContainer(SteadyTime now) {
   urgent_ =
       available < std::clamp(usage.chunk_bytes / 32, 2 * limits.container_bytes, kUrgentBytesMax);
   store_.compacting_bytes_.store(CompactingBytes(containers, limits));
-  if (!urgent_) PostponeShrinking(containers, now);
+  if (limits.has_headroom) PostponeShrinking(containers, now);
   const std::optional<ContainerUsage> chosen = PlanCompaction(containers, limits);
   if (!chosen.has_value()) {
     const uint64_t wanted = PlanCompactionReserve(containers, limits);
@@ -238,7 +238,8 @@ absl::Status Compaction::Copy(std::vector<ChunkStore::Move>& moves) {
     }
     records.push_back({.handle = move.from.handle,
                        .data = data.emplace_back(*std::move(read)),
-                       .crc32c = move.from.facts.crc32c});
+                       .crc32c = move.from.facts.crc32c,
+                       .moved = true});
     if (IsLargeRecord(data.back().size())) records.back().blocks = ComputeBlocks(data.back());
     copied.push_back(&move);
   }

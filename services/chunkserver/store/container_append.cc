@@ -12,9 +12,6 @@
 namespace ballast::chunkserver {
 namespace {
 
-// A large container takes at most this part of the disk, so that there is room to compact it.
-constexpr uint64_t kDiskShareOfLargeContainer = 256;
-
 // Zeros are written ahead after so many syncs in a row that were slow, and of one short record each.
 constexpr uint32_t kLoneSyncsMin = 2;
 constexpr absl::Duration kSlowSync = absl::Milliseconds(3);
@@ -35,7 +32,9 @@ void ContainerSet::Append(absl::Span<NewRecord> records) {
   for (Lane& lane : lanes_) {
     std::vector<NewRecord*> own;
     for (NewRecord& record : records) {
-      if (IsLargeRecord(record.data.size()) == lane.large) own.push_back(&record);
+      if (IsLargeRecord(record.data.size()) == lane.large && record.moved == lane.moved) {
+        own.push_back(&record);
+      }
     }
     if (!own.empty()) AppendTo(lane, own);
   }
@@ -151,8 +150,8 @@ absl::Status ContainerSet::WriteRecords(Lane& lane, absl::Span<NewRecord* const>
 absl::Status ContainerSet::SyncActive(Lane& lane, absl::Span<const ContainerRecord> written) {
   Active& active = *lane.active;
   Clock* const clock = options_.packing.clock;
-  const bool lone =
-      clock != nullptr && written.size() == 1 && written[0].length_bytes <= kLoneRecordBytesMax;
+  const bool lone = clock != nullptr && !lane.moved && written.size() == 1 &&
+                    written[0].length_bytes <= kLoneRecordBytesMax;
   if (lone && lane.slow_lone_syncs >= kLoneSyncsMin &&
       active.end_bytes + kRecordHeaderBytes > active.zeroed_bytes) {
     ZeroAhead(active, std::max(kZeroedRecords * written[0].length_bytes, kZeroedBytesMin));
@@ -265,14 +264,10 @@ absl::Status ContainerSet::CreateActive(Lane& lane) {
   }
   RETURN_IF_ERROR(fs_.CreateDir(folder));
   RETURN_IF_ERROR(fs_.SyncDir(options_.folder));
-  uint64_t bytes_max = options_.packing.container_bytes;
-  if (lane.large) {
-    ASSIGN_OR_RETURN(const SpaceInfo space, fs_.Space(options_.folder));
-    const uint64_t capacity =
-        options_.capacity_bytes == 0 ? space.capacity_bytes : options_.capacity_bytes;
-    bytes_max = std::clamp(capacity / kDiskShareOfLargeContainer, bytes_max,
-                           bytes_max * (kLargeContainerBytesMax / kContainerBytesMax));
-  }
+  ASSIGN_OR_RETURN(const SpaceInfo space, fs_.Space(options_.folder));
+  const uint64_t bytes_max = PlanContainerBytes(
+      options_.capacity_bytes == 0 ? space.capacity_bytes : options_.capacity_bytes,
+      options_.packing.container_bytes, lane.large);
   uint64_t id = 0;
   for (bool taken = true; taken;) {
     {
@@ -290,7 +285,8 @@ absl::Status ContainerSet::CreateActive(Lane& lane) {
     absl::MutexLock lock(&mu_);
     number = AddLocked(
         {.id = id,
-         .usage = {.file_bytes = kContainerPrefixBytes, .active = true, .large = lane.large}});
+         .usage = {.file_bytes = kContainerPrefixBytes, .active = true, .large = lane.large},
+         .lane = &lane});
   }
   net_written_bytes_ += static_cast<int64_t>(kContainerPrefixBytes);
   lane.active = Active{number, id, nullptr, kContainerPrefixBytes, {}, bytes_max};
@@ -347,7 +343,7 @@ void ContainerSet::Deactivate(uint32_t number) {
       return it != containers_.end() && it->second.usage.active;
     };
     if (!is_active()) return;
-    lane = &lanes_[containers_.at(number).usage.large ? 1 : 0];
+    lane = containers_.at(number).lane;
     const auto ready = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
       return !lane->appending || !is_active();
     };

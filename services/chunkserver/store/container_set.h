@@ -31,7 +31,7 @@ namespace ballast::chunkserver {
 // The container files of one store: appending records, marking them deleted, and counting the live
 // bytes of each file. The store decides which records are live.
 //
-// Guarantees: concurrent appends share one sync; small and large records have an active container each. Nothing is appended to a container
+// Guarantees: concurrent appends share one sync; each lane has an active container. Nothing is appended to a container
 // after a failed sync, or after the process that created it has ended. A container is removed only
 // when all its records have been released or are being deleted.
 // Concurrency: thread-safe. Methods that return a status block, as do Append, Deactivate, Forget
@@ -47,6 +47,9 @@ class ContainerSet {
     Crc32c crc32c;
     absl::StatusOr<ChunkPlace> place = absl::UnknownError("not appended");
     std::vector<Crc32c> blocks = {};  // required of a large record
+    // Moved records have lasted, and most new ones are soon trimmed. In separate containers, the
+    // garbage of the new ones is freed without copying the others again.
+    bool moved = false;
   };
   // Sets the place of each record. One with a place is durable and live; a restart may also find
   // one with an error.
@@ -125,6 +128,7 @@ class ContainerSet {
 
  private:
   using OpenFiles = std::list<std::pair<uint32_t, std::shared_ptr<File>>>;
+  struct Lane;
   struct Container {
     uint64_t id = 0;
     ContainerUsage usage;
@@ -133,6 +137,7 @@ class ContainerSet {
     bool unidentified = false;  // has bytes that may be a chunk's
     std::optional<OpenFiles::iterator> open = std::nullopt;
     bool confirmed = true;
+    Lane* lane = nullptr;  // not null while usage.active
   };
   struct Active {
     uint32_t number = 0;
@@ -150,9 +155,10 @@ class ContainerSet {
     bool done = false;
     absl::CondVar wake;
   };
-  // The appends of small, or of large records.
+  // The appends of one kind of record.
   struct Lane {
     bool large = false;
+    bool moved = false;
     // Guarded by mu_.
     bool appending = false;
     std::vector<Waiter*> waiters = {};
@@ -193,7 +199,9 @@ class ContainerSet {
   std::atomic<uint64_t> bytes_{0};
   std::atomic<int64_t> net_written_bytes_{0};
 
-  std::array<Lane, 2> lanes_ = {Lane{.large = false}, Lane{.large = true}};
+  std::array<Lane, 4> lanes_ = {Lane{.large = false}, Lane{.large = true},
+                                Lane{.large = false, .moved = true},
+                                Lane{.large = true, .moved = true}};
   absl::Mutex format_mu_;  // held while the directory's format is raised
 
   absl::Mutex mu_;  // a leaf

@@ -139,11 +139,34 @@ TEST(CompactionPlanTest, ABusyDiskWithHeadroomWaitsForAnEighthOfGarbage) {
   CompactionLimits limits{MiB(8), GiB(1), /*short_of_space=*/true};
   limits.has_headroom = true;
   EXPECT_FALSE(PlanCompaction({Sealed(1, 92)}, limits).has_value());
-  EXPECT_EQ(CompactingBytes({Sealed(1, 92)}, limits), 0u);
   EXPECT_TRUE(PlanCompaction({Sealed(1, 86)}, limits).has_value());
   limits.idle = true;
   EXPECT_TRUE(PlanCompaction({Sealed(1, 92)}, limits).has_value());
-  EXPECT_GT(CompactingBytes({Sealed(1, 92)}, limits), 0u);
+}
+
+TEST(CompactionPlanTest, ACrowdedDiskReportsTheGarbageThatItFreesWhenIdle) {
+  CompactionLimits limits{MiB(8), GiB(1)};
+  EXPECT_EQ(CompactingBytes({Sealed(1, 92)}, limits), 0u);
+  limits.crowded = true;
+  EXPECT_GT(CompactingBytes({Sealed(1, 92)}, limits), KiB(600));
+  EXPECT_EQ(CompactingBytes({Sealed(1, 98)}, limits), 0u);
+  limits.credit_bytes = MiB(8);
+  EXPECT_GT(CompactingBytes({Sealed(1, 98)}, limits), KiB(128));
+  limits.room_bytes = 0;
+  EXPECT_EQ(CompactingBytes({Sealed(1, 50)}, limits), 0u);
+  EXPECT_GT(CompactingBytes({Sealed(1, 0)}, limits), MiB(7));
+}
+
+TEST(CompactionPlanTest, ABusyDiskWithHeadroomWaitsForHalfOfAnActiveContainer) {
+  std::vector<ContainerUsage> containers = {Sealed(1, 60), Sealed(2, 99), Sealed(3, 99),
+                                            Sealed(4, 99)};
+  containers[0].active = true;
+  CompactionLimits limits{MiB(8), GiB(1), /*short_of_space=*/true};
+  EXPECT_TRUE(PlanCompaction(containers, limits).has_value());
+  limits.has_headroom = true;
+  EXPECT_FALSE(PlanCompaction(containers, limits).has_value());
+  containers[0].live_bytes = MiB(8) * 45 / 100;
+  EXPECT_TRUE(PlanCompaction(containers, limits).has_value());
 }
 
 TEST(CompactionPlanTest, ChoosesTheMostGarbageOnceItIsWorthCopying) {

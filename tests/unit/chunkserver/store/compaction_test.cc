@@ -5,6 +5,7 @@
 #include <set>
 #include <thread>
 
+#include "absl/strings/str_split.h"
 #include "common/base/log.h"
 #include "common/types/error.h"
 #include "services/chunkserver/control/compactor.h"
@@ -145,14 +146,13 @@ TEST_F(CompactionTest, ADamagedChunkStaysUntilItIsDeleted) {
 
 TEST_F(CompactionTest, TheOriginalStaysIfTheCopyDoesNotReadBack) {
   ASSERT_OK(PutRange(1, 7));
-  const std::string active = Locate(7).first;
-  const uint64_t end = *fs.FileSize(active);
   DeleteEven(6);
   ASSERT_OK(Delete(5));
   bool flipped = false;
   fs.SetObserver([&](const std::string& what) {
     if (absl::EndsWith(what, "+32") && !std::exchange(flipped, true)) {  // the commit record
-      EXPECT_OK(fs.FlipBitOnDevice(active, end + 100, 0));
+      const std::vector<std::string> words = absl::StrSplit(what, ' ');
+      EXPECT_OK(fs.FlipBitOnDevice(words[1], kContainerPrefixBytes + 100, 0));
     }
   });
   EXPECT_FALSE(Compact().ok());
