@@ -166,7 +166,10 @@ uint64_t AvailableBytes(const v1::ServerStatus& server) {
 }
 
 bool IsDiskFull(const v1::ServerStatus& server) {
-  return AvailableBytes(server) < std::min<uint64_t>(kChunkBytesMax, server.capacity_bytes() / 10);
+  // An older server's figure includes the space that it leaves free.
+  const uint64_t one_in = server.has_available_bytes() ? 32 : 10;
+  return AvailableBytes(server) <
+         std::min<uint64_t>(kChunkBytesMax, server.capacity_bytes() / one_in);
 }
 
 std::vector<DiskState> DiskStates(const ClusterStatus& status) {

@@ -19,13 +19,16 @@ class SpaceWait {
       : metadata_(metadata), cancel_(cancel) {}
 
   // If `status` reports a full disk, asks every group to reclaim space. Returns true, after a
-  // pause, if one of them may be doing so; false after RetryLimits::space_wait.
+  // pause, if one of them may be doing so; and once more when none is. False after pauses of
+  // RetryLimits::space_wait. Slow calls and delays that a master asks for extend the wait up to `total_if_slow`.
   bool ShouldRetry(const absl::Status& status);
 
  private:
   MetadataClient& metadata_;
   Cancellation* const cancel_;
   std::optional<SteadyTime> deadline_;
+  absl::Duration pauses_left_;
+  bool is_last_try_ = false;
 };
 
 // MetadataClient::Mutate, repeated while a SpaceWait says so.

@@ -31,7 +31,9 @@ absl::Status ToS3(const absl::Status& status) {
       return MakeError(kNoSuchUpload, "the upload does not exist, or was completed or aborted");
     case v1::REASON_NO_SPACE:
     case v1::REASON_METADATA_FULL:
-      return MakeError(kStorageFull, status.message());
+      // With a delay, space is being reclaimed.
+      return MakeError(DetailOf(status)->retry_after_ms() > 0 ? kSlowDown : kStorageFull,
+                       status.message());
     case v1::REASON_EVENT_QUEUE_FULL:
       return MakeError(kSlowDown, status.message());
     case v1::REASON_OUT_OF_RANGE:

@@ -35,7 +35,6 @@ constexpr uint64_t kShortBelowHeadrooms = 4;
 // Bytes in flight: a quarter of the available space, within these limits.
 constexpr uint64_t kBundleBudgetBytesMin = MiB(8);
 constexpr uint64_t kBundleBudgetBytesMax = MiB(128);
-constexpr uint64_t kWorkingSpaceOneIn = 64;
 constexpr uint64_t kFreeForCostlierOneIn = 10;
 
 }  // namespace
@@ -45,7 +44,8 @@ struct BundleLoop::Conditions {
   uint64_t budget_bytes = 0;
   double yielding = 0;  // as for BundlePace
   bool hurries = false;
-  bool exhausted = false;  // little more than the reserves is left
+  bool lacks_headroom = false;  // or a writer waits
+  bool exhausted = false;       // little more than the reserves is left
   bool compacting = false;
   bool may_grow = false;
   bool lacks_disks = false;  // for the store's profile
@@ -140,6 +140,7 @@ void BundleLoop::StepDrains() {
 
 void BundleLoop::Step() {
   coming_bytes_ = 0;
+  reclaimable_bytes_ = 0;
   const ServerDirectory& directory = leader_.fleet.directory();
   if (!enabled() || directory.recalled() || (finder_.idle() && planner_.idle() && in_flight() == 0))
     return;
@@ -158,7 +159,7 @@ void BundleLoop::Step() {
   leader_.commands.Flush();
   if (obstacle_.empty() && conditions.lacks_disks)
     obstacle_ = "the profile needs more working disks";
-  if (obstacle_.empty() && failure_pause_ < interval()) coming_bytes_ = CountComingBytes();
+  if (!conditions.lacks_disks) CountComingBytes();
   if (planner_.idle()) {
     failing_ = {};
     drains_stall_ = false;
@@ -182,10 +183,11 @@ BundleLoop::Conditions BundleLoop::Survey() const {
     available += leader_.fleet.AvailableBytes(server.server);
     capacity += server.capacity_bytes;
     headroom += HeadroomBytes(server.capacity_bytes);
-    conditions.compacting |= leader_.fleet.FindReport(server.server)->compacting_bytes > 0;
+    conditions.compacting |= leader_.space.IsCompacting(server.server);
   }
   conditions.budget_bytes = std::clamp(available / 4, kBundleBudgetBytesMin, kBundleBudgetBytesMax);
-  conditions.hurries = leader_.Now() < hurry_until_ || available < headroom * kShortBelowHeadrooms;
+  conditions.lacks_headroom = leader_.Now() < hurry_until_ || available < headroom;
+  conditions.hurries = conditions.lacks_headroom || available < headroom * kShortBelowHeadrooms;
   const double share = static_cast<double>(available) / static_cast<double>(capacity + 1);
   conditions.yielding =
       conditions.hurries ? 0 : std::clamp(share / kYieldsAboveShare - 1, 0.0, 1.0);
@@ -212,11 +214,13 @@ bool BundleLoop::MayChange(ShardId shard) const {
 
 void BundleLoop::BeginSome(const Conditions& conditions) {
   const SteadyTime now = leader_.Now();
-  const BundlePlanner::Timing timing =
-      conditions.hurries ? BundlePlanner::Timing{kHurriedPeriod, kHurriedPeriod * 2,
-                                                 kHurriedPeriod * 4, conditions.exhausted}
-                         : BundlePlanner::Timing{interval(), interval() * kQuietIntervals,
-                                                 interval() * kShardQuietIntervals};
+  BundlePlanner::Timing timing{interval(), interval() * kQuietIntervals,
+                               interval() * kShardQuietIntervals};
+  if (conditions.hurries) {
+    // A loose bundle that is formed before a replaced member's neighbors return is drained again at once.
+    timing = {kHurriedPeriod, kHurriedPeriod * 2,
+              conditions.lacks_headroom ? kHurriedPeriod * 4 : timing.quiet, conditions.exhausted};
+  }
   for (size_t left = pace_.Allowance(in_flight(), conditions.yielding, now); left > 0; --left) {
     if (planner_.Plan(leader_.machine(), timing, now)) return step_.After(kBundleStepPause);
     const bool may_form = planner_.has_group() && obstacle_.empty() && now >= paused_until_ &&
@@ -243,10 +247,14 @@ bool BundleLoop::IsDue(const BundleDrainQueue::Drain& drain, const Conditions& c
   const absl::Duration age = leader_.Now() - drain.since;
   if (drain.reason == DrainReason::kUnsafe) return true;
   if (drain.reason == DrainReason::kStalled) return age >= interval();
+  if (!obstacle_.empty()) return false;
   // A drain takes space until its members are bundled again, and their surplus replicas compacted away.
-  if (!obstacle_.empty() || (conditions.hurries && planner_.has_group()) ||
+  if ((conditions.hurries && planner_.has_group()) ||
       (conditions.exhausted && (former_.size() > 0 || conditions.compacting))) {
-    return false;
+    // With steady writes that never ends, so dead members are still freed, one bundle at a time.
+    if (drain.reason != DrainReason::kDeadMembers || drainer_.size() > 0) return false;
+    const uint64_t unbundled = planner_.UnplannedBytes(leader_.Now()) + former_.parity_bytes();
+    if (2 * unbundled >= conditions.budget_bytes) return false;
   }
   if (drain.reason == DrainReason::kCostlierProfile) {
     if (!conditions.may_grow)
@@ -333,20 +341,29 @@ bool BundleLoop::Hurry() {
   return coming_bytes_ > 0;
 }
 
-uint64_t BundleLoop::CountComingBytes() const {
-  uint64_t bytes = planner_.UnplannedBytes(leader_.Now()) + former_.parity_bytes();
-  if (planner_.drains.empty() || drains_stall_) return bytes;
-  for (const ShardId shard : leader_.catalog().owned_shards()) {
-    bytes += leader_.catalog().chunks(shard)->bundles().counts().dead_bytes;
+void BundleLoop::CountComingBytes() {
+  uint64_t dead = 0;
+  auto reclaimable = static_cast<double>(drainer_.copy_bytes());
+  if (!planner_.drains.empty()) {
+    for (const ShardId shard : leader_.catalog().owned_shards()) {
+      const BundleTable::Counts& counts = leader_.catalog().chunks(shard)->bundles().counts();
+      if (counts.dead_bytes == 0) continue;
+      dead += counts.dead_bytes;
+      const double parity_per_byte = static_cast<double>(counts.parity_bytes) /
+                                     static_cast<double>(counts.live_bytes + counts.dead_bytes);
+      reclaimable += static_cast<double>(counts.dead_bytes) * (1 + parity_per_byte);
+    }
   }
-  return bytes;
+  reclaimable_bytes_ = static_cast<uint64_t>(reclaimable);
+  if (!obstacle_.empty() || failure_pause_ >= interval()) return;
+  coming_bytes_ =
+      planner_.UnplannedBytes(leader_.Now()) + former_.parity_bytes() + (drains_stall_ ? 0 : dead);
 }
 
 void BundleLoop::KeepWorkingSpace(std::vector<PlacementCandidate>& candidates) const {
   if (!has_bundles_) return;
   for (PlacementCandidate& disk : candidates) {
-    disk.free_bytes -= std::min(
-        {disk.free_bytes, disk.capacity_bytes / kWorkingSpaceOneIn, kBundleBudgetBytesMin});
+    disk.free_bytes -= std::min(disk.free_bytes, WorkingSpaceBytes(disk.capacity_bytes));
   }
 }
 

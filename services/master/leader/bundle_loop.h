@@ -48,6 +48,11 @@ class BundleLoop {
   v1::TrafficClass traffic() const { return traffic_; }
   // Roughly what dead members and replicas of new chunks will give back on all disks; 0 while that is held up.
   uint64_t ComingBytes() const { return coming_bytes_; }
+  // Of dead members, their share of parity and the copies of drains, on all disks.
+  uint64_t ReclaimableBytes() const { return reclaimable_bytes_; }
+  // Also work that is held up.
+  bool HasWork() const { return !finder_.idle() || !planner_.idle(); }
+  bool has_bundles() const { return has_bundles_; }
   // Hides from writers the space that draining needs on disks with a configured capacity.
   void KeepWorkingSpace(std::vector<PlacementCandidate>& candidates) const;
 
@@ -90,7 +95,7 @@ class BundleLoop {
   void OnEnded(const BundleFormer::Outcome& outcome);
   // The member's age counts from `since`.
   void Release(ChunkHandle member, SteadyTime since);
-  uint64_t CountComingBytes() const;
+  void CountComingBytes();
 
   Leader& leader_;
   BundleFinder finder_;
@@ -109,6 +114,7 @@ class BundleLoop {
   std::string obstacle_;    // as of the last step
   std::string last_error_;  // since the last success
   uint64_t coming_bytes_ = 0;
+  uint64_t reclaimable_bytes_ = 0;
   bool has_bundles_ = false;  // at some time in this term
   v1::ProtectionState totals_;
   LaterRun step_;

@@ -27,6 +27,14 @@ constexpr absl::Duration kExhaustedWaitMax = absl::Seconds(5);
 void HeadroomKeeper::Refresh() {
   const SteadyTime now = leader_.Now();
   next_refresh_ = now + kEstimateAgeMin;
+  dead_bytes_per_replica_ = 0;
+  if (const uint64_t dead = leader_.bundles.ReclaimableBytes(); dead > 0) {
+    uint64_t replicas = 0;
+    for (const ServerView& disk : leader_.fleet.Servers().servers())
+      replicas += leader_.fleet.replicas.ReplicaCount(disk.server);
+    if (replicas > 0)
+      dead_bytes_per_replica_ = static_cast<double>(dead) / static_cast<double>(replicas);
+  }
   const uint64_t sum = leader_.machine().SumDoomed().disk_bytes;
   if (sum == deleted_sum_ && now - estimated_ < kEstimateAgeMax) return;
   deleted_ = EstimateDeletedBytes(leader_.machine());
@@ -35,32 +43,61 @@ void HeadroomKeeper::Refresh() {
 }
 
 uint64_t HeadroomKeeper::DeletedBytes(ServerIndex server) {
+  const uint64_t doomed = DoomedBytes(server);
+  if (dead_bytes_per_replica_ == 0) return doomed;
+  const auto replicas = static_cast<double>(leader_.fleet.replicas.ReplicaCount(server));
+  return doomed + static_cast<uint64_t>(dead_bytes_per_replica_ * replicas);
+}
+
+uint64_t HeadroomKeeper::DoomedBytes(ServerIndex server) {
   if (leader_.Now() >= next_refresh_) Refresh();
   const auto it = deleted_.find(server);
   return it == deleted_.end() ? 0 : it->second;
 }
 
-bool HeadroomKeeper::Admit(absl::Span<const PlacementCandidate> candidates, size_t width) {
-  // Promises do not count: those of chunks of unknown length are mostly too large.
-  const auto free_bytes = [this](const PlacementCandidate& candidate) {
-    return leader_.fleet.AvailableBytes(candidate.server);
+// Promises do not count: those of chunks of unknown length are mostly too large.
+std::vector<DiskSpace> HeadroomKeeper::Survey(absl::Span<const PlacementCandidate> candidates) {
+  std::vector<DiskSpace> disks;
+  disks.reserve(candidates.size());
+  for (const PlacementCandidate& disk : candidates) {
+    disks.push_back({disk.domain, disk.capacity_bytes, leader_.fleet.AvailableBytes(disk.server),
+                     DoomedBytes(disk.server),
+                     leader_.fleet.FindReport(disk.server)->compacting_bytes});
+  }
+  return disks;
+}
+
+bool HeadroomKeeper::AdmitBesideBundles(absl::Span<const PlacementCandidate> candidates) {
+  const auto has_plenty = [this](const PlacementCandidate& disk) {
+    return leader_.fleet.AvailableBytes(disk.server) >= 2 * HeadroomBytes(disk.capacity_bytes);
   };
-  const auto has_headroom = [&](const PlacementCandidate& candidate) {
-    return free_bytes(candidate) >= HeadroomBytes(candidate.capacity_bytes);
+  if (!leader_.bundles.has_bundles() || absl::c_all_of(candidates, has_plenty)) return true;
+  const HeadroomPlan plan = PlanBundleHeadroom(Survey(candidates), leader_.bundles.ComingBytes());
+  const auto keeps_up = [this](const PlacementCandidate& disk) {
+    return leader_.commands.ledger.under_way(disk.server, CommandKind::kDelete) <
+           kBackloggedDeletes;
+  };
+  if (plan.reclaim_bytes > 0 && absl::c_all_of(candidates, keeps_up))
+    leader_.space.ReclaimAhead(plan.reclaim_bytes, kExhaustedStepPause);
+  return !plan.exhausted || !leader_.space.HasFreedLately();
+}
+
+bool HeadroomKeeper::Admit(absl::Span<const PlacementCandidate> candidates, size_t width) {
+  if (!AdmitBesideBundles(candidates)) return false;
+  const auto has_headroom = [this](const PlacementCandidate& disk) {
+    return leader_.fleet.AvailableBytes(disk.server) >= HeadroomBytes(disk.capacity_bytes);
   };
   if (absl::c_all_of(candidates, has_headroom) ||
       leader_.proposer().feature_level() < kHistoryLevel) {
     exhausted_since_.clear();
     return true;
   }
-  const uint64_t bundling_bytes = leader_.bundles.ComingBytes() / candidates.size();
-  std::vector<DiskSpace> disks;
-  disks.reserve(candidates.size());
-  for (const PlacementCandidate& candidate : candidates) {
-    disks.push_back(
-        {candidate.domain, candidate.capacity_bytes, free_bytes(candidate),
-         DeletedBytes(candidate.server),
-         leader_.fleet.FindReport(candidate.server)->compacting_bytes + bundling_bytes});
+  std::vector<DiskSpace> disks = Survey(candidates);
+  for (DiskSpace& disk : disks) {
+    // A busy disk frees most of its garbage only when it is almost full, and at a high cost.
+    disk.compacting_bytes =
+        std::min(disk.compacting_bytes, HeadroomBytes(disk.capacity_bytes) / 4) +
+        leader_.bundles.ComingBytes() / disks.size();
   }
   const HeadroomPlan plan = PlanHeadroom(disks, width);
   const auto can_free_more = [&](const PlacementCandidate& candidate) {

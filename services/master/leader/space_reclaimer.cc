@@ -27,6 +27,7 @@ constexpr absl::Duration kStepsTimeMax = absl::Seconds(12);
 constexpr absl::Duration kWaiterPause = absl::Seconds(5);
 // If no repair was blocked for this long, the last step has helped.
 constexpr absl::Duration kRepairPause = absl::Minutes(1);
+constexpr absl::Duration kUnfinishedWorkWaitMax = absl::Minutes(2);
 
 uint64_t BytesToFree(absl::Span<const PlacementCandidate> candidates, const ChunksToPlace& write) {
   return write.chunk_bytes * write.chunk_count *
@@ -44,10 +45,29 @@ void SpaceReclaimer::Reclaim(uint64_t bytes) {
     last_progress_ = std::max(last_progress_.value_or(now - *age), now - *age);
   }
   for (const PlacementCandidate& candidate : leader_.fleet.Candidates({})) {
-    if (leader_.fleet.FindReport(candidate.server)->compacting_bytes > 0) last_progress_ = now;
+    if (IsCompacting(candidate.server)) last_progress_ = now;
   }
-  if (leader_.bundles.Hurry()) last_progress_ = now;
+  if (!last_freed_.has_value()) last_freed_ = now;
+  if (leader_.bundles.Hurry() || (HasFreedLately() && HasUnfinishedWork())) last_progress_ = now;
   Step(waiting_since_, bytes);
+}
+
+bool SpaceReclaimer::IsCompacting(ServerIndex server) const {
+  const ServerReport& report = *leader_.fleet.FindReport(server);
+  return report.compacting_bytes > 0 &&
+         report.available_bytes.value_or(0) < std::max(report.used_bytes / 16, MiB(16));
+}
+
+bool SpaceReclaimer::HasUnfinishedWork() const {
+  const auto deletes = [this](const PlacementCandidate& disk) {
+    return leader_.commands.ledger.under_way(disk.server, CommandKind::kDelete) > 0;
+  };
+  return leader_.fleet.CountUnsettled() > 0 || !leader_.repair.WhyNotRebalance().empty() ||
+         leader_.bundles.HasWork() || absl::c_any_of(leader_.fleet.Candidates({}), deletes);
+}
+
+bool SpaceReclaimer::HasFreedLately() const {
+  return last_freed_.has_value() && leader_.Now() - *last_freed_ < kUnfinishedWorkWaitMax;
 }
 
 void SpaceReclaimer::ReclaimAhead(uint64_t bytes, absl::Duration pause) {
@@ -166,6 +186,7 @@ void SpaceReclaimer::OnRefusal(absl::Span<const PlacementCandidate> candidates,
 }
 
 void SpaceReclaimer::OnProgress() {
+  last_freed_ = leader_.Now();
   if (InProgress()) last_progress_ = leader_.Now();
 }
 

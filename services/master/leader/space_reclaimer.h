@@ -47,6 +47,10 @@ class SpaceReclaimer {
   // True from the start until heartbeats have had time to report the last deletion, and
   // shortly after a refusal that is worth retrying.
   bool InProgress() const;
+  // Whether OnProgress was called within two minutes. Work that is held up for longer is not waited for.
+  bool HasFreedLately() const;
+  // Whether the disk has garbage and is short enough of space to compact it now.
+  bool IsCompacting(ServerIndex server) const;
 
  private:
   // A placement that started a reclaim and would still not fit, or a repair.
@@ -61,12 +65,15 @@ class SpaceReclaimer {
   bool Step(SteadyTime since, uint64_t bytes);
   // Logs a step; the result is as above.
   bool EndGraces(uint64_t bytes, bool takes_all);
+  // Whether space may return although nothing reports it.
+  bool HasUnfinishedWork() const;
   uint64_t FreeBytes(const PlacementCandidate& candidate) const;
   absl::Duration ReportDelay() const;
 
   Leader& leader_;
   bool logging_ = false;  // ShortenGrace is running
   std::optional<SteadyTime> last_progress_;
+  std::optional<SteadyTime> last_freed_;  // or when the first writer of this term waited
   std::optional<SteadyTime> blocked_by_promises_;
   std::optional<Shortage> shortage_;
   std::optional<SteadyTime> repair_checked_;

@@ -9,6 +9,7 @@
 #include "common/types/error.h"
 #include "services/master/fleet/copyset_placement.h"
 #include "services/master/leader/leader.h"
+#include "services/master/maintenance/reclaimable_space.h"
 
 namespace ballast::master {
 namespace {
@@ -43,6 +44,13 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
     return MakeError(detail, "the space of deleted objects is being reclaimed");
   }
   space.OnPlacement(candidates, wish);
+  const uint64_t bytes = uint64_t{request.chunk_bytes} * request.chunk_count;
+  HideFullDisks(
+      absl::MakeSpan(candidates), request.wanted_replicas, [&](const PlacementCandidate& disk) {
+        // The margin is for what was written since the report.
+        return disk.free_bytes < bytes || fleet.AvailableBytes(disk.server) <
+                                              bytes + WorkingSpaceBytes(disk.capacity_bytes) / 2;
+      });
   const absl::StatusOr<Chains> chains =
       PlaceChunksIn(fleet.copysets(), candidates, fleet.Census(), wish, rng_);
   if (!chains.ok()) {

@@ -128,4 +128,47 @@ HeadroomPlan PlanHeadroom(absl::Span<const DiskSpace> disks, size_t width) {
   return plan;
 }
 
+uint64_t WorkingSpaceBytes(uint64_t capacity_bytes) {
+  return std::min(capacity_bytes / 64, MiB(8));
+}
+
+HeadroomPlan PlanBundleHeadroom(absl::Span<const DiskSpace> disks, uint64_t bundling_bytes) {
+  DiskSpace all;
+  uint64_t wanted = 0;
+  uint64_t working = 0;
+  for (const DiskSpace& disk : disks) {
+    all.free_bytes += disk.free_bytes;
+    all.deleted_bytes += disk.deleted_bytes;
+    all.compacting_bytes += disk.compacting_bytes;
+    wanted += 2 * HeadroomBytes(disk.capacity_bytes);
+    working += WorkingSpaceBytes(disk.capacity_bytes);
+  }
+  // Garbage counts half: the more of it may stay, the less compaction copies.
+  const uint64_t slack = all.free_bytes + bundling_bytes + all.compacting_bytes / 2;
+  const uint64_t coming = bundling_bytes + all.compacting_bytes;
+  return {.reclaim_bytes = std::min(all.deleted_bytes, wanted - std::min(wanted, slack)),
+          .exhausted = all.free_bytes < working && coming > working / kWorthWaitingOneIn};
+}
+
+void HideFullDisks(absl::Span<PlacementCandidate> candidates, size_t width,
+                   absl::FunctionRef<bool(const PlacementCandidate&)> is_full) {
+  if (std::none_of(candidates.begin(), candidates.end(), is_full)) return;
+  const auto spread = [&](bool all) {
+    size_t count = 0;
+    std::set<absl::string_view> domains;
+    std::set<absl::string_view> zones;
+    for (const PlacementCandidate& disk : candidates) {
+      if (!all && (disk.avoid || disk.avoid_machine || is_full(disk))) continue;
+      ++count;
+      if (domains.size() < width) domains.insert(disk.domain);
+      if (zones.size() < width) zones.insert(disk.zone);
+    }
+    return std::min(count, width) + domains.size() + zones.size();
+  };
+  if (spread(false) < spread(true)) return;
+  for (PlacementCandidate& disk : candidates) {
+    if (is_full(disk)) disk.free_bytes = 0;
+  }
+}
+
 }  // namespace ballast::master

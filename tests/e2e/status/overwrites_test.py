@@ -7,16 +7,20 @@ import os
 import random
 import re
 import shutil
+import threading
 import time
 import unittest
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import FIRST_EXCEPTION, ThreadPoolExecutor, wait
+from pathlib import Path
 
 from cluster_case import full_only, poll_until
 from local_cluster import free_ports
+from s3_load import s3_client
 from status_case import BALLASTD, MIB, SECONDS, StatusCase
 
 DATA = os.urandom(5 * MIB)
 WRITERS = 8
+REPORT_SECONDS = 60
 SMALL_KIB = [16, 16, 100, 100, 100, 500, 900]
 
 
@@ -50,7 +54,8 @@ class OverwritesTest(StatusCase):
     def start_six_disks(self, mib, *flags):
         self.disks = [self.mount(f"d{n}", mib) for n in range(6)]
         self.start(BALLASTD, *flags, *self.disks)
-        s3 = self.s3()
+        s3 = s3_client(self, self.exported["ACCESS_KEY_ID"], self.exported["SECRET_ACCESS_KEY"])
+        self.addCleanup(s3.close)
         s3.create_bucket(Bucket="files")
         self.seed = random.randrange(1 << 32)
         print("seed", self.seed)
@@ -66,6 +71,20 @@ class OverwritesTest(StatusCase):
             size = rng.choice(sizes_kib) << 10
             self.put(s3, len(self.objects), DATA[:size])
             self.objects.append((0, size))
+
+    def add_small_objects(self, s3, total):
+        rng, first = random.Random(self.seed + len(self.objects)), len(self.objects)
+        while total > 0:
+            self.objects.append((0, rng.choice(SMALL_KIB) << 10))
+            total -= self.objects[-1][1]
+        # One size after the other, so that few loose bundles are formed and drained again.
+        keys = sorted(range(first, len(self.objects)), key=self.objects.__getitem__, reverse=True)
+
+        def add(key):
+            poll_until(lambda: self.fullness() < 0.89, 600, "bundling has freed space", 0.2)
+            self.put(s3, key, DATA[:self.objects[key][1]])
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(add, keys))
 
     def settled_fullness(self):
         """After bundling and compaction."""
@@ -106,28 +125,68 @@ class OverwritesTest(StatusCase):
     @full_only
     def test_bundles_that_fill_85_percent_take_overwrites(self):
         s3 = self.start_six_disks(512)
-        while not self.objects or self.settled_fullness() < 0.85:
-            self.fill(s3, 0.88, SMALL_KIB)
-        print(f"{self.fullness():.1%} full with {sum(size for _, size in self.objects) // MIB} MiB of objects")
+        self.fill_with_bundles(s3)
         self.assert_takes_overwrites(s3, per_second=float(os.environ.get("BALLAST_OVERWRITES_PER_SECOND", 10)))
 
+    def fill_with_bundles(self, s3):
+        began, fullness = time.monotonic(), self.fullness()
+        capacity = sum(shutil.disk_usage(disk).total for disk in self.disks)
+        while fullness < 0.85:
+            disk_per_byte = 1.5 if self.objects else 1.75  # each shard's last bundles are short
+            self.add_small_objects(s3, (0.853 - fullness) * capacity / disk_per_byte)
+            fullness = self.settled_fullness()
+            print(f"{fullness:.1%} full with {sum(size for _, size in self.objects) // MIB} MiB of objects "
+                  f"after {time.monotonic() - began:.0f} s")
+
+    def written_bytes(self):
+        return int(re.search(r"wchar: (\d+)", Path(f"/proc/{self.process.pid}/io").read_text()).group(1))
+
+    def report(self, seconds, puts, written):
+        """Prints a line about the disks and `puts`, each a duration and a size. Returns the store's redundancy."""
+        status = self.query("status")
+
+        def mib(field):
+            values = [server.get(field, 0) // MIB for server in status["servers"]] or [0]
+            return f"{min(values)}-{max(values)}"
+        print(f"{time.strftime('%T')} {seconds:.0f} s: {len(puts)} PUTs, slowest {max(puts, default=[0])[0]:.1f} s, "
+              f"amplification {written / max(1, sum(size for _, size in puts)):.0f}; "
+              f"MiB a disk: {mib('available_bytes')} available, {mib('deleted_bytes')} deleted or dead, "
+              f"{mib('compacting_bytes')} garbage; {status['redundancy']['summary']}")
+        return status["redundancy"]
+
     def assert_takes_overwrites(self, s3, per_second):
-        seed, objects = self.seed, self.objects
-        end = time.monotonic() + float(os.environ.get("BALLAST_OVERWRITE_SECONDS", 60))
+        seed, objects, stop = self.seed, self.objects, threading.Event()
+        start, seconds = time.monotonic(), float(os.environ.get("BALLAST_OVERWRITE_SECONDS", 60))
+        puts, degraded = [], []
 
         def overwrite(writer):
-            own, durations = random.Random(seed + writer), []
-            while (began := time.monotonic()) < end:
+            own = random.Random(seed + writer)
+            while (began := time.monotonic()) < start + seconds and not stop.is_set():
                 key = own.randrange(writer, len(objects), WRITERS)
                 offset, size = objects[key] = own.randrange(MIB), objects[key][1]
-                self.put(s3, key, DATA[offset:offset + size])
-                durations.append(time.monotonic() - began)
-                time.sleep(max(0, WRITERS / per_second - durations[-1]))
-            return durations
-        with ThreadPoolExecutor(WRITERS) as pool:
-            durations = sum(pool.map(overwrite, range(WRITERS)), [])
-        print(f"{len(durations)} overwrites of {len(objects)} objects; the slowest took {max(durations):.1f} s")
+                try:
+                    self.put(s3, key, DATA[offset:offset + size])
+                except Exception as error:
+                    self.fail(f"{time.strftime('%T')}: the PUT at {began - start:.0f} s failed after "
+                              f"{time.monotonic() - began:.1f} s: {error}\n{self.log.read_text()[-4000:]}")
+                puts.append((time.monotonic() - began, size))
+                stop.wait(began + WRITERS / per_second - time.monotonic())
+        written_before = self.written_bytes()
+        with ThreadPoolExecutor(WRITERS) as pool, contextlib.ExitStack() as stack:
+            stack.callback(stop.set)
+            running = [pool.submit(overwrite, writer) for writer in range(WRITERS)]
+            while running:
+                count, written = len(puts), self.written_bytes()
+                ended, running = wait(running, REPORT_SECONDS, FIRST_EXCEPTION)
+                redundancy = self.report(time.monotonic() - start, puts[count:], self.written_bytes() - written)
+                if redundancy["known"] and redundancy["degraded"]:
+                    degraded.append(redundancy["summary"])
+                for writer in ended:
+                    writer.result()
+        print("in total:")
+        self.report(seconds, puts, self.written_bytes() - written_before)
         self.assert_contents(s3)
+        self.assertEqual(degraded, [])
 
 
 if __name__ == "__main__":

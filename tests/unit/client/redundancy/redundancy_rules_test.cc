@@ -255,7 +255,7 @@ TEST_F(RedundancyRulesTest, AFullDiskIsDegradedWhenNewObjectsLoseACopy) {
             "and /d3 are full");
 }
 
-TEST(IsDiskFullTest, ADiskIsFullBelowOneChunkOrATenthOfItsCapacity) {
+TEST(IsDiskFullTest, ADiskIsFullBelowOneChunkOrAShareOfItsCapacity) {
   constexpr uint64_t kMiB = 1 << 20;
   v1::ServerStatus server;
   server.set_capacity_bytes(400 * kMiB);
@@ -263,6 +263,10 @@ TEST(IsDiskFullTest, ADiskIsFullBelowOneChunkOrATenthOfItsCapacity) {
   EXPECT_FALSE(IsDiskFull(server));
   server.set_used_bytes(361 * kMiB);
   EXPECT_TRUE(IsDiskFull(server)) << "an older server, without available_bytes";
+  server.set_available_bytes(13 * kMiB);
+  EXPECT_FALSE(IsDiskFull(server));
+  server.set_available_bytes(12 * kMiB);
+  EXPECT_TRUE(IsDiskFull(server));
   server.set_capacity_bytes(4000 * kMiB);
   server.set_available_bytes(64 * kMiB);
   EXPECT_FALSE(IsDiskFull(server));

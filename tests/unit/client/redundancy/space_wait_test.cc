@@ -15,6 +15,7 @@ class SpaceWaitTest : public ClientTest, public MasterApi {
     if (response == nullptr) return master_.Run(address, context, call);
     if (pacer_.Now() < silent_until_) return absl::DeadlineExceededError("");
     if (address != reclaiming_) return absl::UnimplementedError("");
+    pacer_.Wait(call_time_, nullptr);
     response->set_in_progress(true);
     if (--calls_until_free_ == 0) SetFull(false);
     return absl::OkStatus();
@@ -35,6 +36,7 @@ class SpaceWaitTest : public ClientTest, public MasterApi {
   int calls_until_free_ = 3;
   RetryLimits limits_;
   SteadyTime silent_until_;
+  absl::Duration call_time_;
   const std::string bytes_ = RandomBytes(KiB(100));
 };
 
@@ -88,9 +90,21 @@ TEST_F(SpaceWaitTest, AGroupThatIsSlowToRespondIsWaitedFor) {
   EXPECT_EQ(Write(bytes_), absl::OkStatus());
 }
 
-TEST_F(SpaceWaitTest, NothingIsRetriedWhenNoGroupReclaims) {
+TEST_F(SpaceWaitTest, OnlySlowCallsExtendTheWait) {
+  limits_.total_if_slow = absl::Minutes(2);
+  call_time_ = absl::Seconds(45);
+  master_.Inject("BeginWrite", {MakeError(v1::REASON_NO_SPACE, "full")}, 2);
+  EXPECT_EQ(Write(bytes_), absl::OkStatus());
+  call_time_ = absl::ZeroDuration();
+  master_.Inject("BeginWrite", {MakeError(v1::REASON_NO_SPACE, "full")}, 61);
+  EXPECT_THAT(Write(bytes_), HasReason(v1::REASON_NO_SPACE));
+}
+
+TEST_F(SpaceWaitTest, AWriteIsRetriedOnceWhenNoGroupReclaims) {
   reclaiming_ = "";
   master_.Inject("BeginWrite", {MakeError(v1::REASON_NO_SPACE, "full")});
+  EXPECT_EQ(Write(bytes_), absl::OkStatus());
+  master_.Inject("BeginWrite", {MakeError(v1::REASON_NO_SPACE, "full")}, 2);
   EXPECT_THAT(Write(bytes_), HasReason(v1::REASON_NO_SPACE));
 }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -156,6 +157,47 @@ TEST_F(BundleLoopTest, AFullStoreFreesDeadMembersWhileWritersWait) {
   sim_.RunUntilTrue([&] { return counts().draining > 0; }, absl::Seconds(5));
   EXPECT_TRUE(leader().bundles.Hurry());
   EXPECT_EQ(SettledReplicas(), 5u);
+}
+
+TEST_F(BundleLoopTest, EndlessCompactionLetsOneBundleDrainAtATime) {
+  Put(12);
+  ASSERT_EQ(SettledReplicas(), 18u);
+  for (const auto& one : servers_) one->available_bytes = 0;
+  server(1).is_small = true;
+  server(1).compacting_bytes = 1000;
+  Pass(6);
+  ASSERT_TRUE(leader().space.IsCompacting(ServerIndex(1)));
+  for (const size_t i : {0, 4, 8}) Delete(i);
+  uint64_t most = 0;
+  sim_.RunUntilTrue(
+      [&] {
+        most = std::max(most, counts().draining);
+        return most > 0 && counts().dead_members == 0;
+      },
+      absl::Seconds(60));
+  EXPECT_EQ(counts().dead_members, 0u);
+  EXPECT_EQ(most, 1u);
+}
+
+TEST_F(BundleLoopTest, DeadMembersAndTheirParityAreReclaimable) {
+  Put(4);
+  ASSERT_EQ(SettledReplicas(), 6u);
+  Delete(0);
+  Pass(10);
+  EXPECT_NEAR(static_cast<double>(leader().headroom.DeletedBytes(ServerIndex(1))), 250, 25);
+  ASSERT_EQ(SettledReplicas(), 5u);
+  EXPECT_EQ(leader().headroom.DeletedBytes(ServerIndex(1)), 0u);
+}
+
+TEST_F(BundleLoopTest, WritersWaitForWorkThatIsHeldUpButNotForever) {
+  server(6).supports_views = false;
+  Pass(5);
+  Put(4);
+  for (const bool waits : {true, false}) {
+    Pass(125);
+    leader().space.Reclaim();
+    EXPECT_EQ(leader().space.InProgress(), waits);
+  }
 }
 
 TEST_F(BundleLoopTest, ADrainWithALostMemberWaitsForItWithoutCountingAsWork) {

@@ -83,6 +83,7 @@ class FakeChunkServer final : public HeartbeatSink {
     heartbeat.set_supports_stripes(supports_stripes);
     heartbeat.set_supports_views(supports_views);
     if (available_bytes.has_value()) heartbeat.set_available_bytes(*available_bytes);
+    heartbeat.set_compacting_bytes(compacting_bytes);
     heartbeat.set_address(absl::StrCat("127.0.0.1:", 7600 + index_));
     for (uint32_t shard = 0; shard < shard_count; ++shard) {
       v1::ShardReport report = MakeReport(ShardId(shard));
@@ -143,6 +144,7 @@ class FakeChunkServer final : public HeartbeatSink {
   bool supports_stripes = false;
   bool supports_views = false;
   std::optional<uint64_t> available_bytes;
+  uint64_t compacting_bytes = 0;
   // Carries a command out in place of this class, and fills its result. False: it did not.
   std::function<bool(const v1::Command&, v1::CommandResult&)> intercept;
   int answers = 0;

@@ -287,5 +287,30 @@ TEST(HeadroomPlanTest, ReclaimsOnlyIfThatGivesWritesAnotherDiskOrDomain) {
   EXPECT_TRUE(PlanHeadroom(disks, 3).exhausted);
 }
 
+TEST(HeadroomPlanTest, BundlesGetTwoHeadroomsAndTheirWorkingSpace) {
+  const auto plan = [](uint64_t free, uint64_t garbage, uint64_t bundling) {
+    return PlanBundleHeadroom({DiskSpace{"a", 3200, free, 1000, garbage}}, bundling);
+  };
+  EXPECT_EQ(plan(200, 0, 0).reclaim_bytes, 0u);
+  EXPECT_EQ(plan(100, 100, 10).reclaim_bytes, 40u);
+  EXPECT_FALSE(plan(50, 100, 100).exhausted);
+  EXPECT_TRUE(plan(49, 100, 0).exhausted);
+  EXPECT_TRUE(plan(49, 0, 100).exhausted);
+  EXPECT_FALSE(plan(0, 0, 0).exhausted) << "there is nothing to wait for";
+}
+
+TEST(HideFullDisksTest, NeverCostsACopyOrAZone) {
+  const auto hides = [](size_t width, const char* zone_of_full) {
+    std::vector<PlacementCandidate> disks = {
+        {ServerIndex(1), zone_of_full, 1}, {ServerIndex(2), "a", 9}, {ServerIndex(3), "a", 9}};
+    HideFullDisks(absl::MakeSpan(disks), width,
+                  [](const PlacementCandidate& disk) { return disk.free_bytes == 1; });
+    return disks[0].free_bytes == 0;
+  };
+  EXPECT_TRUE(hides(2, "a"));
+  EXPECT_FALSE(hides(3, "a"));
+  EXPECT_FALSE(hides(2, "b"));
+}
+
 }  // namespace
 }  // namespace ballast::master
