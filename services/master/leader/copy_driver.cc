@@ -47,31 +47,6 @@ v1::Command::Derivation RebuildOf(Leader& leader, const StripeStatus& stripe) {
   return derivation;
 }
 
-enum class MemberTrim { kDelete, kWait, kRevoke };
-
-// The trim of a member relies on its bundle as well as on the replica that it keeps. Damaged replicas
-// and those on draining servers go regardless, since a rebuild or a drain may be waiting for that.
-MemberTrim JudgeMemberTrim(Fleet& fleet, const TrimStep& step) {
-  const std::optional<ChunkStatus> chunk = fleet.FindChunk(step.handle);
-  if (!chunk.has_value() || !chunk->bundled() || !chunk->stripe->is_member()) {
-    return MemberTrim::kDelete;
-  }
-  const std::optional<ReplicaFacts> held = fleet.replicas.HeldFacts(step.server, step.handle);
-  if (!held.has_value() || held->corrupt ||
-      fleet.directory().Find(step.server)->state() == v1::SERVER_STATE_DRAINING) {
-    return MemberTrim::kDelete;
-  }
-  if (chunk->unbundling()) {
-    return chunk->present() < static_cast<int>(chunk->wanted_replicas) ? MemberTrim::kRevoke
-                                                                       : MemberTrim::kDelete;
-  }
-  const int readable =
-      chunk->stripe->Fragments([](const ReplicaStatus& r) { return r.counts && r.alive; });
-  return readable < static_cast<int>(chunk->stripe->layout.profile.fragments())
-             ? MemberTrim::kWait
-             : MemberTrim::kDelete;
-}
-
 // A leader's knowledge as decisions about copies and trims see it.
 class LeaderCopyView final : public CopyView {
  public:
@@ -88,6 +63,7 @@ class LeaderCopyView final : public CopyView {
       return standing;
     }
     standing.registered = true;
+    standing.draining = entry->state() == v1::SERVER_STATE_DRAINING;
     standing.liveness = fleet_.liveness.state(server);
     standing.holder = fleet_.liveness.holder(server);
     standing.heartbeat_count = fleet_.liveness.heartbeat_count(server);
@@ -101,6 +77,10 @@ class LeaderCopyView final : public CopyView {
   std::optional<uint32_t> HeldBytes(ServerIndex server, ChunkHandle handle) const override {
     const std::optional<ReplicaFacts> facts = fleet_.replicas.HeldFacts(server, handle);
     return facts.has_value() ? std::optional<uint32_t>(facts->length_bytes) : std::nullopt;
+  }
+  bool HoldsCorrupt(ServerIndex server, ChunkHandle handle) const override {
+    const std::optional<ReplicaFacts> facts = fleet_.replicas.HeldFacts(server, handle);
+    return facts.has_value() && facts->corrupt;
   }
   bool IsTrimmed(ServerIndex server, ChunkHandle handle) const override {
     const TrimSet* const trims = leader_.catalog().trims(handle.shard());
@@ -400,10 +380,6 @@ uint64_t CopyDriver::CarryOut(const TrimStep& step) {
     case TrimStep::Kind::kDelete:
       // The entry in flight may end this trim, or take away a replica that was checked for it.
       if (IsLoggingTrim(step.handle)) return 0;
-      if (const auto verdict = JudgeMemberTrim(leader_.fleet, step); verdict != MemberTrim::kDelete) {
-        if (verdict == MemberTrim::kRevoke) leader_.commands.Keep(step.server, step.handle);
-        return 0;
-      }
       return leader_.commands.Delete(step.server, step.handle, step.length_bytes,
                                      v1::Command::Delete::CAUSE_TRIM);
     case TrimStep::Kind::kVerify:

@@ -21,6 +21,7 @@ struct ServerStanding {
   bool takes_replicas = false;             // active, placement allowed, its disk sound
   uint64_t free_bytes = 0;                 // after what is being written and was promised
   uint64_t heartbeat_count = 0;            // of this term
+  bool draining = false;
 
   bool gone() const { return !registered || liveness == LivenessState::kDead; }
 };
@@ -39,6 +40,7 @@ class CopyView {
 
   // Length of what the server reports to hold under this handle, be it sound or not.
   virtual std::optional<uint32_t> HeldBytes(ServerIndex server, ChunkHandle handle) const = 0;
+  virtual bool HoldsCorrupt(ServerIndex /*server*/, ChunkHandle /*handle*/) const { return false; }
   virtual bool IsTrimmed(ServerIndex server, ChunkHandle handle) const = 0;
   virtual bool IsListComplete(ServerIndex server, ShardId shard) const = 0;
   // Every server has reported the shard in this term or is dead.

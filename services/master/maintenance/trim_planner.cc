@@ -21,6 +21,26 @@ void ForEachOf(const TrimSet& trims, uint64_t sequence, Fn&& fn) {
                     });
 }
 
+enum class MemberTrim { kDelete, kWait, kRevoke };
+
+// The trim of a member relies on its bundle as well as on the replica that it keeps. Damaged replicas
+// and those on draining servers go regardless, since a rebuild or a drain may be waiting for that.
+MemberTrim JudgeMemberTrim(const CopyView& view, const ChunkStatus& chunk, ServerIndex server) {
+  if (!chunk.bundled() || !chunk.stripe->is_member() || view.HoldsCorrupt(server, chunk.handle) ||
+      view.FindServer(server).draining) {
+    return MemberTrim::kDelete;
+  }
+  if (chunk.unbundling()) {
+    return chunk.present() < static_cast<int>(chunk.wanted_replicas) ? MemberTrim::kRevoke
+                                                                     : MemberTrim::kDelete;
+  }
+  const int readable =
+      chunk.stripe->Fragments([](const ReplicaStatus& r) { return r.counts && r.alive; });
+  return readable < static_cast<int>(chunk.stripe->layout.profile.fragments())
+             ? MemberTrim::kWait
+             : MemberTrim::kDelete;
+}
+
 }  // namespace
 
 void TrimPlanner::Note(ChunkHandle handle) {
@@ -128,6 +148,9 @@ void TrimPlanner::Examine(const CopyView& view, Key key, uint32_t keep, Emit emi
   } else if (progress.done || view.IsUnderWay(server, CommandKind::kDelete, handle)) {
     return;
   } else if (others.fresh >= needed) {
+    const MemberTrim verdict = JudgeMemberTrim(view, *chunk, server);
+    if (verdict == MemberTrim::kRevoke) emit({Kind::kKeep, handle, server});
+    if (verdict != MemberTrim::kDelete) return;
     const uint64_t given = emit({Kind::kDelete, handle, server, *held});
     progress.deleted = given != 0 ? given : progress.deleted;
   } else if (others.possible >= needed) {

@@ -39,6 +39,9 @@ struct TrimStep {
 //   server removed         any                                         Finish
 //   server dead, not heard, its list not complete                      wait
 //
+// The Delete of a bundle's member also waits for all pieces, and becomes a Keep if the member wants
+// its replicas back.
+//
 // A replica is *checked* for a trim if its server read it whole from its disk, and found it sound,
 // for a Verify that was given after this leader had seen the trim in its log; if nothing was heard
 // since that speaks against it (it vanished, is damaged, its server's session ended); and while its

@@ -50,6 +50,7 @@ class FakeCopyView final : public CopyView {
     if (!chunk.has_value() || !stripe.has_value()) return chunk;
     StripeStatus& status = chunk->stripe.emplace();
     status.layout = *stripe;
+    status.bundle = bundle;
     status.index = static_cast<uint32_t>(handle.sequence() - stripe->first);
     for (uint32_t i = 0; i < stripe->profile.fragments(); ++i) {
       const std::optional<ChunkStatus> fragment = FindAlone(status.HandleOf(i));
@@ -90,6 +91,9 @@ class FakeCopyView final : public CopyView {
     if (it == replicas.end() || it->second.expected) return std::nullopt;
     return 1000;
   }
+  bool HoldsCorrupt(ServerIndex server, ChunkHandle handle) const override {
+    return corrupt.contains({handle, server});
+  }
   bool IsTrimmed(ServerIndex server, ChunkHandle handle) const override {
     const auto it = replicas.find({handle, server});
     return it != replicas.end() && it->second.trimmed;
@@ -109,11 +113,13 @@ class FakeCopyView final : public CopyView {
   std::map<ChunkHandle, ChunkFacts> chunks;
   std::map<Place, ReplicaStatus> replicas;
   std::set<Place> specials;  // held, with facts that do not fit
+  std::set<Place> corrupt;
   std::set<ChunkHandle> full;
   std::set<ServerIndex> incomplete;
   std::set<std::tuple<ServerIndex, CommandKind, ChunkHandle>> under_way;
   bool settled = true;
   std::optional<StripeLayout> stripe;  // given: the chunks are its fragments, in shard 0
+  std::optional<Bundle> bundle;        // given too: they are its pieces
 };
 
 }  // namespace ballast::master

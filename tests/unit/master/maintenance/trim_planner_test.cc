@@ -259,5 +259,38 @@ TEST_F(TrimPlannerTest, WorkPerStepIsBoundedAndGoesRound) {
   EXPECT_THAT(seen, SizeIs(10));
 }
 
+// The chunk is the first member of a 2+1 bundle whose parity is missing.
+class MemberTrimTest : public TrimPlannerTest {
+ protected:
+  MemberTrimTest() {
+    takes_deletes_ = false;
+    view_.stripe = StripeLayout{1, {2, 1}};
+    view_.bundle = Bundle{3, {2, 1}, {1, 2}};
+    for (const uint64_t piece : {2, 3}) view_.Chunk(ChunkHandle(ShardId(0), piece), 1);
+    view_.Put(ChunkHandle(ShardId(0), 2), 5);
+  }
+};
+
+TEST_F(MemberTrimTest, WaitsForAllPieces) {
+  EXPECT_THAT(StepsOnceChecked(), IsEmpty());
+  view_.Put(ChunkHandle(ShardId(0), 3), 6);
+  EXPECT_THAT(Steps(), ElementsAre("delete 1"));
+}
+
+TEST_F(MemberTrimTest, ADrainingServerOrACorruptReplicaDoesNotWait) {
+  view_.Server(1).draining = true;
+  EXPECT_THAT(StepsOnceChecked(), ElementsAre("delete 1"));
+  view_.Server(1).draining = false;
+  view_.corrupt.emplace(kChunk, ServerIndex(1));
+  EXPECT_THAT(Steps(), ElementsAre("delete 1"));
+}
+
+TEST_F(MemberTrimTest, ADrainingBundleKeepsWhatItsMemberWants) {
+  view_.bundle->draining = true;
+  EXPECT_THAT(StepsOnceChecked(), ElementsAre("delete 1"));
+  view_.Chunk(kChunk, 4);
+  EXPECT_THAT(Steps(), ElementsAre("keep 1"));
+}
+
 }  // namespace
 }  // namespace ballast::master
