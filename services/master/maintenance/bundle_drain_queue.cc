@@ -4,6 +4,8 @@
 namespace ballast::master {
 namespace {
 
+constexpr size_t kRoutineInARowMax = 3;
+
 size_t CountUnusual(DrainReason reason) {
   return reason == DrainReason::kRefill || reason == DrainReason::kDeadMembers ? 0 : 1;
 }
@@ -42,12 +44,22 @@ bool BundleDrainQueue::ContainsShard(ShardId shard) const {
 
 std::optional<BundleDrainQueue::Drain> BundleDrainQueue::Take(
     absl::FunctionRef<bool(const Drain&)> is_due) {
-  for (auto it = waiting_.begin(); it != waiting_.end();) {
+  std::optional<Drain> drain = FirstDue(DrainReason::kUnsafe, is_due);
+  if (!drain.has_value()) return std::nullopt;
+  if (CountUnusual(drain->reason) == 0 && routine_in_a_row_ >= kRoutineInARowMax) {
+    drain = FirstDue(DrainReason::kCostlierProfile, is_due).value_or(*drain);
+  }
+  routine_in_a_row_ = CountUnusual(drain->reason) == 0 ? routine_in_a_row_ + 1 : 0;
+  waiting_.erase(*drain);
+  return drain;
+}
+
+std::optional<BundleDrainQueue::Drain> BundleDrainQueue::FirstDue(
+    DrainReason from, absl::FunctionRef<bool(const Drain&)> is_due) const {
+  for (auto it = waiting_.lower_bound(Drain{from, 0, SteadyTime(), ChunkHandle()});
+       it != waiting_.end();) {
     const Drain drain = *it;
-    if (is_due(drain)) {
-      waiting_.erase(it);
-      return drain;
-    }
+    if (is_due(drain)) return drain;
     it = waiting_.lower_bound(Drain{drain.reason, static_cast<uint8_t>(drain.live_members + 1),
                                     SteadyTime(), ChunkHandle()});
   }

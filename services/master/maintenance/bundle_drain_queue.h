@@ -43,7 +43,8 @@ class BundleDrainQueue {
   void Remove(ChunkHandle bundle);
   void RemoveShard(ShardId shard);
   // The most urgent one that is due. Among equally urgent ones, only the oldest is examined. It counts as
-  // contained until Remove.
+  // contained until Remove. Routine drains may never end, and the removal of a disk may wait for those
+  // behind them, so these get every fourth turn.
   std::optional<Drain> Take(absl::FunctionRef<bool(const Drain&)> is_due);
 
   bool empty() const { return all_.empty(); }
@@ -53,9 +54,13 @@ class BundleDrainQueue {
   bool ContainsShard(ShardId shard) const;
 
  private:
+  std::optional<Drain> FirstDue(DrainReason from,
+                                absl::FunctionRef<bool(const Drain&)> is_due) const;
+
   absl::btree_map<ChunkHandle, Drain> all_;
   absl::btree_set<Drain> waiting_;
   size_t unusual_ = 0;
+  size_t routine_in_a_row_ = 0;
 };
 
 }  // namespace ballast::master

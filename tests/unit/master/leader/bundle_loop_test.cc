@@ -229,6 +229,19 @@ TEST_F(BundleLoopTest, NothingIsTrimmedUntilParityDecodesAndAllServersAreUpgrade
   EXPECT_EQ(SettledReplicas(), 6u);
 }
 
+TEST_F(BundleLoopTest, ADiskDrainsWhileOverwritesKeepDrainingBundles) {
+  Put(80);
+  ASSERT_EQ(SettledReplicas(), 120u);
+  SetRegistry({{6, v1::SERVER_STATE_DRAINING}});
+  const auto drained = [&] { return leader().report.State(0).drains(0).done(); };
+  for (size_t second = 0; second < 120 && !drained(); ++second) {
+    Put(3, mlog::REPLICA_SOURCE_DEFAULT, 0);
+    Delete(60 + 3 * second);
+    Pass(1);
+  }
+  EXPECT_TRUE(drained());
+}
+
 TEST_F(BundleLoopTest, BundlesFollowTheProtectionAcrossAnElection) {
   Put(8);
   ASSERT_EQ(SettledReplicas(), 12u);

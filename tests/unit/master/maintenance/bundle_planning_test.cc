@@ -132,5 +132,17 @@ TEST(BundlePlacementTest, StaysWithinOneCopysetAndTheLimitOfEachDomain) {
   }
 }
 
+TEST(BundleDrainTurnsTest, SteadyDeletesDoNotStarveTheDrainsThatADiskRemovalNeeds) {
+  BundleDrainQueue queue;
+  queue.Add({DrainReason::kCostlierProfile, 0, SteadyTime(), ChunkHandle(100)});
+  queue.Add({DrainReason::kStalled, 0, SteadyTime(), ChunkHandle(200)});
+  std::vector<uint64_t> taken;
+  for (uint64_t i = 1; i <= 8; ++i) {
+    queue.Add({DrainReason::kDeadMembers, 3, SteadyTime(), ChunkHandle(i)});
+    taken.push_back(queue.Take([](const auto&) { return true; })->bundle.value());
+  }
+  EXPECT_EQ(taken, (std::vector<uint64_t>{1, 2, 3, 100, 4, 5, 6, 200}));
+}
+
 }  // namespace
 }  // namespace ballast::master
