@@ -25,6 +25,7 @@
 #include "client/admin/survivor_findings.h"
 #include "common/base/printable.h"
 #include "common/types/metadata_disks.h"
+#include "common/types/parity_search.h"
 
 namespace ballast::client {
 namespace {
@@ -294,7 +295,7 @@ class Assessment {
     }
     if (const uint64_t count = result_.objects_unavailable; count > 0) {
       const bool searching = absl::c_any_of(groups, [](const auto& group) {
-        return absl::StrContains(group.maintenance.repair().quarantined(), "searching for parity");
+        return MentionsParitySearch(group.maintenance.repair().quarantined());
       });
       Summarize(MakeFinding(
           Finding::CODE_OBJECTS_UNREADABLE, Finding::SEVERITY_CRITICAL, {},

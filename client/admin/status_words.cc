@@ -11,6 +11,7 @@
 #include "client/master/retry_loop.h"
 #include "common/base/printable.h"
 #include "common/types/error.h"
+#include "common/types/parity_search.h"
 #include "protos/errors.pb.h"
 
 namespace ballast::client {
@@ -117,7 +118,7 @@ CopyState StateOfCopy(const std::string& standing) {
 
 absl::Status ExplainRefusedPurge(const absl::Status& status) {
   if (ReasonOf(status) != v1::REASON_UNSAFE_CHANGE) return status;
-  if (absl::StrContains(status.message(), "searching for parity")) {
+  if (MentionsParitySearch(status.message())) {
     return MakeError(v1::REASON_UNSAFE_CHANGE,
                      absl::StrCat("the purge was refused: ", status.message()));
   }

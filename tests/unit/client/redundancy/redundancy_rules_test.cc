@@ -3,7 +3,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/disk_states.h"
+#include "client/admin/status_words.h"
+#include "common/types/error.h"
 #include "common/types/metadata_disks.h"
+#include "common/types/parity_search.h"
 #include "gmock/gmock.h"
 
 namespace ballast::client {
@@ -344,6 +347,24 @@ TEST_F(RedundancyRulesTest, NothingDestructiveIsOfferedUnlessEveryObjectIsKnownT
   SetObjects({}, {}, 0);
   copies_[1]->set_shards_counted(0);
   EXPECT_THAT(offered(), ElementsAre());
+}
+
+TEST_F(RedundancyRulesTest, TheAdviceDuringASearchForParityIsToWait) {
+  ASSERT_EQ(kSearchingForParity, "the store is still searching for parity");
+  Standalone({1, 2, 3}, 2);
+  SetObjects({1}, {1}, 1);
+  for (const bool searching : {false, true}) {
+    const std::string text = absl::StrCat("kept; ", searching ? kSearchingForParity : "");
+    std::vector<MaintenanceClient::OfGroup> groups(1);
+    groups[0].maintenance.mutable_repair()->set_quarantined(text);
+    bool waits = false;
+    for (const v1::Finding& finding : AssessRedundancy(status_, copies_, groups).findings) {
+      waits |= absl::StartsWith(finding.remedy().text(), "wait, and delete nothing");
+    }
+    EXPECT_EQ(waits, searching);
+    const absl::Status refusal = ExplainRefusedPurge(MakeError(v1::REASON_UNSAFE_CHANGE, text));
+    EXPECT_NE(absl::StrContains(refusal.message(), "delete them first"), searching);
+  }
 }
 
 TEST_F(RedundancyRulesTest, UsableSpaceIsLimitedByTheSmallestDisksThatAChunkNeeds) {
