@@ -159,7 +159,8 @@ ClusterView Fleet::MakeView() const {
 }
 
 const ShardReports* Fleet::ReportsOf(ShardId shard) {
-  asked_ = {&replicas.KnownServers(shard), catalog_.trims(shard), catalog_.chunks(shard)};
+  asked_ = {&replicas.KnownServers(shard), catalog_.trims(shard), catalog_.chunks(shard),
+            &wrong_parity};
   return asked_.trims != nullptr && IsSettled(shard) ? &asked_ : nullptr;
 }
 
@@ -170,9 +171,10 @@ std::optional<ChunkStatus> Fleet::FindChunk(ChunkHandle handle) const {
   if (!record.has_value()) {
     return std::nullopt;
   }
-  return StatusWithStripe(*table, handle, *record, [this](ChunkHandle one, const ChunkRecord& its) {
+  const auto judge = [this](ChunkHandle one, const ChunkRecord& its) {
     return JudgeRecord(one, its);
-  });
+  };
+  return StatusWithStripe(*table, handle, *record, judge, &wrong_parity);
 }
 
 ChunkStatus Fleet::JudgeRecord(ChunkHandle handle, const ChunkRecord& record) const {

@@ -114,6 +114,7 @@ class Fleet {
   // Parts with contracts of their own.
   Liveness liveness;
   ReplicaMap replicas;
+  WrongParity wrong_parity;
 
  private:
   struct Promised {

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <bit>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
@@ -79,6 +81,9 @@ inline ReplicaStatus JudgeReplica(ServerIndex server, uint8_t flags, const Repli
   return status;
 }
 
+// The stripes and bundles whose parity has failed a check, each by the handle of its `layout.first`.
+using WrongParity = std::set<ChunkHandle>;
+
 // The stripe that a fragment belongs to. Only stripes with parity have one. A bundle is judged as a
 // stripe whose fragments are its pieces; `chunk` and `layout` are then as in PieceSet.
 struct StripeStatus {
@@ -92,7 +97,9 @@ struct StripeStatus {
   uint32_t index = 0;                                  // of the fragment that this describes
   absl::InlinedVector<Holder, kFragmentsMax> holders;  // of all fragments, by index
   std::optional<Bundle> bundle = std::nullopt;
-  bool broken = false;  // the bundle has too few present pieces to decode
+  bool broken = false;  // the bundle has wrong parity, or too few present pieces to decode
+  // Nothing relies on its parity. A rebuild still tries it, since some of it may be right.
+  bool wrong_parity = false;
 
   bool bundled() const { return bundle.has_value(); }
   // The fragment is a whole chunk of an object, and can be read without its siblings.
@@ -105,7 +112,7 @@ struct StripeStatus {
     return ChunkHandle(chunk.shard(), bundled() ? bundle->piece(fragment) : layout.first + fragment);
   }
   bool complete() const {
-    return Fragments([](const ReplicaStatus& r) { return r.at_hand(); }) ==
+    return !wrong_parity && Fragments([](const ReplicaStatus& r) { return r.at_hand(); }) ==
            static_cast<int>(layout.profile.fragments());
   }
   // Bit i: piece i of a bundle has several staying replicas, so its place is still open.
@@ -131,7 +138,8 @@ struct StripeStatus {
   // The number of replicas that would survive as many losses as such fragments; 0: too few to decode.
   template <typename Predicate>
   int Copies(Predicate predicate) const {
-    return std::max(Fragments(predicate) + 1 - static_cast<int>(layout.profile.data), 0);
+    const int copies = Fragments(predicate) + 1 - static_cast<int>(layout.profile.data);
+    return std::max(wrong_parity ? std::min(copies, 1) : copies, 0);
   }
   bool readable() const {
     return Copies([](const ReplicaStatus& r) { return r.counts; }) > 0;
@@ -256,7 +264,7 @@ ChunkStatus StatusOfChunk(ChunkHandle handle, const ChunkRecord& record, HolderO
 // The status of a record of `table`, with its stripe. `judge(handle, record)` gives one without.
 template <typename Judge>
 ChunkStatus StatusWithStripe(const ChunkTable& table, ChunkHandle handle, const ChunkRecord& record,
-                             const Judge& judge) {
+                             const Judge& judge, const WrongParity* wrong = nullptr) {
   ChunkStatus chunk = judge(handle, record);
   const PieceSet pieces = PiecesOf(table, handle.sequence(), record);
   if (!pieces.layout.profile.coded()) return chunk;
@@ -269,8 +277,10 @@ ChunkStatus StatusWithStripe(const ChunkTable& table, ChunkHandle handle, const 
     const ChunkStatus status = judge(stripe.HandleOf(index), fragment);
     for (const ReplicaStatus& replica : status.replicas) stripe.holders.push_back({index, replica});
   });
-  stripe.broken =
-      stripe.bundled() && stripe.Copies([](const ReplicaStatus& r) { return r.present(); }) == 0;
+  stripe.wrong_parity =
+      wrong != nullptr && wrong->contains(ChunkHandle(handle.shard(), pieces.layout.first));
+  const auto present = [](const ReplicaStatus& r) { return r.present(); };
+  stripe.broken = stripe.bundled() && (stripe.wrong_parity || stripe.Copies(present) == 0);
   if (!stripe.unbundling()) chunk.wanted_replicas = 1;
   return chunk;
 }
@@ -286,6 +296,7 @@ struct ShardReports {
   const std::vector<bool>* known = nullptr;  // by server index: ReplicaHolder::known
   const TrimSet* trims = nullptr;            // null: none
   const ChunkTable* chunks = nullptr;        // null: stripes are not looked for
+  const WrongParity* wrong_parity = nullptr;
 
   bool Knows(ServerIndex server) const {
     return server.value() < known->size() && (*known)[server.value()];
@@ -318,7 +329,7 @@ inline ChunkStatus StatusOfChunk(const ClusterView& view, const ShardReports& sh
     return StatusOfRecord(view, shard, one, its);
   };
   return shard.chunks == nullptr ? judge(handle, record)
-                                 : StatusWithStripe(*shard.chunks, handle, record, judge);
+                                 : StatusWithStripe(*shard.chunks, handle, record, judge, shard.wrong_parity);
 }
 
 }  // namespace ballast::master

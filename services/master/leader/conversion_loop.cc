@@ -282,6 +282,7 @@ void ConversionLoop::Begin(ConversionTask task) {
       life_.Guard([this, task = std::move(task)](const absl::StatusOr<mlog::Result>& result) {
         const absl::Status status = result.ok() ? ToStatus(*result) : result.status();
         if (!status.ok()) return End(task.chunk, status);
+        leader_.spares.OnConversionBegun(task.chunk.shard());
         attempts_.at(task.chunk)
             .conversion.emplace(task, result->allocated().first_sequence(), leader_.Now());
         step_.Soon();
@@ -406,9 +407,13 @@ v1::ProtectionState ConversionLoop::State() const {
   }
   std::map<ErasureProfile, ChunkTable::LayoutCount> sums;
   for (const ShardId shard : leader_.catalog().owned_shards()) {
-    for (const auto& [profile, count] : leader_.catalog().chunks(shard)->layouts()) {
-      sums[profile].chunks += count.chunks;
-      sums[profile].bytes += count.bytes;
+    // From feature level 13 on, LayoutUsage also counts the smaller chunks that are in bundles.
+    const ChunkTable& table = *leader_.catalog().chunks(shard);
+    for (const auto* const counts : {&table.layouts(), &table.bundled()}) {
+      for (const auto& [profile, count] : *counts) {
+        sums[profile].chunks += count.chunks;
+        sums[profile].bytes += count.bytes;
+      }
     }
   }
   for (const auto& [profile, sum] : sums) {

@@ -109,11 +109,11 @@ void ExpiryLoop::ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handl
     return awake_ms >= std::min(idle_ms, kRenewalMsMax);
   };
   mlog::Command drafts = command;
-  for (DraftId id : shard.drafts().Due(now_ms, kExpireMax + kSparesPerShardMax)) {
+  for (DraftId id : shard.drafts().Due(now_ms, kDraftsPerShardMax + kSparesPerShardMax)) {
     if (static_cast<size_t>(drafts.expire_drafts().draft_ids_size()) == kExpireMax) break;
     const Draft& draft = *shard.drafts().FindDraftOrSpare(id);
     if (!had_time(draft.expiry_ms)) continue;
-    if (draft.spare() && keeps_spare_ && keeps_spare_(shard, draft)) continue;
+    if (keeps_draft_ && keeps_draft_(shard, draft)) continue;
     drafts.mutable_expire_drafts()->add_draft_ids(id.value());
   }
   if (drafts.has_expire_drafts()) Propose(std::move(drafts));

@@ -44,9 +44,9 @@ class ExpiryLoop {
   void SetSessionIdle(uint64_t idle_ms) { session_idle_ms_ = idle_ms; }
   // Likewise; until told, what is doomed keeps its time.
   void SetGrace(uint64_t grace_ms) { grace_ms_ = grace_ms; }
-  // Decides which due spares stay.
-  using SpareFilter = std::function<bool(const Shard&, const Draft&)>;
-  void KeepSparesIf(SpareFilter keeps) { keeps_spare_ = std::move(keeps); }
+  // Decides which due drafts and spares stay.
+  using DraftFilter = std::function<bool(const Shard&, const Draft&)>;
+  void KeepDraftsIf(DraftFilter keeps) { keeps_draft_ = std::move(keeps); }
   // An additional tick.
   void RunNow() { Tick(); }
   // The time since it last proposed to remove doomed chunks, if it has.
@@ -64,7 +64,7 @@ class ExpiryLoop {
   const MasterMachine& machine_;
   Proposer& proposer_;
   const Options options_;
-  SpareFilter keeps_spare_;
+  DraftFilter keeps_draft_;
   uint64_t session_idle_ms_ = 0;  // 0: not told
   std::optional<uint64_t> grace_ms_;
   bool shortening_ = false;  // proposals are on their way

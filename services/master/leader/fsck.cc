@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/types/error.h"
+#include "common/types/parity_search.h"
 #include "services/master/leader/leader.h"
 
 namespace ballast::master {
@@ -25,6 +26,8 @@ constexpr int kFindingsMax = 1000;
 // Read in one call: some seconds' work of a slow disk, and never less than one chunk.
 constexpr uint64_t kBytesOfServerMax = uint64_t{64} << 20;
 constexpr size_t kChunksReadMax = 512;
+constexpr char kWrongParityText[] =
+    "its parity does not match its data, and is being computed again";
 
 absl::Status UnknownServer() {
   return MakeError(v1::REASON_UNKNOWN_SERVER, "no such chunk server is registered");
@@ -83,6 +86,9 @@ void Fsck::ExamineChunk(const ChunkStatus& chunk, v1::FsckResponse& response) {
          absl::StrCat(chunk.staying(), " replicas, ", chunk.wanted_replicas, " wanted"));
   } else if (need == ChunkNeed::kSpread) {
     find(Finding::KIND_MISPLACED, "two replicas in one zone, and there is room in another");
+  }
+  if (chunk.stripe.has_value() && chunk.stripe->wrong_parity && chunk.stripe->index == 0) {
+    AddFinding(chunk.stripe->chunk, kNoServer, Finding::KIND_CORRUPT, kWrongParityText, response);
   }
   for (const ReplicaStatus& replica : chunk.replicas) {
     if (replica.damaged) {
@@ -244,8 +250,7 @@ void Fsck::AddChecks(const std::vector<CheckedReplica>& checked, v1::FsckRespons
         table != nullptr && (first->of_parity ? table->GetChunk(first->handle.sequence())
                                               : table->Get(first->handle.sequence()));
     if (exists && first->of_parity && first->outcome == Check::kDamaged) {
-      AddFinding(first->handle, kNoServer, Finding::KIND_CORRUPT,
-                 "its parity does not match its data, and is being computed again", response);
+      AddFinding(first->handle, kNoServer, Finding::KIND_CORRUPT, kWrongParityText, response);
     }
     if (!exists || first->of_parity) {
       first = last;
@@ -346,10 +351,10 @@ absl::Status Fsck::PurgeQuarantined(ChunkHandle handle, absl::string_view server
   if (leader_.adoption.MayBeNeeded(handle.shard(), facts->length_bytes)) {
     for (const ShardId shard : leader_.catalog().owned_shards()) {
       if (!leader_.parity_adoption.Awaits(shard)) continue;
-      // Clients match "searching for parity".
       return MakeError(v1::REASON_UNSAFE_CHANGE,
-                       "the store is still searching for parity, which may recover objects that "
-                       "seem lost; delete nothing, wait, and try again");
+                       absl::StrCat(kSearchingForParity,
+                                    ", which may recover objects that seem lost; delete nothing, "
+                                    "wait, and try again"));
     }
     return MakeError(v1::REASON_UNSAFE_CHANGE,
                      "it may hold data of an object that cannot be read now; start all disks, "

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "common/base/log.h"
 #include "services/master/leader/leader.h"
 #include "services/master/leader/propose_all.h"
 #include "services/master/maintenance/evacuation.h"
@@ -11,28 +12,70 @@
 namespace ballast::master {
 namespace {
 
-std::map<ChunkHandle, std::vector<ReplicaMap::Special>> ChunksOfSpare(const ReplicaMap& replicas,
-                                                                      ShardId shard,
-                                                                      const Draft& spare) {
-  const Run run = spare.allocated().front();
+std::map<ChunkHandle, std::vector<ReplicaMap::Special>> UnsealedChunks(const ReplicaMap& replicas,
+                                                                       const Shard& shard,
+                                                                       const Draft& draft) {
   std::map<ChunkHandle, std::vector<ReplicaMap::Special>> chunks;
-  const auto visit = [&](const ReplicaMap::Special& replica) {
-    if (replica.handle > ChunkHandle(shard, run.end() - 1)) return false;
-    chunks[replica.handle].push_back(replica);
-    return true;
-  };
-  replicas.ForEachSpecial(ChunkHandle(shard, run.first), ServerIndex(), visit);
+  for (const Run& run : draft.allocated()) {
+    const auto visit = [&](const ReplicaMap::Special& replica) {
+      if (replica.handle > ChunkHandle(shard.id(), run.end() - 1)) return false;
+      if (!shard.chunks().GetChunk(replica.handle.sequence()).has_value()) {
+        chunks[replica.handle].push_back(replica);
+      }
+      return true;
+    };
+    replicas.ForEachSpecial(ChunkHandle(shard.id(), run.first), ServerIndex(), visit);
+  }
   return chunks;
+}
+
+// The quarantine then protects the chunks as well, and shows them.
+bool IsSpareQuarantined(const Shard& shard, const Draft& spare) {
+  return shard.IsQuarantined(spare.allocated().front().first);
 }
 
 }  // namespace
 
-bool InheritedSpares::Retain(const Shard& shard, const Draft& spare) {
-  // The quarantine protects its chunks as well, and shows them.
-  if (shard.IsQuarantined(spare.allocated().front().first)) return false;
-  const auto chunks = ChunksOfSpare(leader_.fleet.replicas, shard.id(), spare);
+bool InheritedSpares::Retain(const Shard& shard, const Draft& draft) {
+  if (draft.spare() ? IsSpareQuarantined(shard, draft) : !MayPredateCopy(shard, draft))
+    return false;
+  const auto chunks = UnsealedChunks(leader_.fleet.replicas, shard, draft);
   for (const auto& [handle, replicas] : chunks) Evacuate(handle, replicas);
-  return !chunks.empty() || AwaitsReport(shard.id());
+  bool has_data = !chunks.empty() || draft.sealed_count() > 0;
+  shard.drafts().ForEachPart(draft.id, 0, [&](const Draft&) {
+    has_data = true;
+    return false;
+  });
+  if (has_data && leader_.fleet.IsSettled(shard.id()) && !std::exchange(logged_, true)) {
+    LogInfo("master.interrupted_writes_kept",
+            {{"text",
+              "a crash interrupted some writes, or this metadata is an old copy; their chunks are "
+              "kept until 'ballast fsck --purge all'"}});
+  }
+  return has_data || AwaitsReport(shard.id());
+}
+
+bool InheritedSpares::MayPredateCopy(const Shard& shard, const Draft& draft) {
+  return absl::c_any_of(shard.drafts().spares(), [&](const auto& entry) {
+    const Draft& spare = entry.second;
+    const uint64_t handed_out_until_ms = spare.due_ms() - spare.expiry_ms;
+    return draft.renewed_ms <= handed_out_until_ms && !leader_.spares.IsOwn(spare.id) &&
+           !IsSpareQuarantined(shard, spare) &&
+           (!leader_.fleet.IsSettled(shard.id()) ||
+            !UnsealedChunks(leader_.fleet.replicas, shard, spare).empty());
+  });
+}
+
+bool InheritedSpares::RetainsSealedChunks() {
+  const uint64_t now_ms = leader_.proposer().NowMs();
+  bool found = false;
+  for (const ShardId id : leader_.catalog().owned_shards()) {
+    const Shard& shard = *leader_.machine().FindShard(id);
+    shard.drafts().ForEach([&](const Draft& draft) {
+      found |= draft.due_ms() <= now_ms && draft.sealed_count() > 0 && MayPredateCopy(shard, draft);
+    });
+  }
+  return found;
 }
 
 bool InheritedSpares::AwaitsReport(ShardId shard) {
@@ -98,9 +141,10 @@ void InheritedSpares::Purge(absl::AnyInvocable<void(absl::Status)> done) {
   for (const ShardId shard : leader_.catalog().owned_shards()) {
     mlog::Command command;
     command.set_shard(shard.value());
-    for (const auto& [id, spare] : leader_.machine().FindShard(shard)->drafts().spares()) {
+    const Shard& owned = *leader_.machine().FindShard(shard);
+    for (const auto& [id, spare] : owned.drafts().spares()) {
       if (spare.due_ms() <= now_ms &&
-          !ChunksOfSpare(leader_.fleet.replicas, shard, spare).empty()) {
+          !UnsealedChunks(leader_.fleet.replicas, owned, spare).empty()) {
         command.mutable_expire_drafts()->add_draft_ids(id.value());
       }
     }

@@ -78,8 +78,8 @@ Leader::Leader(const LeaderContext& context, RaftTerm term)
       receiver(*this, context_.peers),
       tick_(context_.executor, [this] { Tick(); }) {
   context_.machine.SetObserver(this);
-  expiry.KeepSparesIf([this](const Shard& shard, const Draft& spare) {
-    return !spares.Release(spare.id) && inherited_spares.Retain(shard, spare);
+  expiry.KeepDraftsIf([this](const Shard& shard, const Draft& draft) {
+    return !spares.Release(draft.id) && inherited_spares.Retain(shard, draft);
   });
   expiry.Start();
   history.Start();
@@ -248,7 +248,8 @@ void Leader::CorrectLocations() {
   };
   const std::vector<LocationChange> changes =
       locations.Step(fleet.replicas, catalog_,
-                     {liveness, heartbeat_count, Now(), fleet.liveness.limits().interval * 2},
+                     {liveness, heartbeat_count, Now(), fleet.liveness.limits().interval * 2,
+                      &fleet.wrong_parity},
                      kLocationsExaminedMax, kLocationChangesMax);
   std::vector<mlog::Command> corrections;  // one a shard
   for (const LocationChange& change : changes) {

@@ -9,6 +9,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/types/error.h"
+#include "common/types/parity_search.h"
 #include "services/master/leader/leader.h"
 #include "services/master/maintenance/utilisation.h"
 #include "services/master/metadata/heat.h"
@@ -122,7 +123,6 @@ std::string MaintenanceReport::Quarantined() {
   const bool was_old = absl::c_any_of(leader_.catalog().owned_shards(), [&](ShardId shard) {
     return leader_.catalog().marks(shard).quarantined_below > 0;
   });
-  // Clients match "searching for parity".
   const bool searching = absl::c_any_of(leader_.catalog().owned_shards(), [&](ShardId shard) {
     return leader_.parity_adoption.Awaits(shard);
   });
@@ -132,7 +132,7 @@ std::string MaintenanceReport::Quarantined() {
                    "older metadata was restored: ", replicas,
                    " replicas that it cannot account for are kept so that no chunk is lost "
                    "('ballast fsck' names them)",
-                   searching ? "; the store is still searching for parity among them" : "");
+                   searching ? absl::StrCat("; ", kSearchingForParity, " among them") : "");
 }
 
 // --- drains --------------------------------------------------------------------------------------
@@ -202,9 +202,12 @@ std::string MaintenanceReport::WhyNotDrained(ServerIndex server) {
     }
   }
   if (!reasons.empty()) {
-    return std::string(absl::c_max_element(reasons, [](const auto& a, const auto& b) {
-                         return a.second < b.second;
-                       })->first);
+    const auto most = absl::c_max_element(
+        reasons, [](const auto& a, const auto& b) { return a.second < b.second; });
+    return absl::StrCat(most->first, leader_.inherited_spares.RetainsSealedChunks()
+                                         ? "; interrupted writes may be the cause, which 'ballast "
+                                           "fsck --purge all' deletes"
+                                         : "");
   }
   const auto& draining = repair.queue().counts().draining;
   const auto left = draining.find(server);

@@ -43,6 +43,10 @@ std::optional<mlog::Result> SpareDrafts::TryBegin(const v1::BeginWriteRequest& r
   // The log responds to the retry of a logged request, and reports an expired session.
   if (!shard.sessions().IsNew(command.request())) return std::nullopt;
   if (shard.drafts().size() >= kDraftsPerShardMax) return std::nullopt;
+  if (converting_.contains(shard.id())) {
+    if (shard.reserved().empty()) converting_.erase(shard.id());
+    return std::nullopt;
+  }
 
   const uint64_t now_ms = proposer_.NowMs();
   const uint32_t handle_count = begin.chunk_count() + begin.fragment_count();

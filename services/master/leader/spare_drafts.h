@@ -37,6 +37,12 @@ class SpareDrafts {
 
   // Forgets a spare that is about to end. False unless it was reserved in this term.
   bool Release(DraftId spare) { return reserved_.erase(spare) > 0; }
+  bool IsOwn(DraftId spare) const { return reserved_.contains(spare); }
+
+  // A copy of the metadata that is taken during a conversion would release its handles, and delete
+  // the new layout. To expose that copy, the shard's writes log their drafts up to the first one
+  // that finds no reservation.
+  void OnConversionBegun(ShardId shard) { converting_.insert(shard); }
 
  private:
   struct Slot {
@@ -55,6 +61,7 @@ class SpareDrafts {
   Fleet& fleet_;
   std::map<uint32_t, Stock> stocks_;  // by handle count; never erased
   std::set<DraftId> reserved_;
+  std::set<ShardId> converting_;
   uint64_t window_end_ms_ = 0;  // group time; the first write after it logs its draft
   Lifetime life_;
 };

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/leader/stripe_scrub.h"
 
+#include <iterator>
 #include <utility>
 
 #include "common/types/error.h"
@@ -12,12 +13,15 @@ namespace ballast::master {
 namespace {
 
 constexpr size_t kSuspectsMax = 1024;
+constexpr size_t kWrongParityMax = 65536;
+constexpr size_t kWrongParityPerTick = 64;
 constexpr size_t kScrubVisitsMax = 1024;  // of chunks without parity, in one step
 constexpr absl::Duration kParityCheckTimeout = absl::Minutes(2);
 
 }  // namespace
 
 void StripeScrub::Tick() {
+  RevisitWrongParity();
   Schedule();
   Step();
 }
@@ -124,13 +128,33 @@ void StripeScrub::Step() {
   if (running_.has_value() && Check(*running_, v1::TRAFFIC_CLASS_REBALANCE) == 0) running_.reset();
 }
 
+bool StripeScrub::Recode(ChunkHandle piece) {
+  const std::optional<PieceSet> pieces = CodedPiecesOf(piece);
+  if (!pieces.has_value()) return false;
+  if (pieces->bundle.has_value()) {
+    leader_.bundles.Recode(piece);
+  } else {
+    leader_.conversions.Recode(ChunkHandle(piece.shard(), pieces->name));
+  }
+  return true;
+}
+
+void StripeScrub::RevisitWrongParity() {
+  WrongParity& known = leader_.fleet.wrong_parity;
+  auto it = known.lower_bound(next_wrong_);
+  for (size_t left = kWrongParityPerTick; left > 0 && it != known.end(); --left) {
+    it = Recode(*it) ? std::next(it) : known.erase(it);
+  }
+  next_wrong_ = it == known.end() ? ChunkHandle() : *it;
+}
+
 void StripeScrub::OnDerived(ChunkHandle handle, const absl::Status& status) {
   const std::optional<PieceSet> wrong =
       ReasonOf(status) == v1::REASON_CHECKSUM_MISMATCH ? CodedPiecesOf(handle) : std::nullopt;
-  if (wrong.has_value() && wrong->bundle.has_value()) {
-    leader_.bundles.Recode(handle);
-  } else if (wrong.has_value()) {
-    leader_.conversions.Recode(ChunkHandle(handle.shard(), wrong->name));
+  if (wrong.has_value()) {
+    WrongParity& known = leader_.fleet.wrong_parity;
+    if (known.size() < kWrongParityMax) known.emplace(handle.shard(), wrong->layout.first);
+    Recode(handle);
   }
   if (running_ != handle) return;
   running_.reset();

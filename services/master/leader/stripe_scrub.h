@@ -43,12 +43,17 @@ class StripeScrub {
   // None if there is no such record, or if it has no parity.
   std::optional<PieceSet> CodedPiecesOf(ChunkHandle handle) const;
   void Step();
+  // Has the stripe or bundle of this piece replaced. False if it is gone.
+  bool Recode(ChunkHandle piece);
+  // Forgets some that were replaced, and asks again for others, whose requests may have been dropped.
+  void RevisitWrongParity();
 
   Leader& leader_;
   std::optional<uint64_t> turn_;  // of the wall clock, when it was last read
   std::set<ShardId> due_;
   ChunkHandle position_;  // the next to examine, if its shard is due
   std::set<ChunkHandle> suspects_;
+  ChunkHandle next_wrong_;
   std::optional<ChunkHandle> running_;
   SteadyTime running_until_;
 };

@@ -105,6 +105,9 @@ Strength StrengthMeter::Measure(uint64_t sequence, const ChunkRecord& chunk) {
   const PieceSet pieces = PiecesOf(shard_.chunks(), sequence, chunk);
   const bool bundled = pieces.bundle.has_value();
   const bool striped = pieces.layout.profile.coded() && !bundled;
+  const bool wrong_parity =
+      fleet_.wrong_parity.contains(ChunkHandle(shard_.id(), pieces.layout.first));
+  uint32_t found = 0;  // a bit for each piece
   PiecesByPlace servers;
   PiecesByPlace devices;
   PiecesByPlace zones;
@@ -118,6 +121,8 @@ Strength StrengthMeter::Measure(uint64_t sequence, const ChunkRecord& chunk) {
       const ReplicaStatus replica = JudgeReplica(server, flags, holder.state);
       if (!replica.at_hand() || replica.missing) return;
       counted = true;
+      found |= 1u << index;
+      if (wrong_parity && index >= pieces.layout.profile.data) return;
       servers.Add(server.value(), index);
       devices.Add(holder.device, index);
       zones.Add(holder.zone, index);
@@ -134,6 +139,12 @@ Strength StrengthMeter::Measure(uint64_t sequence, const ChunkRecord& chunk) {
   Strength strength;
   strength.LimitTo({servers.FatalLosses(own, needed), devices.FatalLosses(own, needed),
                     zones.FatalLosses(own, needed)});
+  if (wrong_parity && strength.copies == 0) {
+    // It may still decode, unless that takes every parity piece.
+    const bool has_all_parity =
+        std::popcount(found >> needed) == static_cast<int>(pieces.layout.profile.parity);
+    if (std::popcount(found) - (has_all_parity ? 1 : 0) >= needed) return {1, 1, 1};
+  }
   return strength;
 }
 

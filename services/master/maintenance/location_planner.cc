@@ -147,7 +147,8 @@ void LocationPlanner::Count(const ReplicaMap& replicas, const Inputs& inputs, Ch
   if (pieces.piece(0) != handle.sequence()) return;  // a set is counted once
   const ErasureProfile profile = pieces.layout.profile;
   uint32_t readable_mask = 0;
-  bool is_short = false;
+  bool is_short = inputs.wrong_parity != nullptr &&
+                  inputs.wrong_parity->contains(ChunkHandle(handle.shard(), pieces.layout.first));
   pieces.ForEach(table, [&](uint32_t index, const ChunkRecord& record) {
     const ChunkHandle piece(handle.shard(), pieces.piece(index));
     const uint32_t readable = CountReadable(replicas, inputs, piece, record, trims);

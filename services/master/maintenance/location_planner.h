@@ -13,6 +13,7 @@
 #include "common/types/ids.h"
 #include "services/master/fleet/liveness.h"
 #include "services/master/fleet/replica_map.h"
+#include "services/master/fleet/replica_status.h"
 #include "services/master/metadata/chunk_catalog.h"
 
 namespace ballast::master {
@@ -49,6 +50,7 @@ class LocationPlanner {
     absl::FunctionRef<uint64_t(ServerIndex)> heartbeat_count;
     SteadyTime now;
     absl::Duration patience;
+    const WrongParity* wrong_parity = nullptr;
   };
   struct Health {
     uint64_t without_live_replica = 0;  // no replica may be read now

@@ -46,6 +46,14 @@ std::optional<Copies> CopiesWithout(ServerIndex server, const ChunkStatus& chunk
   if ((stripe.has_value() ? stripe->Fragments(own) : chunk.Count(own)) == 0) {
     return std::nullopt;
   }
+  if (stripe.has_value() && stripe->wrong_parity) {
+    StripeStatus data = *stripe;
+    for (StripeStatus::Holder& holder : data.holders) {
+      if (holder.index >= data.layout.profile.data) holder.replica = {};
+    }
+    return Copies{static_cast<int>(data.layout.profile.parity + 1),
+                  chunk.bundled() ? chunk.Count(other) : data.Copies(other)};
+  }
   return stripe.has_value()
              ? Copies{static_cast<int>(stripe->layout.profile.parity + 1),
                       chunk.bundled() ? CopiesOfMember(chunk, other) : chunk.Copies(other)}

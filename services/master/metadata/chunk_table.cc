@@ -252,6 +252,9 @@ void ChunkTable::CountBundle(const Bundle& bundle, int change) {
     };
     if (bundle.IsLiveMember(i)) {
       count(counts.live_members, counts.live_bytes);
+      LayoutCount& of_profile = bundled_[bundle.profile];
+      count(of_profile.chunks, of_profile.bytes);
+      if (of_profile.chunks == 0) bundled_.erase(bundle.profile);
     } else if (i < bundle.profile.data) {
       count(counts.dead_members, counts.dead_bytes);
     } else {

@@ -134,6 +134,8 @@ class ChunkTable {
   };
   // Of the chunks that are long enough to be coded, by profile; no count is 0.
   const std::map<ErasureProfile, LayoutCount>& layouts() const { return layouts_; }
+  // Likewise of the live members of bundles, by the bundle's profile.
+  const std::map<ErasureProfile, LayoutCount>& bundled() const { return bundled_; }
 
   // Requires: no such chunk yet; length 1..64 MiB; wanted 1..5. At most 5 different servers are
   // taken.
@@ -201,6 +203,7 @@ class ChunkTable {
   uint64_t compression_saved_bytes_ = 0;
   uint64_t sequence_end_ = 0;  // above all that were ever inserted
   std::map<ErasureProfile, LayoutCount> layouts_;
+  std::map<ErasureProfile, LayoutCount> bundled_;
 };
 
 // The durable part of a table as it was when this was made, read by sequence and in parts, while the table

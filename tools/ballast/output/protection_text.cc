@@ -51,7 +51,7 @@ std::string ProtectionText(const ProtectionStatus& status) {
                     usage.chunks() == 1 ? " chunk\n" : " chunks\n");
   }
   if (!status.state.layouts().empty()) {
-    text += "these totals omit chunks under 1 MiB, whether bundled or replicated\n";
+    text += "these totals omit replicated chunks under 1 MiB\n";
   }
   const std::string conversion = ConversionText(status.state);
   if (!conversion.empty()) {

@@ -33,6 +33,11 @@ TEST_F(OldSparesTest, AWriteAfterAPauseTakesHandlesThatNoOldCopyKnows) {
   sim_.RunFor(absl::Minutes(2));
   EXPECT_FALSE(server(1).Holds(abandoned)) << "a leader knows that it has not committed this";
 
+  EXPECT_FALSE(gets_spare_after(1));
+  leader().spares.OnConversionBegun(ShardId(0));
+  EXPECT_FALSE(gets_spare_after(1)) << "an old copy may have the conversion's reservation";
+  EXPECT_TRUE(gets_spare_after(1));
+
   LeadAnew();
   EXPECT_FALSE(gets_spare_after(1));
   EXPECT_FALSE(gets_spare_after(1)) << "the servers have not reported yet";
@@ -138,6 +143,70 @@ TEST_F(InheritedSparesTest, AllStayUntilEveryServerHasReportedAndDelayNoOtherExp
   sim_.RunFor(absl::Minutes(1));
   EXPECT_EQ(SpareCount(), 1u);
   EXPECT_TRUE(server(2).Holds(oldest));
+}
+
+// An earlier leader's spare in shard 0, and three drafts there: with a sealed chunk, an unsealed one and none.
+class OpenDraftsTest : public HeartbeatWorld {
+ protected:
+  OpenDraftsTest() {
+    StartServers(3);
+    mlog::Command reserve;
+    reserve.mutable_reserve_draft()->set_handle_count(1);
+    reserve.mutable_reserve_draft()->set_expiry_ms(kHourMs);
+    Propose(reserve);
+    sealed_ = Store({1, 2, 3}).handle;
+    unsealed_ = Begin().handle;
+    server(1).Put(unsealed_);
+    Begin();
+  }
+
+  void SkipToHour(uint64_t hour) {
+    sim_.RunFor(absl::Seconds(6));
+    mlog::Entry later;
+    later.set_stamp_ms(hour * kHourMs);
+    later.add_commands()->mutable_expire_drafts();
+    log_.Propose(later.SerializeAsString(), [](const auto&) {});
+    sim_.RunFor(absl::Minutes(1));
+    session_ = request_ = 0;
+  }
+  size_t DraftCount() { return machine_.FindShard(ShardId(0))->drafts().size(); }
+
+  static constexpr uint64_t kHourMs = 3'600'000;
+  const ChunkHandle of_spare_{ShardId(0), 1};
+  ChunkHandle sealed_;
+  ChunkHandle unsealed_;
+};
+
+TEST_F(OpenDraftsTest, TheyExpireIfTheSpareIsUnused) {
+  SkipToHour(3);
+  EXPECT_EQ(DraftCount(), 0u);
+  EXPECT_FALSE(server(1).Holds(sealed_) || server(1).Holds(unsealed_));
+}
+
+TEST_F(OpenDraftsTest, AUsedSpareKeepsTheirChunksWithoutAWarningUntilAPurge) {
+  server(2).Put(of_spare_);
+  SkipToHour(3);
+  const ChunkHandle later = Store({1, 2, 3}).handle;
+  SkipToHour(6);
+  EXPECT_EQ(DraftCount(), 2u);
+  EXPECT_TRUE(server(1).Holds(sealed_) && server(1).Holds(unsealed_));
+  EXPECT_FALSE(server(1).Holds(later));
+  EXPECT_EQ(leader().report.Repair().quarantined(), "");
+  EXPECT_EQ(leader().fsck.Page(ChunkHandle()).findings_size(), 0);
+  EXPECT_TRUE(leader().inherited_spares.RetainsSealedChunks());
+
+  leader().inherited_spares.Purge([](const absl::Status& status) { EXPECT_OK(status); });
+  sim_.RunFor(absl::Seconds(20));
+  EXPECT_FALSE(server(1).Holds(sealed_) || server(1).Holds(unsealed_));
+}
+
+TEST_F(OpenDraftsTest, ADrainMovesAnUnsealedChunkThatIsKept) {
+  server(2).Put(of_spare_);
+  SkipToHour(3);
+  SetRegistry({{1, v1::SERVER_STATE_DRAINING}});
+  sim_.RunFor(absl::Minutes(1));
+  EXPECT_FALSE(server(1).Holds(unsealed_));
+  EXPECT_TRUE(server(2).Holds(unsealed_) || server(3).Holds(unsealed_));
 }
 
 TEST(EvacuationTest, KeepsTheNumberOfReplicasIfItCanAndAlwaysAnIntactOne) {

@@ -5,6 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "common/types/bundle.h"
+#include "common/types/parity_search.h"
 #include "tests/unit/master/leader/stripe_world.h"
 
 namespace ballast::master {
@@ -166,6 +167,18 @@ TEST_F(ParityAdoptionTest, ABundleThatOverlapsAnotherStillRestoresItsLostMember)
   Restart();
   EXPECT_EQ(ParityOf(100), 0u);
   EXPECT_TRUE(IsStored(members_[0]));
+}
+
+TEST_F(ParityAdoptionTest, TellsClientsOfTheSearchUntilItHasEnded) {
+  Place(members_, 100, {2, 3, 4});
+  LeadAnew();
+  for (uint32_t index = 1; index <= 6; ++index) Return(index);
+  for (const bool searching : {true, false}) {
+    sim_.RunFor(absl::Seconds(searching ? 4 : 30));
+    EXPECT_EQ(MentionsParitySearch(leader().report.Repair().quarantined()), searching);
+    const absl::Status refusal = leader().fsck.PurgeQuarantined(ChunkHandle(100), server(5).id());
+    EXPECT_EQ(MentionsParitySearch(refusal.message()), searching) << refusal;
+  }
 }
 
 TEST_F(ParityAdoptionTest, KeepsTooFewPiecesUntilAnotherIsReported) {

@@ -223,6 +223,7 @@ TEST_F(StripeScrubTest, ReplacesAStripeWithWrongParityAndNoOther) {
   PassScrubPeriod();
   sim_.RunFor(absl::Seconds(30));
   EXPECT_THAT(HoldersOfStripe(wrong_parity_), IsEmpty());
+  EXPECT_THAT(leader().fleet.wrong_parity, IsEmpty());
   EXPECT_EQ(HoldersOfStripe(LayoutOf(chunk).first).size(), 6u);
   EXPECT_EQ(leader().conversions.State().chunks_converted(), 1u);
 }

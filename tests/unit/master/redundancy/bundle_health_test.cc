@@ -3,6 +3,7 @@
 #include <set>
 
 #include "common/types/bundle.h"
+#include "common/types/error.h"
 #include "services/master/maintenance/copy_census.h"
 #include "services/master/maintenance/removal_check.h"
 #include "tests/unit/master/redundancy/object_world.h"
@@ -201,10 +202,48 @@ TEST_F(BundleHealthTest, ADeepCheckFindsWrongParityAndHasTheBundleReplaced) {
   Pass(20);
   EXPECT_EQ(inputs, 0b001111);
   EXPECT_EQ(page.replicas_read(), 6u);
-  ASSERT_EQ(page.findings_size(), 1);
-  EXPECT_EQ(page.findings(0).kind(), Finding::KIND_CORRUPT);
-  EXPECT_THAT(member_keys_, ::testing::Contains(page.findings(0).key()));
-  EXPECT_TRUE(leader().fleet.FindChunk(pieces_[0])->unbundling());
+  EXPECT_EQ(page.findings_size(), 5) << "the parity, and each member's lack of replicas";
+  for (const Finding& finding : page.findings()) {
+    EXPECT_THAT(member_keys_, ::testing::Contains(finding.key()));
+  }
+  EXPECT_THAT(Found(Finding::KIND_CORRUPT), ElementsAre(pieces_[4]));
+  EXPECT_TRUE(leader().fleet.FindChunk(pieces_[0])->stripe->dissolving());
+}
+
+TEST_F(BundleHealthTest, WrongParityIsNoRedundancy) {
+  leader().scrub.OnDerived(pieces_[4], MakeError(v1::REASON_CHECKSUM_MISMATCH, "wrong"));
+  server(7).Put(pieces_[1]);
+  Pass(10);
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 3, 1));
+  EXPECT_EQ(Census().objects_below_wanted(), 4u);
+  EXPECT_EQ(leader().locations.health().below_wanted, 4u);
+  EXPECT_EQ(leader().report.Repair().chunks_one_left(), 3u);
+  EXPECT_EQ(ObjectsLostWithout(1), 1u);
+  EXPECT_EQ(ObjectsLostWithout(2), 0u);
+}
+
+TEST_F(BundleHealthTest, WrongParityRevokesTrimsBeforeTheBundleIsDrained) {
+  pieces_ = StoreBundle();
+  settings_.clear_protections();  // so that no drain begins
+  SetRegistry();
+  leader().scrub.OnDerived(pieces_[4], MakeError(v1::REASON_CHECKSUM_MISMATCH, "wrong"));
+  Pass(10);
+  EXPECT_THAT(Readable(pieces_[0]), ::testing::UnorderedElementsAre(1, 2, 3));
+}
+
+TEST_F(BundleHealthTest, TheTotalsOfTheProtectionIncludeMembersButNoParity) {
+  const v1::ProtectionState state = leader().conversions.State();
+  ASSERT_EQ(state.layouts_size(), 1);
+  EXPECT_EQ(ErasureProfile::Of(state.layouts(0)).ToString(), "4+2");
+  EXPECT_EQ(state.layouts(0).chunks(), 4u);
+  EXPECT_EQ(state.layouts(0).bytes(), 4000u);
+  for (const std::string& key : member_keys_) {
+    mlog::Command command;
+    command.mutable_delete_object()->set_key(key);
+    EXPECT_THAT(Apply(command), Succeeded());
+  }
+  Pass(3);
+  EXPECT_EQ(leader().conversions.State().layouts_size(), 0);
 }
 
 class BundleRepairTest : public BundleHealthTest {

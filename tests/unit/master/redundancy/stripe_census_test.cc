@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // How many losses a stripe is said to survive.
+#include "common/types/error.h"
 #include "services/master/maintenance/copy_census.h"
 #include "services/master/maintenance/removal_check.h"
 #include "tests/unit/master/leader/stripe_world.h"
@@ -38,7 +39,7 @@ class StripeCensusTest : public StripeWorld {
   int KeysLostWithout(uint32_t removed) {
     const Shard& shard = *machine_.FindShard(ShardId(0));
     const ShardReports reports{&leader().fleet.replicas.KnownServers(ShardId(0)), &shard.trims(),
-                               &shard.chunks()};
+                               &shard.chunks(), &leader().fleet.wrong_parity};
     RemovalCheck check{ServerIndex(removed)};
     const auto reports_of = [&](ShardId) { return &reports; };
     while (check.Step(machine_, leader().fleet.Servers(), reports_of, 10)) {
@@ -57,6 +58,18 @@ TEST_F(StripeCensusTest, AStripeCountsAsTheReplicasThatSurviveAsMany) {
   EXPECT_EQ(Census().objects_below_wanted(), 1u);
   EXPECT_THAT(Census().objects_by_zones(), ElementsAre(0, 1));
   EXPECT_THAT(Census({ServerIndex(1)}).objects_by_copies(), ElementsAre(0, 1));
+  EXPECT_THAT(Census({ServerIndex(1), ServerIndex(2)}).objects_by_copies(), ElementsAre(1));
+}
+
+TEST_F(StripeCensusTest, WrongParityIsNoRedundancy) {
+  leader().scrub.OnDerived(TestMachine::Handle(1),
+                           MakeError(v1::REASON_CHECKSUM_MISMATCH, "wrong"));
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 1));
+  EXPECT_EQ(Census().objects_below_wanted(), 1u);
+  EXPECT_EQ(KeysLostWithout(1), 1);
+  EXPECT_EQ(KeysLostWithout(6), 0);
+  EXPECT_THAT(Census({ServerIndex(1)}).objects_by_copies(), ElementsAre(0, 1))
+      << "one may be right";
   EXPECT_THAT(Census({ServerIndex(1), ServerIndex(2)}).objects_by_copies(), ElementsAre(1));
 }
 
