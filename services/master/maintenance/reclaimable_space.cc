@@ -143,11 +143,15 @@ HeadroomPlan PlanBundleHeadroom(absl::Span<const DiskSpace> disks, uint64_t bund
     wanted += 2 * HeadroomBytes(disk.capacity_bytes);
     working += WorkingSpaceBytes(disk.capacity_bytes);
   }
+  HeadroomPlan plan;
+  plan.exhausted = all.free_bytes < working &&
+                   bundling_bytes + all.compacting_bytes > working / kWorthWaitingOneIn;
   // Garbage counts half: the more of it may stay, the less compaction copies.
-  const uint64_t slack = all.free_bytes + bundling_bytes + all.compacting_bytes / 2;
-  const uint64_t coming = bundling_bytes + all.compacting_bytes;
-  return {.reclaim_bytes = std::min(all.deleted_bytes, wanted - std::min(wanted, slack)),
-          .exhausted = all.free_bytes < working && coming > working / kWorthWaitingOneIn};
+  const uint64_t slack =
+      all.free_bytes + (plan.exhausted ? 0 : bundling_bytes + all.compacting_bytes / 2);
+  if (slack < wanted && all.deleted_bytes > wanted / 2 / kWorthWaitingOneIn)
+    plan.reclaim_bytes = std::min(all.deleted_bytes, wanted - slack);
+  return plan;
 }
 
 void HideFullDisks(absl::Span<PlacementCandidate> candidates, size_t width,

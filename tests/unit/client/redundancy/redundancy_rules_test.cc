@@ -110,8 +110,9 @@ TEST_F(RedundancyRulesTest, TheSpaceOfDeletedObjectsOfAllGroupsIsAvailable) {
     server.set_used_bytes(990);
     server.set_utilization_pct(99);
     server.set_available_bytes(10);
-    server.set_deleted_bytes(80);
+    server.set_deleted_bytes(140);
     *other_group.add_servers() = server;
+    server.set_deleted_bytes(20);
   }
   EXPECT_TRUE(Assess().degraded);
   AddDeletedBytes(other_group, *status_.servers);

@@ -163,7 +163,6 @@ TEST_F(BundleLoopTest, EndlessCompactionLetsOneBundleDrainAtATime) {
   Put(12);
   ASSERT_EQ(SettledReplicas(), 18u);
   for (const auto& one : servers_) one->available_bytes = 0;
-  server(1).is_small = true;
   server(1).compacting_bytes = 1000;
   Pass(6);
   ASSERT_TRUE(leader().space.IsCompacting(ServerIndex(1)));
