@@ -22,8 +22,8 @@ from typing import Callable
 
 from local_cluster import poll_until
 from machines import TIMEOUT_SECONDS, Machine, start_s3gateway, start_separate_programs
-from namespaces import FOUNDER, Rows, new_machines, run_parts, wait_settled
-from paths import TOP, WRK
+from namespaces import FOUNDER, Rows, new_machines, new_parser, run_parts, wait_settled
+from paths import WRK
 from s3_requests import ACCESS_KEY, SECRET_KEY, WRK_SCRIPT, presigned
 
 JOIN_GOAL_SECONDS, FAILOVER_GOAL_SECONDS, TLS_GOAL = 5, 2, 0.75
@@ -185,15 +185,11 @@ PARTS: dict[str, Callable[[argparse.Namespace], Rows]] = {"join": join, "failove
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=PARTS)
+    parser = new_parser(__doc__, PARTS)
     parser.add_argument("--rounds", type=int, default=3, help="measurements of each join and throughput")
     parser.add_argument("--fault-rounds", type=int, default=2, help="repetitions of each fault")
     parser.add_argument("--seconds", type=int, default=2, help="of each throughput measurement")
     parser.add_argument("--fault-seconds", type=float, default=5, help="for which requests start after a fault")
-    parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
-    parser.add_argument("--quick", action="store_true", help="one short round, to check that it runs")
-    parser.add_argument("--json", action="store_true")
     arguments = parser.parse_args()
     if arguments.quick:
         arguments.rounds, arguments.fault_rounds, arguments.seconds, arguments.fault_seconds = 1, 1, 1, 2

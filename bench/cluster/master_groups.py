@@ -17,13 +17,11 @@ import contextlib
 import statistics
 import sys
 import time
-from pathlib import Path
 from typing import Callable, Iterator
 
 from local_cluster import poll_until
 from machines import TIMEOUT_SECONDS, Machine, has_settled_groups
-from namespaces import Rows, new_machines, run_parts
-from paths import TOP
+from namespaces import Rows, new_machines, new_parser, run_parts
 from report import MIB
 from stores import BUCKET, Ballast, memory_bytes, running
 from wrk_load import CONNECTIONS, LOAD_CONNECTIONS, PAGE, Objects
@@ -148,8 +146,7 @@ PARTS: dict[str, Callable[[argparse.Namespace], Rows]] = {"load": load, "idle": 
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=PARTS)
+    parser = new_parser(__doc__, PARTS)
     parser.add_argument("--machines", type=int, default=24, help="of the large cluster, with a group for every six")
     parser.add_argument("--objects", type=int, default=50_000, help="that are written once, then read at random")
     parser.add_argument("--bytes", type=int, default=1024, help="of an object; above 4096, chunk servers work too")
@@ -157,9 +154,6 @@ def main() -> None:
     parser.add_argument("--rest-seconds", type=float, default=15, help="before idle time and memory are measured")
     parser.add_argument("--start-seconds", type=float, default=TIMEOUT_SECONDS, help="until a store must serve")
     parser.add_argument("--ballastd-flags", default="", help="for every machine of both clusters")
-    parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
-    parser.add_argument("--quick", action="store_true", help="12 machines and few objects, to check that it runs")
-    parser.add_argument("--json", action="store_true")
     arguments = parser.parse_args()
     if arguments.quick:
         arguments.machines, arguments.objects, arguments.seconds, arguments.rest_seconds = 12, 2 * PAGE, 2, 1

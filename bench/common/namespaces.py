@@ -14,7 +14,7 @@ from typing import Any, Callable, Iterable, Iterator
 from hosts import enter_namespaces
 from local_cluster import poll_until
 from machines import TIMEOUT_SECONDS, Machine, has_designed_voters
-from paths import BINARIES
+from paths import BINARIES, TOP
 from s3_requests import ACCESS_KEY, SECRET_KEY
 
 FOUNDER = {"BALLASTD_ACCESS_KEY": ACCESS_KEY, "BALLASTD_SECRET_KEY": SECRET_KEY, "BALLASTD_BUCKETS": "bench"}
@@ -45,6 +45,16 @@ def print_table(part: str, rows: Rows) -> None:
     print(f"\n| {' | '.join([part, *columns])} |\n{'|---' * (len(columns) + 1)}|")
     for row in rows:
         print(f"| {' | '.join([row['case'], *(f'{row[column]:.2f}' for column in columns)])} |", flush=True)
+
+
+def new_parser(description: str | None, parts: Iterable[str]) -> argparse.ArgumentParser:
+    """A parser with --quick and the flags that run_parts needs."""
+    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--only", choices=list(parts))
+    parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
+    parser.add_argument("--quick", action="store_true", help="one short round, to check that it runs")
+    parser.add_argument("--json", action="store_true")
+    return parser
 
 
 def run_parts(parts: dict[str, Callable[[argparse.Namespace], Rows]], arguments: argparse.Namespace) -> None:

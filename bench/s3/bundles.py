@@ -9,13 +9,11 @@ import argparse
 import os
 import subprocess
 import time
-from pathlib import Path
 
 from cluster_case import poll_until
 from features import Store
 from machines import Machine
-from namespaces import FOUNDER, Rows, new_machines, run_parts
-from paths import TOP
+from namespaces import FOUNDER, Rows, new_machines, new_parser, run_parts
 
 CONVERSION_SECONDS_MAX = 3600
 SETTLE_SECONDS = 15
@@ -57,20 +55,19 @@ def space(arguments: argparse.Namespace) -> Rows:
     return rows
 
 
+PARTS = {"space": space}
+
+
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = new_parser(__doc__, PARTS)
     parser.add_argument("--objects", type=int, default=10_000, help="they need three times their size at first")
     parser.add_argument("--kib", type=int, action="append", help="of each object (default: 16, 100 and 900)")
-    parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
-    parser.add_argument("--quick", action="store_true", help="a few objects, to check that it runs")
-    parser.add_argument("--json", action="store_true")
-    parser.set_defaults(only=None)
     arguments = parser.parse_args()
     if arguments.quick:
         arguments.objects, arguments.kib = 500, [100]
     if min([arguments.objects, *(arguments.kib or [])]) <= 0:
         parser.error("--objects and --kib must be positive")
-    run_parts({"space": space}, arguments)
+    run_parts(PARTS, arguments)
 
 
 if __name__ == "__main__":

@@ -15,8 +15,7 @@ from pathlib import Path
 from typing import Iterator
 
 from features import Store
-from namespaces import FOUNDER, Rows, new_machines, run_parts
-from paths import TOP
+from namespaces import FOUNDER, Rows, new_machines, new_parser, run_parts
 from s3_requests import WRK_SCRIPT
 from text_samples import KINDS, text_sample
 
@@ -80,19 +79,18 @@ def rates(arguments: argparse.Namespace) -> Rows:
     return rows
 
 
+PARTS = {"ratio": ratio, "rates": rates}
+
+
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=("ratio", "rates"))
+    parser = new_parser(__doc__, PARTS)
     parser.add_argument("--file", type=Path, action="append", default=[], help="a further sample, not empty")
     parser.add_argument("--rounds", type=int, default=3, help="pairs of measurements")
     parser.add_argument("--seconds", type=int, default=2, help="of each measurement")
-    parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
-    parser.add_argument("--quick", action="store_true", help="one short round, to check that it runs")
-    parser.add_argument("--json", action="store_true")
     arguments = parser.parse_args()
     if arguments.quick:
         arguments.rounds, arguments.seconds = 1, 1
-    run_parts({"ratio": ratio, "rates": rates}, arguments)
+    run_parts(PARTS, arguments)
 
 
 if __name__ == "__main__":

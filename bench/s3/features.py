@@ -27,13 +27,12 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 from typing import Callable
 
 from hosts import enter_namespaces
 from machines import TIMEOUT_SECONDS, Machine
-from namespaces import FOUNDER, Rows, new_machines, print_table
-from paths import TOP, WRK
+from namespaces import FOUNDER, Rows, new_machines, new_parser, print_table
+from paths import WRK
 from s3_requests import WRK_SCRIPT, presigned
 
 SIZES = {"1 KiB": (1 << 10, 32, 2000), "4 MiB": (4 << 20, 4, 64)}  # bytes, connections, keys
@@ -239,16 +238,12 @@ PARTS: dict[str, Callable[[Store], Rows]] = {
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=PARTS)
+    parser = new_parser(__doc__, PARTS)
     parser.add_argument("--rounds", type=int, default=5, help="pairs of measurements")
     parser.add_argument("--seconds", type=int, default=2, help="of each measurement")
     parser.add_argument("--versions", type=int, default=100_000, help="of the key in the part 'history'")
     parser.add_argument("--keys", type=int, default=10_000, help="in the part 'views'; more than 1000")
     parser.add_argument("--users", type=int, default=10_000, help="in the part 'identities'")
-    parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
-    parser.add_argument("--quick", action="store_true", help="one short round, to check that it runs")
-    parser.add_argument("--json", action="store_true")
     arguments = parser.parse_args()
     if arguments.quick:
         arguments.rounds, arguments.seconds, arguments.versions, arguments.users = 1, 1, 1000, 300

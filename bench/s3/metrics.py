@@ -22,8 +22,8 @@ from typing import Callable, Iterator
 
 from features import Store
 from machines import TIMEOUT_SECONDS, Machine
-from namespaces import FOUNDER, Rows, run_parts
-from paths import BINARIES, TOP
+from namespaces import FOUNDER, Rows, new_parser, run_parts
+from paths import BINARIES
 
 PORT = 9740
 EXPORTING = ["--metrics-address", f":{PORT}"]
@@ -137,15 +137,11 @@ PARTS: dict[str, Callable[[argparse.Namespace], Rows]] = {"scrape": scrape, "thr
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=PARTS)
+    parser = new_parser(__doc__, PARTS)
     parser.add_argument("--objects", type=int, default=20_000, help="stored before the scrapes")
     parser.add_argument("--rounds", type=int, default=12, help="pairs of throughput measurements")
     parser.add_argument("--seconds", type=int, default=2, help="of each")
     parser.add_argument("--idle-seconds", type=int, default=30)
-    parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
-    parser.add_argument("--quick", action="store_true", help="one short round, to check that it runs")
-    parser.add_argument("--json", action="store_true")
     arguments = parser.parse_args()
     if arguments.quick:
         arguments.objects, arguments.rounds, arguments.seconds, arguments.idle_seconds = 200, 1, 1, 3
