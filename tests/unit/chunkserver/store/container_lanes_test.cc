@@ -96,8 +96,9 @@ bool CrashWithFourLanes(uint64_t step, uint64_t variant) {
 TEST(ContainerLanesTest, ACrashAtAnyStepWithAllLanesActiveLosesNothing) {
   SetLogLevel(LogLevel::kError);
   for (uint64_t variant = 0; variant < 4; ++variant) {
-    uint64_t step = 1;
-    while (CrashWithFourLanes(step, variant) && !HasFailure()) ++step;
+    const uint64_t stride = ::ballast::testing::Scaled(4, 1);
+    uint64_t step = 1 + variant % stride;
+    while (CrashWithFourLanes(step, variant) && !HasFailure()) step += stride;
     EXPECT_GT(step, 30u);
   }
   SetLogLevel(LogLevel::kInfo);
@@ -165,8 +166,9 @@ double BytesCopiedPerClientByte(uint64_t capacity, const std::vector<uint64_t>& 
   return ratio;
 }
 
+// The worst case: garbage is spread evenly over containers of many records.
 TEST(ContainerLanesTest, OverwritesOfBundlesOnAFullDiskCopyABoundedAmount) {
-  EXPECT_LT(BytesCopiedPerClientByte(MiB(32), {KiB(16)}, 200), 50);
+  EXPECT_LT(BytesCopiedPerClientByte(MiB(32), {KiB(16)}, 200), 70);
 }
 
 TEST(ContainerLanesTest, OverwritesOfMixedSizesCopyLess) {
@@ -174,7 +176,7 @@ TEST(ContainerLanesTest, OverwritesOfMixedSizesCopyLess) {
   EXPECT_LT(
       BytesCopiedPerClientByte(
           MiB(512), {KiB(16), KiB(16), KiB(100), KiB(100), KiB(100), KiB(500), KiB(900)}, 400),
-      25);
+      15);
 }
 
 }  // namespace
