@@ -306,11 +306,18 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
   GiveTables(options, *recovered.disk, machine_);
   recovered.disk->tables->SetSoleCopy(recovered.members.latest().IsOnlyMember(options.self));
   if (found.has_damaged_table) recovered.disk->tables->ReportDamage();
+  // Removing the tables that compactions have left can take longer than the rest of a start.
+  constexpr uint64_t kAmpleFreeBytes = GiB(8);
+  const auto is_table = [](const SnapshotFile& file) { return store::IsTableName(file.name); };
+  const bool removes_later =
+      found.newest.has_value() &&
+      std::any_of(found.newest->files.begin(), found.newest->files.end(), is_table) &&
+      fs.Space(options.folder).value_or(SpaceInfo()).free_bytes >= kAmpleFreeBytes;
   std::vector<WalRecord> records;
   if (found.newest.has_value()) {
     recovered.snapshot = found.newest->id;
     recovered.files = found.newest->files;
-    if (found.unusable.empty()) {  // a conversion that was killed may have filled the disk
+    if (found.unusable.empty() && !removes_later) {  // a killed conversion may have filled the disk
       WarnIfNotRemoved(snapshots.RemoveUnnamedTables());
     }
     RETURN_IF_ERROR(RestoreSnapshot(snapshots, *found.newest));
@@ -322,7 +329,9 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
       }
     }
   }
-  if (found.unusable.empty()) {
+  if (found.unusable.empty() && removes_later) {
+    ++removing_;  // Open begins it, ahead of any other work on snapshots
+  } else if (found.unusable.empty()) {
     WarnIfNotRemoved(recovered.disk->RemoveSnapshotsBut({recovered.snapshot}));
   }
   if (recovered.members.latest().IsLoneVoter(options.self) && recovered.voter.entered &&
@@ -368,6 +377,7 @@ absl::StatusOr<std::unique_ptr<RaftLog>> RaftLog::Open(RaftLogOptions options, C
   log->PostToOwner([raw = log.get()] {
     raw->transport_.SetReceiver(
         [raw](NodeId from, const std::string& bytes) { raw->OnEnvelope(from, bytes); });
+    if (std::exchange(raw->removing_, 0) > 0) raw->RemoveOldSnapshots();
     raw->RoomTimer();
     raw->MembersChanged(raw->members().AddressOf(raw->options_.self));
     if (raw->voter_.entered) {
