@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # ./dev test and ./dev check.
 . scripts/console.sh
+. scripts/kubernetes.sh
 . scripts/node_package.sh
 . scripts/release_tests.sh
 . scripts/run.sh
@@ -92,6 +93,7 @@ run_all_tests() {
   full_stage "containers" watched compose_test 3600 "$PYTHON" tests/e2e/compose_test.py
   full_stage "rolling upgrade" run_rolling_upgrade
   full_stage "release files" run_release_tests
+  full_stage "kubernetes" run_kubernetes_tests
   full_stage "long simulations" watched simulations 7200 ./dev sim 1000..3000
   full_stage "simulations, asan-ubsan" run_sanitized_simulations
   full_stage "benches" build release benches
