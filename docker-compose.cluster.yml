@@ -10,7 +10,7 @@ x-node: &node
   image: ${BALLAST_IMAGE:-ballast}
   pull_policy: never  # node1 builds it
   restart: unless-stopped
-  stop_grace_period: 30s
+  stop_grace_period: 35s
   security_opt: ["no-new-privileges:true"]
   cap_drop: [ALL]
   environment:

@@ -24,7 +24,7 @@ x-ballast: &ballast
   image: ${BALLAST_IMAGE:-ballast}
   pull_policy: never  # the service `image` builds it
   restart: unless-stopped
-  stop_grace_period: 30s
+  stop_grace_period: 35s
   security_opt: ["no-new-privileges:true"]
   cap_drop: [ALL]
 

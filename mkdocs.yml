@@ -47,6 +47,7 @@ nav:
       - operations/proxy.md
       - operations/security.md
       - operations/host.md
+      - operations/stopping.md
       - operations/undo.md
       - operations/backup.md
       - operations/file_backups.md

@@ -10,6 +10,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/optional_thread.h"
+#include "common/env/semaphore.h"
 #include "common/rpc/retry_policy.h"
 #include "node/addresses.h"
 #include "node/node_metrics.h"
@@ -198,6 +199,24 @@ void DiskKeeper::StopMaintenance() {
   }
   mirror_.Interrupt();
   maintenance_.Stop();
+}
+
+void DiskKeeper::DrainServers(SteadyTime deadline) {
+  std::vector<chunkserver::Server*> servers;
+  {
+    absl::MutexLock lock(&mu_);
+    for (size_t i = 0; i < running_.size(); ++i) {
+      if (running_[i].server != nullptr && survey_.disks[i].problem.ok()) {
+        servers.push_back(running_[i].server.get());
+      }
+    }
+  }
+  for (chunkserver::Server* const server : servers) server->Drain();
+  for (const chunkserver::Server* const server : servers) {
+    while (server->HasTransfers() && RealClock().SteadyNow() < deadline) {
+      Semaphore().WaitFor(absl::Milliseconds(5));
+    }
+  }
 }
 
 void DiskKeeper::StopServers() { StopServersIf(/*only_failed=*/false); }

@@ -61,6 +61,9 @@ class DiskKeeper : public OwnChunkServers {
   void StartMaintenance(
       client::Client& client, std::function<void()> each_round = [] {});
   void StopMaintenance();
+  // After StopMaintenance. All servers refuse new calls together, so that no client fails over from
+  // one to the next. Returns when the transfers in flight have ended, or at `deadline`.
+  void DrainServers(SteadyTime deadline);
   void StopServers();
 
   // As NodeDisks.AddDisk, in the background. `named`: the next start is given this directory. `done` is

@@ -19,6 +19,7 @@
 #include "common/metrics/exporter.h"
 #include "common/rpc/bulk_channel.h"
 #include "common/types/lost_content.h"
+#include "gateway/rpc/graceful_stop.h"
 #include "gateway/rpc/services.h"
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/console/waiting_console.h"
@@ -29,6 +30,7 @@
 #include "node/disk_entries.h"
 #include "node/disk_probe.h"
 #include "node/disk_survey.h"
+#include "node/drain_service.h"
 #include "node/enrollment.h"
 #include "node/health_metrics.h"
 #include "node/hold/copied_store.h"
@@ -45,6 +47,9 @@
 #include "node/stop_watchdog.h"
 #include "node/store.h"
 #include "tools/backup/added_disks.h"
+#include "node/systemd/journal.h"
+#include "node/systemd/notify.h"
+#include "node/systemd/pending_mounts.h"
 
 // Read by jemalloc: threads keep the buffers of objects of a block or two, and an idle process
 // returns the memory that it has freed. Buffers of whole chunks are reused like all others; by default
@@ -54,8 +59,6 @@ const char* malloc_conf =
 
 namespace ballast::standalone {
 namespace {
-
-constexpr absl::Duration kStopGrace = absl::Seconds(2);
 
 std::string Counted(size_t count, absl::string_view what, absl::string_view whats) {
   return absl::StrCat(count, " ", count == 1 ? what : whats);
@@ -78,17 +81,28 @@ std::string ClientSetup(const std::string& url, const std::string& region,
 std::string WarningLines(const client::Redundancy& redundancy) {
   std::string text;
   for (const std::string& warning : redundancy.warnings) {
-    absl::StrAppend(&text, "warning      ", warning, "\n");
+    absl::StrAppend(&text, JournalWarningPrefix(), "warning      ", warning, "\n");
   }
   if (!redundancy.security_warning.empty()) {
-    absl::StrAppend(&text, "security     ", redundancy.security_warning, "\n");
+    absl::StrAppend(&text, JournalWarningPrefix(), "security     ", redundancy.security_warning, "\n");
   }
   return text;
 }
 
+// Without what a cluster of --peers fixes by itself within its first seconds.
+client::Redundancy AssessForGreeting(const Store& store, const Options& options) {
+  client::Redundancy redundancy = store.AwaitRedundancy();
+  if (!store.forms_cluster()) return redundancy;
+  redundancy.security_warning.clear();
+  if (options.join.peers.size() < 2) return redundancy;
+  client::Redundancy forming;
+  forming.text = absl::StrCat("not assessed yet: the cluster of ", options.join.peers.size(),
+                              " machines is still forming");
+  return forming;
+}
+
 // The configured number of copies is stated only when the store has them.
-std::string DataLines(const Store& store) {
-  const client::Redundancy redundancy = store.AwaitRedundancy();
+std::string DataLines(const Store& store, const client::Redundancy& redundancy) {
   std::string text = absl::StrCat("redundancy   ", redundancy.text, "\n");
   if (!redundancy.two_machines.empty()) {
     absl::StrAppend(&text, "machines     ", redundancy.two_machines, "\n");
@@ -111,7 +125,7 @@ using OptionalConsole = absl::StatusOr<std::unique_ptr<s3::console::Console>>;
 
 std::string ConsoleLine(const OptionalConsole& console) {
   if (!console.ok()) {
-    return absl::StrCat("console      not started: ", PrintableText(console.status().message()),
+    return absl::StrCat(JournalWarningPrefix(), "console      not started: ", PrintableText(console.status().message()),
                         "; choose another address with --console-address\n");
   }
   if (*console == nullptr) return "";
@@ -147,8 +161,9 @@ std::string GreetingHead(const Store& store, const Options& options, int port,
 // Scripts wait for the last line, the only one that contains "ballast status".
 std::string GreetingTail(const Store& store, const Options& options, int port,
                          const ProvisionedKey& key) {
-  if (options.quiet) return WarningLines(store.AwaitRedundancy());
-  std::string text = DataLines(store) + "\n";
+  const client::Redundancy redundancy = AssessForGreeting(store, options);
+  if (options.quiet) return WarningLines(redundancy);
+  std::string text = DataLines(store, redundancy) + "\n";
   const std::string cluster = store.ClientAddresses();
   absl::StrAppend(
       &text, ClientSetup(options.s3.Url(port), options.s3.region, key),
@@ -195,10 +210,18 @@ void WatchStop(const Store& store, const Options& options, int exit_code) {
   StartStopWatchdog(std::move(directories), exit_code);
 }
 
+bool RefuseUnmounted(const std::string& disk) {
+  const std::string point = FindPendingMount(AbsolutePath(disk).value_or(disk));
+  if (point.empty()) return false;
+  LogError("ballastd.disk_not_added", {{"disk", disk}, {"error", "nothing is mounted on " + point}});
+  return true;
+}
+
 void Reload(Store& store, const Options& options) {
   absl::StatusOr<std::vector<std::string>> disks = ReadDisksAgain(options);
   if (disks.ok()) {
     std::erase_if(*disks, options.store.host.still_hangs);
+    std::erase_if(*disks, RefuseUnmounted);
     store.ReloadDisks(*disks);
   } else {
     LogError("ballastd.reload_failed", {{"error", disks.status().message()}});
@@ -225,9 +248,9 @@ struct Starting {
   std::unique_ptr<StartWatchdog> watchdog;
 };
 
-absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options& options,
-                          const s3::EndpointOptions& s3, MinioConversion& conversion,
-                          std::unique_ptr<Starting>& starting) {
+absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainService& removal,
+                          Options& options, const s3::EndpointOptions& s3,
+                          MinioConversion& conversion, std::unique_ptr<Starting>& starting) {
   for (const std::string& disk : WithMetadata(options.store.disks, options.store.metadata)) {
     MakeDiskPrivate(disk);
   }
@@ -243,6 +266,7 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
   RETURN_IF_ERROR(run([&] { return conversion.Run(store, s3); }));
   RETURN_IF_ERROR(store.RunStartStep(
       nullptr, [&] { return conversion.RestrictRoot(store.client(), options.first_key); }));
+  conversion.OnFinished();
   const std::unique_ptr<SkippedDataWatch> skipped = conversion.WatchSkippedData(store);
   options.notes.insert(options.notes.end(), conversion.notes().begin(), conversion.notes().end());
   options.converted = conversion.awaits_first_key();
@@ -286,6 +310,11 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
   const OptionalConsole console =
       s3::console::Console::Start(options.console, options.s3, *endpoint, store.client(),
                                   absl::StrJoin(store.controllers_from_here(), ","));
+  const bool has_console = console.ok() && *console != nullptr;
+  gateway_rpc::GracefulStop stop(options.s3, *endpoint, services,
+                                 has_console ? &(*console)->drainable() : nullptr);
+  removal.SetTarget({.cluster_id = store.cluster_id(), .node_id = store.node_id(), .stop = &stop});
+  const absl::Cleanup detach_removal = [&removal] { removal.SetTarget({}); };
   std::string addresses = options.quiet && console.ok() ? "" : ConsoleLine(console);
   if (const std::string url = options.s3.WebsiteUrl(*endpoint); !url.empty() && !options.quiet)
     absl::StrAppend(&addresses, "websites     ", url, "\n");
@@ -295,12 +324,18 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
   greeting += GreetingTail(store, options, endpoint->port(), key);
   std::cout << greeting << std::flush;
   const HealthMetrics health_metrics(store.client());
+  NotifyReady("Serving S3 at " + options.s3.Url(endpoint->port()));
   const int exit_code = WaitForStop([&] { Reload(store, options); });
+  if (exit_code != kRestartExitCode) {
+    NotifyStopping(options.s3.shutdown_delay + options.s3.shutdown_timeout);
+  }
+  const auto [deadline, grace] = stop.Await([&store] { store.TransferLeadership(); });
+  store.set_stop_deadline(deadline);
   WatchStop(store, options, exit_code);
   endpoint->StopQueueing();
-  services.Stop(kStopGrace);
-  if (console.ok() && *console != nullptr) (*console)->Stop(kStopGrace);
-  endpoint->Stop(kStopGrace);
+  services.Stop(grace);
+  if (has_console) (*console)->Stop(grace);
+  endpoint->Stop(grace);
   return exit_code;
 }
 
@@ -360,11 +395,14 @@ absl::StatusOr<int> Run(Options& options) {
   starting->watchdog = std::move(watchdog);
   MinioConversion conversion(
       options.conversion, options.store.disks, [&starting](const std::string& progress) {
+        NotifyStatus("Converting the data of MinIO: " + progress);
         starting->console.ShowSentence("This store is converting the data of MinIO: " + progress);
         return starting->endpoint.Show(
             "this store is converting the data of MinIO; its log shows the progress");
       });
-  RETURN_IF_ERROR(conversion.Prepare(!options.join.peers.empty(), !options.join.token.empty()));
+  RETURN_IF_ERROR(conversion.Prepare(!options.join.peers.empty() && !options.join.bootstrap_alone,
+                                     !options.join.token.empty()));
+  options.store.admits_peers = [&conversion] { return !conversion.pending(); };
   RETURN_IF_ERROR(PrepareJoin(PosixFileSystem(), options.join, options.store));
   if (absl::c_none_of(directories, IsExistingDisk)) copy = {};  // a clone has set its files aside
   options.store.on_waiting = [&](absl::string_view reason) {
@@ -373,6 +411,8 @@ absl::StatusOr<int> Run(Options& options) {
   };
   gateway_rpc::Services services;
   options.store.services = services.grpc_services();
+  DrainService removal;
+  options.store.services.push_back(&removal);
   static auto* const fs = new hold::HoldingFileSystem();  // calls on a hung disk outlive the store
   hold::HoldKeeper holds(*fs, host_directory);
   options.store.services.push_back(&holds);
@@ -386,7 +426,8 @@ absl::StatusOr<int> Run(Options& options) {
   holds.Start(store->cluster_id(), [&store] { return store->Directories(); });
   const absl::Cleanup stop_holds = [&holds] { holds.Stop(); };
   NoteCopy(copy, *store, options);
-  const absl::StatusOr<int> exit_code = Serve(*store, services, options, s3, conversion, starting);
+  const absl::StatusOr<int> exit_code =
+      Serve(*store, services, removal, options, s3, conversion, starting);
   if (!exit_code.ok()) return store->NoteFailure(exit_code.status());
   return exit_code;
 }
@@ -395,6 +436,7 @@ absl::StatusOr<int> Run(Options& options) {
 }  // namespace ballast::standalone
 
 int main(int argc, char** argv) {
+  ballast::standalone::UseJournalPriorities();
   ballast::standalone::Options options = ballast::standalone::ParseOptionsOrExit(argc, argv);
   ballast::standalone::ExplainThreadShortage();
   ballast::BlockStopSignals();
@@ -414,7 +456,6 @@ int main(int argc, char** argv) {
   // A file to provision from has a line for each of its problems.
   const bool lines =
       options.provision != nullptr && absl::StartsWith(failure, options.provision_file + ":");
-  std::cerr << "ballastd: "
-            << (lines ? ballast::PrintableLines(failure) : ballast::PrintableText(failure)) << "\n";
+  ballast::standalone::ReportFailure(absl::StrCat("ballastd: ", lines ? ballast::PrintableLines(failure) : ballast::PrintableText(failure), "\n"));
   return absl::IsInvalidArgument(ended.status()) ? 2 : 1;
 }

@@ -46,6 +46,11 @@ void MasterHost::Introduce(NodeId member, const std::string& address) {
   if (server_ != nullptr) server_->Introduce(member, address);
 }
 
+void MasterHost::TransferLeadership() {
+  absl::ReaderMutexLock lock(&mu_);
+  if (server_ != nullptr) server_->TransferLeadership();
+}
+
 std::shared_ptr<DirectCall> MasterHost::StartDirectCall(const std::string& address,
                                                         const MethodCall& call) {
   absl::ReaderMutexLock lock(&mu_);

@@ -43,6 +43,7 @@ class MasterHost {
   // As the methods of master::Server. While no master runs, they return nothing.
   v1::GetMembersResponse members() const;
   void Introduce(NodeId member, const std::string& address);
+  void TransferLeadership();
   std::shared_ptr<DirectCall> StartDirectCall(const std::string& address, const MethodCall& call);
 
  private:

@@ -49,8 +49,7 @@ constexpr std::array kIgnoredFlags = {"--conn-client-read-deadline",
                                       "--read-header-timeout",
                                       "--recv-buf-size",
                                       "--send-buf-size",
-                                      "--sftp",
-                                      "--shutdown-timeout"};
+                                      "--sftp"};
 
 // Both the user and the password of a MinIO without credentials.
 constexpr char kMinioDefaultCredential[] = "minioadmin";

@@ -147,6 +147,8 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
     CrashIfTested("formatted");
   }
   formatted_as_spare_ = stored.formats_pending;
+  forms_cluster_ =
+      !options.standing_secret.empty() && (formatted_as_spare_ || !stored.has_certificate());
   if (formatted_as_spare_) notes_.push_back(absl::StrCat("joined the cluster as ", stored.name));
   for (const std::string& directory : options.moved_aside) {
     notes_.push_back(absl::StrCat("its earlier metadata is in ", directory,
@@ -166,7 +168,8 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   known_nodes_ =
       ReadKnownNodes(mirror_->file_system(), JoinPath(mirror_->root(), "shardctl"), stored);
   RETURN_IF_ERROR(CheckForSecondCluster(known_nodes_, *trust_, /*listening=*/false));
-  if (options.recover.empty()) {
+  if (options.recover.empty() &&
+      !CheckRecoveryCode(mirror_->file_system(), mirror_->root(), options.recover_once)) {
     return AwaitOthersIfSuperseded(clone, stored, options, *mirror_,
                                    [this] { return repair_->OthersHaveMajority(); });
   }
@@ -226,7 +229,8 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
                                                     .address = address_,
                                                     .zone = options.zone,
                                                     .adapts_replicas = options.replicas == 0,
-                                                    .standing_secret = options.standing_secret},
+                                                    .standing_secret = options.standing_secret,
+                                                    .admits_peers = options.admits_peers},
                                    *trust_, *shardctl_, *client_, *keeper_);
   RETURN_IF_ERROR(AwaitMasters(options));
   AwaitDisks();
@@ -243,31 +247,6 @@ std::vector<std::string> Store::controllers_from_here() const {
   std::vector<std::string> addresses = controllers_;
   if (!IsLoopbackAddress(address_)) addresses.front() = WithHost(address_, "127.0.0.1");
   return addresses;
-}
-
-Store::~Store() {
-  if (keeper_ == nullptr) {
-    if (mirror_ != nullptr) mirror_->Seal();
-    return;
-  }
-  if (client_ != nullptr) client_->controller().Shutdown();
-  repair_->Stop();
-  std::unique_ptr<PeerMonitor> monitor;
-  {
-    absl::MutexLock lock(&monitor_mu_);
-    monitor.swap(monitor_);
-    reporters_.clear();
-  }
-  backups_.reset();
-  monitor.reset();
-  node_keeper_.reset();
-  trust_->Stop();
-  keeper_->StopMaintenance();
-  client_.reset();
-  keeper_->StopServers();
-  master_.reset();
-  shardctl_.reset();
-  mirror_->Seal();
 }
 
 void Store::ReloadDisks(const std::vector<std::string>& directories) {

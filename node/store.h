@@ -61,6 +61,8 @@ struct StoreOptions {
   std::vector<grpc::Service*> services =
       {};  // also served on the controller's port; they outlive the store
   std::string compression = "";  // on or off. Empty: as it was; at first on.
+  std::string recover_once = "";  // see CheckRecoveryCode
+  std::function<bool()> admits_peers = nullptr;  // as in NodeKeeper::Self
 };
 
 // A whole cluster in one process: a shard controller, a master, a chunk server for each disk, and a client
@@ -88,6 +90,11 @@ class Store {
 
   ~Store();
 
+  // Begins to hand over the groups that this node leads. The destructor does so at the latest.
+  void TransferLeadership();
+  // Until then, the destructor waits for the transfers of other processes to and from the disks.
+  void set_stop_deadline(SteadyTime deadline) { stop_deadline_ = deadline; }
+
   client::Client& client() { return *client_; }
   // host:port of every shard controller.
   const std::vector<std::string>& controllers() const { return controllers_; }
@@ -97,6 +104,9 @@ class Store {
   std::vector<std::string> controllers_from_here() const;
   // True if the node was added to a cluster that existed.
   bool joined() const { return trust_->store().Get().shard_count != 0; }
+  // True if this start founds or joins the cluster of --peers, which then completes itself.
+  bool forms_cluster() const { return forms_cluster_; }
+  uint32_t node_id() const { return shardctl_->identity().node.value(); }
   // The same at every start, and unique in the cluster.
   std::string NodeKey() const { return std::to_string(shardctl_->identity().node.value()); }
   // For a failure of client(): see TrustAgent::NoteFailure.
@@ -157,6 +167,8 @@ class Store {
   uint32_t replicas_ = 0;
   bool recovered_alone_ = false;  // this start made the node the only one of its cluster that votes
   bool formatted_as_spare_ = false;  // this start completes a join
+  bool forms_cluster_ = false;
+  SteadyTime stop_deadline_;
   std::unique_ptr<TrustAgent> trust_;
   std::unique_ptr<mirror::Mirror> mirror_;
   std::unique_ptr<MetadataRepair> repair_;

@@ -21,6 +21,7 @@
 #include "common/types/node_addresses.h"
 #include "node/cluster_plan.h"
 #include "node/group_plan.h"
+#include "protos/drain_service.pb.h"
 
 namespace ballast::standalone {
 namespace {
@@ -30,6 +31,7 @@ constexpr absl::Duration kRestPerMachine = absl::Milliseconds(80);
 constexpr absl::Duration kBusyRestPerMachine = absl::Milliseconds(4);
 constexpr absl::Duration kRestMax = absl::Seconds(10);
 constexpr absl::Duration kHandOverPause = absl::Minutes(1);
+constexpr absl::Duration kDrainingSilenceMax = absl::Seconds(10);
 
 client::CallControl BriefControl() {
   return {nullptr, client::RetryLimits{.total = SupervisorCallLimit()}};
@@ -192,6 +194,8 @@ absl::StatusOr<bool> Supervisor::AdvanceRemoval(const v1::Node& node,
   }
   if (is_needed) return false;
   if (own.empty()) {
+    if (!node.forced() && !DrainClients(node)) return false;
+    seen_draining_.erase(node.node_id());
     v1::SetNodeStateRequest request;
     request.set_node_id(node.node_id());
     request.set_state(v1::NODE_STATE_REMOVED);
@@ -209,6 +213,22 @@ absl::StatusOr<bool> Supervisor::AdvanceRemoval(const v1::Node& node,
   if (!MayRemoveServer(cost, server.liveness() != v1::LIVENESS_DEAD, node.forced())) return false;
   RETURN_IF_ERROR(SetServerState(node, server.server_id(), v1::SERVER_STATE_REMOVED));
   return true;
+}
+
+bool Supervisor::DrainClients(const v1::Node& node) {
+  v1::DrainNodeRequest request;
+  request.set_node_id(node.node_id());
+  const auto response = CallServer<v1::DrainNodeResponse>(*channels_.Get(node.address()),
+                                                          client_.controller().cluster_id(),
+                                                          request, SupervisorCallLimit());
+  const SteadyTime now = RealClock().SteadyNow();
+  if (response.ok()) {
+    seen_draining_[node.node_id()] = now;
+    return response->drained();
+  }
+  // One late response of a busy node must not break its transfers.
+  const auto seen = seen_draining_.find(node.node_id());
+  return seen == seen_draining_.end() || now - seen->second > kDrainingSilenceMax;
 }
 
 absl::Status Supervisor::SetServerState(const v1::Node& node, const std::string& server_id,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -35,6 +36,8 @@ class Supervisor {
   // `is_needed`: its disks still hold metadata or keys that count.
   absl::StatusOr<bool> AdvanceRemoval(const v1::Node& node, const v1::ListServersResponse& servers,
                                       bool is_needed, bool shards_migrate);
+  // Has the node finish its requests. True once it has, or if it is down or of an older release.
+  bool DrainClients(const v1::Node& node);
   // VERSION_MISMATCH: the server no longer belongs to the node.
   absl::Status SetServerState(const v1::Node& node, const std::string& server_id,
                               v1::ServerState state);
@@ -49,6 +52,7 @@ class Supervisor {
   GroupDriver masters_;
   SteadyTime rests_until_;
   SteadyTime next_hand_over_;
+  std::map<uint32_t, SteadyTime> seen_draining_;  // by node id
 };
 
 }  // namespace ballast::standalone

@@ -10,6 +10,7 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     membership_service.proto
     node_service.proto
     hold_service.proto
+    drain_service.proto
     maintenance.proto
     master_status.proto
     uploads.proto

@@ -117,6 +117,7 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.FileHolds/BeginHold", kLocalUser},
     {"/ballast.v1.FileHolds/RenewHold", kLocalUser},
 
+    {"/ballast.v1.NodeDrain/DrainNode", kNodes},
     {"/ballast.v1.NodeGroups/EnterGroup", kNodes},
     {"/ballast.v1.NodeGroups/SetGroupShards", kNodes},
 

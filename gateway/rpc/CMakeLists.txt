@@ -3,5 +3,6 @@
 if(BALLAST_GRPC)
   ballast_library(gateway_rpc
     SOURCES blocking_service.cc metadata_rules.cc object_call.cc object_changes.cc object_reads.cc object_service.cc services.cc
-    DEPS admin_service minio_admin_api replication)
+            graceful_stop.cc
+    DEPS admin_service common_cli minio_admin_api replication)
 endif()

@@ -232,6 +232,17 @@ void BlockingService::Start(Handler handler) {
   handler_ = std::move(handler);
 }
 
+bool BlockingService::StopAccepting() {
+  const absl::MutexLock lock(&mu_);
+  handler_ = nullptr;
+  return true;
+}
+
+size_t BlockingService::CountInFlight() {
+  const absl::MutexLock lock(&mu_);
+  return running_.size();
+}
+
 void BlockingService::Stop(absl::Duration grace) {
   const absl::MutexLock lock(&mu_);
   handler_ = nullptr;

@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "client/public/cancellation.h"
 #include "common/env/steady_condition.h"
+#include "gateway/s3/http/drain.h"
 
 namespace ballast::gateway_rpc {
 
@@ -51,7 +52,7 @@ class BlockingCall {
 // A gRPC service, made from its descriptor, that runs each call on a thread of its own. A call holds at
 // most one received and one unsent message, and ends if its caller is silent for ten minutes.
 // Thread-safe; must outlive its server.
-class BlockingService final : public grpc::Service {
+class BlockingService final : public grpc::Service, public s3::Drainable {
  public:
   using Handler = std::function<absl::Status(BlockingCall&)>;
 
@@ -62,6 +63,10 @@ class BlockingService final : public grpc::Service {
   void Start(Handler handler);
   // Cancels the running calls after `grace`, and waits for their handlers.
   void Stop(absl::Duration grace);
+
+  void AnnounceStop() override {}  // callers turn to another server when they are refused
+  bool StopAccepting() override;
+  size_t CountInFlight() override;
 
  private:
   class Reactor;

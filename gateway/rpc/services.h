@@ -30,6 +30,8 @@ class Services {
   void Start(client::Client& client, const std::vector<std::string>& controllers,
              s3::Endpoint& endpoint, bool http,
              absl::Duration queue_deadline = s3::AdmissionOptions().deadline);
+  // The object service. The admin service serves until Stop.
+  s3::Drainable& drainable() { return object_rpcs_; }
   // Must precede the stop of the endpoint, and the end of it and of the client. Idempotent.
   void Stop(absl::Duration grace);
 

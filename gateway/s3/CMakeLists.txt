@@ -9,7 +9,7 @@ ballast_library(s3_http
           http/body_reader.cc http/chunked_reader.cc http/client_stream.cc http/connection.cc
           http/connection_table.cc http/forwarded.cc http/message_body.cc http/request_head.cc http/response.cc
           http/s3_error.cc http/server.cc http/tls_context.cc http/transport.cc http/uri_coding.cc
-          http/socket_budget.cc model/target.cc
+          http/drain.cc http/socket_budget.cc model/target.cc
   DEPS common_base common_env common_types Boost::headers OpenSSL::SSL PkgConfig::XXHASH)
 
 # Keys and the stored form of encrypted objects. No cluster and no gRPC.
@@ -73,7 +73,7 @@ if(BALLAST_GRPC)
     DEPS common_replica_origin s3_admission s3_crypto s3_documents s3_metrics s3_rate_limiter s3_replication_rules
          s3_request_log s3_traffic client s3_curl s3_oidc)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
-  ballast_library(s3_openid_settings SOURCES openid_settings.cc DEPS s3_oidc)
+  ballast_library(s3_openid_settings SOURCES openid_settings.cc service_account_flags.cc DEPS s3_oidc)
   ballast_binary(s3gateway SOURCES main.cc DEPS grpc_lookups gateway_rpc s3_console s3_endpoint_flags client common_metrics_exporter)
 endif()
 

@@ -156,6 +156,11 @@ int Endpoint::website_port() const {
 Router& Endpoint::router() { return state_->router; }
 TrafficHistory& Endpoint::traffic() { return state_->traffic; }
 
+std::vector<Drainable*> Endpoint::drainables() {
+  if (state_->website_server == nullptr) return {&state_->server->drainable()};
+  return {&state_->server->drainable(), &state_->website_server->drainable()};
+}
+
 void Endpoint::StopQueueing() { state_->router.admission().Stop(); }
 
 void Endpoint::Stop(absl::Duration grace) {

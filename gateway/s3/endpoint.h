@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -32,6 +33,7 @@ class Endpoint {
   // For the console.
   Router& router();
   TrafficHistory& traffic();
+  std::vector<Drainable*> drainables();
   // Refuses the requests that wait for admission, so that no port waits for them when it stops.
   void StopQueueing();
   // Lets requests under way end for so long.

@@ -106,6 +106,11 @@ void EndpointFlags::AddTo(FlagSet& flags) {
                 "Close a download if the client reads nothing for this long")
       .Duration("--receive-timeout", &receive_timeout,
                 "Close an upload if the client sends nothing for this long")
+      .Duration("--shutdown-delay", &shutdown_delay,
+                "After SIGTERM, fail the readiness check but keep accepting requests for this "
+                "long, so that a load balancer can react")
+      .Duration("--shutdown-timeout", &shutdown_timeout,
+                "After that delay, wait at most this long for the transfers in flight")
       .Duration("--requests-deadline", &admission.deadline,
                 "Respond with SlowDown to a request that has waited this long for its turn")
       .Uint("--requests-max", &admission.requests_max,

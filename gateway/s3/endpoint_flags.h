@@ -30,6 +30,8 @@ struct EndpointFlags {
   std::vector<std::string> website_domains = {};
   std::string admin_api = "";  // "on", "off", or empty: as the console
   AdmissionOptions admission = {};
+  absl::Duration shutdown_delay = DrainTimes().delay;
+  absl::Duration shutdown_timeout = DrainTimes().timeout;
 
   void AddTo(FlagSet& flags);
   // INVALID_ARGUMENT with one line that names the flag.

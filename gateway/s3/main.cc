@@ -22,6 +22,7 @@
 #include "common/rpc/process_security.h"
 #include "common/rpc/slow_server.h"
 #include "common/rpc/trust_agent.h"
+#include "gateway/rpc/graceful_stop.h"
 #include "gateway/rpc/services.h"
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint.h"
@@ -32,8 +33,6 @@
 
 namespace ballast::s3 {
 namespace {
-
-constexpr absl::Duration kStopGrace = absl::Seconds(5);
 
 // Null if a stop signal arrives first.
 absl::StatusOr<std::unique_ptr<client::Client>> ConnectWhenReady(const client::ClientOptions& options) {
@@ -113,10 +112,13 @@ absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags&
   const bool has_console = web.ok() && *web != nullptr;
   if (has_console) LogInfo("s3gateway.console", {{"url", (*web)->url()}});
   const int exit_code = WaitForStop();
+  gateway_rpc::GracefulStop stop(flags, *endpoint, services,
+                                 has_console ? &(*web)->drainable() : nullptr);
+  const absl::Duration grace = stop.Await([] {}).grace;
   endpoint->StopQueueing();
-  services.Stop(kStopGrace);
-  if (has_console) (*web)->Stop(kStopGrace);
-  endpoint->Stop(kStopGrace);
+  services.Stop(grace);
+  if (has_console) (*web)->Stop(grace);
+  endpoint->Stop(grace);
   LogInfo("s3gateway.stopped");
   return exit_code;
 }

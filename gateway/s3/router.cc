@@ -234,6 +234,11 @@ absl::Status Router::Dispatch(Exchange& exchange) {
   ASSIGN_OR_RETURN(exchange.query, ParseQuery(target.query));
   if (const auto check = FindHealthRoute(request, exchange.name, exchange.query)) {
     exchange.operation = "Health";
+    if (request.draining && *check != HealthRoute::kLive &&
+        exchange.query.Get("maintenance") != "true") {
+      exchange.response.AddHeader("Cache-Control", "no-store");
+      return exchange.response.Send(kServiceUnavailable.http_status, "this server is stopping\n");
+    }
     return health_.Respond(*check, exchange.query, exchange.response);
   }
   if (!of_console && IsTraceRequest(request, exchange.name)) {

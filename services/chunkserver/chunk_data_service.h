@@ -36,6 +36,7 @@ class ChunkDataService final
 
   // From now on new calls get NOT_READY; running ones go on. Does not block.
   void Drain() { context_.Drain(); }
+  bool HasTransfers() { return context_.HasTransfers(); }
   // Blocks until every call is over, its disk work included.
   void WaitIdle() { context_.WaitIdle(); }
 

@@ -124,6 +124,11 @@ class DataContext {
     absl::MutexLock lock(&mu_);
     return draining_;
   }
+  // Whether a read or write of a client is in flight.
+  bool HasTransfers() ABSL_LOCKS_EXCLUDED(mu_) {
+    absl::MutexLock lock(&mu_);
+    return streams_ + bulk_ > 0;
+  }
   // Blocks until the last call is gone with all its disk work.
   void WaitIdle() ABSL_LOCKS_EXCLUDED(mu_) {
     const auto idle = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {

@@ -1,12 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/options.h"
 
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
 #include "common/cli/memory_flag.h"
 #include "common/cli/metrics_flag.h"
+#include "common/types/error.h"
+#include "common/types/shard_config.h"
 #include "services/chunkserver/core/container_format.h"
 
 namespace ballast::chunkserver {
+
+absl::Status ValidateOptions(const Options& options) {
+  constexpr uint32_t kDiskThreadsMax = 256;
+  if (options.shardctl.empty()) {
+    return InvalidArgument("--shardctl needs at least one HOST:PORT");
+  }
+  for (const std::string& address : options.shardctl) {
+    RETURN_IF_ERROR(ValidateAddress(address));
+  }
+  // As an address of a server, but port 0 picks one.
+  const std::string& listen = options.listen;
+  RETURN_IF_ERROR(ValidateAddress(
+      absl::EndsWith(listen, ":0") ? listen.substr(0, listen.size() - 1) + "1" : listen));
+  if (!options.advertise.empty()) {
+    RETURN_IF_ERROR(ValidateAddress(options.advertise));
+  }
+  if (options.disk_threads < 1 || options.disk_threads > kDiskThreadsMax) {
+    return InvalidArgument(absl::StrCat("--disk-threads must be 1 to ", kDiskThreadsMax));
+  }
+  if (options.pack_bytes > kLargeChunkBytesMax) {
+    return InvalidArgument(absl::StrCat("--pack-bytes must be at most ", kLargeChunkBytesMax));
+  }
+  return absl::OkStatus();
+}
 
 Options ParseOptionsOrExit(int argc, char** argv) {
   Options options;

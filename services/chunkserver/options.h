@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
+
 namespace ballast::chunkserver {
 
 class Neighbors;
@@ -40,6 +42,9 @@ struct Options {
   std::function<bool()> disk_hangs = nullptr;
   uint64_t memory_bytes = 0;  // for AdoptMemoryBudget
 };
+
+// INVALID_ARGUMENT if an option is wrong.
+absl::Status ValidateOptions(const Options& options);
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).
 Options ParseOptionsOrExit(int argc, char** argv);

@@ -50,7 +50,6 @@ constexpr absl::Duration kShutdownGrace = absl::Seconds(2);
 constexpr absl::Duration kRegisterPause = absl::Seconds(1);
 constexpr absl::Duration kScanAtStartMax = absl::Milliseconds(150);
 constexpr absl::Duration kIndexInterval = absl::Seconds(1);
-constexpr uint32_t kDiskThreadsMax = 256;
 constexpr FeatureLevel kLargeRecordsLevel = 8;
 
 std::string FolderOf(const Options& options) {
@@ -67,33 +66,10 @@ ShardctlClientOptions ClientOptions(const Options& options, absl::string_view cl
   return out;
 }
 
-absl::Status Validate(const Options& options) {
-  if (options.shardctl.empty()) {
-    return InvalidArgument("--shardctl needs at least one HOST:PORT");
-  }
-  for (const std::string& address : options.shardctl) {
-    RETURN_IF_ERROR(ValidateAddress(address));
-  }
-  // As an address of a server, but port 0 picks one.
-  const std::string& listen = options.listen;
-  RETURN_IF_ERROR(ValidateAddress(
-      absl::EndsWith(listen, ":0") ? listen.substr(0, listen.size() - 1) + "1" : listen));
-  if (!options.advertise.empty()) {
-    RETURN_IF_ERROR(ValidateAddress(options.advertise));
-  }
-  if (options.disk_threads < 1 || options.disk_threads > kDiskThreadsMax) {
-    return InvalidArgument(absl::StrCat("--disk-threads must be 1 to ", kDiskThreadsMax));
-  }
-  if (options.pack_bytes > kLargeChunkBytesMax) {
-    return InvalidArgument(absl::StrCat("--pack-bytes must be at most ", kLargeChunkBytesMax));
-  }
-  return absl::OkStatus();
-}
-
 }  // namespace
 
 absl::StatusOr<std::string> Format(FileSystem& fs, const Options& options) {
-  RETURN_IF_ERROR(Validate(options));
+  RETURN_IF_ERROR(ValidateOptions(options));
   std::string cluster_id = options.cluster_id;
   if (cluster_id.empty()) {
     ShardctlClient shardctl(ClientOptions(options, ""));
@@ -118,6 +94,7 @@ struct Server::State {
   void Scan();
   void SaveIndex();
   void CheckStallLater();
+  void Drain();
   void Fail(const absl::Status& status);
   // Runs the task on the heartbeats' executor and waits for it.
   void OnControl(Task task);
@@ -171,7 +148,7 @@ struct Server::State {
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(
     FileSystem& fs, const Options& options, std::function<void(const absl::Status&)> on_failure) {
-  RETURN_IF_ERROR(Validate(options));
+  RETURN_IF_ERROR(ValidateOptions(options));
   ASSIGN_OR_RETURN(std::unique_ptr<ServerIdentity> identity,
                    ServerIdentity::Open(fs, FolderOf(options)));
   ASSIGN_OR_RETURN(FenceTable fences, identity->LoadFences());
@@ -248,6 +225,8 @@ Server::~Server() = default;
 const std::string& Server::address() const { return state_->port_->address(); }
 const ServerIdentity& Server::identity() const { return *state_->identity_; }
 ChunkStore& Server::store() { return *state_->store_; }
+void Server::Drain() { state_->Drain(); }
+bool Server::HasTransfers() const { return state_->service_->HasTransfers(); }
 
 void Server::Relocate(const std::string& address, const std::string& zone) {
   state_->registrar_->Post([raw = state_.get(), address, zone] { raw->Relocate(address, zone); });
@@ -455,19 +434,23 @@ void Server::State::Fail(const absl::Status& status) {
   }
 }
 
-Server::State::~State() {
-  disk_metrics_.reset();
-  scrub_metrics_.reset();
-  stopping_ = true;
-  neighbors_->Remove(identity_->server_id());
+void Server::State::Drain() {
+  if (stopping_.exchange(true)) return;
   service_->Drain();
-  local_service_.reset();
-  StopExecutor(scan_);
   if (heartbeater_ != nullptr) {
     watcher_.reset();
     OnControl([this] { heartbeater_->SayStopping(); });
     shardctl_->Shutdown();
   }
+}
+
+Server::State::~State() {
+  disk_metrics_.reset();
+  scrub_metrics_.reset();
+  neighbors_->Remove(identity_->server_id());
+  Drain();
+  local_service_.reset();
+  StopExecutor(scan_);
   copier_->Cancel();
   if (port_ != nullptr) {
     port_->Shutdown(kShutdownGrace);

@@ -50,6 +50,10 @@ class Server {
   // Registers another address or zone while it serves, in the background. The port must already be
   // reachable at `address`.
   void Relocate(const std::string& address, const std::string& zone);
+  // The first step of its stop: refuses new calls and tells the masters. Not thread-safe.
+  void Drain();
+  // Whether a read or write of a client is in flight.
+  bool HasTransfers() const;
   // For clients in this process: a FindOpenChunk.
   std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle);
   // Likewise: a WriteOwnChunks.

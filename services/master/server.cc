@@ -224,6 +224,10 @@ void Server::Introduce(NodeId member, const std::string& address) {
   RunAndWait(*state_->executor_, [&] { state_->transport_->Introduce(member, address); });
 }
 
+void Server::TransferLeadership() {
+  state_->executor_->Post([state = state_.get()] { state->log_->TransferLeadership(); });
+}
+
 std::shared_ptr<DirectCall> Server::StartDirectCall(const std::string& address,
                                                     const MethodCall& call) {
   return state_->membership_.IsOwnAddress(address)

@@ -59,6 +59,8 @@ class Server {
   v1::GetMembersResponse members() const;
   // Tells the log where a member is now, for a group that cannot commit a change of address.
   void Introduce(NodeId member, const std::string& address);
+  // If it leads, begins to hand over to another voter. Does not block.
+  void TransferLeadership();
 
   // For clients in this process (ClientOptions::direct_call): a call without gRPC, if it is to this master and one that
   // can be made so; else null. The calls must have ended before the server does.

@@ -30,6 +30,8 @@ def pool():
                 f"-o{out.name}",
                 "protos/admin_service.proto",
                 "protos/object_service.proto",
+                "protos/chunkserver_data_service.proto",
+                "protos/drain_service.proto",
             ],
             cwd=TOP,
             check=True,

@@ -50,6 +50,7 @@ class Console {
   const std::string& url() const { return url_; }
   // Whether other machines may reach it without TLS.
   bool exposed() const { return exposed_; }
+  Drainable& drainable() { return server_->drainable(); }
   // Lets requests in flight end for at most `grace`.
   void Stop(absl::Duration grace);
 

@@ -21,6 +21,8 @@ using Error = boost::system::error_code;
 constexpr uint64_t kLargeBodyBytes = KiB(64);
 // Many clients read a response only after they have sent the whole body.
 constexpr absl::Duration kRefusedBodyTimeout = absl::Minutes(10);
+// How long a drain waits for a request that is probably about to arrive.
+constexpr absl::Duration kExpectedRequestTimeout = absl::Seconds(1);
 
 // An IPv4 client of an IPv6 socket has its IPv4 address.
 std::string PeerOf(Transport::Socket& socket) {
@@ -58,6 +60,7 @@ void Connection::Start() {
   entry_.Wait(RealClock().SteadyNow() + context_.options.head_timeout);
   stream_.transport().StartHandshake([self = shared_from_this()](bool ok) {
     if (ok) {
+      self->entry_.ExpectRequestUntil(RealClock().SteadyNow() + kExpectedRequestTimeout);
       self->Continue();
     }
   });
@@ -124,6 +127,7 @@ bool Connection::Serve() {
                   head_->content_length(),
                   &body};
   request.http10 = head_->http10();
+  request.draining = context_.draining;
   request.socket = stream_.transport().socket().native_handle();
   const auto forwarded = ForwardedClientOf(request, context_.options.trusted_proxies);
   if (forwarded.has_value()) {
@@ -136,6 +140,7 @@ bool Connection::Serve() {
   Response response(*this, {head_->method() == "HEAD", head_->http10(), DateNow()});
   context_.handler(request, response);
   stream_.set_interruptible(false);
+  entry_.set_endless(false);
   if (!response.begun()) {
     response.Send(500).IgnoreError();  // whether it arrived is asked below
   }
@@ -158,6 +163,9 @@ bool Connection::Serve() {
     return false;
   }
   unread_ = body.unread().value_or(0);
+  if (context_.draining) {  // too late to say so in this response
+    entry_.ExpectRequestUntil(RealClock().SteadyNow() + kExpectedRequestTimeout);
+  }
   return true;
 }
 
@@ -200,7 +208,7 @@ absl::Status Connection::Write(absl::Span<const absl::string_view> pieces) {
 }
 
 bool Connection::KeepsAlive() {
-  if (body_ == nullptr || context_.stopping || !head_->keep_alive()) {
+  if (body_ == nullptr || context_.stopping || context_.draining || !head_->keep_alive()) {
     return false;
   }
   const std::optional<uint64_t> unread = body_->unread();

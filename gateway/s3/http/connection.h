@@ -29,6 +29,7 @@ struct ConnectionContext {
   std::atomic<int> idle_threads{0};  // those that no client can hold up now
   std::function<void()> add_thread;  // for when there is none
   SocketBudget sockets{SocketBufferBytes(ProcessMemoryBudget())};
+  std::atomic<bool> draining{false};
 };
 
 // One client's connection: reads heads without a thread, has requests handled on the thread on
@@ -57,7 +58,10 @@ class Connection : public std::enable_shared_from_this<Connection>, private Resp
   // ResponseSink
   absl::Status Write(absl::Span<const absl::string_view> pieces) override;
   bool KeepsAlive() override;
-  void MarkInterruptible() override { stream_.set_interruptible(true); }
+  void MarkInterruptible() override {
+    stream_.set_interruptible(true);
+    entry_.set_endless(true);
+  }
 
   ConnectionContext& context_;
   ConnectionTable::Entry entry_;

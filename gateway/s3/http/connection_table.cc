@@ -1,9 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/http/connection_table.h"
 
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 namespace ballast::s3 {
+namespace {
+
+// Unsent bytes outlive the process, but not the network of its container or machine.
+bool HasQueuedBytes(int socket) {
+  int unread = 0;
+  int unsent = 0;
+  return (ioctl(socket, SIOCINQ, &unread) == 0 && unread > 0) ||
+         (ioctl(socket, SIOCOUTQNSD, &unsent) == 0 && unsent > 0);
+}
+
+}  // namespace
 
 void ConnectionTable::Entry::Wait(SteadyTime end, bool idle) {
   idle_ = idle;
@@ -13,6 +26,11 @@ void ConnectionTable::Entry::Wait(SteadyTime end, bool idle) {
 void ConnectionTable::Entry::Work() {
   idle_ = false;
   end_ns_ = INT64_MAX;
+  expects_until_ns_.store(INT64_MIN, std::memory_order_release);
+}
+
+void ConnectionTable::Entry::ExpectRequestUntil(SteadyTime end) {
+  expects_until_ns_ = absl::ToInt64Nanoseconds(end.SinceOrigin());
 }
 
 void ConnectionTable::Add(Entry& entry) {
@@ -29,6 +47,21 @@ void ConnectionTable::Remove(Entry& entry) {
 size_t ConnectionTable::size() const {
   absl::MutexLock lock(&mu_);
   return entries_.size();
+}
+
+size_t ConnectionTable::CountBusy(SteadyTime now) const {
+  const int64_t now_ns = absl::ToInt64Nanoseconds(now.SinceOrigin());
+  absl::MutexLock lock(&mu_);
+  size_t busy = 0;
+  for (const Entry* entry : entries_) {
+    if (entry->endless_) continue;
+    // `idle_` is read twice, since a request may end or begin in between.
+    if (!entry->idle_ || now_ns < entry->expects_until_ns_ || HasQueuedBytes(entry->socket_) ||
+        !entry->idle_) {
+      ++busy;
+    }
+  }
+  return busy;
 }
 
 template <typename Condition>

@@ -29,18 +29,26 @@ class ConnectionTable {
     // request, so that nothing is lost if it ends.
     void Wait(SteadyTime end, bool idle = false);
     void Work();  // it no longer waits
+    // Until then or the next Work, it is busy although idle.
+    void ExpectRequestUntil(SteadyTime end);
+    // Whether its response only ends with the connection.
+    void set_endless(bool endless) { endless_ = endless; }
 
    private:
     friend class ConnectionTable;
     const int socket_;
     std::atomic<int64_t> end_ns_{INT64_MAX};
     std::atomic<bool> idle_{false};
+    std::atomic<bool> endless_{false};
+    std::atomic<int64_t> expects_until_ns_{INT64_MIN};
   };
 
   // The entry must live, and its socket stay open, until Remove.
   void Add(Entry& entry);
   void Remove(Entry& entry);
   size_t size() const;
+  // The connections whose end would fail a request.
+  size_t CountBusy(SteadyTime now) const;
 
   void CloseOverdue(SteadyTime now);
   void CloseIdle();

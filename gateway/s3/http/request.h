@@ -33,6 +33,7 @@ struct Request {
   bool from_trusted_proxy = false;  // `peer` and `over_tls` are then what the proxy says
   bool http10 = false;
   int socket = -1;
+  bool draining = false;  // the server is about to stop
 
   // The first header called `name` (lower case); absent if there is none.
   std::optional<absl::string_view> Find(absl::string_view name) const {

@@ -2,6 +2,7 @@
 #include "gateway/s3/http/server.h"
 
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -42,7 +43,7 @@ constexpr size_t kBurstBatch = 32;
 
 }  // namespace
 
-struct Server::State {
+struct Server::State final : Drainable {
   ConnectionContext context;
   std::unique_ptr<TlsContext> tls;  // null: plain
   // Any of the threads waits for sockets; the one that finds a request handles it, and another
@@ -59,6 +60,11 @@ struct Server::State {
   bool stopped ABSL_GUARDED_BY(mu) = false;
   bool warned ABSL_GUARDED_BY(mu) = false;  // that the system gives no more threads
   SteadyTime next_accept_warning;           // only one accept is in flight
+  std::atomic<bool> accepts{true};
+
+  void AnnounceStop() override { context.draining = true; }
+  bool StopAccepting() override;
+  size_t CountInFlight() override { return context.table.CountBusy(RealClock().SteadyNow()); }
 
   absl::Status Listen();
   void Accept();
@@ -70,8 +76,10 @@ struct Server::State {
 absl::Status Server::State::Listen() {
   const ServerOptions& options = context.options;
   const auto failed = [&](const Error& error) {
-    return absl::UnavailableError(absl::StrCat("cannot listen on ", options.address, ":",
-                                               options.port, ": ", error.message()));
+    const bool privileged = error == boost::asio::error::access_denied && options.port < 1024;
+    return absl::UnavailableError(
+        absl::StrCat("cannot listen on ", options.address, ":", options.port, ": ", error.message(),
+                     privileged ? "; ports below 1024 need CAP_NET_BIND_SERVICE" : ""));
   };
   Error error;
   Tcp::endpoint endpoint(Tcp::v6(), static_cast<uint16_t>(options.port));
@@ -108,6 +116,7 @@ void Server::State::Accept() {
       Accept();
       return;
     }
+    if (!accepts) return;
     // Too many open files, as a rule: trying again at once would fail at once.
     if (const SteadyTime now = RealClock().SteadyNow(); now >= next_accept_warning) {
       next_accept_warning = now + absl::Seconds(10);
@@ -116,6 +125,16 @@ void Server::State::Accept() {
     pause.expires_after(std::chrono::milliseconds(100));
     pause.async_wait([this](const Error&) { Accept(); });
   });
+}
+
+bool Server::State::StopAccepting() {
+  if (!accepts) return true;
+  // The kernel would reset the connections that it has established and not handed over yet.
+  pollfd backlog{.fd = acceptor.native_handle(), .events = POLLIN, .revents = 0};
+  if (poll(&backlog, 1, 0) > 0) return false;
+  accepts = false;
+  shutdown(backlog.fd, SHUT_RDWR);
+  return true;
 }
 
 void Server::State::Take(Tcp::socket socket) {
@@ -197,6 +216,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
 Server::~Server() { Stop(absl::ZeroDuration()); }
 
 int Server::port() const { return state_->port; }
+Drainable& Server::drainable() { return *state_; }
 
 std::optional<absl::Time> Server::CertificateExpiry() const {
   return state_->tls == nullptr ? std::nullopt : state_->tls->Expiry();

@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "common/base/byte_units.h"
 #include "common/base/ip_network.h"
+#include "gateway/s3/http/drain.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
 
@@ -61,6 +62,10 @@ class Server {
   int port() const;
   // Of the certificate that new connections get; none without TLS.
   std::optional<absl::Time> CertificateExpiry() const;
+
+  // While it drains, each response closes its connection. Idle connections stay open until Stop,
+  // because closing one can cross a request.
+  Drainable& drainable();
 
   // Takes no more connections and closes the idle ones, lets handlers end for at most `grace`, then
   // closes what is left, and returns when no handler runs. Must not be called by a handler.

@@ -26,7 +26,7 @@ ballast_test(s3_rate_limiter_test LABEL unit SOURCES s3/rate_limiter_test.cc DEP
 ballast_test(s3_console_test LABEL unit SOURCES s3/console_test.cc DEPS s3_console_rules s3_traffic)
 ballast_test(s3_crypto_test LABEL unit SOURCES s3/frames_test.cc s3/key_ring_test.cc DEPS s3_crypto)
 ballast_test(s3_http_test LABEL unit
-  SOURCES s3/authenticator_test.cc s3/checksum_test.cc s3/framing_test.cc s3/target_test.cc
+  SOURCES s3/authenticator_test.cc s3/checksum_test.cc s3/drain_test.cc s3/framing_test.cc s3/target_test.cc
   ALONE s3/form_upload_test.cc s3/payload_test.cc s3/server_test.cc s3/tls_test.cc
   DEPS s3_http)
 if(BALLAST_GRPC)

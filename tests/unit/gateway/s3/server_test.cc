@@ -118,6 +118,11 @@ class ServerTest : public testing::Test {
       entered_.Notify();
       released_.WaitForNotification();
       response.Send(200, "waited").IgnoreError();
+    } else if (request.target == "/endless") {
+      response.MarkInterruptible();
+      EXPECT_TRUE(response.BeginUnsized(200).ok());
+      EXPECT_TRUE(response.Write("first").ok());
+      released_.WaitForNotification();
     } else if (request.target != "/nothing") {
       response.Send(200, request.target).IgnoreError();
     }
@@ -308,6 +313,32 @@ TEST_F(ServerTest, FinishesWhatIsUnderWayWhenItStops) {
   EXPECT_EQ(busy.Answer(), "200 waited");
   EXPECT_TRUE(busy.ended());
   stop.join();
+}
+
+TEST_F(ServerTest, WhileItDrainsAnOpenConnectionGetsOneMoreResponse) {
+  Start();
+  Client client = Connect();
+  client.Send(Get("/1"));
+  EXPECT_EQ(client.Answer(), "200 /1");
+  server_->drainable().AnnounceStop();
+  EXPECT_TRUE(server_->drainable().StopAccepting());
+  client.Send(Get("/2"));
+  EXPECT_EQ(client.Answer(), "200 /2");
+  EXPECT_TRUE(absl::StrContains(client.head, "Connection: close"));
+  EXPECT_TRUE(client.ended());
+}
+
+TEST_F(ServerTest, ADrainWaitsForRequestsButNotForEndlessResponses) {
+  Start();
+  Client listener = Connect();
+  listener.Send(Get("/endless"));
+  listener.ReadThrough("first");
+  EXPECT_EQ(server_->drainable().CountInFlight(), 0u);
+  Client busy = Connect();
+  busy.Send(Get("/wait"));
+  entered_.WaitForNotification();
+  EXPECT_EQ(server_->drainable().CountInFlight(), 1u);
+  released_.Notify();
 }
 
 TEST(ServerStartTest, FailsWhereItCannotListen) {

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/http/drain.h"
+
+namespace ballast::s3 {
+
+SteadyTime Drain::Begin(SteadyTime now) {
+  const absl::MutexLock lock(&mu_);
+  if (!began_.has_value()) began_ = now;
+  return *began_;
+}
+
+Drain::Progress Drain::Advance(SteadyTime now) {
+  const SteadyTime closing = Begin(now) + times_.delay;
+  Progress progress{.deadline = closing + times_.timeout};
+  bool accepts = false;
+  for (Drainable* const port : ports_) {
+    port->AnnounceStop();
+    if (now < closing || !port->StopAccepting()) accepts = true;
+    progress.in_flight += port->CountInFlight();
+  }
+  progress.ended = now >= progress.deadline || (!accepts && progress.in_flight == 0);
+  return progress;
+}
+
+}  // namespace ballast::s3

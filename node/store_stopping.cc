@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+// How a Store leaves its cluster's work to the other nodes, and stops.
+#include "node/store.h"
+
+namespace ballast::standalone {
+
+void Store::TransferLeadership() {
+  const auto can_hand_over = [](const v1::GetMembersResponse& group) {
+    int successors = 0;
+    for (const v1::GroupMember& member : group.members()) {
+      if (member.voter() && member.responds() && member.node_id() != group.node_id()) ++successors;
+    }
+    return group.is_leader() && successors > 0;
+  };
+  if (can_hand_over(master_->members())) master_->TransferLeadership();
+  if (can_hand_over(shardctl_->members())) shardctl_->TransferLeadership(NodeId());
+}
+
+Store::~Store() {
+  if (keeper_ == nullptr) {
+    if (mirror_ != nullptr) mirror_->Seal();
+    return;
+  }
+  if (client_ != nullptr) client_->controller().Shutdown();
+  repair_->Stop();
+  std::unique_ptr<PeerMonitor> monitor;
+  {
+    absl::MutexLock lock(&monitor_mu_);
+    monitor.swap(monitor_);
+    reporters_.clear();
+  }
+  backups_.reset();
+  monitor.reset();
+  node_keeper_.reset();
+  trust_->Stop();
+  keeper_->StopMaintenance();
+  client_.reset();
+  keeper_->DrainServers(stop_deadline_);
+  keeper_->StopServers();
+  master_.reset();
+  shardctl_.reset();
+  mirror_->Seal();
+}
+
+}  // namespace ballast::standalone
