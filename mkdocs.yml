@@ -59,6 +59,7 @@ nav:
       - operations/upgrading.md
       - Storage:
           - operations/disks.md
+          - operations/systemd.md
           - operations/metadata.md
           - operations/redundancy.md
           - operations/erasure.md

@@ -9,6 +9,7 @@
 #include "common/mirror/copy_check.h"
 #include "common/mirror/start_proof.h"
 #include "node/host_memory.h"
+#include "node/systemd/pending_mounts.h"
 
 namespace ballast::standalone {
 namespace {
@@ -17,7 +18,8 @@ constexpr char kWasDisk[] = " was a disk of this store and is missing";
 
 // Empty if nothing is missing.
 std::string DescribeMissing(const Survey& survey, const std::set<std::string>& missing) {
-  if (!survey.host_view.hung.empty()) return survey.host_view.hung.front() + " does not respond";
+  const std::vector<std::string>& hung = survey.host_view.hung;
+  if (!hung.empty()) return absl::StrCat(hung.front(), " ", WhyUnresponsive(hung.front()));
   if (!missing.empty()) return *missing.begin() + kWasDisk;
   for (const mirror::MetadataDirectory& directory : survey.metadata) {
     if (!absl::IsNotFound(directory.problem)) continue;

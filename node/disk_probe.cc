@@ -23,12 +23,15 @@
 #include "common/base/status_macros.h"
 #include "common/cli/descriptors.h"
 #include "common/cli/disk_arguments.h"
+#include "common/env/semaphore.h"
 #include "common/mirror/layout.h"
 #include "common/mirror/mount_table.h"
 #include "common/mirror/record.h"
 #include "node/disk_entries.h"
 #include "node/disk_prefetch.h"
 #include "node/start_wait.h"
+#include "node/systemd/notify.h"
+#include "node/systemd/pending_mounts.h"
 #include "tools/backup/added_disks.h"
 
 namespace ballast::standalone {
@@ -38,6 +41,7 @@ namespace {
 constexpr int kProbeSliceMs = 100;
 // If most disks are late, they are more likely to be spinning up than broken.
 constexpr absl::Duration kMostDisksTimeout = absl::Minutes(1);
+constexpr absl::Duration kMountPollInterval = absl::Milliseconds(500);
 constexpr int kLinksMax = 40;
 constexpr char kHungVariable[] = "BALLASTD_HUNG_FILES";
 
@@ -72,13 +76,38 @@ void TouchFile(const std::string& path) {
   close(file);
 }
 
+// False if there was nothing to wait for.
+bool AwaitMount(const std::string& path) {
+  const std::string point = FindPendingMount(path);
+  if (point.empty()) return false;
+  while (FindPendingMount(path) == point) Semaphore().WaitFor(kMountPollInterval);
+  return true;
+}
+
+std::string DescribeWait(const std::vector<std::string>& directories) {
+  std::vector<std::string> silent;
+  std::set<std::string> points;
+  for (const std::string& directory : directories) {
+    if (const std::string point = FindPendingMount(directory); point.empty()) {
+      silent.push_back(directory);
+    } else {
+      points.insert(point);
+    }
+  }
+  std::string text = silent.empty() ? "" : "no response from " + absl::StrJoin(silent, ", ");
+  if (points.empty()) return text;
+  return absl::StrCat(text, text.empty() ? "" : "; ", "nothing is mounted on ",
+                      absl::StrJoin(points, ", "),
+                      ", although /etc/fstab or an enabled mount unit names it");
+}
+
 // Any step may hang, so each better version of the path is sent at once, in PIPE_BUF bytes.
 [[noreturn]] void RunProbeChild(const std::string& given, const std::string& hung_file, int pipe) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   prctl(PR_SET_NAME, "ballast-probe");
   for (const int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) close(standard);
   std::string path = NormalPath(given);
-  for (int links = 0; links < kLinksMax && ResolveFirstLink(path); ++links) {
+  for (int links = 0; links < kLinksMax && (ResolveFirstLink(path) || AwaitMount(path)); ++links) {
     std::string message = path;
     message.resize(PIPE_BUF);
     WriteAll(pipe, message);
@@ -150,11 +179,15 @@ absl::Status DiskProbe::Await() {
     const bool half = 2 * absl::c_count_if(children_, responded) >= std::ssize(children_);
     if (any_disk && silence >= (half ? kDiskProbeTimeout : kMostDisksTimeout)) break;
     if (silence == kDiskProbeTimeout) {
-      LogWarning("ballastd.waits", {{"why", "no response from " + absl::StrJoin(hung(), ", ")}});
+      LogWarning("ballastd.waits", {{"why", DescribeWait(hung())}});
+    }
+    if (silence % absl::Seconds(1) == absl::Milliseconds(5 * kProbeSliceMs)) {
+      NotifyProgress("Waiting: " + DescribeWait(hung()));
     }
     silence = Receive() ? absl::ZeroDuration() : silence + absl::Milliseconds(kProbeSliceMs);
   }
   for (Child& child : children_) child.late = true;
+  NotifyProgress("Starting");
   return absl::OkStatus();
 }
 

@@ -20,6 +20,7 @@ void TouchDisk(const std::string& directory);
 
 // Finds the directories of a start that hang, before anything else touches them. A child process
 // probes each, because a thread that waits for a disk can keep its process from ever exiting.
+// Under systemd, a directory also hangs until it is mounted (systemd/pending_mounts.h).
 // The const methods are thread-safe.
 class DiskProbe {
  public:

@@ -147,7 +147,7 @@ class Surveyor {
     if (!store_exists_) survey_.first_disk = begun_on_.empty() ? survey_.disks[0].path : begun_on_;
     for (const std::string& path : host.hung) {
       if (unnamed_.contains(path)) continue;
-      survey_.disks.push_back({path, Content::kUsed, "", 0, DiskHangs()});
+      survey_.disks.push_back({path, Content::kUsed, "", 0, DiskHangs(path)});
     }
     return std::move(survey_);
   }

@@ -23,6 +23,7 @@
 #include "common/mirror/tree_copy.h"
 #include "common/security/crypto.h"
 #include "node/disk_entries.h"
+#include "node/systemd/pending_mounts.h"
 
 namespace ballast::standalone {
 namespace {
@@ -43,6 +44,11 @@ std::string ReadSystemFile(const char* path) {
 
 mirror::MountTable ReadMounts() {
   return mirror::MountTable(ReadSystemFile("/proc/self/mountinfo"));
+}
+
+std::vector<std::string> WithoutPendingMounts(std::vector<std::string> paths) {
+  std::erase_if(paths, [](const std::string& path) { return !FindPendingMount(path).empty(); });
+  return paths;
 }
 
 struct StateDirectory {
@@ -124,7 +130,10 @@ class HostMemory::Writer {
 };
 
 HostMemory::HostMemory(std::vector<std::string> directories, std::vector<std::string> hung)
-    : directories_(std::move(directories)), hung_(std::move(hung)), mounts_(ReadMounts()) {
+    : directories_(std::move(directories)),
+      hung_(std::move(hung)),
+      hung_mounted_(WithoutPendingMounts(hung_)),
+      mounts_(ReadMounts()) {
   for (const std::string& directory : directories_) {
     auto stored = mirror::ReadRecord(PosixFileSystem(), directory);
     if (stored.ok()) on_disks_.push_back(std::move(stored->record));
@@ -165,7 +174,8 @@ bool HostMemory::IsOffTheDisks(const std::string& directory) const {
     return mounts_.DeviceOf(disk) == mounts_.DeviceOf(directory);
   };
   return absl::c_none_of(directories_, contains) && absl::c_none_of(hung_, contains) &&
-         (absl::c_none_of(hung_, shares_device) || absl::c_any_of(directories_, shares_device));
+         (absl::c_none_of(hung_mounted_, shares_device) ||
+          absl::c_any_of(directories_, shares_device));
 }
 
 // Looks only at file systems that this store uses, since others may hang.
@@ -224,9 +234,10 @@ absl::Status HostMemory::CheckStoreIsHere(bool degraded) const {
   }
   if (!creates) return absl::OkStatus();
   if (!hung_.empty()) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        hung_.front(), " does not respond, and the other directories are empty: repair it, or ",
-        "leave it out to create a new, empty store"));
+    return absl::FailedPreconditionError(
+        absl::StrCat(hung_.front(), " ", WhyUnresponsive(hung_.front()),
+                     ", and the other directories are empty: repair it, or ",
+                     "leave it out to create a new, empty store"));
   }
   const std::string fstab = ReadSystemFile("/etc/fstab");
   for (const std::string& directory : directories_) {

@@ -47,10 +47,11 @@ class HostMemory {
 
   const std::vector<std::string> directories_;
   const std::vector<std::string> hung_;
-  const mirror::MountTable mounts_;       // at the start
-  std::vector<mirror::Record> on_disks_;  // at the start
-  std::string file_;                      // empty: there is no state directory
-  std::vector<std::string> obsolete_;     // files to remove after the first write
+  const std::vector<std::string> hung_mounted_;  // the others say nothing about the device below
+  const mirror::MountTable mounts_;              // at the start
+  std::vector<mirror::Record> on_disks_;         // at the start
+  std::string file_;                             // empty: there is no state directory
+  std::vector<std::string> obsolete_;            // files to remove after the first write
   mirror::HostRecord record_;
   std::vector<mirror::HostRecord> possible_;  // contents of the file, given the unfinished writes
   std::shared_ptr<Writer> writer_;

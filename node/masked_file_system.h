@@ -7,10 +7,13 @@
 
 #include "common/env/forwarding_file_system.h"
 #include "common/mirror/mount_table.h"
+#include "node/systemd/pending_mounts.h"
 
 namespace ballast::standalone {
 
-inline absl::Status DiskHangs() { return absl::DeadlineExceededError("it does not respond"); }
+inline absl::Status DiskHangs(const std::string& path) {
+  return absl::DeadlineExceededError("it " + WhyUnresponsive(path));
+}
 
 // The machine's file system, in which calls within the hung directories fail at once with DiskHangs.
 class MaskedFileSystem final : public ForwardingFileSystem<MaskedFileSystem> {
@@ -24,7 +27,7 @@ class MaskedFileSystem final : public ForwardingFileSystem<MaskedFileSystem> {
   Result Call(Result (FileSystem::*method)(Parameters...), const std::string& path,
               const Arguments&... arguments) {
     for (const std::string& directory : hung_) {
-      if (mirror::IsWithin(path, directory)) return DiskHangs();
+      if (mirror::IsWithin(path, directory)) return DiskHangs(directory);
     }
     return (PosixFileSystem().*method)(path, arguments...);
   }

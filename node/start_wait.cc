@@ -7,12 +7,14 @@
 #include <optional>
 #include <system_error>
 
+#include "absl/strings/str_cat.h"
 #include "client/public/cancellation.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/cli/stop_signal.h"
 #include "common/rpc/retry_policy.h"
 #include "common/types/error.h"
+#include "node/systemd/notify.h"
 
 namespace ballast::standalone {
 namespace {
@@ -26,12 +28,14 @@ absl::Status Retry(absl::FunctionRef<absl::Duration(const absl::Status&)> time_l
                    absl::FunctionRef<absl::Status()> attempt) {
   client::Pacer& pacer = client::RealPacer();
   SteadyTime next_report = pacer.Now() + absl::Seconds(2);
-  while (true) {
+  for (bool waited = false;; waited = true) {
     absl::Status status = attempt();
+    if (waited && status.ok()) NotifyProgress("Starting");
     if (!IsRetryable(status)) return status;
     const absl::Duration left = time_left(status);
     if (left <= absl::ZeroDuration()) return status;
     if (StopIsPending()) return absl::CancelledError("stopped");
+    NotifyProgress(absl::StrCat("Waiting: ", status.message()));
     if (left == absl::InfiniteDuration() && pacer.Now() >= next_report) {
       LogWarning("ballastd.waits", {{"why", status.message()}});
       next_report = pacer.Now() + kWaitReportInterval;
@@ -69,6 +73,7 @@ StartStopGuard::StartStopGuard()
         for (bool pending = false; !started_.WaitFor(absl::Seconds(1));) {
           if (pending && !IsStopRequested()) std::_Exit(0);
           pending = StopIsPending();
+          if (!pending) ExtendStartTimeout();
         }
       }) {}
 

@@ -38,7 +38,8 @@ absl::Status RetryTimeouts(const WaitObserver& observer, absl::FunctionRef<absl:
 void ExplainThreadShortage();
 
 // While it exists, a stop signal ends the process within two seconds, whatever the start is waiting for.
-// The store is safe against that at any point, as it is against a crash.
+// The store is safe against that at any point, as it is against a crash. Until then it keeps systemd
+// from timing out the start.
 class StartStopGuard {
  public:
   StartStopGuard();

@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/env/optional_thread.h"
 #include "node/forced_restart.h"
+#include "node/systemd/notify.h"
 
 namespace ballast::standalone {
 namespace {
@@ -63,8 +64,9 @@ void StartWatchdog::Run() {
       verdict_.reset();
     }
     for (const auto& [directory, file] : FindHung(kLooksToReport / 2)) {
-      LogWarning("ballastd.waits",
-                 {{"why", absl::StrCat("no response from ", directory, refusal)}, {"file", file}});
+      const std::string why = absl::StrCat("no response from ", directory, refusal);
+      LogWarning("ballastd.waits", {{"why", why}, {"file", file}});
+      NotifyStatus("Waiting: " + why);
     }
     // For the calls whose file is not visible.
     for (const std::string& directory : probe_.responding()) {

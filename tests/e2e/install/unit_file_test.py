@@ -18,8 +18,9 @@ class UnitFileTest(unittest.TestCase):
         self.unit.read(DEBIAN / "ballast.service")
         self.disks = json.loads(re.search(r"(?m)^disks = (.*)", (DEBIAN / "ballastd.conf").read_text())[1])
 
-    def test_the_service_waits_for_the_mount_of_the_default_disk(self):
-        self.assertEqual(self.unit["Unit"].get("RequiresMountsFor", "").split(), self.disks)
+    def test_ballastd_gets_a_notification_socket_and_so_awaits_its_mounts_itself(self):
+        self.assertEqual(self.unit["Service"]["Type"], "notify")
+        self.assertNotIn("RequiresMountsFor", self.unit["Unit"])
 
     def test_the_state_directory_is_off_the_default_disk_and_exists_without_systemd(self):
         state = "/var/lib/" + self.unit["Service"]["StateDirectory"]

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/systemd/journal.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <cstdlib>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/cli/descriptors.h"
+#include "node/systemd/notify.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr char kWarningPriority[] = "<4>";
+
+// The variable is also inherited by processes whose output is redirected.
+bool IsJournal(int fd) {
+  const char* const stream = std::getenv("JOURNAL_STREAM");
+  struct stat info = {};
+  return stream != nullptr && fstat(fd, &info) == 0 &&
+         absl::StrCat(info.st_dev, ":", info.st_ino) == stream;
+}
+
+absl::string_view PriorityOf(absl::string_view line) {
+  constexpr absl::string_view kTime = "2000-01-01T00:00:00.000";
+  const absl::string_view rest = absl::ClippedSubstr(line, kTime.size());
+  if (absl::StartsWith(rest, "Z D ")) return "<7>";
+  if (absl::StartsWith(rest, "Z I ")) return "<6>";
+  return absl::StartsWith(rest, "Z W ") ? kWarningPriority : "<3>";
+}
+
+ssize_t WriteToJournal(void* /*cookie*/, const char* data, size_t size) {
+  static bool continued = false;  // guarded by the lock of the stream
+  WriteAll(STDERR_FILENO, WithPriorities({data, size}, continued));
+  if (size > 0) continued = data[size - 1] != '\n';
+  return static_cast<ssize_t>(size);
+}
+
+}  // namespace
+
+std::string WithPriorities(absl::string_view text, bool continued) {
+  std::string marked;
+  for (; !text.empty(); continued = false) {
+    const size_t end = text.find('\n');
+    const absl::string_view line = end == text.npos ? text : text.substr(0, end + 1);
+    absl::StrAppend(&marked, continued ? "" : PriorityOf(line), line);
+    text.remove_prefix(line.size());
+  }
+  return marked;
+}
+
+void UseJournalPriorities() {
+  if (!IsJournal(STDERR_FILENO)) return;
+  cookie_io_functions_t functions = {};
+  functions.write = WriteToJournal;
+  FILE* const stream = fopencookie(nullptr, "w", functions);
+  if (stream == nullptr) return;
+  (void)std::setvbuf(stream, nullptr, _IONBF, 0);
+  stderr = stream;  // glibc documents it as an ordinary variable
+}
+
+absl::string_view JournalWarningPrefix() {
+  return IsJournal(STDOUT_FILENO) ? kWarningPriority : "";
+}
+
+void ReportFailure(absl::string_view lines) {
+  NotifyStatus(lines.substr(0, lines.find('\n')));
+  WriteAll(STDERR_FILENO, IsJournal(STDERR_FILENO) ? WithPriorities(lines, /*continued=*/false)
+                                                   : std::string(lines));
+}
+
+}  // namespace ballast::standalone

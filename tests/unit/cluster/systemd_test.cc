@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "common/mirror/mount_table.h"
+#include "node/systemd/journal.h"
+#include "node/systemd/pending_mounts.h"
+
+namespace ballast::standalone {
+namespace {
+
+TEST(JournalTest, ALogLineHasItsLevelAndOtherTextIsAnError) {
+  const std::string time = "2026-01-02T03:04:05.678Z ";
+  EXPECT_EQ(WithPriorities(time + "D a\n", false), "<7>" + time + "D a\n");
+  EXPECT_EQ(WithPriorities(time + "I a\n", false), "<6>" + time + "I a\n");
+  EXPECT_EQ(WithPriorities(time + "W a\n", false), "<4>" + time + "W a\n");
+  EXPECT_EQ(WithPriorities(time + "E a\n", false), "<3>" + time + "E a\n");
+  EXPECT_EQ(WithPriorities("CHECK failed\nmore", false), "<3>CHECK failed\n<3>more");
+}
+
+TEST(JournalTest, ALineThatIsWrittenInPiecesHasOnePrefix) {
+  EXPECT_EQ(WithPriorities("rest\nnext\n", true), "rest\n<3>next\n");
+  EXPECT_EQ(WithPriorities("", false), "");
+}
+
+TEST(BootMountsTest, HasAutomaticLinesOfFstabAndMountUnits) {
+  const std::string expected =
+      BootMounts("x /a ext4 nofail\nx /manual xfs ro,noauto 0 0\nx\t/b ext4 noauto_da_alloc\nx /c",
+                 {"[Mount]\nWhat=/source\n#Where=/old\nWhere = /my disk\n", ""});
+  const mirror::MountTable mounts("1 0 8:0 / / rw\n");
+  for (const std::string point : {"/a", "/b", "/c", "/my disk"}) {
+    EXPECT_EQ(mounts.FindUnmounted(expected, point + "/store"), point);
+  }
+  for (const char* path : {"/manual", "/source", "/old", "/my"}) {
+    EXPECT_EQ(mounts.FindUnmounted(expected, path), "");
+  }
+}
+
+}  // namespace
+}  // namespace ballast::standalone
