@@ -8,6 +8,7 @@
 . scripts/run.sh
 . scripts/site.sh
 . scripts/stages.sh
+. scripts/systemd.sh
 . scripts/test_tools.sh
 . scripts/upgrade.sh
 . scripts/style.sh
@@ -92,6 +93,7 @@ run_all_tests() {
   full_stage "tests, asan-programs" run_sanitized_programs
   full_stage "containers" watched compose_test 3600 "$PYTHON" tests/e2e/compose_test.py
   full_stage "rolling upgrade" run_rolling_upgrade
+  full_stage "systemd" run_systemd_tests
   full_stage "release files" run_release_tests
   full_stage "kubernetes" run_kubernetes_tests
   full_stage "long simulations" watched simulations 7200 ./dev sim 1000..3000
