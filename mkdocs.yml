@@ -33,6 +33,7 @@ nav:
       - s3/snapshots.md
       - s3/access.md
       - s3/openid.md
+      - s3/service_accounts.md
       - s3/minio_admin.md
       - s3/encryption.md
       - s3/notifications.md

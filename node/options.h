@@ -10,6 +10,7 @@
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint_flags.h"
 #include "gateway/s3/openid_settings.h"
+#include "gateway/s3/service_account_flags.h"
 #include "node/join.h"
 #include "node/minio_conversion.h"
 #include "node/store.h"
@@ -39,6 +40,7 @@ struct Options {
   std::vector<std::string> notes;    // for the operator, about options that have no effect
   bool converted = false;            // this start has converted MinIO's data
   uint64_t memory_bytes = 0;         // for AdoptMemoryBudget
+  s3::ServiceAccountFlags service_accounts;
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -6,6 +6,7 @@
 # None is installed on the machine, where containerd and nftables would start services.
 install_kubernetes_tools() {
   install_from_conda kubernetes kubelet kubernetes-{server,node,client}=1.34 etcd coredns
+  install_from_conda boto3 python boto3
   unpack kubernetes_node containerd runc containernetworking-plugins libseccomp2 \
     nftables libnftables1 libnftnl11 libjansson4 libedit2
   local root=build/deps/kubernetes_image packages

@@ -34,7 +34,7 @@ constexpr RecordKind kRecordKinds[] = {
      .noun = "OpenID provider",
      .bytes_max = KiB(256),
      .secrets = RecordKind::Secrets::kBase64,
-     .optional_fields = "secrets sealed_secrets"},
+     .optional_fields = "secrets sealed_secrets service_accounts pod_directory"},
     {.path = "s3/withdrawn_openid/", .noun = "withdrawn OpenID provider", .bytes_max = KiB(256)},
     {.path = "s3/buckets/",
      .noun = "bucket",

@@ -5,8 +5,10 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "client/admin/cluster_nodes.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -147,18 +149,46 @@ absl::StatusOr<OpenIdSettings> ReadOpenIdSettings(
   return settings;
 }
 
+bool HasLeftCluster(const v1::ListNodesResponse& cluster, const std::string& node) {
+  uint32_t id = 0;
+  if (!absl::SimpleAtoi(node, &id)) return false;
+  const v1::Node* const listed = client::FindNode(cluster, id);
+  return listed == nullptr || listed->state() == v1::NODE_STATE_REMOVED ||
+         absl::c_any_of(cluster.principals(), [listed](const v1::Principal& principal) {
+           return principal.revoked() && principal.id() == listed->principal_id();
+         });
+}
+
 namespace {
 
+// For `node` and those that have left the cluster. Returns whether that removed the provider.
+absl::StatusOr<bool> WithdrawProvider(const std::string& name, const std::string& node,
+                                      client::Client& client) {
+  oidc::ProviderStore store(client);
+  ASSIGN_OR_RETURN(bool removed, store.Withdraw(name, node));
+  const absl::StatusOr<oidc::StoredProvider> stored = store.Read(name);
+  if (absl::IsNotFound(stored.status())) return removed;
+  RETURN_IF_ERROR(stored.status());
+  if (stored->nodes.empty()) return removed;
+  ASSIGN_OR_RETURN(const auto cluster,
+                   client.controller().Call<v1::ListNodesResponse>(v1::ListNodesRequest()));
+  for (const std::string& other : stored->nodes) {
+    if (!HasLeftCluster(cluster, other)) continue;
+    ASSIGN_OR_RETURN(removed, store.Withdraw(name, other));
+  }
+  return removed;
+}
+
 absl::Status WithdrawOthers(const OpenIdSettings& settings, const std::string& node,
-                            oidc::ProviderStore& store) {
-  ASSIGN_OR_RETURN(const std::vector<std::string> stored, store.Names());
+                            client::Client& client) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> stored, oidc::ProviderStore(client).Names());
   absl::Status first;
   for (const std::string& name : stored) {
     if (absl::c_any_of(settings.providers,
                        [&](const oidc::Provider& provider) { return provider.name == name; })) {
       continue;
     }
-    const absl::StatusOr<bool> removed = store.Withdraw(name, node);
+    const absl::StatusOr<bool> removed = WithdrawProvider(name, node, client);
     first.Update(removed.status());
     if (removed.value_or(false)) LogWarning("openid.provider_removed", {{"provider", name}});
   }
@@ -171,7 +201,7 @@ absl::Status StoreOpenIdSettings(const OpenIdSettings& settings, const std::stri
                                  client::Client& client) {
   oidc::ProviderStore store(client);
   // A store that is full, or has a damaged record, must still start.
-  if (const absl::Status status = WithdrawOthers(settings, node, store); !status.ok())
+  if (const absl::Status status = WithdrawOthers(settings, node, client); !status.ok())
     LogError("openid.providers_not_checked", {{"error", status.message()}});
   for (const oidc::Provider& provider : settings.providers) {
     const absl::Status status = store.Declare(provider, node);

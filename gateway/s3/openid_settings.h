@@ -13,6 +13,10 @@
 
 // OpenID providers that MinIO's environment variables describe (docs/s3/openid.md).
 
+namespace ballast::v1 {
+class ListNodesResponse;
+}  // namespace ballast::v1
+
 namespace ballast::s3 {
 
 struct OpenIdSettings {
@@ -25,6 +29,10 @@ struct OpenIdSettings {
 // environment. INVALID_ARGUMENT with one line that names the variable. Pure.
 absl::StatusOr<OpenIdSettings> ReadOpenIdSettings(
     const std::map<std::string, std::string>& variables);
+
+// Whether `node` is the id of a node that was removed, or that a restore has locked out or renumbered.
+// Its variables no longer count, since it will not start again to withdraw them. Pure.
+bool HasLeftCluster(const v1::ListNodesResponse& cluster, const std::string& node);
 
 // Stores the providers without contacting them, and writes nothing if they are unchanged. Call it at every
 // start, also with no provider: one that came from variables is removed with its users and their keys once no

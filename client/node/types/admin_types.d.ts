@@ -2154,10 +2154,12 @@ export interface OpenIdProvider {
   conditions: OpenIdCondition[];
   any_subject: boolean;
   claim_userinfo: boolean;
-  /** MINIO_IDENTITY_OPENID_* of a node */
+  /** MINIO_IDENTITY_OPENID_* or --service-accounts of a node */
   from_variables: boolean;
   /** only from PutOpenIdProvider */
   warnings: string[];
+  /** of Kubernetes, each as NAMESPACE/NAME=POLICY,... */
+  service_accounts: string[];
 }
 
 export interface PlanRebalanceRequest {

@@ -5,6 +5,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/admin/named_policies.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -64,6 +65,8 @@ api::OpenIdProvider OpenIdProviderView(const s3::oidc::Provider& provider) {
   }
   view.set_any_subject(provider.any_subject);
   view.set_claim_userinfo(provider.claim_userinfo);
+  for (const auto& [accounts, policies] : provider.service_accounts)
+    view.add_service_accounts(absl::StrCat(accounts, "=", absl::StrJoin(policies, ",")));
   return view;
 }
 
@@ -110,7 +113,7 @@ absl::StatusOr<api::RemoveOpenIdProviderResponse> RemoveOpenIdProvider(
   if (const auto stored = store.Read(request.name()); stored.ok() && !stored->nodes.empty()) {
     response.add_warnings(
         "it returns at the next start of a node that still has its MINIO_IDENTITY_OPENID_* "
-        "variables");
+        "variables or --service-accounts");
   }
   ASSIGN_OR_RETURN(const uint64_t users, store.Remove(request.name()));
   response.set_removed(request.name());

@@ -16,6 +16,7 @@
 #include "gateway/s3/model/tags.h"
 #include "gateway/s3/oidc/accounts.h"
 #include "gateway/s3/oidc/providers.h"
+#include "gateway/s3/oidc/service_accounts.h"
 #include "gateway/s3/policy/account_ids.h"
 
 namespace ballast::s3 {
@@ -99,8 +100,12 @@ absl::StatusOr<iam::Principal> Rights::Identify(absl::string_view id, absl::stri
 
 absl::StatusOr<iam::Principal> Rights::IdentifyParent(OpenedSession& opened, absl::Time now) {
   if (opened.provider.empty()) return IdentifyKey(std::move(opened.parent), now);
-  const std::optional<oidc::Identity> identity = oidc::DecodeIdentity(opened.session.identity);
+  std::optional<oidc::Identity> identity = oidc::DecodeIdentity(opened.session.identity);
   if (!identity.has_value()) return MakeError(kInvalidToken, "the session token has no subject");
+  ASSIGN_OR_RETURN(const oidc::ProviderPtr provider, providers_->Find(opened.provider));
+  if (provider == nullptr) return AsKeyError(absl::NotFoundError("no such OpenID provider"));
+  if (const auto& rules = provider->settings.service_accounts; !rules.empty())
+    RETURN_IF_ERROR(oidc::ApplyServiceAccountRules(rules, *identity));
   return IdentifySubject(opened.provider, *identity);
 }
 

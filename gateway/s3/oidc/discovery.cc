@@ -3,6 +3,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 
@@ -11,8 +12,14 @@ namespace {
 
 absl::StatusOr<std::string> FetchDocument(const Fetcher& fetch, const Provider& provider,
                                           const std::string& url, absl::string_view what) {
-  absl::StatusOr<FetchResponse> response = fetch({url, provider.certificates});
+  absl::StatusOr<FetchResponse> response = fetch(
+      {.url = url, .certificates = provider.certificates, .pod_directory = provider.pod_directory});
   if (response.ok() && response->status == 200) return std::move(response->body);
+  if (response.ok() && response->status == 403 && !provider.pod_directory.empty()) {
+    return absl::UnavailableError(
+        "the store's service account needs the ClusterRole "
+        "system:service-account-issuer-discovery");
+  }
   return absl::UnavailableError(absl::StrCat("cannot fetch the ", what, ": ",
                                              response.ok()
                                                  ? absl::StrCat("HTTP status ", response->status)
@@ -22,6 +29,13 @@ absl::StatusOr<std::string> FetchDocument(const Fetcher& fetch, const Provider& 
 std::string EndpointOf(const Json& document, const char* name) {
   const std::string url = TextOf(document, name);
   return IsHttpUrl(url) ? url : "";
+}
+
+// The jwks_uri of Kubernetes is meant for outsiders: pods may be unable to reach it, and it must not
+// get their token.
+std::string KeySetUrl(const Provider& provider, const Json& document) {
+  if (provider.pod_directory.empty()) return EndpointOf(document, "jwks_uri");
+  return absl::StrCat(absl::StripSuffix(provider.config_url, kDiscoveryPath), "/openid/v1/jwks");
 }
 
 }  // namespace
@@ -39,7 +53,7 @@ absl::StatusOr<Metadata> Discovery::Load(const Provider& provider) const {
                      FetchDocument(fetch_, provider, provider.config_url, "discovery document"));
     const Json document = ParseObject(text);
     metadata.issuer = TextOf(document, "issuer");
-    const std::string jwks_uri = EndpointOf(document, "jwks_uri");
+    const std::string jwks_uri = KeySetUrl(provider, document);
     if (metadata.issuer.empty() || jwks_uri.empty()) {
       return absl::UnavailableError(
           "the discovery document has no issuer or jwks_uri; its URL usually ends with "

@@ -3,9 +3,12 @@
 
 #include <curl/curl.h>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
 #include "common/cli/text_file.h"
 #include "common/env/system_authorities.h"
 #include "gateway/s3/http/curl_handles.h"
@@ -30,17 +33,41 @@ bool IsLoopbackUrl(absl::string_view url) {
          url.substr(0, url.find_first_of(":/")) == "localhost";
 }
 
+absl::StatusOr<std::string> ReadPodFile(const std::string& path) {
+  const absl::StatusOr<std::string> text = cli::ReadTextFile(path);
+  if (text.ok()) return std::string(absl::StripAsciiWhitespace(*text));
+  return absl::UnavailableError(absl::StrCat(
+      path, ": ", text.status().message(), "; the store's pod needs automountServiceAccountToken"));
+}
+
 }  // namespace
+
+absl::StatusOr<PodCredentials> ReadPodCredentials(const std::string& directory) {
+  PodCredentials credentials;
+  ASSIGN_OR_RETURN(credentials.token, ReadPodFile(directory + "/token"));
+  ASSIGN_OR_RETURN(credentials.certificates, ReadPodFile(directory + "/ca.crt"));
+  if (credentials.token.empty() || !absl::c_all_of(credentials.token, absl::ascii_isgraph))
+    return absl::UnavailableError(directory + "/token does not contain a token");
+  if (!absl::StrContains(credentials.certificates, "-----BEGIN CERTIFICATE-----"))
+    return absl::UnavailableError(directory + "/ca.crt does not contain a PEM certificate");
+  return credentials;
+}
 
 absl::StatusOr<FetchResponse> Fetch(const FetchRequest& request) {
   FetchResponse response;
   CurlConnections connections;
-  CurlRequest curl(connections, request.url, /*use_proxy=*/!IsLoopbackUrl(request.url));
-  curl.AddHeader("Accept: application/json");
+  const bool as_pod = !request.pod_directory.empty();
+  CurlRequest curl(connections, request.url, /*use_proxy=*/!as_pod && !IsLoopbackUrl(request.url));
+  // Kubernetes responds with 406 to a request for its keys that accepts only the first.
+  curl.AddHeader("Accept: application/json, application/jwk-set+json");
   curl.AddHeader("Expect:");
   if (!request.authorization.empty()) curl.AddHeader("Authorization: " + request.authorization);
   if (!request.form.empty()) curl.Set(CURLOPT_COPYPOSTFIELDS, request.form.c_str());
-  if (!request.certificates.empty()) {
+  if (as_pod) {
+    ASSIGN_OR_RETURN(const PodCredentials pod, ReadPodCredentials(request.pod_directory));
+    curl.AddHeader("Authorization: Bearer " + pod.token);
+    curl.TrustCertificates(pod.certificates + "\n");
+  } else if (!request.certificates.empty()) {
     const std::string system = cli::ReadTextFile(SystemAuthoritiesFile()).value_or("");
     curl.TrustCertificates(absl::StrCat(request.certificates, "\n", system));
   }

@@ -13,7 +13,19 @@ struct FetchRequest {
   std::string certificates;        // PEM of the authorities to trust besides the system's
   std::string authorization = "";  // the header's value
   std::string form = "";           // the body of a POST; empty: GET
+  // For the Kubernetes API server: the request has the PodCredentials of this directory, trusts no
+  // other authority, and uses no proxy.
+  std::string pod_directory = "";
 };
+
+// What Kubernetes mounts into a pod, and replaces while the pod runs.
+struct PodCredentials {
+  std::string token;
+  std::string certificates;
+};
+
+// UNAVAILABLE with a message that names the file.
+absl::StatusOr<PodCredentials> ReadPodCredentials(const std::string& directory);
 
 struct FetchResponse {
   int status = 0;

@@ -10,7 +10,9 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/base/printable.h"
+#include "common/base/status_macros.h"
 #include "gateway/s3/http/s3_error.h"
+#include "gateway/s3/oidc/service_accounts.h"
 #include "gateway/s3/policy/pattern.h"
 
 namespace ballast::s3::oidc {
@@ -98,6 +100,8 @@ absl::StatusOr<Identity> IdentityOf(const Provider& provider, const Json& claims
                                       : PolicyNamesIn(FindClaim(claims, provider.policy_claim)));
   if (!provider.groups_claim.empty())
     identity.groups = SortedNames(NamesIn(FindClaim(claims, provider.groups_claim)));
+  if (!provider.service_accounts.empty())
+    RETURN_IF_ERROR(ApplyServiceAccountRules(provider.service_accounts, identity));
   return identity;
 }
 
@@ -111,6 +115,8 @@ absl::Status KeepKnownNames(const Provider& provider, const iam::Principal& prin
     return !absl::c_linear_search(principal.groups, name);
   });
   if (!principal.attached.empty()) return absl::OkStatus();
+  if (!provider.service_accounts.empty())
+    return MakeError(kAccessDenied, "access denied: none of the service account's policies exists");
   return MakeError(kAccessDenied,
                    provider.policy_claim.empty()
                        ? "access denied: none of the provider's role policies exists"

@@ -60,6 +60,7 @@ absl::Status ValidateEndpoints(const Provider& provider) {
 }
 
 absl::Status ValidateRights(const Provider& provider) {
+  if (!provider.service_accounts.empty()) return absl::OkStatus();
   const bool has_role = !provider.role_policies.empty();
   RETURN_IF_ERROR(Require(provider.policy_claim.empty() == has_role,
                           "a provider needs either a policy claim or role policies"));
@@ -121,7 +122,7 @@ absl::Status ValidateProvider(const Provider& provider) {
   RETURN_IF_ERROR(Require(!provider.client_id.empty(), "a provider needs a client id"));
   for (const std::string& text :
        {provider.display_name, provider.issuer, provider.client_id, provider.client_secret,
-        provider.policy_claim, provider.groups_claim}) {
+        provider.policy_claim, provider.groups_claim, provider.pod_directory}) {
     RETURN_IF_ERROR(Require(IsSettingText(text),
                             "each name, id and secret must be one line of at most 2048 bytes"));
   }

@@ -16,6 +16,7 @@ namespace ballast::s3::oidc {
 inline constexpr size_t kProvidersMax = 32;
 inline constexpr char kDefaultPolicyClaim[] = "policy";
 inline constexpr absl::string_view kCallbackPath = "/oauth_callback";
+inline constexpr absl::string_view kDiscoveryPath = "/.well-known/openid-configuration";
 
 struct Provider {
   std::string name;
@@ -40,6 +41,10 @@ struct Provider {
   // Each claim must have a value that matches one of its patterns, which may contain * and ?.
   std::map<std::string, std::vector<std::string>> conditions = {};
   bool any_subject = false;  // allows role policies without conditions
+
+  // Only of the Kubernetes API server, instead of a policy claim or role policies.
+  std::map<std::string, std::vector<std::string>> service_accounts = {};  // ServiceAccountRules
+  std::string pod_directory = "";                                         // as in FetchRequest
 
   bool operator==(const Provider&) const = default;
 };

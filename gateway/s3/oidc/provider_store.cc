@@ -32,7 +32,7 @@ absl::Status NoSuchProvider(const std::string& name) {
 
 // Calls `visit` with each field that is stored in plain text.
 template <typename Stored, typename Visit>
-void ForEachField(Stored& stored, const Visit& visit) {
+void ForEachField(Stored& stored, bool of_kubernetes, const Visit& visit) {
   auto& settings = stored.settings;
   visit("display_name", settings.display_name);
   visit("config_url", settings.config_url);
@@ -49,6 +49,9 @@ void ForEachField(Stored& stored, const Visit& visit) {
   visit("conditions", settings.conditions);
   visit("any_subject", settings.any_subject);
   visit("nodes", stored.nodes);
+  if (!of_kubernetes) return;
+  visit("service_accounts", settings.service_accounts);
+  visit("pod_directory", settings.pod_directory);
 }
 
 void ReadField(const Json& json, std::string& field) {
@@ -67,7 +70,7 @@ void ReadField(const Json& json, std::map<std::string, std::vector<std::string>>
 // False if a field is missing or has another type, so that a damaged condition does not vanish.
 bool ReadFields(const Json& record, StoredProvider& stored) {
   bool sound = true;
-  ForEachField(stored, [&](const char* name, auto& field) {
+  ForEachField(stored, record.contains("service_accounts"), [&](const char* name, auto& field) {
     ReadField(Member(record, name), field);
     sound &= Json(field) == Member(record, name);
   });
@@ -81,6 +84,13 @@ client::Records WithdrawnProviders(client::Client& client) {
 
 Json SourceOfUsers(const Provider& provider) {
   return {{"config_url", provider.config_url}, {"client_id", provider.client_id}};
+}
+
+// Every request is checked against the current rules for service accounts. SDKs keep credentials until
+// they expire, so a new secret would break the pods whose rules have not changed.
+bool KeepsSessions(Provider before, const Provider& after) {
+  before.service_accounts = after.service_accounts;
+  return before == after;
 }
 
 }  // namespace
@@ -130,7 +140,8 @@ absl::Status ProviderStore::Write(const StoredProvider& provider) {
   const std::string& sealing_key = sealing.current;
   const std::string key = RecordKey(provider.settings.name);
   Json record;
-  ForEachField(provider, [&record](const char* name, const auto& field) { record[name] = field; });
+  ForEachField(provider, !provider.settings.service_accounts.empty(),
+               [&record](const char* name, const auto& field) { record[name] = field; });
   std::string secrets = provider.session_secret + provider.settings.client_secret;
   if (!sealing_key.empty()) secrets = security::Seal(sealing_key, key, secrets);
   record[sealing_key.empty() ? "secrets" : "sealed_secrets"] = absl::Base64Escape(secrets);
@@ -161,8 +172,9 @@ absl::Status ProviderStore::Put(const Provider& provider,
       return next.nodes == present->nodes ? absl::OkStatus() : Write(next);
     if (!provider.role_policies.empty() && provider.role_policies != next.settings.role_policies)
       RETURN_IF_ERROR(Accounts(client_).SetRole(provider.name, provider.role_policies));
+    if (next.session_secret.empty() || !KeepsSessions(next.settings, provider))
+      next.session_secret = security::RandomBytes(kSessionSecretBytes);
     next.settings = provider;
-    next.session_secret = security::RandomBytes(kSessionSecretBytes);
     return Write(next);
   });
 }

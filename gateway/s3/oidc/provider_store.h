@@ -22,7 +22,8 @@ inline constexpr absl::string_view kProviderDirectory = "access_keys/.openid";
 
 struct StoredProvider {
   Provider settings;
-  // Random bytes from which sessions are derived. They change with the settings, which ends the sessions.
+  // Random bytes from which sessions are derived. They change with any setting but the rules for
+  // service accounts, which ends the sessions.
   // Empty, like the client secret, if the record cannot be decrypted.
   std::string session_secret = "";
   std::set<std::string> nodes = {};  // whose variables describe it; empty: a command added it

@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "gateway/s3/oidc/service_accounts.h"
 
 namespace ballast::s3::oidc {
 
@@ -53,19 +55,30 @@ absl::StatusOr<Subject> Providers::Verify(const Token& token, absl::string_view 
     return InvalidToken("cannot be verified: the store has no OpenID provider");
   const auto has_role = [&](const ProviderPtr& one) { return IsRoleOf(one->settings, role_arn); };
   const bool known_role = absl::c_any_of(candidates, has_role);
+  const bool of_pod = IsServiceAccount(TextOf(token.claims, "sub"));
   std::erase_if(candidates, [&](const ProviderPtr& one) {
-    return known_role ? !has_role(one) : one->settings.policy_claim.empty();
+    if (known_role) return !has_role(one);
+    return one->settings.service_accounts.empty() ? one->settings.policy_claim.empty() : !of_pod;
   });
   if (candidates.empty()) return InvalidToken("needs a RoleArn that 'ballast openid list' shows");
   absl::Status failure = InvalidToken("is meant for another client id, or needs another RoleArn");
+  const auto note = [&failure](const absl::Status& status) {
+    // Any other error says more than that the token is not this provider's.
+    if (ErrorOf(failure).name == kInvalidIdentityToken.name) failure = status;
+  };
   for (const ProviderPtr& provider : candidates) {
-    if (!token.IsFor(provider->settings.client_id, /*or_party=*/true)) continue;
+    if (!token.IsFor(provider->settings.client_id, /*or_party=*/true)) {
+      if (!provider->settings.service_accounts.empty()) {
+        note(InvalidToken(absl::StrCat("must be a projected token with the audience '",
+                                       provider->settings.client_id, "'")));
+      }
+      continue;
+    }
     const absl::StatusOr<Json> claims = party_.Verify(provider->settings, token, access_token);
     absl::StatusOr<Identity> identity =
         claims.ok() ? IdentityOf(provider->settings, *claims) : claims.status();
     if (identity.ok()) return Subject{provider, *std::move(identity)};
-    // Any other error says more than that the token is not this provider's.
-    if (ErrorOf(failure).name == kInvalidIdentityToken.name) failure = identity.status();
+    note(identity.status());
   }
   return failure;
 }

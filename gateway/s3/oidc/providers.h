@@ -34,7 +34,8 @@ class Providers {
   absl::StatusOr<std::vector<ProviderPtr>> List();
 
   // The first provider that accepts the token, among those of the role. If no provider has that role, among
-  // those with a policy claim. RelyingParty's errors, and AccessDenied if a condition does not hold.
+  // those with a policy claim or, for a pod, rules for service accounts.
+  // RelyingParty's errors, and AccessDenied if a condition does not hold.
   absl::StatusOr<Subject> Verify(const Token& token, absl::string_view role_arn,
                                  absl::string_view access_token);
 

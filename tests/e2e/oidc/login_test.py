@@ -210,9 +210,9 @@ class RecordTest(StoreCase):
 
     def test_a_node_leaves_the_provider_of_another_node_or_a_command(self):
         record = self.record()
-        self.write_record(record | {"nodes": sorted([*record["nodes"], "other"])})
+        self.write_record(record | {"nodes": sorted([*record["nodes"], "other", "77"])})
         self.restart()
-        self.assertEqual(self.record()["nodes"], ["other"])
+        self.assertEqual(self.record()["nodes"], ["other"])  # the cluster has no node 77
         flags = "--client-id", "added", "--config-url", self.provider.config_url
         self.assertIn("--replace", self.call("ballast", "openid", "add", "default", *flags, status=1))
         self.call("ballast", "openid", "add", "default", *flags, "--replace")

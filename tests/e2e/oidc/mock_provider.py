@@ -53,6 +53,7 @@ class MockProvider(ThreadingHTTPServer):
         self.issued = []  # every token and code
         self.codes = {}
         self.overrides = {}  # path: a function that returns the status and the body
+        self.bearer_token = None  # which every request needs
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
     def close(self):
@@ -104,6 +105,8 @@ class Handler(BaseHTTPRequestHandler):
     def respond(self, usual):
         self.server.paths.append(self.path)
         status, body = self.server.overrides.get(self.path, usual)()
+        if self.server.bearer_token and self.headers["Authorization"] != "Bearer " + self.server.bearer_token:
+            status, body = 401, {}
         data = json.dumps(body).encode()
         self.send_response(status)
         self.send_header("Content-Length", str(len(data)))

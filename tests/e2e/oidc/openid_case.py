@@ -64,7 +64,27 @@ class Browser(Page):
         return session
 
 
-class OpenIdCase(unittest.TestCase):
+class StsCaller:
+    """For a test case with a `store` and the `name` of a provider."""
+
+    def sts(self, token, **more):
+        form = {"Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "WebIdentityToken": token}
+        form |= {"RoleArn": "arn:minio:iam:::role/" + self.name, **more}
+        headers = {"Content-Type": "application/x-www-form-urlencoded"}
+        return fetch(self.store.url + "/", "POST", urlencode(form), headers)
+
+    def session(self, token, **more):
+        reply = self.sts(token, **more)
+        self.assertEqual(reply.status, 200, reply.body)
+        names = "AccessKeyId", "SecretAccessKey", "SessionToken"
+        return Credentials(self.store.url, *(field(reply, name) for name in names))
+
+    def assert_refused(self, reply, status, code, text=""):
+        self.assertEqual((reply.status, field(reply, "Code")), (status, code), reply.body)
+        self.assertIn(text, field(reply, "Message"))
+
+
+class OpenIdCase(StsCaller, unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.store = AdminCase()
@@ -111,22 +131,6 @@ class OpenIdCase(unittest.TestCase):
 
         eventually("the provider is listed", lambda: [one["name"] for one in listed()] == [self.name])
         return listed()
-
-    def sts(self, token, **more):
-        form = {"Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "WebIdentityToken": token}
-        form |= {"RoleArn": "arn:minio:iam:::role/" + self.name, **more}
-        headers = {"Content-Type": "application/x-www-form-urlencoded"}
-        return fetch(self.store.url + "/", "POST", urlencode(form), headers)
-
-    def session(self, token, **more):
-        reply = self.sts(token, **more)
-        self.assertEqual(reply.status, 200, reply.body)
-        names = "AccessKeyId", "SecretAccessKey", "SessionToken"
-        return Credentials(self.store.url, *(field(reply, name) for name in names))
-
-    def assert_refused(self, reply, status, code, text=""):
-        self.assertEqual((reply.status, field(reply, "Code")), (status, code), reply.body)
-        self.assertIn(text, field(reply, "Message"))
 
     def log_in(self, **claims):
         """The browser, and its session or error."""

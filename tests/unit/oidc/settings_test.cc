@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "protos/cluster_service.pb.h"
+
 namespace ballast::s3 {
 namespace {
 
@@ -71,6 +73,22 @@ TEST(OpenIdSettingsTest, AnErrorNamesTheVariable) {
     EXPECT_TRUE(absl::IsInvalidArgument(status)) << name;
     EXPECT_THAT(std::string(status.message()), HasSubstr(name + " "));
   }
+}
+
+TEST(OpenIdSettingsTest, RemovedLockedOutAndUnlistedNodesHaveLeft) {
+  v1::ListNodesResponse cluster;
+  for (uint32_t id = 1; id <= 4; ++id) {
+    v1::Node& node = *cluster.add_nodes();
+    node.set_node_id(id);
+    node.set_state(v1::NODE_STATE_ACTIVE);
+    node.set_principal_id(std::to_string(id));
+    cluster.add_principals()->set_id(node.principal_id());
+  }
+  cluster.mutable_nodes(1)->set_state(v1::NODE_STATE_LEAVING);
+  cluster.mutable_nodes(2)->set_state(v1::NODE_STATE_REMOVED);
+  cluster.mutable_principals(3)->set_revoked(true);
+  for (const char* node : {"1", "2", "no id"}) EXPECT_FALSE(HasLeftCluster(cluster, node)) << node;
+  for (const char* node : {"3", "4", "5"}) EXPECT_TRUE(HasLeftCluster(cluster, node)) << node;
 }
 
 }  // namespace

@@ -91,9 +91,10 @@ std::string DescribeOpenIdProvider(const api::OpenIdProvider& provider) {
   line("discovery  ", provider.config_url());
   line("issuer     ", provider.issuer());
   line("client id  ", provider.client_id());
-  line("policies   ", provider.role_policies().empty()
+  line("policies   ", !provider.policy_claim().empty()
                           ? "from the claim " + provider.policy_claim()
                           : absl::StrJoin(provider.role_policies(), ", "));
+  for (const std::string& rule : provider.service_accounts()) line("pods       ", rule);
   line("groups     ",
        provider.groups_claim().empty() ? "" : "from the claim " + provider.groups_claim());
   for (const api::OpenIdCondition& condition : provider.conditions()) {

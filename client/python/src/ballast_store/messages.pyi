@@ -1754,7 +1754,8 @@ class OpenIdProvider(_Message):
     claim_userinfo: bool
     from_variables: bool
     warnings: Sequence[str]
-    def __init__(self, *, name: str | None = ..., role_arn: str | None = ..., config_url: str | None = ..., issuer: str | None = ..., client_id: str | None = ..., scopes: Sequence[str] | None = ..., redirect_uri: str | None = ..., display_name: str | None = ..., policy_claim: str | None = ..., role_policies: Sequence[str] | None = ..., groups_claim: str | None = ..., conditions: Sequence[OpenIdCondition | dict[str, Any]] | None = ..., any_subject: bool | None = ..., claim_userinfo: bool | None = ..., from_variables: bool | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+    service_accounts: Sequence[str]
+    def __init__(self, *, name: str | None = ..., role_arn: str | None = ..., config_url: str | None = ..., issuer: str | None = ..., client_id: str | None = ..., scopes: Sequence[str] | None = ..., redirect_uri: str | None = ..., display_name: str | None = ..., policy_claim: str | None = ..., role_policies: Sequence[str] | None = ..., groups_claim: str | None = ..., conditions: Sequence[OpenIdCondition | dict[str, Any]] | None = ..., any_subject: bool | None = ..., claim_userinfo: bool | None = ..., from_variables: bool | None = ..., warnings: Sequence[str] | None = ..., service_accounts: Sequence[str] | None = ...) -> None: ...
 
 class PlanRebalanceRequest(_Message):
     moves: int

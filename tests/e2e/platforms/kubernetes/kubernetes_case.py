@@ -166,9 +166,9 @@ class KubernetesCase(unittest.TestCase):
             "containers": [{"name": "program", "image": SANDBOX_IMAGE, "command": command, **container}]}})
         return f"pods/{pod['metadata']['name']}"
 
-    def run_python(self, code, spec=None, container=None):
+    def run_python(self, code, spec=None, container=None, python=sys.executable):
         """Returns the output of a pod, which must succeed."""
-        pod = self.start_program([sys.executable, "-c", code], spec, container)
+        pod = self.start_program([python, "-c", code], spec, container)
         poll_until(lambda: self.find(pod)["status"]["phase"] in ("Succeeded", "Failed"), 30, f"{pod} ends")
         output = self.cluster.request("GET", f"{self.api}/{pod}/log")[1]
         self.assertEqual(self.find(pod)["status"]["phase"], "Succeeded", output)

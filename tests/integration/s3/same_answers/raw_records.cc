@@ -76,6 +76,12 @@ void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
   s3::oidc::ProviderStore providers(store.client());
   RequireOk(providers.Declare(provider, "node"));
   RequireOk(providers.Withdraw(provider.name, "node").status());
+  RequireOk(providers.Declare({.name = "kubernetes",
+                               .config_url = provider.config_url,
+                               .client_id = "ballast",
+                               .service_accounts = {{"shop/*", {"readonly"}}},
+                               .pod_directory = "/pod"},
+                              "node"));
 
   if (at_limits || rng.OneIn(4)) RequireOk(s3::EnableAutoEncryption(store.client(), ""));
   RequireOk(s3::AdvancePlaintextScan(store.client(), absl::Now(), s3::kPlaintextScanKeys, nullptr)
