@@ -143,8 +143,9 @@ run_tests() {
       --full) BALLAST_FULL=1 ;;
       --stage) select_stage "${2:-}"; shift ;;
       --stage=*) select_stage "${1#*=}" ;;
+      --stages) optional_stages_of run_all_tests; return ;;
       --list) install_test_packages >&2; select_tests "" | cut -d ' ' -f 1 | sort; return ;;
-      -* | "") die "test takes names of tests, --full, --stage NAME or --list, not '$1'" ;;
+      -* | "") die "test takes names of tests, --full, --stage NAME, --stages or --list, not '$1'" ;;
       *) names+=("$1") ;;
     esac
     shift

@@ -31,3 +31,31 @@ jobs:
           path: build/dist
           if-no-files-found: error
           compression-level: 0
+
+  # A job of its own, so that the build and its dependencies never have a token that can publish.
+  publish:
+    if: startsWith(github.ref, 'refs/tags/v')
+    needs: release
+    runs-on: ubuntu-24.04 # has skopeo and helm
+    timeout-minutes: 20
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: release
+          path: build/dist
+      - run: sha256sum --check --strict SHA256SUMS
+        working-directory: build/dist
+      - name: Publish the image and the chart
+        env:
+          TOKEN: ${{ github.token }}
+          REGISTRY_AUTH_FILE: ${{ runner.temp }}/registry.json
+        run: |
+          skopeo login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$TOKEN"
+          helm registry login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$TOKEN"
+          packaging/publish.sh build/dist/ballast-*-oci.tar "ghcr.io/$GITHUB_REPOSITORY" "$GITHUB_REF_NAME"

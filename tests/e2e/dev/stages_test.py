@@ -59,6 +59,10 @@ class StagesTest(unittest.TestCase):
         summary = self.summary(1, "--stage", "fuzz", build="false")
         self.assertIn("skipped  stage 'fuzz': 'build unit tests' failed", summary)
 
+    def test_the_stages_are_listed_for_the_weekly_workflow(self):
+        listed = subprocess.check_output([TOP / "dev", "test", "--stages"], text=True)
+        self.assertEqual(listed, self.summary(1, "--stage").partition("there are:\n")[2])
+
     def test_a_wrong_stage_is_refused_before_anything_runs(self):
         for arguments in (["--stage"], ["--stage="], ["--stage", "fuz"], ["--stage", "fuzz", "--stage", "build"]):
             message = self.summary(1, *arguments, install_test_packages="echo installed >&2")
