@@ -42,6 +42,8 @@ nav:
   - Operations:
       - operations/README.md
       - operations/cluster.md
+      - operations/kubernetes.md
+      - operations/maintenance.md
       - operations/console.md
       - operations/remote.md
       - operations/provisioning.md
@@ -211,6 +213,7 @@ nav:
           - internals/decisions/0052-shared-rules.md
           - internals/decisions/0053-bundles.md
           - internals/decisions/0054-compression.md
+          - internals/decisions/0056-may-stop.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

@@ -20,7 +20,7 @@ ballast_library(client_logic
           admin/key_findings.cc admin/node_findings.cc
           admin/compression.cc
           admin/protection.cc admin/new_objects.cc admin/savings.cc admin/server_names.cc admin/status_words.cc object/versions.cc
-          object/history.cc admin/survivor_findings.cc
+          object/history.cc admin/survivor_findings.cc admin/may_stop.cc admin/readiness_gate.cc
   DEPS client_record_format client_upload common_cli common_env common_retry common_routing common_security common_types)
 
 # How many groups of masters a cluster should have.
@@ -47,5 +47,6 @@ if(BALLAST_GRPC)
   # What callers link: the logic with its adapters.
   ballast_library(client
     SOURCES master/cluster_follower.cc connect.cc credentials.cc master/group_leader.cc master/grpc_master_api.cc admin/health_check.cc pool/pool_router.cc
+            admin/stop_evidence.cc
     DEPS client_identities client_logic client_chunk_io common_rpc)
 endif()

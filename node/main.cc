@@ -84,7 +84,8 @@ std::string WarningLines(const client::Redundancy& redundancy) {
     absl::StrAppend(&text, JournalWarningPrefix(), "warning      ", warning, "\n");
   }
   if (!redundancy.security_warning.empty()) {
-    absl::StrAppend(&text, JournalWarningPrefix(), "security     ", redundancy.security_warning, "\n");
+    absl::StrAppend(&text, JournalWarningPrefix(), "security     ", redundancy.security_warning,
+                    "\n");
   }
   return text;
 }
@@ -125,7 +126,8 @@ using OptionalConsole = absl::StatusOr<std::unique_ptr<s3::console::Console>>;
 
 std::string ConsoleLine(const OptionalConsole& console) {
   if (!console.ok()) {
-    return absl::StrCat(JournalWarningPrefix(), "console      not started: ", PrintableText(console.status().message()),
+    return absl::StrCat(JournalWarningPrefix(),
+                        "console      not started: ", PrintableText(console.status().message()),
                         "; choose another address with --console-address\n");
   }
   if (*console == nullptr) return "";
@@ -213,7 +215,8 @@ void WatchStop(const Store& store, const Options& options, int exit_code) {
 bool RefuseUnmounted(const std::string& disk) {
   const std::string point = FindPendingMount(AbsolutePath(disk).value_or(disk));
   if (point.empty()) return false;
-  LogError("ballastd.disk_not_added", {{"disk", disk}, {"error", "nothing is mounted on " + point}});
+  LogError("ballastd.disk_not_added",
+           {{"disk", disk}, {"error", "nothing is mounted on " + point}});
   return true;
 }
 
@@ -295,8 +298,10 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   RETURN_IF_ERROR(run(
       [&] { return s3::StoreOpenIdSettings(options.openid, store.NodeKey(), store.client()); }));
   starting.reset();
+  s3::EndpointOptions of_node = s3;
+  of_node.node_id = store.node_id();
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> endpoint,
-                   s3::Endpoint::Start(s3, store.client()));
+                   s3::Endpoint::Start(of_node, store.client()));
   services.Start(store.client(), store.controllers_from_here(), *endpoint,
                  options.console.ServesAdminApi(options.s3), s3.admission.deadline);
   const absl::Cleanup stop_services = [&services] { services.Stop(absl::ZeroDuration()); };
@@ -329,6 +334,11 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   if (exit_code != kRestartExitCode) {
     NotifyStopping(options.s3.shutdown_delay + options.s3.shutdown_timeout);
   }
+  // It still votes and serves for a while, but FindStopObstacles must not count on it.
+  store.SetReporter("stop", [](NodeStorage& storage) {
+    storage.reports.push_back(
+        {v1::Finding::CODE_MACHINE_DOWN, v1::Finding::SEVERITY_NOTICE, "ballastd is stopping"});
+  });
   const auto [deadline, grace] = stop.Await([&store] { store.TransferLeadership(); });
   store.set_stop_deadline(deadline);
   WatchStop(store, options, exit_code);
@@ -456,6 +466,8 @@ int main(int argc, char** argv) {
   // A file to provision from has a line for each of its problems.
   const bool lines =
       options.provision != nullptr && absl::StartsWith(failure, options.provision_file + ":");
-  ballast::standalone::ReportFailure(absl::StrCat("ballastd: ", lines ? ballast::PrintableLines(failure) : ballast::PrintableText(failure), "\n"));
+  ballast::standalone::ReportFailure(absl::StrCat(
+      "ballastd: ", lines ? ballast::PrintableLines(failure) : ballast::PrintableText(failure),
+      "\n"));
   return absl::IsInvalidArgument(ended.status()) ? 2 : 1;
 }

@@ -78,6 +78,12 @@ const v1::Node* Machines::NodeOfServer(const std::string& server_id) const {
   return node == status_.nodes.end() ? nullptr : &*node;
 }
 
+const v1::Node* Machines::NodeWithId(uint32_t node_id) const {
+  const auto node = absl::c_find_if(
+      status_.nodes, [&](const v1::Node& candidate) { return candidate.node_id() == node_id; });
+  return node == status_.nodes.end() ? nullptr : &*node;
+}
+
 std::string Machines::NameOfDisk(const std::string& address,
                                  const v1::NodeStorageStatus::Disk& disk) const {
   v1::RegisteredServer place;

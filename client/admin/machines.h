@@ -17,6 +17,10 @@ namespace ballast::client {
 // machines a path is preceded by its machine, as in "node2:/srv/disk1".
 std::string QualifiedName(const v1::Registry& registry, const v1::RegisteredServer& server);
 
+inline bool IsStaying(const v1::Node& node) {
+  return node.state() != v1::NODE_STATE_LEAVING && node.state() != v1::NODE_STATE_REMOVED;
+}
+
 // The failure domains of a cluster. They are its zones; each ballastd is one unless --zone is given.
 // Lifetime: `status` must outlive it.
 class Machines {
@@ -35,6 +39,8 @@ class Machines {
   // The ballastd that runs this master or controller, or this chunk server; null if there is none.
   const v1::Node* NodeOfMember(const std::string& address) const;
   const v1::Node* NodeOfServer(const std::string& server_id) const;
+  // Null if there is none; it may have been removed.
+  const v1::Node* NodeWithId(uint32_t node_id) const;
 
   // As QualifiedName, for a directory of the ballastd whose master is at `address`.
   std::string NameOfDisk(const std::string& address, const v1::NodeStorageStatus::Disk& disk) const;

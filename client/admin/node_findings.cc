@@ -23,10 +23,6 @@ using v1::Finding;
 // Far more than the time in which all members are asked.
 constexpr int64_t kClockSkewMsMax = 60'000;
 
-bool IsStaying(const v1::Node& node) {
-  return node.state() != v1::NODE_STATE_LEAVING && node.state() != v1::NODE_STATE_REMOVED;
-}
-
 // Adds the machines that could fill the missing votes of `group` to `idle`. Returns its voters.
 template <typename Member>
 size_t CountVoters(const ClusterStatus& status, const Machines& machines,

@@ -61,7 +61,13 @@ std::vector<MaintenanceClient::OfGroup> GetMaintenance(Client& client, const Clu
 Redundancy GetRedundancy(Client& client, const ClusterStatus& status,
                          const std::vector<MaintenanceClient::OfGroup>& groups,
                          Cancellation* cancel) {
+  return AssessRedundancy(status, CountCopies(client, status, {}, cancel), groups);
+}
+
+GroupCopies CountCopies(Client& client, const ClusterStatus& status,
+                        const std::set<std::string>& without, Cancellation* cancel) {
   v1::CountCopiesRequest request;
+  for (const std::string& id : without) request.add_failed_server_ids(id);
   request.set_summary(true);
   for (const DiskState& disk : DiskStates(status)) {
     // The leader counts on a silent server until it has missed three heartbeats.
@@ -90,7 +96,7 @@ Redundancy GetRedundancy(Client& client, const ClusterStatus& status,
   }
   GroupCopies copies;
   for (auto& [group, call] : calls) copies[group] = call.get();
-  return AssessRedundancy(status, copies, groups);
+  return copies;
 }
 
 }  // namespace ballast::client

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -49,6 +51,13 @@ Redundancy GetRedundancy(Client& client, const ClusterStatus& status, Cancellati
 Redundancy GetRedundancy(Client& client, const ClusterStatus& status,
                          const std::vector<MaintenanceClient::OfGroup>& groups,
                          Cancellation* cancel);
+
+// The responses to CountCopies by group id; groups without a leader are absent.
+using GroupCopies = std::map<uint32_t, absl::StatusOr<v1::CountCopiesResponse>>;
+
+// Counts neither the copies on disks that are failed or silent, nor those on the servers in `without`.
+GroupCopies CountCopies(Client& client, const ClusterStatus& status,
+                        const std::set<std::string>& without, Cancellation* cancel);
 
 // The background work of each group; empty unless all respond within two seconds.
 std::vector<MaintenanceClient::OfGroup> GetMaintenance(Client& client, const ClusterStatus& status,

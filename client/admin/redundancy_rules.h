@@ -10,9 +10,6 @@
 
 namespace ballast::client {
 
-// The responses to CountCopies by group id; groups without a leader are absent.
-using GroupCopies = std::map<uint32_t, absl::StatusOr<v1::CountCopiesResponse>>;
-
 // The codes of the findings that an assessment can have.
 inline constexpr v1::Finding::Code kAssessedCodes[] = {
     v1::Finding::CODE_REDUNDANCY_UNKNOWN,

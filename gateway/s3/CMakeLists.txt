@@ -57,6 +57,7 @@ if(BALLAST_GRPC)
             endpoint.cc health.cc lifecycle.cc operations.cc router.cc router_admission.cc router_delegation.cc
             model/replica_entries.cc model/unbucketed_objects.cc
             api/purge.cc api/replicas.cc error_response.cc model/expiry_clock.cc model/job_reports.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
+            stop_checks.cc
     ALONE
             api/notifications.cc model/notification_rules.cc model/webhooks.cc
             api/replication.cc model/destinations.cc model/replication_store.cc model/sealed_records.cc

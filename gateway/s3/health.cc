@@ -13,6 +13,7 @@
 #include "common/rpc/patience.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/types/error.h"
+#include "gateway/s3/stop_checks.h"
 
 namespace ballast::s3 {
 namespace {
@@ -50,6 +51,12 @@ HealthChecks::HealthChecks(client::Client& client) : client_(client) {
   last_.min_replicas = MinReplicas(kProbeTimeout).value_or(0);
 }
 
+HealthChecks::HealthChecks(client::Client& client, uint32_t node_id) : HealthChecks(client) {
+  if (node_id != 0) stop_checks_ = std::make_unique<StopChecks>(client, node_id);
+}
+
+HealthChecks::~HealthChecks() = default;
+
 absl::Status HealthChecks::Respond(HealthRoute route, const Query& query, Response& response) {
   response.AddHeader("Cache-Control", "no-store");
   response.AddHeader("Content-Type", "text/plain");
@@ -57,7 +64,14 @@ absl::Status HealthChecks::Respond(HealthRoute route, const Query& query, Respon
     return response.Send(200);
   }
   if (query.Get("maintenance") == "true") {
-    return response.Send(412, "this check cannot confirm that the node may be stopped\n");
+    const absl::string_view obstacle =
+        stop_checks_ != nullptr ? stop_checks_->StopProblem()
+                                : "this check cannot confirm that the node may be stopped";
+    if (!obstacle.empty()) return response.Send(412, absl::StrCat(obstacle, "\n"));
+  }
+  if (query.Get("gate") == "true" && stop_checks_ != nullptr) {
+    const absl::string_view obstacle = stop_checks_->GateProblem();
+    if (!obstacle.empty()) return response.Send(503, absl::StrCat(obstacle, "\n"));
   }
   const Observation seen = Recent();
   if (route == HealthRoute::kWrite) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "absl/base/thread_annotations.h"
@@ -16,6 +17,8 @@
 
 namespace ballast::s3 {
 
+class StopChecks;
+
 // The health checks below /minio/health/; docs/start/install.md says what each one means.
 enum class HealthRoute { kLive, kReady, kWrite, kRead };
 
@@ -29,6 +32,9 @@ std::optional<HealthRoute> FindHealthRoute(const Request& request, const ObjectN
 class HealthChecks {
  public:
   explicit HealthChecks(client::Client& client);
+  // `node_id`: as in EndpointOptions.
+  HealthChecks(client::Client& client, uint32_t node_id);
+  ~HealthChecks();
 
   absl::Status Respond(HealthRoute route, const Query& query, Response& response);
 
@@ -49,6 +55,7 @@ class HealthChecks {
   std::optional<uint32_t> MinReplicas(absl::Duration timeout);
 
   client::Client& client_;
+  std::unique_ptr<StopChecks> stop_checks_;  // null outside ballastd
   absl::Mutex mu_;
   bool probing_ ABSL_GUARDED_BY(mu_) = false;
   Observation last_ ABSL_GUARDED_BY(mu_);

@@ -103,7 +103,7 @@ Router::Router(const EndpointOptions& options, client::Client& client, Buckets& 
                      Authenticator::KeyStore{[this](absl::string_view id, absl::string_view token) {
                        return rights_.SecretOf(id, token);
                      }}),
-      health_(client),
+      health_(client, options.node_id),
       next_request_id_(absl::ToUnixNanos(RealClock().WallNow())) {}
 
 void Router::Handle(const Request& request, Response& response) {

@@ -15,7 +15,7 @@ target_compile_options(client_cli PRIVATE -O1)
 if(BALLAST_GRPC)
   ballast_library(client_admin
     SOURCES connection/cluster_admin.cc connection/endpoint_admin.cc connection/endpoint_settings.cc
-            machines/disk_verbs.cc machines/member_verbs.cc machines/node_verbs.cc machines/secure.cc
+            machines/disk_verbs.cc machines/member_verbs.cc machines/may_stop_verb.cc machines/node_verbs.cc machines/secure.cc
             machines/rotate_keys.cc machines/security_verbs.cc released.cc machines/hold_verb.cc machines/sealing_key_verbs.cc
     DEPS admin_methods client client_cli common_disk_arguments s3_import)
   ballast_library(s3_admin

@@ -67,6 +67,8 @@ export interface AdminMethods {
   Invite: { request: InviteRequest; response: InviteResponse; streams: false };
   /** The machines of a cluster of ballastd. */
   ListNodes: { request: ListNodesRequest; response: ListNodesResponse; streams: false };
+  /** Whether reads and writes would continue if a machine stopped now. It reserves nothing. */
+  MayStop: { request: MayStopRequest; response: MayStopResponse; streams: false };
   /** Starts to remove a machine for good. FAILED_PRECONDITION if that could not finish or loses data. */
   RemoveNode: { request: RemoveNodeRequest; response: NodeRemoval; streams: false };
   /** Reports a leaving machine until it is removed. FAILED_PRECONDITION if it is not leaving. */
@@ -1972,6 +1974,20 @@ export interface MasterGroupsStep {
   group: number;
   /** one line */
   text: string;
+}
+
+export interface MayStopRequest {
+  /** name or id; empty only for a store that has no registered machines */
+  node?: string;
+}
+
+export interface MayStopResponse {
+  name: string;
+  may_stop: boolean;
+  /** why not, for people */
+  reasons: string[];
+  /** waiting does not help, because the store has too few machines */
+  permanent: boolean;
 }
 
 export interface MigrationInfo {

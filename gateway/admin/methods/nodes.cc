@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/admin/cluster_nodes.h"
+#include "client/admin/stop_evidence.h"
 #include "client/master/group_leader.h"
 #include "client/public/options.h"
 #include "common/rpc/channel_pool.h"
@@ -246,6 +247,30 @@ absl::StatusOr<api::ListNodesResponse> ListNodes(Call& call, const api::ListNode
   return response;
 }
 
+absl::StatusOr<api::MayStopResponse> MayStop(Call& call, const api::MayStopRequest& request) {
+  ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
+  api::MayStopResponse response;
+  if (cluster.nodes().empty()) {
+    response.set_name(request.node());
+    response.add_reasons("the store has no other ballastd");
+    response.set_permanent(true);
+    return response;
+  }
+  ASSIGN_OR_RETURN(v1::Node node, LookUpNode(cluster, request.node()));
+  // A machine that has lost its disks has a new entry, and its old one would always get a yes.
+  for (const v1::Node& other : ActiveNodes(cluster)) {
+    if (node.state() != v1::NODE_STATE_ACTIVE && other.address() == node.address()) node = other;
+  }
+  const auto evidence = client::GatherStopEvidence(call.client, node.node_id(), call.cancel);
+  for (const client::StopObstacle& obstacle : client::FindStopObstacles(evidence, node.node_id())) {
+    response.add_reasons(obstacle.text);
+    if (obstacle.kind == client::StopObstacle::Kind::kOnlyVoter) response.set_permanent(true);
+  }
+  response.set_name(node.name());
+  response.set_may_stop(response.reasons().empty());
+  return response;
+}
+
 api::NodeRemoval RemovalOf(const v1::Node& node, v1::NodeState state) {
   api::NodeRemoval removal;
   removal.set_id(node.node_id());
@@ -291,6 +316,7 @@ absl::Status WatchNodeRemoval(Call& call, const api::WatchNodeRemovalRequest& re
 void AddNodeMethods(Handlers& handlers) {
   handlers.Add(Invite);
   handlers.Add(ListNodes);
+  handlers.Add(MayStop);
   handlers.Add(RemoveNode);
   handlers.Add(WatchNodeRemoval);
 }

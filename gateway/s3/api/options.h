@@ -28,6 +28,7 @@ struct EndpointOptions {
   std::optional<ServerOptions> website_http = std::nullopt;  // of a port that serves only websites
   AdmissionOptions admission = {};
   Clock* rate_limit_clock = &RealClock();
+  uint32_t node_id = 0;  // of the ballastd that runs it; 0: none does
 };
 
 }  // namespace ballast::s3

@@ -51,6 +51,7 @@ def scenario(disk, public_key):
         ("Secure", {}),
         ("Invite", {"address": "127.0.0.1", "valid": "5m"}),
         ("ListNodes", {}),
+        ("MayStop", {"node": "1"}),
         ("RemoveNode", {"node": "1"}, "FAILED_PRECONDITION"),
         ("WatchNodeRemoval", {"id": 1}, "FAILED_PRECONDITION"),
         ("ListMembers", {"group": 1}),

@@ -69,6 +69,11 @@ class StandaloneHealthTest(StoreCase):
         self.assertEqual(http_status(self.url, "/minio/health/other"), 403)
         self.assertEqual(http_status(self.url, "/minio/health/cluster?maintenance=true"), 412)
 
+    def test_a_single_machine_passes_the_gate_but_may_not_stop(self):
+        self.start(BALLASTD, "d")
+        poll_until(lambda: http_status(self.url, "/minio/health/ready?gate=true") == 200, 10, "the gate opens")
+        self.assertIn("must not stop", self.call("ballast", "machine", "may-stop", "--wait", status=1))
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

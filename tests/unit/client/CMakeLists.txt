@@ -9,6 +9,7 @@ ballast_test(client_test LABEL unit FAST_HEAP
 
 ballast_test(client_redundancy_test LABEL unit
   SOURCES redundancy/key_findings_test.cc redundancy/machines_test.cc redundancy/redundancy_rules_test.cc redundancy/server_lookup_test.cc
+          redundancy/may_stop_test.cc
   DEPS client_cli test_support)
 
 ballast_test(client_cli_test LABEL unit

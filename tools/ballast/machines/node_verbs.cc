@@ -160,9 +160,11 @@ void AddNodeVerbs(Verbs& verbs) {
   verbs.Add("machine", "List, add and remove the machines of a cluster of ballastd");
   AddInvite(verbs, "machine add");
   AddListAndRemove(verbs, "machine");
+  AddMayStopVerb(verbs, "machine");
   AddInvite(verbs, "invite");
   verbs.Add("node", "List and remove the machines of a cluster of ballastd");
   AddListAndRemove(verbs, "node");
+  AddMayStopVerb(verbs, "node");
 }
 
 }  // namespace ballast::client

@@ -15,5 +15,6 @@ void AddMemberVerbs(Verbs& verbs);    // member
 void AddSecurityVerbs(Verbs& verbs);  // secure, credentials
 
 void AddSealingKeyVerbs(Verbs& verbs);
+void AddMayStopVerb(Verbs& verbs, const std::string& heading);
 
 }  // namespace ballast::client

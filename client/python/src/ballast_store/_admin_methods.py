@@ -187,6 +187,11 @@ class AdminMethods(AdminCalls):
         """The machines of a cluster of ballastd. `all`: include removed machines."""
         return self._call("ListNodes", "EFFECT_READ", m.ListNodesRequest, m.ListNodesResponse, all=all)
 
+    def may_stop(self, *, node: str | None = None) -> m.MayStopResponse:
+        """Whether reads and writes would continue if a machine stopped now. It reserves nothing. `node`: name or id;
+        empty only for a store that has no registered machines."""
+        return self._call("MayStop", "EFFECT_READ", m.MayStopRequest, m.MayStopResponse, node=node)
+
     def remove_node(self, *, node: str | None = None, force: bool | None = None) -> m.NodeRemoval:
         """Starts to remove a machine for good. FAILED_PRECONDITION if that could not finish or loses data. `node`: name
         or id. `force`: do not wait for its data to move, even if some is lost."""

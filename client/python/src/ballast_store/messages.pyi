@@ -1710,6 +1710,17 @@ class MasterGroups(_Message):
     settled: bool
     def __init__(self, *, groups: Sequence[MasterGroups.Group | dict[str, Any]] | None = ..., steps: Sequence[MasterGroups.Step | dict[str, Any]] | None = ..., wanted: int | None = ..., fixed: int | None = ..., limit: str | None = ..., settled: bool | None = ...) -> None: ...
 
+class MayStopRequest(_Message):
+    node: str
+    def __init__(self, *, node: str | None = ...) -> None: ...
+
+class MayStopResponse(_Message):
+    name: str
+    may_stop: bool
+    reasons: Sequence[str]
+    permanent: bool
+    def __init__(self, *, name: str | None = ..., may_stop: bool | None = ..., reasons: Sequence[str] | None = ..., permanent: bool | None = ...) -> None: ...
+
 class MoveShardRequest(_Message):
     shard: int
     group: int

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+
+#include "client/admin/may_stop.h"
+
+namespace ballast::client {
+
+// Asks the cluster for what FindStopObstacles needs to decide about `node_id`. Takes about as long as
+// GetRedundancy. Needs the role "node".
+StopEvidence GatherStopEvidence(Client& client, uint32_t node_id, Cancellation& cancel);
+
+}  // namespace ballast::client

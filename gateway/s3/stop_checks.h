@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/strings/string_view.h"
+#include "absl/synchronization/mutex.h"
+#include "client/admin/readiness_gate.h"
+#include "client/public/cancellation.h"
+#include "common/env/periodic_job.h"
+#include "common/env/steady_condition.h"
+
+namespace ballast::s3 {
+
+// The health checks that depend on whether a machine may stop. Anyone may call them, and they count
+// the copies of all objects, so one job serves all callers and rests for as long as it has worked. It
+// starts with the first call. Thread-safe. `client` outlives it.
+class StopChecks {
+ public:
+  StopChecks(client::Client& client, uint32_t node_id);
+  ~StopChecks();
+
+  // Why the readiness gate is closed; empty if it is open. Only the first call waits, for a second at most.
+  absl::string_view GateProblem();
+  // Why this machine may not stop; empty if it may. Waits some seconds at most for the next result.
+  absl::string_view StopProblem();
+
+ private:
+  void WakeJob() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  JobResult Assess();
+
+  client::Client& client_;
+  const uint32_t node_id_;
+  client::Cancellation cancel_;
+  client::ReadinessGate gate_;  // used only by the job
+  absl::Mutex mu_;
+  SteadyCondition decided_;
+  bool gate_requested_ ABSL_GUARDED_BY(mu_) = false;
+  absl::string_view gate_problem_ ABSL_GUARDED_BY(mu_);
+  int waiters_ ABSL_GUARDED_BY(mu_) = 0;  // in StopProblem
+  uint64_t decisions_ ABSL_GUARDED_BY(mu_) = 0;
+  absl::string_view stop_problem_ ABSL_GUARDED_BY(mu_);
+  std::unique_ptr<PeriodicJob> job_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace ballast::s3
