@@ -8,14 +8,13 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/raft/member_folder.h"
 #include "common/rpc/grpc_server.h"
-#include "common/rpc/health_check.h"
 #include "common/rpc/own_address.h"
 #include "common/rpc/retry_policy.h"
-#include "common/rpc/server_call.h"
 #include "common/rpc/trust_agent.h"
 #include "common/security/crypto.h"
 #include "common/security/join_token.h"
@@ -26,6 +25,7 @@
 #include "node/cloned_files.h"
 #include "node/disk_entries.h"
 #include "node/enrollment.h"
+#include "node/founding.h"
 #include "node/metadata_directories.h"
 #include "node/second_cluster.h"
 #include "node/start_wait.h"
@@ -37,7 +37,6 @@ namespace {
 
 constexpr char kDefaultPort[] = ":7400";
 constexpr absl::Duration kTokenJoinLimit = absl::Seconds(15);
-constexpr absl::Duration kPeerProbeTimeout = absl::Seconds(1);
 
 absl::Status FindOwnPeer(const std::vector<std::string>& peers, std::string& address) {
   std::vector<std::string> own;
@@ -74,15 +73,6 @@ std::string NameOfPeer(const std::string& address) {
   const std::string label = address.substr(0, address.find_first_of(".:"));
   const bool numeric = absl::c_all_of(label, absl::ascii_isdigit);
   return numeric || !ValidateNodeName(label).ok() ? DefaultNodeName() : label;
-}
-
-// True if a node without a cluster is waiting at `address`; see Joiner::HoldPort.
-bool IsWaiting(const std::string& address) {
-  return !AskHealth(address, "", kPeerProbeTimeout).value_or(true) &&
-         absl::IsUnimplemented(CallServer<v1::GetClusterResponse>(*MakeChannel(address), "",
-                                                                  v1::GetClusterRequest(),
-                                                                  kPeerProbeTimeout)
-                                   .status());
 }
 
 absl::Status CheckPortIsFree(const std::string& address, const char* flag) {
@@ -174,22 +164,22 @@ class Joiner {
       return found;
     }));
     if (options_.name.empty()) options_.name = NameOfPeer(options_.address);
-    // Starting over takes an operator's token: the node may have been removed on purpose, or its
-    // metadata may be on a disk that is not mounted.
-    if (stored_.locked_out || HasLostMetadata() || IsCurrentNode()) return absl::OkStatus();
-    if (!stored_.has_certificate() && absl::c_any_of(used_, HasMetadata)) return absl::OkStatus();
+    const bool is_first = options_.address == join.peers.front();
+    if (is_first && join.bootstrap_alone) options_.controllers = {options_.address};
+    if (IsCurrentNode()) return absl::OkStatus();
 
+    std::vector<std::string> others = join.peers;
+    std::erase(others, options_.address);
     v1::JoinToken token;
     token.set_secret(options_.standing_secret);
-    for (const std::string& peer : join.peers) {
-      if (peer != options_.address) token.add_addresses(peer);
-    }
-    // While a peer is unreachable it may hold the cluster, so only unanimity founds a new one.
-    const bool may_found =
-        options_.address == join.peers.front() && used_.empty() && !stored_.has_certificate();
+    for (const std::string& peer : others) token.add_addresses(peer);
+    if (stored_.locked_out || HasLostMetadata()) return Rejoin(join, token);
+    if (absl::c_any_of(used_, HasMetadata)) return absl::OkStatus();
+
     RETURN_IF_ERROR(HoldPort({}));
     return RetryFor(absl::InfiniteDuration(), [&] {
-      if (may_found && absl::c_all_of(token.addresses(), IsWaiting)) return absl::OkStatus();
+      const bool may_found = is_first && used_.empty() && !stored_.has_certificate();
+      if (may_found && MayFoundCluster(others, join.bootstrap_alone)) return absl::OkStatus();
       return Attempt(token);
     });
   }
@@ -210,6 +200,24 @@ class Joiner {
   }
 
  private:
+  // Starting over is the operator's decision: the node may have been removed on purpose, or its
+  // metadata may be on a disk that is not mounted. Without that, the store refuses to start.
+  absl::Status Rejoin(const JoinOptions& join, const v1::JoinToken& token) {
+    if (join.cluster_secret.empty()) return absl::OkStatus();
+    const std::string id = absl::StrCat(stored_.node_id);
+    if (absl::c_linear_search(join.rejoin, id)) {
+      // The port stays closed until a leader responds, so that no peer takes this node for empty.
+      return RetryFor(absl::InfiniteDuration(), [&] { return Attempt(token); });
+    }
+    if (stored_.locked_out) {
+      return InvalidArgument(
+          absl::StrCat(kLockedOutText, ", or keep --peers and add --rejoin ", id));
+    }
+    LogWarning("ballastd.metadata_missing",
+               {{"remedy", "mount its disk, or if that is lost, start with --rejoin " + id}});
+    return absl::OkStatus();
+  }
+
   absl::Status ApplyCredentials() {
     return TrustAgent::Open(fs_, Directories(), /*local_only=*/true).status();
   }

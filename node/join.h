@@ -19,7 +19,9 @@ struct JoinOptions {
   std::string token;
   std::vector<std::string> peers;  // excludes `token`, and requires `cluster_secret` to join
   std::string cluster_secret;
-  std::string s3_address;  // HOST:PORT or :PORT; checked before the token is spent
+  std::string s3_address;                // HOST:PORT or :PORT; checked before the token is spent
+  bool bootstrap_alone = false;          // see MayFoundCluster
+  std::vector<std::string> rejoin = {};  // ids of nodes that may start over with `cluster_secret`
 };
 
 // What --join and --peers do before the store starts: enrolls this machine unless it is a node

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -67,6 +68,12 @@ class MinioConversion {
   bool awaits_first_key() const;
   absl::Status OnFirstKey(client::Client& client);
 
+  // Whether the store may still lack some of MinIO's data or restrictions, so that no other node may
+  // serve it. Thread-safe.
+  bool pending() const { return !source_.paths.empty() && !finished_; }
+  // After Run and RestrictRoot.
+  void OnFinished() { finished_ = true; }
+
   // For the operator.
   const std::vector<std::string>& notes() const { return notes_; }
 
@@ -95,6 +102,7 @@ class MinioConversion {
   int64_t last_write_ = 0;  // of MinIO, before the survey
   StartRecord record_;
   bool is_new_store_ = false;
+  std::atomic<bool> finished_ = false;
   client::Cancellation cancel_;
   std::optional<SteadyTime> next_log_;
   std::vector<std::string> notes_;

@@ -73,7 +73,10 @@ absl::StatusOr<bool> NodeKeeper::Step() {
   if (IsStopRequested()) return false;
   const security::StoredSecurity stored = trust_.store().Get();
   const bool leads = controller_.members().is_leader();
-  if (leads && !self_.standing_secret.empty() && !open_to_peers_) return OpenToPeers();
+  if (leads && !self_.standing_secret.empty() && !open_to_peers_ &&
+      (self_.admits_peers == nullptr || self_.admits_peers())) {
+    return OpenToPeers();
+  }
   if (!stored.has_certificate() || stored.mode < v1::SECURITY_MODE_ENCRYPTING) return false;
 
   const uint64_t version = trust_.version();

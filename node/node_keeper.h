@@ -32,6 +32,8 @@ class NodeKeeper {
     std::string zone;  // empty: as the cluster has it
     bool adapts_replicas = true;
     std::string standing_secret;  // of --cluster-secret, stretched; empty: none
+    // Until it returns true, a new cluster stays closed to its peers. Thread-safe; may be null.
+    std::function<bool()> admits_peers = nullptr;
   };
 
   NodeKeeper(Self self, TrustAgent& trust, const shardctl::Server& controller,

@@ -5,15 +5,19 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/cluster_nodes.h"
 #include "client/admin/member_status.h"
 #include "client/master/grpc_master_api.h"
+#include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/raft/raft_disk.h"
 #include "common/raft/stored_members.h"
 #include "common/rpc/health_check.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/security/certificates.h"
+#include "common/security/crypto.h"
 #include "common/types/error.h"
 #include "common/types/node_addresses.h"
 #include "node/recovery_plan.h"
@@ -24,6 +28,7 @@ namespace ballast::standalone {
 namespace {
 
 constexpr absl::Duration kVoterProbeTimeout = absl::Seconds(2);
+constexpr size_t kRecoveryCodeBytes = 8;
 
 bool MajorityResponds(const v1::GetMembersResponse& group, uint32_t own_id) {
   size_t voters = 0;
@@ -124,7 +129,46 @@ std::string NoteOn(const RecoveryPlan& plan, uint32_t group) {
                       "one of its voters");
 }
 
+absl::StatusOr<std::string> MakeRecoveryCode(FileSystem& fs, const std::string& root) {
+  std::string outage;
+  for (const char* service : {"shardctl", "master"}) {
+    const std::string directory = JoinPath(root, service);
+    ASSIGN_OR_RETURN(const v1::GetMembersResponse group, ReadStoredMembers(fs, directory));
+    const uint32_t own_id = group.node_id();
+    if (client::FindMember(group, own_id) == nullptr || MajorityResponds(group, own_id)) continue;
+    ASSIGN_OR_RETURN(const MemberIdentity own, ReadMemberIdentity(fs, directory));
+    WalReplay replay;
+    RETURN_IF_ERROR(Wal::Read(fs, JoinPath(directory, "log/wal"),
+                              {.cluster_id = own.cluster_id, .group = own.group.value()}, &replay));
+    absl::StrAppend(&outage, own.cluster_id, " ", own_id, " ", group.group_id(), " ",
+                    group.version(), " ", replay.log().last_index(), "\n");
+  }
+  if (outage.empty()) {
+    return absl::FailedPreconditionError(
+        "this node is not a member of a group that has lost its majority");
+  }
+  // The letter keeps YAML from reading it as a number.
+  return "r" + absl::BytesToHexString(security::Sha256(outage).substr(0, kRecoveryCodeBytes));
+}
+
 }  // namespace
+
+bool CheckRecoveryCode(FileSystem& fs, const std::string& root, const std::string& given) {
+  if (given.empty()) return false;
+  const absl::StatusOr<std::string> code = MakeRecoveryCode(fs, root);
+  if (!code.ok()) {
+    LogWarning("ballastd.recovery_skipped", {{"why", code.status().message()}});
+    return false;
+  }
+  if (given == *code) return true;
+  LogWarning("ballastd.recovery_offered",
+             {{"why", "no majority of the voters responds"},
+              {"remedy",
+               "start them; if they are lost for good, and you accept the loss of the "
+               "latest writes, restart this node with --recover-once " +
+                   *code}});
+  return false;
+}
 
 absl::Status CheckRecoveryConfirmed(const std::string& given, const Survey& survey) {
   if (survey.cluster_id.empty()) {

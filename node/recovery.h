@@ -14,6 +14,12 @@ namespace ballast::standalone {
 // INVALID_ARGUMENT, naming the right value, unless `given` is the id of the surveyed store.
 absl::Status CheckRecoveryConfirmed(const std::string& given, const Survey& survey);
 
+// `ballastd --recover-once`: whether `given` is the code that confirms RecoverNode for this stopped
+// node. If not, and `given` is not empty, it logs the code or why there is none. The code is a hash of
+// the node's id and its position in the logs of the groups that have no majority. A recovery or a new
+// leader therefore ends its validity, and a setting that is left behind does no harm.
+bool CheckRecoveryCode(FileSystem& fs, const std::string& root, const std::string& given);
+
 struct Recovery {
   bool alone = false;  // all other members of both groups are locked out
   std::string note;    // for the operator

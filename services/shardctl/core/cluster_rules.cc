@@ -131,6 +131,16 @@ absl::Status RetireNodeAt(ClusterRecord& record, const std::string& address) {
   return absl::OkStatus();
 }
 
+// A machine that was locked out keeps its name when it returns, while its old entry is still leaving.
+void ReleaseName(ClusterRecord& record, const v1::EnrollRequest& request) {
+  for (ClusterRecord::Node& old : *record.mutable_nodes()) {
+    if (old.state() == v1::NODE_STATE_LEAVING && old.address() == request.address() &&
+        old.name() == request.name()) {
+      old.set_name(absl::StrCat(old.name(), ".replaced-", old.node_id()));
+    }
+  }
+}
+
 }  // namespace
 
 void PruneExpired(ClusterRecord& record, uint64_t now_ms) {
@@ -312,6 +322,7 @@ absl::StatusOr<ClusterRecord::Node*> EnrollNode(ClusterRecord& record,
   }
   if (node == nullptr) {
     RETURN_IF_ERROR(RetireNodeAt(record, request.address()));
+    ReleaseName(record, request);
     uint32_t id = context.node_id_min;
     for (const auto& other : record.nodes()) id = std::max(id, other.node_id() + 1);
     ASSIGN_OR_RETURN(node, AddNode(record, id, request.name(), context.new_principal_id));
