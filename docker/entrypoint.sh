@@ -12,6 +12,8 @@
 # Safe to stop and repeat at any point: a folder counts as formatted only when it is whole.
 #   BALLAST_JOIN=yes    a master joins its group to the cluster, once; of several the one that is
 #                       started last
+#   BALLAST_VOLUMES=yes every argument VOLUME/disk is on a volume that is known to be mounted, as in a pod.
+#                       It is created, or replaced by VOLUME if that holds MinIO's data or a store
 set -eu
 
 DATA="${BALLAST_DATA:-/data}"
@@ -116,6 +118,24 @@ run_chunkserver() {
   fi
   exec chunkserver run --folder "$folder"
 }
+
+has_store() { [ -f "$1/mirror" ] || [ -f "$1/chunkserver/identity" ]; }
+
+if [ "${BALLAST_VOLUMES:-no}" = yes ]; then
+  for argument; do
+    shift
+    volume="${argument%/disk}"
+    if [ "$volume" != "$argument" ] && ! has_store "$argument"; then
+      if [ -e "$volume/.minio.sys" ] || [ -d "$volume/.ballast" ] || has_store "$volume"; then
+        argument="$volume"
+      else
+        # ballastd takes a missing directory for a disk that is not mounted. It reports a failed one.
+        (umask 077 && mkdir -p "$argument") || true
+      fi
+    fi
+    set -- "$@" "$argument"
+  done
+fi
 
 export BALLASTD_DISKS="${BALLASTD_DISKS:-$DATA}"
 [ "${1:-}" != minio ] || shift

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
+# docs/operations/kubernetes.md explains the procedures.
 
-# Required. No image is published: build one with `docker build` and push it to your registry.
+# Required. A published chart names the image of its release.
 image: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# At least 3. Before lowering it, run `ballast node remove` for the pods that will go.
+# 1, or at least 3. Before lowering it, run `ballast node remove` for the pods that will go.
 replicas: 3
 
 # The name of a Secret with the keys cluster-secret, access-key and secret-key.
@@ -22,13 +23,63 @@ buckets: []
 # A user or key can take its secret from an existing Secret, with `secretKeyRef: {name: NAME, key: KEY}`.
 provision: {}
 
+# Pods that get S3 credentials from their service account (docs/s3/service_accounts.md).
+serviceAccountAccess:
+  audience: ballast
+  rules: []  # such as [{namespace: shop, name: web, policies: [readwrite]}]
+
+# Kubernetes does not let an upgrade change the claims of a StatefulSet.
 storage:
-  size: 100Gi
-  className: ""  # empty: the default class
+  size: 100Gi        # of each data volume
+  className: ""      # empty: the default class
+  volumes: 1         # data volumes for each pod
+  existingClaim: ""  # the first data volume of a single pod; MinIO's data on it is converted
+  subPath: ""        # the directory of each data volume to use; empty: all of it
+  metadata:
+    size: ""         # empty: the metadata is on the data volumes
+    className: ""
 
 service:
   type: ClusterIP
   port: 9000
+  annotations: {}
+# For S3. The first host without a wildcard is also the address in shared links.
+ingress:
+  enabled: false
+  className: ""
+  hosts: []
+  tls: []  # as in an Ingress
+  annotations: {}
+
+console:
+  pod: 0  # the number of the pod behind the Service; pods do not share logins
+  service:
+    type: ClusterIP
+    port: 9001
+    annotations: {}
+  ingress:
+    enabled: false
+    className: ""
+    hosts: []
+    tls: []
+    annotations: {}
+
+shutdown:
+  delaySeconds: 8     # a stopping pod accepts requests until the Service has dropped it
+  timeoutSeconds: 25  # and then lets transfers finish
+
+# After a majority of the volumes is lost for good: `ask`, and then the code that a restarted pod logs.
+recover: ""
+# The node ids of locked-out pods that are to join again. Their logs name them.
+rejoin: []
+
+# The pods' user and group id, or `platform` where those are assigned, as on OpenShift.
+userId: 10001
+# These fields replace the chart's own.
+podSecurityContext: {}
+containerSecurityContext: {}
+podLabels: {}
+podAnnotations: {}
 
 # Prometheus metrics on a port of each pod, without authentication. No Service exposes them.
 metrics:
@@ -51,6 +102,6 @@ tolerations: []
 # More environment variables for ballastd, as in a container's `env`. With BALLASTD_TLS_CERTIFICATE, the probes use HTTPS.
 extraEnv: []
 # More volumes, such as certificates and key files, as in a pod's `volumes` and a container's `volumeMounts`.
-# The names `data`, `tmp` and `provision` are taken. docs/operations/cluster.md has an example.
+# The names `data`, `tmp` and `provision` are taken, and `data2` and so on and `metadata` if `storage` has them.
 extraVolumes: []
 extraVolumeMounts: []

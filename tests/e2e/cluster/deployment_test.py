@@ -109,7 +109,7 @@ class HelmPodsTest(MachinesCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.objects = render(replicas=4)
+        cls.objects = render(shutdown={"delaySeconds": 0})
 
     def schedule(self, number):
         """Starts a pod. If it ran before, it keeps its name and its volume and gets a new IP address."""
@@ -189,7 +189,7 @@ class HelmVolumesTest(MachinesCase):
         return directory
 
     def start(self, pods, **values):
-        objects = render(**documented_values(), **values)
+        objects = render(**documented_values(), **values, shutdown={"delaySeconds": 0})
         spec = objects["StatefulSet", "ballast"]["spec"]["template"]["spec"]
         [container], context = spec["containers"], spec["securityContext"]
         volumes = {volume["name"]: volume for volume in spec["volumes"]}

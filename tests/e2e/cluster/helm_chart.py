@@ -21,9 +21,9 @@ VALUES = {"image": "registry.example/ballast:1", "clusterSecret": "the secret of
 needs_helm = unittest.skipUnless(HELM, "needs helm, or micromamba for ./dev test to install it")
 
 
-def helm(*arguments, **values):
+def helm(*arguments, chart=CHART, **values):
     with tempfile.TemporaryDirectory() as home:
-        return subprocess.run([HELM, *arguments, CHART, "--namespace=storage", "--kube-version=1.30.0", "--values=-"],
+        return subprocess.run([HELM, *arguments, chart, "--namespace=storage", "--kube-version=1.30.0", "--values=-"],
                               input=yaml.safe_dump({**VALUES, **values}), env={"HOME": home}, text=True,
                               capture_output=True)
 
@@ -36,16 +36,19 @@ def render(release="ballast", *flags, **values):
     return {(item["kind"], item["metadata"]["name"]): item for item in yaml.safe_load_all(done.stdout) if item}
 
 
-def documented_values():
-    """The manual's example of TLS and a key file."""
-    return yaml.safe_load(re.search(r"(?s)```yaml\n(extraEnv:.*?)```",
-                                    (TOP / "docs/operations/cluster.md").read_text())[1])
+def documented_values(first_key="extraEnv"):
+    """The manual's example that begins with this key; by default that of TLS and a key file."""
+    return yaml.safe_load(re.search(rf"(?s)```yaml\n({first_key}:.*?)```",
+                                    (TOP / "docs/operations/kubernetes.md").read_text())[1])
 
 
 def pod_environment(objects, pod_name):
     """The environment that Kubernetes gives to a pod of the release `ballast`."""
     environment = {}
-    for variable in objects["StatefulSet", "ballast"]["spec"]["template"]["spec"]["containers"][0]["env"]:
+    [container] = objects["StatefulSet", "ballast"]["spec"]["template"]["spec"]["containers"]
+    for source in container["envFrom"]:
+        environment.update(objects["ConfigMap", source["configMapRef"]["name"]]["data"])
+    for variable in container["env"]:
         if "value" in variable:
             value = variable["value"]
             for name, earlier in environment.items():

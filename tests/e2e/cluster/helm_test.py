@@ -1,18 +1,30 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Helm chart as helm renders it. deployment_test.py runs its pods, without Kubernetes."""
+"""The Helm chart as helm renders it. deployment_test.py and pods_test.py run its pods, without Kubernetes."""
 
 import base64
 import http.server
 import json
 import re
+import shutil
+import tempfile
 import threading
 import unittest
+from pathlib import Path
+
+import yaml
 
 from cluster_case import TOP
-from helm_chart import VALUES, documented_values, helm, needs_helm, pod_environment, render
+from helm_chart import CHART, VALUES, documented_values, helm, needs_helm, pod_environment, render
 
 PROBES = ("startupProbe", "livenessProbe", "readinessProbe")
 REFERENCE = {"name": "app", "key": "password"}
+DEFAULTS_OF_1_0 = {
+    "image": "", "imagePullPolicy": "IfNotPresent", "imagePullSecrets": [], "replicas": 3, "existingSecret": "",
+    "clusterSecret": "", "accessKey": "admin", "secretKey": "", "buckets": [], "provision": {},
+    "storage": {"size": "100Gi", "className": ""}, "service": {"type": "ClusterIP", "port": 9000},
+    "metrics": {"enabled": True, "port": 9740}, "antiAffinity": "required", "topologyKey": "kubernetes.io/hostname",
+    "clusterDomain": "cluster.local", "resources": {"requests": {"cpu": "250m", "memory": "512Mi"}},
+    "nodeSelector": {}, "tolerations": [], "extraEnv": [], "extraVolumes": [], "extraVolumeMounts": []}
 
 
 def pod_template(*flags, **values):
@@ -24,9 +36,10 @@ def checksum(*flags, **values):
 
 
 class KubernetesApi(http.server.BaseHTTPRequestHandler):
-    """As much of an API server as `helm template --dry-run=server` needs to look up the server's `secrets`."""
+    """As much of an API server as `helm template --dry-run=server` needs to look up `secrets` and `objects`."""
 
-    KINDS = {"v1": ["Secret", "Service"], "apps/v1": ["StatefulSet"], "policy/v1": ["PodDisruptionBudget"]}
+    KINDS = {"v1": ["Secret", "Service", "ConfigMap", "Pod", "PersistentVolumeClaim"], "apps/v1": ["StatefulSet"],
+             "policy/v1": ["PodDisruptionBudget"]}
 
     def do_GET(self):
         documents = {"/version": {"major": "1", "minor": "30", "gitVersion": "v1.30.0"}, "/api": {"versions": ["v1"]},
@@ -39,6 +52,10 @@ class KubernetesApi(http.server.BaseHTTPRequestHandler):
             documents[f"/api/v1/namespaces/storage/secrets/{name}"] = {
                 "apiVersion": "v1", "kind": "Secret",
                 "data": {key: base64.b64encode(value.encode()).decode() for key, value in data.items()}}
+        for (kind, name), fields in self.server.objects.items():
+            root, version = ("apis", "apps/v1") if kind == "StatefulSet" else ("api", "v1")
+            documents[f"/{root}/{version}/namespaces/storage/{kind.lower()}s/{name}"] = {
+                "apiVersion": version, "kind": kind, **fields}
         path = self.path.partition("?")[0]
         self.send_response(200 if path in (*documents, "/openapi/v2") else 404)  # the latter is an empty protobuf
         self.send_header("Content-Type", "application/json")
@@ -84,9 +101,134 @@ class HelmTest(unittest.TestCase):
         self.assertEqual([environment["BALLASTD_CLUSTER_ADDRESS"] for environment in environments], addresses)
         self.assertEqual(environments[0]["BALLASTD_PEERS"], ",".join(addresses))
 
-    def test_scaling_does_not_restart_pods(self):
-        larger = render(replicas=5)["StatefulSet", "ballast"]["spec"]
-        self.assertEqual((larger["replicas"], larger["template"]), (5, self.stateful_set["template"]))
+    def test_the_schema_names_each_wrong_value(self):
+        done = helm("template", "ballast", replica=1, storage={"size": "100GB", "volume": 2}, userId="auto",
+                    service={"type": "Balancer"}, recover="yes", rejoin=["ballast-0"], podLabels={"tier": 1},
+                    console={"ingress": {"hosts": ["https://a.example"]}}, resources={"limits": {"memory": "1GiB"}},
+                    shutdown={"timeoutSeconds": "30s"}, extraEnv=[{"name": "A", "value": True}],
+                    serviceAccountAccess={"rules": [{"namespace": "a", "name": "b", "policies": ["c;*/*=d"]}]})
+        for name in ("replica", "storage.size", "volume", "userId", "service.type", "recover", "rejoin.0",
+                     "podLabels.tier", "console.ingress.hosts.0", "resources.limits.memory", "extraEnv.0.value",
+                     "shutdown.timeoutSeconds", "serviceAccountAccess.rules.0.policies.0"):
+            self.assertRegex(done.stderr, rf"\b{name}\b")
+
+    def test_values_that_contradict_each_other_are_refused(self):
+        ingress = {"enabled": True, "hosts": ["s3.example"]}
+        for text, values in (("existingClaim needs replicas=1", {"storage": {"existingClaim": "minio"}}),
+                             ("ingress.hosts needs", {"ingress": {"enabled": True}}),
+                             ("host name of its own", {"ingress": ingress, "console": {"ingress": ingress}}),
+                             ("console.pod", {"console": {"pod": 3}}),
+                             ("podLabels", {"podLabels": {"app.kubernetes.io/name": "s3"}}),
+                             ("data2 is taken", {"storage": {"volumes": 2}, "extraVolumes": [{"name": "data2"}]})):
+            self.assertIn(text, helm("template", "ballast", **values).stderr)
+
+    def test_an_upgrade_from_1_0_changes_no_immutable_field(self):
+        immutable = {name: value for name, value in self.stateful_set.items()
+                     if name not in ("replicas", "template", "minReadySeconds")}
+        self.assertEqual(immutable, {
+            "serviceName": "ballast-nodes", "podManagementPolicy": "Parallel",
+            "selector": {"matchLabels": {"app.kubernetes.io/name": "ballast", "app.kubernetes.io/instance": "ballast"}},
+            "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": {
+                "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "100Gi"}}}}]})
+        self.assertEqual(self.container["args"], ["ballastd", "/data/disk"])
+
+    def test_reused_values_of_1_0_get_the_new_defaults(self):
+        chart = shutil.copytree(CHART, Path(self.enterContext(tempfile.TemporaryDirectory()), "ballast"))
+        (chart / "values.yaml").write_text(yaml.safe_dump(DEFAULTS_OF_1_0))  # as --reuse-values does
+        self.assertEqual(render(chart=chart), self.objects)
+        (chart / "templates/all.yaml").write_text('{{ include "ballast.completeValues" . }}kind: Values\n'
+                                                  "metadata: {name: all}\nvalues: {{ toJson .Values }}")
+        defaults = yaml.safe_load((CHART / "values.yaml").read_text())
+        self.assertEqual(render(chart=chart, userId=0)["Values", "all"]["values"], {**defaults, **VALUES, "userId": 0})
+
+    def test_scaling_and_recovery_change_the_next_start_and_restart_no_pod(self):
+        self.assertEqual(pod_environment(self.objects, "ballast-0")["BALLASTD_BOOTSTRAP_ALONE"], "false")
+        for replicas, peers, alone in ((1, 3, "true"), (5, 5, "false")):
+            objects = render(replicas=replicas, recover="ask", rejoin=[2, 10_000_001])
+            self.assertEqual(objects["StatefulSet", "ballast"]["spec"], {**self.stateful_set, "replicas": replicas})
+            variables = pod_environment(objects, "ballast-0")
+            self.assertEqual(len(variables["BALLASTD_PEERS"].split(",")), peers)
+            self.assertEqual([variables[f"BALLASTD_{name}"] for name in ("BOOTSTRAP_ALONE", "RECOVER_ONCE", "REJOIN")],
+                             [alone, "ask", "2,10000001"])
+
+    def test_one_pod_creates_no_store_beside_the_volumes_of_others(self):
+        server = self.start_api()
+        for phase, alone in (("Pending", "true"), ("Bound", "false")):
+            server.objects = {("PersistentVolumeClaim", "data-ballast-2"): {"status": {"phase": phase}}}
+            objects = render("ballast", *server.flags, replicas=1)
+            self.assertEqual(pod_environment(objects, "ballast-0")["BALLASTD_BOOTSTRAP_ALONE"], alone)
+
+    def test_shrinking_is_refused_until_the_nodes_are_removed(self):
+        server = self.start_api()
+        ready = {"type": "Ready", "status": "True"}
+        server.objects = {("StatefulSet", "ballast"): {"spec": {"replicas": 5}},
+                          ("Pod", "ballast-4"): {"status": {"conditions": [ready]}}}
+        refusal = helm("template", "ballast", "--is-upgrade", *server.flags).stderr
+        self.assertIn("ballast node remove ballast-4", refusal)
+        ready["status"] = "False"
+        self.assertEqual(render("ballast", "--is-upgrade", *server.flags), self.objects)
+
+    def test_a_stopping_pod_leaves_the_service_and_has_time_for_its_transfers(self):
+        longer = render(shutdown={"delaySeconds": 4, "timeoutSeconds": 600})
+        for objects, delay, timeout in ((self.objects, 8, 25), (longer, 4, 600)):
+            variables = pod_environment(objects, "ballast-0")
+            self.assertEqual((variables["BALLASTD_SHUTDOWN_DELAY"], variables["BALLASTD_SHUTDOWN_TIMEOUT"]),
+                             (f"{delay}s", f"{timeout}s"))
+            pod = objects["StatefulSet", "ballast"]["spec"]["template"]["spec"]
+            self.assertGreaterEqual(pod["terminationGracePeriodSeconds"], delay + timeout + 10)
+            live, ready = (pod["containers"][0][probe] for probe in PROBES[1:])
+            self.assertLessEqual(ready["periodSeconds"] * ready["failureThreshold"] + 2, delay)
+            self.assertGreater(live["periodSeconds"] * (live["failureThreshold"] - 1), timeout)
+
+    def test_every_volume_has_a_claim_and_a_mount(self):
+        storage = {"existingClaim": "minio", "subPath": "export", "volumes": 2, "size": "1Ti", "className": "hdd",
+                   "metadata": {"size": "20Gi", "className": "ssd"}}
+        spec = render(replicas=1, storage=storage)["StatefulSet", "ballast"]["spec"]
+        self.assertEqual([(claim["metadata"]["name"], claim["spec"]["storageClassName"],
+                           claim["spec"]["resources"]["requests"]["storage"])
+                          for claim in spec["volumeClaimTemplates"]],
+                         [("data2", "hdd", "1Ti"), ("metadata", "ssd", "20Gi")])
+        pod = spec["template"]["spec"]
+        self.assertIn({"name": "data", "persistentVolumeClaim": {"claimName": "minio"}}, pod["volumes"])
+        [container] = pod["containers"]
+        self.assertEqual(container["args"], ["ballastd", "/data/disk", "/data2/disk", "--metadata", "/metadata/disk"])
+        self.assertEqual([(mount["mountPath"], mount.get("subPath")) for mount in container["volumeMounts"][:3]],
+                         [("/data", "export"), ("/data2", "export"), ("/metadata", None)])
+
+    def test_the_platform_can_choose_the_user_and_the_pods_can_be_adapted(self):
+        template = pod_template(userId="platform", podSecurityContext={"supplementalGroups": [7]},
+                                containerSecurityContext={"readOnlyRootFilesystem": False},
+                                podLabels={"team": "data"}, podAnnotations={"prometheus.io/scrape": "false"})
+        self.assertEqual(set(template["spec"]["securityContext"]),
+                         {"runAsNonRoot", "fsGroupChangePolicy", "seccompProfile", "supplementalGroups"})
+        self.assertEqual(template["spec"]["containers"][0]["securityContext"],
+                         {**self.container["securityContext"], "readOnlyRootFilesystem": False})
+        self.assertEqual(template["metadata"]["labels"]["team"], "data")
+        self.assertEqual(template["metadata"]["annotations"]["prometheus.io/scrape"], "false")
+
+    def test_each_ingress_leads_to_its_port_and_the_console_to_one_pod(self):
+        objects = render(**documented_values("ingress"))
+        for name, host, port in (("ballast", "s3.example.org", "s3"),
+                                 ("ballast-console", "console.example.org", "console")):
+            [rule] = objects["Ingress", name]["spec"]["rules"]
+            self.assertEqual((rule["host"], rule["http"]["paths"][0]["backend"]["service"]),
+                             (host, {"name": name, "port": {"name": port}}))
+            [published] = objects["Service", name]["spec"]["ports"]
+            self.assertEqual((published["name"], published["targetPort"]), (port, port))
+        self.assertEqual(objects["Service", "ballast-console"]["spec"]["selector"],
+                         {**self.stateful_set["selector"]["matchLabels"],
+                          "statefulset.kubernetes.io/pod-name": "ballast-0"})
+        self.assertEqual(pod_environment(objects, "ballast-0")["BALLASTD_PUBLIC_URL"], "https://s3.example.org")
+        self.assertNotIn("Ingress", [kind for kind, _ in self.objects])
+
+    def test_pods_get_a_token_only_to_admit_service_accounts(self):
+        self.assertFalse(self.pod["automountServiceAccountToken"])
+        objects = render(serviceAccountAccess={"rules": [{"namespace": "shop", "name": "web", "policies": ["a", "b"]},
+                                                         {"namespace": "ci-*", "name": "*", "policies": ["c"]}]})
+        self.assertTrue(objects["StatefulSet", "ballast"]["spec"]["template"]["spec"]["automountServiceAccountToken"])
+        variables = pod_environment(objects, "ballast-0")
+        self.assertEqual((variables["BALLASTD_SERVICE_ACCOUNTS"], variables["BALLASTD_SERVICE_ACCOUNT_AUDIENCE"]),
+                         ("shop/web=a,b;ci-*/*=c", "ballast"))
 
     def test_every_selector_matches_the_pods(self):
         [term] = self.pod["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
@@ -103,7 +245,7 @@ class HelmTest(unittest.TestCase):
         ports = {port["name"]: port["containerPort"] for port in self.container["ports"]}
         [published] = self.objects["Service", "ballast"]["spec"]["ports"]
         self.assertEqual(ports[published["targetPort"]], 9000)
-        for probe, route in zip(PROBES, ("live", "live", "ready")):
+        for probe, route in zip(PROBES, ("live", "live", "ready?gate=true")):
             self.assertEqual(self.container[probe]["httpGet"],
                              {"path": f"/minio/health/{route}", "port": "s3", "scheme": "HTTP"})
 
@@ -135,6 +277,8 @@ class HelmTest(unittest.TestCase):
 
     def start_api(self):
         server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), KubernetesApi)
+        server.secrets, server.objects = {}, {}
+        server.flags = ("--dry-run=server", f"--kube-apiserver=http://127.0.0.1:{server.server_port}")
         threading.Thread(target=server.serve_forever).start()
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
@@ -146,8 +290,7 @@ class HelmTest(unittest.TestCase):
         def checksum_with(password, bucket="logs", other="unrelated"):
             server.secrets = {"app": {"password": password, "other": other}}
             provision = {"buckets": [bucket], "users": [{"name": "app", "secretKeyRef": REFERENCE}]}
-            template = pod_template("--dry-run=server", f"--kube-apiserver=http://127.0.0.1:{server.server_port}",
-                                    provision=provision)
+            template = pod_template(*server.flags, provision=provision)
             return template["metadata"]["annotations"]["checksum/provision"]
 
         first = checksum_with("first-secret")
@@ -166,8 +309,7 @@ class HelmTest(unittest.TestCase):
 
         def checksum_with(**secrets):
             server.secrets = secrets
-            return checksum("--dry-run=server", f"--kube-apiserver=http://127.0.0.1:{server.server_port}",
-                            existingSecret="mine", clusterSecret="", secretKey="")
+            return checksum(*server.flags, existingSecret="mine", clusterSecret="", secretKey="")
 
         keys = self.objects["Secret", "ballast"]["stringData"]
         self.assertIsNone(checksum_with(other=keys))

@@ -49,3 +49,44 @@ labelSelector:
 {{- end -}}
 {{- end -}}
 {{- end -}}
+
+{{- /* The volumes of a pod by name, as JSON. Each is mounted on /NAME. */ -}}
+{{- define "ballast.volumes" -}}
+{{- $names := list "data" -}}
+{{- range untilStep 2 (add1 .Values.storage.volumes | int) 1 -}}
+{{- $names = append $names (printf "data%d" .) -}}
+{{- end -}}
+{{- toJson (ternary $names (append $names "metadata") (empty .Values.storage.metadata.size)) -}}
+{{- end -}}
+
+{{- define "ballast.podSecurityContext" -}}
+{{- $context := dict "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") -}}
+{{- if ne (toString .Values.userId) "platform" -}}
+{{- range list "runAsUser" "runAsGroup" "fsGroup" }}{{ $_ := set $context . (int64 $.Values.userId) }}{{ end -}}
+{{- end -}}
+{{- $_ := set $context "runAsNonRoot" (ne (toString .Values.userId) "0") -}}
+{{- include "ballast.replaceFields" (list $context .Values.podSecurityContext) -}}
+{{- end -}}
+
+{{- define "ballast.containerSecurityContext" -}}
+{{- $context := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) -}}
+{{- include "ballast.replaceFields" (list $context .Values.containerSecurityContext) -}}
+{{- end -}}
+
+{{- /* The first dictionary with the fields of the second, as JSON. */ -}}
+{{- define "ballast.replaceFields" -}}
+{{- $result := first . -}}
+{{- range $key, $value := last . }}{{ $_ := set $result $key $value }}{{ end -}}
+{{- toJson $result -}}
+{{- end -}}
+
+{{- /* Empty without an Ingress for S3. */ -}}
+{{- define "ballast.publicUrl" -}}
+{{- $url := "" -}}
+{{- range .Values.ingress.hosts -}}
+{{- if and $.Values.ingress.enabled (not $url) (not (hasPrefix "*" .)) -}}
+{{- $url = printf "%s://%s" (ternary "http" "https" (empty $.Values.ingress.tls)) . -}}
+{{- end -}}
+{{- end -}}
+{{- $url -}}
+{{- end -}}

@@ -1,9 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
+{{- include "ballast.completeValues" . }}
 {{- $name := include "ballast.name" . }}
 {{- $suffix := include "ballast.addressSuffix" . }}
 {{- $secret := .Values.existingSecret | default $name }}
 {{- $checksum := include "ballast.secretChecksum" . }}
 {{- $scheme := include "ballast.scheme" . }}
+{{- $storage := .Values.storage }}
+{{- $volumes := include "ballast.volumes" . | fromJsonArray }}
+{{- $overridden := list }}
+{{- range .Values.extraEnv }}{{ $overridden = append $overridden .name }}{{ end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -15,7 +20,7 @@ spec:
   replicas: {{ .Values.replicas }}
   # No pod is ready until all peers run.
   podManagementPolicy: Parallel
-  # Lets a restarted pod catch up before an update stops the next one.
+  # For images without the readiness gate, and for name caches that have a restarted pod's old address.
   minReadySeconds: 30
   selector:
     matchLabels:
@@ -24,30 +29,28 @@ spec:
     metadata:
       labels:
         {{- include "ballast.labels" . | nindent 8 }}
-      {{- if or $checksum .Values.provision .Values.metrics.enabled }}
-      annotations:
-        {{- with $checksum }}
-        # Pods read the Secret only when they start, so a change has to replace them.
-        checksum/secret: {{ quote . }}
+        {{- with .Values.podLabels }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
-        {{- if .Values.provision }}
-        checksum/provision: {{ include "ballast.provisionChecksum" . | quote }}
-        {{- end }}
-        {{- if .Values.metrics.enabled }}
-        prometheus.io/scrape: "true"
-        prometheus.io/port: {{ .Values.metrics.port | quote }}
-        {{- end }}
+      {{- $annotations := dict }}
+      {{- /* Pods read the Secrets only when they start, so a change has to replace them. */}}
+      {{- with $checksum }}
+      {{- $_ := set $annotations "checksum/secret" . }}
       {{- end }}
+      {{- if .Values.provision }}
+      {{- $_ := set $annotations "checksum/provision" (include "ballast.provisionChecksum" .) }}
+      {{- end }}
+      {{- if .Values.metrics.enabled }}
+      {{- $_ := set $annotations "prometheus.io/scrape" "true" }}
+      {{- $_ := set $annotations "prometheus.io/port" (toString .Values.metrics.port) }}
+      {{- end }}
+      annotations: {{ include "ballast.replaceFields" (list $annotations .Values.podAnnotations) }}
     spec:
-      automountServiceAccountToken: false
+      # With its token, ballastd fetches the keys that sign the tokens of other pods.
+      automountServiceAccountToken: {{ not (empty .Values.serviceAccountAccess.rules) }}
       enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+      terminationGracePeriodSeconds: {{ add .Values.shutdown.delaySeconds .Values.shutdown.timeoutSeconds 15 }}
+      securityContext: {{ include "ballast.podSecurityContext" . }}
       affinity:
         podAntiAffinity:
           {{- if eq .Values.antiAffinity "required" }}
@@ -66,16 +69,26 @@ spec:
         - name: ballastd
           image: {{ required "set image" .Values.image | quote }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
-          # A subdirectory, because the volume's top directory belongs to root.
-          args: [ballastd, /data/disk]
+          # Subdirectories, because a volume's top directory belongs to root.
+          args:
+            - ballastd
+            {{- range $volumes }}
+            {{- if eq . "metadata" }}
+            - --metadata
+            {{- end }}
+            - /{{ . }}/disk
+            {{- end }}
+          envFrom:
+            - configMapRef: {name: {{ $name }}-cluster}
           env:
+            # The entry point uses the top of a volume instead, if that holds MinIO's data or a store.
+            - {name: BALLAST_VOLUMES, value: "yes"}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: BALLASTD_CLUSTER_ADDRESS
               value: "$(POD_NAME){{ $suffix }}"
-            # Always the first three pods, so that scaling restarts none.
-            - name: BALLASTD_PEERS
-              value: "{{ $name }}-0{{ $suffix }},{{ $name }}-1{{ $suffix }},{{ $name }}-2{{ $suffix }}"
+            - {name: BALLASTD_SHUTDOWN_DELAY, value: {{ int .Values.shutdown.delaySeconds }}s}
+            - {name: BALLASTD_SHUTDOWN_TIMEOUT, value: {{ int .Values.shutdown.timeoutSeconds }}s}
             - name: BALLASTD_CLUSTER_SECRET
               valueFrom: {secretKeyRef: {name: {{ $secret | quote }}, key: cluster-secret}}
             - name: BALLASTD_ACCESS_KEY
@@ -93,6 +106,20 @@ spec:
             {{- if .Values.provision }}
             - name: BALLASTD_PROVISION
               value: /run/provision/provision.json
+            {{- end }}
+            {{- if and (include "ballast.publicUrl" .) (not (has "BALLASTD_PUBLIC_URL" $overridden)) }}
+            - name: BALLASTD_PUBLIC_URL
+              value: {{ include "ballast.publicUrl" . | quote }}
+            {{- end }}
+            {{- with .Values.serviceAccountAccess.rules }}
+            {{- $rules := list }}
+            {{- range . }}
+            {{- $rules = append $rules (printf "%s/%s=%s" .namespace .name (join "," .policies)) }}
+            {{- end }}
+            - name: BALLASTD_SERVICE_ACCOUNTS
+              value: {{ join ";" $rules | quote }}
+            - name: BALLASTD_SERVICE_ACCOUNT_AUDIENCE
+              value: {{ quote $.Values.serviceAccountAccess.audience }}
             {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
@@ -116,18 +143,25 @@ spec:
             httpGet: {path: /minio/health/live, port: s3, scheme: {{ $scheme }}}
             periodSeconds: 10
             timeoutSeconds: 5
-            failureThreshold: 6
+            # The port of a node that is being removed is closed while its transfers finish.
+            failureThreshold: {{ div .Values.shutdown.timeoutSeconds 10 | add 4 | max 6 }}
+          # The disruption budget sees only readiness, so a started pod is not ready until another may stop.
           readinessProbe:
-            httpGet: {path: /minio/health/ready, port: s3, scheme: {{ $scheme }}}
-            periodSeconds: 5
+            httpGet: {path: "/minio/health/ready?gate=true", port: s3, scheme: {{ $scheme }}}
+            periodSeconds: 2
             timeoutSeconds: 5
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            # Only this probe takes a node that is being removed out of the Service, within the delay.
+            failureThreshold: {{ div (sub .Values.shutdown.delaySeconds 2) 2 | max 1 | min 7 }}
+          securityContext: {{ include "ballast.containerSecurityContext" . }}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
-            - {name: data, mountPath: /data}
+            {{- range $volumes }}
+            - name: {{ . }}
+              mountPath: /{{ . }}
+              {{- if and $storage.subPath (ne . "metadata") }}
+              subPath: {{ quote $storage.subPath }}
+              {{- end }}
+            {{- end }}
             - {name: tmp, mountPath: /var/tmp}
             {{- if .Values.provision }}
             - {name: provision, mountPath: /run/provision, readOnly: true}
@@ -138,6 +172,9 @@ spec:
       volumes:
         # Paused uploads are buffered here. It is on the node's disk: a tmpfs would count as memory.
         - {name: tmp, emptyDir: {}}
+        {{- with $storage.existingClaim }}
+        - {name: data, persistentVolumeClaim: {claimName: {{ quote . }}}}
+        {{- end }}
         {{- if .Values.provision }}
         - name: provision
           projected:
@@ -151,14 +188,19 @@ spec:
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+  {{- with ternary $volumes (rest $volumes) (empty $storage.existingClaim) }}
   volumeClaimTemplates:
+    {{- range . }}
+    {{- $kind := ternary $storage.metadata $storage (eq . "metadata") }}
     - metadata:
-        name: data
+        name: {{ . }}
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
+        {{- with $kind.className }}
         storageClassName: {{ . | quote }}
         {{- end }}
         resources:
           requests:
-            storage: {{ .Values.storage.size | quote }}
+            storage: {{ $kind.size | quote }}
+    {{- end }}
+  {{- end }}

@@ -1,0 +1,28 @@
+# SPDX-License-Identifier: Apache-2.0
+{{- include "ballast.completeValues" . }}
+{{- $name := include "ballast.name" . }}
+{{- $peers := list }}
+{{- range until (max 3 .Values.replicas | int) }}
+{{- $peers = append $peers (printf "%s-%d%s" $name . (include "ballast.addressSuffix" $)) }}
+{{- end }}
+{{- /* After a rollback or a new installation, the volumes of other pods may hold the cluster. */}}
+{{- $alone := eq (int .Values.replicas) 1 }}
+{{- range ternary (list 1 2) list $alone }}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $name .) }}
+{{- if eq (dig "status" "phase" "" $claim) "Bound" }}
+{{- $alone = false }}
+{{- end }}
+{{- end }}
+# Every start of a container reads these. They are not in the pods' template, because scaling must restart no pod,
+# and a rolling update does not advance while the cluster has no leader.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-cluster
+  labels:
+    {{- include "ballast.labels" . | nindent 4 }}
+data:
+  BALLASTD_PEERS: {{ join "," $peers | quote }}
+  BALLASTD_BOOTSTRAP_ALONE: {{ quote $alone }}
+  BALLASTD_RECOVER_ONCE: {{ quote .Values.recover }}
+  BALLASTD_REJOIN: {{ toJson .Values.rejoin | trimAll "[]" | quote }}
