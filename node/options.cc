@@ -27,6 +27,7 @@
 #include "node/disk_entries.h"
 #include "node/minio_settings.h"
 #include "node/provisioning.h"
+#include "node/systemd/journal.h"
 
 namespace ballast::standalone {
 namespace {
@@ -72,11 +73,20 @@ absl::Status ResolveCluster(Options& options) {
       options.store.election_timeout > absl::Minutes(1)) {
     return absl::InvalidArgumentError("--election-timeout must be 50ms to 1m");
   }
+  if (join.peers.empty() && (join.bootstrap_alone || !join.rejoin.empty())) {
+    return InvalidArgument("--bootstrap-alone and --rejoin need --peers");
+  }
   if (join.peers.empty()) return absl::OkStatus();
+  join.rejoin = absl::StrSplit(absl::StrJoin(join.rejoin, ","), ',', absl::SkipEmpty());
+  for (const std::string& id : join.rejoin) {
+    if (absl::c_all_of(id, absl::ascii_isdigit)) continue;
+    return InvalidArgument(absl::StrCat("--rejoin: '", id, "' is not the numeric id of a node"));
+  }
   if (!join.token.empty()) return InvalidArgument("--join and --peers exclude each other");
   for (const std::string& peer : join.peers) RETURN_IF_ERROR(ValidateAddress(peer));
   RETURN_IF_ERROR(FillFromVariable("BALLASTD_CLUSTER_SECRET", join.cluster_secret));
-  if (!join.cluster_secret.empty() && join.cluster_secret.size() < kClusterSecretBytesMin) {
+  if ((!join.cluster_secret.empty() || !join.rejoin.empty()) &&
+      join.cluster_secret.size() < kClusterSecretBytesMin) {
     return InvalidArgument(kClusterSecretNeededText);
   }
   return absl::OkStatus();
@@ -125,6 +135,8 @@ absl::Status Resolve(const CommandLine::Outcome& parsed, const MinioFlags& minio
   if (minio_form) RETURN_IF_ERROR(ResolveMinioServer(parsed, variables, options));
   RETURN_IF_ERROR(ResolveOpenId(variables, options));
   RETURN_IF_ERROR(ResolveMinioCertificates(minio_form, minio, options));
+  RETURN_IF_ERROR(options.service_accounts.AddProvider(
+      Variable("KUBERNETES_SERVICE_HOST"), Variable("KUBERNETES_SERVICE_PORT"), options.openid));
   options.join.s3_address = options.s3.listen;
   std::vector<std::string> ignored = MinioFlags::IgnoredAmong(parsed.given);
   absl::c_copy(variables.IgnoredNames(), std::back_inserter(ignored));
@@ -212,6 +224,12 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
       .Secret("--cluster-secret", &options.join.cluster_secret,
               "Secret that all --peers share, at least 16 characters (also "
               "BALLASTD_CLUSTER_SECRET_FILE)")
+      .Bool("--bootstrap-alone", &options.join.bootstrap_alone,
+            "Let the first of --peers create the cluster while the host names of the others do not "
+            "exist; remove it when they have joined")
+      .Texts("--rejoin", &options.join.rejoin,
+             "Ids of nodes, separated by commas, that join their --peers again if they are locked "
+             "out or have lost their metadata")
       .String("--node-name", &options.store.name,
               "Name of this node when it joins or its cluster is secured (default: the host name)")
       .String("--zone", &options.store.zone,
@@ -221,6 +239,9 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
               "Continue alone after a majority of the voters is lost for good; the value is the "
               "cluster id, as confirmation")
       .Environment("")
+      .String("--recover-once", &options.store.recover_once,
+              "Like --recover, for settings that all nodes share: 'ask' logs a code, which is valid "
+              "only for that node and outage")
       .String("--access-key", &options.first_key.id,
               "Access key, created if the store has none (default: MINIO_ROOT_USER, or generated)")
       .Secret(
@@ -250,6 +271,7 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
           "To add a machine, run 'ballast invite' on a node, and the line that it prints on the "
           "new one.\n"
           "MinIO syntax is also accepted: ballastd server --address :9000 /srv/disk{1...4}");
+  options.service_accounts.AddTo(flags);
   AddMemoryFlag(flags, &options.memory_bytes);
   AddMetricsAddressFlag(flags, &options.metrics_address);
   if (minio != nullptr) minio->AddTo(flags);
@@ -272,7 +294,7 @@ bool MetadataTookTheDisks(const std::vector<std::string>& arguments) {
 
 [[noreturn]] void ExitWithUsageError(absl::string_view message, bool lines = false) {
   const std::string text = lines ? PrintableLines(message) : PrintableText(message);
-  WriteAll(STDERR_FILENO, absl::StrCat("ballastd: ", text, "\n"));
+  ReportFailure(absl::StrCat("ballastd: ", text, "\n"));
   std::exit(2);
 }
 
@@ -307,7 +329,11 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   const CommandLine::Outcome parsed = Parse(options.arguments, options, help ? nullptr : &minio);
   if (!parsed.proceed) {
     (void)std::signal(SIGPIPE, SIG_IGN);
-    WriteAll(parsed.exit_code == 0 ? STDOUT_FILENO : STDERR_FILENO, parsed.text);
+    if (parsed.exit_code == 0) {
+      WriteAll(STDOUT_FILENO, parsed.text);
+    } else {
+      ReportFailure(parsed.text);
+    }
     std::exit(parsed.exit_code);
   }
   if (const absl::Status status = Resolve(parsed, minio, options); !status.ok()) {

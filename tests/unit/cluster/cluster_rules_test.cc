@@ -158,6 +158,16 @@ TEST_F(ClusterRulesTest, AWipedMachineReplacesTheNodeAtItsAddressUnderANewId) {
   EXPECT_THAT(TrustOf(record_).revoked(), ElementsAre("id-a"));
 }
 
+TEST_F(ClusterRulesTest, AMachineThatReturnsWhileItsEntryIsLeavingKeepsItsName) {
+  ASSERT_OK(AddInvitation(record_, "s", 0, now_ms_));
+  ASSERT_OK(Enroll("a", "s"));
+  ASSERT_OK(Enroll("b", "s"));
+  ASSERT_OK(SetState(2, v1::NODE_STATE_LEAVING));
+  EXPECT_EQ(Enroll("elsewhere", "s")->name(), "host-4");
+  EXPECT_EQ(Enroll("returned", "s", "a:7400")->name(), "host");
+  EXPECT_EQ(record_.nodes(0).name(), "host.replaced-2");
+}
+
 TEST_F(ClusterRulesTest, OnlyANodeThatAnnouncesItselfTakesTheAddressOfAnother) {
   ASSERT_OK(AddInvitation(record_, "s", 0, now_ms_));
   ASSERT_OK(Enroll("a", "s"));

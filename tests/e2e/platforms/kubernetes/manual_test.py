@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs commands of docs/operations/kubernetes.md as they are written."""
+
+import re
+import unittest
+
+from cluster_case import TOP, poll_until
+from kubernetes_case import CHART, KubernetesCase
+from single_node import HELM
+
+
+class ManualTest(KubernetesCase):
+
+    def follow(self, beginning):
+        """Runs the first block or span of code that begins so."""
+        script = re.search(rf"`(?:sh\n)?({re.escape(beginning)}[^`]*)`",
+                           (TOP / "docs/operations/kubernetes.md").read_text())[1]
+        for placeholder, value in {"registry.example/ballast:VERSION": self.image, "SIZE": "100Gi", "CLASS": "local",
+                                   "packaging/helm/ballast": str(CHART)}.items():
+            script = script.replace(placeholder, value)
+        self.cluster.run("bash", "-euc", f"""cd {self.scratch}
+            helm() {{ {HELM} --namespace {self.namespace} "$@"; }}
+            kubectl() {{ command kubectl --namespace {self.namespace} "$@"; }}
+            {script}""")
+
+    def test_one_command_installs_on_one_node(self):
+        self.follow("helm install")
+        self.assertIn("ballast-0", self.ballast("node", "list"))
+
+    def test_pending_pods_start_after_the_values_are_corrected(self):
+        self.helm({"antiAffinity": "required"}, wait=False)
+        poll_until(lambda: sorted(pod["status"]["phase"] for pod in self.pods()) == ["Pending", "Pending", "Running"],
+                   30, "one pod waits for the others")
+        self.helm({"antiAffinity": "preferred"}, wait=False)
+        self.follow("kubectl delete pods")
+        self.wait_ready()
+        self.assertIn("ballast-2", self.ballast("node", "list"))
+
+    def test_a_store_on_an_existing_claim_grows(self):
+        self.apply({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "minio"},
+                    "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
+        load = self.install({"replicas": 1, "storage": {"existingClaim": "minio", "subPath": "export"}})
+        self.follow("volume=")
+        self.wait_ready()
+        self.assertIn("ballast-2", self.ballast("node", "list"))
+        load.url = self.url()
+        load.verify_all()
+
+
+if __name__ == "__main__":
+    unittest.main()
