@@ -95,7 +95,7 @@ client::Redundancy AssessForGreeting(const Store& store, const Options& options)
   client::Redundancy redundancy = store.AwaitRedundancy();
   if (!store.forms_cluster()) return redundancy;
   redundancy.security_warning.clear();
-  if (options.join.peers.size() < 2) return redundancy;
+  if (options.join.peers.size() < 2 || options.join.bootstrap_alone) return redundancy;
   client::Redundancy forming;
   forming.text = absl::StrCat("not assessed yet: the cluster of ", options.join.peers.size(),
                               " machines is still forming");
@@ -334,11 +334,7 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   if (exit_code != kRestartExitCode) {
     NotifyStopping(options.s3.shutdown_delay + options.s3.shutdown_timeout);
   }
-  // It still votes and serves for a while, but FindStopObstacles must not count on it.
-  store.SetReporter("stop", [](NodeStorage& storage) {
-    storage.reports.push_back(
-        {v1::Finding::CODE_MACHINE_DOWN, v1::Finding::SEVERITY_NOTICE, "ballastd is stopping"});
-  });
+  store.ReportStopping();
   const auto [deadline, grace] = stop.Await([&store] { store.TransferLeadership(); });
   store.set_stop_deadline(deadline);
   WatchStop(store, options, exit_code);

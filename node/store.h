@@ -90,6 +90,8 @@ class Store {
 
   ~Store();
 
+  // The node still votes and serves for a while, but FindStopObstacles no longer counts on it.
+  void ReportStopping();
   // Begins to hand over the groups that this node leads. The destructor does so at the latest.
   void TransferLeadership();
   // Until then, the destructor waits for the transfers of other processes to and from the disks.

@@ -3,6 +3,18 @@
 #include "node/store.h"
 
 namespace ballast::standalone {
+namespace {
+
+constexpr char kStopReporter[] = "stop";
+
+}  // namespace
+
+void Store::ReportStopping() {
+  SetReporter(kStopReporter, [](NodeStorage& storage) {
+    storage.reports.push_back(
+        {v1::Finding::CODE_MACHINE_DOWN, v1::Finding::SEVERITY_NOTICE, "ballastd is stopping"});
+  });
+}
 
 void Store::TransferLeadership() {
   const auto can_hand_over = [](const v1::GetMembersResponse& group) {
@@ -27,7 +39,7 @@ Store::~Store() {
   {
     absl::MutexLock lock(&monitor_mu_);
     monitor.swap(monitor_);
-    reporters_.clear();
+    std::erase_if(reporters_, [](const auto& entry) { return entry.first != kStopReporter; });
   }
   backups_.reset();
   monitor.reset();

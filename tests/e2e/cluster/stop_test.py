@@ -36,6 +36,7 @@ class StopTest(MachinesCase):
         machine.processes["ballastd"].terminate()
         self.wait_for("others lead", lambda: {other.leader(), other.leader("controller")},
                       lambda leaders: not leaders & {machine.name, None})
+        self.assertEqual(health(other, "cluster?maintenance=true"), 412)
         self.assertEqual(own.finish(), "ok")
         self.assertEqual(machine.wait_exit(), 0)
         self.assertEqual(foreign.finish(), "ok")
