@@ -12,6 +12,7 @@
 #include "node/disk_access.h"
 #include "node/disk_entries.h"
 #include "node/disk_keeper.h"
+#include "node/systemd/pending_mounts.h"
 
 namespace ballast::standalone {
 namespace {
@@ -82,6 +83,10 @@ absl::StatusOr<v1::AddDiskResponse> DiskKeeper::Add(const v1::AddDiskRequest& re
                    AbsolutePath(StoreDirectoryAmong(request.path(), mirror_.places())));
   if (absl::c_any_of(path, absl::ascii_iscntrl)) {
     return InvalidArgument("the path of a disk must not contain control characters");
+  }
+  if (const std::string point = FindPendingMount(path); !point.empty()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(path, " is not used: nothing is mounted on ", point));
   }
   for (const mirror::Place& place : mirror_.places()) {
     if (place.path == path && place.use != mirror::Use::kData)

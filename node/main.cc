@@ -49,7 +49,6 @@
 #include "tools/backup/added_disks.h"
 #include "node/systemd/journal.h"
 #include "node/systemd/notify.h"
-#include "node/systemd/pending_mounts.h"
 
 // Read by jemalloc: threads keep the buffers of objects of a block or two, and an idle process
 // returns the memory that it has freed. Buffers of whole chunks are reused like all others; by default
@@ -212,19 +211,10 @@ void WatchStop(const Store& store, const Options& options, int exit_code) {
   StartStopWatchdog(std::move(directories), exit_code);
 }
 
-bool RefuseUnmounted(const std::string& disk) {
-  const std::string point = FindPendingMount(AbsolutePath(disk).value_or(disk));
-  if (point.empty()) return false;
-  LogError("ballastd.disk_not_added",
-           {{"disk", disk}, {"error", "nothing is mounted on " + point}});
-  return true;
-}
-
 void Reload(Store& store, const Options& options) {
   absl::StatusOr<std::vector<std::string>> disks = ReadDisksAgain(options);
   if (disks.ok()) {
     std::erase_if(*disks, options.store.host.still_hangs);
-    std::erase_if(*disks, RefuseUnmounted);
     store.ReloadDisks(*disks);
   } else {
     LogError("ballastd.reload_failed", {{"error", disks.status().message()}});

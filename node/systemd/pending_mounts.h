@@ -12,9 +12,10 @@
 
 namespace ballast::standalone {
 
-// What a boot mounts, in the format of fstab: its lines without noauto, and one for each of the
-// `units`, which are the contents of enabled mount units. Pure.
-std::string BootMounts(absl::string_view fstab, const std::vector<std::string>& units);
+// The mount points of a boot: those in `fstab` without noauto, and those of `units`, which are the
+// contents of enabled mount units. Pure.
+std::vector<std::string> BootMountPoints(absl::string_view fstab,
+                                         const std::vector<std::string>& units);
 
 // The mount point among those that `path` needs and that is not mounted. Empty if there is none, or no
 // service manager. `path` is absolute, has no links, and is not touched.

@@ -97,12 +97,13 @@ class NotifyTest(DiskCase):
         self.assertEqual(service.process.wait(CALL_SECONDS), 0)
 
     def test_a_broken_configuration_is_never_ready_and_says_why(self):
-        for line, reason in {"lisen = :1": "lisen", "backup-keep = 0": "backup-keep", "replicas = 9": "replicas",
-                             "tls-key = missing\ntls-certificate = missing": "missing"}.items():
+        for line, status, reason in (("lisen = :1", 2, "lisen"), ("backup-keep = 0", 2, "backup-keep"),
+                                     ("replicas = 9", 2, "replicas"),
+                                     ("tls-key = missing\ntls-certificate = missing", 1, "missing")):
             with self.subTest(line):
                 (self.scratch / "config").write_text(line)
                 service = Service(self, "--config", "config", "disk")
-                self.assertEqual(service.process.wait(CALL_SECONDS), 2)
+                self.assertEqual(service.process.wait(CALL_SECONDS), status)
                 self.assertRegex(service.journal.read_text(), f"(?m)^<3>ballastd: .*{reason}")
                 service.expect(f"STATUS=ballastd: .*{reason}")
 
@@ -165,6 +166,7 @@ class NotifyTest(DiskCase):
         (self.scratch / "config").write_text(f'disks = ["link", "{new}"]')
         service.process.send_signal(signal.SIGHUP)
         service.await_line(f"disk_not_added.*nothing is mounted on {new}")
+        self.assertIn("nothing is mounted", self.call("ballast", "disk", "add", new, status=1))
         self.assertFalse(new.exists())
 
     @needs_fstab

@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <vector>
 
-#include "common/mirror/mount_table.h"
 #include "node/systemd/journal.h"
 #include "node/systemd/pending_mounts.h"
 
@@ -24,17 +24,13 @@ TEST(JournalTest, ALineThatIsWrittenInPiecesHasOnePrefix) {
   EXPECT_EQ(WithPriorities("", false), "");
 }
 
-TEST(BootMountsTest, HasAutomaticLinesOfFstabAndMountUnits) {
-  const std::string expected =
-      BootMounts("x /a ext4 nofail\nx /manual xfs ro,noauto 0 0\nx\t/b ext4 noauto_da_alloc\nx /c",
-                 {"[Mount]\nWhat=/source\n#Where=/old\nWhere = /my disk\n", ""});
-  const mirror::MountTable mounts("1 0 8:0 / / rw\n");
-  for (const std::string point : {"/a", "/b", "/c", "/my disk"}) {
-    EXPECT_EQ(mounts.FindUnmounted(expected, point + "/store"), point);
-  }
-  for (const char* path : {"/manual", "/source", "/old", "/my"}) {
-    EXPECT_EQ(mounts.FindUnmounted(expected, path), "");
-  }
+TEST(BootMountPointsTest, AreTheAutomaticOnesOfFstabAndThoseOfMountUnits) {
+  const std::string fstab =
+      "x /a ext4 nofail\nx /manual xfs ro,noauto 0 0\nx\t/b ext4 noauto_da_alloc\n\n"
+      " #x /old ext4\nx none swap\nx\nx /c\\040d";
+  const std::string unit = "[Mount]\nWhat=/source\n#Where=/old\nWhere = /my disk\n";
+  EXPECT_EQ(BootMountPoints(fstab, {unit, ""}),
+            (std::vector<std::string>{"/a", "/b", "/c d", "/my disk"}));
 }
 
 }  // namespace

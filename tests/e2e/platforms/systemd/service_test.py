@@ -124,7 +124,8 @@ class ServiceTest(unittest.TestCase):
 
         for machine in (a, b):
             shorten_timeouts(machine)
-        write_fstab(a, one=("/var/lib/ballast", LATE), two=("/srv/two", LATE))
+        (a.root / "link").symlink_to("srv")
+        write_fstab(a, one=("/var/lib/ballast/", LATE), two=("/link/two", LATE))
         a.reboot()
         b.reboot()
         a.await_property("StatusText", "Waiting: nothing is mounted on /srv/two, /var/lib/ballast")
@@ -177,11 +178,12 @@ class ServiceTest(unittest.TestCase):
         self.assertRegex(a.journal("err"), "(?m)^ballastd: .*lisen")
         self.assertNotIn("S3 endpoint", a.journal("warning"))
 
+        a.sh(f"sed -i 's/^lisen/listen/; s/^# tls-/tls-/' {CONFIG}; systemctl reset-failed ballast")
+        self.assertEqual(a.sh("systemctl start ballast || echo no certificate"), "no certificate")
         chain = a.root / "etc/ballast/chain.pem"
         a.run("openssl", "req", "-x509", "-nodes", "-subj", "/CN=store", "-addext", "subjectAltName=IP:127.0.0.1",
               "-out", chain, "-keyout", chain.with_name("key.pem"))
-        a.sh(f"chown ballast /etc/ballast/*.pem; sed -i 's/^lisen/listen/; s/^# tls-/tls-/' {CONFIG}; "
-             "systemctl restart ballast")
+        a.sh("chown ballast /etc/ballast/*.pem; systemctl restart ballast")
         self.assert_serves(a, url="https://127.0.0.1", verify=str(chain))
 
     def test_a_stop_waits_for_an_upload_beyond_the_timeout_of_the_unit(self):
