@@ -160,12 +160,13 @@ class HelmTest(unittest.TestCase):
 
     def test_shrinking_is_refused_until_the_nodes_are_removed(self):
         server = self.start_api()
-        ready = {"type": "Ready", "status": "True"}
+        container = {"name": "ballastd", "started": False, "lastState": {"terminated": {"exitCode": 137}}}
         server.objects = {("StatefulSet", "ballast"): {"spec": {"replicas": 5}},
-                          ("Pod", "ballast-4"): {"status": {"conditions": [ready]}}}
+                          ("PersistentVolumeClaim", "data-ballast-4"): {"status": {"phase": "Bound"}},
+                          ("Pod", "ballast-4"): {"status": {"containerStatuses": [container]}}}
         refusal = helm("template", "ballast", "--is-upgrade", *server.flags).stderr
         self.assertIn("ballast node remove ballast-4", refusal)
-        ready["status"] = "False"
+        container["lastState"]["terminated"]["exitCode"] = 2
         self.assertEqual(render("ballast", "--is-upgrade", *server.flags), self.objects)
 
     def test_a_stopping_pod_leaves_the_service_and_has_time_for_its_transfers(self):

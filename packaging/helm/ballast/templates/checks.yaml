@@ -37,14 +37,20 @@
 {{- end }}
 {{- end }}
 
-{{- /* A removed node is locked out, so a ready pod still has data or a vote. */ -}}
+{{- /* A removed node exits with status 2. Any other pod with a volume may have data or a vote, even while it is down. */ -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- range untilStep $replicas (int .spec.replicas) 1 }}
 {{- $pod := printf "%s-%d" $name . }}
-{{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace $pod) }}
-{{- if and (eq .type "Ready") (eq .status "True") }}
-{{- fail (printf "replicas=%d would delete %s, which is still a node; first run: kubectl --namespace %s exec %s-0 -- ballast node remove %s" $replicas $pod $.Release.Namespace $name $pod) }}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s" $pod) }}
+{{- $needed := eq (dig "status" "phase" "" $claim) "Bound" }}
+{{- range dig "status" "containerStatuses" list (lookup "v1" "Pod" $.Release.Namespace $pod) }}
+{{- $status := dig "state" "terminated" "exitCode" (dig "lastState" "terminated" "exitCode" 0 .) . }}
+{{- if and (eq .name "ballastd") (not .started) (eq (int $status) 2) }}
+{{- $needed = false }}
 {{- end }}
+{{- end }}
+{{- if $needed }}
+{{- fail (printf "replicas=%d would delete %s, which may still be a node. Run 'ballast node remove %s' in another pod, and wait until it has exited. If it cannot start and 'ballast node list' does not show it, run 'kubectl scale statefulset/%s --replicas=%d' first" $replicas $pod $pod $name $replicas) }}
 {{- end }}
 {{- end }}
 {{- end }}

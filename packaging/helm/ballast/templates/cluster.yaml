@@ -5,7 +5,7 @@
 {{- range until (max 3 .Values.replicas | int) }}
 {{- $peers = append $peers (printf "%s-%d%s" $name . (include "ballast.addressSuffix" $)) }}
 {{- end }}
-{{- /* After a rollback or a new installation, the volumes of other pods may hold the cluster. */}}
+{{- /* The volumes of pods that no longer exist may hold the cluster. */}}
 {{- $alone := eq (int .Values.replicas) 1 }}
 {{- range ternary (list 1 2) list $alone }}
 {{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $name .) }}
@@ -23,6 +23,20 @@ metadata:
     {{- include "ballast.labels" . | nindent 4 }}
 data:
   BALLASTD_PEERS: {{ join "," $peers | quote }}
-  BALLASTD_BOOTSTRAP_ALONE: {{ quote $alone }}
+  {{- if not $alone }}
+  BALLASTD_BOOTSTRAP_ALONE: "false"  # also with --no-hooks
+  {{- end }}
   BALLASTD_RECOVER_ONCE: {{ quote .Values.recover }}
   BALLASTD_REJOIN: {{ toJson .Values.rejoin | trimAll "[]" | quote }}
+---
+# A hook, so that a rollback to one pod does not again allow that pod to create a store.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-bootstrap
+  labels:
+    {{- include "ballast.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+data:
+  BALLASTD_BOOTSTRAP_ALONE: {{ quote $alone }}

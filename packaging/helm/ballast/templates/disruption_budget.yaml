@@ -6,6 +6,7 @@ metadata:
   labels:
     {{- include "ballast.labels" . | nindent 4 }}
 spec:
+  # No unhealthyPodEvictionPolicy: with AlwaysAllow, two pods that are still rebuilding could be evicted together.
   maxUnavailable: 1
   selector:
     matchLabels:

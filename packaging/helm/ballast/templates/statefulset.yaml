@@ -79,6 +79,7 @@ spec:
             - /{{ . }}/disk
             {{- end }}
           envFrom:
+            - configMapRef: {name: {{ $name }}-bootstrap, optional: true}
             - configMapRef: {name: {{ $name }}-cluster}
           env:
             # The entry point uses the top of a volume instead, if that holds MinIO's data or a store.

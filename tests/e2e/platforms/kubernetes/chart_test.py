@@ -103,7 +103,8 @@ class ChartTest(KubernetesCase):
         with load.during("reduction to 3"):
             for ordinal in (4, 3):
                 self.ballast("machine", "remove", f"{RELEASE}-{ordinal}")
-                poll_until(lambda: not has_condition(self.pod(ordinal), "Ready"), 30, "the removed pod is not ready")
+                self.kubectl("wait", f"pod/{RELEASE}-{ordinal}", "--timeout=5m",
+                             "--for=jsonpath={.status.containerStatuses[0].lastState.terminated.exitCode}=2")
             self.helm({"replicas": 3})
             self.wait_for_members(3)
         self.assert_no_restarts()

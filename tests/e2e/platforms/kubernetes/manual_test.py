@@ -23,9 +23,19 @@ class ManualTest(KubernetesCase):
             kubectl() {{ command kubectl --namespace {self.namespace} "$@"; }}
             {script}""")
 
-    def test_one_command_installs_on_one_node(self):
+    def test_one_command_installs_on_one_node_and_after_growth_not_even_a_rollback_allows_a_second_store(self):
         self.follow("helm install")
         self.assertIn("ballast-0", self.ballast("node", "list"))
+        helm = (HELM, "--namespace", self.namespace)
+        self.cluster.run(*helm, "upgrade", "ballast", CHART, "--reuse-values", "--set", "replicas=3")
+        self.cluster.run(*helm, "rollback", "ballast", "1")
+        self.delete_claim(0)
+        self.kubectl("delete", "pods", "--all")
+
+        def log():
+            return self.cluster.request("GET", f"{self.api}/pods/ballast-0/log")[1]
+        poll_until(lambda: re.search("does not respond at|S3 endpoint", log()), 30, "the empty pod has decided")
+        self.assertNotIn("S3 endpoint", log())
 
     def test_pending_pods_start_after_the_values_are_corrected(self):
         self.helm({"antiAffinity": "required"}, wait=False)
