@@ -61,8 +61,7 @@ class GatePlanner {
         waits.push_back({.kind = kind, .times_out = kind != Kind::kCatchingUp});
       } else if (kind == Kind::kUnknown || kind == Kind::kTooFewVoters) {
         waits.push_back({.kind = kind, .times_out = !newest});
-      } else if (newest && kind == (has_failure_ ? Kind::kUnreadable : Kind::kRebuilding)) {
-        // A failure may make the rebuild impossible. Unreadable objects may return with what failed.
+      } else if (newest && WaitsForData(kind)) {
         waits.push_back({.kind = kind});
       }
     }
@@ -87,6 +86,17 @@ class GatePlanner {
     };
     return latest == node_ ||
            (others_running_ >= 2 && absl::c_none_of(status_.nodes, joined_later));
+  }
+
+  bool LacksDisks() const {
+    return has_failure_ && PredictNewObjects(status_, disks_, {}).copies <
+                               status_.registry.settings().default_replicas();
+  }
+
+  // Unreadable objects may return with what has failed. A machine that is down blocks evictions itself.
+  bool WaitsForData(Kind kind) const {
+    if (kind == Kind::kUnreadable) return has_failure_;
+    return kind == Kind::kRebuilding && others_down_ == 0 && !LacksDisks();
   }
 
   // For a moment after a start, the leaders still see the disks as they were before it.
@@ -118,9 +128,7 @@ class GatePlanner {
       return (lacking || repair.bytes_short() > 0) &&
              (repair.copies_under_way() > 0 || repair.bytes_per_second() > 0);
     });
-    const bool impossible = has_failure_ && PredictNewObjects(status_, disks_, {}).copies <
-                                                status_.registry.settings().default_replicas();
-    if (advances || (lacking && !impossible))
+    if (advances || (lacking && !LacksDisks()))
       waits.push_back({.kind = Kind::kRebuilding, .times_out = !advances});
   }
 

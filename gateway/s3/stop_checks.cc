@@ -45,10 +45,10 @@ absl::string_view StopChecks::StopProblem() {
   if (waiters_ == kStopWaitersMax) return UndecidedText();
   ++waiters_;
   WakeJob();
-  const uint64_t before = decisions_;
+  const uint64_t before = runs_;
   const bool decided =
       decided_.WaitFor(mu_, kStopDecisionTimeout,
-                       [&]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return decisions_ != before; });
+                       [&]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return decided_run_ > before; });
   --waiters_;
   return decided ? stop_problem_ : UndecidedText();
 }
@@ -68,6 +68,7 @@ JobResult StopChecks::Assess() {
   absl::ReleasableMutexLock requests(&mu_);
   const bool for_gate = gate_requested_ && !gate_problem_.empty();
   const bool for_stop = waiters_ > 0;
+  ++runs_;
   requests.Release();
   if (!for_gate && !for_stop) return {absl::OkStatus(), absl::InfiniteDuration()};
 
@@ -85,7 +86,7 @@ JobResult StopChecks::Assess() {
     const auto obstacles = client::FindStopObstacles(evidence, node_id_);
     const absl::MutexLock lock(&mu_);
     stop_problem_ = obstacles.empty() ? "" : client::PublicText(obstacles.front().kind);
-    ++decisions_;
+    decided_run_ = runs_;
     decided_.NotifyAll();
   }
   // A caller would end the job's own pause.

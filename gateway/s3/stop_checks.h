@@ -24,7 +24,7 @@ class StopChecks {
 
   // Why the readiness gate is closed; empty if it is open. Only the first call waits, for a second at most.
   absl::string_view GateProblem();
-  // Why this machine may not stop; empty if it may. Waits some seconds at most for the next result.
+  // Why this machine may not stop; empty if it may. Waits some seconds at most for a check that begins after the call.
   absl::string_view StopProblem();
 
  private:
@@ -39,8 +39,9 @@ class StopChecks {
   SteadyCondition decided_;
   bool gate_requested_ ABSL_GUARDED_BY(mu_) = false;
   absl::string_view gate_problem_ ABSL_GUARDED_BY(mu_);
-  int waiters_ ABSL_GUARDED_BY(mu_) = 0;  // in StopProblem
-  uint64_t decisions_ ABSL_GUARDED_BY(mu_) = 0;
+  int waiters_ ABSL_GUARDED_BY(mu_) = 0;           // in StopProblem
+  uint64_t runs_ ABSL_GUARDED_BY(mu_) = 0;         // that have begun
+  uint64_t decided_run_ ABSL_GUARDED_BY(mu_) = 0;  // the one that stop_problem_ is from
   absl::string_view stop_problem_ ABSL_GUARDED_BY(mu_);
   std::unique_ptr<PeriodicJob> job_ ABSL_GUARDED_BY(mu_);
 };

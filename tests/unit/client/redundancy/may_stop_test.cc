@@ -191,6 +191,13 @@ TEST_F(MayStopTest, OnlyTheNewestMachineWaitsForARebuild) {
   EXPECT_EQ(Gates(), "c-o");
 }
 
+TEST_F(MayStopTest, AFailedDiskInAReadyMachineDoesNotEndTheWaitForARebuild) {
+  Form("vvvvv");
+  Storage(2).mutable_disks(0)->set_problem("I/O error");
+  Degrade(1);
+  EXPECT_EQ(Gates().back(), 'c');
+}
+
 TEST_F(MayStopTest, UnreadableObjectsCloseTheGateOnlyIfTheyMayReturn) {
   Form("vvv");
   Degrade(0);
