@@ -11,6 +11,7 @@ from openid_case import ROOT, Credentials, StsCaller, eventually
 from store_case import BALLASTD, StoreCase
 
 KEYS = "/openid/v1/jwks"
+RECORD = ".ballast/access_keys/.openid/kubernetes"
 
 
 class ServiceAccountsTest(StsCaller, StoreCase):
@@ -73,6 +74,11 @@ class ServiceAccountsTest(StsCaller, StoreCase):
         namesake = people.token(aud="ballast", sub="system:serviceaccount:shop:web")
         self.assert_refused(self.sts(namesake), 400, "InvalidIdentityToken", "issuer")
 
+        # The store's own token is not for the provider that takes over the name.
+        self.call("ballast", "openid", "add", self.name, "--replace", "--client-id", "other",
+                  "--config-url", people.config_url)
+        self.assertNotIn("pod_directory", json.loads(self.call("ballast", "get", RECORD, "-")))
+
     def test_running_sessions_follow_the_rules_and_need_no_api_server(self):
         self.serve("shop/kept=readwrite;shop/narrowed=readwrite;shop/removed=readwrite")
         sessions = [self.session(self.token("shop:" + name)) for name in ("kept", "narrowed", "removed")]
@@ -99,8 +105,7 @@ class ServiceAccountsTest(StsCaller, StoreCase):
 
     def test_stored_rules_are_listed_until_no_present_node_has_them(self):
         self.serve("")
-        self.call("ballast", "put", Path(__file__).resolve().with_name("kubernetes_provider.json"),
-                  ".ballast/access_keys/.openid/kubernetes")
+        self.call("ballast", "put", Path(__file__).resolve().with_name("kubernetes_provider.json"), RECORD)
         self.assertIn("client id  ballast\n  pods       ci-*/*=readonly\n  pods       shop/web=uploads,reports\n",
                       self.call("ballast", "openid", "list"))
         self.stop()
