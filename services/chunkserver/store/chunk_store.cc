@@ -18,6 +18,10 @@
 namespace ballast::chunkserver {
 namespace {
 
+constexpr uint64_t kDelayedAllocationBytesMax = MiB(4) + kBlockBytes;
+// Until they are written, such chunks do not show in the file system's free space.
+constexpr uint64_t kFreeBytesForDelayedAllocationMin = GiB(8);
+
 // Verification reads so much at once.
 constexpr uint64_t kVerifyBytes = MiB(1);
 
@@ -162,7 +166,13 @@ absl::StatusOr<std::unique_ptr<ChunkWriter>> ChunkStore::StartWrite(ChunkHandle 
     writer->length_hint_bytes_ = length_hint_bytes;
     // What comes in one message is written at once, which shows as early whether there is room.
     if (!small && length_hint_bytes > kBulkPayloadBytesMax) {
-      RETURN_IF_ERROR(DiskError(writer->file_->Allocate(bytes)));
+      // Files that get their blocks at write-back lie in that order, which saves a seek each. Setting
+      // the size keeps XFS from leaving gaps for their growth.
+      const bool delays = length_hint_bytes <= kDelayedAllocationBytesMax &&
+                          fs_.Space(options_.folder).value_or(SpaceInfo()).free_bytes >=
+                              kFreeBytesForDelayedAllocationMin;
+      RETURN_IF_ERROR(DiskError(delays ? writer->file_->Truncate(bytes)
+                                       : writer->file_->Allocate(bytes)));
     }
   }
   return writer;
