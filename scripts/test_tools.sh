@@ -31,6 +31,7 @@ install_node_clients() {
 
 # All of this stays in the clone, so it can run beside a build.
 download_test_tools() {
+  "$PYTHON" -m compileall -q tests/harness # tests write no bytecode, so each would compile these modules
   install_node_modules all
   install_node_clients
   install_node_package_modules

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Loaded by every Python process below watchdog.py, through PYTHONPATH, so it also survives an exec."""
 
+import atexit
 import faulthandler
+import gc
 import os
 import signal
 import sys
@@ -37,7 +39,10 @@ def report_unittest_progress():
     unittest.TextTestRunner.resultclass = Result
 
 
+# Garbage collection during the import of boto3 and at the exit is otherwise a third of a short script's CPU time.
+gc.set_threshold(20_000)
 if sys.stderr is not None:
     faulthandler.register(signal.SIGRTMAX, all_threads=True)
 if sys.argv[0] == os.environ.get("BALLAST_WATCHED_SCRIPT"):
+    atexit.register(gc.freeze)
     report_unittest_progress()
