@@ -102,7 +102,7 @@ test("a disk is drained, with a reason while that cannot end @full", async ({ pa
   expect(servers?.map((server) => server.state)).toEqual(["active", "active", "active"]);
 });
 
-test("an invited machine joins, and can be removed", async ({ page, startStore, open }) => {
+test("an invited machine joins, and can be removed @full", async ({ page, startStore, open }) => {
   test.skip(Object.keys(networkInterfaces()).join() !== "lo", "an invitation opens ports: needs a network namespace");
   const store = await startStore({ disks: ["a"], flags: ["--node-name", "first"] });
   await open("/disks", { store });

@@ -84,7 +84,7 @@ test("a user logs in at the provider, has the claim's rights, and logs out", asy
   expect(await page.context().cookies(`${store.url}/api/session`)).toEqual([]);
 });
 
-test("the login page says why a user is refused", async ({ page, store }) => {
+test("the login page says why a user is refused @full", async ({ page, store }) => {
   await begin(page, store);
   await signIn(page, "bob");
   await expect(page.getByRole("alert")).toContainText("claim 'policy' names no policy");

@@ -56,7 +56,10 @@ test("a draining disk is not free space, and work that cannot go on says so @ful
   await expect(disks).toContainText("no more data can move");
 });
 
-test("without a leader, the store is unavailable and the disks keep their last values", async ({ page, open }) => {
+test("without a leader, the store is unavailable and the disks keep their last values @full", async ({
+  page,
+  open,
+}) => {
   await open("/overview");
   const capacity = page.getByRole("region", { name: "Capacity" });
   await expect(capacity).toContainText("on 3 disks");

@@ -72,6 +72,7 @@ test("buckets are copied to another store, and what fails is named", async ({
   await expect(panel(page, "Destinations").getByRole("alert")).toContainText("photos");
   await remove("photos to offsite/photos-copy");
   await expect(summary).toBeHidden();
+  if (!process.env.BALLAST_FULL) return;
 
   await button(page, "Add rule").click();
   await button(rule, "Add").click();

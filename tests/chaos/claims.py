@@ -24,7 +24,7 @@ from claims_ledger import RequestError
 from claims_plan import FAULTS, OPERATIONS, SCENARIOS, plan_round
 from claims_round import Round
 from claims_store import BROKEN, HARNESS, LAYOUTS, LOST, OK, SLOW, UNAVAILABLE, Failure, Store
-from cluster_case import BINARIES, TOP
+from cluster_case import BINARIES, FULL, TOP
 from hosts import enter_namespaces, run
 from loop_disk import system_call, without_loop_devices
 from world import Journal
@@ -93,9 +93,10 @@ class Campaign:
         self.running = {}  # pipe: process, plan, directory
         self.verdicts, self.losses = collections.Counter(), collections.Counter()
         self.started = self.verified = 0
-        self.short = [*(plan_round(options.seed, scenarios=[name]) for name in SCENARIOS),
-                      plan_round(options.seed, ["three-machines"], faults=["cut"], operations=["upload"]),
-                      plan_round(options.seed, ["six-disks"], faults=["stall"], operations=["protection"])]
+        self.short = [plan_round(options.seed, scenarios=[name]) for name in SCENARIOS]
+        self.short.append(plan_round(options.seed, ["six-disks"], faults=["stall"], operations=["protection"]))
+        if FULL:
+            self.short.append(plan_round(options.seed, ["three-machines"], faults=["cut"], operations=["upload"]))
 
     def exit_status(self):
         if any(self.verdicts[verdict] for verdict in (LOST, UNAVAILABLE, BROKEN)):
@@ -200,7 +201,7 @@ def parse_options():
     for name, choices in (("layout", LAYOUTS), ("faults", FAULTS), ("operations", OPERATIONS), ("scenario", SCENARIOS)):
         add(f"--{name}", nargs="+", action="extend", choices=choices, metavar="NAME",
             help=f"only these, of: {', '.join(choices)}")
-    add("--short", action="store_true", help="each scenario once, and one round for each remaining layout")
+    add("--short", action="store_true", help="each scenario once, and one round on six disks")
     add("--files", type=real_files, default=str(TOP / "docs"), metavar="DIR",
         help=f"each round stores a sample of its files of up to {FILE_BYTES_MAX >> 20} MiB (default: docs)")
     add("--serve-command", type=command, metavar="COMMAND",

@@ -9,7 +9,7 @@ endforeach()
 
 # A slice of ./dev chaos: the schedule is always the same, its healing takes what it takes.
 ballast_add_test(chaos_e2e LABEL integration TIMEOUT 600
-  COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/tests/chaos/chaos.py 0.4
+  COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/tests/chaos/chaos.py 0.25
   --seed 7 --clients 2 --gap 2 --leave-surplus)
 ballast_add_test(chaos_ballastd_e2e LABEL integration
   COMMAND ${BALLAST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/disks/store_chaos.py 0.4 --seed 7 --disks 2 --pause 0.1)

@@ -10,7 +10,7 @@ import time
 import unittest
 from pathlib import Path
 
-from cluster_case import ClusterCase, poll_until, scaled, without_sanitizers
+from cluster_case import ClusterCase, full_only, poll_until, scaled, without_sanitizers
 
 KIB = 1 << 10
 MIB = 1 << 20
@@ -62,8 +62,8 @@ class ClientTest(ClusterCase):
 
     def test_every_size_comes_back(self):
         data = self.random_bytes(CHUNK + 1, 1)
-        for size in (0, 1, 4096, 4097, 64 * KIB - 1, 64 * KIB, 64 * KIB + 1, CHUNK - 1, CHUNK,
-                     CHUNK + 1):
+        for size in (0, 1, 4096, 4097, 64 * KIB - 1, 64 * KIB, 64 * KIB + 1, CHUNK,
+                     *scaled((), (CHUNK - 1, CHUNK + 1))):
             self.put("sizes/k", data[:size], *(FEW_COPIES if size > MIB else ()))
             self.assert_same(self.get("sizes/k"), data[:size], f"{size} bytes")
             facts = json.loads(self.done("stat", "sizes/k", "--json"))
@@ -119,6 +119,7 @@ class ClientTest(ClusterCase):
         self.done("rm", "cp/from", "cp/to", "cp/new")
 
     @without_sanitizers
+    @full_only
     def test_cp_needs_little_memory(self):
         self.put("cp/large", self.random_bytes(300 * MIB, 3), *FEW_COPIES)
         with subprocess.Popen([self.cluster.binaries / "ballast", "cp", "cp/large", "cp/again"],

@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 
 from chunk_replicas import CHUNK_FILES
-from cluster_case import Cluster, ClusterCase, poll_until, scaled
+from cluster_case import Cluster, ClusterCase, full_only, poll_until, scaled
 
 os.environ.update(CHUNK_FILES)
 
@@ -186,6 +186,7 @@ class CrashTest(FaultCase):
                 errors.append(done.stderr.decode(errors="replace"))
             number += 1
 
+    @full_only
     def test_control_processes_die_under_load(self):
         writes = scaled(4, 10)
         for victim in ("master1", "shardctl", "master1"):

@@ -15,7 +15,7 @@ import threading
 import unittest
 from pathlib import Path
 
-from cluster_case import SANITIZED
+from cluster_case import SANITIZED, full_only
 
 TOP = Path(__file__).resolve().parents[2]
 GATEWAY = Path(os.environ.get("BALLAST_BIN", TOP / "build/release/bin")) / "gateway"
@@ -128,6 +128,7 @@ class GatewayHostileTest(unittest.TestCase):
     def test_blanks(self):
         self.run_kind([b"[\n" + b" " * MIB] + [b" " * MIB] * 63, 2)
 
+    @full_only
     def test_values_that_fill_every_limit(self):
         names = [f"c{i}" for i in range(500000)]
         many = message("heartbeat", 1, server="s", chunks=names, disk_usage_pct=101)

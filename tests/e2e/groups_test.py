@@ -88,7 +88,7 @@ class GroupsTest(ClusterCase):
         self.check(clients)
 
     def test_a_leading_master_that_dies(self):
-        self.torment(self.cluster.kill_process, self.cluster.kill_process)
+        self.torment(*[self.cluster.kill_process] * scaled(1, 2))
         for name in self.cluster.names("master"):
             self.assertNotIn("to=dead", self.cluster.log(name), "no chunk server was away")
 

@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import unittest
 
-from cluster_case import TOP, ClusterCase, full_only
+from cluster_case import TOP, ClusterCase, full_only, scaled
 
 EXAMPLE = TOP / "examples/node"
 MIB = 1 << 20
@@ -33,13 +33,13 @@ class NodeExampleTest(ClusterCase):
         return done.stderr.decode() if code else done.stdout
 
     def test_it_reads_what_the_other_client_wrote_and_the_other_way_round(self):
-        for size in (0, 1, 4096, 4097, 65537, 33 * MIB + 5):
+        for size in scaled((0, 4097, 16 * MIB + 5), (0, 1, 4096, 4097, 65537, 33 * MIB + 5)):
             data = self.random_bytes(size, size)
             self.node("put", "-", f"node/{size}", input=data)
             self.assert_same(self.get(f"node/{size}"), data, f"C++ of Node, {size}")
             self.put(f"cpp/{size}", data)
             self.assert_same(self.node("get", f"cpp/{size}"), data, f"Node of C++, {size}")
-        for first, last in ((0, 0), (16 * MIB - 1, 16 * MIB), (65535, 65536), (33 * MIB, 99 * MIB)):
+        for first, last in ((16 * MIB - 1, 16 * MIB), (size - 5, 99 * MIB), *scaled((), ((0, 0), (65535, 65536)))):
             self.assert_same(self.node("get", f"node/{size}", f"{first}-{last}"), data[first:last + 1])
         self.assertEqual(self.node("ls", "cpp/").decode(), self.cluster.ballast("ls", "cpp/").stdout)
         self.node("rm", "node/0")

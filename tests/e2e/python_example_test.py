@@ -50,6 +50,7 @@ class ExchangeTest(ForkingPythonCase):
         self.put("pages/k", data, "--chunk-size", "64KiB", "--replicas", "1")
         self.assert_same(self.python_get("pages/k"), data)
 
+    @full_only
     def test_a_source_that_ends_at_a_chunk_border(self):
         data = self.random_bytes(2 * 65536, seed=3)
         self.python_put("border/k", data, "--chunk-bytes", 65536)
@@ -175,6 +176,7 @@ class FaultsTest(ForkingPythonCase):
             self.cluster.start_process(name)
             self.cluster.wait_ready()
 
+    @full_only
     def test_reads_go_on_while_a_chunk_server_hangs(self):
         data = self.random_bytes(2 * MIB, seed=12)
         self.put("paused/k", data)
@@ -203,6 +205,7 @@ class FaultsTest(ForkingPythonCase):
             self.cluster.start_process(victim)
             self.cluster.wait_ready()
 
+    @full_only
     def test_the_master_dies_in_mid_write(self):
         data = self.random_bytes(scaled(14, 24) * MIB, seed=14)
         put = self.begin_put("mid-write/master", "--chunk-bytes", 4 * MIB)

@@ -14,7 +14,7 @@ import urllib.error
 import urllib.request
 
 from chunk_replicas import CHUNK_FILES
-from cluster_case import CALL_SECONDS, TOP, full_only, poll_until
+from cluster_case import CALL_SECONDS, FULL, TOP, full_only, poll_until
 from s3_case import S3Case
 
 os.environ.update(CHUNK_FILES)
@@ -109,6 +109,7 @@ class ClientsTest(S3Case):
         self.run_client(*s3cmd, "rb", "--recursive", "--force", "s3://s3cmd")
 
     @unittest.skipUnless(shutil.which("restic"), "restic is not installed")
+    @full_only
     def test_restic(self):
         self.environment.update(RESTIC_PASSWORD="secret",
                                 RESTIC_REPOSITORY=f"s3:{self.s3['endpoint_url']}/restic/repo")
@@ -130,12 +131,14 @@ class ClientsTest(S3Case):
                 bucket, back = f"s3://awscli{number}", f"back{number}"
                 self.run_client(*aws, "s3", "mb", bucket)
                 self.run_client(*aws, "s3", "sync", "data", f"{bucket}/dir")
-                self.run_client(*aws, "s3", "cp", f"{bucket}/dir/sub/b", f"{bucket}/copy")
-                self.run_client(*aws, "s3", "mv", f"{bucket}/copy", f"{bucket}/dir/sub/b")
-                self.assertEqual(self.run_client(*aws, "s3", "sync", "data", f"{bucket}/dir", "--delete"), "")
+                if FULL:
+                    self.run_client(*aws, "s3", "cp", f"{bucket}/dir/sub/b", f"{bucket}/copy")
+                    self.run_client(*aws, "s3", "mv", f"{bucket}/copy", f"{bucket}/dir/sub/b")
+                    self.assertEqual(self.run_client(*aws, "s3", "sync", "data", f"{bucket}/dir", "--delete"), "")
                 self.run_client(*aws, "s3", "sync", f"{bucket}/dir", back)
                 self.assert_same_folder(back)
-                self.run_client(*aws, "s3", "rb", "--force", bucket)
+                if FULL:
+                    self.run_client(*aws, "s3", "rb", "--force", bucket)
 
     @unittest.skipUnless(shutil.which("duplicity"), "duplicity is not installed")
     @full_only

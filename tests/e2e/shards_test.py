@@ -4,7 +4,7 @@
 import json
 import unittest
 
-from cluster_case import ClusterCase, poll_until, scaled
+from cluster_case import ClusterCase, full_only, poll_until, scaled
 from groups_test import Clients
 
 MIB = 1 << 20
@@ -84,6 +84,7 @@ class ShardFaultsTest(ClusterCase):
     shards = ShardsTest.shards
 
 
+@full_only
 class ShardCyclesTest(ClusterCase):
     """Three groups that hand shards round, while the controller, a source and a target go and come back."""
     SERVERS = 3

@@ -10,7 +10,7 @@ namespace ballast::testing {
 namespace {
 
 TEST(HistorySimTest, KeepsItsPromisesUnderFaults) {
-  const auto [first, last] = SimSeeds(1, Scaled(50, 3000));
+  const auto [first, last] = SimSeeds(1, Scaled(20, 3000));
   for (uint64_t seed = first; seed <= last; ++seed) ASSERT_EQ(HistoryWorld(seed).Run(400), "");
 }
 

@@ -22,7 +22,8 @@ test("unusual names are browsed, downloaded and deleted as they are", async ({ p
   const bystanders = ["spaces", "two\nlines\u0001", "rooted"];
   await fillBucket(api, "names", [...KEYS.map(([key]) => key), ...bystanders]);
   await open("/buckets/names");
-  for (const [key, ...shown] of KEYS) {
+  // Without --full, all are listed and deleted, but only some are opened.
+  for (const [key, ...shown] of KEYS.filter((_, index) => process.env.BALLAST_FULL || [0, 2, 3, 7].includes(index))) {
     for (const name of shown) await row(page, name).click();
     await expect.poll(() => panel(page, "Preview").textContent()).toBe(key);
     expect((await download(page, button(page.getByRole("dialog"), "Download"))).text).toBe(key);

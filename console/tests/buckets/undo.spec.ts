@@ -45,7 +45,7 @@ test("deleted and replaced objects are restored, and dialogs follow the window",
   await expect(await askToDelete()).toContainText("This cannot be undone.");
 });
 
-test("an unversioned bucket is rewound after a preview, and comes back after its deletion", async ({
+test("an unversioned bucket is rewound after a preview, and comes back after its deletion @full", async ({
   page,
   open,
   api,

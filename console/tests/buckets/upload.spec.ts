@@ -92,7 +92,7 @@ test("a failed multipart upload resumes with the missing part, and continues on 
   await expect(uploads.getByRole("status")).toHaveText("Uploaded 1 file");
 });
 
-test("canceling aborts the multipart upload", async ({ page, open, api }) => {
+test("canceling aborts the multipart upload @full", async ({ page, open, api }) => {
   await fillBucket(api, "canceled", []);
   await open("/buckets/canceled");
   await page.route(

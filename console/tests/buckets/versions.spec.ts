@@ -30,7 +30,7 @@ test("a deleted object is found, and an earlier version is viewed and restored",
   expect((await api.s3("HEAD", path)).headers()).toMatchObject(ENCRYPTED);
 });
 
-test("a legal hold and a retention keep a version until they are lifted", async ({ page, open, api }) => {
+test("a legal hold and a retention keep a version until they are lifted @full", async ({ page, open, api }) => {
   await fillBucket(api, "locked", ["record"], WITH_LOCK);
   await open("/buckets/locked?object=record");
   const drawer = dialog(page, "record");

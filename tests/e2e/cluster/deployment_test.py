@@ -87,7 +87,9 @@ class ComposeTest(MachinesCase):
         self.assertEqual(first.query("status")["cluster_id"], cluster_id)
         self.assertNotEqual(self.wait_for_voters(nodes)[first.name]["id"], old_id)
         self.wait_for_redundancy(first)
+        self.load.verify(first)
 
+    @full_only
     def test_4_all_containers_restart(self):
         nodes = self.named(self.SERVICES)
         self.load.finish()

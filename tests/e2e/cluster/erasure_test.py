@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import machines_case
-from cluster_case import full_only
+from cluster_case import full_only, scaled
 from machines import Machine
 from machines_case import FOUNDER, MachinesCase
 from s3_load import BUCKET, SIZES_WITH_STRIPES, s3_client
@@ -80,7 +80,8 @@ class PeersTest(ErasureCase):
 
     def test_1b_the_fragments_of_a_machine_stop_counting_as_soon_as_it_does_not_respond(self) -> None:
         a, b, c = self.named("abc")
-        for victim in (b, c):  # at least one of them does not lead
+        follower = c if a.leader() == b.name else b
+        for victim in scaled((follower,), (b, c)):
             self.kill(victim)
             seen = self.wait_for("a status", lambda: a.query("status")["redundancy"], lambda seen: seen["known"])
             self.assertEqual(seen["disk_losses"], 0, seen["summary"])
@@ -113,6 +114,7 @@ class PeersTest(ErasureCase):
         self.assertEqual(a.query("protection", "--survive", "2")["rules"][0]["erasure"], "compact")
         self.settle(a, "4+2", self.HEADLINE)
 
+    @full_only
     def test_4_the_two_machines_that_remain_get_a_profile_that_survives_either(self) -> None:
         a, b, c = self.named("abc")
         a.output("ballast", "node", "remove", c.name)

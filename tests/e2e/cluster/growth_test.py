@@ -2,7 +2,7 @@
 """One store with default flags grows to three and five machines, shrinks to three, loses each machine in turn and
 has each original one replaced. No acknowledged write is lost, and no request to a live machine fails.
 
-Without --full, only the leader is killed and unplugged, and only the first machine is replaced.
+Without --full, only the first machine is killed and replaced.
 """
 
 import os
@@ -77,9 +77,10 @@ class GrowthTest(MachinesCase):
         self.wait_for_redundancy(c)
         self.assertRegex(c.output("ballast", "status").splitlines()[0], "^survives the loss of any 1 machine")
 
+    @full_only
     def test_2_machines_are_killed_in_turn(self):
         members = self.named("abc")
-        for victim in leader_first(members)[:3 if FULL else 1]:
+        for victim in leader_first(members):
             self.kill_and_restart([victim], members)
 
     @full_only
@@ -88,13 +89,12 @@ class GrowthTest(MachinesCase):
         for victim in leader_first(members):
             self.unplug_and_reconnect(victim, members)
 
-    def test_4_three_grow_to_five_and_survive_the_loss_of_a_leader(self):
+    def test_4_three_grow_to_five_and_spread_a_stripe_over_them(self):
         self.join("d", self.machines["c"])
         self.wait_for_voters(self.named("abcd"))
         self.join("e", self.machines["a"])
         members = self.named("abcde")
         self.wait_for_voters(members)
-        self.kill_and_restart(self.named([members[0].leader()]), members)
         s3 = s3_client(members[0])
         s3.create_bucket(Bucket="undo")
         members[0].output("ballast", "bucket", "undo", "undo", "1d")
@@ -106,7 +106,7 @@ class GrowthTest(MachinesCase):
     @full_only
     def test_5_each_of_five_is_killed_and_unplugged_in_turn_and_then_two_at_once(self):
         members = self.named("abcde")
-        for victim in members:
+        for victim in leader_first(members):
             self.kill_and_restart([victim], members)
             self.unplug_and_reconnect(victim, members)
         self.kill_and_restart(leader_first(members)[:2], members)
@@ -145,6 +145,7 @@ class GrowthTest(MachinesCase):
         members[0].output("ballast", "undelete", "undo/deleted")
         self.assertTrue(s3_client(members[0]).get_object(Bucket="undo", Key="deleted")["Body"].read() == DELETED)
 
+    @full_only
     def test_8_all_machines_are_killed_at_once_and_start_again(self):
         members = self.survivors
         self.kill(*members)

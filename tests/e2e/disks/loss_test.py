@@ -7,11 +7,13 @@ import unittest
 
 from botocore.exceptions import BotoCoreError, ClientError
 
+from cluster_case import full_only
 from disk_case import DiskCase, empty, flip_bit, metadata_files
 
 
 class LossTest(DiskCase):
 
+    @full_only
     def test_both_disks_are_replaced_in_turn(self):
         disks = self.create(self.paths(2))
         for disk in disks:

@@ -7,7 +7,7 @@ import threading
 import time
 import unittest
 
-from cluster_case import poll_until, scaled
+from cluster_case import full_only, poll_until, scaled
 from hosts import HostCluster, Network, enter_namespaces, run
 from s3_case import S3Case
 
@@ -131,6 +131,7 @@ class MachineLossTest(S3Case):
     def test_3_the_leading_machine_falls_silent(self):
         self.silence("leader silent", self.leading_machine())
 
+    @full_only
     def test_4_another_machine_falls_silent(self):
         leading = self.leading_machine()
         self.silence("follower silent", next(host for host in self.cluster.machines if host != leading))

@@ -149,9 +149,9 @@ class SecuredClusterTest(machines_case.MachinesCase):
         self.survive("tarball", silent, lambda: silent.set_link(False))
 
 
+@full_only
 class MigrationTest(ClusterCase):
     SERVERS = 3
-    SHARDS = scaled(4, 16)
 
     def test_transfers_and_listings_survive_shard_migration(self):
         address = f"127.0.0.1:{free_ports(1)[0]}"

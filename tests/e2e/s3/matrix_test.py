@@ -11,6 +11,7 @@ from botocore.credentials import Credentials
 
 from botocore_model import ModelClient, installed_model, newer_model, sample
 from bucket_fixture import OBJECTS, PARTS, BucketFixture, ProtectedFixture, SmallS3Case, differences, policy_text
+from cluster_case import scaled
 from member_probes import md5_etag
 from member_table import OWNER_GRANT, PUBLIC_POLICY, policy, valid_request
 from raw_client import RawClient
@@ -115,6 +116,16 @@ class Caller(NamedTuple):
     public_bucket: bool = False
     reads: tuple = ()  # The resources on which a GET or HEAD may succeed.
     writes: dict = {}  # The rows of CHANGES or PROTECTED_CHANGES that the caller may use.
+
+
+def chosen_queries(caller, method, resource, queries):
+    """Without --full, only the full key sends all. The others send every GET, every write that the full key may make,
+    and a sample of the rest."""
+    if method == "GET" or caller.writes in (CHANGES, PROTECTED_CHANGES):
+        return queries
+    writes = CHANGES | PROTECTED_CHANGES
+    return [query for turn, query in enumerate(queries, METHODS.index(method))
+            if (method, resource, query) in writes or not query or "versionId" in query or turn % scaled(8, 1) == 0]
 
 
 def form(key, bucket):
@@ -239,6 +250,7 @@ class MatrixTest(SmallS3Case):
         self.acl_body = self.valid_body(installed_model(), "PutBucketAcl", AccessControlPolicy=(
             policy(OWNER_GRANT) if caller.public_bucket else PUBLIC_POLICY))
         for method, resource, queries in cells:
+            queries = chosen_queries(caller, method, resource, queries)
             writes = [query for query in queries if (method, resource, query) in caller.writes]
             self.check_together(caller, method, resource, [query for query in queries if query not in writes])
             for query in writes:

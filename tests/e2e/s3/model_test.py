@@ -3,19 +3,26 @@
 
 member_table.py states which, and each statement is checked against a running endpoint. When a new botocore adds a
 member to an implemented operation, this test fails until the table has a row for it.
+
+Without --full, the operations that share a probe take turns, unless its member is among GUARDS.
 """
 
+import collections
 import contextlib
 import itertools
+import re
 import unittest
 
 import member_table
 from access_probes import ANONYMOUS, FRIEND, OUTSIDER, OWNER
 from botocore_model import ModelClient, installed_model, members, newer_model, sample
 from bucket_fixture import BucketFixture, ProtectedFixture, SmallS3Case, differences
-from cluster_case import full_only
+from cluster_case import full_only, scaled
 from member_probes import Trial
 from raw_client import RawClient
+
+# An operation that ignored one of these would destroy or expose data.
+GUARDS = re.compile("If[A-Z]|VersionId|UploadId|ObjectLock|Bypass|SSECustomerKey$|^ServerSideEncryption$|^ACL$")
 
 
 def implemented_members(model):
@@ -23,6 +30,19 @@ def implemented_members(model):
     shapes = {name: model.operation_model(name).input_shape for name in model.operation_names}
     return {(name, member): getattr(shape, "enum", None) for name, input_shape in shapes.items()
             if name in member_table.IMPLEMENTED and input_shape for member, shape in members(input_shape)}
+
+
+def chosen_probes(pairs, protected):
+    """Returns (operation, member, number, probe) by operation. Each probe of each member is chosen at least once."""
+    sharing = collections.defaultdict(list)
+    for operation, member in pairs:
+        for number, probe in enumerate(member_table.probes_of(operation, member, protected), 1):
+            sharing[member, number, probe].append(operation)
+    chosen = []
+    for turn, ((member, number, probe), operations) in enumerate(sharing.items()):
+        stride = 1 if GUARDS.search(member) else min(scaled(6, 1), len(operations))
+        chosen += [(operation, member, number, probe) for operation in operations[turn % stride::stride]]
+    return sorted(chosen, key=lambda one: one[:3])
 
 
 class ModelTest(SmallS3Case):
@@ -55,17 +75,15 @@ class ModelTest(SmallS3Case):
 
     def run_probes(self, model, pairs, fixture):
         client, protected = ModelClient(self.raw, model), isinstance(fixture, ProtectedFixture)
-        for operation, group in itertools.groupby(pairs, lambda pair: pair[0]):
-            probes = [(member, number, probe) for _, member in group
-                      for number, probe in enumerate(member_table.probes_of(operation, member, protected), 1)]
-            for member, number, probe in probes:
+        for operation, probes in itertools.groupby(chosen_probes(pairs, protected), lambda one: one[0]):
+            for _, member, number, probe in probes:
                 trial = Trial(self, client, fixture, operation, member, member_table.valid_request,
                               member_table.NOT_SET.get(operation))
                 with self.subTest(operation=operation, member=member, bucket=fixture.name, probe=number):
                     probe(trial)
                 trial.reset()
-            if probes:  # A trial compares the settings only after it has written to a bucket.
-                self.assertEqual(differences(fixture.initial, fixture.snapshot()), {}, operation)
+            # A trial compares the settings only after it has written to a bucket.
+            self.assertEqual(differences(fixture.initial, fixture.snapshot()), {}, operation)
 
     def check_other_operations(self, model, operations):
         client = ModelClient(self.raw, model)

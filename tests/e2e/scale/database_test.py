@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from cluster_case import poll_until, scaled
+from cluster_case import full_only, poll_until, scaled
 from disk_case import DiskCase, flip_bit, garble
 from store_case import BALLASTD
 
@@ -102,6 +102,7 @@ class DatabaseTest(DiskCase):
         self.assert_suffice(first)
         self.assert_values()
 
+    @full_only
     def test_a_new_disk_gets_the_database(self):
         first = self.load_one_disk()
         self.stop()

@@ -26,9 +26,9 @@ from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, content_of
 from make_fixture import UPDATED_KEYS
 from releases import all_upgraded, directory_format
 
-# Without --full, whole preallocated logs and the second start are checked only for each directory format and for the
-# previous release.
-RESTARTED = ("fae2140-programs", "a0fa220-ballastd", "level2-secured", "level6-events")
+# Without --full, the second start is checked only for each directory format, and whole preallocated logs only once.
+RESTARTED = ("fae2140-programs", "a0fa220-ballastd", "level2-secured", "level12-queues")
+PREALLOCATED = "level6-events"
 
 
 def without_additions(actual, expected):
@@ -57,7 +57,7 @@ class FixturesTest(unittest.TestCase):
 
     def check(self, name, member_format=3):
         store = self.new_store()
-        expected = store.unpack(name, exact=FULL or name in RESTARTED)
+        expected = store.unpack(name, exact=FULL or name == PREALLOCATED)
         expected["pool"]["version"] = int(expected["pool"]["version"])  # fae2140 printed it as a string
         if "s3" in expected:
             in_whole_seconds(expected["s3"])

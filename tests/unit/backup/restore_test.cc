@@ -291,7 +291,7 @@ bool InterruptAndRepeat(uint64_t step, bool force, bool power_loss) {
 TEST(RestoreCrashTest, CanBeRepeatedAfterAKillOrPowerLossAtEveryStep) {
   for (const bool force : {false, true}) {
     for (const bool power_loss : {false, true}) {
-      const uint64_t stride = ::ballast::testing::Scaled(2, 1);
+      const uint64_t stride = ::ballast::testing::Scaled(5, 1);
       uint64_t step = power_loss ? 1 : stride;
       while (!InterruptAndRepeat(step, force, power_loss) && !HasFailure()) step += stride;
       EXPECT_GT(step, 50u);

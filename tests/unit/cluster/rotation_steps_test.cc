@@ -8,6 +8,7 @@
 #include "common/security/crypto.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/cluster/test_authority.h"
@@ -67,7 +68,7 @@ TEST_F(RotationStepsTest, ACrashAtAnyWriteLosesNoKeyAndTheRotationContinues) {
   for (const std::vector<std::string>& directories :
        {std::vector<std::string>{"/a"}, {"/a", "/b"}}) {
     // Replacing a file takes seven operations, and is atomic.
-    for (uint64_t step = 1;; step += directories.size() == 1 ? 3 : 7) {
+    for (uint64_t step = 1;; step += directories.size() == 1 ? testing::Scaled(10, 3) : 7) {
       SCOPED_TRACE(step);
       testing::MemFileSystem fs;
       Install(fs, directories);

@@ -8,6 +8,7 @@
 
 #include "common/base/rng.h"
 #include "gtest/gtest.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/metadata/machine_fixture.h"
 
@@ -192,7 +193,7 @@ class SharedRulesModel {
 };
 
 TEST(SharedRulesTest, EveryShardBehavesAsIfItHadItsOwnRules) {
-  for (uint64_t seed = 1; seed <= 20 && !HasFailure(); ++seed) {
+  for (uint64_t seed = 1; seed <= ::ballast::testing::Scaled(6, 20) && !HasFailure(); ++seed) {
     SCOPED_TRACE(absl::StrCat("seed ", seed));
     SharedRulesModel model(seed);
     for (int i = 0; i < 150 && !HasFailure(); ++i) model.Step();

@@ -128,7 +128,7 @@ TEST_P(SameAnswersTest, SurviveEveryEvent) {
 }
 
 auto Seeds() {
-  const auto [first, last] = testing::SimSeeds(1, testing::Scaled(2, 10));
+  const auto [first, last] = testing::SimSeeds(1, testing::Scaled(1, 10));
   return ::testing::Range<uint64_t>(first, last + 1);
 }
 

@@ -197,7 +197,7 @@ TEST(DatabaseCrashTest, BelowLevel4ASnapshotNeedsNoTable) {
 TEST(DatabaseCrashTest, ConversionCheckpointsAndCompactionsSurviveACrashAtEveryOperation) {
   uint64_t point = 0;
   for (bool completed = false; !completed && !HasFailure();) {
-    point += testing::Scaled(7, 1);
+    point += testing::Scaled(11, 1);
     SCOPED_TRACE(point);
     testing::MemFileSystem fs;
     Rng rng(point);
