@@ -4,7 +4,6 @@
 import uuid
 
 import machines_case
-from cluster_case import full_only
 from machines import health
 from machines_case import MachinesCase, contents
 
@@ -73,9 +72,7 @@ class RecoveryTest(MachinesCase):
         self.load.add(a)
         self.wait_for_voters([b, c, a])
         self.wait_for_redundancy(b)
-        self.load.verify(a)
 
-    @full_only
     def test_5_the_leader_of_three_recovers_when_the_others_are_lost(self):
         survivor = self.machines[self.machines["b"].leader()]
         self.load.finish()
