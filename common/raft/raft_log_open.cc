@@ -18,10 +18,12 @@ namespace {
 std::string WalFolder(const RaftLogOptions& options) { return JoinPath(options.folder, "wal"); }
 
 Wal::Options WalOptions(const RaftLogOptions& options, DiskReserve* reserve) {
+  // A snapshot frees only whole segments.
+  const uint64_t segment_bytes_max = std::max(2 * options.snapshot_log_bytes, MiB(2));
   return Wal::Options{.cluster_id = options.cluster_id,
                       .group = options.group.value(),
                       .salt = options.seed,
-                      .segment_bytes = options.segment_bytes,
+                      .segment_bytes = std::min(options.segment_bytes, segment_bytes_max),
                       .reserve = reserve};
 }
 

@@ -21,8 +21,10 @@ constexpr uint32_t kProposeAgainAfterMs = 200;  // while a snapshot makes room
 RaftLogOptions RaftLog::FitToDisk(FileSystem& fs, RaftLogOptions options) {
   if (const auto space = fs.Space(options.folder); space.ok()) {
     const uint64_t share = std::max(space->capacity_bytes / 16, KiB(64));
+    // The log and its reserve grow until the next snapshot, into space that chunks may need.
+    const uint64_t growth = std::max(space->capacity_bytes / 256, MiB(2));
     options.segment_bytes = std::min(options.segment_bytes, share);
-    options.snapshot_log_bytes = std::min(options.snapshot_log_bytes, 2 * share);
+    options.snapshot_log_bytes = std::min({options.snapshot_log_bytes, 2 * share, growth});
   }
   return options;
 }

@@ -76,10 +76,9 @@ class ValueMachine final : public StateMachine {
 
 class RoomMember {
  public:
-  RoomMember(MemFileSystem& fs, uint64_t seed) : sim_(seed) {
+  RoomMember(MemFileSystem& fs, uint64_t seed, RaftLogOptions options = Options()) : sim_(seed) {
     owner_ = sim_.MakeExecutor();
     disk_ = sim_.MakeExecutor(absl::Milliseconds(1));
-    RaftLogOptions options = Options();
     options.seed = seed;
     options.on_failure = [this](const absl::Status& status) { failure = status; };
     auto opened =
@@ -169,6 +168,19 @@ class RaftLogRoomTest : public ::testing::Test {
   }
   MemFileSystem fs_;
 };
+
+TEST_F(RaftLogRoomTest, ALogOfOverwritesStopsGrowingEarlyOnASmallDisk) {
+  fs_.SetSpace(MiB(512));
+  RaftLogOptions options = RoomMember::Options();
+  options.segment_bytes = options.snapshot_log_bytes = MiB(64);
+  options.trailing_entries_max = 4;
+  RoomMember member(fs_, 1, options);
+  for (int i = 0; i < 80; ++i) {
+    ASSERT_OK(member.Put("a", KiB(256)));
+    member.sim().RunFor(absl::Seconds(1));
+    ASSERT_GT(fs_.Space("/")->free_bytes, MiB(512 - 28));
+  }
+}
 
 TEST_F(RaftLogRoomTest, AStateThatFillsItsDiskIsReadDeletedAndCompactedStill) {
   int count = 0;
