@@ -166,10 +166,12 @@ uint64_t AvailableBytes(const v1::ServerStatus& server) {
 }
 
 bool IsDiskFull(const v1::ServerStatus& server) {
+  constexpr uint64_t kSmallBytes = uint64_t{8} << 20;
+  uint64_t least = std::min<uint64_t>(kChunkBytesMax, server.capacity_bytes() / 10);
   // An older server's figure includes the space that it leaves free.
-  const uint64_t one_in = server.has_available_bytes() ? 32 : 10;
-  return AvailableBytes(server) <
-         std::min<uint64_t>(kChunkBytesMax, server.capacity_bytes() / one_in);
+  if (server.has_available_bytes())
+    least = std::min(least, std::max(server.capacity_bytes() / 64, kSmallBytes));
+  return AvailableBytes(server) < least;
 }
 
 std::vector<DiskState> DiskStates(const ClusterStatus& status) {

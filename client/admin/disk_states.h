@@ -64,7 +64,7 @@ uint64_t ReclaimableBytes(const v1::ServerStatus& server);
 // The free space that the server would use, plus ReclaimableBytes.
 uint64_t AvailableBytes(const v1::ServerStatus& server);
 
-// No space for a whole chunk. Small disks are full below 1/32 of their capacity instead.
+// No space for a whole chunk. Small disks are full below a share of their capacity instead.
 bool IsDiskFull(const v1::ServerStatus& server);
 
 using ::ballast::OnSameHost;

@@ -58,8 +58,12 @@ absl::Status BundleFormer::Place(Attempt& attempt) {
                             leader_.conversions.policy().FragmentsPerDomain(group.profile),
                             attempt.parity_bytes};
   std::vector<PlacementCandidate> disks = fleet.Candidates({});
-  for (PlacementCandidate& disk : disks)
-    disk.free_bytes = std::min(disk.free_bytes, fleet.AvailableBytes(disk.server));
+  for (PlacementCandidate& disk : disks) {
+    uint64_t room = fleet.AvailableBytes(disk.server);
+    // Compaction leaves crowded disks the same free space, however much live data each has.
+    if (room >= attempt.parity_bytes) room += fleet.FindReport(disk.server)->compacting_bytes;
+    disk.free_bytes = std::min(disk.free_bytes, room);
+  }
   attempt.servers = PlaceBundle(fleet.copysets(), disks, holders, wish, leader_.rng());
   if (attempt.servers.empty()) {  // with the space that servers keep from clients
     attempt.servers =

@@ -44,8 +44,7 @@ struct BundleLoop::Conditions {
   uint64_t budget_bytes = 0;
   double yielding = 0;  // as for BundlePace
   bool hurries = false;
-  bool lacks_headroom = false;  // or a writer waits
-  bool exhausted = false;       // little more than the reserves is left
+  bool exhausted = false;  // little more than the reserves is left
   bool compacting = false;
   bool may_grow = false;
   bool lacks_disks = false;  // for the store's profile
@@ -186,8 +185,7 @@ BundleLoop::Conditions BundleLoop::Survey() const {
     conditions.compacting |= leader_.space.IsCompacting(server.server);
   }
   conditions.budget_bytes = std::clamp(available / 4, kBundleBudgetBytesMin, kBundleBudgetBytesMax);
-  conditions.lacks_headroom = leader_.Now() < hurry_until_ || available < headroom;
-  conditions.hurries = conditions.lacks_headroom || available < headroom * kShortBelowHeadrooms;
+  conditions.hurries = leader_.Now() < hurry_until_ || available < headroom * kShortBelowHeadrooms;
   const double share = static_cast<double>(available) / static_cast<double>(capacity + 1);
   conditions.yielding =
       conditions.hurries ? 0 : std::clamp(share / kYieldsAboveShare - 1, 0.0, 1.0);
@@ -217,9 +215,7 @@ void BundleLoop::BeginSome(const Conditions& conditions) {
   BundlePlanner::Timing timing{interval(), interval() * kQuietIntervals,
                                interval() * kShardQuietIntervals};
   if (conditions.hurries) {
-    // A loose bundle that is formed before a replaced member's neighbors return is drained again at once.
-    timing = {kHurriedPeriod, kHurriedPeriod * 2,
-              conditions.lacks_headroom ? kHurriedPeriod * 4 : timing.quiet, conditions.exhausted};
+    timing = {kHurriedPeriod, kHurriedPeriod * 2, kHurriedPeriod * 4, conditions.exhausted};
   }
   for (size_t left = pace_.Allowance(in_flight(), conditions.yielding, now); left > 0; --left) {
     if (planner_.Plan(leader_.machine(), timing, now)) return step_.After(kBundleStepPause);
@@ -251,8 +247,8 @@ bool BundleLoop::IsDue(const BundleDrainQueue::Drain& drain, const Conditions& c
   // A drain takes space until its members are bundled again, and their surplus replicas compacted away.
   if ((conditions.hurries && planner_.has_group()) ||
       (conditions.exhausted && (former_.size() > 0 || conditions.compacting))) {
-    // With steady writes that never ends, so dead members are still freed, one bundle at a time.
-    if (drain.reason != DrainReason::kDeadMembers || drainer_.size() > 0) return false;
+    // With steady writes that never ends, so necessary drains go on, one at a time.
+    if (drain.reason == DrainReason::kRefill || drainer_.size() > 0) return false;
     const uint64_t unbundled = planner_.UnplannedBytes(leader_.Now()) + former_.parity_bytes();
     if (2 * unbundled >= conditions.budget_bytes) return false;
   }

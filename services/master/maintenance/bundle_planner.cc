@@ -15,6 +15,13 @@ namespace {
 constexpr size_t kUnplannedPerShardMax = 256;
 constexpr size_t kHeldChunksMax = 65536;
 constexpr size_t kPooledChunksPerStep = 2048;
+constexpr absl::Duration kNeighborsWaitMax = absl::Seconds(10);
+
+// A chunk that has replaced a member fits that member's neighbors, once their bundle is drained.
+bool AwaitsNeighbors(const Shard& shard, absl::Duration since_added) {
+  return since_added < kNeighborsWaitMax &&
+         (shard.doomed().size() > 0 || shard.chunks().bundles().counts().dead_members > 0);
+}
 
 bool IsTightBundle(const ChunkTable& table, const Bundle& bundle, ErasureProfile wanted) {
   absl::InlinedVector<uint32_t, kDataFragmentsMax> lengths;
@@ -168,7 +175,9 @@ bool BundlePlanner::Plan(const MasterMachine& machine, const Timing& timing, Ste
     next_ = shard.Next();
     const Pool& pool = pools_[shard];
     const bool quiet = now - added_at_ >= timing.quiet || now - pool.added_at >= timing.shard_quiet;
-    const bool forms_loose = timing.exhausted || (quiet && !HoldsAny(shard));
+    const bool forms_loose =
+        timing.exhausted || (quiet && !HoldsAny(shard) &&
+                             !AwaitsNeighbors(*machine.FindShard(shard), now - pool.added_at));
     if ((pool.unplanned > 0 && now - pool.oldest_unplanned >= timing.age) ||
         (pool.has_loose_groups && forms_loose)) {
       examined += pool.chunks.size();
@@ -240,6 +249,10 @@ void BundlePlanner::PlanPool(const Shard& shard, const Timing& timing, bool form
     for (const LengthGroup& range : PlanTightGroups(LengthsOfPooled(all), kind.profile)) {
       for (const Sortable& chunk : absl::MakeSpan(all).subspan(range.first, range.count)) {
         if (chunk.first_parity == 0 || timing.exhausted) continue;
+        if (AwaitsNeighbors(shard, now - pool.added_at)) {
+          pool.has_loose_groups = true;  // so that it is planned again
+          continue;
+        }
         drains.Add({DrainReason::kRefill, 0, now, ChunkHandle(shard.id(), chunk.first_parity)});
         Hold(chunk.handle);
         refills = true;

@@ -144,7 +144,8 @@ HeadroomPlan PlanBundleHeadroom(absl::Span<const DiskSpace> disks, uint64_t bund
     working += WorkingSpaceBytes(disk.capacity_bytes);
   }
   HeadroomPlan plan;
-  plan.exhausted = all.free_bytes < working &&
+  // A backlog would take the place of garbage, which makes compaction slower and the backlog longer.
+  plan.exhausted = all.free_bytes < working + std::min(bundling_bytes, 2 * working) &&
                    bundling_bytes + all.compacting_bytes > working / kWorthWaitingOneIn;
   // Garbage counts half: the more of it may stay, the less compaction copies.
   const uint64_t slack =

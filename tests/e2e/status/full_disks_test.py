@@ -76,8 +76,8 @@ class FullDisksTest(StatusCase):
         disk = self.mount("d1", 400)
         self.store_files(self.serve(disk))
         space = os.statvfs(disk)
-        # 32 MiB are left free for metadata, so the disk accepts 8 MiB: less than 1/32.
-        self.call("fallocate", "-l", str(space.f_bavail * space.f_frsize - 40 * MIB), disk / "foreign")
+        # 32 MiB are left free for metadata, so the disk accepts 4 MiB.
+        self.call("fallocate", "-l", str(space.f_bavail * space.f_frsize - 36 * MIB), disk / "foreign")
         self.assertIn(f"{disk} is full", self.await_redundancy(degraded=True)["summary"])
         poll_until(lambda: http_status(self.url, "/minio/health/cluster") == 503, SECONDS, "not writable")
         (disk / "foreign").unlink()

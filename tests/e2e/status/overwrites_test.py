@@ -132,7 +132,7 @@ class OverwritesTest(StatusCase):
         began, fullness = time.monotonic(), self.fullness()
         capacity = sum(shutil.disk_usage(disk).total for disk in self.disks)
         while fullness < 0.85:
-            disk_per_byte = 1.5 if self.objects else 1.75  # each shard's last bundles are short
+            disk_per_byte = 2.5 if self.objects else 1.74  # each shard's last bundles are short
             self.add_small_objects(s3, (0.853 - fullness) * capacity / disk_per_byte)
             fullness = self.settled_fullness()
             print(f"{fullness:.1%} full with {sum(size for _, size in self.objects) // MIB} MiB of objects "
@@ -144,14 +144,13 @@ class OverwritesTest(StatusCase):
     def report(self, seconds, puts, written):
         """Prints a line about the disks and `puts`, each a duration and a size. Returns the store's redundancy."""
         status = self.query("status")
-
-        def mib(field):
-            values = [server.get(field, 0) // MIB for server in status["servers"]] or [0]
-            return f"{min(values)}-{max(values)}"
+        available = [shutil.disk_usage(disk).free // MIB - 32 for disk in self.disks]
+        dead = sum(server.get("deleted_bytes", 0) for server in status.get("servers") or [])
+        reclaimable = (status.get("capacity") or {}).get("reclaimable_bytes", 0)
         print(f"{time.strftime('%T')} {seconds:.0f} s: {len(puts)} PUTs, slowest {max(puts, default=[0])[0]:.1f} s, "
               f"amplification {written / max(1, sum(size for _, size in puts)):.0f}; "
-              f"MiB a disk: {mib('available_bytes')} available, {mib('deleted_bytes')} deleted or dead, "
-              f"{mib('compacting_bytes')} garbage; {status['redundancy']['summary']}")
+              f"MiB available {available}, reclaimable {reclaimable // MIB}, of which deleted or dead {dead // MIB}; "
+              f"{status['redundancy']['summary']}")
         return status["redundancy"]
 
     def assert_takes_overwrites(self, s3, per_second):

@@ -110,9 +110,8 @@ TEST_F(RedundancyRulesTest, TheSpaceOfDeletedObjectsOfAllGroupsIsAvailable) {
     server.set_used_bytes(990);
     server.set_utilization_pct(99);
     server.set_available_bytes(10);
-    server.set_deleted_bytes(140);
+    server.set_deleted_bytes(80);
     *other_group.add_servers() = server;
-    server.set_deleted_bytes(20);
   }
   EXPECT_TRUE(Assess().degraded);
   AddDeletedBytes(other_group, *status_.servers);
@@ -267,11 +266,11 @@ TEST(IsDiskFullTest, ADiskIsFullBelowOneChunkOrAShareOfItsCapacity) {
   EXPECT_FALSE(IsDiskFull(server));
   server.set_used_bytes(361 * kMiB);
   EXPECT_TRUE(IsDiskFull(server)) << "an older server, without available_bytes";
-  server.set_available_bytes(13 * kMiB);
+  server.set_available_bytes(8 * kMiB);
   EXPECT_FALSE(IsDiskFull(server));
-  server.set_available_bytes(12 * kMiB);
+  server.set_available_bytes(7 * kMiB);
   EXPECT_TRUE(IsDiskFull(server));
-  server.set_capacity_bytes(4000 * kMiB);
+  server.set_capacity_bytes(5000 * kMiB);
   server.set_available_bytes(64 * kMiB);
   EXPECT_FALSE(IsDiskFull(server));
   server.set_available_bytes(63 * kMiB);

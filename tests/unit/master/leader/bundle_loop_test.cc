@@ -159,10 +159,26 @@ TEST_F(BundleLoopTest, AFullStoreFreesDeadMembersWhileWritersWait) {
   EXPECT_EQ(SettledReplicas(), 5u);
 }
 
+TEST_F(BundleLoopTest, AReplacementJoinsTheNeighborsOfTheMemberThatItReplaces) {
+  Put(7);
+  ASSERT_EQ(SettledReplicas(), 11u);
+  for (const auto& one : servers_) {
+    one->capacity_bytes = 1'000'000'000;
+    one->available_bytes = 100'000'000;
+  }
+  Pass(6);
+  Put(1);
+  Delete(0, 4000);
+  Pass(10);
+  EXPECT_EQ(SettledReplicas(), 11u);
+  EXPECT_EQ(leader().conversions.State().chunks_converted(), 7u + 4u);
+}
+
 TEST_F(BundleLoopTest, EndlessCompactionLetsOneBundleDrainAtATime) {
   Put(12);
   ASSERT_EQ(SettledReplicas(), 18u);
   for (const auto& one : servers_) one->available_bytes = 0;
+  server(1).is_small = true;
   server(1).compacting_bytes = 1000;
   Pass(6);
   ASSERT_TRUE(leader().space.IsCompacting(ServerIndex(1)));

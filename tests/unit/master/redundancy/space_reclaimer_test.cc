@@ -295,7 +295,9 @@ TEST(HeadroomPlanTest, BundlesGetTwoHeadroomsAndTheirWorkingSpace) {
   EXPECT_EQ(plan(100, 100, 10).reclaim_bytes, 40u);
   EXPECT_EQ(plan(40, 1000, 1000).reclaim_bytes, 160u);
   EXPECT_EQ(PlanBundleHeadroom({DiskSpace{"a", 3200, 100, 5}}, 0).reclaim_bytes, 0u);
-  EXPECT_FALSE(plan(50, 100, 100).exhausted);
+  EXPECT_FALSE(plan(60, 100, 10).exhausted);
+  EXPECT_TRUE(plan(60, 100, 11).exhausted);
+  EXPECT_FALSE(plan(150, 100, 1000).exhausted);
   EXPECT_TRUE(plan(49, 100, 0).exhausted);
   EXPECT_TRUE(plan(49, 0, 100).exhausted);
   EXPECT_FALSE(plan(0, 0, 0).exhausted) << "there is nothing to wait for";
