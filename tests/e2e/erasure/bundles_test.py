@@ -49,11 +49,14 @@ class BundlesTest(ErasureCase):
 
     def test_deletes_and_changes_of_protection_regroup_the_members(self):
         self.create_with_bundles()
+        self.assertEqual(self.query("protection")["layouts"],
+                         {"4+2": {"chunks": 12, "bytes": sum(map(len, self.objects.values()))}})
         explanation = self.ballast("explain", f"{BUCKET}/{next(iter(self.objects))}")
         self.assertIn("in 1 chunk, bundled", explanation)
         self.assertEqual((explanation.count("now: member "), explanation.count("now: parity ")), (3, 2))
         self.delete(list(self.objects)[:6])
         self.await_pieces(4 + 6)
+        self.assertEqual(self.stored_layouts(), {"4+2"})
         self.ballast("protection", "--erasure", "off")
         self.await_pieces(6 * 3)
         self.ballast("protection", BUCKET, "--erasure", "2+1")
