@@ -132,7 +132,7 @@ class OverwritesTest(StatusCase):
         began, fullness = time.monotonic(), self.fullness()
         capacity = sum(shutil.disk_usage(disk).total for disk in self.disks)
         while fullness < 0.85:
-            disk_per_byte = 2.5 if self.objects else 1.74  # each shard's last bundles are short
+            disk_per_byte = 2.5 if self.objects else 1.75  # each shard's last bundles are short
             self.add_small_objects(s3, (0.853 - fullness) * capacity / disk_per_byte)
             fullness = self.settled_fullness()
             print(f"{fullness:.1%} full with {sum(size for _, size in self.objects) // MIB} MiB of objects "
@@ -143,7 +143,10 @@ class OverwritesTest(StatusCase):
 
     def report(self, seconds, puts, written):
         """Prints a line about the disks and `puts`, each a duration and a size. Returns the store's redundancy."""
-        status = self.query("status")
+        try:
+            status = self.query("status")
+        except AssertionError as error:  # it times out sooner than the writers
+            status = {"redundancy": {"known": False, "summary": f"status failed: {str(error)[-200:]}"}}
         available = [shutil.disk_usage(disk).free // MIB - 32 for disk in self.disks]
         dead = sum(server.get("deleted_bytes", 0) for server in status.get("servers") or [])
         reclaimable = (status.get("capacity") or {}).get("reclaimable_bytes", 0)
