@@ -121,6 +121,18 @@ std::string HostText(const sockaddr& address) {
   return ipv6 ? absl::StrCat("[", text, "]") : text;
 }
 
+// No other server knows the token. The calls go to IP addresses, because gRPC takes a name whose
+// first lookup is slow for unknown (grpc_lookups.cc).
+absl::Status AskForToken(const GrpcServer& server, const std::vector<IpAddress>& ips, int port) {
+  absl::Status status;
+  for (const IpAddress& ip : ips) {
+    const std::string host = HostText(*reinterpret_cast<const sockaddr*>(&ip.bytes));
+    status = AskHealth(absl::StrCat(host, ":", port), server.token(), kCallTimeout).status();
+    if (!absl::IsUnavailable(status)) break;
+  }
+  return status;
+}
+
 // Empty if there is none.
 std::string DefaultRouteInterface() {
   std::ifstream routes("/proc/net/route");
@@ -211,15 +223,14 @@ absl::Status CheckOwnAddress(const GrpcServer& server, const OwnAddress& own) {
     return refuse(absl::StrCat("it is a loopback address, and the shard controller at ", controller,
                                " is on another machine"));
   }
-  const absl::Status answer =
-      AskHealth(own.address, server.token(), kCallTimeout).status();  // nobody else knows the token
+  const int port = std::atoi(own.address.c_str() + own.address.rfind(':') + 1);
+  const absl::Status answer = AskForToken(server, ips, port);
   if (answer.ok()) {
     return answer;
   }
   if (!absl::IsUnavailable(answer) && !absl::IsDeadlineExceeded(answer)) {
     return refuse("a different server responds at that address");
   }
-  const int port = std::atoi(own.address.c_str() + own.address.rfind(':') + 1);
   if (absl::IsUnavailable(answer) &&
       (loopback || (port == server.port() && all(&IpAddress::IsOurs)))) {
     return refuse(absl::StrCat("nothing responds at that address; this server listens on ",

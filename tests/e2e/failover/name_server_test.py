@@ -15,6 +15,21 @@ server.bind(("127.0.0.1", 53))
 signal.pause()
 """
 
+# Every name has the IPv4 address of its argument.
+SLOW_NAME_SERVER = """
+import socket, struct, sys, threading
+server = socket.socket(type=socket.SOCK_DGRAM)
+server.bind(("127.0.0.1", 53))
+print("listening", file=sys.stderr)
+record = struct.pack("!3HIH", 0xC00C, 1, 1, 0, 4) + socket.inet_aton(sys.argv[1])
+while True:
+    query, client = server.recvfrom(512)
+    end = query.index(0, 12) + 5
+    found = query[end - 3] == 1
+    response = query[:2] + struct.pack("!5H", 0x8180, 1, found, 0, 0) + query[12:end] + record * found
+    threading.Timer(0.15, server.sendto, (response, client)).start()
+"""
+
 
 class SilentNameServerTest(MachinesCase):
 
@@ -48,6 +63,18 @@ class SilentNameServerTest(MachinesCase):
         publish({machine.name: machine.host for machine in machines})
         leader.start()
         self.wait_for_voters(machines)
+
+
+class SlowNameServerTest(MachinesCase):
+
+    def test_a_machine_joins_although_its_own_name_resolves_slowly(self):
+        a, b = self.machine("a"), self.machine("b")
+        for machine in (a, b):
+            machine.spawn("dns", sys.executable, "-c", SLOW_NAME_SERVER, b.host)
+            self.wait_for("the name server listens", lambda: machine.log("dns"), bool)
+        a.start(env=FOUNDER)
+        b.start("--join", a.invite(), "--cluster-address", "slow.test:7400")
+        self.assertEqual(a.nodes()["b"]["address"], "slow.test:7400")
 
 
 if __name__ == "__main__":
