@@ -25,7 +25,8 @@ CALM_AFTER_SECONDS = 2  # since a machine was added or released
 def s3_client(machine, key=ACCESS_KEY, secret=SECRET_KEY):
     return boto3.client("s3", endpoint_url=machine.url, region_name="us-east-1", aws_access_key_id=key,
                         aws_secret_access_key=secret,
-                        config=Config(retries={"total_max_attempts": 1}, proxies={}, read_timeout=120))
+                        config=Config(retries={"total_max_attempts": 1}, proxies={}, read_timeout=120,
+                                      signature_version="s3v4"))
 
 
 class Entry:

@@ -13,11 +13,11 @@ from pathlib import Path
 import conda_tools
 import images
 from cluster_case import TOP, poll_until
-from kubernetes_case import RELEASE, KubernetesCase
+from kubernetes_case import CHART, RELEASE, KubernetesCase
 from machines import has_designed_voters
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, SIZES_WITH_STRIPES, s3_client
 from service_load import Service, ServiceLoad
-from single_node import has_condition
+from single_node import HELM, has_condition
 
 RELEASE_10 = "66f5f9d6"
 RELEASE_10_BINARIES = Path(os.environ.get("BALLAST_RELEASE_10_BIN")
@@ -65,15 +65,17 @@ class ChartTest(KubernetesCase):
         self.assertFalse(deleted & {claim["spec"]["volumeName"] for claim in claims})
 
     def test_upgrade_from_1_0_loses_nothing_and_no_later_request_fails(self):
-        if not RELEASE_10_BINARIES.exists():
-            self.skipTest("needs the programs of 1.0 in BALLAST_RELEASE_10_BIN")
-        files = subprocess.check_output(["git", "archive", RELEASE_10, "packaging/helm", "docker", "Dockerfile"],
-                                        cwd=TOP)
-        subprocess.run(["tar", "-x", "-C", self.scratch], input=files, check=True)
+        files = subprocess.run(["git", "archive", RELEASE_10, "packaging/helm", "docker", "Dockerfile"], cwd=TOP,
+                               stdout=subprocess.PIPE)
+        if files.returncode != 0 or not RELEASE_10_BINARIES.exists():
+            self.skipTest("needs release 1.0 in the git history, and its programs in BALLAST_RELEASE_10_BIN")
+        subprocess.run(["tar", "-x", "-C", self.scratch], input=files.stdout, check=True)
         load = self.install({"image": images.load_ballast(self.cluster, RELEASE_10_BINARIES, self.scratch)},
                             chart=self.scratch / "packaging/helm/ballast")
         with load.during("upgrade", may_fail=True):  # 1.0 breaks its transfers when it stops
-            self.helm({"image": self.image})
+            self.cluster.run(HELM, "upgrade", "--namespace", self.namespace, RELEASE, CHART, "--reuse-values",
+                             "--set", f"image={self.image}")
+            self.wait_ready()
         with load.during("rolling update"):
             self.roll()
         with load.during("evictions with new volumes"):
@@ -109,6 +111,11 @@ class ChartTest(KubernetesCase):
             self.wait_for_members(3)
         self.assert_no_restarts()
         self.assertLess(first, self.pod_ids())
+        with load.during("a new volume for the pod that once ran alone"):
+            self.delete_claim(0)
+            poll_until(lambda: self.evict(0), 60, "pod 0 is evicted")
+            self.wait_ready()
+            self.wait_for_members(3)
 
     def test_parallel_uploads_kill_no_pod_of_256_mib(self):
         load = self.install({"replicas": 3, **LITTLE_MEMORY})
@@ -168,7 +175,9 @@ class ChartTest(KubernetesCase):
     @unittest.skipUnless(conda_tools.find("minio"), "needs micromamba, for ./dev test --full to install minio")
     def test_an_existing_claim_of_minio_keeps_its_objects(self):
         load = self.fill_claim_with_minio("minio")
-        self.helm({"replicas": 1, "buckets": None, "storage": {"existingClaim": "minio"}})
+        self.helm({"replicas": 1, "buckets": None, "storage": {"existingClaim": "minio"}, "userId": 1000, "extraEnv": [
+            {"name": "MINIO_ROOT_USER", "value": "$(BALLASTD_ACCESS_KEY)"},
+            {"name": "MINIO_ROOT_PASSWORD", "value": "$(BALLASTD_SECRET_KEY)"}]})
         load.url = self.url()
         load.verify_all()
         load.store(SIZES_WITH_STRIPES)
@@ -182,6 +191,7 @@ class ChartTest(KubernetesCase):
         self.wait_for_members(3)
         name = self.find(f"persistentvolumeclaims/data-{RELEASE}-1")["spec"]["volumeName"]
         with self.cluster.volume_detached(name):
+            self.helm({"recover": "ask"})
             self.delete_claim(0)
             self.kubectl("delete", "pods", "--all")
             self.helm({"recover": self.wait_for_message(2, r"--recover-once (\w+)")}, wait=False)
