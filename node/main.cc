@@ -398,6 +398,8 @@ absl::StatusOr<int> Run(Options& options) {
       });
   RETURN_IF_ERROR(conversion.Prepare(!options.join.peers.empty() && !options.join.bootstrap_alone,
                                      !options.join.token.empty()));
+  // The conversion's survey may have taken that port already.
+  if (conversion.pending() && options.join.bootstrap_alone) options.join.s3_address.clear();
   options.store.admits_peers = [&conversion] { return !conversion.pending(); };
   RETURN_IF_ERROR(PrepareJoin(PosixFileSystem(), options.join, options.store));
   if (absl::c_none_of(directories, IsExistingDisk)) copy = {};  // a clone has set its files aside
