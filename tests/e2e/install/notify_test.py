@@ -12,12 +12,14 @@ import time
 import unittest
 from pathlib import Path
 
-from cluster_case import CALL_SECONDS, TOP, poll_until
+from cluster_case import TOP
 from disk_case import KEY, SECRET, DiskCase, garble, hang
 from hosts import enter_namespaces, run
 from local_cluster import free_ports
+from polling import poll_until
 from store_case import BALLASTD, http_status
 
+WAIT_SECONDS = 120
 NO_NAMESPACES = enter_namespaces()
 needs_fstab = unittest.skipIf(NO_NAMESPACES or not os.path.exists("/etc/fstab"), "needs namespaces and /etc/fstab")
 
@@ -50,7 +52,7 @@ class Service:
 
     def expect(self, pattern):
         """The next message that matches. No change of state may precede it."""
-        deadline = time.monotonic() + CALL_SECONDS
+        deadline = time.monotonic() + WAIT_SECONDS
         while True:
             try:
                 message = self.messages.get(timeout=max(0, deadline - time.monotonic()))
@@ -64,7 +66,7 @@ class Service:
         return self.expect("READY=1\nSTATUS=Serving S3 at (.*)")[1]
 
     def await_line(self, pattern):
-        poll_until(lambda: re.search(pattern, self.journal.read_text(), re.M), CALL_SECONDS, pattern)
+        poll_until(lambda: re.search(pattern, self.journal.read_text(), re.M), WAIT_SECONDS, pattern)
 
 
 class NotifyTest(DiskCase):
@@ -94,7 +96,7 @@ class NotifyTest(DiskCase):
         service.await_line(r"^<6>\S+ I ")
         service.process.terminate()
         self.assertGreater(int(service.expect(r"STOPPING=1\n.*\nEXTEND_TIMEOUT_USEC=(\d+)")[1]), 610e6)
-        self.assertEqual(service.process.wait(CALL_SECONDS), 0)
+        self.assertEqual(service.process.wait(WAIT_SECONDS), 0)
 
     def test_a_broken_configuration_is_never_ready_and_says_why(self):
         for line, status, reason in (("lisen = :1", 2, "lisen"), ("backup-keep = 0", 2, "backup-keep"),
@@ -103,7 +105,7 @@ class NotifyTest(DiskCase):
             with self.subTest(line):
                 (self.scratch / "config").write_text(line)
                 service = Service(self, "--config", "config", "disk")
-                self.assertEqual(service.process.wait(CALL_SECONDS), status)
+                self.assertEqual(service.process.wait(WAIT_SECONDS), status)
                 self.assertRegex(service.journal.read_text(), f"(?m)^<3>ballastd: .*{reason}")
                 service.expect(f"STATUS=ballastd: .*{reason}")
 
@@ -126,10 +128,11 @@ class NotifyTest(DiskCase):
         service = Service(self, *flags)
         service.ready()
         service.process.terminate()
-        service.process.wait(CALL_SECONDS)
+        service.process.wait(WAIT_SECONDS)
         self.stop()
 
-        garble(second / "master/identity", 16)
+        for segment in second.glob("master/log/wal/*"):
+            garble(segment, 20)
         release = hang(second, "chunkserver/lock")
         service = Service(self, *flags)
         service.expect(r"^EXTEND_TIMEOUT_USEC=\d+")

@@ -4,8 +4,9 @@
 import shutil
 import subprocess
 
-from cluster_case import TOP, poll_until
+from cluster_case import TOP
 from enclosure import Enclosure
+from polling import poll_until
 
 ROOT = TOP / "build/deps/systemd_root"  # of scripts/systemd.sh
 WAIT_SECONDS = 150

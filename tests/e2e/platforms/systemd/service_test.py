@@ -13,9 +13,10 @@ import boto3
 from botocore.config import Config
 
 from booted_machine import WAIT_SECONDS, BootedMachine
-from cluster_case import BINARIES, poll_until
+from cluster_case import BINARIES
 from debian_package import make_package
 from disk_case import garble, hang
+from polling import poll_until
 
 CONFIG = "/etc/ballast/ballastd.conf"
 TIMEOUT_SECONDS = 5  # of the unit, in the cases that outlast it
