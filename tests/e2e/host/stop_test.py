@@ -15,6 +15,7 @@ import grpc
 import paused_writes
 from admin_case import GrpcCaller, fill, message_class, pool
 from cluster_case import CALL_SECONDS
+from local_cluster import free_ports
 from polling import poll_until
 from store_case import BALLASTD, StoreCase, http_status
 
@@ -113,6 +114,19 @@ class StopTest(StoreCase):
         self.assertEqual((response.status, response.headers["Connection"]), (200, "close"))
         self.process.terminate()
         self.assertEqual(self.process.wait(CALL_SECONDS), -signal.SIGTERM)
+
+    def test_s3gateway_drains_too(self):
+        self.serve()
+        listen = f"127.0.0.1:{free_ports(1)[0]}"
+        gateway = self.enterContext(subprocess.Popen(
+            ["s3gateway", "--cluster", self.addresses["BALLAST_CLUSTER"], "--listen", listen, "--console-address=off"],
+            env={**self.environment, "BALLAST_S3GATEWAY_SHUTDOWN_DELAY": "1h"}, stderr=subprocess.DEVNULL))
+        self.addCleanup(gateway.kill)
+        self.url = f"http://{listen}"
+        poll_until(lambda: self.health("ready") == 200, CALL_SECONDS, "it is ready")
+        gateway.terminate()
+        poll_until(lambda: self.health("ready") != 200, CALL_SECONDS, "it is not ready")
+        self.assertEqual((self.health("ready"), http_status(self.url, "/files")), (503, 200))
 
     def test_the_timeout_interrupts_a_transfer_and_says_so(self):
         self.serve(timeout="100ms")
