@@ -36,6 +36,7 @@ class MayStopTest(MachinesCase):
         self.wait_ready(a, b, c)
         a.output("ballast", "settings", "--heartbeat-interval", "2s")
         self.assertEqual(b.output("ballast", "machine", "may-stop", "--wait"), "b may stop\n")
+        self.wait_for("new objects are striped", lambda: a.output("ballast", "protection"), lambda text: "2+1" in text)
         s3 = s3_client(a)
         for key, data in OBJECTS.items():
             s3.put_object(Bucket=BUCKET, Key=key, Body=data)

@@ -74,7 +74,8 @@ absl::Status RunMayStop(Command& command, const MayStopFlags& flags) {
     }
     const std::string text =
         response.ok() ? MayStopText(*response) : std::string(response.status().message());
-    if (std::exchange(noted, text) != text && command.notes_wanted()) Note("waiting: " + text);
+    if (std::exchange(noted, text) != text && !command.options.quiet && !command.options.json)
+      Note("waiting: " + text);
     if (command.cancel.WaitFor(kMayStopInterval + (end - begin)))
       return absl::CancelledError("cancelled");
   }
