@@ -169,7 +169,7 @@ class MethodsTest(AdminCase):
             self.assertEqual(outcome.code, next(iter(code), "OK"), f"{name}: {outcome.text}")
             results[name] = outcome.responses
 
-        reads = ("Describe", "Get", "List", "Watch", "Wait", "Explain", "Check", "Plan", "Route", "Fsck")
+        reads = ("Describe", "Get", "List", "Watch", "Wait", "Explain", "Check", "Plan", "Route", "Fsck", "May")
         changes = [step for step in steps if not step[0].startswith(reads)]
         lines = [line for line in self.audited("marker") if line["origin"] != "s3"]
         self.assertEqual(

@@ -14,7 +14,7 @@ from polling import poll_until
 
 ALL = set(admin_methods())
 # Written out, so that a mistaken option in the protos fails here.
-READ = {name for name in ALL if name.startswith(("Get", "List", "Watch", "Wait", "Explain"))} | {
+READ = {name for name in ALL if name.startswith(("Get", "List", "Watch", "Wait", "Explain", "May"))} | {
     "Describe",
     "CheckBalance",
     "PlanRebalance",
