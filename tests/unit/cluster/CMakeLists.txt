@@ -2,7 +2,7 @@ ballast_test(cluster_test LABEL unit
   SOURCES certificates_test.cc cluster_plan_test.cc cluster_rules_test.cc security_directory_test.cc
           port_rotation_test.cc master_groups_test.cc restart_test.cc rotation_rules_test.cc rotation_steps_test.cc wrong_clock_test.cc
           server_retirement_test.cc clone_test.cc systemd_test.cc
-  DEPS common_security node_clone node_plan node_port_rotation node_restart node_systemd shardctl_core test_support)
+  DEPS common_security node_clone node_plan node_port_rotation node_restart node_systemd raft_shim_for_tests shardctl_core test_support)
 if(BALLAST_GRPC)
   ballast_test(start_wait_test LABEL integration SOURCES start_wait_test.cc DEPS node_store)
 endif()

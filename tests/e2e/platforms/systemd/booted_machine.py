@@ -58,8 +58,8 @@ class BootedMachine(Enclosure):
                         timeout=WAIT_SECONDS).strip()
 
     def install(self, package):
-        shutil.copy(package, self.root / "root/ballast.deb")
-        return self.sh("dpkg --force-unsafe-io --force-confold --install /root/ballast.deb 2>&1")
+        shutil.copy(package, self.root / "var/tmp/ballast.deb")
+        return self.sh("dpkg --force-unsafe-io --force-confold --install /var/tmp/ballast.deb 2>&1")
 
     def show(self, name):
         """A property of the service."""

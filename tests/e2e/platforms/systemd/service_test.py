@@ -231,16 +231,16 @@ class ServiceTest(unittest.TestCase):
 
     def test_the_service_stays_active_while_a_serving_node_restarts_itself(self):
         a, b = self.machine("a"), self.machine("b")
-        a.sh(f"echo 'cache-bytes = 8MiB' >>{CONFIG}; systemctl restart ballast; mkdir /root/in; "
-             "head -c 24M /dev/urandom | split -b 60000 - /root/in/; "
-             "ballast settings --inline-bytes 64KiB; ballast put -r /root/in many/")
+        a.sh(f"echo 'cache-bytes = 8MiB' >>{CONFIG}; systemctl restart ballast; mkdir /var/tmp/in; "
+             "head -c 24M /dev/urandom | split -b 60000 - /var/tmp/in/; "
+             "ballast settings --inline-bytes 64KiB; ballast put -r /var/tmp/in many/")
         self.join(a, b)
         await_healthy(a)
         process = a.show("MainPID")
         for table in a.root.glob("var/lib/ballast/master/log/snapshot/table-*"):
             for offset in range(200_000, table.stat().st_size - 200_000, 500_000):
                 garble(table, offset)
-        a.sh("ballast get -r many/ /root/out || true")
+        a.sh("ballast get -r many/ /var/tmp/out || true")
         poll_until(lambda: re.search("(?s)ballastd.metadata_damaged.*S3 endpoint", a.journal()), WAIT_SECONDS,
                    "the repair")
         self.assert_starts_at_first_attempt(a)
