@@ -70,8 +70,11 @@ class ChartTest(KubernetesCase):
         if files.returncode != 0 or not RELEASE_10_BINARIES.exists():
             self.skipTest("needs release 1.0 in the git history, and its programs in BALLAST_RELEASE_10_BIN")
         subprocess.run(["tar", "-x", "-C", self.scratch], input=files.stdout, check=True)
-        load = self.install({"image": images.load_ballast(self.cluster, RELEASE_10_BINARIES, self.scratch)},
-                            chart=self.scratch / "packaging/helm/ballast")
+        self.helm({"image": images.load_ballast(self.cluster, RELEASE_10_BINARIES, self.scratch)},
+                  chart=self.scratch / "packaging/helm/ballast")
+        self.wait_for_members(3)  # pods of 1.0 are ready before that
+        load = ServiceLoad(self.url())
+        load.store()
         with load.during("upgrade", may_fail=True):  # 1.0 breaks its transfers when it stops
             self.cluster.run(HELM, "upgrade", "--namespace", self.namespace, RELEASE, CHART, "--reuse-values",
                              "--set", f"image={self.image}")

@@ -120,9 +120,9 @@ class KubernetesCase(unittest.TestCase):
         self.addCleanup(client.close)
         return client
 
-    def install(self, values=None, chart=CHART):
+    def install(self, values=None):
         """Installs the release and stores some objects. Returns the load that knows them."""
-        self.helm(values, chart=chart)
+        self.helm(values)
         load = ServiceLoad(self.url())
         load.store()
         return load
@@ -161,6 +161,7 @@ class KubernetesCase(unittest.TestCase):
                                          {"name": f"host{index}", "mountPath": path, "readOnly": True}]
         container["env"] = [*({"name": name, "value": value} for name, value in OFFLINE.items()),
                             *container.get("env", [])]
+        container.setdefault("resources", {"requests": {"cpu": "100m"}})  # without one, other pods would starve it
         pod = self.cluster.call("POST", f"{self.api}/pods", {"metadata": {"generateName": "program-"}, "spec": {
             "restartPolicy": "Never", **spec,
             "containers": [{"name": "program", "image": SANDBOX_IMAGE, "command": command, **container}]}})
