@@ -127,6 +127,8 @@ class NotifyTest(DiskCase):
         flags = [second, "--cluster-address", f"127.0.0.1:{free_ports(4)[0]}", "--join", token]
         service = Service(self, *flags)
         service.ready()
+        poll_until(lambda: (second / "security/state").read_text().count("\ncontroller ") == 2, WAIT_SECONDS,
+                   "the membership that a repair needs")
         service.process.terminate()
         service.process.wait(WAIT_SECONDS)
         self.stop()
