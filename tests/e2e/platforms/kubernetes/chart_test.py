@@ -132,7 +132,7 @@ class ChartTest(KubernetesCase):
         load.verify_all()
         console = self.find(f"services/{RELEASE}-console")["spec"]["clusterIP"]
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{console}:9001/") as page:
-            self.assertIn(b"<html", page.read())
+            self.assertIn(b"<title>Ballast", page.read())
         self.assert_no_restarts()
 
     def test_a_user_id_that_the_platform_chooses_can_use_several_volumes(self):

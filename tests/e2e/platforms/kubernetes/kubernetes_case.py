@@ -131,7 +131,7 @@ class KubernetesCase(unittest.TestCase):
         return self.kubectl("exec", f"{RELEASE}-{pod}", "--container", "ballastd", "--", *command)
 
     def ballast(self, *arguments, pod=0):
-        return self.execute("ballast", *arguments, pod=pod)
+        return self.execute("ballast", "--timeout", "10m", *arguments, pod=pod)
 
     def evict(self, ordinal, dry_run=False):
         """Returns whether the disruption budget allows it."""
