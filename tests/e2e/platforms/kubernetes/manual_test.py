@@ -12,8 +12,8 @@ from single_node import HELM
 class ManualTest(KubernetesCase):
 
     def follow(self, beginning):
-        """Runs the first block or span of code that begins so."""
-        script = re.search(rf"`(?:sh\n)?({re.escape(beginning)}[^`]*)`",
+        """Runs the first block of code that begins so."""
+        script = re.search(rf"```sh\n({re.escape(beginning)}[^`]*)`",
                            (TOP / "docs/operations/kubernetes.md").read_text())[1]
         for placeholder, value in {"registry.example/ballast:VERSION": self.image, "SIZE": "100Gi", "CLASS": "local",
                                    "packaging/helm/ballast": str(CHART)}.items():
@@ -42,7 +42,7 @@ class ManualTest(KubernetesCase):
         poll_until(lambda: sorted(pod["status"]["phase"] for pod in self.pods()) == ["Pending", "Pending", "Running"],
                    30, "one pod waits for the others")
         self.helm({"antiAffinity": "preferred"}, wait=False)
-        self.follow("kubectl delete pods")
+        self.follow("for phase")
         self.wait_ready()
         self.assertIn("ballast-2", self.ballast("node", "list"))
 
