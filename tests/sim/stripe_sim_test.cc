@@ -141,7 +141,7 @@ TEST_F(StripeSimTest, KeepsItsPromisesWhileShardsMigrate) {
 }
 
 TEST_F(StripeSimTest, KeepsItsPromisesOnRealLogs) {
-  RunUnderFaults(/*seeds=*/Scaled(2, 4), /*real_logs=*/true, /*groups=*/1);
+  RunUnderFaults(/*seeds=*/4, /*real_logs=*/true, /*groups=*/1);
 }
 
 TEST_F(StripeSimTest, KeepsItsPromisesWithBundles) {
