@@ -273,6 +273,7 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
         sources.pointer_begin(), sources.pointer_end(),
         [&](const v1::ReplicaLocation* s) { return !Contains(avoid, s->server_id()); });
     absl::Status failed;
+    bool refused_as_full = false;
     auto placement = TakePlacement(job.length_bytes, avoid, std::exchange(culprit, ""));
     if (placement.ok() && placement->servers().empty()) {
       return absl::InternalError("the master placed a chunk on no server");
@@ -326,6 +327,7 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
         culprit = Blame(chain, status);
         if (ReasonOf(status) == v1::REASON_NO_SPACE) {
           full.insert(culprit);
+          refused_as_full = true;
         }
         if (!Contains(failed_here, culprit)) {
           failed_here.push_back(culprit);
@@ -345,6 +347,10 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
     if (!loop->AgainUnsent(failed)) {
       if (!placement.ok()) {
         return placement.status();
+      }
+      // The master insists on a full disk, as it does when a whole machine is full.
+      if (refused_as_full && !stop_.cancelled()) {
+        failed = MakeError(v1::REASON_NO_SPACE, failed.message());
       }
       return loop->Explain(failed);
     }

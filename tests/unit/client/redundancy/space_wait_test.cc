@@ -71,6 +71,16 @@ TEST_F(SpaceWaitTest, AWriteThatNeverFitsFailsAndLeavesNoDraft) {
   EXPECT_EQ(master_.open_drafts(), 0u);
 }
 
+// As when one machine is full: every placement also names disks that have not refused.
+TEST_F(SpaceWaitTest, RetriesThatEndOnAFullDiskCountAsLackOfSpace) {
+  options_.chunk_write_retry.tries_max = 1;
+  SetFull(true);
+  EXPECT_EQ(Write(bytes_), absl::OkStatus());
+  reclaiming_ = "";
+  SetFull(true);
+  EXPECT_THAT(Write(bytes_), HasReason(v1::REASON_NO_SPACE));
+}
+
 TEST_F(SpaceWaitTest, TheWaitForSpaceCanOutlastTheClientsTimeout) {
   limits_.total = absl::Seconds(10);
   const auto write_with_space_after_20_seconds = [&] {

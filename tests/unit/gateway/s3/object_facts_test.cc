@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
+#include "common/types/error.h"
 #include "gateway/s3/lifecycle.h"
 #include "gateway/s3/model/cors.h"
 #include "gateway/s3/model/errors.h"
@@ -174,6 +175,16 @@ TEST(LifecycleTest, RulesThatAreNotUnderstoodRemoveNothing) {
   EXPECT_EQ(rules[1].prefix, "logs ");
   EXPECT_EQ(rules[2].upload_age, absl::Hours(7 * 24));
   EXPECT_EQ(rules[2].object_age, absl::InfiniteDuration());
+}
+
+TEST(ToS3Test, LackOfSpaceIsSlowDownOnlyWithADelay) {
+  for (const v1::Reason reason : {v1::REASON_NO_SPACE, v1::REASON_METADATA_FULL}) {
+    v1::ErrorDetail detail;
+    detail.set_reason(reason);
+    EXPECT_EQ(ErrorOf(ToS3(ballast::MakeError(detail, "full"))).name, "InsufficientStorage");
+    detail.set_retry_after_ms(100);
+    EXPECT_EQ(ErrorOf(ToS3(ballast::MakeError(detail, "soon"))).name, "SlowDown");
+  }
 }
 
 TEST(XmlDateTest, IsIso8601ToTheMillisecond) {
