@@ -41,19 +41,6 @@ v1::Stripe NewStripe(const Conversion& conversion, const Fleet& fleet) {
   return stripe;
 }
 
-// Leftover chunks form bundles with fewer members. These count for the nearest profile in use, so
-// that the totals of a converted store name no other.
-ErasureProfile NominalProfile(ErasureProfile bundle, const v1::ProtectionState& state) {
-  std::optional<ErasureProfile> nearest;
-  for (const v1::ProtectionState::Profile& entry : state.profiles()) {
-    const ErasureProfile used = ErasureProfile::Of(entry);
-    if (used.parity == bundle.parity && used.data >= bundle.data) {
-      nearest = std::min(used, nearest.value_or(used));
-    }
-  }
-  return nearest.value_or(bundle);
-}
-
 }  // namespace
 
 ConversionLoop::ConversionLoop(Leader& leader)
@@ -419,15 +406,15 @@ v1::ProtectionState ConversionLoop::State() const {
     policy().ProfileOfBucket(protection.bucket()).CopyTo(profile);
   }
   std::map<ErasureProfile, ChunkTable::LayoutCount> sums;
-  const auto add = [&sums](ErasureProfile profile, const ChunkTable::LayoutCount& count) {
-    sums[profile].chunks += count.chunks;
-    sums[profile].bytes += count.bytes;
-  };
   for (const ShardId shard : leader_.catalog().owned_shards()) {
     // From feature level 13 on, LayoutUsage also counts the smaller chunks that are in bundles.
     const ChunkTable& table = *leader_.catalog().chunks(shard);
-    for (const auto& [profile, count] : table.layouts()) add(profile, count);
-    for (const auto& [profile, count] : table.bundled()) add(NominalProfile(profile, state), count);
+    for (const auto* const counts : {&table.layouts(), &table.bundled()}) {
+      for (const auto& [profile, count] : *counts) {
+        sums[profile].chunks += count.chunks;
+        sums[profile].bytes += count.bytes;
+      }
+    }
   }
   for (const auto& [profile, sum] : sums) {
     v1::LayoutUsage& usage = *state.add_layouts();

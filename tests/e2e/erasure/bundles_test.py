@@ -57,6 +57,7 @@ class BundlesTest(ErasureCase):
         self.delete(list(self.objects)[:6])
         self.await_pieces(4 + 6)
         self.assertEqual(self.stored_layouts(), {"4+2"})
+        self.assertRegex(self.ballast("protection"), r"(?s)stored as 2\+2: [^\n]* in 2 chunks.*at least 1\.52 ")
         self.ballast("protection", "--erasure", "off")
         self.await_pieces(6 * 3)
         self.ballast("protection", BUCKET, "--erasure", "2+1")

@@ -18,7 +18,7 @@ class NamesTest(StatusCase):
         self.assertEqual(self.query("stat", "films/a")["layouts"], ["2+1"])
         text = self.ballast("status")
         self.assertIn(" 1 object, ", text)
-        self.assertRegex(text, r"\nusable    .* with 2\+1 erasure coding\n")
+        self.assertRegex(text, r"\nusable    .* at most for new objects, with 2\+1 erasure coding\n")
         for line in text.splitlines()[1:]:
             self.assertRegex(line, r"^.{9} \S")
 

@@ -138,7 +138,7 @@ std::string RedundancyText(const api::GetStatusResponse& status) {
   if (const v1::Capacity& capacity = status.capacity(); capacity.has_usable_bytes()) {
     const uint32_t parity = capacity.parity_fragments();
     absl::StrAppend(&text, "usable    ", FormatBytes(capacity.usable_bytes()),
-                    " for new objects, with ",
+                    " at most for new objects, with ",
                     capacity.data_fragments() > 1
                         ? absl::StrCat(capacity.data_fragments(), "+", parity, " erasure coding")
                         : Quantity(parity + 1, "copy", "copies"),

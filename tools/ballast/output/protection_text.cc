@@ -14,6 +14,25 @@
 #include "protos/protection.pb.h"
 
 namespace ballast::client {
+namespace {
+
+// A lower bound: the totals do not tell how much the members of a bundle differ in length.
+std::string CodedOverheadLine(const v1::ProtectionState& state) {
+  double bytes = 0;
+  double disk_bytes = 0;
+  for (const v1::LayoutUsage& usage : state.layouts()) {
+    const ErasureProfile profile = ErasureProfile::Of(usage);
+    if (!profile.coded()) continue;
+    bytes += static_cast<double>(usage.bytes());
+    disk_bytes += static_cast<double>(usage.bytes()) * profile.fragments() / profile.data;
+  }
+  if (!state.bundles() || bytes == 0) return "";
+  return absl::StrFormat(
+      "coded chunks take at least %.2f of disk per byte; small ones of unequal length take more\n",
+      disk_bytes / bytes);
+}
+
+}  // namespace
 
 std::string ConversionText(const v1::ProtectionState& state) {
   if (!state.converting() || state.shards_left() == 0) return "";
@@ -53,11 +72,14 @@ std::string ProtectionText(const ProtectionStatus& status) {
   if (!status.state.layouts().empty()) {
     text += "these totals omit replicated chunks under 1 MiB\n";
   }
+  text += CodedOverheadLine(status.state);
   const std::string conversion = ConversionText(status.state);
   if (!conversion.empty()) {
     absl::StrAppend(&text, conversion, "\n");
   } else if (!status.state.waiting_for().empty()) {
     absl::StrAppend(&notes, "note: ", PrintableText(status.state.waiting_for()), "\n");
+  } else if (status.state.converting() && status.state.bundles()) {
+    text += "converting: recent changes; small objects stay replicated until they are bundled\n";
   }
   return text + notes;
 }

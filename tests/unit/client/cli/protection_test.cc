@@ -4,6 +4,7 @@
 
 #include "tests/support/status_matchers.h"
 #include "tools/ballast/cli_options.h"
+#include "tools/ballast/output/protection_text.h"
 
 namespace ballast::client {
 namespace {
@@ -42,6 +43,15 @@ TEST(PlanProtectionTest, WithoutANumberAsManyFailuresAreSurvivedAsBefore) {
 TEST(PlanProtectionTest, ABucketLeavesTheStoresSettingsAlone) {
   EXPECT_EQ(PlannedUpdate("own", "auto", 4),
             R"(set_protection { bucket: "own" failures: 4 mode: ERASURE_MODE_AUTO })");
+}
+
+TEST(ProtectionTextTest, ShowsPendingBundlesWithoutABacklog) {
+  ProtectionStatus status;
+  status.settings.set_default_replicas(3);
+  status.state.set_bundles(true);
+  EXPECT_THAT(ProtectionText(status), ::testing::Not(::testing::HasSubstr("converting")));
+  status.state.set_converting(true);
+  EXPECT_THAT(ProtectionText(status), ::testing::HasSubstr("converting: recent changes"));
 }
 
 TEST(ProtectionVerbTest, AcceptsItsDocumentedForms) {
