@@ -294,16 +294,19 @@ class Assessment {
       Unknown(waiting.empty() ? UncountedText() : waiting);
     }
     if (const uint64_t count = result_.objects_unavailable; count > 0) {
-      const bool searching = absl::c_any_of(groups, [](const auto& group) {
+      recovering_ = absl::c_any_of(groups, [](const auto& group) {
         return MentionsParitySearch(group.maintenance.repair().quarantined());
       });
+      const bool full = absl::c_any_of(disks_, [](const auto& d) { return d.kind == Kind::kFull; });
+      const std::string wait =
+          absl::StrCat("wait, and delete nothing: ", kSearchingForParity, " that may recover them",
+                       full ? "; recovery needs free space, so add or enlarge a disk" : "");
       Summarize(MakeFinding(
           Finding::CODE_OBJECTS_UNREADABLE, Finding::SEVERITY_CRITICAL, {},
           Quantity(count, "object has", "objects have") + " no readable copy",
-          searching ? Remedy{"wait, and delete nothing: the store is still searching for parity "
-                             "that may recover them"}
-                    : Remedy{"bring back missing disks and machines; to list the objects",
-                             "ballast fsck"}));
+          recovering_ ? Remedy{wait}
+                      : Remedy{"bring back missing disks and machines; to list the objects",
+                               "ballast fsck"}));
     }
     if (const uint64_t count = result_.objects_with_one_copy; count > 0) {
       details_.push_back(Quantity(count, "object has", "objects have") + " one copy");
@@ -501,11 +504,11 @@ class Assessment {
           " is unhealthy (" + disk.problem + ")", {"check the disk and its server's log"});
     } else if (disk.kind == Kind::kFull) {
       add(Finding::CODE_DISK_FULL, Finding::SEVERITY_WARNING, " is full",
-          {"add a disk or delete objects"});
+          {recovering_ ? "add or enlarge a disk" : "add a disk or delete objects"});
     } else if (disk.kind == Kind::kWritable && disk.used_pct >= kNearlyFullPct) {
       add(Finding::CODE_DISK_NEARLY_FULL, Finding::SEVERITY_NOTICE,
           absl::StrCat(" is at least ", kNearlyFullPct, "% full"),
-          {"add a disk, rebalance, or delete objects"});
+          {recovering_ ? "add or enlarge a disk" : "add a disk, rebalance, or delete objects"});
     }
   }
 
@@ -571,6 +574,7 @@ class Assessment {
   std::set<uint64_t> shared_devices_;
   std::set<std::string> texts_;  // of the findings
   bool all_readable_ = false;
+  bool recovering_ = false;  // unreadable objects may still be decoded from quarantined parity
   bool mirror_short_ = false;
   bool single_metadata_copy_ = false;
 };

@@ -51,6 +51,9 @@ void Fsck::AddFinding(ChunkHandle handle, ServerIndex server, Finding::Kind kind
     if (shard != nullptr && shard->drafts().Owns(handle.sequence())) {
       text += " (of an unfinished write)";
     }
+    if (kind == Finding::KIND_LOST && leader_.parity_adoption.Awaits(handle.shard())) {
+      absl::StrAppend(&text, "; do not delete it: ", kSearchingForParity);
+    }
     finding.set_text(std::move(text));
     finding.set_server_id(server_id);
   }
@@ -354,7 +357,7 @@ absl::Status Fsck::PurgeQuarantined(ChunkHandle handle, absl::string_view server
       return MakeError(v1::REASON_UNSAFE_CHANGE,
                        absl::StrCat(kSearchingForParity,
                                     ", which may recover objects that seem lost; delete nothing, "
-                                    "wait, and try again"));
+                                    "add a disk if the disks are full, wait, and try again"));
     }
     return MakeError(v1::REASON_UNSAFE_CHANGE,
                      "it may hold data of an object that cannot be read now; start all disks, "

@@ -13,8 +13,39 @@ namespace {
 
 constexpr absl::Duration kParitySearchTimeout = absl::Seconds(30);  // without any response
 constexpr size_t kTrailerReadsMax = 128;
-constexpr size_t kParityJobsMax = 16;
+constexpr int kParityJobsMax = 16;
 constexpr int kParityRetryIntervalsMax = 1024;
+constexpr int kSpaceRetryIntervals = 4;
+
+// A job that found no space stays in the search, without orders, until its shard is planned again.
+constexpr auto kIsJobRunning = [](const auto& job) { return !job.orders.empty(); };
+
+template <typename Search>
+bool IsSearchRunning(const std::optional<Search>& search) {
+  return search.has_value() &&
+         (!search->unanswered.empty() || !search->trailers.empty() || !search->waiting.empty() ||
+          search->logging > 0 || absl::c_any_of(search->jobs, kIsJobRunning));
+}
+
+ShardId ShardOfStray(const StrayBundle& found) {
+  return ChunkHandle(found.bundle.pieces(0).handle()).shard();
+}
+
+auto WaitsForSpaceIn(ShardId shard) {
+  return
+      [shard](const auto& job) { return !kIsJobRunning(job) && ShardOfStray(job.found) == shard; };
+}
+
+bool IsMoreThanHalfFull(const ClusterView& view) {
+  uint64_t capacity = 0;
+  uint64_t writable = 0;
+  for (const ServerView& server : view.servers()) {
+    if (!server.accepts) continue;
+    capacity += server.capacity_bytes;
+    writable += server.writable_bytes();
+  }
+  return writable < capacity / 2;
+}
 
 }  // namespace
 
@@ -22,8 +53,16 @@ ParityAdoption::ParityAdoption(Leader& leader)
     : leader_(leader), step_(leader.executor(), [this] { Step(); }) {}
 
 bool ParityAdoption::Awaits(ShardId shard) {
+  const auto restores = [shard](const StrayBundle& found) {
+    return !found.adoptable && ShardOfStray(found) == shard;
+  };
+  if (search_.has_value() &&
+      (absl::c_any_of(search_->jobs, [&](const Job& job) { return restores(job.found); }) ||
+       (search_->shard == shard && absl::c_any_of(search_->waiting, restores)))) {
+    return true;
+  }
   if (!first_round_ || leader_.catalog().marks(shard).quarantined_below == 0) return false;
-  if (search_.has_value() && search_->shard == shard) return true;
+  if (IsSearchRunning(search_) && search_->shard == shard) return true;
   if (round_.has_value() && (shards_.empty() || shard < shards_.back())) return false;
   bool has_unknown = false;
   leader_.fleet.replicas.ForEachSpecial(
@@ -35,6 +74,23 @@ bool ParityAdoption::Awaits(ShardId shard) {
 }
 
 bool ParityAdoption::Holds(const ChunkStatus& chunk) {
+  const auto may_recover = [this] {
+    const bool has_lost = leader_.repair.queue().counts().lost > 0;
+    if (search_.has_value() || !shards_.empty()) return first_round_ || has_lost;
+    const uint64_t digest = leader_.garbage.quarantine_digest();
+    const bool round_is_near =
+        round_.has_value()
+            ? has_lost && digest != 0 &&
+                  round_ != std::pair(leader_.fleet.liveness.transition_count(), digest)
+            : absl::c_any_of(leader_.catalog().owned_shards(),
+                             [this](ShardId shard) { return Awaits(shard); });
+    return round_is_near && leader_.fleet.CountUnsettled() == 0;
+  };
+  // Unreadable chunks, of any shard, get scarce space before readable ones get another copy.
+  if (may_recover() && IsMoreThanHalfFull(leader_.fleet.Servers()) &&
+      Assess(leader_.fleet.Servers(), chunk).need == ChunkNeed::kCopy) {
+    return true;
+  }
   if (chunk.length_bytes > kBundlePieceBytesMax || !Awaits(chunk.handle.shard())) return false;
   const ChunkTable& table = *leader_.catalog().chunks(chunk.handle.shard());
   const std::optional<Bundle> bundle = table.bundles().Of(chunk.handle.sequence());
@@ -48,7 +104,7 @@ bool ParityAdoption::Holds(const ChunkStatus& chunk) {
 }
 
 void ParityAdoption::Tick() {
-  if (search_.has_value() || !shards_.empty()) return Step();
+  if (IsSearchRunning(search_) || !shards_.empty()) return Step();
   const std::pair<uint64_t, uint64_t> round(leader_.fleet.liveness.transition_count(),
                                             leader_.garbage.quarantine_digest());
   const bool changed = round_.has_value() && round_ != round && round.second != 0;
@@ -66,6 +122,11 @@ void ParityAdoption::Tick() {
     }
   }
   std::sort(shards_.rbegin(), shards_.rend());
+  if (search_.has_value()) {
+    search_->jobs.remove_if([this](const Job& job) {
+      return !absl::c_linear_search(shards_, ShardOfStray(job.found));
+    });
+  }
   Step();
 }
 
@@ -138,11 +199,25 @@ void ParityAdoption::Begin(ShardId shard) {
       search.unanswered[sequence] = stray.servers.front();
     }
   }
-  if (!search.unanswered.empty() && LacksReplicas(shard)) search_ = std::move(search);
+  if (search_.has_value()) search.jobs = std::move(search_->jobs);
+  if (search.unanswered.empty() || !LacksReplicas(shard)) {
+    search.unanswered.clear();
+    search.jobs.remove_if(WaitsForSpaceIn(shard));
+  }
+  search_ = std::move(search);
 }
 
 void ParityAdoption::Step() {
-  if (!search_.has_value()) {
+  if (!IsSearchRunning(search_)) {
+    if (search_.has_value() && search_->adopted > 0 &&
+        leader_.catalog().chunks(search_->shard) != nullptr) {
+      // Their profile may not be the one that the restored settings want.
+      leader_.bundles.Rescan(search_->shard);
+      LogInfo("master.bundles_adopted",
+              {{"shard", search_->shard.value()}, {"bundles", search_->adopted}});
+      search_->adopted = 0;
+    }
+    if (search_.has_value() && search_->jobs.empty()) search_.reset();
     if (shards_.empty()) return;
     Begin(shards_.back());
     shards_.pop_back();
@@ -150,32 +225,27 @@ void ParityAdoption::Step() {
   }
   Search& search = *search_;
   if (leader_.catalog().chunks(search.shard) == nullptr) {  // it has migrated
-    search = {.shard = search.shard, .heard = search.heard, .logging = search.logging};
+    search.unanswered.clear();
+    search.trailers.clear();
+    search.waiting.clear();
+    search.jobs.remove_if(kIsJobRunning);
   } else if (leader_.Now() - search.heard > kParitySearchTimeout) {
     search.heard = leader_.Now();
     search.unanswered.clear();
-    search.jobs.clear();
+    search.jobs.remove_if(kIsJobRunning);
     RetryLater();
   }
   AskForTrailers();
   if (search.unanswered.empty() && !search.trailers.empty()) Plan();
-  for (; !search.waiting.empty() && search.jobs.size() < kParityJobsMax;
+  for (; !search.waiting.empty() && absl::c_count_if(search.jobs, kIsJobRunning) < kParityJobsMax;
        search.waiting.pop_back()) {
     StartJob(std::move(search.waiting.back()));
   }
   for (Job& job : search.jobs) {
-    if (job.command_id == 0) Send(job);
+    if (kIsJobRunning(job) && job.command_id == 0) Send(job);
   }
   leader_.commands.Flush();
-  if (!search.unanswered.empty() || !search.jobs.empty() || search.logging > 0) return;
-  if (search.adopted > 0) {
-    // Their profile may not be the one that the restored settings want.
-    leader_.bundles.Rescan(search.shard);
-    LogInfo("master.bundles_adopted",
-            {{"shard", search.shard.value()}, {"bundles", search.adopted}});
-  }
-  search_.reset();
-  step_.Soon();
+  if (!IsSearchRunning(search_)) step_.Soon();
 }
 
 void ParityAdoption::AskForTrailers() {
@@ -196,6 +266,7 @@ void ParityAdoption::OnLabel(const v1::CommandResult& result) {
     return;
   if (result.has_bundle()) search_->trailers[handle.sequence()] = result.bundle();
   if (result.code() != 0) RetryLater();
+  if (!IsSearchRunning(search_)) search_->jobs.remove_if(WaitsForSpaceIn(search_->shard));
   search_->heard = leader_.Now();
   step_.Soon();
 }
@@ -210,6 +281,7 @@ void ParityAdoption::Plan() {
   search_->waiting = FindStrayBundles(
       shard, {*leader_.catalog().chunks(shard), strays, search_->trailers, holder, was_deleted});
   search_->trailers.clear();
+  search_->jobs.remove_if(WaitsForSpaceIn(shard));
 }
 
 void ParityAdoption::StartJob(StrayBundle found) {
@@ -233,8 +305,18 @@ void ParityAdoption::Send(Job& job) {
     if (const ServerIndex server(piece.replicas(0).server_index()); CanDerive(server))
       servers.push_back(server);
   }
-  if (servers.empty()) return;
   const v1::Command::Replicate& order = job.orders.back();
+  if (!job.found.adoptable) {
+    std::vector<ServerIndex> with_space;
+    for (const ServerView& server : leader_.fleet.Servers().servers()) {
+      if (!server.accepts || !CanDerive(server.server)) continue;
+      // A full server may still have its reserve.
+      (server.writable_bytes() >= order.length_bytes() ? with_space : servers)
+          .push_back(server.server);
+    }
+    if (!with_space.empty()) servers = std::move(with_space);
+  }
+  if (servers.empty()) return;
   // A check runs under a quarantined handle, for which nothing else expects a result.
   const uint32_t index = job.found.adoptable ? bundle.data_fragments() : order.derivation().index();
   job.command_id = leader_.commands.Replicate(
@@ -244,11 +326,18 @@ void ParityAdoption::Send(Job& job) {
 
 void ParityAdoption::OnDerived(const v1::CommandResult& result) {
   if (!search_.has_value()) return;
-  const auto job = absl::c_find_if(
-      search_->jobs, [&](const Job& one) { return one.command_id == result.command_id(); });
+  const auto job = absl::c_find_if(search_->jobs, [&](const Job& one) {
+    return kIsJobRunning(one) && one.command_id == result.command_id();
+  });
   if (job == search_->jobs.end()) return;
   search_->heard = leader_.Now();
   step_.Soon();
+  if (result.reason() == v1::REASON_NO_SPACE && !job->found.adoptable) {
+    due_ = leader_.Now() + kSpaceRetryIntervals * leader_.fleet.liveness.limits().interval;
+    search_->jobs.remove_if(WaitsForSpaceIn(search_->shard));  // one for a shard is enough
+    job->orders.clear();
+    return;
+  }
   if (result.code() != 0) {
     FallBack(std::move(job->found));
   } else {

@@ -75,6 +75,7 @@ v1::Command::Replicate DeriveStrayPiece(const v1::Bundle& bundle, uint32_t index
   order.set_length_bytes(bundle.pieces(static_cast<int>(index)).length_bytes());
   order.set_crc32c(bundle.pieces(static_cast<int>(index)).crc32c());
   order.set_traffic(v1::TRAFFIC_CLASS_REPAIR);
+  order.set_uses_reserve(!check_only);  // repair may have taken all other space
   v1::Command::Derivation& derivation = *order.mutable_derivation();
   *derivation.mutable_bundle() = bundle;
   derivation.set_index(index);

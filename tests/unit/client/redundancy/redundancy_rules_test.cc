@@ -367,6 +367,17 @@ TEST_F(RedundancyRulesTest, TheAdviceDuringASearchForParityIsToWait) {
   }
 }
 
+TEST_F(RedundancyRulesTest, RecoveryOnFullDisksAsksForSpaceAndNoDeletion) {
+  Standalone({1, 2, 3}, 2);
+  SetObjects({1}, {1}, 1);
+  status_.servers->at(2).set_available_bytes(0);
+  std::vector<MaintenanceClient::OfGroup> groups(1);
+  groups[0].maintenance.mutable_repair()->set_quarantined(std::string(kSearchingForParity));
+  const auto warnings = AssessRedundancy(status_, copies_, groups).warnings;
+  EXPECT_THAT(warnings, ::testing::Contains(HasSubstr("needs free space")));
+  EXPECT_THAT(warnings, ::testing::Each(Not(HasSubstr("delete objects"))));
+}
+
 TEST_F(RedundancyRulesTest, UsableSpaceIsLimitedByTheSmallestDisksThatAChunkNeeds) {
   Standalone({1, 2, 3}, 2);
   status_.servers->at(0).set_available_bytes(330);

@@ -58,6 +58,20 @@ class ParityAdoptionTest : public StripeWorld {
   }
   static uint32_t CrcOf(uint64_t chunk) { return static_cast<uint32_t>(chunk + 7000); }
 
+  bool TakeSpace(const FakeChunkServer& disk, const v1::Command& command) const {
+    const v1::Command::Replicate& order = command.replicate();
+    if (order.has_derivation() && !order.derivation().has_bundle()) return false;  // a conversion
+    if (has_reserve_ && order.uses_reserve() && command.handle() == members_[0]) return true;
+    return disk.available_bytes != uint64_t{0} && !refuses_all_ && command.handle() != refused_;
+  }
+  void SetAvailable(uint64_t bytes) {
+    for (auto& disk : servers_) disk->available_bytes = bytes;
+  }
+  // Only a bundle that cannot be adopted has the data of the first member.
+  void PlaceOverlapping() {
+    Place({members_[0], members_[1], 90, 91}, 100, {1, 2, 3, 4});
+    Place({92, members_[1], members_[2], members_[3]}, 200, all_);
+  }
   // Forms no new bundles.
   bool Serve(FakeChunkServer& disk, const v1::Command& command, v1::CommandResult& result) {
     if (command.has_label()) {
@@ -66,6 +80,12 @@ class ParityAdoptionTest : public StripeWorld {
       return true;
     }
     const v1::Command::Derivation& derivation = command.replicate().derivation();
+    if (command.has_replicate() && !derivation.check_only() && !TakeSpace(disk, command)) {
+      result.set_code(static_cast<uint32_t>(CodeOf(v1::REASON_NO_SPACE)));
+      result.set_reason(v1::REASON_NO_SPACE);
+      result.set_text(absl::StrCat("no space for ", command.handle(), " bytes"));
+      return true;
+    }
     copies_ += command.has_replicate() && !derivation.has_bundle() ? 1 : 0;
     if (!derivation.has_bundle()) return false;
     const auto& pieces = derivation.bundle().pieces();
@@ -126,6 +146,9 @@ class ParityAdoptionTest : public StripeWorld {
   std::vector<uint64_t> members_;
   std::map<uint64_t, v1::Bundle> trailers_;
   int copies_ = 0;
+  uint64_t refused_ = 0;  // a chunk for which no server has space
+  bool refuses_all_ = false;
+  bool has_reserve_ = false;
   bool failing_ = false;
 };
 
@@ -162,11 +185,66 @@ TEST_F(ParityAdoptionTest, ANewerBundleReplacesOneWhoseParityWasDeleted) {
 }
 
 TEST_F(ParityAdoptionTest, ABundleThatOverlapsAnotherStillRestoresItsLostMember) {
-  Place({members_[0], members_[1], 90, 91}, 100, {1, 2, 3, 4});
-  Place({92, members_[1], members_[2], members_[3]}, 200, all_);
+  PlaceOverlapping();
   Restart();
   EXPECT_EQ(ParityOf(100), 0u);
   EXPECT_TRUE(IsStored(members_[0]));
+}
+
+TEST_F(ParityAdoptionTest, RecoveryGetsScarceSpaceBeforeRepair) {
+  const ChunkHandle large = StoreReplicated();
+  server(3).Lose(large);
+  PlaceOverlapping();
+  SetAvailable(100'000'000);
+  refused_ = members_[0];
+  Restart();
+  EXPECT_EQ(Holders(large).size(), 2u);
+  refused_ = 0;
+  sim_.RunFor(absl::Minutes(1));
+  EXPECT_TRUE(IsStored(members_[0]));
+  EXPECT_GE(Holders(large).size(), 3u);
+}
+
+TEST_F(ParityAdoptionTest, RecoveryUsesTheReserveOfFullDisks) {
+  PlaceOverlapping();
+  SetAvailable(0);
+  has_reserve_ = true;
+  Restart();
+  EXPECT_TRUE(IsStored(members_[0]));
+}
+
+TEST_F(ParityAdoptionTest, RecoveryWithoutSpaceIsReportedUntilAnyDiskHasSpace) {
+  PlaceOverlapping();
+  SetAvailable(0);
+  Restart();
+  for (int i = 0; i < 20; ++i) {
+    sim_.RunFor(absl::Seconds(7));
+    ASSERT_TRUE(MentionsParitySearch(leader().report.Repair().quarantined()));
+    ASSERT_TRUE(MentionsParitySearch(
+        leader().fsck.PurgeQuarantined(ChunkHandle(100), server(5).id()).message()));
+  }
+  EXPECT_TRUE(MentionsParitySearch(leader().fsck.Page(ChunkHandle()).SerializeAsString()));
+  server(6).available_bytes = 100'000'000;  // it has no piece of that bundle
+  sim_.RunFor(absl::Minutes(1));
+  EXPECT_TRUE(IsStored(members_[0]));
+  EXPECT_FALSE(MentionsParitySearch(leader().report.Repair().quarantined()));
+}
+
+TEST_F(ParityAdoptionTest, RecoveryStopsWaitingForSpaceWhenAReplicaReturns) {
+  PlaceOverlapping();
+  SetAvailable(0);
+  Restart();
+  server(1).Put(ChunkHandle(members_[0]), {kLength, CrcOf(members_[0]), false});
+  sim_.RunFor(absl::Minutes(1));
+  EXPECT_FALSE(MentionsParitySearch(leader().report.Repair().quarantined()));
+}
+
+TEST_F(ParityAdoptionTest, RepairsWithoutSpaceShareOneLine) {
+  Place(members_, 100, {0, 1, 2, 3});
+  refuses_all_ = true;
+  Restart();
+  EXPECT_THAT(leader().report.Repair().blocked(),
+              ::testing::ElementsAre("4 chunks: no eligible disk has enough space"));
 }
 
 TEST_F(ParityAdoptionTest, TellsClientsOfTheSearchUntilItHasEnded) {
