@@ -202,7 +202,10 @@ class Round:
         for machine in dict.fromkeys([self.spared, *self.store.machines]):
             self.journal.write("stop", machine)
             machine.processes["ballastd"].terminate()
-            if machine.wait_exit() not in (0, 1):
+            status = machine.wait_exit()
+            # The signal ends a process at once if it is already stopping because it lost its metadata.
+            was_stopping = status == -signal.SIGTERM and "ballastd.failed" in machine.log()
+            if status not in (0, 1) and not was_stopping:
                 raise Failure(BROKEN, describe_exit(machine))
             self.start_until_ready(machine)
 
