@@ -9,7 +9,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Any, Callable, Iterable, Iterator
+from typing import Any, Callable, Iterable, Iterator, Mapping
 
 from hosts import enter_namespaces
 from local_cluster import poll_until
@@ -57,7 +57,7 @@ def new_parser(description: str | None, parts: Iterable[str]) -> argparse.Argume
     return parser
 
 
-def run_parts(parts: dict[str, Callable[[argparse.Namespace], Rows]], arguments: argparse.Namespace) -> None:
+def run_parts(parts: Mapping[str, Callable[[argparse.Namespace], Rows]], arguments: argparse.Namespace) -> None:
     """Runs the selected parts in network namespaces, and prints their tables or JSON."""
     arguments.directory = arguments.directory.resolve()
     if reason := enter_namespaces():
