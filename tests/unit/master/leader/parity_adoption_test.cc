@@ -16,7 +16,7 @@ class ParityAdoptionTest : public StripeWorld {
  protected:
   ParityAdoptionTest() : StripeWorld(RepairLimits()) {
     StartServers(6);
-    for (int i = 0; i < 4; ++i) members_.push_back(StoreSmall(KeyIn(0, kShards, 1000 * i)));
+    for (int i = 0; i < 4; ++i) members_.push_back(StoreChunk(KeyIn(0, kShards, 1000 * i)));
     sim_.RunFor(absl::Seconds(6));
     mlog::Command skip;
     skip.mutable_skip_handles()->set_seen_handle(100);
@@ -32,7 +32,7 @@ class ParityAdoptionTest : public StripeWorld {
     }
     Eager();
   }
-  uint64_t StoreSmall(const std::string& key) {
+  uint64_t StoreChunk(const std::string& key, uint32_t length = kLength) {
     mlog::Command command;
     command.mutable_begin_write()->set_key(key);
     command.mutable_begin_write()->set_wanted_replicas(3);
@@ -44,14 +44,14 @@ class ParityAdoptionTest : public StripeWorld {
     const uint64_t chunk = begun.allocated().first_sequence();
     command.mutable_seal_chunks()->set_draft_id(begun.draft_id());
     *command.mutable_seal_chunks()->add_chunks() =
-        TestMachine::ToSealed({chunk, 0, kLength, CrcOf(chunk)});
+        TestMachine::ToSealed({chunk, 0, length, CrcOf(chunk)});
     EXPECT_THAT(Apply(command), Succeeded());
     for (const uint32_t index : {1, 2, 3})
-      server(index).Put(ChunkHandle(chunk), {kLength, CrcOf(chunk), false});
+      server(index).Put(ChunkHandle(chunk), {length, CrcOf(chunk), false});
     command.mutable_commit()->set_key(key);
     command.mutable_commit()->set_draft_id(begun.draft_id());
     command.mutable_commit()->set_chunk_count(1);
-    command.mutable_commit()->set_size_bytes(kLength);
+    command.mutable_commit()->set_size_bytes(length);
     command.mutable_commit()->set_crc32c(CrcOf(chunk));
     EXPECT_THAT(Apply(command), Succeeded());
     return chunk;
@@ -192,7 +192,7 @@ TEST_F(ParityAdoptionTest, ABundleThatOverlapsAnotherStillRestoresItsLostMember)
 }
 
 TEST_F(ParityAdoptionTest, RecoveryGetsScarceSpaceBeforeRepair) {
-  const ChunkHandle large = StoreReplicated();
+  const ChunkHandle large(StoreChunk(KeyIn(0, kShards, 9000), 2 * kBundlePieceBytesMax));
   server(3).Lose(large);
   PlaceOverlapping();
   SetAvailable(100'000'000);
@@ -202,6 +202,16 @@ TEST_F(ParityAdoptionTest, RecoveryGetsScarceSpaceBeforeRepair) {
   refused_ = 0;
   sim_.RunFor(absl::Minutes(1));
   EXPECT_TRUE(IsStored(members_[0]));
+  EXPECT_GE(Holders(large).size(), 3u);
+}
+
+TEST_F(ParityAdoptionTest, RepairDoesNotWaitForRecoveryWhileSpaceIsAmple) {
+  const ChunkHandle large(StoreChunk(KeyIn(0, kShards, 9000), 2 * kBundlePieceBytesMax));
+  server(3).Lose(large);
+  PlaceOverlapping();
+  refused_ = members_[0];
+  Restart();
+  EXPECT_FALSE(IsStored(members_[0]));
   EXPECT_GE(Holders(large).size(), 3u);
 }
 
