@@ -1668,7 +1668,7 @@ export interface KeyRotationWaiting {
   remedy: string;
 }
 
-/** The chunks of at least 1 MiB that are stored in one way. 1+0 stands for replicas. */
+/** The chunks of at least 1 MiB, and those in bundles, that are stored in one way. 1+0 stands for replicas. */
 export interface LayoutUsage {
   data_fragments: number;
   parity_fragments: number;
