@@ -6,7 +6,7 @@ import random
 import time
 import unittest
 
-from cluster_case import full_only, poll_until
+from cluster_case import poll_until
 from history_case import HistoryCase
 
 
@@ -26,7 +26,6 @@ class LinearizableTest(HistoryCase):
                     if member.get("is_leader")}
         poll_until(lambda: served() == wanted, 20, f"the groups do not serve {wanted} shards")
 
-    @full_only
     def test_while_leaders_die_and_stand_still(self):
         rng = random.Random(1)
 
