@@ -7,7 +7,7 @@ ballast_library(space_forecast SOURCES space_forecast.cc DEPS common_types)
 # The reader of MinIO's disks.
 ballast_library(minio_disks
   SOURCES minio/deployment.cc minio/directory.cc minio/identity_files.cc minio/key_removal.cc minio/key_walker.cc
-          minio/packed.cc minio/quorum.cc minio/shards.cc minio/stored_key.cc minio/system_files.cc
+          minio/disk_files.cc minio/packed.cc minio/quorum.cc minio/shards.cc minio/stored_key.cc minio/system_files.cc
           minio/server_config.cc minio/version_headers.cc minio/version_reader.cc minio/xl_meta.cc
   DEPS common_env s3_documents absl::inlined_vector ballast_highwayhash nlohmann_json::nlohmann_json PkgConfig::ISAL PkgConfig::XXHASH)
 target_compile_definitions(minio_disks PUBLIC MSGPACK_NO_BOOST)

@@ -113,7 +113,8 @@ absl::StatusOr<SpaceNeeds> ForecastConversion(client::Client& client, const Mini
 }
 
 absl::StatusOr<StoredRootAccess> ReadRootAccess(const MinioDisks& disks) {
-  ASSIGN_OR_RETURN(const minio::Deployment deployment, minio::OpenDeployment(disks.paths));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment,
+                   minio::OpenDeployment(disks.paths, disks.files));
   const absl::StatusOr<minio::ServerConfig> config = ReadServerConfig(deployment, disks);
   if (config.ok() && config->root_access) return StoredRootAccess{true};
   StoredRootAccess access{false};

@@ -24,6 +24,10 @@ class Router;
 
 namespace ballast::s3::importer {
 
+namespace minio {
+class DiskFiles;
+}  // namespace minio
+
 struct MinioDisks {
   // The directories that contain .minio.sys, of all sets and pools, in any order. One that is missing
   // or has no format.json counts as a lost disk. A directory `.ballast` in them is ignored.
@@ -34,6 +38,7 @@ struct MinioDisks {
   std::string kms_secret_key = {};  // MINIO_KMS_SECRET_KEY, for the stored configuration
   // Whether the root user's service accounts work. Absent: as in the stored configuration.
   std::optional<bool> root_access = std::nullopt;
+  minio::DiskFiles* files = nullptr;  // null: the paths are this machine's
 };
 
 // Sizes are those of the objects, without parity.

@@ -57,7 +57,8 @@ struct DiskOutcome {
 
 absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destination,
                                         const AdminCall& admin, Report& report) {
-  ASSIGN_OR_RETURN(const minio::Deployment deployment, minio::OpenDeployment(import.disks.paths));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment,
+                   minio::OpenDeployment(import.disks.paths, import.disks.files));
   if (import.options.consume) RETURN_IF_ERROR(CheckConsumable(deployment));
   for (const std::string& note : deployment.notes) report.AddNote("", "disks", note);
   DiskStore source(deployment, import.options, report, import.cancel);
@@ -103,7 +104,8 @@ absl::StatusOr<DiskSurvey> DiskImport::Survey(Report& report) const {
 
 absl::StatusOr<SpaceNeeds> DiskImport::Forecast(Store* destination, const AdminCall& admin,
                                                 bool with_reserves, Report& report) const {
-  ASSIGN_OR_RETURN(const minio::Deployment deployment, minio::OpenDeployment(disks.paths));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment,
+                   minio::OpenDeployment(disks.paths, disks.files));
   DiskStore source(deployment, options, report, cancel);
   ASSIGN_OR_RETURN(const Selection buckets, SelectBuckets(selection, deployment, source));
   ASSIGN_OR_RETURN(const DestinationSpace space, MeasureDestination(admin, disks.paths, cancel));

@@ -65,7 +65,8 @@ absl::StatusOr<std::vector<IdentityFile>> ListIdentityFiles(const minio::Deploym
 }
 
 absl::StatusOr<SkippedData> ListSkippedData(const MinioDisks& disks, const Report& report) {
-  ASSIGN_OR_RETURN(const minio::Deployment deployment, minio::OpenDeployment(disks.paths));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment,
+                   minio::OpenDeployment(disks.paths, disks.files));
   const auto failed = report.FailedVersions();
   SkippedData skipped{{}, report.failure_count() - failed.size()};
   bool has_unreadable_identity = false;

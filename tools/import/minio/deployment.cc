@@ -11,6 +11,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/file_system.h"
 #include "tools/import/minio/directory.h"
+#include "tools/import/minio/disk_files.h"
 #include "tools/import/minio/stored_key.h"
 #include "tools/import/minio/system_files.h"
 #include "tools/import/minio/version_reader.h"
@@ -23,13 +24,13 @@ constexpr uint64_t kSystemObjectBytesMax = MiB(32);
 
 using Pool = std::vector<std::vector<std::string>>;  // as DiskFormat::sets
 
-absl::StatusOr<DiskFormat> ReadDiskFormat(const std::string& path) {
-  const absl::StatusOr<std::string> file = ReadFile(
-      PosixFileSystem(), absl::StrCat(path, "/", kSystemBucket, "/format.json"), kFormatBytesMax);
-  if (absl::IsNotFound(file.status()))
-    return absl::NotFoundError("it has no .minio.sys/format.json");
-  RETURN_IF_ERROR(ExplainAccess(file.status()));
-  return ParseDiskFormat(*file);
+absl::StatusOr<DiskFormat> ReadDiskFormat(DiskFiles* files, const std::string& path) {
+  const FileResult file =
+      RunStep(files, {FileStep::kReadAll, absl::StrCat(path, "/", kSystemBucket, "/format.json"),
+                      kFormatBytesMax});
+  if (absl::IsNotFound(file.status)) return absl::NotFoundError("it has no .minio.sys/format.json");
+  RETURN_IF_ERROR(ExplainAccess(file.status));
+  return ParseDiskFormat(file.bytes);
 }
 
 absl::Status AddSets(const Pool& pool, const std::map<std::string, std::string>& paths_by_id,
@@ -76,11 +77,16 @@ absl::Status CheckPools(size_t found, Deployment& deployment) {
 }  // namespace
 
 absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths) {
+  return OpenDeployment(paths, nullptr);
+}
+
+absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths, DiskFiles* files) {
   Deployment deployment;
+  deployment.files = files;
   std::map<std::string, std::string> paths_by_id;
   std::set<Pool> pools;
   for (const std::string& path : paths) {
-    absl::StatusOr<DiskFormat> format = ReadDiskFormat(path);
+    absl::StatusOr<DiskFormat> format = ReadDiskFormat(files, path);
     const absl::Status& status = format.status();
     if (absl::IsUnimplemented(status)) {
       return absl::FailedPreconditionError(absl::StrCat(path, ": ", status.message()));
@@ -116,15 +122,16 @@ absl::StatusOr<std::set<std::string>> ListTopDirectories(const Deployment& deplo
     size_t listed = 0;
     absl::Status fault;
     for (const std::string& disk : set.disks) {
-      absl::StatusOr<Directory> top = ReadDirectory(disk);
-      if (!IsDiskFault(top.status())) RETURN_IF_ERROR(ExplainAccess(top.status()));
-      fault.Update(top.status());
-      if (!top.ok()) continue;
+      FileResult top = RunStep(deployment.files, {FileStep::kList, disk});
+      if (!IsDiskFault(top.status)) RETURN_IF_ERROR(ExplainAccess(top.status));
+      fault.Update(top.status);
+      if (!top.status.ok()) continue;
       ++listed;
-      names.merge(top->subdirectories);
+      names.merge(top.directory.subdirectories);
       // A bucket may be a symbolic link.
-      for (const std::string& name : top->files) {
-        if (ReadDirectory(JoinPath(disk, name)).ok()) names.insert(name);
+      for (const std::string& name : top.directory.files) {
+        if (RunStep(deployment.files, {FileStep::kList, JoinPath(disk, name)}).status.ok())
+          names.insert(name);
       }
     }
     if (2 * listed < set.size) return fault;

@@ -10,6 +10,8 @@
 
 namespace ballast::s3::importer::minio {
 
+class DiskFiles;
+
 inline constexpr char kSystemBucket[] = ".minio.sys";
 
 struct ErasureSet {
@@ -22,6 +24,7 @@ struct Deployment {
   std::string id;
   std::vector<ErasureSet> sets;    // of all pools
   std::vector<std::string> notes;  // about disks that are missing or not used
+  DiskFiles* files = nullptr;
 };
 
 // `paths` may be in any order.
@@ -29,6 +32,8 @@ struct Deployment {
 //                         missing pool
 //   PERMISSION_DENIED, UNAVAILABLE
 absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths);
+// The same through `files`, which outlives the result and all that is loaded from it.
+absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths, DiskFiles* files);
 
 // The directories that may be buckets.
 absl::StatusOr<std::set<std::string>> ListTopDirectories(const Deployment& deployment);

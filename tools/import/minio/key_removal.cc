@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/import/minio/key_removal.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "absl/strings/match.h"
 #include "common/base/status_macros.h"
@@ -28,41 +30,91 @@ absl::Status RemoveDataDirectory(const std::string& path) {
   return absl::OkStatus();
 }
 
+absl::Status SyncWholeDisk(const std::string& disk) {
+  const int descriptor = ::open(disk.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (descriptor < 0) return absl::UnavailableError("cannot open " + disk);
+  const bool synced = ::syncfs(descriptor) == 0;
+  ::close(descriptor);
+  return synced ? absl::OkStatus() : absl::InternalError("cannot sync " + disk);
+}
+
 }  // namespace
 
-absl::Status RemoveKey(const StoredKey& stored) {
+absl::Status RunRemovalStep(const FileStep& step) {
   FileSystem& fs = PosixFileSystem();
-  std::set<std::string> data_directories;
-  for (const StoredKey::MetaFile& file : stored.files) {
-    if (!file.is_consumed) {
-      ASSIGN_OR_RETURN(const std::string bytes,
-                       ReadFile(fs, JoinPath(file.copy.directory, kMetaFile), kMetaFileBytesMax));
-      if (bytes != file.bytes) return absl::AbortedError("it has changed; is MinIO still running?");
+  const std::string mark = JoinPath(step.path, kConsumedMetaFile);
+  switch (step.kind) {
+    case FileStep::kMayRemove:
+      if (::access(step.path.c_str(), W_OK) == 0) return absl::OkStatus();
+      return absl::PermissionDeniedError(
+          "cannot delete MinIO's files: this user may not write to " + step.path);
+    case FileStep::kSync:
+      return SyncWholeDisk(step.path);
+    case FileStep::kMark: {
+      const absl::Status status = fs.Rename(JoinPath(step.path, kMetaFile), mark);
+      return absl::IsNotFound(status) && fs.Exists(mark).value_or(false) ? absl::OkStatus()
+                                                                         : status;
     }
+    case FileStep::kRemoveParts:
+      return RemoveDataDirectory(step.path);
+    case FileStep::kRemoveMark: {
+      const absl::Status status = fs.Remove(mark);
+      return absl::IsNotFound(status) ? absl::OkStatus() : status;
+    }
+    case FileStep::kRemoveIfEmpty:
+      ::rmdir(step.path.c_str());
+      return absl::OkStatus();
+    default:
+      return absl::InvalidArgumentError("the step is not part of a removal");
+  }
+}
+
+absl::Status MarkKey(const StoredKey& stored) {
+  std::vector<FileStep> reads;
+  std::vector<FileStep> marks;
+  std::vector<absl::string_view> expected;
+  for (const StoredKey::MetaFile& file : stored.files) {
+    if (file.is_consumed) continue;
+    reads.push_back(
+        {FileStep::kReadAll, JoinPath(file.copy.directory, kMetaFile), kMetaFileBytesMax});
+    marks.push_back({FileStep::kMark, file.copy.directory});
+    expected.emplace_back(file.bytes);
+  }
+  const std::vector<FileResult> found = RunSteps(stored.disks, reads);
+  for (size_t i = 0; i < found.size(); ++i) {
+    RETURN_IF_ERROR(found[i].status);
+    if (found[i].bytes != expected[i])
+      return absl::AbortedError("it has changed; is MinIO still running?");
+  }
+  // The key stays readable until the last of these.
+  return RunAll(stored.disks, marks);
+}
+
+absl::Status RemoveMarkedKey(const StoredKey& stored) {
+  std::set<std::string> data_directories;
+  std::vector<FileStep> parts;
+  std::vector<FileStep> rest;
+  for (const StoredKey::MetaFile& file : stored.files) {
+    rest.push_back({FileStep::kRemoveMark, file.copy.directory});
     if (!file.copy.records.ok()) continue;
     for (const Record& record : *file.copy.records) {
       if (record.has_bytes()) data_directories.insert(record.coding.data_directory);
     }
   }
-  // The key stays readable until the last of these.
-  for (const StoredKey::MetaFile& file : stored.files) {
-    if (file.is_consumed) continue;
-    RETURN_IF_ERROR(fs.Rename(JoinPath(file.copy.directory, kMetaFile),
-                              JoinPath(file.copy.directory, kConsumedMetaFile)));
-  }
-  for (const std::string& directory : stored.directories) {
-    for (const std::string& name : data_directories) {
-      RETURN_IF_ERROR(RemoveDataDirectory(JoinPath(directory, name)));
-    }
-  }
-  for (const StoredKey::MetaFile& file : stored.files) {
-    RETURN_IF_ERROR(fs.Remove(JoinPath(file.copy.directory, kConsumedMetaFile)));
-  }
   for (std::string directory : stored.directories) {
+    for (const std::string& name : data_directories)
+      parts.push_back({FileStep::kRemoveParts, JoinPath(directory, name)});
     auto depth = std::count(stored.path.begin(), stored.path.end(), '/') + 1;
-    while (depth-- > 0 && ::rmdir(directory.c_str()) == 0) directory = ParentPath(directory);
+    for (; depth-- > 0; directory = ParentPath(directory))
+      rest.push_back({FileStep::kRemoveIfEmpty, directory});
   }
-  return absl::OkStatus();
+  RETURN_IF_ERROR(RunAll(stored.disks, parts));
+  return RunAll(stored.disks, rest);
+}
+
+absl::Status RemoveKey(const StoredKey& stored) {
+  RETURN_IF_ERROR(MarkKey(stored));
+  return RemoveMarkedKey(stored);
 }
 
 }  // namespace ballast::s3::importer::minio

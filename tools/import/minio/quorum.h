@@ -16,6 +16,8 @@
 
 namespace ballast::s3::importer::minio {
 
+class DiskFiles;
+
 // What one disk has of a key.
 struct DiskCopy {
   std::string directory;
@@ -37,6 +39,7 @@ struct Version {
   absl::Status problem;
   // So many disks that work do not have it that it may be the remains of a deletion.
   bool is_dangling = false;
+  DiskFiles* files = nullptr;  // through which its shards are read
 };
 
 struct Versions {

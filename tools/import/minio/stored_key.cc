@@ -13,6 +13,7 @@
 #include "common/base/uuid.h"
 #include "common/env/file_system.h"
 #include "tools/import/minio/directory.h"
+#include "tools/import/minio/disk_files.h"
 
 namespace ballast::s3::importer::minio {
 namespace {
@@ -21,8 +22,9 @@ constexpr char kFinalSlash[] = "__XLDIR__";
 
 class DirectoryLoader {
  public:
-  DirectoryLoader(const std::string& bucket, const std::string& path)
+  DirectoryLoader(DiskFiles* files, const std::string& bucket, const std::string& path)
       : relative_(absl::StrCat(bucket, "/", path)) {
+    stored_->disks = files;
     stored_->path = path;
     stored_->key = KeyOfPath(path);
   }
@@ -32,20 +34,29 @@ class DirectoryLoader {
     std::set<std::string> children;
     absl::Status fault;
     size_t listed = 0;
+    std::vector<FileStep> steps;
     for (const std::string& disk : set.disks) {
       const std::string directory = JoinPath(disk, relative_);
-      absl::StatusOr<Directory> listing = ReadDirectory(directory);
-      if (listing.ok() || absl::IsNotFound(listing.status())) {
+      steps.push_back({FileStep::kList, directory});
+      steps.push_back({FileStep::kReadAll, JoinPath(directory, kMetaFile), kMetaFileBytesMax});
+    }
+    std::vector<FileResult> results = RunSteps(stored_->disks, steps);
+    for (size_t i = 0; i < steps.size(); i += 2) {
+      const std::string& directory = steps[i].path;
+      FileResult& listing = results[i];
+      if (listing.status.ok() || absl::IsNotFound(listing.status)) {
         ++listed;
-      } else if (IsDiskFault(listing.status())) {
-        fault = listing.status();
+      } else if (IsDiskFault(listing.status)) {
+        fault = listing.status;
       } else {
-        return listing.status();
+        return listing.status;
       }
-      if (!listing.ok()) continue;
+      if (!listing.status.ok()) continue;
       stored_->directories.push_back(directory);
-      children.insert(listing->subdirectories.begin(), listing->subdirectories.end());
-      ASSIGN_OR_RETURN(const DiskCopy* copy, LoadCopy(directory, *std::move(listing)));
+      children.insert(listing.directory.subdirectories.begin(),
+                      listing.directory.subdirectories.end());
+      ASSIGN_OR_RETURN(const DiskCopy* copy, LoadCopy(directory, std::move(listing.directory),
+                                                      std::move(results[i + 1])));
       if (copy != nullptr) copies.push_back(copy);
     }
     for (const DiskCopy* copy : copies) {
@@ -66,6 +77,7 @@ class DirectoryLoader {
                                              [](const auto& file) { return file.is_consumed; });
     if (!stored.is_consumed) {
       stored.versions = std::move(versions_.versions);
+      for (Version& version : stored.versions) version.files = stored.disks;
       stored.has_stale_versions = !versions_.stale_ids.empty();
       for (const std::string& id : versions_.stale_ids) {
         stored.notes.push_back(
@@ -79,7 +91,8 @@ class DirectoryLoader {
 
  private:
   // Null if the directory has no record of a key.
-  absl::StatusOr<const DiskCopy*> LoadCopy(const std::string& directory, Directory listing) {
+  absl::StatusOr<const DiskCopy*> LoadCopy(const std::string& directory, Directory listing,
+                                           FileResult meta) {
     const bool is_current = listing.files.erase(kMetaFile) != 0;
     const bool is_consumed = listing.files.erase(kConsumedMetaFile) != 0 && !is_current;
     const bool is_legacy = listing.files.erase("xl.json") != 0 && !is_current;
@@ -95,14 +108,16 @@ class DirectoryLoader {
       file.copy.records = absl::UnimplementedError("it has the format of MinIO before July 2020");
       return &file.copy;
     }
-    absl::StatusOr<std::string> bytes =
-        ReadFile(PosixFileSystem(), JoinPath(directory, is_current ? kMetaFile : kConsumedMetaFile),
-                 kMetaFileBytesMax);
-    if (IsDiskFault(bytes.status())) {
-      file.copy.records = absl::DataLossError(bytes.status().message());
+    if (is_consumed) {
+      meta = RunStep(stored_->disks, {FileStep::kReadAll, JoinPath(directory, kConsumedMetaFile),
+                                      kMetaFileBytesMax});
+    }
+    if (IsDiskFault(meta.status)) {
+      file.copy.records = absl::DataLossError(meta.status.message());
       return &file.copy;
     }
-    ASSIGN_OR_RETURN(file.bytes, std::move(bytes));
+    RETURN_IF_ERROR(meta.status);
+    file.bytes = std::move(meta.bytes);
     file.copy.records = ParseXlMeta(file.bytes);
     return &file.copy;
   }
@@ -139,7 +154,7 @@ SetIndexes AllSets(const Deployment& deployment) {
 
 absl::StatusOr<KeyDirectory> LoadDirectory(const Deployment& deployment, const SetIndexes& sets,
                                            const std::string& bucket, const std::string& path) {
-  DirectoryLoader loader(bucket, path);
+  DirectoryLoader loader(deployment.files, bucket, path);
   for (const uint32_t set : sets) {
     RETURN_IF_ERROR(ExplainAccess(loader.LoadSet(deployment.sets[set], set)));
   }

@@ -38,6 +38,7 @@ struct StoredKey {
   std::vector<std::string> notes;  // about files that are not part of a version
   std::list<MetaFile> files;
   std::vector<std::string> directories;  // on each disk that has it
+  DiskFiles* disks = nullptr;
 };
 
 using SetIndexes = absl::InlinedVector<uint32_t, 4>;  // into Deployment::sets

@@ -42,7 +42,7 @@ absl::StatusOr<absl::string_view> VersionReader::ReadShard(size_t source, uint64
       if (file == nullptr) {
         const std::string path =
             absl::StrCat(place.directory, "/part.", coding_.parts[part_].number);
-        ASSIGN_OR_RETURN(file, PosixFileSystem().Open(path, OpenMode::kRead));
+        file = std::make_unique<PartFile>(version_.files, path);
       }
       if (buffer.size() < frame_bytes) buffer.resize(frame_bytes);
       ASSIGN_OR_RETURN(const size_t read, file->ReadAt(offset, frame_bytes, buffer.data()));

@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "common/env/file_system.h"
+#include "tools/import/minio/disk_files.h"
 #include "tools/import/minio/quorum.h"
 
 namespace ballast::s3::importer::minio {
@@ -27,7 +27,7 @@ class VersionReader {
 
  private:
   struct Source {
-    std::unique_ptr<File> file;  // of the current part
+    std::unique_ptr<PartFile> file;  // of the current part
     std::string buffer;
   };
 
