@@ -22,7 +22,7 @@ if(BALLAST_GRPC)
     disk_keeper_metadata.cc former_member.cc master_host.cc metadata_directories.cc metadata_repair.cc peer_monitor.cc
     blocked_calls.cc degraded_start.cc disk_probe.cc forced_restart.cc host_memory.cc start_watchdog.cc stop_watchdog.cc
     drain_service.cc store_stopping.cc
-    health_metrics.cc node_metrics.cc return_watch.cc survivor_state.cc
+    health_metrics.cc minio/defaults.cc node_metrics.cc return_watch.cc survivor_state.cc
     minio_activity.cc minio_conversion.cc minio_settings.cc minio_skipped.cc root_access.cc root_key.cc start_record.cc
     DEPS apply_provision disk_conversion node_minio_variables node_port_rotation s3_openid_settings
          backup_core chunkserver_server client common_disk_arguments common_mirror gateway_rpc master_server node_cluster node_restart s3_console s3_endpoint_flags shardctl_server

@@ -78,6 +78,15 @@ absl::StatusOr<std::vector<std::string>> DiscardMembership(FileSystem& fs,
   return kept;
 }
 
+bool IsStoreEntry(const std::string& name) {
+  return name == "chunkserver" || name == "shardctl" || name == "master" || name == "mirror" ||
+         name == backup::kAddedDisksName || name == kBackupDirectoryName ||
+         name == hold::kHoldsName || name == hold::kAfterHoldName ||
+         name == security::kSecurityDirectoryName || name == mirror::kNextMasterName ||
+         name == mirror::kFormerMasterName || name == kDamagedMetadataName ||
+         name.starts_with("metadata.before-");
+}
+
 void MakeDiskPrivate(const std::string& directory) {
   const auto names = PosixFileSystem().List(directory);
   if (!names.ok() || !IsExistingDisk(directory)) {
@@ -85,10 +94,7 @@ void MakeDiskPrivate(const std::string& directory) {
   }
   bool dedicated = true;
   for (const std::string& name : *names) {
-    if (name == "chunkserver" || name == "shardctl" || name == "master" || name == "mirror" ||
-        name == backup::kAddedDisksName || name == kBackupDirectoryName ||
-        name == hold::kHoldsName || name == hold::kAfterHoldName ||
-        name == security::kSecurityDirectoryName) {
+    if (IsStoreEntry(name)) {
       MakeTreePrivate(JoinPath(directory, name));
     } else if (name != "lost+found") {
       dedicated = false;

@@ -32,6 +32,9 @@ absl::StatusOr<std::vector<std::string>> DiscardMembership(FileSystem& fs,
 // True if MinIO has used the directory.
 using backup::HasMinioData;
 
+// True if a store may create an entry of this name in its directory.
+bool IsStoreEntry(const std::string& name);
+
 // Makes the store's entries private, and the directory itself unless something else uses it too.
 void MakeDiskPrivate(const std::string& directory);
 

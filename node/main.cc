@@ -37,6 +37,7 @@
 #include "node/hold/hold_keeper.h"
 #include "node/masked_file_system.h"
 #include "node/metadata_directories.h"
+#include "node/minio/defaults.h"
 #include "node/minio_conversion.h"
 #include "node/options.h"
 #include "node/provisioning.h"
@@ -267,6 +268,7 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   // only when nothing can fail before it is printed.
   CrashIfTested("provisioning");
   RETURN_IF_ERROR(run([&] { return ProvisionBuckets(store.client(), options.buckets); }));
+  RETURN_IF_ERROR(run([&] { return CreateDirectoryBuckets(store.client(), options); }));
   const bool secret_supplied = !options.first_key.secret.empty();
   bool first = conversion.awaits_first_key();
   ProvisionedKey key;

@@ -25,6 +25,7 @@
 #include "common/types/node_names.h"
 #include "common/types/shard_config.h"
 #include "node/disk_entries.h"
+#include "node/minio/defaults.h"
 #include "node/minio_settings.h"
 #include "node/provisioning.h"
 #include "node/systemd/journal.h"
@@ -133,6 +134,7 @@ absl::Status Resolve(const CommandLine::Outcome& parsed, const MinioFlags& minio
   options.conversion.random_etags = parsed.given.contains("--no-compat");
   RETURN_IF_ERROR(options.console.Validate());
   if (minio_form) RETURN_IF_ERROR(ResolveMinioServer(parsed, variables, options));
+  if (minio_form) ResolveMinioDefaults(parsed, variables, options);
   RETURN_IF_ERROR(ResolveOpenId(variables, options));
   RETURN_IF_ERROR(ResolveMinioCertificates(minio_form, minio, options));
   RETURN_IF_ERROR(options.service_accounts.AddProvider(

@@ -4,6 +4,7 @@
 #include <prometheus/collectable.h>
 #include <prometheus/exposer.h>
 
+#include <atomic>
 #include <cstdint>
 #include <exception>
 #include <memory>
@@ -28,9 +29,17 @@
 namespace ballast::metrics {
 namespace {
 
+std::atomic<bool> exports_buckets = false;
+
 class AllSourcesCollectable final : public prometheus::Collectable {
  public:
-  std::vector<prometheus::MetricFamily> Collect() const override { return CollectAll(); }
+  std::vector<prometheus::MetricFamily> Collect() const override {
+    std::vector<prometheus::MetricFamily> families = CollectAll();
+    std::erase_if(families, [](const prometheus::MetricFamily& family) {
+      return !exports_buckets && absl::StartsWith(family.name, "ballast_bucket");
+    });
+    return families;
+  }
 };
 
 void CollectProgram(const std::string& program, absl::Time started, Samples& samples) {
@@ -97,5 +106,7 @@ absl::Status StartExporter(const std::string& program, const std::string& addres
   static auto* const exporter = new Exporter(program);
   return address.empty() ? absl::OkStatus() : exporter->Listen(address);
 }
+
+void ExportBucketMetrics() { exports_buckets = true; }
 
 }  // namespace ballast::metrics

@@ -16,4 +16,7 @@ namespace ballast::metrics {
 //   UNAVAILABLE        the port is taken, or the host is not this machine
 absl::Status StartExporter(const std::string& program, const std::string& address);
 
+// Makes that address serve the metrics named ballast_bucket*, which it otherwise leaves out.
+void ExportBucketMetrics();
+
 }  // namespace ballast::metrics

@@ -177,6 +177,11 @@ void Services::Start(client::Client& client, const std::vector<std::string>& con
     }
   };
   endpoint.router().ServeAdmin(http_handler_);
+  minio_metrics_.emplace(service, client, endpoint.port(), http);
+  metrics_handler_ = [this](const s3::Request& request, s3::Response& response) {
+    minio_metrics_->Handle(request, response);
+  };
+  endpoint.router().ServeMetrics(metrics_handler_);
   settings_sender_.emplace(client);
   replicator_.emplace(client, endpoint.router().encryption().ring());
   replication_metrics_.emplace(client);
@@ -205,6 +210,7 @@ void Services::Stop(absl::Duration grace) {
   admin_rpcs_.Stop(absl::ZeroDuration());
   if (admin_.has_value()) admin_->Stop();
   object_rpcs_.Stop(grace);
+  if (minio_metrics_.has_value()) minio_metrics_->Stop();
   stop_scan_.Cancel();
   plaintext_scan_.Stop();
   replicator_.reset();

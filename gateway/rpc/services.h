@@ -7,6 +7,7 @@
 #include "absl/time/time.h"
 #include "common/env/periodic_job.h"
 #include "gateway/admin/minio/admin_api.h"
+#include "gateway/admin/minio/metrics_api.h"
 #include "gateway/admin/service.h"
 #include "gateway/admin/standby/sender.h"
 #include "gateway/replication/progress_metrics.h"
@@ -41,6 +42,8 @@ class Services {
   std::optional<admin::Service> admin_;
   std::optional<admin::minio::AdminApi> minio_api_;
   s3::Router::Handler http_handler_;
+  std::optional<admin::minio::MetricsApi> minio_metrics_;
+  s3::Router::Handler metrics_handler_;
   std::optional<admin::standby::Sender> settings_sender_;
   std::optional<replication::Replicator> replicator_;
   std::optional<s3::ProgressMetrics> replication_metrics_;

@@ -1,5 +1,7 @@
 # The S3 endpoint.
 
+ballast_library(s3_version_ids SOURCES model/version_ids.cc DEPS common_security common_types)
+
 # From a socket to an authenticated request with a verified body. No cluster and no gRPC.
 ballast_library(s3_http
   SOURCES auth/authenticator.cc auth/digest.cc auth/post_policy.cc auth/signature_v2.cc auth/signature_v4.cc
@@ -10,7 +12,7 @@ ballast_library(s3_http
           http/connection_table.cc http/forwarded.cc http/message_body.cc http/request_head.cc http/response.cc
           http/s3_error.cc http/server.cc http/tls_context.cc http/transport.cc http/uri_coding.cc
           http/drain.cc http/socket_budget.cc model/target.cc
-  DEPS common_base common_env common_types Boost::headers OpenSSL::SSL PkgConfig::XXHASH)
+  DEPS common_base common_env common_types s3_version_ids Boost::headers OpenSSL::SSL PkgConfig::XXHASH)
 
 # Keys and the stored form of encrypted objects. No cluster and no gRPC.
 ballast_library(s3_crypto
@@ -54,10 +56,10 @@ if(BALLAST_GRPC)
             api/multipart.cc api/multipart_complete.cc api/object_writes.cc api/put.cc api/rights.cc api/streams.cc
             api/tagging.cc api/uploads.cc model/buckets.cc model/errors.cc model/object_facts.cc
             api/versioning.cc api/versions.cc model/expiry_planner.cc model/quotas.cc model/rewind_planner.cc
-            endpoint.cc health.cc lifecycle.cc operations.cc router.cc router_admission.cc router_delegation.cc
+            endpoint.cc health.cc lifecycle.cc operations.cc router.cc router_admission.cc router_cors.cc router_delegation.cc
             model/replica_entries.cc model/unbucketed_objects.cc
             api/purge.cc api/replicas.cc error_response.cc model/expiry_clock.cc model/job_reports.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
-            stop_checks.cc
+            stop_checks.cc api/kept_ids.cc
     ALONE
             api/notifications.cc model/notification_rules.cc model/webhooks.cc
             api/replication.cc model/destinations.cc model/replication_store.cc model/sealed_records.cc

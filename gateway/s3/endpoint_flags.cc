@@ -102,6 +102,13 @@ void EndpointFlags::AddTo(FlagSet& flags) {
             "if MINIO_ROOT_USER is set")
       .Bool("--no-request-metrics", &no_request_metrics,
             "Leave S3 requests out of the Prometheus metrics")
+      .Bool("--bucket-metrics", &bucket_metrics,
+            "Also export the names, sizes and quotas of buckets at --metrics-address")
+      .Bool("--public-metrics", &public_metrics,
+            "Serve MinIO's metrics paths on the S3 port without a token; they name the buckets")
+      .Texts("--cors-origin", &cors_origins,
+             "Origins, separated by commas, whose pages may use buckets without CORS rules; * is a "
+             "wildcard (default: none; after 'ballastd server', all)")
       .Duration("--send-timeout", &send_timeout,
                 "Close a download if the client reads nothing for this long")
       .Duration("--receive-timeout", &receive_timeout,
@@ -158,6 +165,14 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
   options.admission = admission;
   options.allow_v2 = allow_v2;
   options.request_metrics = !no_request_metrics;
+  options.public_metrics = public_metrics;
+  options.bucket_metrics = bucket_metrics;
+  for (const std::string& list : cors_origins) {
+    for (const absl::string_view origin :
+         absl::StrSplit(list, absl::ByAnyChar(", "), absl::SkipEmpty())) {
+      if (origin != "none") options.cors_origins.emplace_back(origin);
+    }
+  }
   for (const std::string& domain : website_domains) {
     options.website_domains.push_back(absl::AsciiStrToLower(domain));
     if (absl::c_linear_search(options.domains, options.website_domains.back())) {

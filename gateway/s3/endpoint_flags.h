@@ -32,6 +32,9 @@ struct EndpointFlags {
   AdmissionOptions admission = {};
   absl::Duration shutdown_delay = DrainTimes().delay;
   absl::Duration shutdown_timeout = DrainTimes().timeout;
+  std::vector<std::string> cors_origins = {};  // lists with commas, or "none"
+  bool public_metrics = false;
+  bool bucket_metrics = false;
 
   void AddTo(FlagSet& flags);
   // INVALID_ARGUMENT with one line that names the flag.

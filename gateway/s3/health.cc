@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/disk_states.h"
 #include "client/admin/health_check.h"
@@ -45,6 +46,13 @@ std::optional<HealthRoute> FindHealthRoute(const Request& request, const ObjectN
   if (name.key == "health/cluster") return HealthRoute::kWrite;
   if (name.key == "health/cluster/read") return HealthRoute::kRead;
   return std::nullopt;
+}
+
+bool IsMetricsRequest(const Request& request) {
+  return (absl::StartsWith(request.target, "/minio/v2/metrics/") ||
+          absl::StartsWith(request.target, "/minio/metrics/v3")) &&
+         request.method == "GET" && !absl::StartsWith(request.Get("authorization"), "AWS") &&
+         !absl::StrContains(request.target, "Signature=");
 }
 
 HealthChecks::HealthChecks(client::Client& client) : client_(client) {

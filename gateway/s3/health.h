@@ -27,6 +27,9 @@ enum class HealthRoute { kLive, kReady, kWrite, kRead };
 std::optional<HealthRoute> FindHealthRoute(const Request& request, const ObjectName& name,
                                            const Query& query);
 
+// Whether a path-style request is for MinIO's metrics. A signed request is not, for the same reason.
+bool IsMetricsRequest(const Request& request);
+
 // Responds to health checks. They need no key, so responses name no server, and all callers share
 // one probe of the cluster per second. Thread-safe. `client` outlives it.
 class HealthChecks {
@@ -37,6 +40,8 @@ class HealthChecks {
   ~HealthChecks();
 
   absl::Status Respond(HealthRoute route, const Query& query, Response& response);
+  // Of any route but kLive.
+  bool Passes(HealthRoute route) { return Problem(route, Recent()).empty(); }
 
  private:
   struct Observation {

@@ -25,7 +25,6 @@
 #include "gateway/s3/error_response.h"
 #include "gateway/s3/http/counting_reader.h"
 #include "gateway/s3/http/socket_budget.h"
-#include "gateway/s3/model/cors.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/views.h"
@@ -109,8 +108,10 @@ Router::Router(const EndpointOptions& options, client::Client& client, Buckets& 
 void Router::Handle(const Request& request, Response& response) {
   const absl::string_view host = request.Get("host");
   const bool of_website = !BucketOfHost(host, options_.website_domains).empty();
-  if (IsAdminRequest(request) && !of_website && BucketOfHost(host, options_.domains).empty()) {
-    const Handler* const admin = admin_;
+  const bool of_metrics = IsMetricsRequest(request);
+  if ((of_metrics || IsAdminRequest(request)) && !of_website &&
+      BucketOfHost(host, options_.domains).empty()) {
+    const Handler* const admin = of_metrics ? metrics_ : admin_;
     return admin != nullptr ? (*admin)(request, response)
                             : response.Send(kServiceUnavailable.http_status).IgnoreError();
   }
@@ -209,8 +210,8 @@ absl::Status Router::DispatchWebsite(Exchange& exchange) {
   exchange.format = ErrorFormat::kWebsite;
   const Request& request = exchange.request;
   ASSIGN_OR_RETURN(exchange.name, ParseWebsiteName(request, options_));
-  const absl::Status cors = AddCorsHeaders(exchange);
-  if (request.method == "OPTIONS") return cors.ok() ? exchange.response.Send(200) : cors;
+  const auto cors = AddCorsHeaders(exchange);
+  if (request.method == "OPTIONS") return cors.ok() ? exchange.response.Send(*cors) : cors.status();
   ASSIGN_OR_RETURN(const Bucket bucket, buckets_.Find(exchange.name.bucket));
   const auto read = [&](const Request& inner, const std::string& key,
                         Response& response) -> absl::Status {
@@ -249,10 +250,10 @@ absl::Status Router::Dispatch(Exchange& exchange) {
     return absl::OkStatus();
   }
   if (!of_console) {
-    const absl::Status cors = AddCorsHeaders(exchange);
+    const auto cors = AddCorsHeaders(exchange);
     if (request.method == "OPTIONS") {
       exchange.operation = "Preflight";
-      return cors.ok() ? exchange.response.Send(200) : cors;
+      return cors.ok() ? exchange.response.Send(*cors) : cors.status();
     }
   }
   const absl::StatusOr<const Operation*> operation = Route(request, exchange.name, exchange.query);
@@ -274,28 +275,6 @@ absl::Status Router::Dispatch(Exchange& exchange) {
     RETURN_IF_ERROR(CheckObjectName(exchange.name));
     return Serve(exchange, **operation, caller);
   });
-}
-
-// The status matters only to a preflight request: browsers enforce CORS on all others.
-absl::Status Router::AddCorsHeaders(Exchange& exchange) {
-  const Request& request = exchange.request;
-  const bool preflight = request.method == "OPTIONS";
-  const absl::string_view origin = request.Get("origin");
-  const absl::string_view method =
-      request.Find("access-control-request-method").value_or(preflight ? "" : request.method);
-  if (origin.empty() || method.empty() || exchange.name.bucket.empty()) {
-    return preflight
-               ? MakeError({"BadRequest", 400},
-                           "OPTIONS requires a bucket, Origin and Access-Control-Request-Method")
-               : absl::OkStatus();
-  }
-  ASSIGN_OR_RETURN(const Bucket bucket,
-                   FindReadable(buckets_, exchange.name.bucket, Freshness::kRecent));
-  const auto headers =
-      CorsHeaders(bucket.cors, origin, method, request.Get("access-control-request-headers"));
-  for (const auto& [name, value] : headers) exchange.response.AddHeader(name, value);
-  return headers.empty() ? MakeError(kAccessDenied, "no CORS rule allows this request")
-                         : absl::OkStatus();
 }
 
 // Finds the principal and the bucket. A key that is restricted to other buckets does not learn whether

@@ -55,6 +55,8 @@ class Router {
   // `handler` gets the requests below /.ballast/admin/ from now on. It outlives the last request.
   using Handler = std::function<void(const Request&, Response&)>;
   void ServeAdmin(const Handler& handler) { admin_ = &handler; }
+  // The same for MinIO's metrics paths.
+  void ServeMetrics(const Handler& handler) { metrics_ = &handler; }
 
   // `observer` sees every finished request. Call it before the first request.
   void AddObserver(RequestObserver& observer) { observers_.push_back(&observer); }
@@ -66,6 +68,8 @@ class Router {
   Buckets& buckets() { return buckets_; }
   Rights& rights() { return rights_; }
   Encryption& encryption() { return encryption_; }
+  HealthChecks& health() { return health_; }
+  const EndpointOptions& options() const { return options_; }
   Tracer& tracer() { return tracer_; }
   Authenticator& authenticator() { return authenticator_; }
 
@@ -78,7 +82,8 @@ class Router {
   absl::Status Dispatch(Exchange& exchange);
   absl::Status AdmitTrace(Exchange& exchange);
   void StreamTrace(Exchange& exchange);
-  absl::Status AddCorsHeaders(Exchange& exchange);
+  // Returns the HTTP status for a preflight request; browsers enforce CORS on all others.
+  absl::StatusOr<int> AddCorsHeaders(Exchange& exchange);
   absl::Status Admit(Exchange& exchange, const Operation& operation, const Caller& caller);
   absl::Status Serve(Exchange& exchange, const Operation& operation, const Caller& caller);
   absl::Status ServeForm(Exchange& exchange, const Operation& operation);
@@ -102,6 +107,7 @@ class Router {
   Tracer tracer_;
   std::vector<RequestObserver*> observers_ = {&tracer_};
   std::atomic<const Handler*> admin_ = nullptr;
+  std::atomic<const Handler*> metrics_ = nullptr;
   std::atomic<uint64_t> next_request_id_;
   Admission admission_{options_.admission, static_cast<size_t>(options_.http.threads_max)};
   RateLimiter rate_limiter_{RateLimiterOptions(), *options_.rate_limit_clock};

@@ -52,6 +52,9 @@ Body SetRemoteTarget(Exchange& exchange);
 Body ListRemoteTargets(Exchange& exchange);
 Body RemoveRemoteTarget(Exchange& exchange);
 
+// usage.cc
+Body DescribeUsage(Exchange& exchange);
+
 // store.cc
 Body SetBucketQuota(Exchange& exchange);
 Body GetBucketQuota(Exchange& exchange);

@@ -53,6 +53,7 @@ constexpr Route kRoutes[] = {
     {"PUT", "set-bucket-quota", "admin:SetBucketQuota", "SetQuota", SetBucketQuota},
     {"GET", "get-bucket-quota", "admin:GetBucketQuota", "GetBucket", GetBucketQuota},
     {"GET", "info", "admin:ServerInfo", "GetStatus", DescribeStore},
+    {"GET", "datausageinfo", "admin:DataUsageInfo", "ListBuckets", DescribeUsage},
     {"GET", "export-iam", "admin:ExportIAM", "ExportIdentities", ExportArchive, kArchiveResponse},
     {"PUT", "import-iam", "admin:ImportIAM", "ImportIdentities", ImportArchive, kArchiveRequest},
     {"PUT", "import-iam-v2", "admin:ImportIAM", "ImportIdentities", ImportArchive, kArchiveRequest},

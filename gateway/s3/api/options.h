@@ -29,6 +29,9 @@ struct EndpointOptions {
   AdmissionOptions admission = {};
   Clock* rate_limit_clock = &RealClock();
   uint32_t node_id = 0;  // of the ballastd that runs it; 0: none does
+  std::vector<std::string> cors_origins = {};  // allowed where a bucket has no CORS rules
+  bool public_metrics = false;                 // MinIO's metrics paths need no token
+  bool bucket_metrics = false;                 // --metrics-address names buckets
 };
 
 }  // namespace ballast::s3

@@ -38,11 +38,11 @@ const EVP_MD* Sha1Kind() {
 
 // RFC 2104, for the same reason.
 std::string Hmac(const EVP_MD* kind, absl::string_view key, absl::string_view text) {
-  constexpr size_t kBlockBytes = 64;  // of both
-  std::string inner = key.size() > kBlockBytes ? Digest(kind, key, "") : std::string(key);
-  inner.resize(kBlockBytes, '\0');
+  const auto block_bytes = static_cast<size_t>(EVP_MD_get_block_size(kind));
+  std::string inner = key.size() > block_bytes ? Digest(kind, key, "") : std::string(key);
+  inner.resize(block_bytes, '\0');
   std::string outer = inner;
-  for (size_t i = 0; i < kBlockBytes; ++i) {
+  for (size_t i = 0; i < block_bytes; ++i) {
     inner[i] ^= 0x36;
     outer[i] ^= 0x5c;
   }
@@ -55,6 +55,10 @@ std::string Sha256(absl::string_view text) { return Digest(Sha256Kind(), text, "
 
 std::string HmacSha256(absl::string_view key, absl::string_view text) {
   return Hmac(Sha256Kind(), key, text);
+}
+
+std::string HmacSha512(absl::string_view key, absl::string_view text) {
+  return Hmac(EVP_sha512(), key, text);
 }
 
 std::string HmacSha1(absl::string_view key, absl::string_view text) {

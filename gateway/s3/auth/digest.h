@@ -12,6 +12,7 @@ namespace ballast::s3 {
 
 std::string Sha256(absl::string_view text);
 std::string HmacSha256(absl::string_view key, absl::string_view text);
+std::string HmacSha512(absl::string_view key, absl::string_view text);
 std::string HmacSha1(absl::string_view key, absl::string_view text);
 
 // The time it takes tells nothing but the lengths.

@@ -12,6 +12,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/xml.h"
+#include "gateway/s3/policy/pattern.h"
 
 namespace ballast::s3 {
 namespace {
@@ -115,6 +116,32 @@ std::vector<std::pair<std::string, std::string>> CorsHeaders(absl::string_view r
     return answer;
   }
   return {};
+}
+
+std::vector<std::pair<std::string, std::string>> DefaultCorsHeaders(
+    const std::vector<std::string>& origins, absl::string_view origin,
+    absl::string_view wanted_headers, bool preflight) {
+  const auto matches = [origin](const std::string& pattern) {
+    return iam::Pattern::Plain(pattern, {.wildcards = true, .ignores_case = true})
+        .Matches(origin, iam::Context());
+  };
+  if (std::none_of(origins.begin(), origins.end(), matches)) return {};
+  std::vector<std::pair<std::string, std::string>> headers = {
+      {"Access-Control-Allow-Origin", std::string(origin)},
+      {"Access-Control-Allow-Credentials", "true"},
+      {"Vary", preflight ? "Origin, Access-Control-Request-Headers" : "Origin"}};
+  if (preflight) {
+    headers.emplace_back("Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, DELETE");
+    if (!wanted_headers.empty()) {
+      headers.emplace_back("Access-Control-Allow-Headers", std::string(wanted_headers));
+    }
+  } else {
+    // Browsers ignore the star if a request has credentials.
+    headers.emplace_back("Access-Control-Expose-Headers",
+                         "Accept-Ranges, Content-Disposition, Content-Encoding, Content-Range, "
+                         "Date, ETag, Retry-After, x-amz-bucket-region, x-amz-version-id, *");
+  }
+  return headers;
 }
 
 }  // namespace ballast::s3

@@ -21,4 +21,10 @@ std::vector<std::pair<std::string, std::string>> CorsHeaders(absl::string_view r
                                                              absl::string_view method,
                                                              absl::string_view wanted_headers);
 
+// The same without rules: any request is allowed if one of `origins`, which may have the wildcards
+// * and ?, matches.
+std::vector<std::pair<std::string, std::string>> DefaultCorsHeaders(
+    const std::vector<std::string>& origins, absl::string_view origin,
+    absl::string_view wanted_headers, bool preflight);
+
 }  // namespace ballast::s3

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/minio/defaults.h"
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/admin/access_keys.h"
+#include "common/base/status_macros.h"
+#include "common/env/file_system.h"
+#include "gateway/s3/model/bucket_name.h"
+#include "gateway/s3/model/buckets.h"
+#include "node/disk_entries.h"
+#include "node/provisioning.h"
+
+namespace ballast::standalone {
+namespace {
+
+// By name, whether it has content. The conversion reads MinIO's own disks, whose stores are nested.
+std::map<std::string, bool> FindBucketDirectories(const StoreOptions& store) {
+  FileSystem& fs = PosixFileSystem();
+  const auto is_content = [](const std::string& name) {
+    return !absl::StartsWith(name, ".") && name != "lost+found";
+  };
+  std::map<std::string, bool> found;
+  for (const std::string& disk : store.disks) {
+    if (store.host.still_hangs(disk) || HasMinioData(disk)) continue;
+    for (const std::string& name : fs.List(disk).value_or(std::vector<std::string>())) {
+      const std::string path = JoinPath(disk, name);
+      if (IsStoreEntry(name) || !s3::CheckBucketName(name).ok() ||
+          !s3::CheckNewBucketName(name).ok() || store.host.still_hangs(path) ||
+          path == store.backups.directory || IsExistingDisk(path)) {
+        continue;
+      }
+      if (const auto inside = fs.List(path); inside.ok()) {
+        found[name] |= absl::c_any_of(*inside, is_content);
+      }
+    }
+  }
+  return found;
+}
+
+}  // namespace
+
+void ResolveMinioDefaults(const CommandLine::Outcome& parsed, MinioVariables& variables,
+                          Options& options) {
+  options.directory_buckets = true;
+  if (!parsed.given.contains("--cors-origin")) {
+    const std::string origins = variables.Take("MINIO_API_CORS_ALLOW_ORIGIN");
+    options.s3.cors_origins = {origins.empty() ? "*" : origins};
+  }
+  constexpr char kAuthType[] = "MINIO_PROMETHEUS_AUTH_TYPE";
+  const std::string type = absl::AsciiStrToLower(variables.Peek(kAuthType));
+  if (!parsed.given.contains("--public-metrics") && (type == "public" || type == "jwt")) {
+    variables.Take(kAuthType);
+    options.s3.public_metrics = type == "public";
+  }
+}
+
+absl::Status CreateDirectoryBuckets(client::Client& client, Options& options) {
+  if (!options.directory_buckets) return absl::OkStatus();
+  const std::map<std::string, bool> directories = FindBucketDirectories(options.store);
+  if (directories.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto keys, client::AccessKeys(client).List());
+  const bool first = keys.empty();
+  s3::Buckets buckets(client);
+  std::vector<std::string> noted;
+  for (const auto& [name, has_content] : directories) {
+    if (first) RETURN_IF_ERROR(ProvisionBuckets(client, {name}));
+    if (first ? has_content : !has_content && !buckets.HasRecord(name).value_or(true)) {
+      noted.push_back(name);
+    }
+  }
+  if (noted.empty()) return absl::OkStatus();
+  options.notes.push_back(absl::StrCat(
+      first ? "these directories became empty buckets, and their files are not served: "
+            : "directories become buckets only at the first start; use --buckets to create ",
+      absl::StrJoin(noted, ", ")));
+  return absl::OkStatus();
+}
+
+}  // namespace ballast::standalone
