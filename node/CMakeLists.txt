@@ -7,6 +7,7 @@ ballast_library(node_restart SOURCES restart.cc)
 ballast_library(node_systemd SOURCES systemd/journal.cc systemd/notify.cc systemd/pending_mounts.cc
   DEPS common_cli common_mirror)
 ballast_library(node_minio_variables SOURCES minio_variables.cc DEPS common_cli)
+ballast_library(node_minio_hosts SOURCES minio/hosts.cc DEPS common_disk_arguments)
 ballast_library(node_hold
   SOURCES hold/capture.cc hold/change_record.cc hold/copied_store.cc hold/hold_files.cc hold/holding_file_system.cc
           hold/manifest.cc hold/rollback.cc
@@ -24,7 +25,8 @@ if(BALLAST_GRPC)
     drain_service.cc store_stopping.cc
     health_metrics.cc minio/defaults.cc node_metrics.cc return_watch.cc survivor_state.cc
     minio_activity.cc minio_conversion.cc minio_settings.cc minio_skipped.cc root_access.cc root_key.cc start_record.cc
-    DEPS apply_provision disk_conversion node_minio_variables node_port_rotation s3_openid_settings
+    minio/file_service.cc minio/host_options.cc minio/machines.cc minio/remote_disks.cc minio/safety.cc minio/space.cc
+    DEPS apply_provision node_minio_hosts disk_conversion node_minio_variables node_port_rotation s3_openid_settings
          backup_core chunkserver_server client common_disk_arguments common_mirror gateway_rpc master_server node_cluster node_restart s3_console s3_endpoint_flags shardctl_server
          node_hold_keeper common_metrics_exporter)
   ballast_binary(ballastd SOURCES main.cc DEPS node_store grpc_lookups ballast_allocator)

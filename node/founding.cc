@@ -42,4 +42,11 @@ bool MayFoundCluster(const std::vector<std::string>& others, bool alone) {
   });
 }
 
+std::string FindAbsentPeer(const std::vector<std::string>& others) {
+  for (const std::string& address : others) {
+    if (!AskHealth(address, "", kPeerProbeTimeout).ok()) return address;
+  }
+  return "";
+}
+
 }  // namespace ballast::standalone

@@ -11,4 +11,7 @@ namespace ballast::standalone {
 // A peer that is unreachable, and a name server that fails, prove nothing.
 bool MayFoundCluster(const std::vector<std::string>& others, bool alone);
 
+// One of `others` at which no node responds; empty if there is none.
+std::string FindAbsentPeer(const std::vector<std::string>& others);
+
 }  // namespace ballast::standalone

@@ -180,7 +180,11 @@ class Joiner {
     return RetryFor(absl::InfiniteDuration(), [&] {
       const bool may_found = is_first && used_.empty() && !stored_.has_certificate();
       if (may_found && MayFoundCluster(others, join.bootstrap_alone)) return absl::OkStatus();
-      return Attempt(token);
+      absl::Status status = Attempt(token);
+      if (join.advice.empty() || !IsRetryable(status)) return status;
+      const std::string absent = FindAbsentPeer(others);
+      if (absent.empty()) return status;
+      return absl::UnavailableError(absl::StrCat(absent, " does not respond; ", join.advice));
     });
   }
 

@@ -22,6 +22,7 @@ struct JoinOptions {
   std::string s3_address;                // HOST:PORT or :PORT; checked before the token is spent
   bool bootstrap_alone = false;          // see MayFoundCluster
   std::vector<std::string> rejoin = {};  // ids of nodes that may start over with `cluster_secret`
+  std::string advice = {};               // about peers that keep the cluster from forming
 };
 
 // What --join and --peers do before the store starts: enrolls this machine unless it is a node

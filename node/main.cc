@@ -260,6 +260,7 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   RETURN_IF_ERROR(run([&] { return conversion.Run(store, s3); }));
   RETURN_IF_ERROR(store.RunStartStep(
       nullptr, [&] { return conversion.RestrictRoot(store.client(), options.first_key); }));
+  RETURN_IF_ERROR(run([&] { return conversion.machines().Finish(store.client()); }));
   conversion.OnFinished();
   const std::unique_ptr<SkippedDataWatch> skipped = conversion.WatchSkippedData(store);
   options.notes.insert(options.notes.end(), conversion.notes().begin(), conversion.notes().end());
@@ -402,6 +403,7 @@ absl::StatusOr<int> Run(Options& options) {
                                      !options.join.token.empty()));
   // The conversion's survey may have taken that port already.
   if (conversion.pending() && options.join.bootstrap_alone) options.join.s3_address.clear();
+  if (!options.conversion.hosts.empty()) options.join.s3_address.clear();
   options.store.admits_peers = [&conversion] { return !conversion.pending(); };
   RETURN_IF_ERROR(PrepareJoin(PosixFileSystem(), options.join, options.store));
   if (absl::c_none_of(directories, IsExistingDisk)) copy = {};  // a clone has set its files aside
@@ -411,6 +413,7 @@ absl::StatusOr<int> Run(Options& options) {
   };
   gateway_rpc::Services services;
   options.store.services = services.grpc_services();
+  options.store.services.push_back(conversion.machines().service());
   DrainService removal;
   options.store.services.push_back(&removal);
   static auto* const fs = new hold::HoldingFileSystem();  // calls on a hung disk outlive the store

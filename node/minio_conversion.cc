@@ -15,9 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/admin/access_keys.h"
-#include "client/admin/maintenance_client.h"
 #include "client/admin/records.h"
-#include "client/object/uploads.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
@@ -26,10 +24,11 @@
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "gateway/s3/model/auto_encryption.h"
-#include "gateway/s3/model/buckets.h"
 #include "node/disk_access.h"
 #include "node/disk_entries.h"
 #include "node/enrollment.h"
+#include "node/minio/safety.h"
+#include "node/minio/space.h"
 #include "node/minio_activity.h"
 #include "node/root_key.h"
 #include "node/start_wait.h"
@@ -53,21 +52,10 @@ constexpr char kConversionKeyId[] = "ballastd-minio-conversion";
 constexpr absl::Duration kProgressLogInterval = absl::Seconds(10);
 constexpr absl::Duration kLongerThanAConversion = absl::Hours(24 * 365);
 constexpr size_t kConversionNotesShown = 10;
-// A bound for each version, with which a copy onto roomy disks needs no forecast.
-constexpr uint64_t kAmpleOverheadBytes = KiB(64);
-constexpr absl::Duration kDeletionWait = absl::Seconds(10);
 
 absl::Status RemoveConversionKey(client::Client& client) {
   const absl::Status removed = client::AccessKeys(client).Remove(kConversionKeyId);
   return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
-}
-
-// A store that has served has a key or a bucket.
-absl::StatusOr<bool> IsUnused(client::Client& client) {
-  ASSIGN_OR_RETURN(const auto keys, client::AccessKeys(client).List());
-  if (!keys.empty()) return false;
-  ASSIGN_OR_RETURN(const auto buckets, s3::Buckets(client).List());
-  return buckets.empty();
 }
 
 void LogEach(const char* event, const std::vector<std::string>& lines) {
@@ -87,37 +75,6 @@ std::string ImportAdvice(const std::vector<std::string>& disks) {
   std::string text = "copy it with 'ballast import --from-disks";
   for (const std::string& disk : disks) absl::StrAppend(&text, " ", ShellWord(disk));
   return text + "'";
-}
-
-absl::Status RefuseForSpace(const s3::importer::SpaceNeeds& needs) {
-  if (needs.missing_to_consume_bytes == 0) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "a copy of MinIO's data does not fit: the disks lack ",
-        FormatBytes(needs.missing_to_copy_bytes),
-        ". Free that much or name further disks, or start with --minio-data consume, which deletes "
-        "each of MinIO's objects once its copy is verified, and cannot be undone"));
-  }
-  return absl::FailedPreconditionError(absl::StrCat(
-      "MinIO's data does not fit, even in place of the original: ", needs.ExplainShortage(),
-      ". This start has deleted nothing. Free that much or name further disks",
-      needs.fits_with_a_copy_less
-          ? absl::StrCat(", or start with --replicas ", needs.copies - 1,
-                         ", with which the store survives one lost disk less")
-          : ""));
-}
-
-// The parts that a killed conversion has left would keep their space for a week.
-absl::Status DiscardUploads(client::Client& client) {
-  for (bool found = false;; found = true) {
-    ASSIGN_OR_RETURN(const client::UploadPage page, client.uploads().List("", "", 0, kListPageMax));
-    if (page.uploads.empty() && !found) return absl::OkStatus();
-    if (page.uploads.empty()) break;
-    for (const v1::UploadInfo& upload : page.uploads)
-      RETURN_IF_ERROR(client.uploads().Abort(upload.upload_id()));
-  }
-  RETURN_IF_ERROR(client.maintenance().FreeDoomed({}).status());
-  client::RealPacer().Wait(kDeletionWait, nullptr);
-  return absl::OkStatus();
 }
 
 absl::Status SetAutoEncryption(client::Client& client, bool on, const std::string& key_file) {
@@ -170,26 +127,27 @@ absl::Status MinioConversion::Prepare(bool peers, bool joins) {
     }
   }
   if (flags_.mode == "ignore" || joins) return absl::OkStatus();
+  if (!flags_.hosts.empty()) return TakeOverFromMinio();
   if (!peers) return Survey();
   return absl::FailedPreconditionError(
       absl::StrCat(source_.paths.front(),
                    " holds MinIO data, which is not converted with --peers, because the other "
-                   "nodes would serve partial "
-                   "buckets. Start this node alone first, or pass --minio-data ignore"));
+                   "nodes would serve partial buckets. Start this node alone first, name the disks "
+                   "by MinIO's URLs instead, or pass --minio-data ignore"));
 }
 
 absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpoint) {
   client::Client& client = store.client();
+  // The disks of a store that was converted keep their nested directories.
+  const bool has_nested = absl::c_any_of(
+      directories_, [](const std::string& path) { return !backup::EnclosingDisk(path).empty(); });
+  if (has_nested || store.joined() || !flags_.hosts.empty()) RETURN_IF_ERROR(JoinMachines(store));
   if (flags_.auto_encryption.has_value()) {
     RETURN_IF_ERROR(
         SetAutoEncryption(client, *flags_.auto_encryption, endpoint.encryption_key_file));
   }
-  // The disks of a store that was converted keep their nested directories.
-  const auto is_nested = [](const std::string& path) {
-    return !backup::EnclosingDisk(path).empty();
-  };
-  if (absl::c_none_of(directories_, is_nested)) return absl::OkStatus();
-  if (store.joined()) {
+  if (!has_nested && !machines_.leads()) return absl::OkStatus();
+  if (store.joined() && flags_.hosts.empty()) {
     NoteUnusedData("was not converted on a node that joined a cluster");
     return absl::OkStatus();
   }
@@ -197,7 +155,7 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
   const std::string state = record_.Field(kConversionState);
   if (state.empty()) {
     ASSIGN_OR_RETURN(is_new_store_, IsUnused(client));
-    if (source_.paths.empty() || !is_new_store_ || flags_.mode == "ignore") {
+    if (source_.paths.empty() || !is_new_store_ || flags_.mode == "ignore" || !sees_all_disks()) {
       NoteUnusedData("was not converted");
       return absl::OkStatus();
     }
@@ -209,13 +167,30 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
     RETURN_IF_ERROR(RecordSkippedData(client, SkipOrigin::kInterrupted));
     RETURN_IF_ERROR(RemoveConversionKey(client));
     return SetState(client, kStateCopied);
-  } else if (source_.paths.empty()) {
+  } else if (source_.paths.empty() || !sees_all_disks()) {
     return absl::FailedPreconditionError(
         "the conversion of MinIO's data is incomplete, and its files are gone; put them back, or "
         "start "
         "with --minio-data ignore to serve what was converted");
   }
-  return Convert(store, endpoint);
+  absl::Status status = Convert(store, endpoint);
+  if (status.ok() || cancel_.cancelled()) return status;
+  // What has failed while a machine was down is repeated when that is back.
+  is_new_store_ = false;
+  machines_.Poll().IgnoreError();
+  return machines_.TakeOutage()
+             ? absl::UnavailableError("a machine was down; the conversion resumes")
+             : status;
+}
+
+absl::Status MinioConversion::JoinMachines(Store& store) {
+  RETURN_IF_ERROR(machines_.Join(
+      store, [this](absl::string_view why) { show_(std::string(why)).IgnoreError(); }));
+  if (!machines_.leads() || source_.paths.empty() || flags_.mode == "ignore" || survey_.has_value())
+    return absl::OkStatus();
+  // As on one machine, a wrong key is refused before the store depends on it.
+  RETURN_IF_ERROR(LoadRecord(store.client()));
+  return record_.generation == 0 ? Survey() : absl::OkStatus();
 }
 
 // Without a readable state nothing is converted, because the store may have newer data than MinIO.
@@ -240,6 +215,7 @@ absl::Status MinioConversion::Convert(Store& store, const s3::EndpointOptions& e
   CrashIfTested("conversion_begun");
   ASSIGN_OR_RETURN(const s3::importer::ConversionResult result, Copy(store, endpoint));
   CrashIfTested("conversion_copied");
+  RETURN_IF_ERROR(AwaitCluster(nullptr, [this] { return machines_.Poll(); }));
   RETURN_IF_ERROR(CheckMinioWasIdle(last_write_));
   RETURN_IF_ERROR(Judge(result));
   RETURN_IF_ERROR(RecordSkippedData(client, SkipOrigin::kConversion, result.skipped));
@@ -274,7 +250,8 @@ absl::Status MinioConversion::RestrictRoot(client::Client& client, client::Acces
 
 std::optional<RootRestriction> MinioConversion::ReadRootRestriction() {
   const bool converted = record_.generation != 0;
-  if (source_.paths.empty() || !(converted || is_new_store_)) return std::nullopt;
+  if (source_.paths.empty() || !sees_all_disks() || !(converted || is_new_store_))
+    return std::nullopt;
   const auto stored = s3::importer::ReadRootAccess(source_);
   const absl::Status problem = stored.ok() ? stored->allowed.status() : stored.status();
   // Neither an empty store nor the remains of disks that were cleaned up justify a lockout.
@@ -316,14 +293,15 @@ std::unique_ptr<SkippedDataWatch> MinioConversion::WatchSkippedData(Store& store
 }
 
 bool MinioConversion::awaits_first_key() const {
-  return record_.Field(kConversionState) == kStateCopied;
+  return record_.Field(kConversionState) == kStateCopied &&
+         (flags_.hosts.empty() || flags_.is_first_host);
 }
 
 absl::Status MinioConversion::OnFirstKey(client::Client& client) {
   return awaits_first_key() ? SetState(client, kStateDone) : absl::OkStatus();
 }
 
-absl::Status MinioConversion::Survey() {
+absl::Status MinioConversion::TakeOverFromMinio() {
   if (flags_.mode == "abandon") {
     return InvalidArgument(
         "--minio-data abandon gives up what a conversion has skipped, and none has ended here");
@@ -342,7 +320,12 @@ absl::Status MinioConversion::Survey() {
   }
   LogWarning("ballastd.conversion_begins",
              {{"disks", absl::StrJoin(source_.paths, ",")}, {"port", *port}});
-  last_write_ = LastMinioWrite(source_.paths);
+  return absl::OkStatus();
+}
+
+absl::Status MinioConversion::Survey() {
+  RETURN_IF_ERROR(TakeOverFromMinio());
+  last_write_ = machines_.LastWrite();
   const auto progress = [this](const s3::importer::DiskProgress& seen) {
     OnProgress("ballastd.surveying",
                absl::StrCat(seen.versions, " versions found, now in ", seen.bucket));
@@ -382,29 +365,26 @@ absl::Status MinioConversion::Begin(Store& store) {
 
 absl::Status MinioConversion::CheckSpace(Store& store,
                                          const s3::importer::ConversionOptions& options) {
-  const bool consume = flags_.mode == "consume";
-  const uint64_t ample =
-      GiB(1) + kReplicasMax *
-                   (survey_->bytes + kAmpleOverheadBytes * (survey_->versions + survey_->markers));
-  if (store.AwaitRedundancy().capacity.usable_bytes() > ample && !consume) return absl::OkStatus();
+  const bool has_consumed = !record_.Field(kConsumedField).empty();
   const auto progress = [this](const s3::importer::DiskProgress& seen) {
     OnProgress("ballastd.surveying",
                absl::StrCat("computed the space for ", seen.versions, " versions"));
   };
-  const auto needs = s3::importer::ForecastConversion(
-      store.client(), source_, options, !record_.Field(kConsumedField).empty(), cancel_, progress);
-  RETURN_IF_ERROR(Explain(needs.status()));
-  const uint64_t missing = consume ? needs->missing_to_consume_bytes : needs->missing_to_copy_bytes;
-  return missing == 0 ? absl::OkStatus() : RefuseForSpace(*needs);
+  const auto forecast = [&] {
+    return s3::importer::ForecastConversion(store.client(), source_, options, has_consumed, cancel_,
+                                            progress);
+  };
+  return Explain(ArrangeSpace(store, flags_, *survey_, has_consumed, forecast, notes_));
 }
 
 // The converter adds and replaces, but cannot tell what MinIO has deleted since it was copied.
 absl::Status MinioConversion::CheckMinioWasIdle(int64_t since) const {
-  if (LastMinioWrite(source_.paths) <= since) return absl::OkStatus();
+  if (machines_.LastWrite() <= since) return absl::OkStatus();
   std::string remedy = "start ballastd again";
   if (record_.generation != 0 && record_.Field(kConsumedField).empty()) {
     remedy = absl::StrCat("begin again: empty ", absl::StrJoin(directories_, ", "),
-                          " and any metadata directories, which hold only the incomplete copy");
+                          " and any metadata directories, which hold only the incomplete copy",
+                          machines_.leads() ? "; do the same on all machines" : "");
   }
   return absl::FailedPreconditionError(
       "MinIO has written to its disks since the conversion began. Stop it, and " + remedy);
@@ -430,7 +410,8 @@ absl::StatusOr<s3::importer::ConversionResult> MinioConversion::Copy(Store& stor
       .key_id = key.id,
       .accept_unconvertible = flags_.skip_unconvertible,
       .consume = flags_.mode == "consume",
-      .ignore_etags = flags_.random_etags};
+      .ignore_etags = flags_.random_etags,
+      .await_safety = [this, &client] { return AwaitSafety(client); }};
   if (!is_new_store_) {
     RETURN_IF_ERROR(DiscardUploads(client));
     RETURN_IF_ERROR(CheckSpace(store, options));
@@ -449,6 +430,16 @@ absl::StatusOr<s3::importer::ConversionResult> MinioConversion::Copy(Store& stor
   auto result = s3::importer::ConvertDisks(client, source_, *survey_, options, cancel_, progress);
   RETURN_IF_ERROR(Explain(result.status()));
   return result;
+}
+
+absl::Status MinioConversion::AwaitSafety(client::Client& client) const {
+  CrashIfTested("conversion_consumes");
+  return AwaitCluster(nullptr, [&]() -> absl::Status {
+    RETURN_IF_ERROR(machines_.Poll());
+    RETURN_IF_ERROR(CheckMinioWasIdle(last_write_));
+    if (cancel_.cancelled()) return absl::AbortedError("interrupted");
+    return CheckProtected(client::GetRedundancy(client));
+  });
 }
 
 absl::Status MinioConversion::Judge(const s3::importer::ConversionResult& result) const {
@@ -472,6 +463,7 @@ absl::Status MinioConversion::Judge(const s3::importer::ConversionResult& result
 }
 
 void MinioConversion::OnProgress(const char* event, const std::string& text) {
+  machines_.Poll().IgnoreError();  // whoever needs a machine waits for it
   if (StopIsPending() || IsStopRequested() || !CheckMinioWasIdle(last_write_).ok())
     cancel_.Cancel();
   show_(text).IgnoreError();
@@ -482,7 +474,7 @@ void MinioConversion::OnProgress(const char* event, const std::string& text) {
 }
 
 absl::Status MinioConversion::Explain(const absl::Status& status) const {
-  if (absl::IsCancelled(status)) RETURN_IF_ERROR(CheckMinioWasIdle(last_write_));
+  if (!status.ok() && cancel_.cancelled()) RETURN_IF_ERROR(CheckMinioWasIdle(last_write_));
   return status;
 }
 

@@ -14,6 +14,7 @@
 #include "client/admin/access_keys.h"
 #include "client/public/cancellation.h"
 #include "gateway/s3/endpoint.h"
+#include "node/minio/machines.h"
 #include "node/minio_skipped.h"
 #include "node/root_access.h"
 #include "node/start_record.h"
@@ -32,6 +33,9 @@ struct ConversionFlags {
   // Absent: as before.
   std::optional<bool> root_access = std::nullopt;
   std::optional<bool> auto_encryption = std::nullopt;
+  std::vector<std::string> hosts = {};  // the cluster addresses of a MinIO on several machines
+  bool is_first_host = false;
+  bool protection_is_given = false;  // by --replicas or --erasure
 
   // INVALID_ARGUMENT with one line that names the flag.
   absl::Status Validate() const;
@@ -69,15 +73,21 @@ class MinioConversion {
   absl::Status OnFirstKey(client::Client& client);
 
   // Whether the store may still lack some of MinIO's data or restrictions, so that no other node may
-  // serve it. Thread-safe.
-  bool pending() const { return !source_.paths.empty() && !finished_; }
+  // join it. The machines of a distributed MinIO wait in Run instead. Thread-safe.
+  bool pending() const { return flags_.hosts.empty() && !source_.paths.empty() && !finished_; }
   // After Run and RestrictRoot.
   void OnFinished() { finished_ = true; }
+  MinioMachines& machines() { return machines_; }
 
   // For the operator.
   const std::vector<std::string>& notes() const { return notes_; }
 
  private:
+  bool sees_all_disks() const { return flags_.hosts.empty() || machines_.leads(); }
+  absl::Status JoinMachines(Store& store);
+  // Checks that MinIO has stopped here, and takes its port.
+  absl::Status TakeOverFromMinio();
+  absl::Status AwaitSafety(client::Client& client) const;
   absl::Status LoadRecord(client::Client& client);
   absl::Status Convert(Store& store, const s3::EndpointOptions& endpoint);
   std::optional<RootRestriction> ReadRootRestriction();
@@ -104,6 +114,7 @@ class MinioConversion {
   bool is_new_store_ = false;
   std::atomic<bool> finished_ = false;
   client::Cancellation cancel_;
+  MinioMachines machines_{flags_, source_, cancel_};
   std::optional<SteadyTime> next_log_;
   std::vector<std::string> notes_;
 };

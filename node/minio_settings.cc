@@ -25,6 +25,7 @@
 #include "common/env/file_system.h"
 #include "common/types/error.h"
 #include "node/disk_entries.h"
+#include "node/minio/host_options.h"
 #include "tools/backup/store_directory.h"
 
 namespace ballast::standalone {
@@ -245,6 +246,7 @@ absl::Status ResolveMinioDisks(bool minio_form, MinioVariables& variables, Optio
     return InvalidArgument(
         "DISK is missing after 'server'; use ./server for a directory of that name");
   }
+  if (minio_form && HasDiskUrls(options)) return absl::OkStatus();  // for ResolveMinioHosts
   ASSIGN_OR_RETURN(disks, ExpandDisks(disks, HoldsStore));
   return absl::OkStatus();
 }

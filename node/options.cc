@@ -26,6 +26,7 @@
 #include "common/types/shard_config.h"
 #include "node/disk_entries.h"
 #include "node/minio/defaults.h"
+#include "node/minio/host_options.h"
 #include "node/minio_settings.h"
 #include "node/provisioning.h"
 #include "node/systemd/journal.h"
@@ -123,7 +124,6 @@ absl::Status Resolve(const CommandLine::Outcome& parsed, const MinioFlags& minio
   RETURN_IF_ERROR(ResolveMinioProtections(variables, options));
   RETURN_IF_ERROR(ResolveMinioAdmission(parsed, variables, options));
   RETURN_IF_ERROR(ResolveMinioDisks(minio_form, variables, options));
-  RETURN_IF_ERROR(ResolveCluster(options));
   if (options.store.pack_bytes > chunkserver::kLargeChunkBytesMax) {
     return InvalidArgument("--pack-bytes must be at most 4 MiB");
   }
@@ -137,6 +137,13 @@ absl::Status Resolve(const CommandLine::Outcome& parsed, const MinioFlags& minio
   if (minio_form) ResolveMinioDefaults(parsed, variables, options);
   RETURN_IF_ERROR(ResolveOpenId(variables, options));
   RETURN_IF_ERROR(ResolveMinioCertificates(minio_form, minio, options));
+  if (HasDiskUrls(options)) {
+    RETURN_IF_ERROR(FillFromVariable("BALLASTD_CLUSTER_SECRET", options.join.cluster_secret));
+    RETURN_IF_ERROR(ResolveMinioHosts(options));
+  }
+  RETURN_IF_ERROR(ResolveCluster(options));
+  options.conversion.protection_is_given =
+      options.store.replicas != 0 || !options.store.erasure.empty();
   RETURN_IF_ERROR(options.service_accounts.AddProvider(
       Variable("KUBERNETES_SERVICE_HOST"), Variable("KUBERNETES_SERVICE_PORT"), options.openid));
   options.join.s3_address = options.s3.listen;
@@ -311,6 +318,11 @@ absl::StatusOr<std::vector<std::string>> ReadDisksAgain(const Options& options) 
   const bool minio_form = IsMinioForm(now);
   ASSIGN_OR_RETURN(MinioVariables variables, ReadMinioVariables(minio_form));
   RETURN_IF_ERROR(ResolveMinioDisks(minio_form, variables, now));
+  if (HasDiskUrls(now)) {
+    now.s3 = options.s3;
+    now.join.cluster_secret = options.join.cluster_secret;
+    RETURN_IF_ERROR(ResolveMinioHosts(now));
+  }
   return now.store.disks;
 }
 

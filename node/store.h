@@ -123,6 +123,7 @@ class Store {
   // background, and logs what fails.
   void ReloadDisks(const std::vector<std::string>& directories);
   uint32_t replicas() const { return replicas_; }  // of objects that name no number
+  void set_replicas(uint32_t replicas) { replicas_ = replicas; }  // after changing the setting
   // Of large new objects; 1+0 if they are replicated, or if that is not known.
   ErasureProfile Profile() const;
   // What this start did with the disks, for the operator.

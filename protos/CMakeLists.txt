@@ -33,7 +33,8 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     master_history_log.proto
     master_parts_log.proto
     master_records_log.proto
-    master_log.proto)
+    master_log.proto
+    minio_service.proto)
 
 # The services of gateway/, which are served from their descriptors and need no stubs.
 ballast_protos(MESSAGES gateway_protos

@@ -113,6 +113,9 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.Migration/FetchCommands", kNodes},
     {"/ballast.v1.Migration/ReleaseShard", kNodes},
 
+    {"/ballast.v1.MinioFiles/DescribeMinio", kNodes},
+    {"/ballast.v1.MinioFiles/AccessMinio", kNodes},
+
     {"/ballast.v1.NodeDisks/AddDisk", kLocalUser},
     {"/ballast.v1.FileHolds/BeginHold", kLocalUser},
     {"/ballast.v1.FileHolds/RenewHold", kLocalUser},

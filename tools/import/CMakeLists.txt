@@ -20,7 +20,7 @@ if(BALLAST_GRPC)
   # MinIO's disks as a source; identities and quotas.
   ballast_library(disk_conversion
     SOURCES disk_conversion.cc disk_identities.cc disk_import.cc disk_store.cc disk_versions.cc identity_import.cc
-            destination_space.cc disk_space.cc sealed_file.cc skipped_data.cc store_import.cc
+            destination_space.cc disk_space.cc removal_queue.cc sealed_file.cc skipped_data.cc store_import.cc
     DEPS admin_methods minio_disks minio_encrypted_body minio_iam_archive s3_import_core s3_local_store space_forecast)
   ballast_library(s3_import
     ALONE import_verb.cc temporary_key.cc

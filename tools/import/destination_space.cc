@@ -41,6 +41,7 @@ class VolumeFinder {
       ++volume.metadata_copies;
     }
     if (server == nullptr) return;
+    space_.volume_of_server[server->server_id()] = index;
     if (local.has_value()) volume.room_bytes += static_cast<double>(server->deleted_bytes());
     volume.domains.push_back(server->zone().empty() ? std::string(HostOfAddress(server->address()))
                                                     : server->zone());

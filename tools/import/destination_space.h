@@ -24,6 +24,7 @@ struct DestinationSpace {
   std::map<std::string, BucketLayout> layouts;  // by bucket; "" is the store's
   bool converting = false;
   uint64_t chunks_converted = 0;
+  std::map<std::string, size_t> volume_of_server = {};
 
   const BucketLayout& LayoutOf(const std::string& bucket) const {
     return layouts.at(layouts.contains(bucket) ? bucket : "");

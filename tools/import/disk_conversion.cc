@@ -142,6 +142,7 @@ absl::StatusOr<ConversionResult> ConvertDisks(client::Client& client, const Mini
   // The store holds nothing but the copy, even of keys that an earlier run has consumed.
   import.options.force_settings = true;
   import.options.consume = options.consume;
+  import.await_safety = options.await_safety;
   import.options.skip_damaged = options.accept_unconvertible;
   import.options.ignore_etags = options.ignore_etags;
   import.import_bucket = ticker.Importer();

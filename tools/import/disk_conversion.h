@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/public/cancellation.h"
+#include "common/types/erasure_profile.h"
 
 // Converts the disks of a stopped MinIO (docs/internals/formats/minio_disk.md). The functions block.
 // Texts in their results are single printable lines without secrets.
@@ -79,6 +80,8 @@ struct DiskSurvey {
   // Other things that users should know, such as a lost disk or an identity that is left out.
   std::vector<std::string> notes;
   SkippedData skipped = {};
+  ErasureProfile shards =
+      {};  // of the best protected versions; may be beyond what Ballast can store
 };
 
 // Reads all metadata, but not the objects' bytes, and changes nothing.
@@ -102,6 +105,9 @@ struct ConversionOptions {
   // For a MinIO that ran with --no-compat, whose ETags look like MD5s but are random.
   bool ignore_etags = false;
   uint32_t parallel = 32;  // keys
+  // Blocks until all that was written has its full protection; keys are consumed only after it has
+  // returned OK. Called on the caller's thread. May be null.
+  std::function<absl::Status()> await_safety = nullptr;
 };
 
 struct ConversionResult {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/import/disk_import.h"
 
-#include <unistd.h>
-
 #include <set>
 #include <utility>
 
@@ -13,6 +11,8 @@
 #include "tools/import/disk_space.h"
 #include "tools/import/disk_store.h"
 #include "tools/import/identity_import.h"
+#include "tools/import/minio/disk_files.h"
+#include "tools/import/removal_queue.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -30,9 +30,7 @@ class EmptyStore final : public Store {
 absl::Status CheckConsumable(const minio::Deployment& deployment) {
   for (const minio::ErasureSet& set : deployment.sets) {
     for (const std::string& disk : set.disks) {
-      if (::access(disk.c_str(), W_OK) == 0) continue;
-      return absl::PermissionDeniedError(
-          absl::StrCat("cannot delete MinIO's files: this user may not write to ", disk));
+      RETURN_IF_ERROR(minio::RunStep(deployment.files, {minio::FileStep::kMayRemove, disk}).status);
     }
   }
   return absl::OkStatus();
@@ -48,6 +46,20 @@ absl::StatusOr<Selection> SelectBuckets(const Selection& given, const minio::Dep
     }
   }
   return given;
+}
+
+// Requires: the job consumes and admits.
+void ConsumeInBatches(RemovalQueue& queue, DiskStore& source, StoreJob& job) {
+  source.set_before_listing(absl::bind_front(&RemovalQueue::BeginListing, &queue));
+  job.consume = absl::bind_front(&RemovalQueue::Add, &queue);
+  job.admit = [&queue, admit = job.admit](const BucketJob& bucket, const History& original,
+                                          const History& copy, absl::FunctionRef<void()> drain) {
+    queue.FlushIfLong();
+    return admit(bucket, original, copy, [&] {
+      drain();
+      queue.Flush();
+    });
+  };
 }
 
 struct DiskOutcome {
@@ -69,6 +81,9 @@ absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destina
   SpaceGate gate(admin, import.disks.paths);
   if (job.consume != nullptr && admin != nullptr)
     job.admit = absl::bind_front(&SpaceGate::Admit, &gate);
+  RemovalQueue removals(deployment, report, import.await_safety);
+  if (job.admit != nullptr && import.await_safety != nullptr)
+    ConsumeInBatches(removals, source, job);
   DiskOutcome outcome;
   if (import.copies_identities) {
     ASSIGN_OR_RETURN(api::Identities identities,
@@ -79,6 +94,8 @@ absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destina
     ImportIdentities(job, std::move(identities));
   }
   outcome.unfinished = ImportBuckets(job, selection);
+  removals.Flush();
+  outcome.survey.shards = source.shards();
   outcome.survey.deployment_id = deployment.id;
   outcome.survey.largest_key_bytes = source.largest_key_bytes();
   return outcome;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,6 +22,7 @@ struct DiskImport {
   Selection selection = {};  // empty: all buckets
   bool copies_identities = true;
   BucketImporter import_bucket = ImportBucket;
+  std::function<absl::Status()> await_safety = nullptr;  // as in ConversionOptions
 
   // A dry run into an empty store: it reads all metadata, and lists in `report` what cannot be
   // converted. The result's lists are empty. Errors: as SurveyDisks.

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/import/disk_space.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <optional>
 #include <set>
@@ -16,12 +14,12 @@
 #include "gateway/transfer/etags.h"
 #include "tools/import/disk_versions.h"
 #include "tools/import/key_import.h"
+#include "tools/import/minio/disk_files.h"
 #include "tools/import/minio/key_walker.h"
 
 namespace ballast::s3::importer {
 namespace {
 
-constexpr double kStatBlockBytes = 512;
 constexpr absl::Duration kRoomPollInterval = absl::Milliseconds(500);
 constexpr absl::Duration kRoomWaitMin = absl::Seconds(20);
 constexpr int kRoomWaitHeartbeats = 4;
@@ -153,16 +151,20 @@ class ForecastWalk {
   }
 
   void Free(size_t pass, const minio::StoredKey& stored) {
-    for (const std::string& path : PathsOfKey(stored)) {
-      struct stat info = {};
-      if (::lstat(path.c_str(), &info) != 0 || (S_ISREG(info.st_mode) && info.st_nlink > 1))
-        continue;
-      const auto volume = space_.volume_of_device.find(info.st_dev);
-      if (volume == space_.volume_of_device.end()) continue;
-      const double bytes = static_cast<double>(info.st_blocks) * kStatBlockBytes;
+    const std::set<std::string> paths = PathsOfKey(stored);
+    std::vector<minio::FileStep> steps;
+    steps.reserve(paths.size());
+    for (const std::string& path : paths) steps.push_back({minio::FileStep::kMeasure, path});
+    for (const minio::FileResult& file : minio::RunSteps(stored.disks, steps)) {
+      const auto local = space_.volume_of_device.find(file.device);
+      const auto remote = space_.volume_of_server.find(file.server_id);
+      const bool is_local = local != space_.volume_of_device.end();
+      if (!is_local && remote == space_.volume_of_server.end()) continue;
+      const size_t volume = is_local ? local->second : remote->second;
+      const auto bytes = static_cast<double>(file.used_bytes);
       freed_bytes_ += bytes;
-      consuming_.Free(pass, volume->second, bytes);
-      with_fewer_copies_.Free(pass, volume->second, bytes);
+      consuming_.Free(pass, volume, bytes);
+      with_fewer_copies_.Free(pass, volume, bytes);
     }
   }
 

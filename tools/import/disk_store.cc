@@ -22,6 +22,13 @@ absl::Status CheckDiskBucketName(absl::string_view name) {
   return Unconvertible("a bucket cannot have this name in Ballast");
 }
 
+void KeepSafest(const minio::Record& record, ErasureProfile& safest) {
+  // MinIO adds parity in place of disks that are offline.
+  if (!record.has_bytes() || record.system.contains("erasure-upgraded")) return;
+  const ErasureProfile own{record.coding.data_shards, record.coding.parity_shards};
+  if (std::pair(own.parity, own.data) > std::pair(safest.parity, safest.data)) safest = own;
+}
+
 }  // namespace
 
 class DiskStore::Keys final : public KeyStream {
@@ -45,6 +52,8 @@ class DiskStore::Keys final : public KeyStream {
       uint64_t bytes = 0;
       for (const Entry& entry : found.history) bytes += entry.obstacle.ok() ? entry.size_bytes : 0;
       if (bytes > store_.largest_key_bytes_) store_.largest_key_bytes_ = bytes;
+      for (const minio::Version& version : stored->versions)
+        KeepSafest(version.record, store_.shards_);
       return found;
     }
     return absl::CancelledError("interrupted");
@@ -122,6 +131,7 @@ absl::StatusOr<std::unique_ptr<HttpResponse>> DiskStore::Open(const StoreRequest
 
 std::unique_ptr<KeyStream> DiskStore::ListKeys(const std::string& bucket, const std::string& prefix,
                                                bool /*versions*/) {
+  if (before_listing_ != nullptr) before_listing_(bucket);
   return std::make_unique<Keys>(*this, bucket, prefix);
 }
 
@@ -132,11 +142,8 @@ absl::StatusOr<History> DiskStore::ListHistory(const std::string& bucket, const 
 }
 
 absl::Status DiskStore::Consume(const History& history) {
-  const minio::StoredKey& stored = *history.front().stored->key;
-  if (stored.has_stale_versions) {
-    return absl::FailedPreconditionError("some disks have a version that was not copied");
-  }
-  return minio::RemoveKey(stored);
+  RETURN_IF_ERROR(minio::CheckNoStaleVersions(*history.front().stored->key));
+  return minio::RemoveKey(*history.front().stored->key);
 }
 
 }  // namespace ballast::s3::importer

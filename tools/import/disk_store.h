@@ -3,10 +3,13 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
+#include "common/types/erasure_profile.h"
 #include "gateway/transfer/job.h"
 #include "gateway/transfer/store.h"
 #include "tools/import/minio/deployment.h"
@@ -39,6 +42,11 @@ class DiskStore final : public Store {
 
   // Of the keys listed so far.
   uint64_t largest_key_bytes() const { return largest_key_bytes_; }
+  ErasureProfile shards() const { return shards_; }  // as in DiskSurvey
+
+  void set_before_listing(std::function<void(const std::string& bucket)> hook) {
+    before_listing_ = std::move(hook);
+  }
 
  private:
   class Keys;
@@ -52,6 +60,8 @@ class DiskStore final : public Store {
   const ImportOptions& options_;
   Report& report_;
   std::atomic<uint64_t> largest_key_bytes_ = 0;
+  ErasureProfile shards_;
+  std::function<void(const std::string&)> before_listing_;
 };
 
 }  // namespace ballast::s3::importer

@@ -57,6 +57,7 @@ const std::string kNode = kNodeAndAdministrator + R"(
   Cluster: RenewCertificate SetGroupLayout
   Membership: ReadSnapshot
   Migration: FetchCommands FetchShard ReleaseShard
+  MinioFiles: AccessMinio DescribeMinio
   NodeDrain: DrainNode
   NodeGroups: EnterGroup SetGroupShards
   RaftTransport: Exchange

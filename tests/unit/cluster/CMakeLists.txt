@@ -5,4 +5,5 @@ ballast_test(cluster_test LABEL unit
   DEPS common_security node_clone node_plan node_port_rotation node_restart node_systemd raft_shim_for_tests shardctl_core test_support)
 if(BALLAST_GRPC)
   ballast_test(start_wait_test LABEL integration SOURCES start_wait_test.cc DEPS node_store)
+  ballast_test(minio_machines_test LABEL integration SOURCES minio_machines_test.cc DEPS node_store)
 endif()

@@ -69,6 +69,11 @@ absl::Status RunRemovalStep(const FileStep& step) {
   }
 }
 
+absl::Status CheckNoStaleVersions(const StoredKey& stored) {
+  if (!stored.has_stale_versions) return absl::OkStatus();
+  return absl::FailedPreconditionError("some disks have a version that was not copied");
+}
+
 absl::Status MarkKey(const StoredKey& stored) {
   std::vector<FileStep> reads;
   std::vector<FileStep> marks;

@@ -7,6 +7,9 @@
 
 namespace ballast::s3::importer::minio {
 
+// FAILED_PRECONDITION if RemoveKey would delete more than `stored.versions`.
+absl::Status CheckNoStaleVersions(const StoredKey& stored);
+
 // Deletes the files of all versions of a key, and directories that become empty, but not the bucket's.
 // Needs no free space. If it stops at any step, the key is either whole or `is_consumed`, and a call
 // for what is then loaded finishes. ABORTED, and nothing is deleted, if the key has changed.
