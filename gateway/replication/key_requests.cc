@@ -21,6 +21,7 @@
 #include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/tags.h"
+#include "gateway/s3/model/version_ids.h"
 #include "gateway/transfer/setting_documents.h"
 #include "gateway/transfer/tags_and_locks.h"
 
@@ -61,6 +62,11 @@ bool RefusesAcls(const absl::Status& status) {
   return !IsBucketFailure(status) &&
          (absl::IsUnimplemented(status) || absl::IsInvalidArgument(status) ||
           absl::IsPermissionDenied(status));
+}
+
+void AddKeptId(const v1::ObjectInfo& entry, Headers& headers) {
+  if (s3::IsKeptVersionId(entry.version_id()))
+    headers[s3::kVersionIdHeader] = s3::VersionIdOf(entry);
 }
 
 absl::Status CheckVersionId(const std::string& id) {
@@ -175,6 +181,7 @@ absl::StatusOr<Upload> KeyRequests::PrepareUpload(const v1::ObjectInfo& version,
   if (traits_.is_ballast()) {
     headers[s3::kReplicaHeader] = origin.Text();
     headers[std::string(s3::param::kImportedTime.name)] = absl::StrCat(origin.unix_ms);
+    AddKeptId(version, headers);
   } else {
     headers[kOriginMetadata] = OriginMetadata(origin, name_);
   }
@@ -241,12 +248,14 @@ absl::StatusOr<StoreReply> KeyRequests::Write(const StoreRequest& request) {
   return context_.link.store().Call(request);
 }
 
-absl::StatusOr<StoreReply> KeyRequests::DeleteCurrent(uint64_t unix_ms, const RemoteEntry* newest) {
+absl::StatusOr<StoreReply> KeyRequests::DeleteCurrent(uint64_t unix_ms, const RemoteEntry* newest,
+                                                      const v1::ObjectInfo* marker) {
   StoreRequest request = context_.link.Request(name_).With("DELETE");
   request.headers = ConditionOn(newest);
   request.headers.erase("if-none-match");
   if (traits_.is_ballast()) {
     request.headers[std::string(s3::param::kImportedTime.name)] = absl::StrCat(unix_ms);
+    if (marker != nullptr) AddKeptId(*marker, request.headers);
   }
   request.at_most_once = traits_.versioned && !traits_.is_ballast();
   absl::StatusOr<StoreReply> reply = Write(request);
@@ -265,7 +274,8 @@ absl::StatusOr<RemoteEntry> KeyRequests::AddMarker(const v1::ObjectInfo& marker,
   if (!client::DeleteMarkerOf(found).has_value()) {
     return found.ok() ? absl::NotFoundError("it was replaced") : WriteError(SourceError(found));
   }
-  ASSIGN_OR_RETURN(const StoreReply reply, DeleteCurrent(marker.modified_unix_ms(), newest));
+  ASSIGN_OR_RETURN(const StoreReply reply,
+                   DeleteCurrent(marker.modified_unix_ms(), newest, &marker));
   RemoteEntry entry{.version_id = HeaderOf(reply.headers, "x-amz-version-id"),
                     .is_marker = true,
                     .is_described = true};
@@ -284,7 +294,7 @@ absl::StatusOr<RemoteEntry> KeyRequests::AddMarker(const v1::ObjectInfo& marker,
 }
 
 absl::Status KeyRequests::Delete(uint64_t unix_ms, const RemoteEntry& newest) {
-  return DeleteCurrent(unix_ms, &newest).status();
+  return DeleteCurrent(unix_ms, &newest, /*marker=*/nullptr).status();
 }
 
 absl::Status KeyRequests::Remove(const std::string& version_id) {

@@ -62,7 +62,8 @@ class KeyRequests final : public KeyStores {
   bool Simplify(const absl::Status& refusal, s3::importer::Upload& upload);
   absl::StatusOr<s3::importer::StoreReply> Write(const s3::importer::StoreRequest& request);
   absl::StatusOr<s3::importer::StoreReply> DeleteCurrent(uint64_t unix_ms,
-                                                         const RemoteEntry* newest);
+                                                         const RemoteEntry* newest,
+                                                         const v1::ObjectInfo* marker);
   absl::Status CheckObjectLock();
   // For a store that takes no entries.
   absl::Status MakePrivate(const s3::importer::StoreRequest& replica);

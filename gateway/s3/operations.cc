@@ -63,7 +63,7 @@ std::vector<Operation> BuiltOperations() {
       acl + StoredHeaders() + Parameters{&kStorageClass, &kChecksumAlgorithm, &kLockMode,
                                          &kLockUntil,    &kLegalHold,         &kImportedTime,
                                          &kSnowball};
-  const Parameters from_peer = {&kReplica, &kEntries, &kImportedOwner};
+  const Parameters from_peer = {&kReplica, &kEntries, &kImportedOwner, &kImportedId};
   const Parameters version = {&kAnyVersionId};
   const Parameters conditions = {&kIfMatch, &kIfNoneMatch, &kIfModifiedSince, &kIfUnmodifiedSince};
   const Parameters read =
@@ -89,7 +89,8 @@ std::vector<Operation> BuiltOperations() {
       {"PostObject", "POST", kBucket, "", "s3:PutObject", PostObject, new_object + form, kForm},
       {"DeleteObject", "DELETE", kObject, "", "s3:DeleteObject", DeleteObject,
        version + conditions +
-           Parameters{&kIfMatchSize, &kIfMatchModified, &kBypassGovernance, &kImportedTime, &kForceDelete, &kIfNewest}},
+           Parameters{&kIfMatchSize, &kIfMatchModified, &kBypassGovernance, &kImportedTime, &kImportedId,
+                      &kForceDelete, &kIfNewest}},
       {"DeleteObjects", "POST", kBucket, "delete", "s3:DeleteObject", DeleteObjects,
        {&kBypassGovernance, &kForceDelete}, kDocument},
       {"GetObjectAttributes", "GET", kObject, "attributes", "s3:GetObject", GetObjectAttributes, attributes},

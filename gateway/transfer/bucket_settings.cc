@@ -134,7 +134,6 @@ absl::Status ReadSourceState(BucketJob& job) {
   ASSIGN_OR_RETURN(const std::string versioning, ReadSetting(job, job.source, "versioning"));
   job.source_versioning = VersioningOf(versioning);
   if (job.source_versioning == Versioning::kOff) return absl::OkStatus();
-  job.report.AddNote(job.bucket, "version ids", "Ballast assigns its own");
   if (absl::StrContains(versioning, "<ExcludedPrefixes>") ||
       RootText(versioning, "ExcludeFolders") == "true") {
     job.report.AddNote(job.bucket, "exclusions from versioning", "Ballast versions all keys");

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/body/checksum.h"
+#include "gateway/s3/model/version_ids.h"
 #include "gateway/transfer/etags.h"
 #include "gateway/transfer/object_acls.h"
 #include "gateway/transfer/verified_upload.h"
@@ -51,6 +52,19 @@ absl::StatusOr<Headers> HeadSource(const BucketJob& job, const std::string& key,
   return reply.status();
 }
 
+void AskToKeepId(const Entry& entry, Headers& headers) {
+  if (CanKeepVersionId(entry.version_id)) headers[kVersionIdHeader] = entry.version_id;
+}
+
+void NoteNewId(const BucketJob& job, const Entry& entry, const Entry& copy) {
+  if (job.source_versioning == Versioning::kOff || copy.version_id.empty()) return;
+  if (entry.is_null() ? copy.is_null()
+                      : CanKeepVersionId(entry.version_id) && copy.version_id == entry.version_id) {
+    return;
+  }
+  job.report.AddNote(job.bucket, "version ids", "some cannot be kept, and Ballast assigns its own");
+}
+
 class VersionCopy {
  public:
   VersionCopy(const BucketJob& job, const std::string& key, const Entry& entry,
@@ -71,6 +85,7 @@ class VersionCopy {
     Entry copy = entry_;
     copy.version_id = uploaded.version_id;
     copy.etag = uploaded.etag;
+    NoteNewId(job_, entry_, copy);
     Report::Counts& counts = job_.report.counts;
     ++counts.versions;
     counts.bytes += entry_.size_bytes;
@@ -88,6 +103,7 @@ class VersionCopy {
     ASSIGN_OR_RETURN(NewAttributes attributes,
                      ReadAttributes(job_, key_, entry_, described, from_head));
     upload_.attributes = std::move(attributes.headers);
+    AskToKeepId(entry_, upload_.attributes);
     has_placeholder_ = attributes.has_placeholder;
     if (!job_.options.ignore_etags &&
         ClassifyEtag(entry_.etag, entry_.size_bytes,
@@ -159,6 +175,7 @@ class VersionCopy {
     // The object's ETag verifies the destination's MD5s. Only a remote source may be to blame.
     if (!upload_.etag.empty() && job_.source.is_on_disks())
       upload_.hashing = Upload::Hashing::kNone;
+    if (job_.source.is_on_disks()) upload_.part_senders_max = job_.options.parallel / 2;
     upload_.read = [this](uint64_t offset, uint64_t size) {
       StoreRequest get = PinnedRead(job_, key_, entry_);
       get.headers["range"] = absl::StrCat("bytes=", offset, "-", offset + size - 1);
@@ -182,13 +199,15 @@ absl::StatusOr<Entry> CopyMarker(const BucketJob& job, const std::string& key, c
   request.at_most_once = current == nullptr || current->is_marker;
   if (!request.at_most_once) request.headers = ConditionOn(current);
   request.headers["x-amz-ballast-modified-ms"] = absl::StrCat(entry.modified_unix_ms);
+  AskToKeepId(entry, request.headers);
   ASSIGN_OR_RETURN(const StoreReply reply, job.destination.Call(request));
   if (HeaderOf(reply.headers, "x-amz-delete-marker") != "true") {
     return absl::AbortedError("the destination added no delete marker");
   }
   ++job.report.counts.markers;
   Entry copy = entry;
-  copy.version_id = HeaderOf(reply.headers, "x-amz-version-id");
+  copy.version_id = HeaderOf(reply.headers, kVersionIdHeader);
+  NoteNewId(job, entry, copy);
   return copy;
 }
 
@@ -201,6 +220,7 @@ absl::StatusOr<Entry> CopyEntry(const BucketJob& job, const std::string& key, co
                            : VersionCopy(job, key, entry, current).Run();
   }
   RETURN_IF_ERROR(ProbeEntry(job, key, entry));
+  NoteNewId(job, entry, entry);
   ++(entry.is_marker ? job.report.counts.markers : job.report.counts.versions);
   job.report.counts.bytes += entry.size_bytes;
   return entry;

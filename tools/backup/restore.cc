@@ -19,6 +19,7 @@
 #include "common/types/reserved_keys.h"
 #include "services/master/leader/registry_file.h"
 #include "services/master/metadata/group_image.h"
+#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/master_machine.h"
 #include "tools/backup/converted_chunks.h"
 #include "tools/backup/disk_survey.h"
@@ -68,7 +69,8 @@ void ReportShard(ConvertedChunks& search, const master::Shard& shard, const Disk
   });
   shard.versions().records().Scan("", "", [&](const master::ObjectRecord& version) {
     if (!absl::c_all_of(version.chunks(), present)) {
-      report.missing_objects.insert(master::VersionLabel(version.key(), version.version_id()));
+      const uint64_t id = master::PublicIdOf(version);
+      report.missing_objects.insert(master::VersionLabel(version.key(), id));
     }
     return true;
   });

@@ -9,7 +9,7 @@ ballast_library(client_cli
           objects/folder_transfer.cc objects/object_verbs.cc objects/s3_names.cc objects/version_list.cc
           output/check_text.cc output/group_text.cc output/json_output.cc output/progress_bar.cc
           output/protection_text.cc output/repair_text.cc output/text_output.cc output/upgrade_text.cc
-  DEPS admin_messages client_logic common_cli)
+  DEPS admin_messages client_logic common_cli s3_version_ids)
 target_compile_options(client_cli PRIVATE -O1)
 
 if(BALLAST_GRPC)

@@ -97,6 +97,8 @@ struct CliOptions {
   std::string profile;
   std::string endpoint_ca;
   bool cluster_given = false;  // --cluster or --credentials, in any way
+
+  std::string kept_version_id = "";  // the text of `version_id`, if that is from another store
 };
 
 struct Command;

@@ -19,6 +19,7 @@
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/target.h"
+#include "gateway/s3/model/version_ids.h"
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/operations.h"
 #include "gateway/s3/policy/account_ids.h"
@@ -60,7 +61,7 @@ absl::StatusOr<AccessQuestion> ParseQuestion(const api::ExplainAccessRequest& re
       (request.has_key() && request.key().empty()))
     return absl::InvalidArgumentError("--user and --key must not be empty");
   if (request.has_version_id()) {
-    question.version_id = ParseVersionId(request.version_id());
+    question.version_id = s3::ReadVersionId(request.version_id());
     if (!question.version_id.has_value())
       return absl::InvalidArgumentError("--version-id is not a version id");
     question.context["s3:versionid"] = {request.version_id()};
@@ -174,7 +175,7 @@ absl::StatusOr<api::ExplainAccessResponse> ExplainAccess(Call& call,
   if (!missing) RETURN_IF_ERROR(found.status());
   s3::iam::ObjectAccess object = s3::AccessOf(access, found.value_or(v1::ObjectInfo()));
   object.noncurrent |= in_view;
-  if (in_view && !missing) request.context["s3:versionid"] = {VersionIdText(found->version_id())};
+  if (in_view && !missing) request.context["s3:versionid"] = {s3::VersionIdOf(*found)};
   request.object = &object;
   api::ExplainAccessResponse response = Decide(request);
   if (missing) response.set_object_missing(true);

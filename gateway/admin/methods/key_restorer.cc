@@ -18,6 +18,7 @@
 #include "gateway/s3/model/object_attributes.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/model/version_ids.h"
 #include "gateway/s3/policy/grants.h"
 #include "protos/history.pb.h"
 
@@ -51,7 +52,7 @@ absl::Status KeyRestorer::CheckAcl(const v1::ObjectInfo& entry) const {
       bucket_.versioning.empty()
           ? "it had a public ACL and the bucket has BlockPublicAcls; use IgnorePublicAcls instead "
             "to restore it"
-          : absl::StrCat("version ", VersionIdText(entry.version_id()),
+          : absl::StrCat("version ", s3::VersionIdOf(entry),
                          " has a public ACL and the bucket has BlockPublicAcls; make that version "
                          "private first"));
 }

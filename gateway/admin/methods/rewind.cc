@@ -27,6 +27,7 @@
 #include "gateway/s3/model/rewind_planner.h"
 #include "gateway/s3/model/snapshots.h"
 #include "gateway/s3/model/undo_window.h"
+#include "gateway/s3/model/version_ids.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/common.pb.h"
 #include "protos/master_service.pb.h"
@@ -198,7 +199,7 @@ class Rewinder {
       ++(restores ? restored_ : deleted_);
       change.set_action(restores ? "restore" : "delete");
       if (step.kind == Kind::kRestore) {
-        change.set_version_id(VersionIdText(step.version.version_id()));
+        change.set_version_id(s3::VersionIdOf(step.version));
       }
     } else {
       ++failed_;

@@ -31,6 +31,7 @@
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/undelete_planner.h"
 #include "gateway/s3/model/undo_window.h"
+#include "gateway/s3/model/version_ids.h"
 #include "gateway/s3/policy/account_ids.h"
 #include "protos/admin_undo.pb.h"
 
@@ -225,7 +226,7 @@ class Undeleter {
     if (step.markers.empty()) {
       change.set_id(VersionIdText(step.entries.back().generation()));
     } else {
-      change.set_version_id(VersionIdText(step.entries.back().version_id()));
+      change.set_version_id(s3::VersionIdOf(step.entries.back()));
     }
     return stream_(response);
   }

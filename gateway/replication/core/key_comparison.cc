@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/types/buckets.h"
 #include "gateway/replication/core/source_entry.h"
+#include "gateway/s3/model/version_ids.h"
 
 namespace ballast::replication {
 namespace {
@@ -31,7 +32,8 @@ bool IsDue(const SourceEntry& entry, const KeyRules& rules) {
 std::string NameOf(const SourceEntry& entry) {
   const uint64_t id = entry.object->version_id();
   if (id == 0 && !entry.is_marker()) return "the object";
-  return absl::StrCat(entry.is_marker() ? "delete marker " : "version ", VersionIdText(id));
+  return absl::StrCat(entry.is_marker() ? "delete marker " : "version ",
+                      s3::VersionIdOf(*entry.object));
 }
 
 bool IsKnownAsForeign(const RemoteEntry& entry) {

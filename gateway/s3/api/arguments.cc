@@ -18,6 +18,7 @@
 #include "gateway/s3/http/response.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/version_ids.h"
 
 namespace ballast::s3 {
 namespace {
@@ -130,7 +131,7 @@ absl::StatusOr<std::optional<absl::string_view>> CheckValue(const Parameter& par
       return InvalidValue(name, absl::StrCat("must be one of: ", parameter.choices),
                           parameter.error);
     case Parameter::kVersion:
-      if (ParseVersionId(text).has_value()) return text;
+      if (ReadVersionId(text).has_value()) return text;
       return InvalidValue(name, "is not the id of a version", parameter.error);
     case Parameter::kEtags:
       if (writes && text.empty()) return InvalidValue(name, "must not be empty");

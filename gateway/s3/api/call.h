@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <pugixml.hpp>
 #include <string>
@@ -23,6 +24,7 @@
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/quotas.h"
 #include "gateway/s3/model/target.h"
+#include "gateway/s3/model/version_ids.h"
 
 namespace ballast::s3 {
 
@@ -57,9 +59,10 @@ struct Call {
   // Whether the action can be authorized only on the stored object, and whether that was tried.
   bool checks_object = false;
   bool object_checked = false;
-  std::vector<EntryOutcome> entries = {};  // set by DeleteObjects, for the logs
-  Throttle* throttle = nullptr;            // null: no rate limit applies
-  AdmissionTicket* ticket = nullptr;       // null: it does not queue
+  std::vector<EntryOutcome> entries = {};         // set by DeleteObjects, for the logs
+  Throttle* throttle = nullptr;                   // null: no rate limit applies
+  AdmissionTicket* ticket = nullptr;              // null: it does not queue
+  std::map<uint64_t, std::string> kept_ids = {};  // see kept_ids.h
 
   // For work that a lookup has shown; see AdmissionTicket::Enter.
   absl::Status AwaitTurn(const Work& work) const {
@@ -78,7 +81,7 @@ struct Call {
   std::string key() const { return KeyPrefixOf(bucket.name) + name.key; }
   // The version that the request names, if any.
   std::optional<uint64_t> version_id() const {
-    return ParseVersionId(arguments.Text(param::kVersionId));
+    return ReadVersionId(arguments.Text(param::kVersionId));
   }
 };
 

@@ -104,7 +104,7 @@ bool KeepsStoredBytes(const FoundSource& source, const std::optional<DataKey>& k
 
 void AddSourceVersionId(Call& call, const v1::ObjectInfo& source) {
   if (source.version_id() == 0) return;
-  call.response.AddHeader("x-amz-copy-source-version-id", VersionIdText(source.version_id()));
+  call.response.AddHeader("x-amz-copy-source-version-id", VersionIdOf(source));
 }
 
 // Reads a range, and returns its ETag and its checksum of this kind.

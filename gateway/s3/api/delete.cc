@@ -11,6 +11,7 @@
 #include "common/types/error.h"
 #include "gateway/s3/admission/rate_limiter.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/kept_ids.h"
 #include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
@@ -124,7 +125,7 @@ absl::StatusOr<Deletion> ParseDeletion(pugi::xml_node object) {
 
 absl::StatusOr<client::Deletion> AuthorizeEntry(Call& call, const Deletion& deletion) {
   RETURN_IF_ERROR(CheckVersion(deletion.version));
-  const std::optional<uint64_t> version_id = ParseVersionId(deletion.version);
+  const std::optional<uint64_t> version_id = RememberVersionId(call, deletion.version);
   RETURN_IF_ERROR(Authorize(call, "s3:DeleteObject", {call.bucket, deletion.key, version_id}));
   return Prepare(call, deletion.key, version_id);
 }
@@ -165,6 +166,12 @@ absl::Status DeleteObject(Call& call) {
   }
   ASSIGN_OR_RETURN(client::Deletion deletion, Prepare(call, call.name.key, call.version_id()));
   ASSIGN_OR_RETURN(deletion.new_version, NewVersionOf(call, call.name.key));
+  ASSIGN_OR_RETURN(const std::string kept_id, RequestedKeptId(call));
+  if (!kept_id.empty()) {
+    v1::UserMetadata& of_marker = *deletion.expiry.emplace().add_metadata();
+    of_marker.set_name(kKeptIdName);
+    of_marker.set_value(kept_id);
+  }
   AddEventOrigin(call, deletion.new_version);
   ASSIGN_OR_RETURN(const Pin newest, CheckNewestEntry(call));
   if (newest.generation.has_value() && deletion.version_id.has_value()) {
@@ -180,8 +187,9 @@ absl::Status DeleteObject(Call& call) {
   if (deleted.delete_marker()) call.response.AddHeader("x-amz-delete-marker", "true");
   if (deleted.delete_marker() ||
       (deletion.version_id.has_value() && !call.bucket.versioning.empty())) {
-    call.response.AddHeader("x-amz-version-id",
-                            VersionIdText(deletion.version_id.value_or(deleted.version_id())));
+    call.response.AddHeader(
+        "x-amz-version-id",
+        KnownVersionId(call, deletion.version_id.value_or(deleted.version_id())));
   }
   return call.response.Send(204);
 }
@@ -219,7 +227,7 @@ absl::Status DeleteObjects(Call& call) {
     if (!deletion.version.empty()) AddText(entry, "VersionId", deletion.version);
     if (status.ok() && deletion.result->delete_marker()) {
       AddText(entry, "DeleteMarker", "true");
-      AddText(entry, "DeleteMarkerVersionId", VersionIdText(deletion.result->version_id()));
+      AddText(entry, "DeleteMarkerVersionId", KnownVersionId(call, deletion.result->version_id()));
     }
     if (status.ok()) continue;
     AddText(entry, "Code", error.name);

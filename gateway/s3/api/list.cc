@@ -103,7 +103,7 @@ class ObjectListing : public Listing {
                                      .delimiter = std::string(delimiter()),
                                      .limit = limit(),
                                      .as_of = AsOfOf(call_.bucket)};
-      const auto after = ParseVersionId(call_.arguments.Text(param::kVersionMarker));
+      const auto after = ReadVersionId(call_.arguments.Text(param::kVersionMarker));
       ASSIGN_OR_RETURN(page_, call_.bucket.name == kUnbucketed ? ListUnbucketed(call_.client, list)
                               : lists_history() ? client::Versions(call_.client).List(list, after)
                                                 : call_.client.List(list));
@@ -117,7 +117,7 @@ class ObjectListing : public Listing {
   size_t size() const { return page_.objects.size(); }
   bool more() const { return page_.more; }
   absl::string_view last() const { return NameOf(page_.objects.back().key()); }
-  uint64_t last_version_id() const { return page_.objects.back().version_id(); }
+  std::string last_version_id() const { return VersionIdOf(page_.objects.back()); }
 
   absl::Status Send(bool owners) {
     pugi::xml_node root = document_.document_element();
@@ -128,7 +128,7 @@ class ObjectListing : public Listing {
                                                                                : "Version");
       AddName(one, "Key", NameOf(object.key()));
       if (versions_) {
-        AddText(one, "VersionId", VersionIdText(object.version_id()));
+        AddText(one, "VersionId", VersionIdOf(object));
         AddText(one, "IsLatest",
                 !lists_history() || object.noncurrent_unix_ms() == 0 ? "true" : "false");
       }
@@ -305,7 +305,7 @@ absl::Status ListVersions(Call& call) {
   AddText(root, "VersionIdMarker", call.arguments.Text(param::kVersionMarker));
   if (listing.more()) {
     listing.AddName(root, "NextKeyMarker", listing.last());
-    AddText(root, "NextVersionIdMarker", VersionIdText(listing.last_version_id()));
+    AddText(root, "NextVersionIdMarker", listing.last_version_id());
   }
   return listing.Send(/*owners=*/true);
 }

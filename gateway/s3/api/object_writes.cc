@@ -13,6 +13,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "gateway/s3/api/encrypted_content.h"
+#include "gateway/s3/api/kept_ids.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/streams.h"
@@ -77,6 +78,8 @@ absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call) {
     SetEntry(metadata, kStorageClassName, name);
   RETURN_IF_ERROR(AddObjectAccess(call, metadata));
   RETURN_IF_ERROR(AddReplicaOrigin(call, metadata));
+  ASSIGN_OR_RETURN(const std::string kept_id, RequestedKeptId(call));
+  if (!kept_id.empty()) metadata.emplace_back(kKeptIdName, kept_id);
   return metadata;
 }
 

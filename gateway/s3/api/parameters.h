@@ -89,6 +89,7 @@ inline constexpr Parameter kBucketLock{"x-amz-bucket-object-lock-enabled", kHead
 inline constexpr Parameter kBucketLockToken{"x-amz-bucket-object-lock-token", kHeader};
 // Ballast's own: the modification time of an imported version or marker, in Unix milliseconds.
 inline constexpr Parameter kImportedTime{"x-amz-ballast-modified-ms", kHeader, kNumber};
+inline constexpr Parameter kImportedId{"x-amz-version-id", kHeader, kText};
 // Stored with an imported version: its time and ETag in the source.
 inline constexpr Parameter kImportOrigin{"x-amz-ballast-origin", kHeader};
 

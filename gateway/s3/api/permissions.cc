@@ -12,6 +12,7 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "gateway/s3/admission/rate_limiter.h"
+#include "gateway/s3/api/kept_ids.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/request_context.h"
@@ -47,15 +48,18 @@ iam::AccessRequest Question(const Call& call, const iam::Action& action,
       call.principal, in_view ? *iam::FindAction(action.name, /*names_version=*/true) : action,
       SettingsOf(target.bucket), target.bucket.name, target.key};
   request.in_view = in_view;
-  request.version_id = target.version_id;
+  // A kept id is as hard to guess as it was in MinIO.
+  if (!IsKeptVersionId(target.version_id.value_or(0))) request.version_id = target.version_id;
   if (!iam::NeedsContext(call.principal, request.access)) return request;
   request.context = ContextOf(call);
   request.continues_upload =
       call.subresource == param::kUploadId.name && action.name == "s3:PutObject";
   if (target.lock != nullptr) AddLockKeys(*target.lock, call.begun_unix_ms, request.context);
-  const std::optional<uint64_t> version_id =
-      in_view && target.object != nullptr ? target.object->version_id() : target.version_id;
-  if (version_id.has_value()) request.context["s3:versionid"] = {VersionIdText(*version_id)};
+  if (in_view && target.object != nullptr) {
+    request.context["s3:versionid"] = {VersionIdOf(*target.object)};
+  } else if (target.version_id.has_value()) {
+    request.context["s3:versionid"] = {KnownVersionId(call, *target.version_id)};
+  }
   return request;
 }
 

@@ -10,6 +10,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "gateway/s3/api/kept_ids.h"
 #include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
@@ -36,8 +37,9 @@ absl::Status ForEachPurgedPage(Call& call,
 absl::Status AuthorizePurge(Call& call, const Bucket& bucket, const PurgedEntries& entries) {
   for (const v1::ObjectInfo& entry : entries) {
     ObjectTarget target{bucket, absl::string_view(entry.key()).substr(bucket.name.size() + 1)};
-    if (!bucket.versioning.empty()) target.version_id = entry.version_id();
+    if (!bucket.versioning.empty()) target.version_id = RememberVersionId(call, VersionIdOf(entry));
     RETURN_IF_ERROR(Authorize(call, "s3:DeleteObject", target));
+    call.kept_ids.clear();  // a purge has no bound
   }
   return absl::OkStatus();
 }

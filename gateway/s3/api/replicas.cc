@@ -63,12 +63,12 @@ absl::StatusOr<Pin> CheckNewestEntry(Call& call) {
   if (!call.arguments.Has(param::kIfNewest)) return Pin{};
   RETURN_IF_ERROR(AuthorizeReplication(call, call.name.key, kIfNewestHeader));
   const absl::string_view expected = call.arguments.Text(param::kIfNewest);
-  if (expected != kNoEntry && !ParseVersionId(expected).has_value()) {
+  if (expected != kNoEntry && !ReadVersionId(expected).has_value()) {
     return MakeError(kInvalidArgument,
                      absl::StrCat(kIfNewestHeader, " must be a version id or ", kNoEntry));
   }
   Pin pin{0, std::nullopt, v1::NewVersion()};
-  if (const std::optional<uint64_t> id = ParseVersionId(expected)) {
+  if (const std::optional<uint64_t> id = ReadVersionId(expected)) {
     pin.newest->set_if_newest_id(*id);
   } else {
     pin.newest->set_if_no_entry(true);
@@ -78,7 +78,7 @@ absl::StatusOr<Pin> CheckNewestEntry(Call& call) {
   if (ReasonOf(object.status()) != v1::REASON_OBJECT_NOT_FOUND) RETURN_IF_ERROR(object.status());
   const std::optional<uint64_t> newest =
       object.ok() ? object->version_id() : client::DeleteMarkerOf(object.status());
-  if (newest != ParseVersionId(expected)) return ConditionFailed(kIfNewestHeader);
+  if (newest != ReadVersionId(expected)) return ConditionFailed(kIfNewestHeader);
   if (object.ok()) pin.generation = object->generation();
   return pin;
 }

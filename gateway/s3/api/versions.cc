@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/api/kept_ids.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -17,7 +18,11 @@ namespace ballast::s3 {
 namespace {
 
 constexpr char kNewVersionName[] = "x-ballast-new-version";
-constexpr char kVersionIdHeader[] = "x-amz-version-id";
+
+void AddVersionHeader(Call& call, uint64_t version_id) {
+  const std::string text = FindVersionId(call, version_id);
+  if (!text.empty()) call.response.AddHeader(kVersionIdHeader, text);
+}
 
 }  // namespace
 
@@ -28,7 +33,7 @@ absl::Status ExplainMissing(Call& call, const absl::Status& status) {
       call.bucket.through == nullptr ? client::DeleteMarkerOf(status) : std::nullopt;
   if (marker.has_value()) {
     call.response.AddHeader("x-amz-delete-marker", "true");
-    call.response.AddHeader(kVersionIdHeader, VersionIdText(*marker));
+    AddVersionHeader(call, *marker);
   }
   if (!call.version_id().has_value()) {
     if (!marker.has_value()) call.response.AddHeader("x-amz-delete-marker", "false");
@@ -46,16 +51,17 @@ absl::StatusOr<v1::ObjectInfo> StatTarget(Call& call) {
   auto object =
       client::Versions(call.client).Stat(call.key(), call.version_id(), AsOfOf(call.bucket));
   RETURN_IF_ERROR(ExplainMissing(call, object.status()));
+  if (IsKeptVersionId(object->version_id())) RememberVersionId(call, VersionIdOf(*object));
   return object;
 }
 
 void AddVersionId(Call& call, uint64_t version_id) {
-  if (version_id != 0) call.response.AddHeader(kVersionIdHeader, VersionIdText(version_id));
+  if (version_id != 0) AddVersionHeader(call, version_id);
 }
 
 void DescribeVersion(Call& call, const v1::ObjectInfo& object) {
   if (object.version_id() != 0 || !call.bucket.versioning.empty()) {
-    call.response.AddHeader(kVersionIdHeader, VersionIdText(object.version_id()));
+    call.response.AddHeader(kVersionIdHeader, VersionIdOf(object));
   }
   const v1::ObjectLock& lock = object.lock();
   const ObjectTarget target{call.bucket, call.name.key, call.version_id(), &object};

@@ -18,6 +18,7 @@
 #include "gateway/s3/crypto/segments.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_attributes.h"
+#include "gateway/s3/model/version_ids.h"
 
 namespace ballast::s3 {
 namespace {
@@ -186,7 +187,7 @@ void DescribeObject(const v1::ObjectInfo& object, bool checksums,
 }
 
 absl::Status CheckVersion(absl::string_view id) {
-  return id.empty() || ParseVersionId(id).has_value()
+  return id.empty() || ReadVersionId(id).has_value()
              ? absl::OkStatus()
              : MakeError(kNoSuchVersion, "the version does not exist");
 }

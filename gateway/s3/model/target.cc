@@ -11,6 +11,7 @@
 #include "common/types/buckets.h"
 #include "gateway/s3/http/s3_error.h"
 #include "gateway/s3/http/uri_coding.h"
+#include "gateway/s3/model/version_ids.h"
 
 namespace ballast::s3 {
 
@@ -90,12 +91,19 @@ absl::StatusOr<ObjectName> ParseObjectName(absl::string_view raw_path, absl::str
   return name;
 }
 
+constexpr absl::string_view kCopiedVersion = "?versionId=";
+
+std::string VersionOfCopySource(absl::string_view value) {
+  const size_t start = value.find(kCopiedVersion);
+  if (start == value.npos) return "";
+  return UriDecode(value.substr(start + kCopiedVersion.size()), Plus::kIsPlus).value_or("");
+}
+
 absl::StatusOr<ObjectName> ParseCopySource(absl::string_view value,
                                            std::optional<uint64_t>* version_id) {
-  constexpr absl::string_view kVersion = "?versionId=";
-  const size_t question = value.find(kVersion);
+  const size_t question = value.find(kCopiedVersion);
   if (question != value.npos) {
-    const std::optional<uint64_t> id = ParseVersionId(value.substr(question + kVersion.size()));
+    const std::optional<uint64_t> id = ReadVersionId(VersionOfCopySource(value));
     if (!id.has_value() || (version_id == nullptr && *id != 0)) {
       return MakeError(kInvalidArgument, "the version id of the copy source is invalid");
     }

@@ -62,5 +62,7 @@ absl::string_view BucketOfHost(absl::string_view host, absl::Span<const std::str
 // Without `version_id`, which receives it, only the id "null" is valid.
 absl::StatusOr<ObjectName> ParseCopySource(absl::string_view value,
                                            std::optional<uint64_t>* version_id = nullptr);
+// The text of that id; empty if there is none.
+std::string VersionOfCopySource(absl::string_view value);
 
 }  // namespace ballast::s3

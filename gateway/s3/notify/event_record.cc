@@ -14,6 +14,7 @@
 #include "gateway/s3/http/uri_coding.h"
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/version_ids.h"
 
 namespace ballast::s3 {
 namespace {
@@ -55,7 +56,7 @@ std::string FormatEvent(const v1::Event& event, absl::string_view region, bool a
   object["key"] = absl::StrReplaceAll(key, {{"%20", "+"}});
   object["sequencer"] =
       absl::AsciiStrToUpper(absl::StrCat(absl::Hex(event.sequence(), absl::kZeroPad16)));
-  if (event.version_id() != 0) object["versionId"] = VersionIdText(event.version_id());
+  if (event.version_id() != 0) object["versionId"] = VersionIdOf(event);
   if (event.generation() != 0) AddCreatedObject(event, with_metadata, object);
 
   const std::string name(EventName(event.type()));

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "services/master/fleet/piece_set.h"
+#include "services/master/metadata/kept_ids.h"
 
 namespace ballast::master {
 namespace {
@@ -22,7 +23,7 @@ void ChunkOwnerSearch::Visit(const Shard& shard, const ObjectRecord& object) {
   std::set<uint64_t>& wanted = wanted_.begin()->second;
   const auto claim = [&](uint64_t sequence) {
     if (wanted.erase(sequence) == 0) return;
-    owners_[ChunkHandle(shard.id(), sequence)] = {std::string(object.key()), object.version_id()};
+    owners_[ChunkHandle(shard.id(), sequence)] = {std::string(object.key()), PublicIdOf(object)};
   };
   ForEachInRuns(object.chunks(), 0, object.chunk_count(), [&](uint64_t, uint64_t sequence) {
     claim(sequence);

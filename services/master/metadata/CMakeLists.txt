@@ -69,4 +69,5 @@ ballast_library(master_metadata
     version_lock.cc
     version_reads.cc
     version_table.cc
+    kept_ids.cc
   DEPS common_types common_routing common_raft_interface ballast_protos)

@@ -13,6 +13,7 @@
 #include "common/types/buckets.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/stored_listing.h"
 
 namespace ballast::master {
@@ -73,7 +74,7 @@ absl::StatusOr<const ObjectRecord*> FindAsOf(const MasterMachine& machine, absl:
   ASSIGN_OR_RETURN(const Moment moment, MomentOf(*shard, key, as_of));
   const ObjectRecord* const entry = shard->FindEntryAt(key, moment);
   if (entry == nullptr || !moment.Shows(*entry) ||
-      version_id.value_or(entry->version_id()) != entry->version_id()) {
+      (version_id.has_value() && *version_id != PublicIdOf(*entry))) {
     return MakeError(v1::REASON_OBJECT_NOT_FOUND, "no such object at that moment");
   }
   return entry;

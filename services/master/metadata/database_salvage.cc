@@ -10,6 +10,7 @@
 #include "common/base/status_macros.h"
 #include "common/base/varint_codec.h"
 #include "common/types/reserved_keys.h"
+#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/lost_entries.h"
 
 namespace ballast::master {
@@ -156,19 +157,21 @@ class GapFiller {
     ASSIGN_OR_RETURN(const ObjectRecord record,
                      codec_.Decode(position, KindOf(table) == TableKind::kVersions,
                                    /*is_listing=*/false, *value));
-    if (record.value_lost()) losses_.values[key] = record.version_id();
+    if (record.value_lost()) losses_.values[key] = PublicIdOf(record);
     return Set(listing_key, codec_.Encode(record, /*with_listing=*/true).listing);
   }
 
   absl::Status RebuildNullVersions(TableId versions, TableId nulls) {
     const auto visit = [&](absl::string_view key, absl::string_view value) -> absl::Status {
       const absl::string_view position = PositionOfRecordKey(key);
-      const std::string null_key = RecordKey(nulls, KeyOfVersionPosition(position));
-      if (!InGap(null_key)) return absl::OkStatus();
-      if (const auto known = ReadCurrent(null_key); known.ok()) return Set(null_key, *known);
       ASSIGN_OR_RETURN(const ObjectRecord version,
                        codec_.Decode(position, /*in_history=*/true, /*is_listing=*/true, value));
-      if (version.version_id() != 0) return absl::OkStatus();
+      const uint64_t id = PublicIdOf(version);
+      const std::string null_key =
+          RecordKey(nulls, IndexPosition(version.key(), IsKeptId(id) ? id : 0));
+      if (!InGap(null_key)) return absl::OkStatus();
+      if (const auto known = ReadCurrent(null_key); known.ok()) return Set(null_key, *known);
+      if (!IsIndexedId(id)) return absl::OkStatus();
       ObjectFacts entry;
       entry.generation = version.generation();
       entry.is_inline = true;

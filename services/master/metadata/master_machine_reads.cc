@@ -7,6 +7,7 @@
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
 #include "common/types/error.h"
+#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {
@@ -93,7 +94,7 @@ absl::StatusOr<const ObjectRecord*> MasterMachine::FindVersion(
   if (!object->is_delete_marker()) return object;
   v1::ErrorDetail detail;
   detail.set_reason(v1::REASON_OBJECT_NOT_FOUND);
-  detail.set_delete_marker_id(object->version_id());
+  detail.set_delete_marker_id(PublicIdOf(*object));
   return MakeError(detail, version_id.has_value()
                                ? "the version is a delete marker"
                                : "no such object; its newest version is a delete marker");

@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "services/master/metadata/database_salvage.h"
+#include "services/master/metadata/kept_ids.h"
 
 namespace ballast::master {
 namespace {
@@ -278,7 +279,7 @@ void ObjectDatabase::Write(TableId table, const ObjectRecord& record) {
   store_->Put(key, values.record);
   if (IsListed(KindOf(table))) store_->Put(ListingKey(table, record.position()), values.listing);
   lost_values_.erase(key);
-  if (record.value_lost()) lost_values_[key] = record.version_id();
+  if (record.value_lost()) lost_values_[key] = PublicIdOf(record);
   cache_.erase(key);
 }
 

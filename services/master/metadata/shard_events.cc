@@ -11,6 +11,7 @@
 #include "common/types/encryption_names.h"
 #include "common/types/events.h"
 #include "services/master/metadata/event_calls.h"
+#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/shard.h"
 
 // The events that a change queues (docs/internals/protocols/events.md). All of it is part of what the log means.
@@ -112,6 +113,11 @@ mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now
                                   subscription->target(), "'; see 'ballast webhook list'"));
     }
   }
+  const auto kept_value = [&](uint64_t id) {
+    const ObjectRecord* const entry = IsKeptId(id) ? FindEntry(change->key, id) : nullptr;
+    return entry == nullptr ? std::string() : KeptIdValue(*entry);
+  };
+  std::string kept = kept_value(command.version().version_id());  // before its entry is removed
   mlog::Result result = Execute(command, now_ms);
   if (result.code() != 0 || (selected.empty() && !watched)) return result;
 
@@ -122,6 +128,12 @@ mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now
   event.set_key(std::string(change->key));
   event.set_unix_ms(change->unix_ms);
   event.set_version_id(result.version_id());
+  if (kept.empty()) kept = kept_value(result.version_id());
+  if (!kept.empty()) {
+    mlog::QueuedEvent::Entry& entry = *event.add_metadata();
+    entry.set_name(kKeptIdEntry);
+    entry.set_value(kept);
+  }
   if (command.has_event_origin()) {
     *event.mutable_origin() = command.event_origin();
     event.mutable_origin()->clear_type();

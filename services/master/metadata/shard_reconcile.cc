@@ -8,6 +8,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
+#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/lost_entries.h"
 #include "services/master/metadata/shard.h"
 
@@ -147,7 +148,7 @@ class Shard::Reconciler {
       if (is_null && std::exchange(has_null, true)) return Discard(version);
       if (std::exchange(has_newer, true) && version.noncurrent_unix_ms() == 0) {
         MakeNoncurrent(version);
-      } else if (is_null) {
+      } else if (IsIndexedId(PublicIdOf(version))) {
         shard_.versions_.Put(version.ToFacts());  // indexes it
       }
     };

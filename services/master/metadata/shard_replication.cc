@@ -12,6 +12,7 @@
 #include "common/types/unbucketed.h"
 #include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/entry_notes.h"
+#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/pending_keys.h"
 #include "services/master/metadata/shard.h"
 
@@ -194,7 +195,7 @@ void Shard::QueueRemoval(const ObjectRecord& entry) {
     if (!unversioned && !removes && !undelivered) return;
     if (removes) {
       mlog::RemovalRecord removal;
-      removal.set_version_id(entry.version_id());
+      removal.set_version_id(PublicIdOf(entry));
       removal.set_is_delete_marker(entry.is_delete_marker());
       removal.set_modified_unix_ms(entry.modified_unix_ms());
       if (was_sent) removal.set_remote_version_id(receipt->remote_version_id());

@@ -11,6 +11,7 @@
 #include "common/types/reserved_keys.h"
 #include "protos/history.pb.h"
 #include "services/master/metadata/bucket_rules.h"
+#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/lost_entries.h"
 #include "services/master/metadata/shard.h"
 
@@ -89,6 +90,7 @@ absl::StatusOr<Shard::Restorable> Shard::FindRestorable(const mlog::RestoreDelet
   facts.wanted_replicas = entry->wanted_replicas();
   facts.replica_source = entry->replica_source();
   facts.metadata = entry->metadata();
+  facts.has_imported_time = IsKeptId(PublicIdOf(*entry));  // so that it gets its id back
   facts.is_delete_marker = entry->is_delete_marker();
   if (!facts.is_inline && facts.size_bytes > 0) {
     const DoomedEntry* const doomed = doomed_.Find(op.key(), generation);
@@ -113,7 +115,7 @@ mlog::Result Shard::RestoreDeleted(const mlog::Command& command, uint64_t now_ms
   if (!entry.has_value()) {
     mlog::Result result;
     result.set_generation(found->generation.value());
-    result.set_version_id(FindEntry(op.key(), std::nullopt)->version_id());
+    result.set_version_id(PublicIdOf(*FindEntry(op.key(), std::nullopt)));
     return result;
   }
   if (entry->is_delete_marker && RulesOf(op.key()) == nullptr) {

@@ -8,6 +8,7 @@
 #include "common/types/metadata_checksum.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/entry_notes.h"
+#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/lost_entries.h"
 #include "services/master/metadata/shard.h"
 
@@ -27,12 +28,13 @@ absl::string_view TargetKey(const mlog::Command& command) {
 
 // Whether the key has no known object, or an older one than the command expects.
 bool MayLackTarget(const mlog::Command& command, const ObjectRecord* object) {
+  const uint64_t newest_id = command.version().if_newest_id();
   return object == nullptr || IsPlaceholder(*object) ||
          object->generation().value() < std::max({command.put_inline().if_generation_match(),
                                                   command.commit().if_generation_match(),
                                                   command.delete_object().if_generation_match(),
                                                   command.restore_deleted().if_generation_match(),
-                                                  command.version().if_newest_id()});
+                                                  IsKeptId(newest_id) ? 0 : newest_id});
 }
 
 bool ChangesOnlyTagsOrAcl(const mlog::Command::UpdateMetadata& op) {
@@ -59,7 +61,7 @@ std::unique_ptr<mlog::Command> Shard::WaiveLostConditions(const mlog::Command& c
   if (waived->has_version()) {
     waived->mutable_version()->clear_if_newest_id();
     waived->mutable_version()->clear_if_no_entry();
-    waived->mutable_version()->clear_if_metadata();
+    if (!NamesMarker(command.version())) waived->mutable_version()->clear_if_metadata();
     waived->mutable_version()->clear_if_metadata_checksum();
   }
   if (waived->has_put_inline()) waived->mutable_put_inline()->clear_if_generation_match();
@@ -99,7 +101,7 @@ std::optional<mlog::Result> Shard::CheckCommandConditions(const mlog::Command& c
     const ObjectRecord* const newest = FindEntry(key, std::nullopt);
     if (newest == nullptr
             ? options.has_if_newest_id()
-            : options.if_no_entry() || newest->version_id() != options.if_newest_id()) {
+            : options.if_no_entry() || PublicIdOf(*newest) != options.if_newest_id()) {
       failure = "the condition on the newest entry does not hold";
     }
   }
@@ -151,7 +153,7 @@ mlog::Result Shard::UpdateMetadata(const mlog::Command& command) {
   }
   mlog::Result result;
   result.set_generation(facts.generation.value());
-  result.set_version_id(object->version_id());
+  result.set_version_id(PublicIdOf(*object));
   StoreEntry(std::move(facts));
   return result;
 }

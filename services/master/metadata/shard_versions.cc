@@ -8,6 +8,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/buckets.h"
 #include "services/master/metadata/bucket_rules.h"
+#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/shard.h"
 
 // The list of entries that each key has, and every change to it (docs/internals/protocols/versions.md).
@@ -104,10 +105,10 @@ const ObjectRecord* Shard::FindEntry(absl::string_view key,
                                      std::optional<uint64_t> version_id) const {
   const ObjectRecord* const current = objects_.Find(key);
   if (!version_id.has_value()) return current != nullptr ? current : versions_.Newest(key);
-  if (current != nullptr && current->version_id() == *version_id) return current;
+  if (current != nullptr && PublicIdOf(*current) == *version_id) return current;
   if (*version_id == 0) return versions_.FindNull(key);
   const ObjectRecord* const entry = versions_.Find(key, Generation(*version_id));
-  return entry != nullptr && entry->version_id() == *version_id ? entry : nullptr;
+  return entry != nullptr && PublicIdOf(*entry) == *version_id ? entry : nullptr;
 }
 
 const ObjectRecord* Shard::TargetOf(absl::string_view key,
@@ -125,6 +126,9 @@ absl::Status Shard::PrepareEntry(const mlog::VersionOptions& options, ObjectFact
   if (options.modified_unix_ms() != 0) Backdate(options, FindEntry(facts.key, {}), facts);
   facts.has_version_id = rules != nullptr && rules->versioning() == mlog::VERSIONING_ENABLED;
   facts.needs_unique_id = facts.has_version_id && options.unique_id();
+  if (const uint64_t id = PublicIdOf(facts); IsKeptId(id) && FindEntry(facts.key, id) != nullptr) {
+    std::erase_if(facts.metadata, [](const auto& entry) { return entry.first == kKeptIdEntry; });
+  }
   if (const ObjectRecord* replaced = facts.has_version_id ? nullptr : FindEntry(facts.key, 0)) {
     RETURN_IF_ERROR(CheckUnlocked(replaced->lock(), now, /*bypass_governance=*/false));
   }
@@ -170,7 +174,7 @@ mlog::Result Shard::AddEntry(ObjectFacts facts, uint64_t grace_ms, uint64_t now_
   if (facts.is_delete_marker) objects_.Erase(facts.key);
   mlog::Result result;
   result.set_generation(facts.generation.value());
-  if (facts.has_version_id) result.set_version_id(facts.generation.value());
+  if (facts.has_version_id) result.set_version_id(PublicIdOf(facts));
   result.set_delete_marker(facts.is_delete_marker);
   if (observer_ != nullptr && !facts.chunks.empty()) {
     observer_->OnObjectChanged(id_, facts.key, facts.generation);
@@ -219,7 +223,7 @@ bool Shard::MeetsExpiry(const ObjectRecord& entry, const mlog::VersionOptions& o
     };
     if (versions_.CountLeading(entry.key(), wanted, is_newer) < wanted) return false;
   }
-  if (options.if_metadata().empty()) return true;
+  if (options.if_metadata().empty() || NamesMarker(options)) return true;
   const MetadataList metadata = entry.metadata();
   return absl::c_all_of(options.if_metadata(), [&](const mlog::Metadata& wanted) {
     return absl::c_linear_search(metadata, std::make_pair(wanted.name(), wanted.value()));
@@ -258,6 +262,8 @@ mlog::Result Shard::Delete(const mlog::Command& command, uint64_t now_ms) {
     marker.key = op.key();
     marker.modified_unix_ms = command.wall_unix_ms();
     marker.is_inline = marker.is_delete_marker = true;
+    if (NamesMarker(options))
+      marker.metadata.emplace_back(kKeptIdEntry, options.if_metadata(0).value());
     if (absl::Status status = PrepareEntry(options, marker); !status.ok()) return Refusal(status);
     result = AddEntry(std::move(marker), op.grace_ms(), now_ms);
   } else {
@@ -265,7 +271,7 @@ mlog::Result Shard::Delete(const mlog::Command& command, uint64_t now_ms) {
                                                 options.bypass_governance());
     if (!unlocked.ok()) return Refusal(unlocked);
     if (absl::Status status = CheckNotInSnapshot(*target); !status.ok()) return Refusal(status);
-    result.set_version_id(target->version_id());
+    result.set_version_id(PublicIdOf(*target));
     result.set_delete_marker(target->is_delete_marker());
     RemoveEntry(*target, op.grace_ms(), now_ms);
   }
@@ -283,7 +289,7 @@ mlog::Result Shard::SetObjectLock(const mlog::Command& command) {
       ChangedLock(target->lock(), command.version(), LockTimeAt(command.wall_unix_ms()));
   if (!lock.ok()) return Refusal(lock.status());
   mlog::Result result;
-  result.set_version_id(target->version_id());
+  result.set_version_id(PublicIdOf(*target));
   ObjectFacts facts = target->ToFacts();
   facts.lock = *lock;
   QueueChange(facts, /*rewritten=*/false);

@@ -5,6 +5,7 @@
 #include "common/types/history.h"
 #include "common/types/metadata_checksum.h"
 #include "services/master/metadata/entry_notes.h"
+#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {
@@ -135,6 +136,13 @@ void FitVersionOptions(FeatureLevel level, mlog::Command& command) {
                                    command.has_delete_object() || command.has_restore_deleted())) {
     command.mutable_version()->set_unique_id(true);
   }
+  // Clients repeat an id as the generation for masters without versions, but a kept id is none.
+  if (const uint64_t id = command.version().version_id(); IsKeptId(id)) {
+    if (command.delete_object().if_generation_match() == id)
+      command.mutable_delete_object()->clear_if_generation_match();
+    if (command.update_metadata().if_generation_match() == id)
+      command.mutable_update_metadata()->clear_if_generation_match();
+  }
   if (level < kMetadataConditionLevel && command.has_version())
     command.mutable_version()->clear_if_metadata_checksum();
   if (level < kHistoryLevel) {
@@ -160,7 +168,7 @@ void FitVersionOptions(FeatureLevel level, mlog::Command& command) {
 }
 
 void FillVersionInfo(const ObjectRecord& object, v1::ObjectInfo& info) {
-  info.set_version_id(object.version_id());
+  info.set_version_id(PublicIdOf(object));
   info.set_is_delete_marker(object.is_delete_marker());
   info.set_noncurrent_unix_ms(object.noncurrent_unix_ms());
   if (!object.notes().empty()) FillNotes(NotesOf(object), info);

@@ -9,6 +9,7 @@
 
 #include "absl/strings/match.h"
 #include "common/base/status_macros.h"
+#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/stored_listing.h"
 
 namespace ballast::master {
@@ -24,9 +25,10 @@ bool IsListed(absl::string_view key, const v1::ListVersionsRequest& request) {
 // The entries of start_after with a lower generation than this are still to be listed.
 Generation ResumeBelow(const Shard* shard, const v1::ListVersionsRequest& request) {
   if (!request.has_after_version_id() || shard == nullptr) return Generation(0);
-  if (request.after_version_id() != 0) return Generation(request.after_version_id());
-  const ObjectRecord* const null_entry = shard->FindEntry(request.start_after(), 0);
-  return null_entry != nullptr ? null_entry->generation() : Generation(UINT64_MAX);
+  const uint64_t id = request.after_version_id();
+  if (!IsIndexedId(id)) return Generation(id);
+  const ObjectRecord* const entry = shard->FindEntry(request.start_after(), id);
+  return entry != nullptr ? entry->generation() : Generation(UINT64_MAX);
 }
 
 // Where a page starts within the entries of start_after.

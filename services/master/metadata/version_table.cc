@@ -3,9 +3,17 @@
 
 #include <string>
 
+#include "services/master/metadata/kept_ids.h"
+
 namespace ballast::master {
 
+// A kept id may stand for the generation. Those ids share the index of the null entries.
 const ObjectRecord* VersionTable::Find(absl::string_view key, Generation generation) const {
+  if (IsKeptId(generation.value())) {
+    const ObjectRecord* const indexed = null_entries_.Find(IndexPosition(key, generation.value()));
+    if (indexed == nullptr) return nullptr;
+    generation = indexed->generation();
+  }
   return records_.Find(VersionPosition(key, generation));
 }
 
@@ -25,9 +33,9 @@ const ObjectRecord* VersionTable::Newest(absl::string_view key) const {
 
 void VersionTable::Put(ObjectFacts facts) {
   facts.in_history = true;
-  if (!facts.has_version_id) {
+  if (const uint64_t id = PublicIdOf(facts); IsIndexedId(id)) {
     ObjectFacts entry;
-    entry.key = facts.key;
+    entry.key = IndexPosition(facts.key, id);
     entry.generation = facts.generation;
     entry.is_inline = true;
     null_entries_.Put(ObjectRecord(entry));
@@ -36,7 +44,8 @@ void VersionTable::Put(ObjectFacts facts) {
 }
 
 void VersionTable::Erase(const ObjectRecord& record) {
-  if (record.version_id() == 0) null_entries_.Erase(record.key());
+  const uint64_t id = PublicIdOf(record);
+  if (IsIndexedId(id)) null_entries_.Erase(IndexPosition(record.key(), id));
   records_.Erase(record.position());
 }
 

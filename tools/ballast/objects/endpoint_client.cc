@@ -24,6 +24,7 @@
 #include "gateway/s3/http/uri_coding.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/tags.h"
+#include "gateway/s3/model/version_ids.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::client {
@@ -86,7 +87,7 @@ absl::StatusOr<v1::ObjectInfo> ObjectOf(const std::string& key, const Headers& h
   object.set_key(key);
   object.set_size_bytes(size_bytes);
   object.set_modified_unix_ms(unix_ms("last-modified"));
-  object.set_version_id(VersionOf(headers));
+  s3::SetVersionId(HeaderOf(headers, s3::kVersionIdHeader), object);
   if (const std::string mode = HeaderOf(headers, "x-amz-object-lock-mode"); !mode.empty()) {
     v1::Retention& retention = *object.mutable_lock()->mutable_retention();
     retention.set_mode(mode == "COMPLIANCE" ? v1::RETENTION_MODE_COMPLIANCE
@@ -150,8 +151,10 @@ absl::StatusOr<EndpointClient::Request> EndpointClient::RequestFor(const std::st
     return InvalidArgument("at an endpoint, a key has the form BUCKET/KEY");
   if (IsReservedKey(key)) return InvalidArgument("system objects need --cluster");
   request.key = key.substr(request.bucket.size() + 1);
-  if (options_.version_id.has_value())
-    request.query = {{"versionId", VersionIdText(*options_.version_id)}};
+  if (options_.version_id.has_value()) {
+    const std::string& kept = options_.kept_version_id;
+    request.query = {{"versionId", kept.empty() ? VersionIdText(*options_.version_id) : kept}};
+  }
   request.silence_max = std::clamp(options_.timeout, absl::Seconds(1), request.silence_max);
   return request;
 }

@@ -13,6 +13,7 @@
 #include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/http/uri_coding.h"
+#include "gateway/s3/model/version_ids.h"
 #include "gateway/s3/model/xml.h"
 #include "gateway/transfer/listing_page.h"
 #include "tools/ballast/output/text_output.h"
@@ -106,7 +107,7 @@ class JoinedListing {
       object.set_key(key);
       object.set_size_bytes(listed.entry.size_bytes);
       object.set_modified_unix_ms(static_cast<uint64_t>(listed.entry.modified_unix_ms));
-      object.set_version_id(ParseVersionId(listed.entry.version_id).value_or(0));
+      s3::SetVersionId(listed.entry.version_id, object);
       object.set_is_delete_marker(listed.entry.is_marker);
       // A version becomes noncurrent when its successor is created.
       if (key == last_.key()) object.set_noncurrent_unix_ms(last_.modified_unix_ms());

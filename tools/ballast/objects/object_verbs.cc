@@ -21,6 +21,7 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
+#include "gateway/s3/model/version_ids.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/objects/folder_transfer.h"
 #include "tools/ballast/objects/s3_names.h"
@@ -288,8 +289,12 @@ absl::Status CheckShared(const Texts& raw, CliOptions* options) {
   }
   if (raw.version_id.has_value()) {
     options->version_id = ParseVersionId(*raw.version_id);
+    if (s3::CanKeepVersionId(*raw.version_id)) {
+      options->version_id = s3::ReadVersionId(*raw.version_id);
+      options->kept_version_id = *raw.version_id;
+    }
     if (!options->version_id.has_value())
-      return Misuse("--version-id: 16 hexadecimal digits, or null");
+      return Misuse("--version-id: 16 hexadecimal digits, or null, or an imported id");
     if (options->recursive || options->keys.size() > 1)
       return Misuse("--version-id requires exactly one key");
   }

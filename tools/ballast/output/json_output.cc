@@ -19,6 +19,7 @@
 #include "gateway/admin/command_json.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/views.h"
+#include "gateway/s3/model/version_ids.h"
 #include "protos/common.pb.h"
 #include "protos/master_service.pb.h"
 #include "protos/shardctl_service.pb.h"
@@ -50,7 +51,7 @@ Json Object(const v1::ObjectInfo& object) {
                {"modified_unix_ms", object.modified_unix_ms()},
                {"metadata", metadata}};
   if (object.version_id() != 0 || object.noncurrent_unix_ms() != 0 || object.is_delete_marker()) {
-    json["version_id"] = VersionIdText(object.version_id());
+    json["version_id"] = s3::VersionIdOf(object);
   }
   if (object.is_delete_marker()) json["delete_marker"] = true;
   if (object.noncurrent_unix_ms() != 0) json["noncurrent_unix_ms"] = object.noncurrent_unix_ms();

@@ -21,6 +21,7 @@
 #include "common/base/printable.h"
 #include "common/types/buckets.h"
 #include "common/types/error.h"
+#include "gateway/s3/model/version_ids.h"
 #include "tools/ballast/output/upgrade_text.h"
 
 namespace ballast::client {
@@ -195,7 +196,7 @@ std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>
                                                  static_cast<double>(object.size_bytes()))});
   }
   table.Row({"modified", TimeText(object.modified_unix_ms())});
-  if (object.version_id() != 0) table.Row({"version", VersionIdText(object.version_id())});
+  if (object.version_id() != 0) table.Row({"version", s3::VersionIdOf(object)});
   if (object.noncurrent_unix_ms() != 0)
     table.Row({"noncurrent since", TimeText(object.noncurrent_unix_ms())});
   if (const v1::Retention& retention = object.lock().retention(); object.lock().has_retention()) {
@@ -223,7 +224,7 @@ std::string VersionLine(const v1::ObjectInfo& entry) {
   const std::string key = PrintableKey(entry.key());
   if (entry.is_folder())
     return absl::StrFormat("%16s  %7s  %10s  %23s  %s\n", "", "", "folder", "", key);
-  return absl::StrFormat("%-16s  %-7s  %10s  %s  %s\n", VersionIdText(entry.version_id()),
+  return absl::StrFormat("%-16s  %-7s  %10s  %s  %s\n", s3::VersionIdOf(entry),
                          entry.noncurrent_unix_ms() == 0 ? "current" : "",
                          entry.is_delete_marker() ? "deleted" : FormatBytes(entry.size_bytes()),
                          TimeText(entry.modified_unix_ms()), key);
