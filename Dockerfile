@@ -48,6 +48,7 @@ RUN apt-get update -q \
     && install -d -o ballast -g ballast -m 700 /data \
     && install -d -m 1777 /var/lib/ballast-host
 COPY docker/entrypoint.sh /usr/local/bin/ballast-entrypoint
+COPY docker/compat/ /usr/bin/
 COPY --from=build /programs/ /usr/local/bin/
 USER ballast
 WORKDIR /data

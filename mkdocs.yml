@@ -75,6 +75,7 @@ nav:
       - Monitoring:
           - operations/status.md
           - operations/monitoring.md
+          - operations/minio_metrics.md
           - operations/load.md
           - operations/logging.md
       - The separate programs:

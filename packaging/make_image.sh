@@ -42,6 +42,7 @@ make_root() {
   "$PACKAGING/unpack_debian.sh" "$ARCHITECTURE" "$cache" "$root" "${packages[@]}"
   configure_root "$root"
   install -m 755 "$PACKAGING/../docker/entrypoint.sh" "$prefix/bin/ballast-entrypoint"
+  install -m 755 "$PACKAGING"/../docker/compat/* "$root/usr/bin"
   mv -T "$prefix" "$root/usr/local"
 }
 

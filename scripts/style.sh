@@ -42,7 +42,7 @@ lint_files() {
 # Files of release 0.2 are exempt from the linters, but not from the format.
 check_older_files() {
   run_fmt --check
-  shellcheck -x --exclude=SC2034,SC2119,SC2120 dev .ci/run scripts/*.sh docker/entrypoint.sh
+  shellcheck -x --exclude=SC2034,SC2119,SC2120 dev .ci/run scripts/*.sh docker/entrypoint.sh docker/compat/*
 }
 
 # Files that differ from the upstream branch, or without one from the last commit.

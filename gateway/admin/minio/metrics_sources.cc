@@ -70,14 +70,11 @@ void AddCapacitySamples(const v1::Capacity& capacity, metrics::Samples& samples)
 
 absl::Status MeasureBuckets(client::Client& client, client::Cancellation& cancel,
                             metrics::Samples& samples) {
-  client::Versions versions(client, &cancel);
-  // The listing cannot be cancelled, so this call is the one that waits during an outage.
-  RETURN_IF_ERROR(versions.Usage({"any"}).status());
-  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(client).List());
+  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(client, &cancel).List());
   std::vector<std::string> names;
   names.reserve(buckets.size());
   for (const s3::Bucket& bucket : buckets) names.push_back(bucket.name);
-  ASSIGN_OR_RETURN(const auto usage, versions.Usage(names));
+  ASSIGN_OR_RETURN(const auto usage, client::Versions(client, &cancel).Usage(names));
   samples.Gauge("ballast_buckets", "Buckets of the store.", buckets.size());
   for (size_t i = 0; i < buckets.size(); ++i) AddBucketSamples(buckets[i], usage[i], samples);
   return absl::OkStatus();

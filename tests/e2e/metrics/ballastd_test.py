@@ -46,14 +46,16 @@ class BallastdMetricsTest(DiskCase):
     @needs_promtool
     def test_exactly_the_documented_metrics_are_exported_and_follow_the_conventions(self):
         odd = self.scratch / 'a "quoted\\" disk é'
-        self.serve([self.scratch / "plain", odd])
+        self.serve([self.scratch / "plain", odd], "--bucket-metrics")
         self.store_files(self.client)
+        self.call("ballast", "bucket", "quota", "files", "1GiB")
         self.call("ballast", "secure")
         (self.scratch / "secret").write_text(SECRET)
         self.call("ballast", "destination", "add", "here", self.url, "--key", KEY, "--secret-file", "secret")
         self.call("ballast", "replicate", "add", "files", "here/copy")
         scrape = self.until(lambda scrape: scrape.values(EXPIRY) and scrape.values("ballast_health_usable_bytes") and
                             scrape.values("ballast_replication_complete_timestamp_seconds", bucket="files") and
+                            scrape.values("ballast_bucket_quota_bytes", bucket="files") and
                             set(scrape.values("ballast_collector_success")) == {1})
         self.maxDiff = None
         self.assertEqual(scrape.metrics(), documented())

@@ -70,6 +70,8 @@ class ImageTest(ReleaseCase):
         self.store_files(self.s3(KEY, SECRET))
         self.assertEqual((root / "data/chunkserver").stat().st_uid, IMAGE_USER)
         self.call(*self.enter(root, process, "curl", "-f", f"{self.url}/minio/health/ready"))
+        self.call(*self.enter(root, process, "env", f"MC_HOST_local={self.url}", "mc", "ready", "local"))
+        self.assertIn("ballast", self.call(*self.enter(root, process, "minio", "--version")))
         self.assertIn("files/large", self.call(*self.enter(root, process, "ballast-entrypoint", "ballast", "ls")))
         self.stop()
 
