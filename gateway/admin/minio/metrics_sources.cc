@@ -38,6 +38,17 @@ void AddBucketSamples(const s3::Bucket& bucket, const v1::BucketUsage& usage,
   }
 }
 
+void AddNodeCounts(const client::ClusterStatus& status, metrics::Samples& samples) {
+  const auto silent = client::SilentNodes(status);
+  int online = status.nodes.empty() ? 1 : 0;  // a single machine is not registered
+  int offline = 0;
+  for (const v1::Node& node : status.nodes) {
+    if (node.state() != v1::NODE_STATE_REMOVED) ++(silent.contains(&node) ? offline : online);
+  }
+  samples.Gauge("store_nodes_online", "Nodes that respond.", online);
+  samples.Gauge("store_nodes_offline", "Nodes that do not respond.", offline);
+}
+
 void AddDiskCounts(const client::ClusterStatus& status, metrics::Samples& samples) {
   using Kind = client::DiskState::Kind;
   int online = 0;
@@ -84,10 +95,7 @@ absl::Status MeasureStore(client::Client& client, client::Cancellation& cancel,
                           metrics::Samples& samples) {
   ASSIGN_OR_RETURN(const client::ClusterStatus status, client.Status(&cancel));
   if (status.controller.ok()) {
-    const size_t silent = client::SilentNodes(status).size();
-    samples.Gauge("store_nodes_online", "Nodes that respond.",
-                  std::max<size_t>(status.nodes.size(), 1) - silent);
-    samples.Gauge("store_nodes_offline", "Nodes that do not respond.", silent);
+    AddNodeCounts(status, samples);
     samples.Gauge("store_min_replicas", "Disks that a write needs.",
                   status.registry.settings().min_replicas());
   }

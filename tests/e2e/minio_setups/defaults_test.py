@@ -57,8 +57,9 @@ class DefaultsTest(ImageCase):
             missing = request(self.url + "/open/key", headers={"Origin": PAGE})
             self.assertEqual((missing.status, missing.getheader(ALLOWED)), (404, PAGE))
             self.assertEqual(request(self.url + "/open/key").getheader("Vary"), "Origin")
-            for url in (self.console + "/api/session", self.console + "/s3/open/key", self.url + BUCKETS):
-                self.assertIsNone(request(url, headers={"Origin": PAGE}).getheader(ALLOWED))
+            headers = {"Origin": PAGE, "Access-Control-Request-Method": "GET"}
+            for path, method in (("/api/session", "GET"), ("/api/s3", "GET"), ("/api/s3", "OPTIONS")):
+                self.assertIsNone(request(self.console + path, method, headers=headers).getheader(ALLOWED))
 
     def test_the_variables_count_only_after_server(self):
         self.environment.update(MINIO_API_CORS_ALLOW_ORIGIN="https://a.test,https://*.example.test",

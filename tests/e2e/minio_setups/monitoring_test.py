@@ -96,7 +96,7 @@ class MonitoringTest(SetupCase):
 
         def survives():
             report = self.call("sh", "-c", "ballast status || true", BALLAST_CLUSTER=peers[0])
-            return re.search(r"(?<!not )survives the loss of (any )?(1|one|a) machine", report)
+            return "survives the loss of any 1 machine" in report
         poll_until(survives, CALL_SECONDS, "three voters")
         os.kill(nodes[2].pid, signal.SIGKILL)
         expect(nodes_offline_total=1, drive_offline_total=1, health_status=1)

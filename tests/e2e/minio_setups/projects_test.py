@@ -115,12 +115,12 @@ class ProjectsTest(SetupCase):
             s3, bucket = self.use(self.client("access-key", "secret-key"), "uploads", create=True)
             form = s3.generate_presigned_post(bucket, "attachment", {"Content-Type": "image/png"},
                                               [["content-length-range", 1, 100], {"Content-Type": "image/png"}])
-            self.assertEqual(self.in_browser("""
+            status = self.in_browser("""
                 const body = new FormData();
                 for (const field of Object.entries(given.fields)) body.append(...field);
                 body.append('file', new Blob(['picture']));
-                return (await fetch(given.url, {method: 'POST', body, credentials: 'include'})).status;""", **form),
-                204)
+                return (await fetch(given.url, {method: 'POST', body, credentials: 'include'})).status;""", **form)
+            self.assertEqual(status, 204)
             self.assertEqual(s3.head_object(Bucket=bucket, Key="attachment")["ContentType"], "image/png")
             return s3, bucket
         self.on_both("docker-entrypoint.sh server $V --console-address :9090",

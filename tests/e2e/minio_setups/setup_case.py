@@ -96,4 +96,4 @@ class SetupCase(ImageCase):
         with self.running(PROMETHEUS, "--config.file=prometheus.yml", "--web.listen-address=127.0.0.1:9190",
                           f"--storage.tsdb.path={tempfile.mkdtemp(dir=self.scratch)}",
                           log=self.scratch / "prometheus.log"):
-            yield lambda query: poll_until(lambda: has_result(query), 45, query)
+            yield lambda query: poll_until(lambda: has_result(query), 15, query)
