@@ -215,6 +215,7 @@ nav:
           - internals/decisions/0053-bundles.md
           - internals/decisions/0054-compression.md
           - internals/decisions/0056-may-stop.md
+          - internals/decisions/0058-distributed-conversion.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

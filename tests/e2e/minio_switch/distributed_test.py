@@ -1,0 +1,186 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A MinIO on several machines, each of which sees only its own disks, and volumes that are 85 % full."""
+
+import itertools
+import os
+import shutil
+import signal
+import subprocess
+from pathlib import Path
+
+import boto3
+from botocore.config import Config
+
+import machines_case
+from conda_tools import OFFLINE, find, needs
+from machines import publish
+from switch_case import ROOT, foreign_files, root_variables
+
+CONSUME = ("--minio-data", "consume")
+ENVIRONMENT = {**OFFLINE, **root_variables(), "MINIO_CI_CD": "on", "MINIO_BROWSER": "off"}
+OWN_DISKS = 'mount --rbind "$0" /run/minio && mount -t tmpfs none /run/machines && exec "$@"'
+SIZES = (1000, 30_000, 200_000, 700_000, 3 << 20, 20 << 20)
+
+
+class DistributedTest(machines_case.MachinesCase):
+
+    STEPS = False
+    TIMEOUT_SECONDS = 1200
+
+    def build(self, prefix, disk_counts, *arguments, size="512M"):
+        type(self).DISK_SIZE = size
+        self.hosts = [self.machine(f"{prefix}{number}", disk_count=count)
+                      for number, count in enumerate(disk_counts, 1)]
+        publish({host.name: host.host for host in self.hosts})
+        Path("/run/minio").mkdir(exist_ok=True)
+        self.arguments, self.scheme, self.variables = arguments, "http", {}
+        self.disks = [disk for host in self.hosts for disk in host.disks]
+        for host in self.hosts:
+            self.addCleanup(machines_case.wipe, host)
+            self.addCleanup(host.kill)
+        return self.hosts
+
+    def launch(self, hosts, *flags, program="ballastd", **variables):
+        for host in hosts:
+            host.spawn(Path(program).name, "unshare", "--mount", "sh", "-c", OWN_DISKS, host.disks[0].parent, program,
+                       "server", *flags, *self.arguments, env={**ENVIRONMENT, **self.variables, **variables})
+
+    def client(self, host, pair=ROOT):
+        return boto3.client("s3", endpoint_url=f"{self.scheme}://{host.host}:9000", region_name="us-east-1",
+                            aws_access_key_id=pair[0], aws_secret_access_key=pair[1], verify=False,
+                            config=Config(proxies={}))
+
+    def health(self, host, check):
+        return host.run("curl", "-sk", "-o", "/dev/null", "-w", "%{http_code}",
+                        f"{self.scheme}://127.0.0.1:9000/minio/health/{check}").stdout
+
+    def wait_for_log(self, host, text, start=0):
+        self.wait_for(text, lambda: text in host.log()[start:] or host.processes["ballastd"].poll() is not None)
+        self.assertIn(text, host.log()[start:])
+
+    def wait_paused(self, host):
+        state = Path(f"/proc/{host.processes['ballastd'].pid}/status")
+        self.wait_for("it pauses", state.read_text, lambda text: "(stopped)" in text or "(zombie)" in text)
+        self.assertIsNone(host.processes["ballastd"].poll())
+
+    def fill_minio(self, sizes):
+        self.launch(self.hosts, program=find("minio"))
+        for host in self.hosts:
+            self.wait_for("MinIO serves", lambda host=host: self.health(host, "cluster") == "200")
+        s3 = self.client(self.hosts[0])
+        s3.create_bucket(Bucket="files")
+        objects = {f"key{size}": os.urandom(size) for size in sizes}
+        for key, content in objects.items():
+            s3.put_object(Bucket="files", Key=key, Body=content)
+        return objects
+
+    def left(self):
+        return sorted(path for disk in self.disks for path in disk.glob("files/*/xl.meta"))
+
+    def assert_serves(self, objects, pair=ROOT):
+        for host in self.hosts:
+            host.wait_serving()
+        s3 = self.client(self.hosts[-1], pair)
+        listing = s3.get_paginator("list_objects_v2").paginate(Bucket="files").search("Contents[].Key")
+        self.assertEqual(list(listing), sorted(objects))
+        for key in sorted(objects)[::1 + len(objects) // 50]:
+            self.assertTrue(s3.get_object(Bucket="files", Key=key)["Body"].read() == objects[key], key)
+
+    def test_nothing_is_served_or_consumed_while_a_machine_is_down(self):
+        first, second, _, last = self.build("a", [1] * 4, "http://a{1...4}/run/minio/disk1")
+        for number, disk in enumerate(self.disks, 1):
+            subprocess.run(["tar", "--no-same-owner", "--strip-components=1", "-C", disk, "-xf",
+                            Path(__file__).parent / "fixtures/disks.tar.xz", f"four{number}"], check=True)
+        before = self.left()
+        self.launch(self.hosts[::-1], *CONSUME, BALLAST_TEST_PAUSE_AT="conversion_consumes")
+        self.wait_paused(first)
+        last.kill()
+        logged = len(first.log())
+        first.processes["ballastd"].send_signal(signal.SIGCONT)
+        self.wait_for_log(first, "needs ballastd on a4", logged)
+        self.wait_for("it is live", lambda: self.health(second, "live") == "200")
+        self.assertEqual((self.left(), self.health(second, "ready")), (before, "503"))
+        self.launch([last], *CONSUME)
+        self.assert_serves({"plain": b"converted plaintext\n" * 1000, "small": bytes(700 << 10),
+                            "large": bytes(4 << 20)}, ("alice", "alice-secret"))
+        self.assertEqual(self.left(), [])
+        self.assertIn("erasure coding is set to 2+2", first.greeting())
+
+    @needs("minio")
+    def test_two_encrypted_pools_with_https_resume_after_kills(self):
+        certificates = self.scratch / "certificates"
+        first, *others, last = self.build("b", [2] * 4, "--certs-dir", certificates,
+                                          "https://b{1...2}/run/minio/disk{1...2}",
+                                          "https://b{3...4}/run/minio/disk{1...2}")
+        self.scheme = "https"
+        self.variables = {"MINIO_KMS_SECRET_KEY": f"key:{'A' * 43}=", "MINIO_KMS_AUTO_ENCRYPTION": "on"}
+        certificates.mkdir()
+        first.output("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                     "-subj", "/CN=minio", "-addext", "subjectAltName=DNS:b1,DNS:b2,DNS:b3,DNS:b4",
+                     "-keyout", certificates / "private.key", "-out", certificates / "public.crt")
+        objects = self.fill_minio([*SIZES, *range(1, 30)])
+        self.kill(first, *others)
+        self.launch(self.hosts, BALLAST_TEST_CRASH_AT="conversion_begun")
+        self.assertEqual(last.wait_exit(), 1)
+        self.assertIn("is still running", last.log())
+        self.wait_for_log(first, "b4:7400 does not respond; stop MinIO there")
+        last.kill()
+        before = foreign_files(*self.disks)
+        self.launch([last])
+        for step in ("conversion_copied", "conversion_recorded", ""):
+            self.assertEqual(first.wait_exit(), -signal.SIGKILL)
+            self.assertNotEqual(self.health(last, "ready"), "200")
+            self.launch([first], BALLAST_TEST_CRASH_AT=step)
+        self.assert_serves(objects)
+        self.assertEqual(foreign_files(*self.disks), before)
+        self.kill(*self.hosts)
+        self.hosts.remove(first)
+        self.launch(self.hosts)
+        self.assert_serves(objects)
+
+    @needs("minio")
+    def test_empty_disks_become_a_cluster(self):
+        first, _ = self.build("c", [1, 1], "http://c1/run/minio/disk1", "http://c2/run/minio/disk1")
+        self.launch(self.hosts, MINIO_DEFAULT_BUCKETS="files")
+        first.wait_serving()
+        self.client(first).put_object(Bucket="files", Key="new", Body=b"new")
+        self.assert_serves({"new": b"new"})
+
+    def consume_when_full(self, interrupts=False):
+        objects = self.fill_minio(SIZES)
+        self.kill(*self.hosts)
+        for number, size in enumerate(itertools.cycle(SIZES[:4] * 8 + SIZES[4:])):
+            usage = shutil.disk_usage(self.disks[0])
+            if usage.used >= 0.85 * usage.total:
+                break
+            objects[f"copy{number:05}"] = objects[f"key{size}"]
+            for disk in self.disks:
+                shutil.copytree(disk / f"files/key{size}", disk / f"files/copy{number:05}")
+        self.launch(self.hosts, *CONSUME)
+        for host, key in [(self.hosts[-1], "copy00200"), (self.hosts[0], "copy00800")] if interrupts else []:
+            self.wait_for(f"{key} is consumed", lambda key=key: not (self.disks[0] / "files" / key).exists()
+                          or self.hosts[0].processes["ballastd"].poll() is not None)
+            self.assertIsNone(self.hosts[0].processes["ballastd"].poll())
+            host.kill()
+            self.launch([host], *CONSUME)
+        self.assert_serves(objects)
+        self.assertEqual(self.left(), [])
+
+    @needs("minio")
+    def test_one_full_disk(self):
+        self.build("d", [1], "/run/minio/disk1", size="1536M")
+        self.consume_when_full()
+
+    @needs("minio")
+    def test_three_full_disks(self):
+        self.build("e", [3], "/run/minio/disk{1...3}", size="1536M")
+        self.consume_when_full()
+
+    @needs("minio")
+    def test_four_full_machines_that_are_killed_meanwhile(self):
+        self.build("f", [1] * 4, "http://f{1...4}/run/minio/disk1", size="1536M")
+        self.consume_when_full(interrupts=True)
+
+
+if __name__ == "__main__":
+    machines_case.main()
