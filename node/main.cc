@@ -35,6 +35,7 @@
 #include "node/health_metrics.h"
 #include "node/hold/copied_store.h"
 #include "node/hold/hold_keeper.h"
+#include "node/key_wrapping.h"
 #include "node/masked_file_system.h"
 #include "node/metadata_directories.h"
 #include "node/minio/defaults.h"
@@ -258,6 +259,8 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
     return unless_lost(store.RunStartStep(nullptr, step));
   };
   RETURN_IF_ERROR(run([&] { return conversion.Run(store, s3); }));
+  const auto directories = WithMetadata(options.store.disks, options.store.metadata);
+  RETURN_IF_ERROR(run([&] { return SettleKeyWrapping(store, directories, /*is_checked=*/false); }));
   RETURN_IF_ERROR(store.RunStartStep(
       nullptr, [&] { return conversion.RestrictRoot(store.client(), options.first_key); }));
   RETURN_IF_ERROR(run([&] { return conversion.machines().Finish(store.client()); }));
@@ -382,6 +385,7 @@ absl::StatusOr<int> Run(Options& options) {
   for (const std::string& directory : directories) RETURN_IF_ERROR(CheckNotForeign(directory));
   ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(directories));
   if (!ownership.empty()) options.notes.push_back(ownership);
+  PrepareKeyWrapping(options.conversion.kms_secret_key, directories, !options.conversion.hosts.empty());
   const std::string host_directory = FindHostDirectory(probe);
   ASSIGN_OR_RETURN(hold::CopiedStore copy, hold::PrepareCopiedStore(directories, host_directory));
   ASSIGN_OR_RETURN(options.store.host, ConsultHost(directories, probe, options.store.degraded));

@@ -27,6 +27,7 @@
 #include "node/disk_access.h"
 #include "node/disk_entries.h"
 #include "node/enrollment.h"
+#include "node/key_wrapping.h"
 #include "node/minio/safety.h"
 #include "node/minio/space.h"
 #include "node/minio_activity.h"
@@ -77,9 +78,9 @@ std::string ImportAdvice(const std::vector<std::string>& disks) {
   return text + "'";
 }
 
-absl::Status SetAutoEncryption(client::Client& client, bool on, const std::string& key_file) {
+absl::Status SetAutoEncryption(client::Client& client, bool on, const s3::KeyFiles& keys) {
   absl::Status status =
-      on ? s3::EnableAutoEncryption(client, key_file) : s3::DisableAutoEncryption(client);
+      on ? s3::EnableAutoEncryption(client, keys) : s3::DisableAutoEncryption(client);
   if (!absl::IsUnimplemented(status) && !absl::IsFailedPrecondition(status)) return status;
   return absl::FailedPreconditionError(
       absl::StrCat("MINIO_KMS_AUTO_ENCRYPTION: ", status.message()));
@@ -99,6 +100,7 @@ MinioConversion::MinioConversion(ConversionFlags flags, std::vector<std::string>
   source_.root_user = flags_.root_user;
   source_.root_password = flags_.root_password;
   source_.kms_secret_key = flags_.kms_secret_key;
+  source_.skips_locked = flags_.skip_unconvertible;
   source_.root_access = true;  // RestrictRoot disables the keys, in a way that can be undone
   for (const std::string& directory : directories_) {
     const std::string disk = backup::EnclosingDisk(directory);
@@ -143,8 +145,8 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
       directories_, [](const std::string& path) { return !backup::EnclosingDisk(path).empty(); });
   if (has_nested || store.joined() || !flags_.hosts.empty()) RETURN_IF_ERROR(JoinMachines(store));
   if (flags_.auto_encryption.has_value()) {
-    RETURN_IF_ERROR(
-        SetAutoEncryption(client, *flags_.auto_encryption, endpoint.encryption_key_file));
+    RETURN_IF_ERROR(SetAutoEncryption(client, *flags_.auto_encryption,
+                                      {endpoint.encryption_key_file, endpoint.kms_secret_key}));
   }
   if (!has_nested && !machines_.leads()) return absl::OkStatus();
   if (store.joined() && flags_.hosts.empty()) {
@@ -211,6 +213,7 @@ absl::Status MinioConversion::Convert(Store& store, const s3::EndpointOptions& e
   client::Client& client = store.client();
   const bool resumes_consuming = !record_.Field(kConsumedField).empty();
   if (!survey_.has_value()) RETURN_IF_ERROR(Survey());
+  RETURN_IF_ERROR(SettleKeyWrapping(store, directories_, /*is_checked=*/true));
   RETURN_IF_ERROR(Begin(store));
   CrashIfTested("conversion_begun");
   ASSIGN_OR_RETURN(const s3::importer::ConversionResult result, Copy(store, endpoint));

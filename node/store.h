@@ -111,6 +111,7 @@ class Store {
   uint32_t node_id() const { return shardctl_->identity().node.value(); }
   // The same at every start, and unique in the cluster.
   std::string NodeKey() const { return std::to_string(shardctl_->identity().node.value()); }
+  security::SecurityStore& security_store() { return trust_->store(); }
   // For a failure of client(): see TrustAgent::NoteFailure.
   absl::Status NoteFailure(const absl::Status& status) { return trust_->NoteFailure(status); }
   // Runs a repeatable step of the start that needs the cluster. It is repeated while its

@@ -19,6 +19,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
+#include "common/security/wrapping_key.h"
 #include "common/types/error.h"
 
 namespace ballast::security {
@@ -34,6 +35,7 @@ constexpr char kNamedKeyPrefix[] = "sealing-";
 constexpr char kNamedKeySuffix[] = ".key";
 constexpr char kStateFile[] = "state";
 constexpr char kSealingKeyTitle[] = "ballast sealing key, format 1\n";
+constexpr char kWrappedKeyTitle[] = "ballast sealing key, format 2\n";
 constexpr char kStateTitle[] = "ballast security state, format 1\n";
 constexpr uint64_t kSecurityFileBytesMax = MiB(1);
 constexpr uint32_t kModeEnforced = 3;
@@ -58,7 +60,17 @@ std::optional<absl::string_view> VerifiedBody(absl::string_view text, absl::stri
   return body;
 }
 
+std::string EncodeStoredKey(const std::string& key) {
+  if (key.empty() || !IsWrapping()) return EncodeSealingKey(key);
+  return WithChecksum(absl::StrCat(kWrappedKeyTitle, absl::Base64Escape(WrapStoredKey(key)), "\n"));
+}
+
 bool DecodeSealingKey(absl::string_view text, std::string& key) {
+  if (const auto body = VerifiedBody(text, kWrappedKeyTitle)) {
+    std::string wrapped;
+    key = absl::Base64Unescape(*body, &wrapped) ? UnwrapStoredKey(wrapped).value_or("") : "";
+    return !key.empty();
+  }
   absl::string_view hex = VerifiedBody(text, kSealingKeyTitle).value_or("");
   if (!absl::ConsumeSuffix(&hex, "\n") || hex.size() != 2 * kSealingKeyBytes ||
       !absl::c_all_of(hex, absl::ascii_isxdigit)) {
@@ -126,6 +138,7 @@ struct SealingKeyFiles {
   std::string directory;
   std::string present;
   std::set<std::string> named;
+  std::string locked;  // an intact file that the wrapping key does not open
 
   // Copies are related if one was made from the other by rotations.
   bool IsRelatedTo(const SealingKeyFiles& other) const {
@@ -137,15 +150,20 @@ struct SealingKeyFiles {
 // Fills in the files that are intact. The error is that of sealing.key.
 absl::Status ReadSealingKeys(FileSystem& fs, const std::string& directory, SealingKeyFiles& keys) {
   keys.directory = directory;
+  const auto decode = [&](const std::string& name, absl::string_view text, std::string& key) {
+    if (DecodeSealingKey(text, key)) return true;
+    if (VerifiedBody(text, kWrappedKeyTitle).has_value()) keys.locked = JoinPath(directory, name);
+    return false;
+  };
   for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
     std::string key;
     if (absl::StartsWith(name, kNamedKeyPrefix) && absl::EndsWith(name, kNamedKeySuffix) &&
-        DecodeSealingKey(ReadOptional(fs, directory, name).value_or(""), key)) {
+        decode(name, ReadOptional(fs, directory, name).value_or(""), key)) {
       keys.named.insert(key);
     }
   }
   ASSIGN_OR_RETURN(const std::string text, ReadOptional(fs, directory, kSealingKeyFile));
-  if (text.empty() || DecodeSealingKey(text, keys.present)) return absl::OkStatus();
+  if (text.empty() || decode(kSealingKeyFile, text, keys.present)) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(JoinPath(directory, kSealingKeyFile), " is damaged"));
 }
 
@@ -194,9 +212,9 @@ std::vector<SecurityFile> FilesOfCopy(const StoredSecurity& value, uint64_t sequ
     if (!text.empty()) files.push_back({part, name, text});
   };
   for (const std::string& key : value.named_sealing_keys) {
-    add(SecurityPart::kSealingKeys, SealingKeyFileName(SealingKeyId(key)), EncodeSealingKey(key));
+    add(SecurityPart::kSealingKeys, SealingKeyFileName(SealingKeyId(key)), EncodeStoredKey(key));
   }
-  add(SecurityPart::kSealingKeys, kSealingKeyFile, EncodeSealingKey(value.sealing_key));
+  add(SecurityPart::kSealingKeys, kSealingKeyFile, EncodeStoredKey(value.sealing_key));
   if (!changes_key) add(SecurityPart::kCredentials, kKeyFile, value.credentials.key);
   add(SecurityPart::kCredentials, kNextKeyFile, value.next_key);
   add(SecurityPart::kCredentials, kAuthorityFile, value.credentials.authority);
@@ -308,6 +326,12 @@ absl::StatusOr<std::unique_ptr<SecurityStore>> SecurityStore::Open(
     if (newer) newest = *std::move(copy);
     SealingKeyFiles& keys = all_keys.emplace_back();
     key_damage.Update(ReadSealingKeys(fs, directory, keys));
+    if (!keys.locked.empty()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(keys.locked, " is encrypted, and MINIO_KMS_SECRET_KEY ",
+                       WrappingKeyId().empty() ? "is not set" : "holds another key",
+                       "; set it to the value that this store last ran with"));
+    }
     if (!keys.present.empty() && (newer || newest_keys.present.empty())) newest_keys = keys;
   }
   if (newest.value == StoredSecurity()) RETURN_IF_ERROR(copy_damage);
@@ -354,8 +378,9 @@ absl::Status SecurityStore::CheckDirectoryIsFree(const std::string& directory) c
   const bool same_holder = found.credentials.key.empty() ||
                            found.credentials.key == own.credentials.key ||
                            (found.has_certificate() && holder(found) == holder(own));
-  const bool known_key = keys.present.empty() || keys.present == own.sealing_key ||
-                         own.named_sealing_keys.contains(keys.present);
+  const bool known_key =
+      keys.locked.empty() && (keys.present.empty() || keys.present == own.sealing_key ||
+                              own.named_sealing_keys.contains(keys.present));
   if (!same_holder || !known_key) {
     return absl::FailedPreconditionError(
         absl::StrCat(directory, " holds the keys of another store or machine"));

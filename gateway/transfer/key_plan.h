@@ -14,7 +14,7 @@
 
 // What remains to be copied of one key, given its versions in both stores. Pure.
 //
-// Version ids cannot be imported, so a copy is recognized by its modification time, size and ETag.
+// Not every version id can be kept, so a copy is recognized by its modification time, size and ETag.
 
 namespace ballast::s3::importer {
 
@@ -37,7 +37,8 @@ struct Entry {
   std::shared_ptr<const StoredVersion> stored = nullptr;
   absl::Status obstacle = absl::OkStatus();
   std::optional<std::string> access =
-      std::nullopt;  // owner and ACL, as a Ballast lists them to a peer
+      std::nullopt;               // owner and ACL, as a Ballast lists them to a peer
+  bool is_authenticated = false;  // reading verifies its bytes, even if its ETag is no digest
 
   bool is_null() const { return version_id == kNullVersion; }
 };

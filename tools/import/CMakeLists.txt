@@ -9,7 +9,8 @@ ballast_library(minio_disks
   SOURCES minio/deployment.cc minio/directory.cc minio/identity_files.cc minio/key_removal.cc minio/key_walker.cc
           minio/disk_files.cc minio/packed.cc minio/quorum.cc minio/shards.cc minio/stored_key.cc minio/system_files.cc
           minio/server_config.cc minio/version_headers.cc minio/version_reader.cc minio/xl_meta.cc
-  DEPS common_env s3_documents absl::inlined_vector ballast_highwayhash nlohmann_json::nlohmann_json PkgConfig::ISAL PkgConfig::XXHASH)
+          minio/byte_stream.cc minio/content.cc minio/dare.cc minio/data_keys.cc minio/s2.cc
+  DEPS common_env common_security s3_documents absl::inlined_vector ballast_highwayhash nlohmann_json::nlohmann_json PkgConfig::ISAL PkgConfig::XXHASH)
 target_compile_definitions(minio_disks PUBLIC MSGPACK_NO_BOOST)
 
 if(BALLAST_GRPC)
@@ -20,7 +21,7 @@ if(BALLAST_GRPC)
   # MinIO's disks as a source; identities and quotas.
   ballast_library(disk_conversion
     SOURCES disk_conversion.cc disk_identities.cc disk_import.cc disk_store.cc disk_versions.cc identity_import.cc
-            destination_space.cc disk_space.cc removal_queue.cc sealed_file.cc skipped_data.cc store_import.cc
+            destination_space.cc disk_space.cc removal_queue.cc master_key.cc skipped_data.cc store_import.cc
     DEPS admin_methods minio_disks minio_encrypted_body minio_iam_archive s3_import_core s3_local_store space_forecast)
   ballast_library(s3_import
     ALONE import_verb.cc temporary_key.cc

@@ -36,10 +36,12 @@ struct MinioDisks {
   // Needed only if MinIO encrypted its identity files with them.
   std::string root_user;
   std::string root_password;
-  std::string kms_secret_key = {};  // MINIO_KMS_SECRET_KEY, for the stored configuration
+  std::string kms_secret_key = {};  // MINIO_KMS_SECRET_KEY
   // Whether the root user's service accounts work. Absent: as in the stored configuration.
   std::optional<bool> root_access = std::nullopt;
   minio::DiskFiles* files = nullptr;  // null: the paths are this machine's
+  // What needs a master key that is not given is unconvertible, instead of an error.
+  bool skips_locked = false;
 };
 
 // Sizes are those of the objects, without parity.
@@ -88,7 +90,7 @@ struct DiskSurvey {
 //   FAILED_PRECONDITION   not MinIO's disks, disks of two deployments, too few disks of a set, a missing
 //                         pool, or a format that cannot be read at all
 //   PERMISSION_DENIED     this user cannot read MinIO's files, or the root user and password do not
-//                         decrypt the identities
+//                         decrypt the identities, or the master key is wrong or missing
 //   CANCELLED
 absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Cancellation& cancel,
                                        const OnDiskProgress& progress = nullptr);

@@ -12,26 +12,22 @@
 #include "gateway/admin/minio/encrypted_body.h"
 #include "gateway/s3/policy/grants.h"
 #include "tools/import/identity_import.h"
+#include "tools/import/master_key.h"
 #include "tools/import/minio/directory.h"
 #include "tools/import/minio/identity_files.h"
 #include "tools/import/minio/key_walker.h"
 #include "tools/import/minio/version_reader.h"
-#include "tools/import/sealed_file.h"
 
 namespace ballast::s3::importer {
 namespace {
 
 constexpr uint64_t kIdentityFileBytesMax = MiB(4);
 
-absl::StatusOr<std::string> ReadIdentityFile(const minio::Version& version,
+absl::StatusOr<std::string> ReadIdentityFile(const std::string& key, const minio::Version& version,
                                              const MinioDisks& disks) {
   absl::StatusOr<std::string> bytes = minio::ReadVersion(version, kIdentityFileBytesMax);
   RETURN_IF_ERROR(minio::ExplainAccess(bytes.status()));
-  if (minio::IsSealedByKeyService(*bytes)) {
-    return absl::UnimplementedError(
-        "it is encrypted by MinIO's key service; start MinIO and run 'ballast import URL', or 'mc "
-        "admin cluster iam export'");
-  }
+  if (minio::IsSealedByKeyService(*bytes)) return OpenSealedFile(disks.kms_secret_key, key, *bytes);
   if (IsValidUtf8(*bytes)) return bytes;
   absl::StatusOr<std::string> plain =
       admin::minio::DecryptBody(absl::StrCat(disks.root_user, ":", disks.root_password), *bytes);
@@ -68,7 +64,7 @@ absl::StatusOr<api::Identities> ReadDiskIdentities(const minio::Deployment& depl
       report.AddNote(minio::kSystemBucket, stored->key, "most disks do not have it");
       continue;
     }
-    const absl::StatusOr<std::string> text = ReadIdentityFile(version, disks);
+    const absl::StatusOr<std::string> text = ReadIdentityFile(stored->key, version, disks);
     if (!minio::IsDiskFault(text.status())) RETURN_IF_ERROR(text.status());
     const absl::Status status = text.ok() ? files.Add(stored->key, *text) : text.status();
     if (status.ok()) continue;

@@ -11,6 +11,7 @@
 #include "tools/import/disk_space.h"
 #include "tools/import/disk_store.h"
 #include "tools/import/identity_import.h"
+#include "tools/import/master_key.h"
 #include "tools/import/minio/disk_files.h"
 #include "tools/import/removal_queue.h"
 
@@ -73,7 +74,8 @@ absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destina
                    minio::OpenDeployment(import.disks.paths, import.disks.files));
   if (import.options.consume) RETURN_IF_ERROR(CheckConsumable(deployment));
   for (const std::string& note : deployment.notes) report.AddNote("", "disks", note);
-  DiskStore source(deployment, import.options, report, import.cancel);
+  RETURN_IF_ERROR(CheckMasterKey(deployment, import.disks));
+  DiskStore source(deployment, import.options, report, import.cancel, import.disks.kms_secret_key);
   ASSIGN_OR_RETURN(const Selection selection, SelectBuckets(import.selection, deployment, source));
   StoreJob job{import.options, source, destination, report, import.cancel, admin};
   job.import_bucket = import.import_bucket;
@@ -111,6 +113,7 @@ absl::StatusOr<DiskSurvey> DiskImport::Survey(Report& report) const {
   EmptyStore nothing(cancel);
   ASSIGN_OR_RETURN(DiskOutcome outcome, ImportDisks(dry, nothing, nullptr, report));
   RETURN_IF_ERROR(outcome.unfinished);
+  RETURN_IF_ERROR(CheckNothingLocked(report, disks));
   DiskSurvey& survey = outcome.survey;
   survey.buckets = report.counts.buckets;
   survey.versions = report.counts.versions;
@@ -123,21 +126,21 @@ absl::StatusOr<SpaceNeeds> DiskImport::Forecast(Store* destination, const AdminC
                                                 bool with_reserves, Report& report) const {
   ASSIGN_OR_RETURN(const minio::Deployment deployment,
                    minio::OpenDeployment(disks.paths, disks.files));
-  DiskStore source(deployment, options, report, cancel);
+  DiskStore source(deployment, options, report, cancel, disks.kms_secret_key);
   ASSIGN_OR_RETURN(const Selection buckets, SelectBuckets(selection, deployment, source));
   ASSIGN_OR_RETURN(const DestinationSpace space, MeasureDestination(admin, disks.paths, cancel));
   EmptyStore nothing(cancel);
   const StoreJob job{options, source, destination == nullptr ? nothing : *destination, report,
                      cancel};
-  ASSIGN_OR_RETURN(const SpaceNeeds needs,
-                   ForecastSpace(job, deployment, buckets, space, with_reserves));
+  ASSIGN_OR_RETURN(const SpaceNeeds needs, ForecastSpace(job, deployment, buckets, space,
+                                                         with_reserves, disks.kms_secret_key));
   if (needs.missing_to_consume_bytes == 0 || (!space.converting && space.chunks_converted == 0))
     return needs;
   // An interrupted import leaves small objects that still have all their replicas.
   ASSIGN_OR_RETURN(const DestinationSpace settled,
                    MeasureSettledDestination(admin, disks.paths, cancel));
   report.counts.versions = 0;
-  return ForecastSpace(job, deployment, buckets, settled, with_reserves);
+  return ForecastSpace(job, deployment, buckets, settled, with_reserves, disks.kms_secret_key);
 }
 
 absl::Status DiskImport::Run(Store& destination, const AdminCall& admin, Report& report) const {

@@ -11,6 +11,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/file_system.h"
+#include "gateway/s3/crypto/segments.h"
 #include "gateway/transfer/etags.h"
 #include "tools/import/disk_versions.h"
 #include "tools/import/key_import.h"
@@ -43,9 +44,10 @@ SpaceUse SpaceOfEntry(const BucketLayout& layout, const Entry& entry) {
   const minio::Record& record = entry.stored->version.record;
   uint64_t attribute_bytes = 2 * entry.stored->key->key.size();  // listings have their own index
   for (const auto& [name, value] : record.user) attribute_bytes += name.size() + value.size();
-  std::vector<uint64_t> parts;
-  parts.reserve(record.coding.parts.size());
-  for (const minio::Part& part : record.coding.parts) parts.push_back(part.size_bytes);
+  std::vector<uint64_t> parts = entry.stored->content.parts;
+  if (!entry.stored->content.key.empty()) {
+    for (uint64_t& bytes : parts) bytes = crypto::SegmentStoredBytes(bytes);
+  }
   return SpaceOfVersion(layout, parts, ClassifyEtag(entry.etag, entry.size_bytes, "").parts != 0,
                         attribute_bytes);
 }
@@ -79,8 +81,10 @@ std::set<std::string> PathsOfKey(const minio::StoredKey& stored) {
 
 class ForecastWalk {
  public:
-  ForecastWalk(const StoreJob& job, const DestinationSpace& space, bool with_reserves)
+  ForecastWalk(const StoreJob& job, const DestinationSpace& space, bool with_reserves,
+               absl::string_view kms_secret_key)
       : job_(job),
+        kms_secret_key_(kms_secret_key),
         space_(space),
         copying_(space.volumes, with_reserves),
         consuming_(copying_),
@@ -101,7 +105,7 @@ class ForecastWalk {
       }
       if (stored->is_consumed) Free(0, *stored);
       if (stored->versions.empty() || stored->key.empty()) continue;
-      AddKey(space_.LayoutOf(bucket), HistoryOf(stored),
+      AddKey(space_.LayoutOf(bucket), HistoryOf(stored, kms_secret_key_),
              copy.has_value() && copy->key == stored->key ? copy->history : History());
     }
     return absl::CancelledError("interrupted");
@@ -138,8 +142,8 @@ class ForecastWalk {
       with_fewer_copies_.Write(pass, SpaceOfEntry(fewer, source[index]));
     }
     const auto is_verifiable = [](const Entry& entry) {
-      return entry.obstacle.ok() &&
-             (entry.is_marker || ClassifyEtag(entry.etag, entry.size_bytes, "").is_digest);
+      return entry.obstacle.ok() && (entry.is_marker || entry.is_authenticated ||
+                                     ClassifyEtag(entry.etag, entry.size_bytes, "").is_digest);
     };
     const minio::StoredKey& stored = *source.front().stored->key;
     const bool may_conflict =
@@ -169,6 +173,7 @@ class ForecastWalk {
   }
 
   const StoreJob& job_;
+  const absl::string_view kms_secret_key_;
   const DestinationSpace& space_;
   SpaceForecast copying_;
   SpaceForecast consuming_;
@@ -180,8 +185,8 @@ class ForecastWalk {
 
 absl::StatusOr<SpaceNeeds> ForecastSpace(const StoreJob& job, const minio::Deployment& deployment,
                                          const Selection& selection, const DestinationSpace& space,
-                                         bool with_reserves) {
-  ForecastWalk walk(job, space, with_reserves);
+                                         bool with_reserves, absl::string_view kms_secret_key) {
+  ForecastWalk walk(job, space, with_reserves, kms_secret_key);
   for (const auto& [bucket, prefixes] : selection) {
     StoreRequest settings;
     settings.bucket = bucket;

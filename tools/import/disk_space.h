@@ -18,7 +18,7 @@ namespace ballast::s3::importer {
 // space. `with_reserves`: as in SpaceLeft.
 absl::StatusOr<SpaceNeeds> ForecastSpace(const StoreJob& job, const minio::Deployment& deployment,
                                          const Selection& selection, const DestinationSpace& space,
-                                         bool with_reserves);
+                                         bool with_reserves, absl::string_view kms_secret_key);
 
 // Admits only as many keys as the destination has room for with full redundancy, so that keys which
 // fit one after the other do not fail together. For one thread. Its arguments outlive it.

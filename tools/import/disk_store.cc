@@ -17,6 +17,10 @@
 namespace ballast::s3::importer {
 namespace {
 
+std::string SettingsKey(const std::string& bucket) {
+  return "buckets/" + bucket + "/.metadata.bin";
+}
+
 absl::Status CheckDiskBucketName(absl::string_view name) {
   if (CheckBucketName(name).ok() && CheckNewBucketName(name).ok()) return absl::OkStatus();
   return Unconvertible("a bucket cannot have this name in Ballast");
@@ -48,7 +52,7 @@ class DiskStore::Keys final : public KeyStream {
       if (stored->versions.empty()) continue;
       if (stored->key.empty() && stored->files.empty()) return stored->versions.front().problem;
       if (stored->key.empty()) continue;  // a file xl.meta in the bucket's own directory
-      KeyHistory found{stored->key, HistoryOf(stored)};
+      KeyHistory found{stored->key, HistoryOf(stored, store_.kms_secret_key_)};
       uint64_t bytes = 0;
       for (const Entry& entry : found.history) bytes += entry.obstacle.ok() ? entry.size_bytes : 0;
       if (bytes > store_.largest_key_bytes_) store_.largest_key_bytes_ = bytes;
@@ -70,8 +74,12 @@ class DiskStore::Keys final : public KeyStream {
 };
 
 DiskStore::DiskStore(const minio::Deployment& deployment, const ImportOptions& options,
-                     Report& report, const client::Cancellation& cancel)
-    : Store(options.retries, cancel), deployment_(deployment), options_(options), report_(report) {}
+                     Report& report, const client::Cancellation& cancel, std::string kms_secret_key)
+    : Store(options.retries, cancel),
+      deployment_(deployment),
+      options_(options),
+      report_(report),
+      kms_secret_key_(std::move(kms_secret_key)) {}
 
 absl::StatusOr<bool> DiskStore::HasObjects(const std::string& bucket) const {
   minio::KeyWalker walker(deployment_, bucket, "");
@@ -87,7 +95,10 @@ absl::StatusOr<Selection> DiskStore::SelectAllBuckets() {
   Selection selection;
   for (const std::string& name : names) {
     bool is_bucket = true;
-    if (absl::IsNotFound(ReadSettings(name).status())) {
+    ASSIGN_OR_RETURN(const auto settings,
+                     minio::LoadKey(deployment_, minio::kSystemBucket, SettingsKey(name)));
+    // A disk that was away may still have a deleted bucket.
+    if (settings->versions.empty() || settings->versions.back().is_dangling) {
       ASSIGN_OR_RETURN(is_bucket, HasObjects(name));
     }
     if (is_bucket) {
@@ -101,7 +112,7 @@ absl::StatusOr<Selection> DiskStore::SelectAllBuckets() {
 
 absl::StatusOr<minio::BucketSettings> DiskStore::ReadSettings(const std::string& bucket) const {
   ASSIGN_OR_RETURN(const std::string file,
-                   minio::ReadSystemObject(deployment_, "buckets/" + bucket + "/.metadata.bin"));
+                   minio::ReadSystemObject(deployment_, SettingsKey(bucket)));
   return minio::ParseBucketSettings(file);
 }
 
@@ -138,7 +149,7 @@ std::unique_ptr<KeyStream> DiskStore::ListKeys(const std::string& bucket, const 
 absl::StatusOr<History> DiskStore::ListHistory(const std::string& bucket, const std::string& key,
                                                bool /*versions*/) {
   ASSIGN_OR_RETURN(const auto stored, minio::LoadKey(deployment_, bucket, key));
-  return HistoryOf(stored);
+  return HistoryOf(stored, kms_secret_key_);
 }
 
 absl::Status DiskStore::Consume(const History& history) {

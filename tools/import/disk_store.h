@@ -23,7 +23,7 @@ namespace ballast::s3::importer {
 class DiskStore final : public Store {
  public:
   DiskStore(const minio::Deployment& deployment, const ImportOptions& options, Report& report,
-            const client::Cancellation& cancel);
+            const client::Cancellation& cancel, std::string kms_secret_key = "");
 
   // All buckets, also those whose settings are damaged.
   absl::StatusOr<Selection> SelectAllBuckets();
@@ -59,6 +59,7 @@ class DiskStore final : public Store {
   const minio::Deployment& deployment_;
   const ImportOptions& options_;
   Report& report_;
+  const std::string kms_secret_key_;
   std::atomic<uint64_t> largest_key_bytes_ = 0;
   ErasureProfile shards_;
   std::function<void(const std::string&)> before_listing_;

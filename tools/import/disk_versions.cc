@@ -21,7 +21,6 @@
 #include "gateway/transfer/version_attributes.h"
 #include "tools/import/minio/directory.h"
 #include "tools/import/minio/version_headers.h"
-#include "tools/import/minio/version_reader.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -36,12 +35,12 @@ class DiskResponse final : public HttpResponse {
                uint64_t size_bytes)
       : headers_(std::move(headers)),
         stored_(std::move(stored)),
-        reader_(stored_->version, offset, size_bytes) {}
+        read_(minio::ReadContent(stored_->version, stored_->content, offset, size_bytes)) {}
 
   int status() const override { return 200; }
   const Headers& headers() const override { return headers_; }
   absl::StatusOr<absl::string_view> Read() override {
-    absl::StatusOr<absl::string_view> bytes = reader_.Read();
+    absl::StatusOr<absl::string_view> bytes = read_();
     RETURN_IF_ERROR(minio::ExplainAccess(bytes.status()));
     return bytes;
   }
@@ -49,7 +48,7 @@ class DiskResponse final : public HttpResponse {
  private:
   const Headers headers_;
   const std::shared_ptr<const StoredVersion> stored_;
-  minio::VersionReader reader_;
+  const minio::ByteStream read_;
 };
 
 absl::Status CheckStorable(const std::string& key, const minio::Record& record,
@@ -75,15 +74,9 @@ absl::Status CheckStorable(const std::string& key, const minio::Record& record,
       absl::StrCat("its metadata and tags are larger than ", kStorableMetadataBytesMax, " bytes"));
 }
 
-absl::Status ObstacleOf(const std::string& key, const minio::Version& version, const Entry& entry) {
-  const absl::Status problem =
-      version.problem.ok() ? minio::CheckPlain(version.record) : version.problem;
-  if (absl::IsUnimplemented(problem)) return Unconvertible(problem.message());
-  return problem.ok() ? CheckStorable(key, version.record, entry) : problem;
-}
-
-Headers HeadersOfRecord(const minio::Record& record) {
-  Headers headers = minio::ChecksumHeaders(record);
+Headers HeadersOfVersion(const StoredVersion& stored) {
+  const minio::Record& record = stored.version.record;
+  Headers headers = stored.content.headers;
   for (const auto& [name, value] : record.user) {
     if (IsCopiedHeader(name) || name == "x-amz-storage-class") {
       headers[name] = std::string(absl::StripAsciiWhitespace(value));
@@ -114,7 +107,11 @@ std::optional<std::string> DocumentOfRecord(const minio::Record& record, absl::s
 
 }  // namespace
 
-History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key) {
+History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key) { return HistoryOf(key, ""); }
+
+History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key,
+                  absl::string_view kms_secret_key) {
+  const std::string path = absl::StrCat(key->bucket, "/", key->key);
   History history;
   for (const minio::Version& version : key->versions) {
     const minio::Record& record = version.record;
@@ -123,34 +120,38 @@ History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key) {
     entry.is_marker = record.is_marker;
     // The destination takes no time before 1970.
     entry.modified_unix_ms = std::max<int64_t>(record.modified_unix_ns / 1'000'000, 1000);
-    entry.size_bytes = record.coding.size_bytes;
-    if (!record.is_marker) entry.etag = BareEtag(minio::ValueOf(record.user, "etag"));
-    entry.obstacle = ObstacleOf(key->key, version, entry);
-    entry.stored = std::make_shared<const StoredVersion>(StoredVersion{key, version});
+    absl::StatusOr<minio::Content> content = minio::DescribeContent(record, path, kms_secret_key);
+    entry.size_bytes = content.ok() ? content->size_bytes : record.coding.size_bytes;
+    if (content.ok()) entry.etag = BareEtag(content->etag);
+    entry.is_authenticated = content.ok() && !content->key.empty();
+    const absl::Status problem = version.problem.ok() ? content.status() : version.problem;
+    entry.obstacle = absl::IsUnimplemented(problem) ? Unconvertible(problem.message()) : problem;
+    if (problem.ok()) entry.obstacle = CheckStorable(key->key, record, entry);
+    entry.stored = std::make_shared<const StoredVersion>(
+        StoredVersion{key, version, std::move(content).value_or(minio::Content())});
   }
   return history;
 }
 
 absl::StatusOr<std::unique_ptr<HttpResponse>> OpenVersion(const StoreRequest& request) {
   const minio::Record& record = request.stored->version.record;
-  const minio::Coding& coding = record.coding;
+  const minio::Content& content = request.stored->content;
   for (const auto& [name, value] : request.query) {
     if (std::optional<std::string> document = DocumentOfRecord(record, name)) {
       return DocumentResponse(*std::move(document));
     }
     if (name != "partNumber") continue;
     size_t number = 0;
-    if (!absl::SimpleAtoi(value, &number) || number < 1 || number > coding.parts.size()) {
+    if (!absl::SimpleAtoi(value, &number) || number < 1 || number > content.parts.size()) {
       return absl::InvalidArgumentError("it has no such part");
     }
-    return DocumentResponse("",
-                            {{"content-length", absl::StrCat(coding.parts[number - 1].size_bytes)},
-                             {"x-amz-mp-parts-count", absl::StrCat(coding.parts.size())}});
+    return DocumentResponse("", {{"content-length", absl::StrCat(content.parts[number - 1])},
+                                 {"x-amz-mp-parts-count", absl::StrCat(content.parts.size())}});
   }
-  if (request.method == "HEAD") return DocumentResponse("", HeadersOfRecord(record));
+  if (request.method == "HEAD") return DocumentResponse("", HeadersOfVersion(*request.stored));
   RETURN_IF_ERROR(request.stored->version.problem);
   uint64_t first = 0;
-  uint64_t size = coding.size_bytes;
+  uint64_t size = content.size_bytes;
   if (const std::string range = HeaderOf(request.headers, "range"); !range.empty()) {
     const std::pair<absl::string_view, absl::string_view> ends =
         absl::StrSplit(absl::StripPrefix(range, "bytes="), '-');
@@ -160,7 +161,8 @@ absl::StatusOr<std::unique_ptr<HttpResponse>> OpenVersion(const StoreRequest& re
     CHECK(parsed && first <= last && last < size);
     size = last - first + 1;
   }
-  return std::make_unique<DiskResponse>(HeadersOfRecord(record), request.stored, first, size);
+  return std::make_unique<DiskResponse>(HeadersOfVersion(*request.stored), request.stored, first,
+                                        size);
 }
 
 }  // namespace ballast::s3::importer

@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "gateway/transfer/store.h"
+#include "tools/import/minio/content.h"
 #include "tools/import/minio/stored_key.h"
 
 // Versions on MinIO's disks, as an import sees them.
@@ -15,9 +16,13 @@ namespace ballast::s3::importer {
 struct StoredVersion {
   std::shared_ptr<const minio::StoredKey> key;
   const minio::Version& version;  // of `key`
+  minio::Content content = {};    // empty if it cannot be read
 };
 
 // An entry that cannot be read, or that Ballast would refuse, has an obstacle.
+History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key,
+                  absl::string_view kms_secret_key);
+// The same without a master key.
 History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key);
 
 // Responds to GET or HEAD of `request.stored`: the version, a range or a part of it, its tags, its

@@ -16,6 +16,7 @@
 #include "common/cli/text_file.h"
 #include "common/env/file_system.h"
 #include "common/types/unbucketed.h"
+#include "gateway/s3/model/key_files.h"
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/model/xml.h"
 #include "tools/ballast/command.h"
@@ -24,6 +25,8 @@
 #include "tools/import/bucket_import.h"
 #include "tools/import/disk_import.h"
 #include "tools/import/identity_import.h"
+#include "tools/import/live/hidden_keys.h"
+#include "tools/import/master_key.h"
 #include "tools/import/selection.h"
 #include "tools/import/temporary_key.h"
 
@@ -46,6 +49,8 @@ struct ImportArguments {
   bool identities = false;
   bool no_identities = false;
   bool from_disks = false;
+  bool allow_key_on_disks = false;
+  bool no_hidden_keys = false;
   std::vector<std::string> buckets;
   MinioDisks disks;
   std::string root_access;
@@ -257,6 +262,8 @@ absl::Status ImportFromDisks(client::Command& command, const ImportArguments& ar
   const DiskImport import = DiskImportOf(command, arguments);
   Report survey(/*dry_run=*/true);
   RETURN_IF_ERROR(import.Survey(survey).status());
+  if (!arguments.disks.kms_secret_key.empty() && !arguments.allow_key_on_disks)
+    RETURN_IF_ERROR(CheckDestinationKey(AdminOf(command), import.copies_identities));
   if (!command.options.quiet) {
     for (const std::string& line : survey.FailureLines()) client::Note("cannot convert " + line);
   }
@@ -280,8 +287,10 @@ absl::Status ImportSelection(client::Command& command, const ImportArguments& ar
   if (selection.empty()) {
     ASSIGN_OR_RETURN(selection, SelectAllBuckets(source, report));
   }
+  StoreWithHiddenKeys whole(source, !arguments.no_hidden_keys, options.retries, report,
+                            command.cancel);
   const StoreJob job{options,
-                     source,
+                     whole,
                      destination,
                      report,
                      command.cancel,
@@ -293,6 +302,10 @@ absl::Status ImportSelection(client::Command& command, const ImportArguments& ar
 }
 
 absl::Status RunImport(client::Command& command, ImportArguments arguments) {
+  if (arguments.from_disks) {
+    ASSIGN_OR_RETURN(arguments.disks.kms_secret_key, KmsSecretKeyOfEnvironment());
+    arguments.disks.skips_locked = arguments.options.skip_damaged;
+  }
   if (arguments.from_disks && arguments.options.dry_run) {
     Report report(/*dry_run=*/true);
     RETURN_IF_ERROR(DiskImportOf(command, arguments).Survey(report).status());
@@ -383,8 +396,14 @@ void AddImportVerb(client::Verbs& verbs) {
              "Copy users, keys, groups and policies even if buckets are named");
   add_switch("--no-identities", arguments->no_identities,
              "Do not copy users, keys, groups and policies");
+  add_switch(
+      "--no-hidden-keys", arguments->no_hidden_keys,
+      "Do not search for the keys that MinIO's listing hides, such as a/b below an object a");
   add_switch("--skip-damaged", options.skip_damaged,
-             "Copy the newer versions of a key even if an older one is damaged");
+             "Copy the newer versions of a key even if an older one cannot be read");
+  add_switch("--allow-key-on-disks", arguments->allow_key_on_disks,
+             "With --from-disks and MINIO_KMS_SECRET_KEY: accept a destination whose own key is on "
+             "its disks");
   add_switch("--from-disks", arguments->from_disks, "Read the disks of a stopped MinIO");
   add_switch(
       "--consume", options.consume,

@@ -35,8 +35,11 @@ std::string WithHeldBack(absl::string_view reason, uint64_t versions) {
 
 bool IsVerifiedCopy(const Entry& original, const Entry& copy) {
   if (original.modified_unix_ms != copy.modified_unix_ms) return false;
-  return original.is_marker || (copy.origin_etag == original.etag && copy.etag == original.etag &&
-                                ClassifyEtag(original.etag, original.size_bytes, "").is_digest);
+  if (original.is_marker) return true;
+  if (copy.origin_etag != original.etag) return false;
+  return original.is_authenticated ||
+         (copy.etag == original.etag &&
+          ClassifyEtag(original.etag, original.size_bytes, "").is_digest);
 }
 
 class KeyImport {
@@ -124,8 +127,8 @@ class KeyImport {
     for (size_t i = 0; i < work_.source.size(); ++i) {
       const Entry& entry = work_.source[i];
       if (!is_present[i] && !entry.obstacle.ok()) {
-        const bool holds =
-            !holds_back && absl::IsDataLoss(entry.obstacle) && !job_.options.skip_damaged;
+        // A later import may be able to read it, but could not insert it below newer entries.
+        const bool holds = !holds_back && !job_.options.skip_damaged;
         holds_back |= holds;
         Fail(entry.version_id,
              WithHeldBack(entry.obstacle.message(), holds ? work_.source.size() - i - 1 : 0),

@@ -40,32 +40,46 @@ std::string KeyFileName(const api::KeyFile& file) {
   return file.name().empty() ? "of the request" : file.name();
 }
 
-absl::StatusOr<std::vector<s3::crypto::Key>> KeysIn(const api::KeyFile& file) {
-  auto keys = s3::crypto::ParseKeyFile(file.content());
+absl::StatusOr<std::vector<s3::crypto::FileKey>> KeysIn(const api::KeyFile& file) {
+  auto keys = s3::crypto::ParseFileKeys(file.content());
   if (keys.ok() && !keys->empty()) return keys;
   return absl::FailedPreconditionError(absl::StrCat(
       "cannot use the encryption key file ", KeyFileName(file), ": ", keys.status().message()));
 }
 
 // Unlike an endpoint, this does not fall back on the sealing key, so that it can verify a copy of that.
-absl::Status CheckKeyFile(const api::KeyFile& file, const s3::crypto::WrappedRing& ring) {
-  ASSIGN_OR_RETURN(const std::vector<s3::crypto::Key> keys, KeysIn(file));
-  for (const s3::crypto::Key& key : keys) {
-    if (key.Fingerprint() == ring.master_fingerprint) return ring.Open(key).status();
+absl::Status CheckKeyFile(Call& call, const api::KeyFile& file,
+                          const s3::crypto::WrappedRing& ring) {
+  ASSIGN_OR_RETURN(const std::vector<s3::crypto::FileKey> keys, KeysIn(file));
+  for (const s3::crypto::FileKey& one : keys) {
+    if (one.key.Fingerprint() != ring.master_fingerprint) continue;
+    RETURN_IF_ERROR(ring.Open(one.key).status());
+    if (!UsesKeyFile(ring)) return absl::OkStatus();
+    s3::KeyRingStore store(call.client, s3::KeyFiles::Given(KeyFileName(file), keys));
+    return store.named_keys().CheckAll(&call.cancel);
   }
   return absl::FailedPreconditionError(
       absl::StrCat("the key file ", KeyFileName(file), " does not hold the master key"));
 }
 
-absl::StatusOr<api::KeyRing> GetEncryption(Call& call, const api::GetEncryptionRequest& request) {
+absl::StatusOr<api::KeyRing> DescribeKeyRing(Call& call, const api::GetEncryptionRequest& request) {
   s3::KeyRingStore store(call.client, "");
   ASSIGN_OR_RETURN(const std::optional<s3::crypto::WrappedRing> ring, store.Describe());
   if (!ring.has_value()) return api::KeyRing();
   if (UsesKeyFile(*ring) && !request.has_key_file()) return RingMessage(*ring, /*verified=*/false);
-  const absl::Status opens =
-      request.has_key_file() ? CheckKeyFile(request.key_file(), *ring) : store.CheckOpens(*ring);
+  const absl::Status opens = request.has_key_file() ? CheckKeyFile(call, request.key_file(), *ring)
+                                                    : store.CheckOpens(*ring);
   api::KeyRing message = RingMessage(*ring, opens.ok());
   if (!opens.ok()) *message.mutable_error() = ToError(opens);
+  return message;
+}
+
+absl::StatusOr<api::KeyRing> GetEncryption(Call& call, const api::GetEncryptionRequest& request) {
+  ASSIGN_OR_RETURN(api::KeyRing message, DescribeKeyRing(call, request));
+  const absl::Status wrapped =
+      call.client.Stat(".ballast/start/wrapping_key", &call.cancel).status();
+  if (!absl::IsNotFound(wrapped)) RETURN_IF_ERROR(wrapped);
+  if (wrapped.ok()) message.set_sealing_key_is_wrapped(true);
   return message;
 }
 
@@ -73,8 +87,12 @@ absl::StatusOr<api::KeyRing> RotateEncryption(Call& call,
                                               const api::RotateEncryptionRequest& request) {
   std::optional<s3::KeyRingStore> store;
   if (request.has_key_file()) {
-    ASSIGN_OR_RETURN(std::vector<s3::crypto::Key> keys, KeysIn(request.key_file()));
-    store.emplace(call.client, KeyFileName(request.key_file()), std::move(keys));
+    ASSIGN_OR_RETURN(std::vector<s3::crypto::FileKey> keys, KeysIn(request.key_file()));
+    store.emplace(call.client,
+                  s3::KeyFiles::Given(KeyFileName(request.key_file()), std::move(keys)));
+    ASSIGN_OR_RETURN(const auto before, store->Describe());
+    if (before.has_value()) RETURN_IF_ERROR(store->CheckOpens(*before));
+    RETURN_IF_ERROR(store->named_keys().Rewrap());
   } else {
     store.emplace(call.client, "");
   }
@@ -90,11 +108,39 @@ absl::StatusOr<api::KeyRing> RotateEncryption(Call& call,
   return message;
 }
 
+absl::StatusOr<api::ListKmsKeysResponse> ListKmsKeys(Call& call, const api::ListKmsKeysRequest&) {
+  s3::KeyRingStore keyless(call.client, "");
+  s3::KeyRingStore& store = call.key_ring == nullptr ? keyless : *call.key_ring;
+  ASSIGN_OR_RETURN(const auto keys, store.named_keys().List(&call.cancel));
+  api::ListKmsKeysResponse response;
+  for (const auto& [name, listed] : keys) {
+    api::ListKmsKeysResponse::Key& key = *response.add_keys();
+    key.set_name(name);
+    key.set_created_unix_ms(listed.created_unix_ms);
+    key.set_is_default(listed.is_default);
+    key.set_problem(std::string(listed.usable.message()));
+  }
+  return response;
+}
+
+absl::StatusOr<api::CreateKmsKeyResponse> CreateKmsKey(Call& call,
+                                                       const api::CreateKmsKeyRequest& request) {
+  if (call.key_ring == nullptr) {
+    return absl::FailedPreconditionError("only an S3 endpoint has the master keys; use --endpoint");
+  }
+  const absl::Status created = call.key_ring->named_keys().Create(request.name());
+  if (absl::IsUnimplemented(created)) return absl::FailedPreconditionError(created.message());
+  RETURN_IF_ERROR(created);
+  return api::CreateKmsKeyResponse();
+}
+
 }  // namespace
 
 void AddEncryptionMethods(Handlers& handlers) {
   handlers.Add(GetEncryption);
   handlers.Add(RotateEncryption);
+  handlers.Add(ListKmsKeys);
+  handlers.Add(CreateKmsKey);
 }
 
 }  // namespace ballast::admin

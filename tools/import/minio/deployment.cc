@@ -12,6 +12,7 @@
 #include "common/env/file_system.h"
 #include "tools/import/minio/directory.h"
 #include "tools/import/minio/disk_files.h"
+#include "tools/import/minio/packed.h"
 #include "tools/import/minio/stored_key.h"
 #include "tools/import/minio/system_files.h"
 #include "tools/import/minio/version_reader.h"
@@ -33,6 +34,14 @@ absl::StatusOr<DiskFormat> ReadDiskFormat(DiskFiles* files, const std::string& p
   return ParseDiskFormat(file.bytes);
 }
 
+bool MayBeHealing(DiskFiles* files, const std::string& disk) {
+  const std::string tracker = absl::StrCat(disk, "/", kSystemBucket, "/buckets/.healing.bin");
+  const FileResult file = RunStep(files, {FileStep::kReadAll, tracker, kSystemObjectBytesMax});
+  if (absl::IsNotFound(file.status)) return false;
+  PackedReader reader(file.bytes);
+  return !IsTrue(FieldOf(reader.Next(), "Finished"));
+}
+
 absl::Status AddSets(const Pool& pool, const std::map<std::string, std::string>& paths_by_id,
                      Deployment& deployment) {
   for (const std::vector<std::string>& ids : pool) {
@@ -41,6 +50,7 @@ absl::Status AddSets(const Pool& pool, const std::map<std::string, std::string>&
     for (const std::string& id : std::set(ids.begin(), ids.end())) {
       if (const auto found = paths_by_id.find(id); found != paths_by_id.end()) {
         set.disks.push_back(found->second);
+        set.healing += MayBeHealing(deployment.files, found->second) ? 1 : 0;
       }
     }
     if (set.disks.size() == set.size) continue;

@@ -17,6 +17,7 @@ inline constexpr char kSystemBucket[] = ".minio.sys";
 struct ErasureSet {
   size_t size = 0;
   std::vector<std::string> disks;  // those that were found: at least half
+  size_t healing = 0;              // of those: replacements that MinIO has yet to fill
 };
 
 // The disks of one MinIO.

@@ -77,7 +77,7 @@ bool IsConfinedTo(const std::string& disk, const FileStep& step) {
       return names.size() > 1 && step.size_bytes <= kMetaFileBytesMax &&
              (names.back() == kMetaFile || names.back() == kConsumedMetaFile ||
               absl::StartsWith(names.back(), "part.") ||
-              (is_hidden && names.back() == "format.json"));
+              (is_hidden && (names.back() == "format.json" || names.back() == ".healing.bin")));
     case FileStep::kMayRemove:
     case FileStep::kSync:
       return names.empty();

@@ -159,6 +159,13 @@ Versions ResolveSet(absl::Span<const DiskCopy* const> copies, size_t set_size, s
   return result;
 }
 
+void DropDangling(Versions& found) {
+  for (const Version& version : found.versions) {
+    if (version.is_dangling) found.stale_ids.push_back(version.record.id);
+  }
+  std::erase_if(found.versions, [](const Version& version) { return version.is_dangling; });
+}
+
 void MergeVersions(Versions more, Versions& all) {
   all.stale_ids.insert(all.stale_ids.end(), more.stale_ids.begin(), more.stale_ids.end());
   if (all.versions.empty()) {

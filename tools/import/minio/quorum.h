@@ -52,6 +52,9 @@ struct Versions {
 // result refers to their files.
 Versions ResolveSet(absl::Span<const DiskCopy* const> copies, size_t set_size, size_t absent);
 
+// Counts the remains of deletions among the stale versions, as MinIO does.
+void DropDangling(Versions& found);
+
 // Adds what another pool has of the same key. Of two versions with one id, the newer stays.
 void MergeVersions(Versions more, Versions& all);
 

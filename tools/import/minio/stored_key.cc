@@ -25,6 +25,7 @@ class DirectoryLoader {
   DirectoryLoader(DiskFiles* files, const std::string& bucket, const std::string& path)
       : relative_(absl::StrCat(bucket, "/", path)) {
     stored_->disks = files;
+    stored_->bucket = bucket;
     stored_->path = path;
     stored_->key = KeyOfPath(path);
   }
@@ -64,7 +65,10 @@ class DirectoryLoader {
       for (const Record& record : *copy->records) children.erase(record.coding.data_directory);
     }
     for (const std::string& name : children) children_[name].push_back(set_index);
-    Versions found = ResolveSet(copies, set.size, listed - copies.size());
+    const size_t absent = listed - copies.size();
+    Versions found = ResolveSet(copies, set.size, absent - std::min(absent, set.healing));
+    // Without its settings a bucket may be less protected, so their readers decide.
+    if (stored_->bucket != kSystemBucket) DropDangling(found);
     if (2 * listed < set.size) found.versions.push_back({{}, {}, fault});
     MergeVersions(std::move(found), versions_);
     return absl::OkStatus();

@@ -39,6 +39,7 @@ struct StoredKey {
   std::list<MetaFile> files;
   std::vector<std::string> directories;  // on each disk that has it
   DiskFiles* disks = nullptr;
+  std::string bucket = {};
 };
 
 using SetIndexes = absl::InlinedVector<uint32_t, 4>;  // into Deployment::sets

@@ -38,12 +38,17 @@ uint32_t ConsumeVarint(absl::string_view& bytes) {
 
 }  // namespace
 
-absl::Status CheckPlain(const Record& record) {
+bool IsEncryptedRecord(const Record& record) {
   for (const auto& [name, value] : record.system) {
     if (absl::StartsWith(name, "server-side-encryption") || name == "encrypted-multipart") {
-      return absl::UnimplementedError("it is encrypted");
+      return true;
     }
   }
+  return false;
+}
+
+absl::Status CheckPlain(const Record& record) {
+  if (IsEncryptedRecord(record)) return absl::UnimplementedError("it is encrypted");
   return record.system.contains("compression") ? absl::UnimplementedError("it is compressed")
                                                : absl::OkStatus();
 }

@@ -11,6 +11,8 @@
 
 namespace ballast::s3::importer::minio {
 
+bool IsEncryptedRecord(const Record& record);
+
 // UNIMPLEMENTED if the stored bytes are not the object's: they are encrypted or compressed.
 absl::Status CheckPlain(const Record& record);
 

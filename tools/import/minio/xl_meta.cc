@@ -88,6 +88,14 @@ bool ReadCoding(const Packed& object, Record& record) {
   return true;
 }
 
+void ReadUncompressedSizes(const Packed& object, std::vector<Part>& parts) {
+  const absl::Span<const Packed> sizes = ItemsOf(FieldOf(object, "PartASizes"));
+  for (size_t i = 0; i < parts.size() && i < sizes.size(); ++i) {
+    const int64_t size = IntegerOf(sizes[i]).value_or(-1);
+    if (size >= 0 && size <= kPartBytesMax) parts[i].uncompressed_bytes = size;
+  }
+}
+
 void ReadBody(absl::string_view bytes, Record& record) {
   PackedReader reader(bytes);
   const Packed map = reader.Next();
@@ -101,6 +109,7 @@ void ReadBody(absl::string_view bytes, Record& record) {
   } else {
     record.user = ReadMetadata(FieldOf(object, "MetaUsr"), "");
     record.system = ReadMetadata(FieldOf(object, "MetaSys"), "x-minio-internal-");
+    if (record.system.contains("compression")) ReadUncompressedSizes(object, record.coding.parts);
   }
 }
 

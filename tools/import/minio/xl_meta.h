@@ -25,6 +25,7 @@ using Metadata = std::map<std::string, std::string>;  // names in lower case
 struct Part {
   uint32_t number = 0;
   uint64_t size_bytes = 0;
+  std::optional<uint64_t> uncompressed_bytes = std::nullopt;  // only of a compressed version
 
   bool operator==(const Part&) const = default;
 };

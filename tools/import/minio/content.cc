@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/import/minio/content.h"
+
+#include <algorithm>
+#include <memory>
+#include <nlohmann/json.hpp>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "common/base/status_macros.h"
+#include "common/security/crypto.h"
+#include "tools/import/minio/dare.h"
+#include "tools/import/minio/data_keys.h"
+#include "tools/import/minio/s2.h"
+#include "tools/import/minio/version_headers.h"
+#include "tools/import/minio/version_reader.h"
+
+namespace ballast::s3::importer::minio {
+namespace {
+
+constexpr char kSealAlgorithm[] = "DAREv2-HMAC-SHA256";
+constexpr size_t kSealedEtagDigits = 96;
+constexpr size_t kShownEtagDigits = 32;
+
+absl::string_view EncryptionField(const Record& record, absl::string_view name) {
+  return ValueOf(record.system, absl::StrCat("server-side-encryption-", name));
+}
+
+absl::StatusOr<std::string> OpenValue(absl::string_view key, absl::string_view purpose,
+                                      absl::string_view sealed) {
+  return ReadStream(Decrypted(security::HmacSha256(key, purpose), StreamOf(sealed)), sealed.size());
+}
+
+absl::StatusOr<KeyContext> StoredContext(const Record& record) {
+  KeyContext context;
+  const absl::string_view stored = EncryptionField(record, "context");
+  if (stored.empty()) return context;
+  const auto json = nlohmann::json::parse(FromBase64(stored), nullptr, false);
+  const auto is_text = [](const nlohmann::json& value) { return value.is_string(); };
+  if (!json.is_object() || !std::all_of(json.begin(), json.end(), is_text))
+    return absl::DataLossError("its encryption context is damaged");
+  for (const auto& member : json.items()) context[member.key()] = member.value().get<std::string>();
+  return context;
+}
+
+absl::StatusOr<std::string> OpenObjectKey(const Record& record, bool is_kms, absl::string_view path,
+                                          absl::string_view kms_secret_key) {
+  if (!EncryptionField(record, "sealed-key").empty())
+    return absl::UnimplementedError("it is encrypted with a customer's key (SSE-C)");
+  if (EncryptionField(record, "seal-algorithm") != kSealAlgorithm)
+    return absl::UnimplementedError("it is encrypted in a format that this release does not know");
+  ASSIGN_OR_RETURN(KeyContext context, is_kms ? StoredContext(record) : KeyContext());
+  context.emplace(path.substr(0, path.find('/')), path);
+  ASSIGN_OR_RETURN(const std::string data_key,
+                   OpenDataKey(kms_secret_key, EncryptionField(record, "s3-kms-key-id"),
+                               FromBase64(EncryptionField(record, "s3-kms-sealed-key")), context));
+  const std::string purpose = absl::StrCat(FromBase64(EncryptionField(record, "iv")),
+                                           is_kms ? "SSE-KMS" : "SSE-S3", kSealAlgorithm, path);
+  auto key =
+      OpenValue(data_key, purpose,
+                FromBase64(EncryptionField(record, is_kms ? "kms-sealed-key" : "s3-sealed-key")));
+  if (key.ok() && key->size() == kCipherKeyBytes) return key;
+  return absl::DataLossError("its encryption key is damaged");
+}
+
+absl::Status DescribeEncrypted(const Record& record, absl::string_view path,
+                               absl::string_view kms_secret_key, Content& content) {
+  const bool is_kms = !EncryptionField(record, "kms-sealed-key").empty();
+  ASSIGN_OR_RETURN(content.key, OpenObjectKey(record, is_kms, path, kms_secret_key));
+  content.has_part_keys = record.system.contains("encrypted-multipart");
+  std::string& etag = content.etag;
+  const bool is_sealed =
+      etag.size() == kSealedEtagDigits && absl::c_all_of(etag, absl::ascii_isxdigit);
+  if (is_sealed && is_kms) {
+    etag.erase(0, kSealedEtagDigits - kShownEtagDigits);
+  } else if (is_sealed) {
+    ASSIGN_OR_RETURN(const std::string md5,
+                     OpenValue(content.key, "SSE-etag", absl::HexStringToBytes(etag)));
+    etag = absl::BytesToHexString(md5);
+  }
+  // The bytes are authenticated, so a checksum that does not open is only left out.
+  Record opened;
+  opened.system["crc"] =
+      OpenValue(content.key, "object-checksum", ValueOf(record.system, "crc")).value_or("");
+  content.headers = ChecksumHeaders(opened);
+  const std::string header = "x-amz-server-side-encryption";
+  content.headers[header] = is_kms ? "aws:kms" : "AES256";
+  if (!is_kms) return absl::OkStatus();
+  content.headers[header + "-aws-kms-key-id"] =
+      std::string(EncryptionField(record, "s3-kms-key-id"));
+  if (const absl::string_view context = EncryptionField(record, "context"); !context.empty())
+    content.headers[header + "-context"] = std::string(context);
+  return absl::OkStatus();
+}
+
+std::optional<uint64_t> PlainSizeOfPart(const Record& record, const Content& content,
+                                        const Part& part) {
+  if (!content.is_compressed)
+    return content.key.empty() ? part.size_bytes : DecryptedSize(part.size_bytes);
+  uint64_t whole = 0;
+  if (record.coding.parts.size() == 1 &&
+      absl::SimpleAtoi(ValueOf(record.system, "actual-size"), &whole)) {
+    return whole;
+  }
+  return part.uncompressed_bytes;
+}
+
+ByteStream ReadStored(const Version& version, uint64_t offset, uint64_t size_bytes) {
+  return [reader = std::make_shared<VersionReader>(version, offset, size_bytes)] {
+    return reader->Read();
+  };
+}
+
+class ContentStream {
+ public:
+  ContentStream(const Version& version, const Content& content, uint64_t offset,
+                uint64_t size_bytes)
+      : version_(version), content_(content), skip_(offset), left_(size_bytes) {}
+
+  absl::StatusOr<absl::string_view> operator()() {
+    absl::string_view piece;
+    while (piece.empty() && (left_ != 0 || (part_ != nullptr && left_in_part_ == 0))) {
+      while (part_ == nullptr) NextPart();
+      ASSIGN_OR_RETURN(piece, part_());
+      if (piece.empty() ? left_in_part_ != 0 : piece.size() > left_in_part_)
+        return absl::DataLossError("its bytes do not have their recorded size");
+      if (piece.empty()) part_ = nullptr;
+      left_in_part_ -= piece.size();
+      const uint64_t skipped = std::min<uint64_t>(skip_, piece.size());
+      skip_ -= skipped;
+      piece = piece.substr(skipped, left_);
+      left_ -= piece.size();
+    }
+    return piece;
+  }
+
+ private:
+  // Opens it unless it precedes the range.
+  void NextPart() {
+    const Part& part = version_.record.coding.parts[next_part_];
+    left_in_part_ = content_.parts[next_part_++];
+    const uint64_t offset = std::exchange(stored_offset_, stored_offset_ + part.size_bytes);
+    if (skip_ >= left_in_part_) {
+      skip_ -= left_in_part_;
+      return;
+    }
+    part_ = ReadStored(version_, offset, part.size_bytes);
+    if (!content_.key.empty()) part_ = Decrypted(KeyOfPart(part.number), std::move(part_));
+    if (content_.is_compressed) part_ = Decompressed(std::move(part_));
+  }
+
+  std::string KeyOfPart(uint32_t number) const {
+    if (!content_.has_part_keys) return content_.key;
+    std::string bytes;
+    for (const int shift : {0, 8, 16, 24}) bytes += static_cast<char>(number >> shift);
+    return security::HmacSha256(content_.key, bytes);
+  }
+
+  const Version& version_;
+  const Content& content_;
+  uint64_t skip_;  // until the range begins
+  uint64_t left_;  // of the range
+  size_t next_part_ = 0;
+  uint64_t stored_offset_ = 0;  // of the next part
+  ByteStream part_;
+  uint64_t left_in_part_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<Content> DescribeContent(const Record& record, absl::string_view path,
+                                        absl::string_view kms_secret_key) {
+  Content content;
+  if (!record.has_bytes()) return content;
+  content.etag = std::string(ValueOf(record.user, "etag"));
+  content.is_compressed = record.system.contains("compression");
+  const absl::string_view method = ValueOf(record.system, "compression");
+  if (content.is_compressed && method != "klauspost/compress/s2" && method != "golang/snappy/LZ77")
+    return absl::UnimplementedError("it is compressed in a format that this release does not know");
+  if (IsEncryptedRecord(record)) {
+    RETURN_IF_ERROR(
+        DescribeEncrypted(record, absl::StripSuffix(path, "/"), kms_secret_key, content));
+  } else {
+    content.headers = ChecksumHeaders(record);
+  }
+  for (const Part& part : record.coding.parts) {
+    const std::optional<uint64_t> size = PlainSizeOfPart(record, content, part);
+    if (!size.has_value()) return absl::DataLossError("the size of a part is invalid");
+    content.size_bytes += content.parts.emplace_back(*size);
+  }
+  return content;
+}
+
+ByteStream ReadContent(const Version& version, const Content& content, uint64_t offset,
+                       uint64_t size_bytes) {
+  if (content.key.empty() && !content.is_compressed) return ReadStored(version, offset, size_bytes);
+  return ContentStream(version, content, offset, size_bytes);
+}
+
+}  // namespace ballast::s3::importer::minio

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/import/minio/data_keys.h"
+
+#include <array>
+#include <bit>
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/security/crypto.h"
+#include "tools/import/minio/dare.h"
+#include "tools/import/minio/deployment.h"
+
+namespace ballast::s3::importer::minio {
+namespace {
+
+constexpr size_t kWrappedKeyBytes = 48;  // with its tag
+constexpr size_t kWrappingIvBytes = 16;
+constexpr size_t kSealedPrefixBytes = 5;
+constexpr size_t kShownKeyIdBytesMax = 80;
+
+std::string QuotedInContext(absl::string_view text) {
+  constexpr absl::string_view kSpecial = "\"\\\n\r\t";
+  constexpr absl::string_view kEscaped = "\"\\nrt";
+  std::string quoted = "\"";
+  for (const char c : text) {
+    const auto byte = static_cast<uint8_t>(c);
+    if (const size_t special = kSpecial.find(c); special != kSpecial.npos) {
+      absl::StrAppend(&quoted, "\\", kEscaped.substr(special, 1));
+    } else if (byte < ' ' || absl::StrContains("<>&", c)) {
+      absl::StrAppend(&quoted, "\\u", absl::Hex(byte, absl::kZeroPad4));
+    } else {
+      quoted += c;
+    }
+  }
+  return absl::StrReplaceAll(quoted, {{"\u2028", "\\u2028"}, {"\u2029", "\\u2029"}}) + '"';
+}
+
+std::string StringMember(const nlohmann::json& object, const char* name) {
+  return object.contains(name) && object[name].is_string() ? object[name].get<std::string>() : "";
+}
+
+// Empty unless `master` has wrapped it.
+std::string UnwrapDataKey(const std::string& master, std::string wrapped,
+                          const KeyContext& context) {
+  Aead cipher = Aead::kAes256Gcm;
+  if (const auto older = nlohmann::json::parse(wrapped, nullptr, false); older.is_object()) {
+    wrapped.clear();
+    for (const char* name : {"bytes", "iv", "nonce"})
+      wrapped += FromBase64(StringMember(older, name));
+    if (StringMember(older, "aead") == "ChaCha20Poly1305") cipher = Aead::kChaCha20Poly1305;
+  }
+  if (master.size() != kCipherKeyBytes || wrapped.size() < kWrappedKeyBytes + kWrappingIvBytes)
+    return "";
+  const std::string iv = wrapped.substr(kWrappedKeyBytes, kWrappingIvBytes);
+  const std::string key =
+      cipher == Aead::kAes256Gcm ? security::HmacSha256(master, iv) : HChaCha20(master, iv);
+  std::string plain;
+  const bool opened = OpenAead(cipher, key, wrapped.substr(kWrappedKeyBytes + kWrappingIvBytes),
+                               ContextText(context), wrapped.substr(0, kWrappedKeyBytes), plain);
+  return opened ? plain : "";
+}
+
+}  // namespace
+
+std::string FromBase64(absl::string_view text) {
+  std::string bytes;
+  return absl::Base64Unescape(text, &bytes) ? bytes : "";
+}
+
+std::string ContextText(const KeyContext& context) {
+  std::string members;
+  for (const auto& [name, value] : context) {
+    absl::StrAppend(&members, members.empty() ? "" : ",", QuotedInContext(name), ":",
+                    QuotedInContext(value));
+  }
+  return absl::StrCat("{", members, "}");
+}
+
+// OpenSSL has only the cipher, whose blocks end with an addition that this function omits.
+std::string HChaCha20(absl::string_view key, absl::string_view input) {
+  const std::string initial = absl::StrCat("expand 32-byte k", key, input);
+  std::array<uint32_t, 16> x = {};
+  for (size_t i = 0; i < x.size(); ++i) x[i] = LittleEndian(initial.substr(4 * i, 4));
+  for (size_t round = 0; round < 20; ++round) {
+    for (size_t column = 0; column < 4; ++column) {
+      const auto word = [&](size_t row) -> uint32_t& {
+        return x[4 * row + (column + row * (round % 2)) % 4];
+      };
+      for (const auto& [first, second] : {std::pair(16, 12), std::pair(8, 7)}) {
+        word(0) += word(1);
+        word(3) = std::rotl(word(3) ^ word(0), first);
+        word(2) += word(3);
+        word(1) = std::rotl(word(1) ^ word(2), second);
+      }
+    }
+  }
+  std::string derived;
+  for (const size_t i : {0, 1, 2, 3, 12, 13, 14, 15}) {
+    for (const int shift : {0, 8, 16, 24}) derived += static_cast<char>(x[i] >> shift);
+  }
+  return derived;
+}
+
+absl::StatusOr<std::string> OpenDataKey(absl::string_view kms_secret_key, absl::string_view key_id,
+                                        const std::string& sealed, const KeyContext& context) {
+  const std::string master = FromBase64(kms_secret_key.substr(kms_secret_key.find(':') + 1));
+  if (std::string key = UnwrapDataKey(master, sealed, context); !key.empty()) return key;
+  return absl::UnimplementedError(absl::StrCat(
+      "it is encrypted with the key '", PrintableText(key_id.substr(0, kShownKeyIdBytesMax)),
+      "', and ", kMasterKeyVariable,
+      kms_secret_key.empty() ? " is not set" : " holds another key"));
+}
+
+absl::StatusOr<SealedFile> OpenFileHeader(absl::string_view kms_secret_key, absl::string_view key,
+                                          absl::string_view file) {
+  const absl::string_view text = file.substr(kSealedPrefixBytes, LittleEndian(file.substr(1, 4)));
+  const auto header = nlohmann::json::parse(text.begin(), text.end(), nullptr, false);
+  if (!header.is_object()) return absl::DataLossError("its encryption header is damaged");
+  const auto open = [&](const std::string& path) {
+    return OpenDataKey(kms_secret_key, StringMember(header, "keyid"),
+                       FromBase64(StringMember(header, "kmskey")),
+                       KeyContext{{kSystemBucket, path}});
+  };
+  absl::StatusOr<std::string> data_key = open(absl::StrCat(kSystemBucket, "/", key));
+  if (!data_key.ok()) data_key = open(std::string(key));
+  RETURN_IF_ERROR(data_key.status());
+  return SealedFile{*std::move(data_key), FromBase64(StringMember(header, "nonce")),
+                    StringMember(header, "algorithm") == "AES-256-GCM",
+                    file.substr(kSealedPrefixBytes + text.size())};
+}
+
+}  // namespace ballast::s3::importer::minio
