@@ -34,6 +34,7 @@
 #include "node/root_key.h"
 #include "node/start_wait.h"
 #include "tools/backup/store_directory.h"
+#include "tools/import/disk_config.h"
 
 namespace ballast::standalone {
 namespace {
@@ -221,6 +222,8 @@ absl::Status MinioConversion::Convert(Store& store, const s3::EndpointOptions& e
   RETURN_IF_ERROR(AwaitCluster(nullptr, [this] { return machines_.Poll(); }));
   RETURN_IF_ERROR(CheckMinioWasIdle(last_write_));
   RETURN_IF_ERROR(Judge(result));
+  ASSIGN_OR_RETURN(const auto dropped, s3::importer::AdoptConfiguration(client, source_));
+  LogEach("ballastd.conversion_note", dropped);
   RETURN_IF_ERROR(RecordSkippedData(client, SkipOrigin::kConversion, result.skipped));
   RETURN_IF_ERROR(RemoveConversionKey(client));
   RETURN_IF_ERROR(SetState(client, kStateCopied));
@@ -234,8 +237,9 @@ absl::Status MinioConversion::Convert(Store& store, const s3::EndpointOptions& e
                    result.failure_count == 0
                        ? ""
                        : absl::StrCat("; NOT converted: ", result.failure_count, ", see the log"));
-  LogWarning("ballastd.converted", {{"what", summary}});
+  LogInfo("ballastd.converted", {{"versions", survey_->versions}});
   notes_.push_back(summary);
+  notes_.insert(notes_.end(), dropped.begin(), dropped.end());
   for (size_t i = 0; i < result.notes.size() && i <= kConversionNotesShown; ++i) {
     notes_.push_back(i < kConversionNotesShown ? result.notes[i] : "the log has more notes");
   }

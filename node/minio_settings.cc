@@ -24,6 +24,7 @@
 #include "common/cli/text_file.h"
 #include "common/env/file_system.h"
 #include "common/types/error.h"
+#include "gateway/s3/model/key_files.h"
 #include "node/disk_entries.h"
 #include "node/minio/host_options.h"
 #include "tools/backup/store_directory.h"
@@ -73,9 +74,8 @@ absl::StatusOr<std::optional<bool>> TakeSwitch(MinioVariables& variables, const 
 
 bool HoldsStore(const std::string& disk) { return IsExistingDisk(backup::StoreDirectory(disk)); }
 
-// Has the OpenID providers trust the certificates in `directory`. False if nothing uses them.
-bool TrustAuthorities(const std::string& directory, s3::OpenIdSettings& openid) {
-  if (openid.providers.empty()) return false;
+// Has providers and webhooks trust the certificates in `directory`. False if there are none.
+bool TrustAuthorities(const std::string& directory, Options& options) {
   FileSystem& fs = PosixFileSystem();
   std::string authorities;
   for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
@@ -86,7 +86,8 @@ bool TrustAuthorities(const std::string& directory, s3::OpenIdSettings& openid) 
     }
   }
   if (authorities.empty()) return false;
-  for (auto& provider : openid.providers) provider.certificates = authorities;
+  options.authorities = authorities;
+  for (auto& provider : options.openid.providers) provider.certificates = authorities;
   return true;
 }
 
@@ -97,7 +98,7 @@ void ReadSubdirectories(const std::string& directory, Options& options) {
   for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
     // Kubernetes keeps the files of a mounted secret in such directories.
     if (absl::StartsWith(name, "..")) continue;
-    if (name == "CAs" && TrustAuthorities(JoinPath(directory, name), options.openid)) continue;
+    if (name == "CAs" && TrustAuthorities(JoinPath(directory, name), options)) continue;
     if (const auto inside = fs.List(JoinPath(directory, name)); inside.ok() && !inside->empty()) {
       ignored.push_back(name + "/");
     }
@@ -200,9 +201,12 @@ absl::Status ResolveMinioProtections(MinioVariables& variables, Options& options
   ConversionFlags& flags = options.conversion;
   ASSIGN_OR_RETURN(flags.root_access, TakeSwitch(variables, "MINIO_API_ROOT_ACCESS"));
   ASSIGN_OR_RETURN(flags.auto_encryption, TakeSwitch(variables, "MINIO_KMS_AUTO_ENCRYPTION"));
-  flags.kms_secret_key = variables.TakeSecret("MINIO_KMS_SECRET_KEY").value_or("");
-  variables.Ignore("MINIO_KMS_SECRET_KEY");  // it protects nothing in this store
-  if (flags.auto_encryption.value_or(false) && options.s3.encryption_key_file.empty()) {
+  ASSIGN_OR_RETURN(flags.kms_secret_key,
+                   s3::ReadKmsSecretKey(variables.Take("MINIO_KMS_SECRET_KEY"),
+                                        variables.Take("MINIO_KMS_SECRET_KEY_FILE")));
+  options.s3.kms_secret_key = flags.kms_secret_key;
+  if (flags.auto_encryption.value_or(false) && options.s3.encryption_key_file.empty() &&
+      flags.kms_secret_key.empty()) {
     options.notes.emplace_back(
         "new objects are encrypted with SSE-S3 under this store's sealing key, not under MinIO's "
         "key. The sealing key is on the disks; to protect stolen disks, use --encryption-key-file");

@@ -6,6 +6,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/credentials.h"
 #include "client/public/options.h"
 #include "common/base/status_macros.h"
@@ -16,6 +17,7 @@
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/request_rights.h"
 #include "gateway/s3/model/views.h"
+#include "protos/admin_config.pb.h"
 #include "protos/admin_machines.pb.h"
 #include "protos/admin_options.pb.h"
 #include "protos/admin_s3.pb.h"
@@ -40,6 +42,10 @@ std::string OutcomeDetail(const Message& response) {
   if (response.GetDescriptor() == api::IssueCredentialsResponse::descriptor()) {
     return "issued " +
            static_cast<const api::IssueCredentialsResponse&>(response).credential().id();
+  }
+  if (response.GetDescriptor() == api::ChangeConfigResponse::descriptor()) {
+    return "changed " +
+           absl::StrJoin(static_cast<const api::ChangeConfigResponse&>(response).changed(), " ");
   }
   return "";
 }
@@ -199,6 +205,8 @@ absl::Status Service::Execute(const Method& method, const Requester& requester, 
             .may_change_reserved_keys = requester.grant.role != api::Access::ROLE_CLIENT,
             .tracer = &router_.tracer()};
   call.reach = reach;
+  call.key_ring = &router_.encryption().ring();
+  call.configuration = router_.configuration();
   call.region = router_.region();
   call.grant = requester.grant;
   call.account = requester.account;

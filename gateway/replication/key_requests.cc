@@ -15,6 +15,7 @@
 #include "common/types/replica_origin.h"
 #include "gateway/replication/source_keys.h"
 #include "gateway/replication/source_versions.h"
+#include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/parameters.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/replica_entries.h"
@@ -175,8 +176,8 @@ absl::StatusOr<Upload> KeyRequests::PrepareUpload(const v1::ObjectInfo& version,
     RETURN_IF_ERROR(CheckObjectLock());
   }
   if (s3::IsEncrypted(version)) {
-    ASSIGN_OR_RETURN(const bool encrypts, context_.link.Encrypts(name_));
-    if (encrypts) headers["x-amz-server-side-encryption"] = "AES256";
+    const auto mode = s3::EncryptionHeaders(s3::MetadataOf(version, s3::kEncryptionName));
+    RETURN_IF_ERROR(context_.link.AddEncryption(name_, Headers(mode.begin(), mode.end()), headers));
   }
   if (traits_.is_ballast()) {
     headers[s3::kReplicaHeader] = origin.Text();

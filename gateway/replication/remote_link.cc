@@ -201,7 +201,7 @@ absl::StatusOr<std::vector<RemoteEntry>> RemoteLink::List(const RemoteTraits& tr
 absl::StatusOr<bool> RemoteLink::Encrypts(const std::string& key) {
   if (!over_tls_ && !allows_plaintext_) {
     return absl::FailedPreconditionError(
-        "it is encrypted (SSE-S3), and the destination uses plain HTTP; use https:// or "
+        "it is encrypted, and the destination uses plain HTTP; use https:// or "
         "--allow-plaintext");
   }
   if (encryption_ == Support::kUnknown) {
@@ -210,7 +210,18 @@ absl::StatusOr<bool> RemoteLink::Encrypts(const std::string& key) {
   }
   if (encryption_ == Support::kYes || allows_plaintext_) return encryption_ == Support::kYes;
   return absl::FailedPreconditionError(
-      "it is encrypted (SSE-S3), and the destination cannot encrypt; see --allow-plaintext");
+      "it is encrypted, and the destination cannot encrypt; see --allow-plaintext");
+}
+
+absl::Status RemoteLink::AddEncryption(const std::string& key, const s3::importer::Headers& mode,
+                                       s3::importer::Headers& headers) {
+  if (over_tls_ || allows_plaintext_) {
+    RETURN_IF_ERROR(kms_.AddEncryption(store_, Request(key), mode, headers).status());
+    if (headers[kEncryptionHeader] != "AES256") return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(const bool encrypts, Encrypts(key));
+  if (!encrypts) headers.erase(kEncryptionHeader);
+  return absl::OkStatus();
 }
 
 // Some stores ignore the header, so only a response that confirms it counts.

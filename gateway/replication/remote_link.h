@@ -14,6 +14,7 @@
 #include "gateway/s3/model/destinations.h"
 #include "gateway/transfer/key_lister.h"
 #include "gateway/transfer/key_plan.h"
+#include "gateway/transfer/kms_probe.h"
 #include "gateway/transfer/remote_store.h"
 #include "gateway/transfer/store.h"
 
@@ -68,6 +69,9 @@ class RemoteLink {
   // Whether a version that is encrypted in the source is to be sent with SSE-S3. FAILED_PRECONDITION if it would be
   // exposed without the administrator's consent. The first call tests it with an upload to `key`, which it aborts.
   absl::StatusOr<bool> Encrypts(const std::string& key);
+  // Adds the headers for a version with those of `mode`: its KMS key if the destination has it, or else as Encrypts.
+  absl::Status AddEncryption(const std::string& key, const s3::importer::Headers& mode,
+                             s3::importer::Headers& headers);
 
   // Set when the store has refused a conditional write as not implemented.
   std::atomic<bool> lacks_conditions = false;
@@ -79,6 +83,7 @@ class RemoteLink {
   absl::StatusOr<bool> TestEncryption(const std::string& key);
 
   s3::importer::RemoteStore store_;
+  s3::importer::KmsProbe kms_;
   const std::string bucket_;
   const std::string source_id_;
   const bool over_tls_;

@@ -129,10 +129,8 @@ absl::StatusOr<std::optional<s3::DataKey>> DataKeyOf(s3::KeyRingStore& ring,
   const absl::string_view text = s3::MetadataOf(version, s3::kEncryptionName);
   if (text.empty()) return std::nullopt;
   ASSIGN_OR_RETURN(const s3::crypto::Envelope envelope, s3::crypto::Envelope::Parse(text));
-  ASSIGN_OR_RETURN(const s3::crypto::Key outer, ring.FindKey(envelope.ring_key_id()));
-  const std::optional<s3::crypto::Key> key = envelope.Open(outer);
-  if (!key.has_value()) return absl::DataLossError("its data key is damaged");
-  return s3::DataKey{*key, /*is_customer=*/false, std::string(text)};
+  ASSIGN_OR_RETURN(const s3::crypto::Key key, ring.OpenEnvelope(envelope));
+  return s3::DataKey{key, /*is_customer=*/false, std::string(text)};
 }
 
 }  // namespace

@@ -14,7 +14,8 @@ EntryUse UseOfEntry(absl::string_view name, bool is_signed) {
                                name == s3::kPartGroupsName || name == s3::kSealedChecksumsName;
     return of_ciphertext ? EntryUse::kRefused : EntryUse::kStored;
   }
-  if (name == s3::kTaggingName || name == s3::kRedirectName || name == s3::param::kSse.name) {
+  if (name == s3::kTaggingName || name == s3::kRedirectName || name == s3::param::kSse.name ||
+      name == s3::param::kSseKmsKey.name || name == s3::param::kSseKmsContext.name) {
     return EntryUse::kS3Header;
   }
   const bool of_s3 = absl::StartsWithIgnoreCase(name, "x-amz-") &&

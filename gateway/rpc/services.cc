@@ -170,7 +170,8 @@ void Services::Start(client::Client& client, const std::vector<std::string>& con
   admin::Service& service = admin_.emplace(client, controllers, endpoint.router());
   const admin::minio::AdminApi& minio = minio_api_.emplace(service, http);
   http_handler_ = [&service, &minio, http](const s3::Request& request, s3::Response& response) {
-    if (absl::StartsWith(request.target, admin::minio::kPathPrefix)) {
+    if (absl::StartsWith(request.target, admin::minio::kPathPrefix) ||
+        absl::StartsWith(request.target, admin::minio::kKmsPathPrefix)) {
       minio.Handle(request, response);
     } else {
       admin::HandleHttpRequest(service, http, request, response);

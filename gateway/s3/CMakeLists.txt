@@ -28,11 +28,13 @@ ballast_library(s3_policy
 # The XML documents of S3. Pure.
 ballast_library(s3_documents
   SOURCES model/acl.cc model/cors.cc model/lifecycle_rules.cc model/object_lock.cc model/tags.cc
-          model/object_attributes.cc model/undo_window_text.cc model/website.cc model/xml.cc
+          model/encryption_setting.cc model/object_attributes.cc model/undo_window_text.cc model/website.cc model/xml.cc
   ALONE model/interim_policy.cc model/setting_table.cc
   DEPS s3_http s3_policy common_types pugixml::pugixml)
 
 ballast_library(s3_replication_rules SOURCES model/replication_document.cc model/replication_rules.cc DEPS s3_documents)
+ballast_library(s3_minio_config SOURCES model/minio_config.cc model/minio_config_text.cc DEPS common_base)
+ballast_library(s3_event_rules SOURCES model/minio_event_rules.cc model/notification_rules.cc DEPS s3_documents)
 ballast_library(s3_traffic SOURCES observe/traffic_history.cc DEPS common_base)
 ballast_library(s3_rate_limiter SOURCES admission/rate_limiter.cc DEPS common_metrics s3_http)
 ballast_library(s3_metrics SOURCES observe/request_metrics.cc DEPS common_metrics)
@@ -61,7 +63,7 @@ if(BALLAST_GRPC)
             api/purge.cc api/replicas.cc error_response.cc model/expiry_clock.cc model/job_reports.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
             stop_checks.cc api/kept_ids.cc
     ALONE
-            api/notifications.cc model/notification_rules.cc model/webhooks.cc
+            api/notifications.cc model/webhooks.cc
             api/replication.cc model/destinations.cc model/replication_store.cc model/sealed_records.cc
             notify/delivery_round.cc notify/event_record.cc notify/acknowledge.cc notify/notifier.cc notify/webhook_sender.cc
             notify/listener.cc
@@ -69,12 +71,20 @@ if(BALLAST_GRPC)
             api/permissions.cc api/request_context.cc api/user_cache.cc api/sts.cc model/stored_access.cc
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc model/missing_keys.cc
+            api/listed_metadata.cc api/veeam.cc model/key_files.cc model/named_keys.cc
             model/unreadable_records.cc
             model/bucket_listing.cc model/bucket_record.cc model/deleted_buckets.cc model/undelete_planner.cc model/undo_window.cc
 
             local_operations.cc model/auto_encryption.cc model/snapshots.cc model/plain_attributes.cc model/plaintext_scan.cc model/view_name.cc model/views.cc
     DEPS common_replica_origin s3_admission s3_crypto s3_documents s3_metrics s3_rate_limiter s3_replication_rules
          s3_request_log s3_traffic client s3_curl s3_oidc)
+  # The stored configuration, and what it sends to webhooks.
+  ballast_library(s3_configuration
+    SOURCES config_effects.cc config_watch.cc model/stored_config.cc notify/post_queue.cc notify/read_events.cc
+            observe/minio_audit.cc recent_log.cc
+    DEPS s3_endpoint s3_minio_config s3_openid_settings)
+  target_compile_options(s3_configuration PRIVATE -O1)
+  target_link_libraries(s3_endpoint PUBLIC s3_configuration s3_event_rules)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
   ballast_library(s3_openid_settings SOURCES openid_settings.cc service_account_flags.cc DEPS s3_oidc)
   ballast_binary(s3gateway SOURCES main.cc DEPS grpc_lookups gateway_rpc s3_console s3_endpoint_flags client common_metrics_exporter)

@@ -12,10 +12,14 @@
 #include "common/base/status_macros.h"
 #include "common/env/periodic_job.h"
 #include "common/metrics/certificate_metrics.h"
+#include "common/rpc/retry_policy.h"
+#include "common/types/error.h"
 #include "common/types/inline_records.h"
 #include "gateway/s3/api/sts.h"
+#include "gateway/s3/config_watch.h"
 #include "gateway/s3/lifecycle.h"
 #include "gateway/s3/notify/notifier.h"
+#include "gateway/s3/notify/read_events.h"
 #include "gateway/s3/observe/request_lines.h"
 #include "gateway/s3/observe/request_log.h"
 #include "gateway/s3/observe/request_metrics.h"
@@ -53,6 +57,27 @@ class RecordMigration {
   PeriodicJob job_;
 };
 
+class KeyCheck {
+ public:
+  explicit KeyCheck(KeyRingStore& ring) {
+    job_.Start({.name = "encryption_keys",
+                .interval = absl::Minutes(1),
+                .remedy = "give every endpoint the same key file and MINIO_KMS_SECRET_KEY"},
+               [this, &ring]() -> JobResult {
+                 JobResult result(ring.CheckKeys(&stop_));
+                 // An outage of the cluster says nothing about the keys.
+                 result.skipped = ReasonOf(result.status) != v1::REASON_UNSPECIFIED ||
+                                  IsRetryable(result.status) || stop_.cancelled();
+                 return result;
+               });
+  }
+  ~KeyCheck() { stop_.Cancel(); }
+
+ private:
+  client::Cancellation stop_;
+  PeriodicJob job_;
+};
+
 }  // namespace
 
 void PrepareClient(client::ClientOptions& options) {
@@ -83,9 +108,15 @@ struct Endpoint::State {
         migration(client),
         buckets(client),
         notifier(client, options.region),
+        read_events(client),
         router(options, client, buckets),
         lifecycle(client, buckets, options.lifecycle_interval) {
     router.AddObserver(traffic);
+    if (options.process != nullptr) {
+      configuration = std::make_unique<config::Watcher>(client, *options.process);
+      router.AddObserver(*configuration);
+    }
+    router.Attach(read_events, configuration.get());
     if (options.request_metrics) router.AddObserver(request_metrics.emplace(OperationNames()));
   }
 
@@ -103,8 +134,11 @@ struct Endpoint::State {
   RecordMigration migration;
   Buckets buckets;
   Notifier notifier;
+  ReadEvents read_events;
+  std::unique_ptr<config::Watcher> configuration;
   Router router;
   Lifecycle lifecycle;
+  KeyCheck key_check{router.encryption().ring()};
   metrics::Source admission_metrics{[this](metrics::Samples& samples) {
     if (!options.request_metrics) return;
     router.admission().Collect(samples);

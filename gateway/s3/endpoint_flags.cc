@@ -132,7 +132,7 @@ void EndpointFlags::AddTo(FlagSet& flags) {
               "on or off: whether the store's access keys can administer it on the S3 port "
               "(default: on, unless the console is off)")
       .String("--encryption-key-file", &encryption_key_file,
-              "File with the master keys of SSE-S3, to keep off the data disks (default: use the "
+              "File with the master keys of SSE-S3 and SSE-KMS, to keep off the data disks (default: use the "
               "cluster's sealing key)");
 }
 
@@ -159,6 +159,7 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
   options.http.progress_timeout = receive_timeout;
   options.lifecycle_interval = lifecycle_interval;
   options.encryption_key_file = encryption_key_file;
+  options.kms_secret_key = kms_secret_key;
   options.access_log = access_log;
   options.audit_log = audit_log;
   options.region = region;

@@ -24,10 +24,14 @@
 #include "common/rpc/trust_agent.h"
 #include "gateway/rpc/graceful_stop.h"
 #include "gateway/rpc/services.h"
+#include "gateway/s3/config_effects.h"
+#include "gateway/s3/config_process.h"
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/endpoint_flags.h"
 #include "gateway/s3/model/job_reports.h"
+#include "gateway/s3/model/key_files.h"
+#include "gateway/s3/recent_log.h"
 
 // s3gateway: the S3 endpoint of a running cluster. It keeps nothing.
 
@@ -44,11 +48,31 @@ absl::StatusOr<std::unique_ptr<client::Client>> ConnectWhenReady(const client::C
   }
 }
 
-absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags& console_flags,
+// A flag that differs from its default takes precedence. The gateway also starts during an outage.
+void ApplyStoredConfiguration(client::Client& client, EndpointFlags& flags,
+                              EndpointOptions& options) {
+  const auto process = std::make_shared<config::Process>();
+  options.process = process;
+  const absl::StatusOr<config::Stored> stored = config::Read(client);
+  if (!stored.ok()) return LogWarning("config.not_applied", {{"error", stored.status().message()}});
+  process->at_start = *stored;
+  const EndpointFlags defaults;
+  const std::set<std::string> given = {
+      flags.region != defaults.region ? "--region" : "",
+      !flags.cors_origins.empty() ? "--cors-origin" : "",
+      flags.admission.requests_max != defaults.admission.requests_max ? "--requests-max" : "",
+      flags.admission.deadline != defaults.admission.deadline ? "--requests-deadline" : ""};
+  for (const std::string& problem : config::ApplyStartSettings(stored->settings, given, options))
+    LogWarning("config.not_applied", {{"error", problem}});
+  flags.region = options.region;
+}
+
+absl::StatusOr<int> Run(EndpointFlags& flags, const console::ConsoleFlags& console_flags,
                         const std::vector<std::string>& cluster, const std::string& credentials,
                         const std::string& metrics_address, const std::string& grpc_address) {
   RETURN_IF_ERROR(metrics::StartExporter("s3gateway", metrics_address));
-  ASSIGN_OR_RETURN(const EndpointOptions options, flags.ToOptions());
+  ASSIGN_OR_RETURN(EndpointOptions options, flags.ToOptions());
+  ASSIGN_OR_RETURN(options.kms_secret_key, KmsSecretKeyOfEnvironment());
   RETURN_IF_ERROR(console_flags.Validate());
   std::unique_ptr<TrustAgent> trust;
   client::ClientOptions connect;
@@ -78,6 +102,7 @@ absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags&
   };
   // The endpoint cannot start before an expired certificate is renewed. Only a first one needs the port.
   if (!credentials.empty()) start_trust("s3gateway");
+  ApplyStoredConfiguration(*client, flags, options);
   ASSIGN_OR_RETURN(const std::unique_ptr<Endpoint> endpoint, Endpoint::Start(options, *client));
   if (credentials.empty() && trust != nullptr)
     start_trust("s3gateway " + flags.Url(endpoint->port()));
@@ -127,6 +152,7 @@ absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags&
 }  // namespace ballast::s3
 
 int main(int argc, char** argv) {
+  ballast::s3::KeepRecentLog();
   ballast::s3::EndpointFlags flags;
   std::vector<std::string> cluster = {"127.0.0.1:7400"};
   ballast::CommandLine command_line(

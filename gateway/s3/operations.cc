@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/listed_metadata.h"
 #include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/replication.h"
@@ -76,8 +77,8 @@ std::vector<Operation> BuiltOperations() {
   const Parameters form = {&kFormBucket, &kFormKey,      &kFormTagging,
                            &kFormStatus, &kFormRedirect, &kFormOldRedirect};
   const Parameters part = {&kUploadId, &kPartNumber};
-  const Parameters list = {&kPrefix,  &kDelimiter,      &kEncodingType,
-                           &kExtract, &kAllowUnordered, &kPeer};
+  const Parameters list = {&kPrefix,         &kDelimiter, &kEncodingType, &kExtract,
+                           &kAllowUnordered, &kPeer,      &kListMetadata};
   // clang-format off
   return {
       {"GetObject", "GET", kObject, "", "s3:GetObject", GetObject, read},
@@ -242,8 +243,11 @@ std::vector<Operation> AllOperations() {
     parameters = parameters + EncryptionParameters(operation.name);
     if (operation.method != "GET" && operation.method != "HEAD")
       parameters = parameters + BodyParameters();
-    // S3 ignores it without a body, and some SDKs send the whole file's when they start an upload.
-    if (operation.body == Operation::Body::kNone) std::erase(parameters, &param::kContentMd5);
+    // S3 ignores them without a body, and some SDKs send the whole file's when they start an upload.
+    if (operation.body == Operation::Body::kNone) {
+      std::erase(parameters, &param::kContentMd5);
+      std::erase(parameters, &param::kChecksums);
+    }
   }
   for (const Unbuilt& group : kUnbuilt) {
     for (const absl::string_view method : absl::StrSplit(group.methods, ' ')) {
@@ -256,9 +260,12 @@ std::vector<Operation> AllOperations() {
   return operations;
 }
 
-bool IsSubresource(absl::string_view name) {
-  return !name.empty() && absl::c_any_of(Operations(), [&](const Operation& operation) {
-    return operation.subresource == name;
+// In the URL of an object, "?session=12" is the application's own, although buckets have "?session".
+bool IsSubresource(const QueryParameter& given, const ObjectName& name) {
+  const bool only_of_objects = !name.key.empty() && !given.value.empty();
+  return !given.name.empty() && absl::c_any_of(Operations(), [&](const Operation& operation) {
+    return operation.subresource == given.name &&
+           (!only_of_objects || operation.resource == Resource::kObject);
   });
 }
 
@@ -302,7 +309,7 @@ absl::StatusOr<const Operation*> Route(const Request& request, const ObjectName&
                                        const Query& query) {
   absl::string_view subresource;
   for (const QueryParameter& parameter : query.parameters()) {
-    if (parameter.name == subresource || !IsSubresource(parameter.name)) continue;
+    if (parameter.name == subresource || !IsSubresource(parameter, name)) continue;
     if (!subresource.empty()) {
       return MakeError(kMethodNotAllowed, absl::StrCat("no operation has both ?", subresource,
                                                        " and ?", parameter.name));

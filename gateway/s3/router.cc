@@ -28,6 +28,7 @@
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/views.h"
+#include "gateway/s3/notify/read_events.h"
 #include "gateway/s3/observe/request_lines.h"
 #include "gateway/s3/router_exchange.h"
 #include "gateway/s3/website_pages.h"
@@ -79,7 +80,8 @@ absl::Status EnterUnauthenticated(AdmissionTicket& ticket) {
 // MinIO's admin clients sign with an empty region. Any other request can be for a bucket named "minio".
 bool IsAdminRequest(const Request& request) {
   return absl::StartsWith(request.target, "/.ballast/admin/") ||
-         (absl::StartsWith(request.target, "/minio/admin/v") &&
+         ((absl::StartsWith(request.target, "/minio/admin/v") ||
+           absl::StartsWith(request.target, "/minio/kms/v")) &&
           (absl::StrContains(request.Get("authorization"), "//s3/aws4_request") ||
            absl::StrContains(request.Get("user-agent"), "madmin-go")));
 }
@@ -425,6 +427,8 @@ absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
   if (!status.ok() && call.throttle != nullptr && ErrorOf(status).name == kAccessDenied.name) {
     call.throttle->RefundBuckets();
   }
+  if (status.ok() && call.accessed.has_value() && read_events_ != nullptr)
+    read_events_->OnAccess(call, operation.name);
   exchange.entries = std::move(call.entries);
   return ConcealFailure(call, status);
 }

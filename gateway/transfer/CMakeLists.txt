@@ -9,7 +9,7 @@ ballast_library(s3_transfer_logic
 if(BALLAST_GRPC)
   ballast_library(s3_transfer
     SOURCES bucket_settings.cc http_client.cc key_lister.cc remote_store.cc report.cc store.cc tags_and_locks.cc
-            object_acls.cc setting_requests.cc verified_upload.cc version_attributes.cc version_copy.cc
-    DEPS s3_transfer_logic client s3_curl)
+            kms_probe.cc object_acls.cc setting_requests.cc verified_upload.cc version_attributes.cc version_copy.cc
+    DEPS s3_transfer_logic client s3_curl s3_event_rules)
   ballast_library(s3_local_store SOURCES local_store.cc DEPS s3_endpoint s3_transfer)
 endif()

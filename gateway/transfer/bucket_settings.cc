@@ -12,6 +12,7 @@
 #include "gateway/s3/api/parameters.h"
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/interim_policy.h"
+#include "gateway/s3/model/minio_event_rules.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/setting_table.h"
 #include "gateway/s3/model/xml.h"
@@ -69,11 +70,12 @@ absl::Status TryCopySetting(const BucketJob& job, const setting::Row& row,
   const bool is_risky = row.import.how == Import::kIfComplete;
   const bool is_policy = row.text() == &Bucket::policy;
   ASSIGN_OR_RETURN(const std::string original, ReadSetting(job, job.source, row.subresource));
-  const Translation wanted = TranslateSetting(row.subresource, original);
+  Translation wanted = TranslateSetting(row.subresource, original);
   for (const std::string& reason : wanted.dropped)
     job.report.AddNote(job.bucket, row.import_name, reason);
   ASSIGN_OR_RETURN(const std::string stored, ReadSetting(job, job.destination, row.subresource));
   std::string found = TranslateSetting(row.subresource, stored).text;
+  if (row.text() == &Bucket::encryption) RETURN_IF_ERROR(FitEncryption(job, wanted.text, found));
   if (IsSameSetting(wanted.text, found)) return absl::OkStatus();
   if (is_policy) {
     found = WithoutBarriers(found);
@@ -338,10 +340,13 @@ absl::Status CopyDenies(const BucketJob& job) {
 
 void NoteIfSet(const BucketJob& job, const char* subresource, const char* name,
                absl::string_view advice) {
+  const bool of_events = absl::string_view(subresource) == "notification";
+  if (of_events && job.options.adopts_configuration) return;
   const absl::StatusOr<std::string> document = ReadSetting(job, job.source, subresource);
   NoteSettingError(job, name, document.status());
   if (document.ok() && !TranslateSetting(subresource, *document).text.empty()) {
-    job.report.AddNote(job.bucket, name, std::string(advice));
+    job.report.AddNote(job.bucket, name,
+                       absl::StrCat(advice, of_events ? ": " + DescribeEventRules(*document) : ""));
   }
 }
 

@@ -3,12 +3,14 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include <set>
 #include "absl/functional/function_ref.h"
 #include "client/public/cancellation.h"
 #include "gateway/transfer/key_plan.h"
+#include "gateway/transfer/kms_probe.h"
 #include "gateway/transfer/remote_store.h"
 #include "gateway/transfer/report.h"
 
@@ -23,8 +25,10 @@ struct ImportOptions {
   bool object_acls = false;
   bool ignore_etags = false;
   bool force_settings = false;
-  bool skip_damaged = false;  // a damaged version does not hold back the newer ones
-  bool consume = false;       // the source may lack keys because an earlier run has deleted them
+  bool skip_damaged = false;    // a damaged version does not hold back the newer ones
+  bool consume = false;         // the source may lack keys because an earlier run has deleted them
+  bool source_is_live = false;  // MinIO may write to its disks while they are read
+  bool adopts_configuration = false;  // the caller copies the stored settings and the event rules
 };
 
 // What decides the owners and grants of imported objects (object_acls.h).
@@ -64,6 +68,13 @@ struct BucketJob {
   AclContext acls = {};
   // Copies settings that S3 has no request for and that must precede the objects. May be null.
   std::function<void()> before_objects = nullptr;
+  // Runs on a key's worker, and may delete entries of the destination. False skips the key, and an
+  // error is its failure. May be null.
+  std::function<absl::StatusOr<bool>(const BucketJob& job, const std::string& key,
+                                     const History& source, History& destination)>
+      before_key = nullptr;
+  bool may_have_null_versions = true;  // in the source
+  std::shared_ptr<KmsProbe> kms = std::make_shared<KmsProbe>();
 
   StoreRequest Request(const std::string& key = "") const {
     StoreRequest request;

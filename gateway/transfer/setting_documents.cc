@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3::importer {
@@ -67,16 +68,10 @@ void TranslateLifecycle(pugi::xml_node root, std::vector<std::string>& dropped) 
   }
 }
 
-void TranslateEncryption(pugi::xml_node root, std::vector<std::string>& dropped) {
-  const std::string algorithm =
-      TextOf(root.child("Rule").child("ApplyServerSideEncryptionByDefault"), "SSEAlgorithm");
-  root.remove_children();
-  if (algorithm.empty()) return;
-  if (algorithm != "AES256") {
-    dropped.push_back(absl::StrCat(algorithm, " becomes AES256, with Ballast's own key"));
-  }
-  AddText(root.append_child("Rule").append_child("ApplyServerSideEncryptionByDefault"),
-          "SSEAlgorithm", "AES256");
+std::string TranslateEncryption(const pugi::xml_document& xml) {
+  const pugi::xml_node rule = xml.document_element().child("Rule");
+  if (TextOf(rule.child("ApplyServerSideEncryptionByDefault"), "SSEAlgorithm").empty()) return "";
+  return EncryptionSetting::Load(ToText(xml)).Document();
 }
 
 }  // namespace
@@ -93,7 +88,7 @@ Translation TranslateSetting(absl::string_view subresource, absl::string_view do
   // A store that does not know the sub-resource lists the bucket.
   if (absl::string_view(root.name()) == "ListBucketResult") return translation;
   if (subresource == "lifecycle") TranslateLifecycle(root, translation.dropped);
-  if (subresource == "encryption") TranslateEncryption(root, translation.dropped);
+  if (subresource == "encryption") return {TranslateEncryption(xml), {}};
   pugi::xml_node content = root;
   if (subresource == "tagging") content = root.child("TagSet");
   if (subresource == "object-lock") content = root.child("Rule");

@@ -11,6 +11,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/key.h"
 #include "gateway/s3/api/parameters.h"
+#include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/xml.h"
 #include "gateway/s3/policy/grants.h"
@@ -54,6 +55,26 @@ absl::StatusOr<std::string> ReadSetting(const BucketJob& job, Store& store,
     return "";
   }
   return status;
+}
+
+absl::Status FitEncryption(const BucketJob& job, std::string& wanted, std::string& found) {
+  if (wanted == found) return absl::OkStatus();
+  if (job.source.is_on_disks() && found == EncryptionSetting{.uses_kms = true}.Document()) {
+    found.clear();
+  }
+  EncryptionSetting setting = EncryptionSetting::Load(wanted);
+  if (!setting.uses_kms) return absl::OkStatus();
+  setting.uses_kms = false;
+  bool has_key = found != setting.Document();  // a dry run cannot ask
+  if (!job.options.dry_run) {
+    ASSIGN_OR_RETURN(has_key,
+                     job.kms->HasKey(job.destination, job.Request("kms-probe"), setting.key_id));
+  }
+  if (has_key) return absl::OkStatus();
+  job.report.AddNote(job.bucket, "default encryption",
+                     "aws:kms becomes AES256, because the destination lacks the key");
+  wanted = setting.Document();
+  return absl::OkStatus();
 }
 
 absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::string document,

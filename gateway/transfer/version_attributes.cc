@@ -86,10 +86,12 @@ absl::StatusOr<NewAttributes> ReadAttributes(const BucketJob& job, const std::st
       !name.empty() && name != "STANDARD") {
     job.report.AddNote(job.bucket, "storage classes", "imported objects are STANDARD");
   }
-  if (const std::string kind = HeaderOf(described, "x-amz-server-side-encryption"); !kind.empty()) {
-    headers["x-amz-server-side-encryption"] = "AES256";
-    if (kind != "AES256") {
-      job.report.AddNote(job.bucket, "KMS keys", "their objects are encrypted with Ballast's key");
+  if (!HeaderOf(described, "x-amz-server-side-encryption").empty() && !job.options.dry_run) {
+    ASSIGN_OR_RETURN(const bool kept,
+                     job.kms->AddEncryption(job.destination, job.Request(key), described, headers));
+    if (!kept) {
+      job.report.AddNote(job.bucket, "KMS keys",
+                         "objects whose key the destination lacks get SSE-S3");
     }
   }
   // Not every store counts the tags in its response to HEAD.

@@ -13,6 +13,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/parameters.h"
+#include "gateway/s3/model/key_files.h"
 #include "gateway/transfer/remote_store.h"
 #include "tools/apply/provision.h"
 #include "tools/ballast/command.h"
@@ -90,9 +91,11 @@ absl::Status WarnOfNewKeyRing(client::Command& command, const Report& report) {
 absl::Status ApplyFile(client::Command& command, const ApplyFlags& flags) {
   ASSIGN_OR_RETURN(const auto document,
                    ReadDocument(flags.file == "-" ? "/dev/stdin" : flags.file));
+  ASSIGN_OR_RETURN(const std::string secret_key, s3::KmsSecretKeyOfEnvironment());
   const std::unique_ptr<BucketApi> buckets =
-      command.endpoint != nullptr ? std::make_unique<EndpointBuckets>(command)
-                                  : MakeLocalBuckets(*command.client, flags.key_file.value_or(""));
+      command.endpoint != nullptr
+          ? std::make_unique<EndpointBuckets>(command)
+          : MakeLocalBuckets(*command.client, flags.key_file.value_or(""), secret_key);
   const AdminCall admin = [&](const admin::Message& request, admin::Message& response) {
     return command.CallInto(request, response);
   };

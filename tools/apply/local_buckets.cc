@@ -10,16 +10,18 @@
 namespace ballast::apply {
 namespace {
 
-s3::EndpointOptions OptionsWith(const std::string& encryption_key_file) {
+s3::EndpointOptions OptionsWith(const std::string& encryption_key_file,
+                                const std::string& kms_secret_key) {
   s3::EndpointOptions options;
   options.encryption_key_file = encryption_key_file;
+  options.kms_secret_key = kms_secret_key;
   return options;
 }
 
 class LocalBuckets final : public BucketApi {
  public:
-  LocalBuckets(client::Client& client, const std::string& encryption_key_file)
-      : operations_(client, OptionsWith(encryption_key_file)) {
+  LocalBuckets(client::Client& client, const s3::EndpointOptions& options)
+      : operations_(client, options) {
     principal_.account = s3::iam::kStoreAccount;
   }
 
@@ -48,8 +50,9 @@ class LocalBuckets final : public BucketApi {
 }  // namespace
 
 std::unique_ptr<BucketApi> MakeLocalBuckets(client::Client& client,
-                                            const std::string& encryption_key_file) {
-  return std::make_unique<LocalBuckets>(client, encryption_key_file);
+                                            const std::string& encryption_key_file,
+                                            const std::string& kms_secret_key) {
+  return std::make_unique<LocalBuckets>(client, OptionsWith(encryption_key_file, kms_secret_key));
 }
 
 }  // namespace ballast::apply

@@ -186,7 +186,9 @@ absl::StatusOr<Report> Provision(const Document& document, client::Client& clien
       return absl::OkStatus();
     });
   };
-  return Apply(document, *MakeLocalBuckets(client, endpoint.encryption_key_file), run_here,
+  return Apply(document,
+               *MakeLocalBuckets(client, endpoint.encryption_key_file, endpoint.kms_secret_key),
+               run_here,
                /*dry_run=*/false);
 }
 

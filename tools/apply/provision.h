@@ -38,7 +38,7 @@ absl::StatusOr<Report> Apply(const Document& document, BucketApi& api, const Adm
                              bool dry_run);
 
 // The same in this process. It needs no S3 endpoint, but a `client` that can store access keys: its
-// cluster is up, and this process has the sealing key. Of `endpoint` it uses `encryption_key_file`.
+// cluster is up, and this process has the sealing key. Of `endpoint` it uses the master keys.
 absl::StatusOr<Report> Provision(const Document& document, client::Client& client,
                                  const s3::EndpointOptions& endpoint);
 

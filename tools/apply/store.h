@@ -35,6 +35,7 @@ class BucketApi {
 
 // Runs the handlers of the S3 endpoint in this process, as the store's own account. `client` outlives it.
 std::unique_ptr<BucketApi> MakeLocalBuckets(client::Client& client,
-                                            const std::string& encryption_key_file);
+                                            const std::string& encryption_key_file,
+                                            const std::string& kms_secret_key = "");
 
 }  // namespace ballast::apply

@@ -23,7 +23,11 @@
 #include "gateway/s3/observe/tracer.h"
 
 namespace ballast::s3 {
+class KeyRingStore;
 class Tracer;
+namespace config {
+class Watcher;
+}  // namespace config
 }  // namespace ballast::s3
 
 namespace ballast::admin {
@@ -47,6 +51,9 @@ struct Call {
   std::string access_key_id = "";
   std::string region = "";  // of the S3 endpoint; empty outside one
   Grant grant = {};         // without a principal, the caller acts as the store
+  s3::KeyRingStore* key_ring =
+      nullptr;  // with the master keys of the S3 endpoint; null outside one
+  s3::config::Watcher* configuration = nullptr;  // of the S3 endpoint; may be null
 
   client::CallControl control() const { return {&cancel, std::nullopt}; }
   const std::string& cluster_id() const { return client.cluster().cluster_id(); }
@@ -115,6 +122,7 @@ void AddBucketMethods(Handlers& handlers);
 void AddRewindMethod(Handlers& handlers);
 void AddUndoMethods(Handlers& handlers);
 void AddOpenIdMethods(Handlers& handlers);
+void AddConfigMethods(Handlers& handlers);
 void AddWebhookMethods(Handlers& handlers);
 void AddDestinationMethods(Handlers& handlers);
 void AddReplicationMethods(Handlers& handlers);

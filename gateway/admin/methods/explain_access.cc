@@ -43,8 +43,7 @@ struct AccessQuestion {
 
 std::optional<s3::iam::Action> ActionNamed(absl::string_view name, bool names_version) {
   if (absl::StrContains(name, '*')) return std::nullopt;
-  if (absl::StartsWith(name, s3::iam::kAdminPrefix))
-    return s3::iam::Action{name, s3::iam::Action::Scope::kService};
+  if (s3::iam::IsAdminAction(name)) return s3::iam::Action{name, s3::iam::Action::Scope::kService};
   for (const s3::Operation& operation : s3::Operations()) {
     if (operation.handler && absl::EqualsIgnoreCase(operation.name, name))
       return *s3::iam::FindAction(operation.action, names_version);
@@ -111,7 +110,7 @@ absl::StatusOr<s3::iam::Principal> PrincipalOf(Call& call,
 }
 
 api::ExplainAccessResponse Decide(const s3::iam::AccessRequest& request) {
-  const bool of_admin = absl::StartsWith(request.action.name, s3::iam::kAdminPrefix);
+  const bool of_admin = s3::iam::IsAdminAction(request.action.name);
   const s3::iam::Decision decision =
       !of_admin ? s3::iam::Evaluate(request)
       : KeyOf(request.principal) == api::Access::KEY_UNRESTRICTED

@@ -29,8 +29,10 @@
 #include "gateway/admin/standby/namesakes.h"
 #include "gateway/admin/standby/receive_plan.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/interim_policy.h"
+#include "gateway/s3/model/key_ring_store.h"
 #include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/policy/account_ids.h"
@@ -332,7 +334,25 @@ class Promotion {
     return absl::OkStatus();
   }
 
-  absl::Status ApplyBucket(const EntryName& name, const api::BucketSettings& settings) {
+  // A default with a key that this store lacks would make every write fail.
+  absl::Status ReplaceUnknownKmsKey(api::BucketSettings& settings) {
+    s3::EncryptionSetting setting = s3::EncryptionSetting::Load(settings.encryption());
+    if (!setting.uses_kms) return absl::OkStatus();
+    s3::KeyRingStore keyless(call_.client, "");
+    s3::KeyRingStore& store = call_.key_ring == nullptr ? keyless : *call_.key_ring;
+    ASSIGN_OR_RETURN(const auto keys, store.named_keys().List(&call_.cancel));
+    const std::string name = s3::crypto::KmsChoice{setting.key_id}.name();
+    if (name.empty() ? !keys.empty() : keys.contains(name)) return absl::OkStatus();
+    setting.uses_kms = false;
+    settings.set_encryption(setting.Document());
+    response.add_warnings(
+        absl::StrCat("bucket '", settings.name(),
+                     "' gets SSE-S3 by default, because this store lacks its KMS key"));
+    return absl::OkStatus();
+  }
+
+  absl::Status ApplyBucket(const EntryName& name, api::BucketSettings settings) {
+    RETURN_IF_ERROR(ReplaceUnknownKmsKey(settings));
     ASSIGN_OR_RETURN(s3::Bucket bucket, buckets_.FindCurrent(name.name));
     if (!bucket.view.empty()) return absl::NotFoundError("it is a view");
     has_new_deny_ |= settings.policy() != bucket.policy && s3::MayDeny(settings.policy());

@@ -14,8 +14,9 @@ target_compile_options(minio_metrics PRIVATE -O1)
 
 if(BALLAST_GRPC)
   ballast_library(minio_admin_api
-    SOURCES admin_api.cc exchange.cc policies.cc remote_targets.cc routes.cc service_accounts.cc store.cc users.cc
+    SOURCES admin_api.cc exchange.cc kms.cc policies.cc remote_targets.cc routes.cc service_accounts.cc store.cc users.cc
             metrics_api.cc metrics_sources.cc usage.cc
+            config.cc refusals.cc streams.cc
     DEPS admin_service common_metrics_exporter minio_metrics minio_encrypted_body minio_iam_archive)
   target_compile_options(minio_admin_api PRIVATE -O1)  # not on the path of any object
 endif()

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
@@ -44,13 +45,7 @@ absl::StatusOr<Admission> Admit(const s3::Request& request, absl::string_view pa
   ASSIGN_OR_RETURN(const s3::Caller caller, Identify(request, exchange));
   ASSIGN_OR_RETURN(exchange.query, s3::ParseQuery(s3::SplitTarget(request.target).query));
   const Route* const route = FindRoute(request.method, path, exchange);
-  if (route == nullptr) {
-    return s3::MakeError(
-        kUnknownRoute,
-        absl::StrCat("Ballast does not implement ", request.method, " '",
-                     path.substr(0, kQuotedNameBytesMax),
-                     "' of MinIO's admin API; see the subcommands of `ballast --help`"));
-  }
+  if (route == nullptr) return RefuseRoute(path);
   ASSIGN_OR_RETURN(const Method method, Method::Named(route->method));
   exchange.requester.grant.action = std::string(route->action);
   ASSIGN_OR_RETURN(exchange.reach, ReachOf(method, exchange.requester.grant));
@@ -61,6 +56,7 @@ absl::StatusOr<Admission> Admit(const s3::Request& request, absl::string_view pa
   RETURN_IF_ERROR(router.authenticator()
                       .AuthenticateWithBody(request, exchange.body, RealClock().WallNow())
                       .status());
+  exchange.requester.recheck = RecheckOf(router, request, caller, method.name());
   ASSIGN_OR_RETURN(std::string password,
                    router.rights().SecretOf(caller.access_key_id, caller.session_token));
   return Admission{route, std::move(password)};
@@ -73,7 +69,9 @@ absl::Status Serve(const Admission& admission, Exchange& exchange, s3::Response&
     RETURN_IF_ERROR(Recode(plain.status(), absl::StatusCode::kInvalidArgument, kBadBody));
     exchange.body = *std::move(plain);
   }
+  exchange.reply = &response;
   ASSIGN_OR_RETURN(std::string body, route.handle(exchange));
+  if (response.begun()) return absl::OkStatus();
   if (route.Has(kNoContent)) return response.Send(204);
   const char* type = route.Has(kArchiveResponse) ? "application/zip" : "application/json";
   if (route.Has(kEncryptedResponse)) {
@@ -89,7 +87,7 @@ absl::Status Dispatch(const s3::Request& request, bool enabled, Exchange& exchan
   const absl::string_view full_path = s3::SplitTarget(request.target).path;
   absl::string_view path = absl::StripPrefix(full_path, kPathPrefix);
   // Clients repeat the request with the previous version.
-  if (!absl::ConsumePrefix(&path, "v3/"))
+  if (!absl::StartsWith(full_path, kKmsPathPrefix) && !absl::ConsumePrefix(&path, "v3/"))
     return s3::MakeError(kVersionMismatch, "this server has version 3 of MinIO's admin API");
   const absl::StatusOr<Admission> admission =
       enabled ? Admit(request, path, exchange)

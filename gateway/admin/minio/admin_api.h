@@ -10,6 +10,7 @@
 namespace ballast::admin::minio {
 
 inline constexpr absl::string_view kPathPrefix = "/minio/admin/";
+inline constexpr absl::string_view kKmsPathPrefix = "/minio/kms/";
 
 // MinIO's admin API (docs/s3/minio_admin.md). It translates requests into calls of the admin service,
 // which authorizes and audits them. Thread-safe; `service` outlives it.
@@ -18,7 +19,7 @@ class AdminApi {
   // Unless `enabled`, it refuses all requests.
   AdminApi(Service& service, bool enabled);
 
-  // Requires: the target starts with kPathPrefix.
+  // Requires: the target starts with kPathPrefix or kKmsPathPrefix.
   void Handle(const s3::Request& request, s3::Response& response) const;
 
  private:

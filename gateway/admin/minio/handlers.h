@@ -12,6 +12,12 @@ namespace ballast::admin::minio {
 
 using Body = absl::StatusOr<std::string>;
 
+// kms.cc
+Body CreateKmsKey(Exchange& exchange);
+Body ListKmsKeys(Exchange& exchange);
+Body DescribeKmsKey(Exchange& exchange);
+Body DescribeKms(Exchange& exchange);
+
 // users.cc
 Body AddUser(Exchange& exchange);
 Body ChangeOwnSecret(Exchange& exchange);
@@ -54,6 +60,19 @@ Body RemoveRemoteTarget(Exchange& exchange);
 
 // usage.cc
 Body DescribeUsage(Exchange& exchange);
+
+// config.cc
+Body GetConfig(Exchange& exchange);
+Body SetConfig(Exchange& exchange);
+Body ResetConfig(Exchange& exchange);
+Body ExportConfig(Exchange& exchange);
+Body ImportConfig(Exchange& exchange);
+Body DescribeConfigKeys(Exchange& exchange);
+Body RestartService(Exchange& exchange);
+
+// streams.cc. They write the response themselves.
+Body StreamTrace(Exchange& exchange);
+Body StreamLog(Exchange& exchange);
 
 // store.cc
 Body SetBucketQuota(Exchange& exchange);

@@ -50,6 +50,22 @@ constexpr Route kRoutes[] = {
     {"DELETE", "remove-remote-target", "admin:SetBucketTarget", "RemoveReplication",
      RemoveRemoteTarget, kNoContent},
 
+    {"POST", "/minio/kms/v1/key/create", "kms:CreateKey", "CreateKmsKey", CreateKmsKey},
+    {"GET", "/minio/kms/v1/key/list", "kms:ListKeys", "ListKmsKeys", ListKmsKeys},
+    {"GET", "/minio/kms/v1/key/status", "kms:KeyStatus", "ListKmsKeys", DescribeKmsKey},
+    {"GET", "/minio/kms/v1/status", "kms:Status", "ListKmsKeys", DescribeKms},
+
+    {"GET", "get-config-kv", "admin:ConfigUpdate", "ShowConfig", GetConfig, kEncryptedResponse},
+    {"PUT", "set-config-kv", "admin:ConfigUpdate", "ChangeConfig", SetConfig, kEncryptedRequest},
+    {"DELETE", "del-config-kv", "admin:ConfigUpdate", "ChangeConfig", ResetConfig,
+     kEncryptedRequest},
+    {"GET", "config", "admin:ConfigUpdate", "ShowConfig", ExportConfig, kEncryptedResponse},
+    {"PUT", "config", "admin:ConfigUpdate", "ChangeConfig", ImportConfig, kEncryptedRequest},
+    {"GET", "help-config-kv", "admin:ConfigUpdate", "ShowConfig", DescribeConfigKeys},
+    {"POST", "service", "admin:ServiceRestart", "RestartNodes", RestartService},
+    {"GET", "trace", "admin:ServerTrace", "Trace", StreamTrace},
+    {"GET", "log", "admin:ConsoleLog", "FollowLog", StreamLog},
+
     {"PUT", "set-bucket-quota", "admin:SetBucketQuota", "SetQuota", SetBucketQuota},
     {"GET", "get-bucket-quota", "admin:GetBucketQuota", "GetBucket", GetBucketQuota},
     {"GET", "info", "admin:ServerInfo", "GetStatus", DescribeStore},

@@ -16,7 +16,7 @@ enum RouteTrait {
 
 struct Route {
   absl::string_view http_method;
-  absl::string_view path;  // below /minio/admin/v3/
+  absl::string_view path;  // below /minio/admin/v3/, or absolute
   absl::string_view action;
   // Of the admin service. Whoever may not call it with `action` is refused before the body is read.
   absl::string_view method;
@@ -29,5 +29,7 @@ struct Route {
 // Null if there is none.
 const Route* FindRoute(absl::string_view http_method, absl::string_view path,
                        const Exchange& exchange);
+// The error for a path without a route, which names its replacement.
+absl::Status RefuseRoute(absl::string_view path);
 
 }  // namespace ballast::admin::minio

@@ -142,8 +142,6 @@ absl::Status GetBucketPolicy(Call& call) {
 }
 
 absl::Status PutBucketPolicy(Call& call) {
-  if (call.arguments.Text(param::kRemoveSelfAccess) == "true")
-    return MakeError(kNotImplemented, "the owner of a bucket can always replace its policy");
   RETURN_IF_ERROR(RequestedChecksum(call).status());
   ASSIGN_OR_RETURN(const auto payload, Payload::Open(call.request, call.caller));
   ASSIGN_OR_RETURN(const std::string text, ReadAll(*payload, kXmlBytesMax));

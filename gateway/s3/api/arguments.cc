@@ -31,40 +31,37 @@ constexpr absl::string_view kUnsupportedPrefixes[] = {
     "x-amz-bucket-object-lock-",
 };
 
-// Ignored by operations that do not understand them. Any other x-amz-* header makes a write fail.
-// clang-format off
-constexpr absl::string_view kHarmlessHeaders[] = {
-    // The signature and the client.
-    "x-amz-algorithm", "x-amz-api-version", "x-amz-credential", "x-amz-date", "x-amz-expires",
-    "x-amz-security-token", "x-amz-signature", "x-amz-signedheaders", "x-amz-te",
-    "x-amz-user-agent",
-    // They pay for, confirm or bypass something that does not apply.
-    "x-amz-bypass-governance-retention", "x-amz-mfa", "x-amz-object-annotation-directive",
-    "x-amz-request-payer",
-    // They describe a new object. Clients repeat them on every request of an upload.
-    "x-amz-acl", "x-amz-checksum-algorithm", "x-amz-checksum-type", "x-amz-grant-", "x-amz-meta-",
-    "x-amz-metadata-directive", "x-amz-sdk-checksum-algorithm", "x-amz-storage-class",
-    "x-amz-tagging", "x-amz-tagging-directive", "x-amz-website-redirect-location",
-    // They belong to responses. Some clients send back the headers of an object that they copy.
-    "x-amz-bucket-region", "x-amz-checksum-mode", "x-amz-expiration", "x-amz-id-2",
-    "x-amz-mp-parts-count", "x-amz-request-id", "x-amz-restore", "x-amz-tagging-count",
-    "x-amz-version-id",
-};
-// clang-format on
+// The sub-resources of the PUT and POST operations on which those could be taken for a promise.
+constexpr absl::string_view kProtectingSubresources[] = {
+    "", "encryption", "legal-hold", "object-lock", "retention", "uploads"};
+
+// They restrict or redirect a write, which fails unless it understands them. Any other x-amz-* header is
+// ignored, as by Amazon and MinIO.
+constexpr absl::string_view kRestrictingPrefixes[] = {"x-amz-ballast-",  "x-amz-copy-source",
+                                                      "x-amz-expected-", "x-amz-if-",
+                                                      "x-amz-rename-",   "x-amz-write-offset-"};
+
+// Not members of the family x-amz-checksum-*.
+constexpr absl::string_view kChecksumOptions[] = {"x-amz-checksum-algorithm", "x-amz-checksum-mode",
+                                                  "x-amz-checksum-type"};
 
 // Standard headers that restrict a write. All other standard headers may be ignored.
 constexpr absl::string_view kRestrictingHeaders[] = {"content-range",       "if-match",
                                                      "if-modified-since",   "if-none-match",
                                                      "if-unmodified-since", "range"};
 
-// Ignored in the query of a write. Reads ignore every unknown parameter, such as "?v=12".
-// Bun signs response-content-type into the URLs of uploads.
-constexpr absl::string_view kHarmlessQuery[] = {"AWSAccessKeyId", "Expires", "Signature",
-                                                "response-", "x-id"};
+// A write that ignored one of these, however it is spelled, would change the wrong object.
+constexpr const Parameter* kSelectors[] = {&param::kPartNumber, &param::kUploadId,
+                                           &param::kVersionId};
 
-// A listing that ignored another listing's cursor would repeat its first page forever.
+// A listing that ignored the other version's cursor would repeat its first page forever.
 constexpr const Parameter* kCursors[] = {&param::kMarker, &param::kStartAfter,
-                                         &param::kContinuationToken, &param::kKeyMarker};
+                                         &param::kContinuationToken};
+
+bool StartsWithAnyOf(absl::string_view name, absl::Span<const absl::string_view> prefixes) {
+  return absl::c_any_of(prefixes,
+                        [&](absl::string_view one) { return absl::StartsWith(name, one); });
+}
 
 bool Names(absl::string_view pattern, absl::string_view name) {
   return pattern.back() == '-' ? absl::StartsWith(name, pattern) : pattern == name;
@@ -157,6 +154,40 @@ bool MayBeInQuery(absl::string_view header, bool writes) {
          (writes && (absl::StartsWith(header, "content-") || header == param::kCacheControl.name));
 }
 
+// For a write. Reads ignore every unknown parameter.
+absl::Status CheckUnknownQuery(const QueryParameter& given) {
+  for (const Parameter* selector : kSelectors) {
+    if (absl::EqualsIgnoreCase(given.name, selector->name)) {
+      return NotUnderstood(kInvalidRequest, given.name);
+    }
+  }
+  // A word without a value may be a sub-resource that S3 has gained, whose document must not replace the object.
+  const bool is_word = !given.name.empty() && absl::c_all_of(given.name, [](char c) {
+    return absl::ascii_isalpha(c) || c == '-';
+  });
+  const bool is_custom =
+      absl::StartsWithIgnoreCase(given.name, "x-") || absl::StartsWith(given.name, "response-");
+  return is_word && !is_custom && given.value.empty() ? NotUnderstood(kNotImplemented, given.name)
+                                                      : absl::OkStatus();
+}
+
+// Whether a header that AddHeader would refuse cannot mislead the sender of this request.
+bool IsIrrelevantHeader(const Parameters& understood, const Request& request,
+                        absl::string_view subresource, const HeaderField& header) {
+  if (header.name == "content-range") {
+    const uint64_t size = request.content_length.value_or(0);
+    return subresource == param::kUploadId.name ||
+           header.value == absl::StrCat("bytes 0-", size - 1, "/", size);
+  }
+  if (!StartsWithAnyOf(header.name, kUnsupportedPrefixes) ||
+      Match(understood, Parameter::kHeader, header.name) != nullptr) {
+    return false;
+  }
+  if (request.method == "POST" && subresource == param::kUploadId.name) return false;
+  return (request.method != "PUT" && request.method != "POST") ||
+         !absl::c_linear_search(kProtectingSubresources, subresource);
+}
+
 }  // namespace
 
 absl::StatusOr<Arguments> Arguments::Parse(const Parameters& understood, const Request& request,
@@ -165,6 +196,7 @@ absl::StatusOr<Arguments> Arguments::Parse(const Parameters& understood, const R
   const bool writes = request.method != "GET" && request.method != "HEAD";
   Arguments arguments;
   for (const HeaderField& header : request.headers) {
+    if (IsIrrelevantHeader(understood, request, subresource, header)) continue;
     RETURN_IF_ERROR(arguments.AddHeader(understood, header.name, header.value, writes));
   }
   for (const QueryParameter& given : query.parameters()) {
@@ -178,16 +210,11 @@ absl::StatusOr<Arguments> Arguments::Parse(const Parameters& understood, const R
       if (request.Find(header).has_value()) {
         return InvalidValue(header, "differs between the headers and the query");
       }
+      if (IsIrrelevantHeader(understood, request, subresource, {header, given.value})) continue;
       RETURN_IF_ERROR(arguments.AddHeader(understood, header, given.value, writes));
-    } else if (writes && given.name != subresource &&
-               absl::c_none_of(kHarmlessQuery, [&](absl::string_view pattern) {
-                 return Names(pattern, given.name);
-               })) {
-      // An unknown name may be a sub-resource that S3 has gained.
-      const bool known =
-          given.name == param::kPartNumber.name || given.name == param::kVersionId.name;
-      return NotUnderstood(known ? kInvalidRequest : kNotImplemented, given.name);
-    } else if (lists && !given.value.empty() &&
+    } else if (writes && given.name != subresource) {
+      RETURN_IF_ERROR(CheckUnknownQuery(given));
+    } else if (lists && subresource.empty() && !given.value.empty() &&
                absl::c_any_of(
                    kCursors, [&](const Parameter* cursor) { return cursor->name == given.name; })) {
       return NotUnderstood(kInvalidArgument, given.name);
@@ -220,16 +247,15 @@ absl::Status Arguments::AddHeader(const Parameters& understood, absl::string_vie
                ? NotUnderstood(kNotImplemented, name)
                : absl::OkStatus();
   }
-  if (absl::c_linear_search(kHarmlessHeaders, name)) return absl::OkStatus();
+  if (absl::c_linear_search(kChecksumOptions, name)) return absl::OkStatus();
   if (parameter != nullptr) return Add(*parameter, name, text, writes);
-  if (absl::c_any_of(kUnsupportedPrefixes,
-                     [&](absl::string_view prefix) { return absl::StartsWith(name, prefix); })) {
+  if (StartsWithAnyOf(name, kUnsupportedPrefixes)) {
     return absl::EqualsIgnoreCase(text, "false") ? absl::OkStatus()
                                                  : NotUnderstood(kNotImplemented, name);
   }
-  const bool harmless = absl::c_any_of(
-      kHarmlessHeaders, [&](absl::string_view pattern) { return Names(pattern, name); });
-  return !writes || harmless ? absl::OkStatus() : NotUnderstood(kNotImplemented, name);
+  return writes && StartsWithAnyOf(name, kRestrictingPrefixes)
+             ? NotUnderstood(kNotImplemented, name)
+             : absl::OkStatus();
 }
 
 absl::Status Arguments::Add(const Parameter& parameter, absl::string_view name,

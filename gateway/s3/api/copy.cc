@@ -96,10 +96,10 @@ absl::StatusOr<FoundSource> FindSource(Call& call, const CopySource& source) {
 }
 
 // Whether the source's stored bytes are also those of a whole copy with this key: both are
-// unencrypted, or both use SSE-S3 and can share the source's data key.
+// unencrypted, or they can share the source's data key.
 bool KeepsStoredBytes(const FoundSource& source, const std::optional<DataKey>& key) {
   if (source.key.has_value() != key.has_value()) return false;
-  return !key.has_value() || (!source.key->is_customer && !key->is_customer);
+  return !key.has_value() || MayShareDataKey(*source.key, *key);
 }
 
 void AddSourceVersionId(Call& call, const v1::ObjectInfo& source) {
@@ -251,7 +251,7 @@ absl::Status CopyThroughEndpoint(Call& call, const FoundSource& source,
   return absl::OkStatus();
 }
 
-// The same by the chunk servers. Requires: the source is not encrypted, or is copied whole to SSE-S3.
+// The same by the chunk servers. Requires: the source is not encrypted, or is copied whole and shares its key.
 absl::Status CopyStoredBytes(Call& call, const FoundSource& source, const client::ByteRange& range,
                              const Content::Target& target, client::PutOptions& put,
                              StoreCopy store) {
@@ -262,7 +262,7 @@ absl::Status CopyStoredBytes(Call& call, const FoundSource& source, const client
   if (target.part_number != 0 && !target.checksum.has_value()) digests.resize(1);
   absl::c_move(digests, std::back_inserter(put.metadata));
   if (source.key.has_value()) {
-    ASSIGN_OR_RETURN(const DataKey key, Rewrapped(call, source.key->key));
+    ASSIGN_OR_RETURN(const DataKey key, SharedDataKey(call, *source.key));
     SetEntry(put.metadata, kEncryptionName, key.envelope);
     for (const char* name : {kPlainSizeName, kPartSizesName, kPartGroupsName}) {
       SetEntry(put.metadata, name, MetadataOf(source.object, name));

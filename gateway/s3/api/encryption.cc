@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/api/encryption.h"
 
+#include <nlohmann/json.hpp>
+
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
@@ -14,6 +16,7 @@
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/setting_handlers.h"
 #include "gateway/s3/crypto/envelope.h"
+#include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/xml.h"
@@ -24,6 +27,8 @@ namespace {
 using crypto::Envelope;
 
 constexpr char kAes256[] = "AES256";
+constexpr size_t kKmsContextBytesMax = 4096;
+constexpr ErrorCode kKmsKeyNotFound{"kms:KeyNotFound", 404};
 constexpr ErrorCode kInvalidAlgorithm{"InvalidEncryptionAlgorithmError", 400};
 
 struct CustomerHeaders {
@@ -39,14 +44,6 @@ constexpr CustomerHeaders kSourceHeaders{param::kSseSourceAlgorithm, param::kSse
 absl::Status BadHeader(const Parameter& parameter, absl::string_view problem) {
   return WithElement(MakeError(kInvalidArgument, absl::StrCat(parameter.name, " ", problem)),
                      "ArgumentName", parameter.name);
-}
-
-bool IsKms(absl::string_view algorithm) {
-  return algorithm == "aws:kms" || algorithm == "aws:kms:dsse";
-}
-
-absl::Status KmsRefused() {
-  return MakeError(kNotImplemented, "aws:kms is not supported; use AES256 (SSE-S3) or SSE-C");
 }
 
 absl::Status RefuseKmsHeaders(const Arguments& given) {
@@ -95,41 +92,47 @@ absl::StatusOr<std::optional<crypto::Key>> CustomerKey(const Call& call,
   return crypto::Key::FromBytes(bytes);
 }
 
-// Clients repeat the SSE-S3 header on the later requests of an upload, but a read must not have it.
-absl::Status CheckRepeatedHeader(const Call& call, bool is_sse_s3) {
+const char* AlgorithmOf(const std::optional<crypto::KmsChoice>& kms) {
+  return kms.has_value() ? kSseKmsAlgorithm : kSseS3Algorithm;
+}
+
+// Clients repeat the headers on the later requests of an upload, but a read must not have them.
+absl::Status CheckRepeatedHeader(const Call& call, const std::optional<Envelope>& stored) {
   if (!call.arguments.Has(param::kSse)) return RefuseKmsHeaders(call.arguments);
   if (call.request.method == "GET" || call.request.method == "HEAD") {
     return BadHeader(param::kSse, "is not valid on a read");
   }
-  return is_sse_s3 && call.arguments.Text(param::kSse) == kAes256
+  return stored.has_value() && !stored->is_customer() &&
+                 call.arguments.Text(param::kSse) == AlgorithmOf(stored->kms())
              ? absl::OkStatus()
              : BadHeader(param::kSse, "differs from the request that created the upload");
 }
 
-absl::Status CheckConfiguration(pugi::xml_node root) {
-  RETURN_IF_ERROR(CheckChildren(root, {"Rule/"}));
-  const pugi::xml_node rule = root.child("Rule");
-  RETURN_IF_ERROR(CheckChildren(rule, {"ApplyServerSideEncryptionByDefault/", "BucketKeyEnabled",
-                                       "BlockedEncryptionTypes/"}));
-  const pugi::xml_node blocked = rule.child("BlockedEncryptionTypes");
-  RETURN_IF_ERROR(CheckChildren(blocked, {"EncryptionType"}));
-  if (const std::string type = TextOf(blocked, "EncryptionType"); !type.empty() && type != "NONE") {
-    return MakeError(kNotImplemented, "BlockedEncryptionTypes is not supported; use a policy");
+absl::StatusOr<std::string> KmsContextOf(const Arguments& given) {
+  const absl::string_view text = given.Text(param::kSseKmsContext);
+  if (text.empty()) return "";
+  std::string decoded;
+  if (text.size() <= kKmsContextBytesMax && absl::Base64Unescape(text, &decoded)) {
+    const auto json = nlohmann::json::parse(decoded, nullptr, /*allow_exceptions=*/false);
+    if (json.is_null()) return "";
+    const auto is_text = [](const nlohmann::json& value) { return value.is_string(); };
+    if (json.is_object() && absl::c_all_of(json, is_text)) return absl::Base64Escape(decoded);
   }
-  if (const std::string enabled = TextOf(rule, "BucketKeyEnabled");
-      !enabled.empty() && enabled != "true" && enabled != "false") {
-    return MakeError(kMalformedXml, "BucketKeyEnabled must be true or false");
-  }
-  const pugi::xml_node standard = rule.child("ApplyServerSideEncryptionByDefault");
-  RETURN_IF_ERROR(CheckChildren(standard, {"SSEAlgorithm", "KMSMasterKeyID"}));
-  const std::string algorithm = TextOf(standard, "SSEAlgorithm");
-  if (IsKms(algorithm)) return KmsRefused();
-  if (algorithm != kAes256) {
-    return MakeError(kMalformedXml, "the configuration needs one Rule with SSEAlgorithm AES256");
-  }
-  return TextOf(standard, "KMSMasterKeyID").empty()
-             ? absl::OkStatus()
-             : MakeError(kInvalidArgument, "KMSMasterKeyID cannot be used with AES256");
+  return BadHeader(param::kSseKmsContext,
+                   "must be a JSON object of strings, in up to 4 KiB of base64");
+}
+
+absl::StatusOr<DataKey> WrappedByKms(Call& call, const crypto::Key& key, crypto::KmsChoice choice) {
+  const auto named = call.encryption.ring().named_keys().CurrentKey(choice.name());
+  if (absl::IsNotFound(named.status())) return MakeError(kKmsKeyNotFound, named.status().message());
+  RETURN_IF_ERROR(ExplainRing(named).status());
+  if (choice.name().empty()) choice.key_id = absl::StrCat(crypto::kKmsArnPrefix, named->name);
+  return DataKey{key, /*is_customer=*/false, Envelope::ForKms(key, choice, named->key).Encode()};
+}
+
+absl::StatusOr<DataKey> DataKeyOfSetting(Call& call, const EncryptionSetting& setting) {
+  const crypto::Key key = crypto::Key::Random();
+  return setting.uses_kms ? WrappedByKms(call, key, {setting.key_id}) : Rewrapped(call, key);
 }
 
 }  // namespace
@@ -153,7 +156,7 @@ Parameters EncryptionParameters(absl::string_view operation) {
 }
 
 Encryption::Encryption(const EndpointOptions& options, client::Client& client)
-    : ring_(client, options.encryption_key_file) {
+    : ring_(client, KeyFiles(options.encryption_key_file, options.kms_secret_key)) {
   if (options.encryption_key_file.empty()) return;
   if (const auto keys = ReadKeyFile(options.encryption_key_file); !keys.ok()) {
     LogWarning("s3.key_file_unusable", {{"error", keys.status().message()}});
@@ -165,15 +168,35 @@ absl::StatusOr<std::optional<DataKey>> NewDataKey(Call& call) {
   ASSIGN_OR_RETURN(const std::optional<crypto::Key> customer, CustomerKey(call, kTargetHeaders));
   const bool named = given.Has(param::kSse);
   if (named && customer.has_value()) return BadHeader(param::kSse, "cannot be used with SSE-C");
-  if (IsKms(given.Text(param::kSse))) return KmsRefused();
-  if (named && given.Text(param::kSse) != kAes256) return BadHeader(param::kSse, "must be AES256");
+  const absl::string_view algorithm = given.Text(param::kSse);
+  RETURN_IF_ERROR(CheckSingleLayer(algorithm));
+  const EncryptionSetting setting = EncryptionSetting::Load(call.bucket.encryption);
+  if (algorithm == kSseKmsAlgorithm) {
+    const std::string id(given.Text(param::kSseKmsKey));
+    ASSIGN_OR_RETURN(const std::string context, KmsContextOf(given));
+    return WrappedByKms(call, crypto::Key::Random(), {id.empty() ? setting.key_id : id, context});
+  }
+  if (named && algorithm != kAes256) return BadHeader(param::kSse, "must be AES256 or aws:kms");
   RETURN_IF_ERROR(RefuseKmsHeaders(given));
   if (customer.has_value()) {
+    if (setting.blocks_customer_keys) {
+      return MakeError(kAccessDenied, "access denied: the bucket blocks SSE-C");
+    }
     const crypto::Key key = crypto::Key::Random();
     return DataKey{key, /*is_customer=*/true, Envelope::ForCustomer(key, *customer).Encode()};
   }
   if (!named && call.bucket.encryption.empty()) return std::nullopt;
-  return Rewrapped(call, crypto::Key::Random());
+  return DataKeyOfSetting(call, named ? EncryptionSetting() : setting);
+}
+
+bool MayShareDataKey(const DataKey& source, const DataKey& copy) {
+  return !source.is_customer && !copy.is_customer &&
+         Envelope::KmsOf(source.envelope) == Envelope::KmsOf(copy.envelope);
+}
+
+absl::StatusOr<DataKey> SharedDataKey(Call& call, const DataKey& source) {
+  if (Envelope::KmsOf(source.envelope).has_value()) return source;
+  return Rewrapped(call, source.key);
 }
 
 absl::StatusOr<DataKey> Rewrapped(Call& call, const crypto::Key& key) {
@@ -191,7 +214,7 @@ absl::StatusOr<std::optional<DataKey>> OpenDataKey(Call& call, absl::string_view
     ASSIGN_OR_RETURN(parsed, Envelope::Parse(envelope));
   }
   const bool is_customer = parsed.has_value() && parsed->is_customer();
-  if (!of_source) RETURN_IF_ERROR(CheckRepeatedHeader(call, parsed.has_value() && !is_customer));
+  if (!of_source) RETURN_IF_ERROR(CheckRepeatedHeader(call, parsed));
   if (outer.has_value() && !is_customer) {
     return MakeError(
         kInvalidRequest,
@@ -204,18 +227,31 @@ absl::StatusOr<std::optional<DataKey>> OpenDataKey(Call& call, absl::string_view
                                                      " is required"));
     }
     if (use == KeyUse::kMetadata) return std::nullopt;
-    ASSIGN_OR_RETURN(outer, call.encryption.ring().FindKey(parsed->ring_key_id()));
+    ASSIGN_OR_RETURN(const crypto::Key opened, call.encryption.ring().OpenEnvelope(*parsed));
+    return DataKey{opened, is_customer, std::string(envelope)};
   }
   const std::optional<crypto::Key> key = parsed->Open(*outer);
   if (key.has_value()) return DataKey{*key, is_customer, std::string(envelope)};
-  if (!is_customer) return absl::DataLossError("the object's data key is damaged");
   return MakeError(kInvalidRequest, absl::StrCat(headers.key.name, " is not the object's key"));
 }
 
+client::MetadataPairs EncryptionHeaders(absl::string_view envelope) {
+  client::MetadataPairs headers;
+  if (envelope.empty()) return headers;
+  const std::optional<crypto::KmsChoice> kms = Envelope::KmsOf(envelope);
+  const Parameter& mode =
+      Envelope::IsCustomer(envelope) ? param::kSseCustomerAlgorithm : param::kSse;
+  headers.emplace_back(mode.name, AlgorithmOf(kms));
+  if (!kms.has_value()) return headers;
+  headers.emplace_back(param::kSseKmsKey.name, kms->key_id);
+  if (!kms->context.empty()) headers.emplace_back(param::kSseKmsContext.name, kms->context);
+  return headers;
+}
+
 void DescribeEncryption(Call& call, absl::string_view envelope) {
-  if (envelope.empty()) return;
-  if (!Envelope::IsCustomer(envelope)) return call.response.AddHeader(param::kSse.name, kAes256);
-  call.response.AddHeader(param::kSseCustomerAlgorithm.name, kAes256);
+  for (const auto& [name, value] : EncryptionHeaders(envelope))
+    call.response.AddHeader(name, value);
+  if (!Envelope::IsCustomer(envelope)) return;
   if (const absl::string_view md5 = call.arguments.Text(param::kSseCustomerKeyMd5); !md5.empty()) {
     call.response.AddHeader(param::kSseCustomerKeyMd5.name, md5);
   }
@@ -251,9 +287,9 @@ absl::Status PutBucketEncryption(Call& call) {
   pugi::xml_document document;
   ASSIGN_OR_RETURN(const std::string text,
                    ReadXml(call, document, "ServerSideEncryptionConfiguration"));
-  RETURN_IF_ERROR(CheckConfiguration(document.document_element()));
+  RETURN_IF_ERROR(CheckEncryptionSetting(document.document_element()));
   // Without a key, the default would make every write to the bucket fail.
-  RETURN_IF_ERROR(ExplainRing(call.encryption.ring().CurrentKey()).status());
+  RETURN_IF_ERROR(DataKeyOfSetting(call, EncryptionSetting::Load(text)).status());
   RETURN_IF_ERROR(StoreSetting(call, &Bucket::encryption, text));
   RETURN_IF_ERROR(call.buckets.InvalidateReads());
   // The guard now refuses plaintext, but only after its chunks were written. After this wait, no

@@ -55,20 +55,25 @@ class Encryption {
 // The key of one object or upload. Where it is optional, absent means "not encrypted".
 struct DataKey {
   crypto::Key key;
-  bool is_customer;      // SSE-C; otherwise SSE-S3
+  bool is_customer;      // SSE-C; otherwise SSE-S3 or SSE-KMS
   std::string envelope;  // the value of kEncryptionName
 };
 
 // For a new object or upload, as the request or else the bucket's default asks.
-//   InvalidArgument, InvalidRequest; NotImplemented for aws:kms; ServiceUnavailable without the key file
+//   InvalidArgument, InvalidRequest; kms:KeyNotFound; NotImplemented in a store without such keys;
+//   ServiceUnavailable if this endpoint lacks the master key
 absl::StatusOr<std::optional<DataKey>> NewDataKey(Call& call);
 // The same SSE-S3 key, wrapped by the current ring key.
 absl::StatusOr<DataKey> Rewrapped(Call& call, const crypto::Key& key);
+// Whether a copy may keep the ciphertext: both use SSE-S3, or the same KMS key and context.
+bool MayShareDataKey(const DataKey& source, const DataKey& copy);
+// The key of such a copy.
+absl::StatusOr<DataKey> SharedDataKey(Call& call, const DataKey& source);
 
 enum class KeyUse {
   kContent,     // to read or write bytes
   kCopySource,  // the same, by the x-amz-copy-source-* headers
-  kMetadata,    // SSE-S3 needs no key for this, and the result is then absent
+  kMetadata,    // only SSE-C needs a key for this; otherwise the result is absent
   kIfGiven,     // the same, and SSE-C also gives absent if the request has no key
 };
 // For an existing object or upload whose kEncryptionName entry is `envelope`, which may be empty.
@@ -76,6 +81,8 @@ enum class KeyUse {
 absl::StatusOr<std::optional<DataKey>> OpenDataKey(Call& call, absl::string_view envelope,
                                                    KeyUse use);
 
+// The headers that name an object's mode, and its KMS key and context.
+client::MetadataPairs EncryptionHeaders(absl::string_view envelope);
 // Adds the response's encryption headers. Requires: the request's key was checked.
 void DescribeEncryption(Call& call, absl::string_view envelope);
 

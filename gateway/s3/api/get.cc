@@ -5,17 +5,20 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
+#include "common/types/error.h"
 #include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/replication.h"
+#include "gateway/s3/api/veeam.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -193,6 +196,30 @@ void AddObjectParts(const Call& call, const v1::ObjectInfo& object, pugi::xml_no
   }
 }
 
+bool IsVeeamFile(const Call& call, const absl::Status& lookup) {
+  return ReasonOf(lookup) == v1::REASON_OBJECT_NOT_FOUND && !call.response.begun() &&
+         AsksForVeeamFile(call);
+}
+
+absl::Status SendVeeamFile(Call& call, ObjectResponse& response) {
+  call.response.RemoveHeader("x-amz-delete-marker");
+  ASSIGN_OR_RETURN(const std::string text, VeeamFile(call));
+  const std::string etag = absl::BytesToHexString(ComputeChecksum(ChecksumKind::kMd5, text));
+  v1::ObjectInfo object;
+  object.set_key(call.key());
+  object.set_size_bytes(text.size());
+  object.set_modified_unix_ms(call.begun_unix_ms);
+  client::AddMetadata(client::MetadataPairs{{kEtagName, etag}, {"content-type", "application/xml"}},
+                      object);
+  ASSIGN_OR_RETURN(const client::ByteRange range, response.SelectStored(object));
+  RETURN_IF_ERROR(response.Begin());
+  if (call.request.method != "HEAD") {
+    RETURN_IF_ERROR(
+        response.Write(text.substr(range.offset_bytes, range.length_bytes.value_or(text.size()))));
+  }
+  return call.response.End();
+}
+
 }  // namespace
 
 absl::Status GetObject(Call& call) {
@@ -204,9 +231,10 @@ absl::Status GetObject(Call& call) {
   get.choose_range = [&](const v1::ObjectInfo& object) { return response.SelectStored(object); };
   const auto sink =
       client::MakeCallbackSink([&](absl::string_view bytes) { return response.Write(bytes); });
-  RETURN_IF_ERROR(ExplainMissing(call, AgainIfReplaced(call, [&] {
-                                   return call.client.Get(call.key(), *sink, get).status();
-                                 })));
+  const absl::Status read =
+      AgainIfReplaced(call, [&] { return call.client.Get(call.key(), *sink, get).status(); });
+  if (IsVeeamFile(call, read)) return SendVeeamFile(call, response);
+  RETURN_IF_ERROR(ExplainMissing(call, read));
   RETURN_IF_ERROR(response.Begin());  // of an empty object
   return call.response.End();
 }
@@ -214,8 +242,10 @@ absl::Status GetObject(Call& call) {
 absl::Status HeadObject(Call& call) {
   ObjectResponse response(call);
   RETURN_IF_ERROR(response.CheckRequest());
-  ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
-  RETURN_IF_ERROR(response.Select(object, KeyUse::kMetadata));
+  const absl::StatusOr<v1::ObjectInfo> object = StatTarget(call);
+  if (IsVeeamFile(call, object.status())) return SendVeeamFile(call, response);
+  RETURN_IF_ERROR(object.status());
+  RETURN_IF_ERROR(response.Select(*object, KeyUse::kMetadata));
   RETURN_IF_ERROR(response.Begin());
   return call.response.End();
 }

@@ -15,6 +15,7 @@
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/listed_metadata.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/uploads.h"
@@ -141,6 +142,7 @@ class ObjectListing : public Listing {
       AddChecksumKinds(one, object);
       AddNumber(one, "Size", PlainSizeOf(object));
       AddText(one, "StorageClass", StorageClassOf(object));
+      AddListedMetadata(call_, NameOf(object.key()), object, one);
       if (const auto access = AccessForPeer(call_, NameOf(object.key()), object)) {
         AddText(one, "BallastAccess", *access);
       }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,6 +12,10 @@
 #include "gateway/s3/http/server.h"
 
 namespace ballast::s3 {
+
+namespace config {
+struct Process;
+}  // namespace config
 
 struct EndpointOptions {
   ServerOptions http;
@@ -28,10 +33,12 @@ struct EndpointOptions {
   std::optional<ServerOptions> website_http = std::nullopt;  // of a port that serves only websites
   AdmissionOptions admission = {};
   Clock* rate_limit_clock = &RealClock();
-  uint32_t node_id = 0;  // of the ballastd that runs it; 0: none does
+  uint32_t node_id = 0;                        // of the ballastd that runs it; 0: none does
+  std::string kms_secret_key = "";             // NAME:BASE64, a further master key; empty: none
   std::vector<std::string> cors_origins = {};  // allowed where a bucket has no CORS rules
   bool public_metrics = false;                 // MinIO's metrics paths need no token
   bool bucket_metrics = false;                 // --metrics-address names buckets
+  std::shared_ptr<const config::Process> process = nullptr;  // null: no audit webhooks or restarts
 };
 
 }  // namespace ballast::s3

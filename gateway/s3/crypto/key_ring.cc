@@ -98,8 +98,37 @@ absl::StatusOr<KeyRing> WrappedRing::Open(const Key& master) const {
   return ring;
 }
 
+std::string FileKey::Line() const {
+  return name.empty() ? absl::BytesToHexString(key.Reveal()) + "\n"
+                      : absl::StrCat(name, ":", absl::Base64Escape(key.Reveal()), "\n");
+}
+
+bool IsKeyName(absl::string_view name) {
+  constexpr size_t kNameBytesMax = 128;
+  return !name.empty() && name.size() <= kNameBytesMax && !absl::StrContains(name, ':') &&
+         absl::c_all_of(name, absl::ascii_isprint) && absl::StripAsciiWhitespace(name) == name;
+}
+
+std::optional<FileKey> ParseNamedKey(absl::string_view text) {
+  const std::pair<absl::string_view, absl::string_view> fields =
+      absl::StrSplit(absl::StripAsciiWhitespace(text), absl::MaxSplits(':', 1));
+  std::string bytes;
+  if (!IsKeyName(fields.first) || !absl::Base64Unescape(fields.second, &bytes)) return std::nullopt;
+  const std::optional<Key> key = Key::FromBytes(bytes);
+  if (!key.has_value()) return std::nullopt;
+  return FileKey{std::string(fields.first), *key};
+}
+
 absl::StatusOr<std::vector<Key>> ParseKeyFile(absl::string_view text) {
+  const absl::StatusOr<std::vector<FileKey>> named = ParseFileKeys(text);
+  if (!named.ok()) return named.status();
   std::vector<Key> keys;
+  for (const FileKey& one : *named) keys.push_back(one.key);
+  return keys;
+}
+
+absl::StatusOr<std::vector<FileKey>> ParseFileKeys(absl::string_view text) {
+  std::vector<FileKey> keys;
   int number = 0;
   for (absl::string_view line : absl::StrSplit(text, '\n')) {
     ++number;
@@ -109,11 +138,12 @@ absl::StatusOr<std::vector<Key>> ParseKeyFile(absl::string_view text) {
         absl::StartsWith(line, "crc32c ")) {
       continue;
     }
-    const std::optional<Key> key =
-        Key::FromBytes(IsHex(line, 2 * kKeyBytes) ? absl::HexStringToBytes(line) : "");
+    const std::optional<FileKey> key =
+        IsHex(line, 2 * kKeyBytes) ? FileKey{"", *Key::FromBytes(absl::HexStringToBytes(line))}
+                                   : ParseNamedKey(line);
     if (!key.has_value()) {
       return absl::InvalidArgumentError(
-          absl::StrCat("line ", number, " is not a key of 64 hexadecimal digits"));
+          absl::StrCat("line ", number, " is not a key of 64 hexadecimal digits, or NAME:BASE64"));
     }
     keys.push_back(*key);
   }

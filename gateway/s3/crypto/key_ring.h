@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -53,7 +54,22 @@ struct WrappedRing {
   absl::StatusOr<KeyRing> Open(const Key& master) const;
 };
 
+struct FileKey {
+  std::string name;  // empty: it serves only SSE-S3
+  Key key;
+
+  // Its line in a key file.
+  std::string Line() const;
+};
+
+// 1 to 128 printable ASCII characters without a colon.
+bool IsKeyName(absl::string_view name);
+// "NAME:BASE64", as in MINIO_KMS_SECRET_KEY.
+std::optional<FileKey> ParseNamedKey(absl::string_view text);
+
 // The keys of a key file, at least one. INVALID_ARGUMENT names a line, but never quotes it.
+absl::StatusOr<std::vector<FileKey>> ParseFileKeys(absl::string_view text);
+// The same without their names.
 absl::StatusOr<std::vector<Key>> ParseKeyFile(absl::string_view text);
 
 }  // namespace ballast::s3::crypto

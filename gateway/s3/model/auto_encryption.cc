@@ -5,18 +5,40 @@
 #include "client/master/cache_age.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/key_ring_store.h"
+#include "gateway/s3/model/object_facts.h"
 
 namespace ballast::s3 {
 namespace {
 
 constexpr char kAutoEncryptionKey[] = ".ballast/s3/auto_encryption";
 
-absl::StatusOr<bool> HasAutoEncryption(client::Client& client) {
-  const absl::Status found = client.Stat(kAutoEncryptionKey).status();
-  if (ReasonOf(found) != v1::REASON_OBJECT_NOT_FOUND) RETURN_IF_ERROR(found);
-  return found.ok();
+constexpr char kAutoAlgorithmEntry[] = "x-ballast-algorithm";
+
+enum class AutoMode { kOff, kS3, kKms };
+
+absl::StatusOr<AutoMode> ReadAutoMode(client::Client& client) {
+  const auto found = client.Stat(kAutoEncryptionKey);
+  if (ReasonOf(found.status()) == v1::REASON_OBJECT_NOT_FOUND) return AutoMode::kOff;
+  RETURN_IF_ERROR(found.status());
+  return MetadataOf(*found, kAutoAlgorithmEntry) == kSseKmsAlgorithm ? AutoMode::kKms
+                                                                     : AutoMode::kS3;
+}
+
+// A rule that is already on stays as it is if the keys cannot be used.
+absl::Status StoreAutoMode(client::Client& client, const KeyFiles& files, bool was_on) {
+  KeyRingStore ring(client, files);
+  const absl::Status kms = ring.named_keys().CurrentKey("").status();
+  if (!kms.ok()) {
+    if (was_on) return absl::OkStatus();
+    if (!absl::IsUnimplemented(kms) && ReasonOf(kms) != v1::REASON_NOT_SUPPORTED_YET) return kms;
+    RETURN_IF_ERROR(ring.CurrentKey().status());
+  }
+  const client::MetadataPairs mode = {
+      {kAutoAlgorithmEntry, kms.ok() ? kSseKmsAlgorithm : kSseS3Algorithm}};
+  return client::Records(client).Store(kAutoEncryptionKey, "", std::nullopt, mode).status();
 }
 
 // Returns whether any bucket lacked the default.
@@ -41,17 +63,19 @@ absl::StatusOr<bool> AddMissingDefaults(Buckets& buckets) {
 
 absl::Status ApplyAutoEncryption(client::Client& client, Bucket& bucket) {
   if (!bucket.encryption.empty() || !bucket.view.empty()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const bool is_on, HasAutoEncryption(client));
-  if (is_on) bucket.encryption = kAutoEncryptionDefault;
+  ASSIGN_OR_RETURN(const AutoMode mode, ReadAutoMode(client));
+  if (mode == AutoMode::kS3) bucket.encryption = kAutoEncryptionDefault;
+  if (mode == AutoMode::kKms) bucket.encryption = EncryptionSetting{.uses_kms = true}.Document();
   return absl::OkStatus();
 }
 
 absl::Status EnableAutoEncryption(client::Client& client, const std::string& key_file) {
-  ASSIGN_OR_RETURN(const bool was_on, HasAutoEncryption(client));
-  if (!was_on) {
-    RETURN_IF_ERROR(KeyRingStore(client, key_file).CurrentKey().status());
-    RETURN_IF_ERROR(client::Records(client).Store(kAutoEncryptionKey, "", std::nullopt).status());
-  }
+  return EnableAutoEncryption(client, KeyFiles(key_file, ""));
+}
+
+absl::Status EnableAutoEncryption(client::Client& client, const KeyFiles& files) {
+  ASSIGN_OR_RETURN(const AutoMode mode, ReadAutoMode(client));
+  if (mode != AutoMode::kKms) RETURN_IF_ERROR(StoreAutoMode(client, files, mode == AutoMode::kS3));
   Buckets buckets(client);
   ASSIGN_OR_RETURN(const bool changed, AddMissingDefaults(buckets));
   if (!changed) return absl::OkStatus();
@@ -61,8 +85,8 @@ absl::Status EnableAutoEncryption(client::Client& client, const std::string& key
 }
 
 absl::Status DisableAutoEncryption(client::Client& client) {
-  ASSIGN_OR_RETURN(const bool is_on, HasAutoEncryption(client));
-  if (!is_on) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const AutoMode mode, ReadAutoMode(client));
+  if (mode == AutoMode::kOff) return absl::OkStatus();
   const absl::Status removed = client::Records(client).Remove(kAutoEncryptionKey);
   return ReasonOf(removed) == v1::REASON_OBJECT_NOT_FOUND ? absl::OkStatus() : removed;
 }

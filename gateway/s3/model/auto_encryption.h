@@ -6,6 +6,7 @@
 #include "absl/status/status.h"
 #include "client/client_parts.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/key_files.h"
 
 // The store's rule that every bucket has default encryption (docs/s3/encryption.md#all-buckets). It
 // acts through the buckets' records, so endpoints of every release obey it. Failure: the client's.
@@ -22,6 +23,8 @@ absl::Status ApplyAutoEncryption(client::Client& client, Bucket& bucket);
 
 // On return, no endpoint stores an unencrypted object. Idempotent, and finishes an interrupted call.
 // Fails as KeyRingStore, and changes nothing, if the rule is off and there is no master key.
+// The default is SSE-KMS if `files` has a named key and the cluster has kKmsLevel, and else SSE-S3.
+absl::Status EnableAutoEncryption(client::Client& client, const KeyFiles& files);
 absl::Status EnableAutoEncryption(client::Client& client, const std::string& key_file);
 // Buckets keep their defaults. Idempotent.
 absl::Status DisableAutoEncryption(client::Client& client);

@@ -13,6 +13,8 @@
 #include "client/records/envelope.h"
 #include "client/records/legacy_forms.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/encryption_setting.h"
+#include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/setting_table.h"
 #include "gateway/s3/model/stored_access.h"
 
@@ -62,6 +64,11 @@ std::string EncodeBucket(const Bucket& bucket) {
   } else {
     client::RequireLevel(record, kSpaceSavingLevel);
   }
+  if (EncryptionSetting::Load(bucket.encryption).needs_level()) {
+    client::RequireLevel(record, kKmsLevel);
+  }
+  // Version 1.0 could not send these rules to the shards.
+  if (NamesReadEvents(bucket.notification)) client::RequireLevel(record, kSpaceSavingLevel);
   return client::RecordText(record);
 }
 

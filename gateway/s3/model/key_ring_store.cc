@@ -5,11 +5,10 @@
 #include "client/admin/records.h"
 #include "client/admin/sealing_keys.h"
 #include "client/master/cache_age.h"
-#include "common/base/byte_units.h"
+#include "client/public/client.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/env/file_system.h"
 #include "common/types/error.h"
 #include "gateway/s3/model/object_facts.h"
 
@@ -19,7 +18,6 @@ namespace {
 using crypto::MasterKey;
 using crypto::WrappedRing;
 
-constexpr uint64_t kKeyFileBytesMax = KiB(64);
 // The ring is an attribute of an empty record.
 constexpr char kRingEntry[] = "x-ballast-key-ring";
 constexpr int kRingWritesMax = 100;
@@ -33,27 +31,87 @@ absl::Status RingContended() {
   return absl::AbortedError("concurrent requests keep changing the key ring; try again");
 }
 
+std::vector<crypto::FileKey> WithoutNames(const std::vector<crypto::Key>& keys) {
+  std::vector<crypto::FileKey> unnamed;
+  unnamed.reserve(keys.size());
+  for (const crypto::Key& key : keys) unnamed.push_back({"", key});
+  return unnamed;
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<crypto::Key>> ReadKeyFile(const std::string& path) {
-  const absl::StatusOr<std::string> text = ReadFile(PosixFileSystem(), path, kKeyFileBytesMax);
-  absl::StatusOr<std::vector<crypto::Key>> keys =
-      text.status().ok() ? crypto::ParseKeyFile(*text) : text.status();
-  if (keys.ok()) return keys;
+  ASSIGN_OR_RETURN(const std::vector<crypto::FileKey> named, KeyFiles(path, "").Keys());
+  std::vector<crypto::Key> keys;
+  keys.reserve(named.size());
+  for (const crypto::FileKey& one : named) keys.push_back(one.key);
+  return keys;
+}
+
+KeyRingStore::KeyRingStore(client::Client& client, KeyFiles files)
+    : client_(client),
+      files_(std::move(files)),
+      named_keys_(client, files_, [this] { return CurrentKey().status(); }) {}
+
+KeyRingStore::KeyRingStore(client::Client& client, std::string file_name,
+                           const std::vector<crypto::Key>& keys)
+    : KeyRingStore(client, KeyFiles::Given(std::move(file_name), WithoutNames(keys))) {}
+
+absl::StatusOr<crypto::Key> KeyRingStore::OpenEnvelope(const crypto::Envelope& envelope) {
+  const std::string& id = envelope.ring_key_id();
+  ASSIGN_OR_RETURN(const crypto::Key outer, envelope.kms().has_value()
+                                                ? named_keys_.FindKey(envelope.kms()->name(), id)
+                                                : FindKey(id));
+  if (const std::optional<crypto::Key> key = envelope.Open(outer)) return *key;
+  return absl::DataLossError("the object's data key is damaged");
+}
+
+absl::Status KeyRingStore::CheckKeys(client::Cancellation* cancel) {
+  ASSIGN_OR_RETURN(const std::optional<WrappedRing> ring, Describe(cancel));
+  if (!ring.has_value()) return absl::OkStatus();
+  RETURN_IF_ERROR(named_keys_.CheckAll(cancel));
+  if (ring->master_source == MasterKey::Source::kKeyFile) return CheckOpens(*ring);
+  if (!files_.has_secret_key()) return absl::OkStatus();
+  RETURN_IF_ERROR(CurrentKey().status());
+  if (!has_peers_) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      absl::StrCat("cannot use the encryption key file ", path, ": ", keys.status().message()));
+      "the sealing key on the disks still opens SSE-S3; once every node has MINIO_KMS_SECRET_KEY, "
+      "put its value into a file and run 'ballast encryption rotate --encryption-key-file FILE'");
+}
+
+bool KeyRingStore::ShouldMove(const OpenRing& ring) const {
+  return ring.master_source == MasterKey::Source::kSealingKey && files_.has_secret_key() &&
+         !has_peers_;
+}
+
+absl::Status KeyRingStore::MoveIfAlone(const Snapshot& ring) {
+  ASSIGN_OR_RETURN(const client::ClusterStatus status, client_.Status());
+  if (status.members.size() > 1 || status.nodes.size() > 1) {
+    has_peers_ = true;
+    return absl::OkStatus();
+  }
+  RETURN_IF_ERROR(status.controller);
+  ASSIGN_OR_RETURN(const auto moved, Replace(ring, /*to_sealing_key=*/false));
+  if (moved.has_value()) LogInfo("s3.key_ring_moved", {{"master_key", moved->master_fingerprint}});
+  return absl::OkStatus();
 }
 
 absl::StatusOr<crypto::RingKey> KeyRingStore::CurrentKey() {
   {
     absl::MutexLock lock(&mu_);
-    if (ring_ != nullptr && client::CacheAge::IsValid(fresh_until_, RealClock().SteadyNow()))
+    if (ring_ != nullptr && !ShouldMove(*ring_) &&
+        client::CacheAge::IsValid(fresh_until_, RealClock().SteadyNow())) {
       return ring_->keys.back();
+    }
   }
   for (int i = 0; i < kRingWritesMax; ++i) {
     ASSIGN_OR_RETURN(const Snapshot ring, Refresh());
     if (ring != nullptr) {
-      if (!key_file_.empty() && ring->master_source == MasterKey::Source::kSealingKey &&
+      if (ShouldMove(*ring)) {
+        RETURN_IF_ERROR(MoveIfAlone(ring));
+        continue;
+      }
+      if (!files_.empty() && ring->master_source == MasterKey::Source::kSealingKey &&
           !warned_.exchange(true)) {
         LogWarning(
             "s3.key_file_unused",
@@ -62,7 +120,7 @@ absl::StatusOr<crypto::RingKey> KeyRingStore::CurrentKey() {
       }
       return ring->keys.back();
     }
-    ASSIGN_OR_RETURN(const MasterKey master, MasterKeyForWrapping(key_file_.empty()));
+    ASSIGN_OR_RETURN(const MasterKey master, MasterKeyForWrapping(files_.empty()));
     ASSIGN_OR_RETURN(const bool created,
                      Store(WrappedRing::Of({NewRingKey()}, master).Encode(), 0));
     if (created) LogInfo("s3.key_ring_created", {{"master_key", master.key.Fingerprint()}});
@@ -100,16 +158,22 @@ absl::Status KeyRingStore::CheckOpens(const WrappedRing& ring) { return Open(rin
 absl::StatusOr<WrappedRing> KeyRingStore::Rotate(bool to_sealing_key) {
   for (int i = 0; i < kRingWritesMax; ++i) {
     ASSIGN_OR_RETURN(const Snapshot old, Refresh());
-    crypto::KeyRing keys = old == nullptr ? crypto::KeyRing() : old->keys;
-    if (keys.size() < crypto::kRingKeysMax) keys.push_back(NewRingKey());
-    ASSIGN_OR_RETURN(const MasterKey master,
-                     MasterKeyForWrapping(to_sealing_key || key_file_.empty()));
-    WrappedRing ring = WrappedRing::Of(keys, master);
-    ASSIGN_OR_RETURN(const bool stored,
-                     Store(ring.Encode(), old == nullptr ? 0 : old->record.generation));
-    if (stored) return ring;
+    ASSIGN_OR_RETURN(const auto ring, Replace(old, to_sealing_key));
+    if (ring.has_value()) return *ring;
   }
   return RingContended();
+}
+
+absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Replace(const Snapshot& old,
+                                                                 bool to_sealing_key) {
+  crypto::KeyRing keys = old == nullptr ? crypto::KeyRing() : old->keys;
+  if (keys.size() < crypto::kRingKeysMax) keys.push_back(NewRingKey());
+  ASSIGN_OR_RETURN(const MasterKey master, MasterKeyForWrapping(to_sealing_key || files_.empty()));
+  WrappedRing ring = WrappedRing::Of(keys, master);
+  ASSIGN_OR_RETURN(const bool stored,
+                   Store(ring.Encode(), old == nullptr ? 0 : old->record.generation));
+  if (!stored) return std::nullopt;
+  return ring;
 }
 
 absl::StatusOr<KeyRingStore::Record> KeyRingStore::Load(client::Cancellation* cancel) {
@@ -159,17 +223,11 @@ absl::StatusOr<KeyRingStore::Snapshot> KeyRingStore::Refresh() {
   return ring;
 }
 
-absl::StatusOr<std::vector<crypto::Key>> KeyRingStore::FileKeys() const {
-  if (given_keys_.empty()) return ReadKeyFile(key_file_);
-  return given_keys_;
-}
-
 absl::StatusOr<crypto::KeyRing> KeyRingStore::Open(const WrappedRing& ring) {
   const std::string& wanted = ring.master_fingerprint;
-  absl::StatusOr<std::vector<crypto::Key>> in_file = std::vector<crypto::Key>();
-  if (!key_file_.empty()) in_file = FileKeys();
-  for (const crypto::Key& key : in_file.value_or(std::vector<crypto::Key>())) {
-    if (key.Fingerprint() == wanted) return ring.Open(key);
+  const absl::StatusOr<std::vector<crypto::FileKey>> in_file = files_.Keys();
+  for (const crypto::FileKey& one : in_file.value_or(std::vector<crypto::FileKey>())) {
+    if (one.key.Fingerprint() == wanted) return ring.Open(one.key);
   }
   if (ring.master_source == MasterKey::Source::kSealingKey) {
     ASSIGN_OR_RETURN(const std::vector<crypto::Key> sealing_keys, SealingKeys());
@@ -181,16 +239,14 @@ absl::StatusOr<crypto::KeyRing> KeyRingStore::Open(const WrappedRing& ring) {
                      "; restore security/sealing.key from your copy"));
   }
   RETURN_IF_ERROR(in_file.status());
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the key ring needs the master key with fingerprint ", wanted,
-      key_file_.empty() ? "; name its file with --encryption-key-file" : ", which is not in ",
-      key_file_));
+  return files_.Lacks("the key ring needs the master key with fingerprint " + wanted);
 }
 
 absl::StatusOr<MasterKey> KeyRingStore::MasterKeyForWrapping(bool sealing_key) {
   if (!sealing_key) {
-    ASSIGN_OR_RETURN(const std::vector<crypto::Key> keys, FileKeys());
-    return MasterKey{MasterKey::Source::kKeyFile, keys.front()};
+    ASSIGN_OR_RETURN(const std::vector<crypto::FileKey> keys, files_.Keys());
+    if (keys.empty()) return files_.Lacks("SSE-S3 needs a master key");
+    return MasterKey{MasterKey::Source::kKeyFile, keys.front().key};
   }
   ASSIGN_OR_RETURN(const std::vector<crypto::Key> keys, SealingKeys());
   if (!keys.empty()) return MasterKey{MasterKey::Source::kSealingKey, keys.front()};

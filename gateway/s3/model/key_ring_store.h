@@ -15,7 +15,10 @@
 #include "absl/time/time.h"
 #include "client/client_parts.h"
 #include "common/base/steady_time.h"
+#include "gateway/s3/crypto/envelope.h"
 #include "gateway/s3/crypto/key_ring.h"
+#include "gateway/s3/model/key_files.h"
+#include "gateway/s3/model/named_keys.h"
 
 namespace ballast::s3 {
 
@@ -31,14 +34,23 @@ absl::StatusOr<std::vector<crypto::Key>> ReadKeyFile(const std::string& path);
 // the store has no master key at all; DATA_LOSS.
 class KeyRingStore {
  public:
+  KeyRingStore(client::Client& client, KeyFiles files);
   // `key_file` is empty if there is none.
   KeyRingStore(client::Client& client, std::string key_file)
-      : client_(client), key_file_(std::move(key_file)) {}
+      : KeyRingStore(client, KeyFiles(std::move(key_file), "")) {}
   // With the keys of a file on another machine, which is never opened. `keys` is not empty.
-  KeyRingStore(client::Client& client, std::string file_name, std::vector<crypto::Key> keys)
-      : client_(client), key_file_(std::move(file_name)), given_keys_(std::move(keys)) {}
+  KeyRingStore(client::Client& client, std::string file_name, const std::vector<crypto::Key>& keys);
 
-  // The key for new objects, as of at most a second ago. Creates the ring if there is none.
+  // Those of SSE-KMS, under the same master keys. Only an endpoint that opens the ring adds one.
+  NamedKeys& named_keys() { return named_keys_; }
+  // The data key of an object under SSE-S3 or SSE-KMS.
+  absl::StatusOr<crypto::Key> OpenEnvelope(const crypto::Envelope& envelope);
+  // Fails if a restart would leave this endpoint without a key that the store uses, or if
+  // MINIO_KMS_SECRET_KEY does not protect the ring. It creates no ring.
+  absl::Status CheckKeys(client::Cancellation* cancel);
+
+  // The key for new objects, as of at most a second ago. Creates the ring if there is none. With
+  // MINIO_KMS_SECRET_KEY, a store of one machine first moves its ring away from the sealing key.
   absl::StatusOr<crypto::RingKey> CurrentKey();
   absl::StatusOr<crypto::Key> FindKey(const std::string& id);
 
@@ -65,7 +77,11 @@ class KeyRingStore {
   };
   using Snapshot = std::shared_ptr<const OpenRing>;
 
-  absl::StatusOr<std::vector<crypto::Key>> FileKeys() const;
+  bool ShouldMove(const OpenRing& ring) const;
+  absl::Status MoveIfAlone(const Snapshot& ring);
+  // One attempt of Rotate; absent if `old` is no longer current.
+  absl::StatusOr<std::optional<crypto::WrappedRing>> Replace(const Snapshot& old,
+                                                             bool to_sealing_key);
   absl::StatusOr<Record> Load(client::Cancellation* cancel = nullptr);
   // False if the record's generation is another one.
   absl::StatusOr<bool> Store(const std::string& text, uint64_t generation);
@@ -77,9 +93,10 @@ class KeyRingStore {
   absl::StatusOr<std::vector<crypto::Key>> SealingKeys();
 
   client::Client& client_;
-  const std::string key_file_;
-  const std::vector<crypto::Key> given_keys_;
-  std::atomic<bool> warned_{false};  // that the key file does not protect the ring
+  const KeyFiles files_;
+  NamedKeys named_keys_;
+  std::atomic<bool> has_peers_{false};  // which may lack MINIO_KMS_SECRET_KEY
+  std::atomic<bool> warned_{false};     // that the key file does not protect the ring
   absl::Mutex mu_;
   Snapshot ring_ ABSL_GUARDED_BY(mu_);
   SteadyTime fresh_until_ ABSL_GUARDED_BY(mu_);

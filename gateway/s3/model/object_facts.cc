@@ -82,6 +82,8 @@ absl::StatusOr<client::MetadataPairs> MetadataOf(const Request& request) {
   client::MetadataPairs metadata;
   size_t bytes = 0;
   for (const HeaderField& field : request.headers) {
+    // The envelope of the data key holds it.
+    if (field.name == "x-amz-server-side-encryption-context") bytes += field.value.size();
     if (!IsStoredHeader(field.name)) continue;
     std::string value(field.value);
     if (field.name == "content-encoding") {  // its own framing is no property of the object

@@ -70,7 +70,7 @@ absl::Status CheckSupportedOptions(pugi::xml_node node) {
   for (const pugi::xml_node option :
        {destination.child("Account"), destination.child("AccessControlTranslation"),
         destination.child("EncryptionConfiguration"), destination.child("Metrics"),
-        destination.child("ReplicationTime"), criteria.child("SseKmsEncryptedObjects")}) {
+        destination.child("ReplicationTime")}) {
     if (option && TextOf(option, "Status") != "Disabled") {
       return MakeError(kNotImplemented,
                        absl::StrCat(option.name(), " is not supported in a replication rule"));

@@ -133,7 +133,7 @@ bool Applies(const Statement& statement, const AccessRequest& request, std::stri
     return NamesPrincipal(name, request.principal);
   });
   if (named == statement.not_principal) return false;
-  if (absl::StartsWith(request.action.name, kAdminPrefix))
+  if (IsAdminAction(request.action.name))
     return CoversAdminRequest(statement, request) && ConditionsHold(statement, request);
   if (DeniesWebIdentity(statement, request)) return ConditionsHold(statement, request);
   return CoversAction(statement, request, as_minio) &&
@@ -276,7 +276,7 @@ Decision JudgeAdmin(const Principal& principal, const Action& action, absl::stri
                     Context context) {
   if (principal.read_only) return {false, Basis::kReadOnlyKey};
   if (!principal.buckets.empty()) return {false, Basis::kKeyBuckets};
-  if (!absl::StartsWith(action.name, kAdminPrefix)) return {};
+  if (!IsAdminAction(action.name)) return {};
   const BucketAccess no_bucket;
   AccessRequest request{principal, action, no_bucket, bucket};
   request.context = std::move(context);

@@ -164,6 +164,15 @@ class StatementParser {
     return absl::OkStatus();
   }
 
+  // Rights to single keys do not exist, so an Allow for some keys allows nothing.
+  static bool CoversAllKmsKeys(const Json& json) {
+    const Json given = json.value("Resource", Json());
+    if (given.empty()) return json.value("NotResource", Json()).empty();
+    return absl::c_any_of(OneOrMany(given), [](const Json* item) {
+      return *item == "*" || *item == "arn:minio:kms:::*" || *item == "arn:aws:s3:::*";
+    });
+  }
+
   // Returns how many of them are actions of S3.
   absl::StatusOr<size_t> ParseActions(const Json& json, Statement& statement) const {
     ASSIGN_OR_RETURN(const Json* const given, EitherMember(json, "Action", statement.not_action));
@@ -175,12 +184,14 @@ class StatementParser {
                absl::StartsWithIgnoreCase(name, prefix);
       };
       const bool of_admin = of_service(kAdminPrefix);
-      if (!of_admin && !of_service("kms:")) {
+      const bool of_kms = of_service(kKmsActionPrefix);
+      if (!of_admin && !of_kms) {
         if (!MatchesSomeAction(name)) return Malformed("unknown action '", name, "'");
         ++of_s3;
       }
       statement.actions.push_back(Pattern::Plain(name, {.wildcards = true, .ignores_case = true}));
-      if (of_admin && !statement.not_action)
+      const bool applies = of_admin || (of_kms && (!statement.allows || CoversAllKmsKeys(json)));
+      if (applies && !statement.not_action)
         statement.admin_actions.push_back(statement.actions.back());
     }
     return of_s3;
@@ -321,6 +332,10 @@ std::shared_ptr<const Policy> SharedOrDenial(absl::StatusOr<Policy> parsed) {
 }
 
 }  // namespace
+
+bool IsAdminAction(absl::string_view action) {
+  return absl::StartsWith(action, kAdminPrefix) || absl::StartsWith(action, kKmsActionPrefix);
+}
 
 bool Statement::IsPublic() const {
   return allows && absl::c_linear_search(principals, "*") &&

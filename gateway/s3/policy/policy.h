@@ -19,6 +19,10 @@ namespace ballast::s3::iam {
 inline constexpr size_t kPolicyBytesMax = 20 * 1024;
 inline constexpr absl::string_view kArnPrefix = "arn:aws:s3:::";
 inline constexpr absl::string_view kAdminPrefix = "admin:";
+inline constexpr absl::string_view kKmsActionPrefix = "kms:";
+
+// Whether it starts with either prefix.
+bool IsAdminAction(absl::string_view action);
 
 struct Statement {
   size_t number = 0;  // from 1; 0 stands for a stored policy that cannot be read
@@ -26,7 +30,7 @@ struct Statement {
   bool allows = false;
   std::vector<std::string> principals;  // accounts, or "*"
   std::vector<Pattern> actions;
-  std::vector<Pattern> admin_actions;  // those of `actions` that start with "admin:"
+  std::vector<Pattern> admin_actions;  // those of `actions` that start with "admin:" or "kms:"
   std::vector<Pattern> resources;      // empty if all actions are of admin: or kms:
   bool not_principal = false;
   bool not_action = false;

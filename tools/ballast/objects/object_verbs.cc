@@ -287,6 +287,11 @@ absl::Status CheckShared(const Texts& raw, CliOptions* options) {
     return Misuse(absl::StrCat(
         kKeyRingObject, " holds the keys of all SSE-S3 objects and cannot be replaced or removed"));
   }
+  const auto is_kms_key = [](const std::string& key) { return key.starts_with(".ballast/s3/kms_keys/"); };
+  if (is_kms_key(options->verb == "put" ? options->key : options->target_key) ||
+      std::any_of(options->keys.begin(), options->keys.end(), is_kms_key)) {
+    return Misuse("the record of a KMS key cannot be replaced or removed");
+  }
   if (raw.version_id.has_value()) {
     options->version_id = ParseVersionId(*raw.version_id);
     if (s3::CanKeepVersionId(*raw.version_id)) {

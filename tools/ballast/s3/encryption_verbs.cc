@@ -6,7 +6,6 @@
 #include <set>
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
@@ -48,22 +47,22 @@ absl::Status AttachKeyFile(const client::Command& command, const EncryptionFlags
   }
   const absl::StatusOr<std::string> content =
       ReadFile(PosixFileSystem(), *flags.key_file, kMasterKeyFileBytesMax);
-  const absl::StatusOr<std::vector<crypto::Key>> keys =
-      content.ok() ? crypto::ParseKeyFile(*content) : content.status();
+  const absl::StatusOr<std::vector<crypto::FileKey>> keys =
+      content.ok() ? crypto::ParseFileKeys(*content) : content.status();
   if (!keys.ok()) {
     return absl::FailedPreconditionError(absl::StrCat(
         "cannot use the encryption key file ", *flags.key_file, ": ", keys.status().message()));
   }
   request.mutable_key_file()->set_name(*flags.key_file);
   // Only the keys are sent: comments may be in any encoding.
-  for (const crypto::Key& key : *keys) {
-    absl::StrAppend(request.mutable_key_file()->mutable_content(),
-                    absl::BytesToHexString(key.Reveal()), "\n");
+  for (const crypto::FileKey& key : *keys) {
+    absl::StrAppend(request.mutable_key_file()->mutable_content(), key.Line());
   }
   return absl::OkStatus();
 }
 
-absl::Status PrintKeyRing(client::Command& command, const api::KeyRing& ring) {
+absl::Status PrintKeyRing(client::Command& command, const api::KeyRing& ring,
+                          const api::ListKmsKeysResponse& named = {}) {
   const api::KeyRing::MasterKey& master = ring.master_key();
   std::string text =
       absl::StrCat("master key  ", master.fingerprint(), "  ",
@@ -73,6 +72,7 @@ absl::Status PrintKeyRing(client::Command& command, const api::KeyRing& ring) {
     absl::StrAppend(&text, "ring key    ", key.id(), "  ", ListedDate(key.created_unix_ms()),
                     key.current() ? ", for new objects\n" : "\n");
   }
+  for (const auto& key : named.keys()) absl::StrAppend(&text, "KMS key     ", key.name(), "\n");
   return client::PrintEither(
       command, ring,
       ring.has_master_key() ? text : "no key ring yet; the first use of SSE-S3 creates it\n");
@@ -82,7 +82,9 @@ absl::Status RunEncryptionStatus(client::Command& command, const EncryptionFlags
   api::GetEncryptionRequest request;
   RETURN_IF_ERROR(AttachKeyFile(command, flags, request));
   ASSIGN_OR_RETURN(const auto ring, command.Call<api::KeyRing>(request));
-  RETURN_IF_ERROR(PrintKeyRing(command, ring));
+  // Servers of version 1.0 lack the method.
+  const auto named = command.Call<api::ListKmsKeysResponse>(api::ListKmsKeysRequest());
+  RETURN_IF_ERROR(PrintKeyRing(command, ring, named.value_or(api::ListKmsKeysResponse())));
   return ring.has_error() ? admin::FromError(ring.error()) : absl::OkStatus();
 }
 
@@ -95,6 +97,13 @@ absl::Status RunEncryptionRotate(client::Command& command, const EncryptionFlags
   if (ring.master_key().source() == "key_file" && command.notes_wanted())
     client::Note("every endpoint needs this master key in its --encryption-key-file");
   return absl::OkStatus();
+}
+
+absl::Status RunEncryptionCreateKey(client::Command& command) {
+  api::CreateKmsKeyRequest request;
+  request.set_name(command.options.key);
+  ASSIGN_OR_RETURN(const auto created, command.Call<api::CreateKmsKeyResponse>(request));
+  return client::PrintEither(command, created, absl::StrCat("created key ", request.name(), "\n"));
 }
 
 }  // namespace
@@ -114,6 +123,11 @@ void AddEncryptionVerbs(client::Verbs& verbs) {
       .Footer(
           "Each is stored again with its metadata, tags, owner and ACL. Earlier versions stay as "
           "they are.\nExample: ballast encryption apply photos");
+  verbs
+      .Add("encryption create-key", "Add a named key for SSE-KMS, protected by the default key",
+           RunEncryptionCreateKey)
+      .Positional("NAME", &verbs.options.key, "Key name")
+      .Footer("Example: ballast encryption create-key invoices");
   verbs
       .Add(
           "encryption status", "Show the key ring, and verify that the master key opens it",

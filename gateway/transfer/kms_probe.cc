@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/transfer/kms_probe.h"
+
+#include "absl/strings/match.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/model/encryption_setting.h"
+#include "gateway/transfer/remote_store.h"
+
+namespace ballast::s3::importer {
+namespace {
+
+constexpr char kSseModeHeader[] = "x-amz-server-side-encryption";
+constexpr char kSseKeyIdHeader[] = "x-amz-server-side-encryption-aws-kms-key-id";
+constexpr char kSseContextHeader[] = "x-amz-server-side-encryption-context";
+constexpr size_t kKnownKmsKeysMax = 10'000;
+
+// Some stores ignore the headers, so only a response that confirms them counts. MinIO confirms a part.
+absl::StatusOr<bool> TryKmsUpload(Store& store, const StoreRequest& object,
+                                  const std::string& key_id) {
+  StoreRequest create = object.With("POST", {{"uploads", ""}});
+  create.headers[kSseModeHeader] = kSseKmsAlgorithm;
+  if (!key_id.empty()) create.headers[kSseKeyIdHeader] = key_id;
+  absl::StatusOr<StoreReply> reply = store.CallWithRetries(create);
+  if (reply.ok()) {
+    const std::string id = RootText(reply->body, "UploadId");
+    if (id.empty()) return absl::UnavailableError("destination: it began no upload");
+    StoreRequest abort = object.With("DELETE", {{"uploadId", id}});
+    if (!reply->headers.contains(kSseModeHeader)) {
+      StoreRequest part = abort.With("PUT", {{"partNumber", "1"}});
+      part.document = "test";
+      reply = store.CallWithRetries(part);
+    }
+    abort.is_cleanup = true;
+    store.Call(abort).IgnoreError();
+  }
+  if (reply.ok()) return HeaderOf(reply->headers, kSseModeHeader) == kSseKmsAlgorithm;
+  // Any other failure may pass, and must not decide how all later objects are encrypted.
+  const std::string code = ErrorCodeOf(reply.status());
+  if (absl::IsUnimplemented(reply.status()) || absl::StartsWithIgnoreCase(code, "kms") ||
+      code == "InvalidArgument" || code == "InvalidRequest" || code == "AccessDenied") {
+    return false;
+  }
+  return reply.status();
+}
+
+}  // namespace
+
+absl::StatusOr<bool> KmsProbe::HasKey(Store& store, const StoreRequest& object,
+                                      const std::string& key_id) {
+  {
+    absl::MutexLock lock(&mu_);
+    if (const auto found = known_.find(key_id); found != known_.end()) return found->second;
+  }
+  ASSIGN_OR_RETURN(const bool has_key, TryKmsUpload(store, object, key_id));
+  absl::MutexLock lock(&mu_);
+  if (known_.size() < kKnownKmsKeysMax) known_[key_id] = has_key;
+  return has_key;
+}
+
+absl::StatusOr<bool> KmsProbe::AddEncryption(Store& store, const StoreRequest& object,
+                                             const Headers& described, Headers& headers) {
+  headers[kSseModeHeader] = kSseS3Algorithm;
+  if (HeaderOf(described, kSseModeHeader) == kSseS3Algorithm) return true;
+  ASSIGN_OR_RETURN(const bool has_key, HasKey(store, object, HeaderOf(described, kSseKeyIdHeader)));
+  if (!has_key) return false;
+  headers[kSseModeHeader] = kSseKmsAlgorithm;
+  for (const char* name : {kSseKeyIdHeader, kSseContextHeader}) {
+    if (described.contains(name)) headers[name] = HeaderOf(described, name);
+  }
+  return true;
+}
+
+}  // namespace ballast::s3::importer
