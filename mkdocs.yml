@@ -36,6 +36,7 @@ nav:
       - s3/service_accounts.md
       - s3/minio_admin.md
       - s3/encryption.md
+      - s3/kms.md
       - s3/notifications.md
       - s3/replication.md
       - s3/websites.md
@@ -214,6 +215,7 @@ nav:
           - internals/decisions/0052-shared-rules.md
           - internals/decisions/0053-bundles.md
           - internals/decisions/0054-compression.md
+          - internals/decisions/0055-kept-ids-and-wrapped-keys.md
           - internals/decisions/0056-may-stop.md
           - internals/decisions/0058-distributed-conversion.md
   - Development:

@@ -17,6 +17,7 @@
 #include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/request_context.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/policy/account_ids.h"
@@ -52,6 +53,10 @@ iam::AccessRequest Question(const Call& call, const iam::Action& action,
   if (!IsKeptVersionId(target.version_id.value_or(0))) request.version_id = target.version_id;
   if (!iam::NeedsContext(call.principal, request.access)) return request;
   request.context = ContextOf(call);
+  // The parameters of a listing satisfy no condition for reading the listed objects.
+  if (action.scope == iam::Action::Scope::kObject) {
+    for (const char* key : {"s3:prefix", "s3:delimiter", "s3:max-keys"}) request.context.erase(key);
+  }
   request.continues_upload =
       call.subresource == param::kUploadId.name && action.name == "s3:PutObject";
   if (target.lock != nullptr) AddLockKeys(*target.lock, call.begun_unix_ms, request.context);
@@ -238,6 +243,7 @@ absl::Status AuthorizeComparison(Call& call, const ObjectTarget& target) {
 }
 
 absl::Status AuthorizeRead(Call& call, const v1::ObjectInfo& object) {
+  if (NamesReadEvents(call.bucket.notification)) call.accessed = object;
   return AuthorizeChange(call, object);
 }
 

@@ -145,6 +145,8 @@ def scenario(disk, public_key):
         ("ResetRecord", {"key": ".ballast/s3/buckets/files"}, "FAILED_PRECONDITION"),
         ("RotateEncryption", {}),
         ("GetEncryption", {}),
+        ("ListKmsKeys", {}),
+        ("CreateKmsKey", {"name": "new"}, "FAILED_PRECONDITION"),
     ]
 
 

@@ -26,10 +26,10 @@ class SettingsTest(SwitchCase):
         greeting = self.run_ballastd(
             "--json", "--compat", *self.server("data", "--ftp", "address=:8021", "--ftp=x", "--console-address", ":0"),
             **root_variables(), MINIO_SITE_REGION="eu-home-1", MINIO_REGION_NAME="other", MINIO_DOMAIN="a.test,b.test",
-            MINIO_SERVER_URL="https://s3.test", MINIO_OPTS="--console-address :0", MINIO_KMS_SECRET_KEY="k:swordfish",
+            MINIO_SERVER_URL="https://s3.test", MINIO_OPTS="--console-address :0", MINIO_SUBNET_API_KEY="k:swordfish",
             MINIO_DEFAULT_BUCKETS="closed,site:download,drop:upload,open:public")
         self.assertEqual(ignored(greeting),
-                         {"--ftp", "--json", "MINIO_KMS_SECRET_KEY", "MINIO_REGION_NAME", "MINIO_UPDATE"})
+                         {"--ftp", "--json", "MINIO_SUBNET_API_KEY", "MINIO_REGION_NAME", "MINIO_UPDATE"})
         self.assertNotRegex(greeting, f"swordfish|8021|{ROOT[1]}|\nconsole ")
         s3 = self.client(region="eu-home-1")
         self.assertEqual(s3.get_bucket_location(Bucket="site")["LocationConstraint"], "eu-home-1")

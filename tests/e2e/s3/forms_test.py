@@ -47,7 +47,7 @@ class FormsTest(RequestCase):
                                ({"x-amz-storage-class": "FROZEN"}, 400), ({"x-amz-meta-a": "x" * 20_000}, 400),
                                ({"x-amz-grant-read": "id=somebody"}, 400),
                                ({"x-amz-server-side-encryption": "aws:kms"}, 501),
-                               ({"x-amz-write-offset-bytes": "3"}, 501), ({"x-amz-invented-later": "1"}, 501),
+                               ({"x-amz-write-offset-bytes": "3"}, 501), ({"x-amz-if-invented": "1"}, 501),
                                ({"x-amz-object-lock-mode": "COMPLIANCE"}, 400),
                                ({"x-amz-expected-bucket-owner": "111122223333"}, 403)):
             with self.subTest(name=list(fields), status=status):

@@ -196,7 +196,7 @@ ROWS = [
     (ANY, f"{ENCRYPTION_RULE}.ApplyServerSideEncryptionByDefault.KMSMasterKeyID", refused(outcomes=[400]),
      refused(siblings={"SSEAlgorithm": "aws:kms"})),
     (ANY, f"{ENCRYPTION_RULE}.BucketKeyEnabled", refused(True, [400], {})),  # It is only a cache of KMS keys.
-    (ANY, f"{ENCRYPTION_RULE}.BlockedEncryptionTypes.EncryptionType", refused(["SSE-C"])),
+    (ANY, f"{ENCRYPTION_RULE}.BlockedEncryptionTypes.EncryptionType", refused(["DES"], [400])),
 
     # Addresses.
     ("CreateBucket", "Bucket", changes("another", {"bucket another": "added"})),
@@ -215,7 +215,7 @@ ROWS = [
     (ANY, "VersioningConfiguration.MFADelete", refused("Enabled"), refused("On", [400]),
      harmless("It is never enabled.", "Disabled")),
     (ANY, "Token", harmless("Object lock can be enabled without a token.")),
-    (ANY, "ConfirmRemoveSelfBucketAccess", refused(True), harmless("The owner keeps access to the policy.", False)),
+    (ANY, "ConfirmRemoveSelfBucketAccess", harmless("The owner keeps access to the policy.", True)),
     (ANY, "OptionalObjectAttributes", harmless("No object is archived, so none has a restore status.")),
     (CREATES, "StorageClass", stored_header("x-amz-storage-class", "STANDARD_IA"), refused("COLD", [400])),
     (CREATES, "BucketKeyEnabled", harmless("It is only a cache of KMS keys.", ServerSideEncryption="AES256"),
@@ -420,8 +420,10 @@ ROWS = [
       for holder, name, value in (("", "DeleteMarkerReplication", "Enabled"),
                                   ("", "ExistingObjectReplication", "Disabled"),
                                   ("SourceSelectionCriteria.", "ReplicaModifications", "Disabled"))),
-    (ANY, within(REPLICATION, "SourceSelectionCriteria.SseKmsEncryptedObjects.Status Destination.Metrics.Status "
-                              "Destination.ReplicationTime.Status"), checked("Enabled", [501], "Disabled")),
+    (ANY, f"{REPLICATION}.SourceSelectionCriteria.SseKmsEncryptedObjects.Status",
+     harmless("They are always replicated.", "Enabled")),
+    (ANY, within(REPLICATION, "Destination.Metrics.Status Destination.ReplicationTime.Status"),
+     checked("Enabled", [501], "Disabled")),
     (ANY, within(f"{REPLICATION}.Destination", "Account AccessControlTranslation.Owner ReplicationTime.Time.Minutes "
                  "EncryptionConfiguration.ReplicaKmsKeyID Metrics.EventThreshold.Minutes"), refused()),
 

@@ -100,7 +100,7 @@ class ParametersTest(RequestCase):
     def test_a_put_refuses_what_it_does_not_understand(self):
         for parameters in ({"Content-Range": "bytes 3-5/6"}, {"x-amz-if-match-size": 99},
                            {"x-amz-copy-source-if-match": OTHER_ETAG}, {"x-amz-copy-source-range": "bytes=0-0"},
-                           {"x-amz-rename-source": "other"}, {"x-amz-invented-later": "1"}):
+                           {"x-amz-rename-source": "other"}, {"x-amz-if-invented": "1"}):
             for place in self.each_place(parameters):
                 with self.subTest(place=place):
                     self.store("k")
@@ -122,9 +122,9 @@ class ParametersTest(RequestCase):
         with self.subTest("an encrypted source"):
             self.assert_error(self.copy("source", "k", {
                 "x-amz-copy-source-server-side-encryption-customer-algorithm": "AES256"}), 400)
-        with self.subTest("a lock on a part"):
-            part = {**self.begin("k"), "partNumber": 1}
-            self.assert_error(self.send("PUT", "k", part, retention, b"new"), 501)
+        with self.subTest("a lock on a completion"):
+            upload = self.begin("k")
+            self.assert_error(self.complete("k", upload, [self.part("k", upload, 1, b"new")], retention), 501)
         self.assertEqual(self.keys(), ["source"])
 
     def test_unknown_values_are_refused(self):

@@ -13,6 +13,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/model/auto_encryption.h"
+#include "gateway/s3/model/named_keys.h"
 #include "gateway/s3/model/plaintext_scan.h"
 #include "gateway/s3/oidc/provider_store.h"
 #include "node/start_record.h"
@@ -83,7 +84,10 @@ void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
                                .pod_directory = "/pod"},
                               "node"));
 
+  const s3::KeyFiles masters = s3::KeyFiles::Given("keys", {{"main", s3::crypto::Key::Random()}});
+  s3::NamedKeys named(store.client(), masters, [] { return absl::OkStatus(); });
   if (at_limits || rng.OneIn(4)) RequireOk(s3::EnableAutoEncryption(store.client(), ""));
+  RequireOk(named.CurrentKey("").status());
   RequireOk(s3::AdvancePlaintextScan(store.client(), absl::Now(), s3::kPlaintextScanKeys, nullptr)
                 .status());
   RequireOk(client::Records(store.client(), "job_reports")

@@ -99,7 +99,8 @@ TEST(OperationsTest, AHandlerSeesItsOwnParametersFromAnyPlace) {
             "CopyObject x-amz-copy-source=b/j x-amz-metadata-directive=REPLACE");
   EXPECT_EQ(Understand("PUT", "/b/k?x-amz-meta-a=1", {{"x-amz-meta-a", "2"}}), "InvalidArgument");
   EXPECT_EQ(Understand("PUT", "/b/k?tagging", {{"if-match", "x"}}), "NotImplemented");
-  EXPECT_EQ(Understand("PUT", "/b/k", {{"x-amz-future", "1"}}), "NotImplemented");
+  EXPECT_EQ(Understand("PUT", "/b/k", {{"x-amz-future", "1"}}), "PutObject");
+  EXPECT_EQ(Understand("PUT", "/b/k", {{"x-amz-if-future", "1"}}), "NotImplemented");
 }
 
 TEST(LifecycleExpiryTest, AnAgeRoundsUpToMidnightAndTheEarliestRuleWins) {
