@@ -75,8 +75,8 @@ run_fuzz() {
   local seconds="${1:-60}" target found
   [[ "$seconds" =~ ^[1-9][0-9]*$ ]] || die "fuzz takes a number of seconds, not '$seconds'"
   setup
-  build fuzz admin_json_fuzz bulk_request_fuzz bundle_trailer_fuzz compressed_chunk_fuzz gateway_input_fuzz master_image_fuzz minio_disk_fuzz s3_policy_fuzz s3_request_fuzz s3_xml_fuzz
-  for target in admin_json bulk_request bundle_trailer compressed_chunk gateway_input master_image minio_disk s3_policy s3_request s3_xml; do
+  build fuzz admin_json_fuzz bulk_request_fuzz bundle_trailer_fuzz compressed_chunk_fuzz gateway_input_fuzz master_image_fuzz minio_content_fuzz minio_disk_fuzz s3_policy_fuzz s3_request_fuzz s3_xml_fuzz
+  for target in admin_json bulk_request bundle_trailer compressed_chunk gateway_input master_image minio_content minio_disk s3_policy s3_request s3_xml; do
     found="build/fuzz/corpus/$target"
     mkdir -p "$found"
     "build/fuzz/bin/${target}_fuzz" "-max_total_time=$seconds" -max_len=4096 -timeout=10 \

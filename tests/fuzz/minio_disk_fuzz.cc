@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
+#include "tools/import/minio/content.h"
 #include "tools/import/minio/identity_files.h"
 #include "tools/import/minio/packed.h"
 #include "tools/import/minio/quorum.h"
@@ -35,6 +36,17 @@ std::string WithRightChecksum(absl::string_view file) {
   return fixed;
 }
 
+// The path and the key are those of the corpus.
+void ReadAsContent(const Version& version) {
+  const auto content = DescribeContent(version.record, "sse-kms/seed.log",
+                                       "main-key:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=");
+  if (!content.ok() || !version.problem.ok()) return;
+  const uint64_t offset = content->size_bytes / 3;
+  const uint64_t size = content->size_bytes - offset;
+  const auto bytes = ReadStream(ReadContent(version, *content, offset, size), MiB(1));
+  if (bytes.ok()) CHECK_EQ(bytes->size(), size);
+}
+
 void ReadAsKey(absl::string_view file) {
   const std::string fixed = WithRightChecksum(file);
   const DiskCopy first{"", {}, ParseXlMeta(fixed)};
@@ -42,7 +54,7 @@ void ReadAsKey(absl::string_view file) {
   Versions all = ResolveSet({&first}, /*set_size=*/1, /*absent=*/0);
   MergeVersions(ResolveSet({&first, &second}, /*set_size=*/3, /*absent=*/1), all);
   for (const Version& version : all.versions) {
-    CheckPlain(version.record).IgnoreError();
+    ReadAsContent(version);
     ChecksumHeaders(version.record);
     const absl::StatusOr<std::string> bytes = ReadVersion(version, MiB(1));
     if (bytes.ok()) CHECK_EQ(bytes->size(), version.record.coding.size_bytes);

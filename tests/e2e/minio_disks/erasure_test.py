@@ -38,7 +38,7 @@ class ErasureTest(DisksCase):
         self.assert_not_started("has 4 disks, of which 1 were found", "a{1...5}", "b{1...4}")
         self.assert_not_started("the same disk", "a{1...8}", "b{1...4}", "./a1")
         report = self.convert("b4", "a{5...8}", "b{1...3}", "a{1...4}")
-        self.assertEqual(set(self.notes(report)), {"version ids"})
+        self.assertEqual(set(self.notes(report)), set())
         self.assert_converted()
 
     def test_reads_from_parity_and_names_keys_with_one_fault_more(self):
@@ -77,6 +77,7 @@ class ErasureTest(DisksCase):
         os.truncate(self.paths("d1/data/parts/*/part.1")[0], 1000)
         self.paths("d2/data/parts/*/part.1")[0].unlink()
         change_byte(self.scratch / "d3/data/size/1000/xl.meta", 50)
+        (self.scratch / "d1/.minio.sys/buckets/.healing.bin").touch()  # so it is no deletion
         lost = {"rotten thrice", "inline thrice", "deleted thrice", "no parts"}
         failures = self.failures(self.convert("d{1...5}", status=1))
         self.assertEqual(set(failures), lost | {"key"})
@@ -96,19 +97,28 @@ class ErasureTest(DisksCase):
         old.put_object(Bucket="data", Key="tagged", Body=b"t", Tagging="state=old")
         dropped = old.put_object(Bucket="history", Key="key", Body=b"dropped")["VersionId"]
         old.put_object(Bucket="history", Key="key", Body=b"kept")
-        behind = self.paths("d[12]/data") + self.paths("d[12]/history")
+        old.create_bucket(Bucket="gone")
+        for bucket in ("data", "gone"):
+            old.put_object(Bucket=bucket, Key="deleted", Body=b"d")
+        behind = self.paths("d[12]/[dgh]*") + self.paths("d[12]/.minio.sys/buckets/gone")
         for directory in behind:
             shutil.copytree(directory, directory.with_name(f".{directory.name}"))
+        for bucket in ("data", "gone"):
+            old.delete_object(Bucket=bucket, Key="deleted")
+        old.delete_bucket(Bucket="gone")
         old.put_object(Bucket="data", Key="overwritten", Body=os.urandom(900_000))
         old.put_object_tagging(Bucket="data", Key="tagged", Tagging={"TagSet": [{"Key": "state", "Value": "new"}]})
         old.delete_object(Bucket="history", Key="key", VersionId=dropped)
         old.delete_object(Bucket="history", Key="key")
         self.stop_minio("data", "history")
         for directory in behind:
-            shutil.rmtree(directory)
+            shutil.rmtree(directory, ignore_errors=True)
             directory.with_name(f".{directory.name}").rename(directory)
         self.start_destination()
-        self.assertIn(dropped, self.notes(self.convert("d{1...5}"))["key"])
+        notes = self.notes(self.convert("d{1...5}"))
+        self.assertIn(dropped, notes["key"])
+        self.assertIn("the others have dropped it", notes["deleted"])
+        self.assertEqual([bucket["Name"] for bucket in self.new.list_buckets()["Buckets"]], ["data", "history"])
         self.assert_converted()
 
 

@@ -73,7 +73,7 @@ class OneDiskTest(DisksCase):
         for count in ("buckets", "versions_copied", "bytes_copied", "delete_markers_copied"):
             self.assertEqual(survey[count], report[count], count)
         self.assertEqual((report["buckets"], report["verified_by_size_only"], report["etags_changed"]), (7, 0, 0))
-        self.assertEqual(set(self.notes(report)), {"version ids"})
+        self.assertEqual(set(self.notes(report)), set())
         self.assert_converted(but={"big/child"})  # which MinIO does not list
         self.assertEqual(self.new.get_object(Bucket="data", Key="big/child")["Body"].read(), b"child")
         self.assertEqual(self.checksums(self.new), checksums)
@@ -96,15 +96,12 @@ class OneDiskTest(DisksCase):
         self.assertEqual((self.checksums(self.new), self.quota("data")), (checksums, 1 << 20))
 
     def test_names_what_it_cannot_convert_before_it_copies_the_rest(self):
-        self.start_minio("disk", MINIO_KMS_SECRET_KEY="key:" + base64.b64encode(os.urandom(32)).decode(),
-                         MINIO_COMPRESSION_ENABLE="on", MINIO_COMPRESSION_EXTENSIONS=".log",
-                         MINIO_COMPRESSION_MIME_TYPES="text/csv")
+        self.start_minio("disk", MINIO_KMS_SECRET_KEY="key:" + base64.b64encode(os.urandom(32)).decode())
         old = self.old
         for bucket in ("data", "suspended", "unreadable"):
             old.create_bucket(Bucket=bucket)
         old.put_object(Bucket="data", Key="encrypted", Body=b"e", ServerSideEncryption="AES256")
         put_in_parts(old, "data", "encrypted parts", [b"e"], ServerSideEncryption="aws:kms")
-        old.put_object(Bucket="data", Key="compressed.log", Body=b"line\n" * 10_000)
         for key in ("plain", "of 2020", "of 2021", "lost record", "rotten", "rotten record"):
             old.put_object(Bucket="data", Key=key, Body=os.urandom(200_000))
         set_versioning(old, "suspended", "Enabled")
@@ -128,18 +125,18 @@ class OneDiskTest(DisksCase):
         (self.scratch / "disk/chunkserver").mkdir()
 
         self.start_destination()
-        report = self.convert("disk", status=1)
-        known = {"encrypted": "encrypted", "encrypted parts": "encrypted", "compressed.log": "compressed",
+        report = self.convert("disk", "--skip-damaged", status=1)
+        known = {"encrypted": "encrypted", "encrypted parts": "encrypted",
                  "of 2020": "before July 2020", "of 2021": "before November 2021", "rotten record": "checksum",
                  "latin \ufffd": "UTF-8", "key": "encrypted", "no bucket": "cannot have this name",
-                 "unreadable": "settings cannot be read", "config/iam/users/alice/identity.json": "key service"}
+                 "unreadable": "settings cannot be read", "config/iam/users/alice/identity.json": "is not set"}
         failures = {failure["key"] or failure["bucket"]: failure["reason"] for failure in report["failures"]}
         self.assertIn("is intact on 0 of the 1 disks", failures.pop("rotten"))
         self.assertEqual(set(failures), set(known))
         for name, reason in known.items():
             self.assertIn(reason, failures[name])
             self.assertIn(failures[name], report["errors"])
-        self.assertEqual(self.failures(self.convert("disk", "--dry-run", status=1)).keys(),
+        self.assertEqual(self.failures(self.convert("disk", "--dry-run", "--skip-damaged", status=1)).keys(),
                          self.failures(report).keys() - {"rotten"})
         self.assertEqual([bucket["Name"] for bucket in self.new.list_buckets()["Buckets"]], ["data", "suspended"])
         self.assertEqual((self.keys("data"), self.keys("suspended")), (["plain"], ["key"]))
@@ -161,6 +158,17 @@ class OneDiskTest(DisksCase):
         self.assertEqual(self.keys("data"), ["other"])
         self.new = self.start_ballastd("disk", "--skip-unconvertible")
         self.assertEqual(self.keys("data"), ["other"])
+
+    def test_an_unconvertible_version_holds_back_the_newer_ones(self):
+        self.start_minio("disk")
+        self.old.create_bucket(Bucket="data")
+        set_versioning(self.old, "data", "Enabled")
+        self.old.put_object(Bucket="data", Key="key", Body=b"older", CacheControl="x" * 7000)
+        self.old.put_object(Bucket="data", Key="key", Body=b"newer")
+        self.stop_minio()
+        self.start_destination()
+        self.assertRegex(self.failures(self.convert("disk", status=1))["key"], "larger than.*held back: 1")
+        self.assertEqual(self.keys("data"), [])
 
     def test_refuses_other_directories_and_flags(self):
         self.start_destination()

@@ -113,7 +113,7 @@ class RootAccessTest(SafeguardCase):
 
     def test_an_unreadable_configuration_disables_root(self):
         self.use("sealed")
-        greeting = self.run_ballastd(*self.command, "--skip-unconvertible", MINIO_KMS_SECRET_KEY="key:" + "B" * 44)
+        greeting = self.run_ballastd(*self.command, "--skip-unconvertible")
         self.assertEqual(self.working(ROOT), [])
         self.assertRegex(greeting, "are disabled.*unreadable.*MINIO_KMS_SECRET_KEY")
 
@@ -137,7 +137,7 @@ class SkippedDataTest(SafeguardCase):
 
     def convert(self):
         self.use("sealed")
-        self.run_ballastd(*self.command, "--skip-unconvertible", **KMS)
+        self.run_ballastd(*self.command, "--skip-unconvertible", MINIO_API_ROOT_ACCESS="on")  # without the key
 
     def test_it_warns_until_the_data_is_imported(self):
         self.convert()

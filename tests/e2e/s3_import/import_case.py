@@ -45,6 +45,8 @@ def contents(s3, bucket):
     found = []
     for entry in entries(s3, bucket):
         facts = {"Key": entry["Key"], "null": entry["VersionId"] == "null", "LastModified": entry["LastModified"]}
+        if len(entry["VersionId"]) > 16:  # the ids of another Ballast are not kept
+            facts["VersionId"] = entry["VersionId"]
         if "ETag" in entry:
             version = {"Bucket": bucket, "Key": entry["Key"], "VersionId": entry["VersionId"]}
             read = s3.get_object(**version)

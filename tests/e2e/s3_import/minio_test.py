@@ -64,7 +64,7 @@ class MinioImportTest(ImportCase):
         self.fill_locked("locked")
         report = self.run_import()
         self.assertEqual((report["verified_by_size_only"], report["etags_changed"]), (0, 0))
-        self.assertEqual(set(self.notes(report)), {"version ids"})
+        self.assertEqual(set(self.notes(report)), set())
         self.assert_same("data", "history", "locked")
         self.assert_nothing_left()
         self.assert_locks_catch_up("locked")
@@ -86,7 +86,7 @@ class MinioImportTest(ImportCase):
         self.mc("tag", "set", "m/data", "team=a&cost=b")
         self.mc("encrypt", "set", "sse-kms", "key", "m/data")
         report = self.run_import()
-        self.assertEqual(set(self.notes(report)), {"version ids", "exclusions from versioning", "default encryption"},
+        self.assertEqual(set(self.notes(report)), {"exclusions from versioning", "default encryption"},
                          report)
         self.assertEqual([http_status(self.url, f"/data/{key}") for key in ("public/page", "private")], [200, 403])
         self.assertEqual(self.new.get_bucket_lifecycle_configuration(Bucket="data")["Rules"],

@@ -2,6 +2,7 @@
 #include "common/security/security_directory.h"
 
 #include "common/security/crypto.h"
+#include "common/security/wrapping_key.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"
@@ -55,6 +56,26 @@ TEST(SecurityStoreTest, WritesFormatOne) {
                   "controller a:7400\ncontroller b:7400\nrevoked gone\nevict 1\nevict 3\ncrc32c "));
   EXPECT_THAT(*ReadFile(fs, "/a/sealing.key"),
               ::testing::MatchesRegex("ballast sealing key, format 1\n(6b){32}\ncrc32c .{8}\n"));
+}
+
+TEST(SecurityStoreTest, AWrappedSealingKeyNeedsItsKeyAndStaysWrapped) {
+  constexpr char kKey[] = "main-key:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
+  MemFileSystem fs;
+  StoredSecurity value = SampleSecurity();
+  SetWrappingKey(kKey);
+  StartWrapping();
+  EXPECT_OK(Save(fs, {"/a"}, value));
+  SetWrappingKey(kKey);  // as in a new process
+  const std::string earlier = std::exchange(value.sealing_key, std::string(32, 'n'));
+  EXPECT_OK(Save(fs, {"/a", "/b"}, value));
+  EXPECT_EQ(ReadFile(fs, "/b/" + SealingKeyFileName(SealingKeyId(earlier))).value_or(""),
+            "ballast sealing key, format 2\n"
+            "HGuhu9dZ13/uMRDq1MGCAGjUWezTAduFutjd6iAQezN/p302Cxu5iSc0f/7ufICaok1DyBw8r29OLIef\n"
+            "crc32c cb00e48b\n");
+  for (const std::string& other : {"main-key:" + std::string(43, 'A') + "=", std::string()}) {
+    SetWrappingKey(other);
+    EXPECT_TRUE(absl::IsFailedPrecondition(Load(fs, {"/b"}).status()));
+  }
 }
 
 TEST(SecurityStoreTest, AfterACrashACertificateIsNeverThereWithoutTheRest) {

@@ -109,7 +109,10 @@ std::string HChaCha20(absl::string_view key, absl::string_view input) {
 absl::StatusOr<std::string> OpenDataKey(absl::string_view kms_secret_key, absl::string_view key_id,
                                         const std::string& sealed, const KeyContext& context) {
   const std::string master = FromBase64(kms_secret_key.substr(kms_secret_key.find(':') + 1));
-  if (std::string key = UnwrapDataKey(master, sealed, context); !key.empty()) return key;
+  // The name counts too, because copies under SSE-KMS are written with it.
+  if (key_id.empty() || absl::StartsWith(kms_secret_key, absl::StrCat(key_id, ":"))) {
+    if (std::string key = UnwrapDataKey(master, sealed, context); !key.empty()) return key;
+  }
   return absl::UnimplementedError(absl::StrCat(
       "it is encrypted with the key '", PrintableText(key_id.substr(0, kShownKeyIdBytesMax)),
       "', and ", kMasterKeyVariable,

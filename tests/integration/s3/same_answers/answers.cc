@@ -193,6 +193,8 @@ class Survey {
     const Reply head = root().Head(target.substr(0, target.size() - 1));
     Note("root", "form of " + label,
          head.Header("x-amz-server-side-encryption").empty() ? kPlaintext : "encrypted", topic);
+    const std::string id = head.Header("x-amz-version-id");
+    Note("root", "kept id of " + label, head.ok() && id.size() > 16 ? id : "none", topic);
     Note("root", "GET " + label + "?tagging",
          unless_absent(Listed(root().Get(target + "tagging"), "Tag")), topic);
   }

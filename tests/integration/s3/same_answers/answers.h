@@ -22,7 +22,7 @@ enum class Topic {
 using Answers = std::map<std::pair<Topic, std::string>, std::string>;
 
 // What each caller may read and do, and what it gets. It changes nothing in the store, and leaves out
-// version ids and times, which every copy assigns itself.
+// the version ids and times that every copy assigns itself.
 Answers Ask(TestStore& store, const Callers& callers);
 
 // Empty if there are none.

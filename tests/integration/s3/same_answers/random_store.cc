@@ -2,6 +2,7 @@
 #include "tests/integration/s3/same_answers/random_store.h"
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 
 namespace ballast::harness {
 namespace {
@@ -129,6 +130,10 @@ void RandomStore::AddVersion(const std::string& bucket, const std::string& key) 
   const std::string content = RandomText(rng_, 15 + RandomSize(rng_, 9000));
   const bool in_parts = rng_.OneIn(6);
   const auto write = [&](const Actor& writer) {
+    if (writer.key_id == root_.key_id && content.size() % 2 == 0) {
+      headers["x-amz-ballast-modified-ms"] = absl::StrCat(absl::ToUnixMillis(absl::Now()));
+      headers["x-amz-version-id"] = UniqueName("an-id-from-another-store");
+    }
     return in_parts ? UploadInParts(writer, path, content, headers)
                     : writer.Put(path, content, headers);
   };

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+// Any bytes as MinIO's compressed and encrypted streams, and as its wrapped keys.
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "common/base/byte_units.h"
+#include "common/base/check.h"
+#include "tools/import/minio/dare.h"
+#include "tools/import/minio/data_keys.h"
+#include "tools/import/minio/identity_files.h"
+#include "tools/import/minio/s2.h"
+
+namespace ballast::s3::importer::minio {
+namespace {
+
+constexpr absl::string_view kCorpusKey = "main-key:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
+
+ByteStream InSmallPieces(absl::string_view bytes) {
+  return [bytes]() mutable {
+    const absl::string_view piece = bytes.substr(0, 3);
+    bytes.remove_prefix(piece.size());
+    return piece;
+  };
+}
+
+void Decode(absl::string_view bytes) {
+  if (std::string block; DecodeS2Block(bytes, block)) CHECK(block.size() <= MiB(4));
+  CHECK(ReadStream(Decompressed(StreamOf(bytes)), MiB(8)) ==
+        ReadStream(Decompressed(InSmallPieces(bytes)), MiB(8)));
+  const std::string key = FromBase64(kCorpusKey.substr(kCorpusKey.find(':') + 1));
+  const auto plain = ReadStream(Decrypted(key, InSmallPieces(bytes)), bytes.size());
+  if (plain.ok()) CHECK(DecryptedSize(bytes.size()) == plain->size());
+  OpenDataKey(kCorpusKey, "main-key", std::string(bytes), KeyContext{{"b", "b/k"}}).IgnoreError();
+  if (IsSealedByKeyService(bytes))
+    OpenFileHeader(kCorpusKey, "config/iam/format.json", bytes).IgnoreError();
+}
+
+}  // namespace
+}  // namespace ballast::s3::importer::minio
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  ballast::s3::importer::minio::Decode({reinterpret_cast<const char*>(data), size});
+  return 0;
+}
