@@ -33,6 +33,8 @@ upgrade_from() {
   BALLAST_PREVIOUS_BIN="$previous" watched rolling_upgrade 300 "$PYTHON" -B tests/e2e/upgrade/rolling_upgrade.py "$@"
   [ "$commit" != 66f5f9d6 ] || BALLAST_PREVIOUS_BIN="$previous" watched joined_upgrade 600 \
     "$PYTHON" -B tests/e2e/upgrade/joined_upgrade.py
+  [ "$commit" != 66f5f9d6 ] || BALLAST_PREVIOUS_BIN="$previous" watched kms_upgrade 300 \
+    "$PYTHON" -B tests/e2e/upgrade/kms_upgrade.py
   [ "$commit" != bc812f6 ] || BALLAST_PREVIOUS_BIN="$previous" watched disks_metadata 300 \
     "$PYTHON" -B tests/e2e/disks/metadata_test.py -k previous_release
 }

@@ -31,6 +31,8 @@ class KmsTest(EncryptionCase):
             message = self.call(BALLASTD, "disk", status=2, **variable)
             self.assertIn(*variable, message)
             self.assertNotIn("swordfish", message)
+        self.serve("disk")  # so that its sealing key does not depend on the variable
+        self.stop()
         (self.scratch / "secret").write_text(KEY + "\n")
         self.serve("disk", MINIO_KMS_SECRET_KEY_FILE="secret", MINIO_KMS_AUTO_ENCRYPTION="on")
         self.ballast("encryption", "create-key", "forms")

@@ -181,9 +181,9 @@ class SkippedDataTest(SafeguardCase):
 
 class AutoEncryptionTest(SafeguardCase):
 
-    def assert_encrypted(self, bucket, key, body):
+    def assert_encrypted(self, bucket, key, body, mode="aws:kms"):
         read = self.client().get_object(Bucket=bucket, Key=key)
-        self.assertEqual((read.get("ServerSideEncryption"), read["Body"].read()), ("AES256", body), key)
+        self.assertEqual((read.get("ServerSideEncryption"), read["Body"].read()), (mode, body), key)
         self.call("grep", "-rlF", body[:15], f"{self.command[-1]}/.ballast", status=1)
 
     def test_converted_and_new_objects_are_encrypted(self):
@@ -191,8 +191,8 @@ class AutoEncryptionTest(SafeguardCase):
         self.run_ballastd(*self.command, "--skip-unconvertible", "--minio-data", "consume", **KMS,
                           MINIO_KMS_AUTO_ENCRYPTION="on", BALLASTD_COMPRESSION="off")  # it could hide plaintext
         self.assert_encrypted("files", "plain", b"converted plaintext\n" * 1000)
-        self.assertEqual([path.name for path in self.scratch.glob("sealed/files/*")], ["encrypted"])
-        self.restart()  # like a node that joined without the variable
+        self.assertEqual([path.name for path in self.scratch.glob("sealed/files/*")], [])
+        self.restart(**KMS)  # like a node that joined without MINIO_KMS_AUTO_ENCRYPTION
         s3, body = self.client(), b"uploaded plaintext" * 1000
         s3.create_bucket(Bucket="new")
         s3.delete_bucket_encryption(Bucket="new")
@@ -213,7 +213,7 @@ class AutoEncryptionTest(SafeguardCase):
         self.run_ballastd(*self.command, MINIO_API_ROOT_ACCESS="on")
         self.restart(MINIO_KMS_AUTO_ENCRYPTION="on")
         self.client().put_object(Bucket="files", Key="inline", Body=b"short plaintext")
-        self.assert_encrypted("files", "inline", b"short plaintext")
+        self.assert_encrypted("files", "inline", b"short plaintext", "AES256")
         self.restart(MINIO_KMS_AUTO_ENCRYPTION="off")
         self.client().create_bucket(Bucket="new")
         self.assertNotIn("ServerSideEncryption", self.client().put_object(Bucket="new", Key="key", Body=b"plain"))
