@@ -61,6 +61,7 @@ absl::Status CheckStorable(const std::string& key, const minio::Record& record,
   const absl::StatusOr<Tags> tags = ParseTagHeader(minio::ValueOf(record.user, "x-amz-tagging"));
   if (!tags.ok()) return Unconvertible(absl::StrCat("its tags: ", tags.status().message()));
   size_t bytes = absl::StrCat(kOriginHeader, OriginOf(entry)).size();
+  bytes += minio::ValueOf(record.system, "server-side-encryption-context").size();
   if (!tags->empty()) bytes += absl::StrCat("x-amz-tagging", EncodeTags(*tags)).size();
   for (const auto& [name, value] : record.user) {
     if (!IsCopiedHeader(name)) continue;

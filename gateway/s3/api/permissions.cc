@@ -60,7 +60,7 @@ iam::AccessRequest Question(const Call& call, const iam::Action& action,
   request.continues_upload =
       call.subresource == param::kUploadId.name && action.name == "s3:PutObject";
   if (target.lock != nullptr) AddLockKeys(*target.lock, call.begun_unix_ms, request.context);
-  if (in_view && target.object != nullptr) {
+  if (target.object != nullptr && (in_view || target.version_id == target.object->version_id())) {
     request.context["s3:versionid"] = {VersionIdOf(*target.object)};
   } else if (target.version_id.has_value()) {
     request.context["s3:versionid"] = {KnownVersionId(call, *target.version_id)};

@@ -188,7 +188,7 @@ class AutoEncryptionTest(SafeguardCase):
 
     def test_converted_and_new_objects_are_encrypted(self):
         self.use("sealed")
-        self.run_ballastd(*self.command, "--skip-unconvertible", "--minio-data", "consume", **KMS,
+        self.run_ballastd(*self.command, "--minio-data", "consume", **KMS,
                           MINIO_KMS_AUTO_ENCRYPTION="on", BALLASTD_COMPRESSION="off")  # it could hide plaintext
         self.assert_encrypted("files", "plain", b"converted plaintext\n" * 1000)
         self.assertEqual([path.name for path in self.scratch.glob("sealed/files/*")], [])
