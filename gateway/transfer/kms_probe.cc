@@ -3,6 +3,7 @@
 
 #include "absl/strings/match.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
 #include "gateway/s3/model/encryption_setting.h"
 #include "gateway/transfer/remote_store.h"
 
@@ -36,8 +37,11 @@ absl::StatusOr<bool> TryKmsUpload(Store& store, const StoreRequest& object,
   if (reply.ok()) return HeaderOf(reply->headers, kSseModeHeader) == kSseKmsAlgorithm;
   // Any other failure may pass, and must not decide how all later objects are encrypted.
   const std::string code = ErrorCodeOf(reply.status());
+  // Amazon denies the use of a key in this way, but a policy may also deny just this object.
+  const bool denies_key =
+      code == "AccessDenied" && absl::StrContains(reply.status().message(), "kms:");
   if (absl::IsUnimplemented(reply.status()) || absl::StartsWithIgnoreCase(code, "kms") ||
-      code == "InvalidArgument" || code == "InvalidRequest" || code == "AccessDenied") {
+      code == "InvalidArgument" || code == "InvalidRequest" || denies_key) {
     return false;
   }
   return reply.status();
@@ -49,11 +53,15 @@ absl::StatusOr<bool> KmsProbe::HasKey(Store& store, const StoreRequest& object,
                                       const std::string& key_id) {
   {
     absl::MutexLock lock(&mu_);
-    if (const auto found = known_.find(key_id); found != known_.end()) return found->second;
+    const auto found = known_.find(key_id);
+    if (found != known_.end() && RealClock().SteadyNow() < found->second.until) {
+      return found->second.has_key;
+    }
   }
   ASSIGN_OR_RETURN(const bool has_key, TryKmsUpload(store, object, key_id));
   absl::MutexLock lock(&mu_);
-  if (known_.size() < kKnownKmsKeysMax) known_[key_id] = has_key;
+  if (known_.size() >= kKnownKmsKeysMax) known_.clear();
+  known_[key_id] = {has_key, RealClock().SteadyNow() + absl::Minutes(1)};
   return has_key;
 }
 

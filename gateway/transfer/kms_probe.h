@@ -7,6 +7,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "common/base/steady_time.h"
 #include "gateway/transfer/store.h"
 
 namespace ballast::s3::importer {
@@ -14,7 +15,7 @@ namespace ballast::s3::importer {
 // Which KMS keys one destination has. Thread-safe. Failure: the store's.
 class KmsProbe {
  public:
-  // An empty id is the default key. The first call for an id begins an upload to `object` and aborts it.
+  // An empty id is the default key. Once a minute for each id, it begins an upload to `object` and aborts it.
   absl::StatusOr<bool> HasKey(Store& store, const StoreRequest& object, const std::string& key_id);
 
   // Adds the encryption headers for a copy of an encrypted object that has those of `described`: the
@@ -23,8 +24,13 @@ class KmsProbe {
                                      const Headers& described, Headers& headers);
 
  private:
+  struct Known {
+    bool has_key = false;
+    SteadyTime until;
+  };
+
   absl::Mutex mu_;
-  std::map<std::string, bool> known_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, Known> known_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace ballast::s3::importer

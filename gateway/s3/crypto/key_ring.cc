@@ -123,6 +123,7 @@ absl::StatusOr<std::vector<Key>> ParseKeyFile(absl::string_view text) {
   const absl::StatusOr<std::vector<FileKey>> named = ParseFileKeys(text);
   if (!named.ok()) return named.status();
   std::vector<Key> keys;
+  keys.reserve(named->size());
   for (const FileKey& one : *named) keys.push_back(one.key);
   return keys;
 }

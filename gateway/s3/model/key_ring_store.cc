@@ -72,8 +72,6 @@ absl::Status KeyRingStore::CheckKeys(client::Cancellation* cancel) {
   RETURN_IF_ERROR(named_keys_.CheckAll(cancel));
   if (ring->master_source == MasterKey::Source::kKeyFile) return CheckOpens(*ring);
   if (!files_.has_secret_key()) return absl::OkStatus();
-  RETURN_IF_ERROR(CurrentKey().status());
-  if (!has_peers_) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "the sealing key on the disks still opens SSE-S3; once every node has MINIO_KMS_SECRET_KEY, "
       "put its value into a file and run 'ballast encryption rotate --encryption-key-file FILE'");
@@ -92,7 +90,8 @@ absl::Status KeyRingStore::MoveIfAlone(const Snapshot& ring) {
   }
   RETURN_IF_ERROR(status.controller);
   ASSIGN_OR_RETURN(const auto moved, Replace(ring, /*to_sealing_key=*/false));
-  if (moved.has_value()) LogInfo("s3.key_ring_moved", {{"master_key", moved->master_fingerprint}});
+  if (moved.has_value())
+    LogWarning("s3.key_ring_moved", {{"master_key", moved->master_fingerprint}});
   return absl::OkStatus();
 }
 

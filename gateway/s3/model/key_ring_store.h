@@ -46,7 +46,7 @@ class KeyRingStore {
   // The data key of an object under SSE-S3 or SSE-KMS.
   absl::StatusOr<crypto::Key> OpenEnvelope(const crypto::Envelope& envelope);
   // Fails if a restart would leave this endpoint without a key that the store uses, or if
-  // MINIO_KMS_SECRET_KEY does not protect the ring. It creates no ring.
+  // MINIO_KMS_SECRET_KEY does not protect the ring. It changes nothing.
   absl::Status CheckKeys(client::Cancellation* cancel);
 
   // The key for new objects, as of at most a second ago. Creates the ring if there is none. With

@@ -113,7 +113,8 @@ absl::StatusOr<pugi::xml_node> ParseRoot(pugi::xml_document& document, absl::str
   const pugi::xml_node root = document.document_element();
   // Some SDKs name this document after its type or its parameter.
   const absl::string_view given = root.name();
-  const bool is_alias = name == "CompleteMultipartUpload" && (given == "CompletedMultipartUpload" || given == "MultipartUpload");
+  const bool is_alias = name == "CompleteMultipartUpload" &&
+                        (given == "CompletedMultipartUpload" || given == "MultipartUpload");
   if (name != given && !is_alias) return malformed("wrong root element");
   for (const pugi::xml_node node : document) {
     if (node != root && !IsWhitespace(node)) return malformed("content outside the root element");

@@ -168,8 +168,9 @@ TEST_F(KmsTest, PoliciesRestrictKeysAndTheirAdministration) {
 
 TEST_F(KmsTest, AMissingOrDifferentKeyNeitherReadsNorWrites) {
   Restart("");
-  root_.Put("/b/s3", "secret", sse_s3_).Must();  // under the sealing key, until the next start
+  root_.Put("/b/s3", "secret", sse_s3_).Must();  // under the sealing key, until the next write
   Restart(kMainKey);
+  EXPECT_TRUE(absl::IsFailedPrecondition(CheckKeys()));
   root_.Put("/b/kms", "secret", Kms("main")).Must();
   root_.Put("/b/plain", "open").Must();
   for (const std::string& wrong : {std::string(), KeyLine("main", 'x'), KeyLine("new", 'x')}) {
