@@ -35,6 +35,7 @@ nav:
       - s3/openid.md
       - s3/service_accounts.md
       - s3/minio_admin.md
+      - s3/minio_config.md
       - s3/encryption.md
       - s3/kms.md
       - s3/notifications.md
@@ -148,6 +149,7 @@ nav:
           - internals/formats/minio_disk.md
           - internals/formats/mirror.md
           - internals/formats/openid.md
+          - internals/formats/configuration.md
           - internals/formats/raft_storage.md
           - internals/formats/replication_records.md
           - internals/formats/standby_records.md

@@ -24,6 +24,7 @@
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/console/waiting_console.h"
 #include "gateway/s3/endpoint.h"
+#include "gateway/s3/recent_log.h"
 #include "gateway/s3/waiting_endpoint.h"
 #include "node/degraded_start.h"
 #include "node/disk_access.h"
@@ -38,7 +39,10 @@
 #include "node/key_wrapping.h"
 #include "node/masked_file_system.h"
 #include "node/metadata_directories.h"
+#include "node/minio/check.h"
+#include "node/minio/configuration.h"
 #include "node/minio/defaults.h"
+#include "node/minio/preparation.h"
 #include "node/minio_conversion.h"
 #include "node/options.h"
 #include "node/provisioning.h"
@@ -259,6 +263,7 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
     return unless_lost(store.RunStartStep(nullptr, step));
   };
   RETURN_IF_ERROR(run([&] { return conversion.Run(store, s3); }));
+  if (options.conversion.prepares()) return EndPreparation(conversion.preparation_report());
   const auto directories = WithMetadata(options.store.disks, options.store.metadata);
   RETURN_IF_ERROR(run([&] { return SettleKeyWrapping(store, directories, /*is_checked=*/false); }));
   RETURN_IF_ERROR(store.RunStartStep(
@@ -291,15 +296,16 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
       return ApplyProvisionFile(store, s3, options);
     }));
   }
+  s3::EndpointOptions of_node = s3;
+  RETURN_IF_ERROR(ApplyStoredConfiguration(store, options, of_node));
   RETURN_IF_ERROR(run(
       [&] { return s3::StoreOpenIdSettings(options.openid, store.NodeKey(), store.client()); }));
   starting.reset();
-  s3::EndpointOptions of_node = s3;
   of_node.node_id = store.node_id();
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> endpoint,
                    s3::Endpoint::Start(of_node, store.client()));
   services.Start(store.client(), store.controllers_from_here(), *endpoint,
-                 options.console.ServesAdminApi(options.s3), s3.admission.deadline);
+                 options.console.ServesAdminApi(options.s3), of_node.admission.deadline);
   const absl::Cleanup stop_services = [&services] { services.Stop(absl::ZeroDuration()); };
   if (!secret_supplied) {
     RETURN_IF_ERROR(run([&]() -> absl::Status {
@@ -326,7 +332,8 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   std::cout << greeting << std::flush;
   const HealthMetrics health_metrics(store.client());
   NotifyReady("Serving S3 at " + options.s3.Url(endpoint->port()));
-  const int exit_code = WaitForStop([&] { Reload(store, options); });
+  int exit_code = WaitForStop([&] { Reload(store, options); });
+  if (exit_code == 0 && IsRestartRequested()) exit_code = kRestartExitCode;
   if (exit_code != kRestartExitCode) {
     NotifyStopping(options.s3.shutdown_delay + options.s3.shutdown_timeout);
   }
@@ -371,6 +378,9 @@ void NoteCopy(const hold::CopiedStore& copy, const Store& store, Options& option
 }
 
 absl::StatusOr<int> Run(Options& options) {
+  if (options.conversion.mode == "check") return RunMinioCheck(options);
+  const bool prepares = options.conversion.prepares();  // MinIO keeps its ports
+  if (prepares) RETURN_IF_ERROR(BeginPreparation(options));
   DiskProbe probe;
   RETURN_IF_ERROR(probe.Run(options.store.disks, options.metadata));
   auto watchdog = WatchStart(probe, options.store);
@@ -397,7 +407,8 @@ absl::StatusOr<int> Run(Options& options) {
   starting->stop_guard = std::move(stop_guard);
   starting->watchdog = std::move(watchdog);
   MinioConversion conversion(
-      options.conversion, options.store.disks, [&starting](const std::string& progress) {
+      options.conversion, options.store.disks, [&](const std::string& progress) {
+        if (prepares) return absl::StatusOr<int>(0);
         NotifyStatus("Converting the data of MinIO: " + progress);
         starting->console.ShowSentence("This store is converting the data of MinIO: " + progress);
         return starting->endpoint.Show(
@@ -407,11 +418,12 @@ absl::StatusOr<int> Run(Options& options) {
                                      !options.join.token.empty()));
   // The conversion's survey may have taken that port already.
   if (conversion.pending() && options.join.bootstrap_alone) options.join.s3_address.clear();
-  if (!options.conversion.hosts.empty()) options.join.s3_address.clear();
+  if (prepares || !options.conversion.hosts.empty()) options.join.s3_address.clear();
   options.store.admits_peers = [&conversion] { return !conversion.pending(); };
   RETURN_IF_ERROR(PrepareJoin(PosixFileSystem(), options.join, options.store));
   if (absl::c_none_of(directories, IsExistingDisk)) copy = {};  // a clone has set its files aside
   options.store.on_waiting = [&](absl::string_view reason) {
+    if (prepares) return;
     starting->endpoint.Show();
     starting->console.Show(reason);
   };
@@ -444,9 +456,10 @@ absl::StatusOr<int> Run(Options& options) {
 
 int main(int argc, char** argv) {
   ballast::standalone::UseJournalPriorities();
+  ballast::s3::KeepRecentLog();
   ballast::standalone::Options options = ballast::standalone::ParseOptionsOrExit(argc, argv);
   ballast::standalone::ExplainThreadShortage();
-  ballast::BlockStopSignals();
+  if (options.conversion.mode != "check") ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
   ballast::TuneBulkMemory();
   ballast::AdoptMemoryBudget(options.memory_bytes);

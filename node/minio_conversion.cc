@@ -28,6 +28,7 @@
 #include "node/disk_entries.h"
 #include "node/enrollment.h"
 #include "node/key_wrapping.h"
+#include "node/minio/preparation.h"
 #include "node/minio/safety.h"
 #include "node/minio/space.h"
 #include "node/minio_activity.h"
@@ -54,6 +55,9 @@ constexpr char kConversionKeyId[] = "ballastd-minio-conversion";
 constexpr absl::Duration kProgressLogInterval = absl::Seconds(10);
 constexpr absl::Duration kLongerThanAConversion = absl::Hours(24 * 365);
 constexpr size_t kConversionNotesShown = 10;
+constexpr uint32_t kKeysBesideMinio = 8;
+
+using Stage = s3::importer::ConversionOptions::Stage;
 
 absl::Status RemoveConversionKey(client::Client& client) {
   const absl::Status removed = client::AccessKeys(client).Remove(kConversionKeyId);
@@ -90,19 +94,28 @@ absl::Status SetAutoEncryption(client::Client& client, bool on, const s3::KeyFil
 }  // namespace
 
 absl::Status ConversionFlags::Validate() const {
-  if (mode == "convert" || mode == "consume" || mode == "ignore" || mode == "abandon")
-    return absl::OkStatus();
-  return InvalidArgument("--minio-data must be convert, consume, ignore or abandon");
+  for (const char* known : {"check", "prepare", "convert", "consume", "ignore", "abandon"}) {
+    if (mode == known) return absl::OkStatus();
+  }
+  return InvalidArgument(
+      "--minio-data must be check, prepare, convert, consume, ignore or abandon");
+}
+
+s3::importer::MinioDisks ConversionFlags::Source() const {
+  s3::importer::MinioDisks source;
+  source.root_user = root_user;
+  source.root_password = root_password;
+  source.kms_secret_key = kms_secret_key;
+  source.skips_locked = skip_unconvertible;
+  source.root_access = true;  // RestrictRoot disables the keys, in a way that can be undone
+  source.is_live = prepares() || mode == "check";
+  return source;
 }
 
 MinioConversion::MinioConversion(ConversionFlags flags, std::vector<std::string> directories,
                                  Show show)
     : flags_(std::move(flags)), directories_(std::move(directories)), show_(std::move(show)) {
-  source_.root_user = flags_.root_user;
-  source_.root_password = flags_.root_password;
-  source_.kms_secret_key = flags_.kms_secret_key;
-  source_.skips_locked = flags_.skip_unconvertible;
-  source_.root_access = true;  // RestrictRoot disables the keys, in a way that can be undone
+  source_ = flags_.Source();
   for (const std::string& directory : directories_) {
     const std::string disk = backup::EnclosingDisk(directory);
     if (!disk.empty() && HasMinioData(disk)) source_.paths.push_back(disk);
@@ -155,6 +168,7 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
     return absl::OkStatus();
   }
   RETURN_IF_ERROR(LoadRecord(client));
+  RETURN_IF_ERROR(CheckPreparedState(flags_, record_, !source_.paths.empty()));
   const std::string state = record_.Field(kConversionState);
   if (state.empty()) {
     ASSIGN_OR_RETURN(is_new_store_, IsUnused(client));
@@ -218,6 +232,7 @@ absl::Status MinioConversion::Convert(Store& store, const s3::EndpointOptions& e
   RETURN_IF_ERROR(Begin(store));
   CrashIfTested("conversion_begun");
   ASSIGN_OR_RETURN(const s3::importer::ConversionResult result, Copy(store, endpoint));
+  if (flags_.prepares()) return absl::OkStatus();
   CrashIfTested("conversion_copied");
   RETURN_IF_ERROR(AwaitCluster(nullptr, [this] { return machines_.Poll(); }));
   RETURN_IF_ERROR(CheckMinioWasIdle(last_write_));
@@ -309,6 +324,7 @@ absl::Status MinioConversion::OnFirstKey(client::Client& client) {
 }
 
 absl::Status MinioConversion::TakeOverFromMinio() {
+  if (flags_.prepares()) return absl::OkStatus();
   if (flags_.mode == "abandon") {
     return InvalidArgument(
         "--minio-data abandon gives up what a conversion has skipped, and none has ended here");
@@ -353,11 +369,13 @@ absl::Status MinioConversion::Begin(Store& store) {
     RETURN_IF_ERROR(CheckSpace(store, {.key_id = "", .ignore_etags = flags_.random_etags}));
     RETURN_IF_ERROR(BeginRootKeyRecord(store.client()));
     record_.fields[kDeploymentField] = survey_->deployment_id;
+    if (flags_.prepares()) record_.fields[kPreparedField] = "true";
   } else if (record_.Field(kDeploymentField) != survey_->deployment_id) {
     return absl::FailedPreconditionError(
         "the interrupted conversion was of another deployment of MinIO than the one on these "
         "disks");
-  } else if (int64_t began = 0; absl::SimpleAtoi(record_.Field(kLastWriteField), &began)) {
+  } else if (int64_t began = 0;
+             !is_prepared() && absl::SimpleAtoi(record_.Field(kLastWriteField), &began)) {
     // After consuming, there is no way back: the store has the only copy of some objects.
     const absl::Status idle = CheckMinioWasIdle(began);
     if (record_.Field(kConsumedField).empty()) RETURN_IF_ERROR(idle);
@@ -366,7 +384,8 @@ absl::Status MinioConversion::Begin(Store& store) {
           "MinIO ran during the conversion; what it deleted then may exist in this store");
     }
   }
-  record_.fields[kLastWriteField] = absl::StrCat(last_write_);
+  // With 0, version 1.0 refuses to resume a preparation, which it would not bring up to date.
+  record_.fields[kLastWriteField] = absl::StrCat(is_prepared() ? 0 : last_write_);
   return SetState(store.client(), kStateCopying);
 }
 
@@ -386,9 +405,9 @@ absl::Status MinioConversion::CheckSpace(Store& store,
 
 // The converter adds and replaces, but cannot tell what MinIO has deleted since it was copied.
 absl::Status MinioConversion::CheckMinioWasIdle(int64_t since) const {
-  if (machines_.LastWrite() <= since) return absl::OkStatus();
+  if (flags_.prepares() || machines_.LastWrite() <= since) return absl::OkStatus();
   std::string remedy = "start ballastd again";
-  if (record_.generation != 0 && record_.Field(kConsumedField).empty()) {
+  if (record_.generation != 0 && record_.Field(kConsumedField).empty() && !is_prepared()) {
     remedy = absl::StrCat("begin again: empty ", absl::StrJoin(directories_, ", "),
                           " and any metadata directories, which hold only the incomplete copy",
                           machines_.leads() ? "; do the same on all machines" : "");
@@ -412,7 +431,7 @@ absl::StatusOr<s3::importer::ConversionResult> MinioConversion::Copy(Store& stor
       const client::AccessKey key,
       client::AccessKeys(client).Create({.id = kConversionKeyId, .secret = "", .buckets = {}}));
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> own, s3::Endpoint::Start(endpoint, client));
-  const s3::importer::ConversionOptions options = {
+  s3::importer::ConversionOptions options = {
       .router = &own->router(),
       .key_id = key.id,
       .accept_unconvertible = flags_.skip_unconvertible,
@@ -421,12 +440,45 @@ absl::StatusOr<s3::importer::ConversionResult> MinioConversion::Copy(Store& stor
       .await_safety = [this, &client] { return AwaitSafety(client); }};
   if (!is_new_store_) {
     RETURN_IF_ERROR(DiscardUploads(client));
-    RETURN_IF_ERROR(CheckSpace(store, options));
+    if (is_prepared() && !flags_.prepares()) RETURN_IF_ERROR(CatchUp(client, options));
+    if (options.stage == Stage::kAll) RETURN_IF_ERROR(CheckSpace(store, options));
+  }
+  if (flags_.prepares()) {
+    options.stage = Stage::kDifference;
+    options.parallel = kKeysBesideMinio;
+    ASSIGN_OR_RETURN(preparation_report_,
+                     RunPreparation(*survey_, [&] { return RunStage(client, options); }));
+    return s3::importer::ConversionResult();
   }
   if (options.consume) {
     record_.fields[kConsumedField] = "true";
     RETURN_IF_ERROR(WriteStartRecord(client, record_));
   }
+  return RunStage(client, options);
+}
+
+bool MinioConversion::is_prepared() const { return !record_.Field(kPreparedField).empty(); }
+
+absl::Status MinioConversion::CatchUp(client::Client& client,
+                                      s3::importer::ConversionOptions& options) {
+  options.stage = Stage::kDifference;
+  ASSIGN_OR_RETURN(const s3::importer::ConversionResult result, RunStage(client, options));
+  CrashIfTested("conversion_compared");
+  RETURN_IF_ERROR(AwaitCluster(nullptr, [this] { return machines_.Poll(); }));
+  RETURN_IF_ERROR(CheckMinioWasIdle(last_write_));
+  RETURN_IF_ERROR(Judge(result));
+  options.stage = result.failure_count == 0 && !options.consume ? Stage::kRest : Stage::kAll;
+  if (!options.consume) {
+    notes_.push_back(
+        absl::StrCat("the store was prepared; versions copied at the switch: ", result.versions));
+  }
+  record_.fields[kLastWriteField] = absl::StrCat(last_write_);
+  record_.fields.erase(kPreparedField);
+  return WriteStartRecord(client, record_);
+}
+
+absl::StatusOr<s3::importer::ConversionResult> MinioConversion::RunStage(
+    client::Client& client, const s3::importer::ConversionOptions& options) {
   const auto progress = [this](const s3::importer::DiskProgress& done) {
     OnProgress("ballastd.converting",
                absl::StrCat(done.versions, " of ", survey_->versions, " versions, ",
@@ -487,6 +539,7 @@ absl::Status MinioConversion::Explain(const absl::Status& status) const {
 
 absl::Status MinioConversion::SetState(client::Client& client, const char* state) {
   record_.fields[kConversionState] = state;
+  if (record_.Field(kConversionState) != kStateCopying) record_.fields.erase(kPreparedField);
   return WriteStartRecord(client, record_);
 }
 

@@ -25,6 +25,7 @@
 #include "common/types/node_names.h"
 #include "common/types/shard_config.h"
 #include "node/disk_entries.h"
+#include "node/minio/configuration.h"
 #include "node/minio/defaults.h"
 #include "node/minio/host_options.h"
 #include "node/minio_settings.h"
@@ -147,8 +148,12 @@ absl::Status Resolve(const CommandLine::Outcome& parsed, const MinioFlags& minio
   RETURN_IF_ERROR(options.service_accounts.AddProvider(
       Variable("KUBERNETES_SERVICE_HOST"), Variable("KUBERNETES_SERVICE_PORT"), options.openid));
   options.join.s3_address = options.s3.listen;
+  ResolveMinioConfiguration(parsed, variables, options);
   std::vector<std::string> ignored = MinioFlags::IgnoredAmong(parsed.given);
   absl::c_copy(variables.IgnoredNames(), std::back_inserter(ignored));
+  for (const auto& [name, value] : variables.values()) {
+    if (!absl::c_linear_search(ignored, name)) options.minio_variables.push_back(name);
+  }
   if (!ignored.empty()) {
     options.notes.push_back("these settings of MinIO are ignored: " + absl::StrJoin(ignored, ", "));
   }
@@ -265,6 +270,7 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
       .String("--minio-data", &options.conversion.mode,
               "What a first start does with MinIO's data on the disks: convert it, consume it "
               "(which deletes each converted object, and cannot be undone), or ignore it. "
+              "While MinIO runs, check reports what would happen, and prepare copies the objects. "
               "Later, abandon gives up what the conversion skipped")
       .Bool("--skip-unconvertible", &options.conversion.skip_unconvertible,
             "Convert MinIO's data although some of it is encrypted, damaged or otherwise not "

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -41,7 +43,11 @@ struct Options {
   bool converted = false;            // this start has converted MinIO's data
   uint64_t memory_bytes = 0;         // for AdoptMemoryBudget
   s3::ServiceAccountFlags service_accounts;
+  std::vector<std::string> minio_variables;  // the names of those that have an effect
   bool directory_buckets = false;  // see CreateDirectoryBuckets
+  std::map<std::string, std::string> minio_variables;  // those that have an effect
+  std::set<std::string> overriding_flags;  // given, or set by a variable: stored settings yield
+  std::string authorities;                 // PEM, from the directory CAs
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -102,7 +102,8 @@ class RootAccessAttempt {
       if (root.ok() && root->user.empty() && !root->disabled) Record(kAccessOn).IgnoreError();
       return absl::OkStatus();
     }
-    if (variable_is_off) return BeginDisabling({"MINIO_API_ROOT_ACCESS was set to off"});
+    if (variable_is_off)
+      return BeginDisabling({absl::StrCat(sources_.variable_name, " was set to off")});
     if (Is(kAccessOn)) return absl::OkStatus();
     const std::optional<RootRestriction> stored = sources_.read_stored();
     if (!stored.has_value()) return absl::OkStatus();

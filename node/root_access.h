@@ -26,6 +26,7 @@ struct RootAccessSources {
   std::optional<bool> variable;  // MINIO_API_ROOT_ACCESS
   // Reads MinIO's configuration; absent if there is none. Called only until something has decided.
   std::function<std::optional<RootRestriction>()> read_stored;
+  const char* variable_name = "MINIO_API_ROOT_ACCESS";  // or what else has set `variable`
 };
 
 // Disables the root key and its service accounts, or enables those that it has disabled. Returns a

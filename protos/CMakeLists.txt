@@ -41,6 +41,7 @@ ballast_protos(MESSAGES gateway_protos
   FILES
     admin_options.proto
     admin_cluster.proto
+    admin_config.proto
     admin_groups.proto
     admin_machines.proto
     admin_undo.proto

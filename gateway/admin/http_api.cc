@@ -39,22 +39,13 @@ absl::Status AuthenticateRequester(s3::Router& router, const s3::Request& reques
   const auto caller =
       router.authenticator().AuthenticateWithBody(request, body, RealClock().WallNow());
   if (!caller.ok()) return AuthenticationError(caller.status());
-  const auto identify = [&router, caller = *caller] {
-    return router.rights().Identify(caller.access_key_id, caller.session_token,
-                                    RealClock().WallNow());
-  };
-  const absl::StatusOr<s3::iam::Principal> principal = identify();
+  const absl::StatusOr<s3::iam::Principal> principal =
+      router.rights().Identify(caller->access_key_id, caller->session_token, RealClock().WallNow());
   if (!principal.ok()) return AuthenticationError(principal.status());
   requester.access_key_id = caller->access_key_id;
   requester.account = principal->account;
   requester.grant = GrantOf(*principal, request);
-  requester.recheck = [identify, &request, name = std::string(name)] {
-    const absl::StatusOr<s3::iam::Principal> now = identify();
-    const bool lost = now.ok() ? !Authorize(*Method::Named(name), GrantOf(*now, request)).ok()
-                               : absl::IsUnauthenticated(AuthenticationError(now.status()));
-    return lost ? absl::PermissionDeniedError("the access key is no longer valid")
-                : absl::OkStatus();
-  };
+  requester.recheck = RecheckOf(router, request, *caller, std::string(name));
   return absl::OkStatus();
 }
 
@@ -83,6 +74,18 @@ Grant GrantOf(const s3::iam::Principal& principal, const s3::Request& request) {
   s3::iam::AddTimeKeys(RealClock().WallNow(), grant.context);
   s3::AddConnectionKeys(request, grant.context);
   return grant;
+}
+
+std::function<absl::Status()> RecheckOf(s3::Router& router, const s3::Request& request,
+                                        const s3::Caller& caller, const std::string& name) {
+  return [&router, &request, caller, name] {
+    const absl::StatusOr<s3::iam::Principal> now =
+        router.rights().Identify(caller.access_key_id, caller.session_token, RealClock().WallNow());
+    const bool lost = now.ok() ? !Authorize(*Method::Named(name), GrantOf(*now, request)).ok()
+                               : absl::IsUnauthenticated(AuthenticationError(now.status()));
+    return lost ? absl::PermissionDeniedError("the access key is no longer valid")
+                : absl::OkStatus();
+  };
 }
 
 Requester RequesterOf(const s3::Request& request, s3::RequestRecord::Origin origin,

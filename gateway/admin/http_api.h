@@ -38,4 +38,8 @@ void HandleHttpRequest(Service& service, bool enabled, const s3::Request& reques
 // The content of protos/admin_openapi.json.
 absl::string_view OpenApiDocument();
 
+// For Requester::recheck of the method `name`. It refers to `router` and `request`.
+std::function<absl::Status()> RecheckOf(s3::Router& router, const s3::Request& request,
+                                        const s3::Caller& caller, const std::string& name);
+
 }  // namespace ballast::admin

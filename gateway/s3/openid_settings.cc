@@ -63,6 +63,7 @@ class ProviderVariables {
 absl::StatusOr<oidc::Provider> ReadProvider(ProviderVariables& given) {
   oidc::Provider provider;
   provider.config_url = given.Text("CONFIG_URL");
+  provider.issuer = given.Text("ISSUER");
   provider.client_id = given.Text("CLIENT_ID");
   provider.client_secret = given.Text("CLIENT_SECRET");
   provider.display_name = given.Text("DISPLAY_NAME");

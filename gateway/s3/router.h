@@ -22,6 +22,11 @@
 
 namespace ballast::s3 {
 
+class ReadEvents;
+namespace config {
+class Watcher;
+}  // namespace config
+
 inline constexpr absl::string_view kWebsiteOperation = "Website";
 
 // Takes each request through the same steps: find its operation, authenticate, authorize, parse the
@@ -60,6 +65,12 @@ class Router {
 
   // `observer` sees every finished request. Call it before the first request.
   void AddObserver(RequestObserver& observer) { observers_.push_back(&observer); }
+  // Also before the first request. `configuration` may be null.
+  void Attach(ReadEvents& read_events, config::Watcher* configuration) {
+    read_events_ = &read_events;
+    configuration_ = configuration;
+  }
+  config::Watcher* configuration() { return configuration_; }
   void Observe(const RequestRecord& record);
   std::string NextRequestId();
   const std::string& region() const { return options_.region; }
@@ -106,6 +117,8 @@ class Router {
   HealthChecks health_;
   Tracer tracer_;
   std::vector<RequestObserver*> observers_ = {&tracer_};
+  ReadEvents* read_events_ = nullptr;
+  config::Watcher* configuration_ = nullptr;
   std::atomic<const Handler*> admin_ = nullptr;
   std::atomic<const Handler*> metrics_ = nullptr;
   std::atomic<uint64_t> next_request_id_;

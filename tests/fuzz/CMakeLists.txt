@@ -23,6 +23,7 @@ ballast_fuzz(compressed_chunk DEPS common_types)  # compressed_chunk_fuzz.cc
 ballast_fuzz(gateway_input DEPS gateway_front)  # gateway_input_fuzz.cc
 ballast_fuzz(master_image DEPS master_metadata)  # master_image_fuzz.cc
 ballast_fuzz(minio_content DEPS minio_disks)    # minio_content_fuzz.cc
+ballast_fuzz(minio_config DEPS s3_event_rules s3_minio_config)  # minio_config_fuzz.cc
 ballast_fuzz(minio_disk DEPS minio_disks)       # minio_disk_fuzz.cc
 ballast_fuzz(s3_policy DEPS s3_policy)          # s3_policy_fuzz.cc
 ballast_fuzz(s3_request DEPS s3_http)           # s3_request_fuzz.cc

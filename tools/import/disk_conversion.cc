@@ -14,6 +14,7 @@
 #include "gateway/transfer/local_store.h"
 #include "tools/import/disk_identities.h"
 #include "tools/import/disk_import.h"
+#include "tools/import/live/difference.h"
 #include "tools/import/skipped_data.h"
 
 namespace ballast::s3::importer {
@@ -38,13 +39,14 @@ class ProgressTicker {
     thread_.join();
   }
 
-  BucketImporter Importer() {
-    return [this](const BucketJob& job, const std::vector<std::string>& prefixes) {
+  BucketImporter Importer(BucketImporter import_bucket) {
+    return [this, inner = std::move(import_bucket)](const BucketJob& job,
+                                                    const std::vector<std::string>& prefixes) {
       {
         const absl::MutexLock lock(&mu_);
         bucket_ = PrintableText(job.bucket);
       }
-      return ImportBucket(job, prefixes);
+      return inner(job, prefixes);
     };
   }
 
@@ -77,14 +79,27 @@ absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Ca
   Report report(/*dry_run=*/true);
   ProgressTicker ticker(report, progress);
   DiskImport import{disks, {}, cancel};
-  import.import_bucket = ticker.Importer();
-  ASSIGN_OR_RETURN(DiskSurvey survey, import.Survey(report));
-  survey.unconvertible = report.FailureLines();
-  survey.unconvertible_count = report.failure_count();
-  survey.notes = report.NoteLines();
-  ASSIGN_OR_RETURN(survey.skipped, ListSkippedData(disks, report));
-  return survey;
-}
+  const SteadyTime begin = RealClock().SteadyNow();
+  std::set<std::string> without_null;
+  import.import_bucket = ticker.Importer([&](BucketJob job, const std::vector<std::string>& prefixes) {
+    without_null.insert(job.bucket);
+  job.before_key = [&](const BucketJob& own, const std::string& /*key*/, const History& source,
+                       History& /*destination*/) {
+    if (std::ranges::any_of(source, &Entry::is_null)) without_null.erase(own.bucket);
+    return true;
+  };
+  return ImportBucket(std::move(job), prefixes);
+});
+import.options.adopts_configuration = true;
+ASSIGN_OR_RETURN(DiskSurvey survey, import.Survey(report));
+survey.unconvertible = report.FailureLines();
+survey.unconvertible_count = report.failure_count();
+survey.notes = report.NoteLines();
+survey.buckets_without_null_versions = std::move(without_null);
+survey.took = RealClock().SteadyNow() - begin;
+ASSIGN_OR_RETURN(survey.skipped, ListSkippedData(disks, report));
+return survey;
+}  // namespace ballast::s3::importer
 
 std::string SpaceNeeds::ExplainShortage() const {
   return absl::StrCat(
@@ -145,22 +160,31 @@ absl::StatusOr<ConversionResult> ConvertDisks(client::Client& client, const Mini
   import.await_safety = options.await_safety;
   import.options.skip_damaged = options.accept_unconvertible;
   import.options.ignore_etags = options.ignore_etags;
-  import.import_bucket = ticker.Importer();
-  LocalStore destination(*options.router, options.key_id, import.options.retries, cancel);
-  RETURN_IF_ERROR(import.Run(destination, AdminOf(client, cancel), report));
-  if (cancel.cancelled()) return absl::CancelledError("the conversion was interrupted");
-  const bool is_final = report.failures_of(Report::Failure::kTemporary) == 0;
-  const bool found_damage = report.failures_of(Report::Failure::kFinal) != 0 ||
-                            (!options.accept_unconvertible && !report.complete());
-  ASSIGN_OR_RETURN(SkippedData skipped, ListSkippedData(disks, report));
-  return ConversionResult{.complete = is_final && !found_damage,
-                          .only_damage_remains = is_final && found_damage,
-                          .versions = report.counts.versions,
-                          .bytes = report.counts.bytes,
-                          .failures = report.FailureLines(),
-                          .failure_count = report.failure_count(),
-                          .notes = report.NoteLines(),
-                          .skipped = std::move(skipped)};
+  using Stage = ConversionOptions::Stage;
+  import.import_bucket = ticker.Importer([&](BucketJob job, const std::vector<std::string>& prefixes) {
+    job.may_have_null_versions = disks.is_live || !survey.buckets_without_null_versions.contains(job.bucket);
+  return options.stage == Stage::kRest ? FinishCopiedBucket(job, prefixes)
+                                       : ImportBucket(job, prefixes);
+});
+import.options.adopts_configuration = true;
+LocalStore destination(*options.router, options.key_id, import.options.retries, cancel);
+const AdminCall call = AdminOf(client, cancel);
+RETURN_IF_ERROR(options.stage == Stage::kDifference
+                    ? CopyDifference(import, destination, call, report)
+                    : import.Run(destination, call, report));
+if (cancel.cancelled()) return absl::CancelledError("the conversion was interrupted");
+const bool is_final = report.failures_of(Report::Failure::kTemporary) == 0;
+const bool found_damage = report.failures_of(Report::Failure::kFinal) != 0 ||
+                          (!options.accept_unconvertible && !report.complete());
+ASSIGN_OR_RETURN(SkippedData skipped, ListSkippedData(disks, report));
+return ConversionResult{.complete = is_final && !found_damage,
+                        .only_damage_remains = is_final&& found_damage,
+                        .versions = report.counts.versions,
+                        .bytes = report.counts.bytes,
+                        .failures = report.FailureLines(),
+                        .failure_count = report.failure_count(),
+                        .notes = report.NoteLines(),
+                        .skipped = std::move(skipped)};
 }
 
 }  // namespace ballast::s3::importer

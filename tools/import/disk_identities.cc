@@ -97,12 +97,15 @@ absl::StatusOr<minio::ServerConfig> ReadServerConfig(const minio::Deployment& de
 }
 
 void ApplyServerConfig(const minio::Deployment& deployment, const MinioDisks& disks,
-                       api::Identities& identities, Report& report) {
+                       bool is_adopted, api::Identities& identities, Report& report) {
   const absl::StatusOr<minio::ServerConfig> config = ReadServerConfig(deployment, disks);
-  if (!config.ok() || !config->other_settings.empty()) {
+  auto [names, others] = s3::config::Classify(config.value_or(minio::ServerConfig()).settings);
+  names.insert(names.end(), others.begin(), others.end());
+  if (!is_adopted && (!config.ok() || !names.empty())) {
     report.AddNote("", "MinIO's stored configuration",
-                   config.ok() ? "not applied: " + absl::StrJoin(config->other_settings, ", ")
-                               : absl::StrCat("unreadable: ", config.status().message()));
+                   config.ok()
+                       ? "not applied; see 'mc admin config import': " + absl::StrJoin(names, ", ")
+                       : absl::StrCat("unreadable: ", config.status().message()));
   }
   if (disks.root_access.value_or(config.ok() && config->root_access)) return;
   for (api::Identities::Key& key : *identities.mutable_keys()) {

@@ -23,9 +23,9 @@ absl::StatusOr<api::Identities> ReadDiskIdentities(const minio::Deployment& depl
 absl::StatusOr<minio::ServerConfig> ReadServerConfig(const minio::Deployment& deployment,
                                                      const MinioDisks& disks);
 
-// Notes the stored settings that are not carried over, and disables the root user's service accounts
+// Notes the stored settings unless `is_adopted`, and disables the root user's service accounts
 // unless MinIO is known to have accepted them.
 void ApplyServerConfig(const minio::Deployment& deployment, const MinioDisks& disks,
-                       api::Identities& identities, Report& report);
+                       bool is_adopted, api::Identities& identities, Report& report);
 
 }  // namespace ballast::s3::importer

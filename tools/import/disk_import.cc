@@ -11,22 +11,13 @@
 #include "tools/import/disk_space.h"
 #include "tools/import/disk_store.h"
 #include "tools/import/identity_import.h"
+#include "tools/import/live/headroom.h"
 #include "tools/import/master_key.h"
 #include "tools/import/minio/disk_files.h"
 #include "tools/import/removal_queue.h"
 
 namespace ballast::s3::importer {
 namespace {
-
-class EmptyStore final : public Store {
- public:
-  explicit EmptyStore(const client::Cancellation& cancel) : Store(/*retries=*/0, cancel) {}
-
-  bool is_source() const override { return false; }
-  absl::StatusOr<std::unique_ptr<HttpResponse>> Open(const StoreRequest& /*request*/) override {
-    return WithErrorCode(absl::NotFoundError("no such bucket"), "NoSuchBucket");
-  }
-};
 
 absl::Status CheckConsumable(const minio::Deployment& deployment) {
   for (const minio::ErasureSet& set : deployment.sets) {
@@ -90,7 +81,8 @@ absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destina
   if (import.copies_identities) {
     ASSIGN_OR_RETURN(api::Identities identities,
                      ReadDiskIdentities(deployment, import.disks, report, import.cancel));
-    ApplyServerConfig(deployment, import.disks, identities, report);
+    ApplyServerConfig(deployment, import.disks, import.options.adopts_configuration, identities,
+                      report);
     outcome.survey.users = identities.users_size();
     outcome.survey.service_accounts = identities.keys_size();
     ImportIdentities(job, std::move(identities));
@@ -108,6 +100,7 @@ absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destina
 absl::StatusOr<DiskSurvey> DiskImport::Survey(Report& report) const {
   DiskImport dry = *this;
   dry.options.dry_run = true;
+  dry.options.source_is_live = disks.is_live;
   dry.options.skip_damaged = true;
   dry.options.parallel = 1;  // the listing does all the reading
   EmptyStore nothing(cancel);
@@ -128,12 +121,14 @@ absl::StatusOr<SpaceNeeds> DiskImport::Forecast(Store* destination, const AdminC
                    minio::OpenDeployment(disks.paths, disks.files));
   DiskStore source(deployment, options, report, cancel, disks.kms_secret_key);
   ASSIGN_OR_RETURN(const Selection buckets, SelectBuckets(selection, deployment, source));
-  ASSIGN_OR_RETURN(const DestinationSpace space, MeasureDestination(admin, disks.paths, cancel));
+  ASSIGN_OR_RETURN(DestinationSpace space, MeasureDestination(admin, disks.paths, cancel));
+  if (disks.is_live) ReserveHeadroom(space);
   EmptyStore nothing(cancel);
   const StoreJob job{options, source, destination == nullptr ? nothing : *destination, report,
                      cancel};
   ASSIGN_OR_RETURN(const SpaceNeeds needs, ForecastSpace(job, deployment, buckets, space,
                                                          with_reserves, disks.kms_secret_key));
+  if (disks.is_live) return needs;
   if (needs.missing_to_consume_bytes == 0 || (!space.converting && space.chunks_converted == 0))
     return needs;
   // An interrupted import leaves small objects that still have all their replicas.

@@ -29,6 +29,17 @@ export interface AdminMethods {
   Backup: { request: BackupRequest; response: BackupResponse; streams: true };
   /** The S3 and console requests of this server as they finish, until the caller leaves. */
   Trace: { request: TraceRequest; response: TraceResponse; streams: true };
+  /** The latest lines of this server's log, and then new ones, until the caller leaves. */
+  FollowLog: { request: FollowLogRequest; response: FollowLogResponse; streams: true };
+  /** The settings of `mc admin config`. */
+  ShowConfig: { request: ShowConfigRequest; response: ShowConfigResponse; streams: false };
+  /**
+   * Changes the settings of `mc admin config`, and the webhooks and providers that they describe. NOT_FOUND for a
+   * target to reset.
+   */
+  ChangeConfig: { request: ChangeConfigRequest; response: ChangeConfigResponse; streams: false };
+  /** Has every ballastd restart at once, and does not wait for that. FAILED_PRECONDITION at s3gateway. */
+  RestartNodes: { request: RestartNodesRequest; response: RestartNodesResponse; streams: false };
   /** The disks with their state and usage. */
   ListServers: { request: ListServersRequest; response: ListServersResponse; streams: false };
   /** Starts to use a directory of the server's machine as a disk. Errors are as in NodeDisks.AddDisk. */
@@ -284,6 +295,13 @@ export interface AdminMethods {
   GetEncryption: { request: GetEncryptionRequest; response: KeyRing; streams: false };
   /** Adds a key for new objects and wraps the ring again. Objects are not rewritten. */
   RotateEncryption: { request: RotateEncryptionRequest; response: KeyRing; streams: false };
+  /** The named keys of SSE-KMS, and whether the responding endpoint can use them. */
+  ListKmsKeys: { request: ListKmsKeysRequest; response: ListKmsKeysResponse; streams: false };
+  /**
+   * Adds a named key, which the endpoint's default key wraps. It cannot be removed. ALREADY_EXISTS the name is in
+   * use FAILED_PRECONDITION the endpoint has no named key, or not the store's
+   */
+  CreateKmsKey: { request: CreateKmsKeyRequest; response: CreateKmsKeyResponse; streams: false };
 }
 
 export type AdminMethod = keyof AdminMethods;
@@ -570,6 +588,28 @@ export interface Capacity {
   reclaimable_bytes: number;
 }
 
+export interface ChangeConfigRequest {
+  /**
+   * "ENTRY KEY=VALUE ..."; other keys stay. Never logged. Required; at most 256 KiB. Excludes `reset_lines`,
+   * `all_lines`.
+   */
+  set_lines?: string;
+  /** "ENTRY [KEY ...]". Never logged. Required; at most 256 KiB. Excludes `set_lines`, `all_lines`. */
+  reset_lines?: string;
+  /**
+   * as set_lines, in place of all stored settings. Never logged. Required; at most 256 KiB. Excludes `set_lines`,
+   * `reset_lines`.
+   */
+  all_lines?: string;
+}
+
+export interface ChangeConfigResponse {
+  /** entries */
+  changed: string[];
+  needs_restart: boolean;
+  warnings: string[];
+}
+
 export interface ChangeMemberRequest {
   /** 0: the shard controllers */
   group?: number;
@@ -746,6 +786,13 @@ export interface CreateKeyRequest {
   /** JSON that narrows the key; empty: none */
   policy?: string;
 }
+
+export interface CreateKmsKeyRequest {
+  /** 1 to 128 printable ASCII characters without a colon */
+  name?: string;
+}
+
+export type CreateKmsKeyResponse = Record<string, never>;
 
 export interface CreatePoolRequest {
   pool?: string;
@@ -1086,6 +1133,21 @@ export type FindingSubjectKind =
   | "KIND_GROUP"
   /** a master or shard controller that no ballastd runs */
   | "KIND_MEMBER";
+
+export interface FollowLogRequest {
+  /** earlier lines to send first; 0: all that are kept */
+  last?: number;
+}
+
+/** All fields are empty in a keepalive. */
+export interface FollowLogResponse {
+  /** RFC 3339 */
+  time: string;
+  /** "INFO", "WARNING" or "ERROR" */
+  level: string;
+  text: string;
+  cluster_id: string;
+}
 
 export interface FreeDoomedResponse {
   /** that become garbage now */
@@ -1626,6 +1688,8 @@ export interface KeyRing {
   /** why the verification failed */
   error?: AdminError;
   warnings: string[];
+  /** on the disks, by MINIO_KMS_SECRET_KEY; absent if not */
+  sealing_key_is_wrapped?: boolean;
 }
 
 export interface KeyRingKey {
@@ -1763,6 +1827,23 @@ export interface ListKeysResponse {
   keys: AccessKey[];
   /** of the store */
   bucket_count: number;
+}
+
+export type ListKmsKeysRequest = Record<string, never>;
+
+export interface ListKmsKeysResponse {
+  /** by name */
+  keys: ListKmsKeysResponseKey[];
+}
+
+export interface ListKmsKeysResponseKey {
+  name: string;
+  /** 0: it is configured, and was never used */
+  created_unix_ms: number;
+  /** for requests that name no key */
+  is_default: boolean;
+  /** why the responding endpoint cannot use it; empty: it can */
+  problem: string;
 }
 
 export interface ListMembersRequest {
@@ -2306,8 +2387,9 @@ export interface PutNamedPolicyRequest {
 export interface PutOpenIdProviderRequest {
   /** 1 to 64 letters, digits, - and _ */
   name?: string;
-  /** of the discovery document; excludes `issuer` and `jwks` */
+  /** of the discovery document; excludes `jwks` */
   config_url?: string;
+  /** with `config_url`: accepted besides the document's */
   issuer?: string;
   /** the issuer's public keys as JSON. Never logged. */
   jwks?: string;
@@ -2783,6 +2865,12 @@ export interface ResetRecordResponse {
   outcome: string;
 }
 
+export interface RestartNodesRequest {
+  dry_run?: boolean;
+}
+
+export type RestartNodesResponse = Record<string, never>;
+
 export interface Retention {
   mode: RetentionMode;
   /** before the year 10000; 0 with RETENTION_MODE_UNSPECIFIED */
@@ -3174,6 +3262,16 @@ export interface ShardMapShard {
   group_id: number;
   /** until it has migrated */
   from_group?: number;
+}
+
+export interface ShowConfigRequest {
+  /** SUBSYSTEM or SUBSYSTEM:TARGET; empty: all */
+  entry?: string;
+  with_secrets?: boolean;
+}
+
+export interface ShowConfigResponse {
+  text: string;
 }
 
 /** The state of a bucket at one moment. The versions that it shows cannot be deleted. */

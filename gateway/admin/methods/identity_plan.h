@@ -13,6 +13,7 @@
 #include "client/admin/user_groups.h"
 #include "client/admin/users.h"
 #include "gateway/admin/contract.h"
+#include "gateway/s3/oidc/accounts.h"
 #include "protos/admin_identities.pb.h"
 
 // What an import of identities changes, and the rules that it shares with the methods for single ones. Pure.
@@ -20,7 +21,7 @@
 namespace ballast::admin {
 
 // After the user's latest login at an OpenID provider.
-inline constexpr absl::Duration kProviderKeyLifetime = absl::Hours(30 * 24);
+inline constexpr absl::Duration kProviderKeyLifetime = s3::oidc::kKeyLifetime;
 
 // An empty text is none.
 absl::Status CheckKeyPolicy(const std::string& text);

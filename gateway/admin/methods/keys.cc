@@ -44,15 +44,18 @@ absl::Status CheckMayManage(const Call& call, const std::string& user) {
 bool IsLoginKey(absl::string_view id) { return absl::StartsWith(id, s3::oidc::kLoginKeyPrefix); }
 
 // The latest expiry that the caller may give a key of this user; 0: any. A key that expires must not make one that
-// outlives it, and a user who has left the provider must not keep access.
-absl::StatusOr<uint64_t> LatestExpiry(Call& call, const std::string& name) {
+// outlives it, and a user who has left the provider must not keep access unless an administrator has chosen so.
+absl::StatusOr<uint64_t> LatestExpiry(Call& call, const std::string& name,
+                                      uint64_t requested_unix_ms) {
   if (name.empty()) return 0;
   ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Find(name));
-  const uint64_t by_login =
-      user.provider.empty()
-          ? 0
-          : std::max(user.login_unix_ms, user.created_unix_ms) +
-                static_cast<uint64_t>(absl::ToInt64Milliseconds(kProviderKeyLifetime));
+  const uint64_t by_login = user.provider.empty() ? 0 : s3::oidc::KeyExpiryOf(user);
+  if (by_login != 0 && requested_unix_ms > by_login) {
+    if (call.reach != Reach::kOwnKeys && name != call.account) return 0;
+    return absl::InvalidArgumentError(
+        "your keys expire at most 30 days after your last login; omit the expiry, so that each "
+        "login extends the key, or ask an administrator");
+  }
   if (call.reach != Reach::kOwnKeys || (by_login != 0 && IsLoginKey(call.access_key_id)))
     return by_login;
   ASSIGN_OR_RETURN(const client::AccessKey own,
@@ -102,7 +105,7 @@ absl::StatusOr<api::AccessKey> CreateKey(Call& call, const api::CreateKeyRequest
                            .description = request.description()};
   ASSIGN_OR_RETURN(wanted.expires_unix_ms, RequestedExpiry(request));
   RETURN_IF_ERROR(CheckKeyPolicy(wanted.policy));
-  ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, wanted.user));
+  ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, wanted.user, wanted.expires_unix_ms));
   if (Outlives(wanted, latest)) wanted.expires_unix_ms = latest;
   if (IsLoginKey(wanted.id) && call.reach != Reach::kStore)
     return absl::InvalidArgumentError("this id is reserved for logins to the console");
@@ -149,7 +152,7 @@ absl::StatusOr<api::AccessKey> UpdateKey(Call& call, const api::UpdateKeyRequest
   const auto change = [&](client::AccessKey& key) -> absl::Status {
     RETURN_IF_ERROR(CheckMayManage(call, key.user));
     const client::AccessKey before = key;
-    ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, key.user));
+    ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, key.user, expiry));
     if (call.reach == Reach::kOwnKeys && Outlives(key, latest))
       return absl::PermissionDeniedError("a key cannot change one that outlives it");
     if (IsLoginKey(key.id) && request.has_secret())

@@ -113,7 +113,7 @@ absl::StatusOr<api::RemoveOpenIdProviderResponse> RemoveOpenIdProvider(
   if (const auto stored = store.Read(request.name()); stored.ok() && !stored->nodes.empty()) {
     response.add_warnings(
         "it returns at the next start of a node that still has its MINIO_IDENTITY_OPENID_* "
-        "variables or --service-accounts");
+        "variables or --service-accounts, or while 'mc admin config' has it");
   }
   ASSIGN_OR_RETURN(const uint64_t users, store.Remove(request.name()));
   response.set_removed(request.name());

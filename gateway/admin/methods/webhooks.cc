@@ -67,7 +67,7 @@ absl::StatusOr<std::map<std::string, WebhookUse>> FindWebhookUses(Call& call) {
   std::map<std::string, WebhookUse> uses;
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
   for (const s3::Bucket& bucket : buckets) {
-    const auto notifications = s3::ParseNotifications(bucket.notification);
+    const auto notifications = s3::LoadNotifications(bucket.notification, s3::kAllEventTypes);
     if (!notifications.ok()) continue;
     for (const v1::Subscription& one : notifications->subscriptions()) {
       uses[one.target()].buckets.insert(bucket.name);

@@ -25,6 +25,7 @@ struct Exchange {
   s3::Query query = {};
   std::string body = "";  // decrypted
   Reach reach = Reach::kOwnKeys;
+  s3::Response* reply = nullptr;  // for further headers, and for streams
 
   std::string Parameter(absl::string_view name) const { return std::string(query.Get(name)); }
   // The parameter "status".

@@ -155,7 +155,15 @@ Body DescribeStore(Exchange& exchange) {
       {"objectsCount", objects},
       {"versionsCount", versions},
       {"deleteMarkersCount", markers}};
+  Value arns = Value::array();
+  if (!status.has_outage()) {
+    const auto listed = exchange.Call<api::ListWebhooksResponse>(api::ListWebhooksRequest())
+                            .value_or(api::ListWebhooksResponse());
+    for (const api::Webhook& webhook : listed.webhooks()) arns.push_back(webhook.arn());
+  }
   return TextOf({{"mode", status.has_outage() ? "offline" : "online"},
+                 {"region", exchange.service.router().region()},
+                 {"sqsARN", arns},
                  {"deploymentID", status.cluster_id()},
                  {"buckets", {{"count", all.buckets_size()}}},
                  {"objects", {{"count", objects}}},

@@ -59,9 +59,11 @@ struct Call {
   // Whether the action can be authorized only on the stored object, and whether that was tried.
   bool checks_object = false;
   bool object_checked = false;
-  std::vector<EntryOutcome> entries = {};         // set by DeleteObjects, for the logs
-  Throttle* throttle = nullptr;                   // null: no rate limit applies
-  AdmissionTicket* ticket = nullptr;              // null: it does not queue
+  std::vector<EntryOutcome> entries = {};  // set by DeleteObjects, for the logs
+  Throttle* throttle = nullptr;            // null: no rate limit applies
+  AdmissionTicket* ticket = nullptr;       // null: it does not queue
+  // The version that was read, if the bucket has rules for reads.
+  std::optional<v1::ObjectInfo> accessed = std::nullopt;
   std::map<uint64_t, std::string> kept_ids = {};  // see kept_ids.h
 
   // For work that a lookup has shown; see AdmissionTicket::Enter.

@@ -38,7 +38,8 @@ absl::Status CheckWebhooksExist(client::Client& client, const v1::Notifications&
     if (!absl::c_linear_search(names, subscription.target())) {
       return MakeError(kInvalidArgument,
                        absl::StrCat("there is no webhook '", subscription.target(),
-                                    "'; the operator adds one with 'ballast webhook add'"));
+                                    "'; the operator adds one with 'ballast webhook add' or "
+                                    "'mc admin config set ALIAS notify_webhook:NAME'"));
     }
   }
   return absl::OkStatus();

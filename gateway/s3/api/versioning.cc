@@ -9,6 +9,7 @@
 #include "gateway/s3/api/replication.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/xml.h"
@@ -26,6 +27,7 @@ absl::StatusOr<Bucket> SettledBucket(Call& call) {
 absl::StatusOr<v1::ObjectLock> FindLock(Call& call) {
   RETURN_IF_ERROR(CheckLockEnabled(call));
   ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
+  if (NamesReadEvents(call.bucket.notification)) call.accessed = object;
   return object.lock();
 }
 

@@ -141,7 +141,8 @@ absl::Status OpenIdLogins::Start(const Request& request, Response& response) {
   ASSIGN_OR_RETURN(const oidc::ProviderPtr provider, FindLoginProvider(rights_, name));
   const auto secrets = oidc::LoginSecrets::Draw();
   ASSIGN_OR_RETURN(const std::string url,
-                   rights_.providers().party().LoginUrl(provider->settings, secrets));
+                   rights_.providers().party().LoginUrl(provider->settings, secrets,
+                                                        /*all_scopes=*/!provider->nodes.empty()));
   const std::string attempt =
       absl::StrJoin({name, secrets.state, secrets.nonce, secrets.verifier}, " ");
   kAttemptCookie.Set(SealCookie(cookie_key_, kAttemptCookie, attempt),

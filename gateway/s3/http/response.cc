@@ -30,6 +30,8 @@ bool IsOwnHeader(absl::string_view name) {
 
 }  // namespace
 
+std::string StatusPhrase(int status) { return std::string(Reason(status)); }
+
 bool IsHeaderName(absl::string_view name) {
   return !name.empty() && absl::c_all_of(name, [](unsigned char c) {
     return absl::ascii_isalnum(c) || absl::StrContains("-!#$%&'*+.^_`|~", static_cast<char>(c));

@@ -17,6 +17,8 @@ namespace ballast::s3 {
 
 // Whether `name` can be the name of a header: a token of RFC 9110.
 bool IsHeaderName(absl::string_view name);
+// Such as "Not Found".
+std::string StatusPhrase(int status);
 
 // Where a response goes: a connection, or a string in tests.
 class ResponseSink {

@@ -389,7 +389,7 @@ absl::StatusOr<Bucket> Buckets::SettleRules(const std::string& name) {
       ASSIGN_OR_RETURN(*request.mutable_rules(), RulesOf(bucket.versioning, bucket.object_lock));
       if (!bucket.notification.empty()) {
         ASSIGN_OR_RETURN(*request.mutable_rules()->mutable_notifications(),
-                         ParseNotifications(bucket.notification));
+                         LoadNotifications(bucket.notification, kChangeEventTypes));
       }
       if (!bucket.replication.empty()) {
         ASSIGN_OR_RETURN(const Replication replication, ParseReplication(bucket.replication));

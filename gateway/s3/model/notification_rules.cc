@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/notification_rules.h"
 
+#include <bit>
 #include <set>
 #include <utility>
 #include <vector>
@@ -20,6 +21,13 @@ namespace {
 
 constexpr size_t kEventFilterBytesMax = 1024;
 
+constexpr absl::string_view kReadOperations[] = {"GetObject", "HeadObject", "GetObjectAttributes",
+                                                 "GetObjectRetention", "GetObjectLegalHold"};
+
+constexpr v1::EventType ReadEventType(size_t operation) {
+  return static_cast<v1::EventType>(std::bit_width(kChangeEventTypes) + operation);
+}
+
 constexpr std::pair<v1::EventType, absl::string_view> kEventNames[] = {
     {v1::EVENT_TYPE_PUT, "s3:ObjectCreated:Put"},
     {v1::EVENT_TYPE_POST, "s3:ObjectCreated:Post"},
@@ -29,15 +37,21 @@ constexpr std::pair<v1::EventType, absl::string_view> kEventNames[] = {
     {v1::EVENT_TYPE_DELETE_MARKER, "s3:ObjectRemoved:DeleteMarkerCreated"},
     {v1::EVENT_TYPE_EXPIRY, "s3:LifecycleExpiration:Delete"},
     {v1::EVENT_TYPE_EXPIRY_MARKER, "s3:LifecycleExpiration:DeleteMarkerCreated"},
+    {ReadEventType(0), "s3:ObjectAccessed:Get"},
+    {ReadEventType(1), "s3:ObjectAccessed:Head"},
+    {ReadEventType(2), "s3:ObjectAccessed:Attributes"},
+    {ReadEventType(3), "s3:ObjectAccessed:GetRetention"},
+    {ReadEventType(4), "s3:ObjectAccessed:GetLegalHold"},
 };
 
 absl::StatusOr<uint32_t> ParseEventTypes(absl::string_view text) {
   const uint32_t types = EventTypesNamed(text);
   if (types != 0) return types;
-  return MakeError(kInvalidArgument,
-                   absl::StrCat("the event '", text.substr(0, 100),
-                                "' is not supported; use those of s3:ObjectCreated:*, "
-                                "s3:ObjectRemoved:* and s3:LifecycleExpiration:*"));
+  return MakeError(
+      kInvalidArgument,
+      absl::StrCat("the event '", text.substr(0, 100),
+                   "' is not supported; use those of s3:ObjectCreated:*, "
+                   "s3:ObjectRemoved:*, s3:ObjectAccessed:* and s3:LifecycleExpiration:*"));
 }
 
 absl::StatusOr<std::string> ParseWebhookArn(absl::string_view arn) {
@@ -102,9 +116,7 @@ bool SubscriptionsOverlap(const v1::Subscription& a, const v1::Subscription& b) 
          (absl::EndsWith(a.suffix(), b.suffix()) || absl::EndsWith(b.suffix(), a.suffix()));
 }
 
-}  // namespace
-
-absl::StatusOr<v1::Notifications> ParseNotifications(absl::string_view xml) {
+absl::StatusOr<v1::Notifications> ParseSubscriptions(absl::string_view xml, bool may_overlap) {
   pugi::xml_document document;
   ASSIGN_OR_RETURN(const pugi::xml_node root,
                    ParseRoot(document, xml, "NotificationConfiguration"));
@@ -120,6 +132,7 @@ absl::StatusOr<v1::Notifications> ParseNotifications(absl::string_view xml) {
   for (const pugi::xml_node node : root.children("QueueConfiguration")) {
     ASSIGN_OR_RETURN(v1::Subscription next, ParseSubscription(node));
     for (const v1::Subscription& earlier : notifications.subscriptions()) {
+      if (may_overlap) break;
       if (!next.id().empty() && next.id() == earlier.id()) {
         return MakeError(kInvalidArgument, "two configurations have the same Id");
       }
@@ -137,6 +150,31 @@ absl::StatusOr<v1::Notifications> ParseNotifications(absl::string_view xml) {
     }
   }
   return notifications;
+}
+
+}  // namespace
+
+absl::StatusOr<v1::Notifications> ParseNotifications(absl::string_view xml) {
+  return ParseSubscriptions(xml, /*may_overlap=*/false);
+}
+
+absl::StatusOr<v1::Notifications> LoadNotifications(absl::string_view xml, uint32_t types) {
+  ASSIGN_OR_RETURN(v1::Notifications all, ParseSubscriptions(xml, /*may_overlap=*/true));
+  v1::Notifications selected;
+  for (v1::Subscription& one : *all.mutable_subscriptions()) {
+    one.set_types(one.types() & types);
+    if (one.types() != 0) *selected.add_subscriptions() = std::move(one);
+  }
+  return selected;
+}
+
+bool NamesReadEvents(absl::string_view xml) { return absl::StrContains(xml, "s3:ObjectAccessed:"); }
+
+v1::EventType ReadEventOf(absl::string_view operation) {
+  for (size_t i = 0; i < std::size(kReadOperations); ++i) {
+    if (kReadOperations[i] == operation) return ReadEventType(i);
+  }
+  return v1::EVENT_TYPE_UNSPECIFIED;
 }
 
 uint32_t EventTypesNamed(absl::string_view text) {

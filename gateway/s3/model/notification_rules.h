@@ -11,8 +11,18 @@
 
 namespace ballast::s3 {
 
+// Bits of Subscription.types. The masters queue changes; the types of reads exist only in endpoints.
+inline constexpr uint32_t kChangeEventTypes = 0xffff;
+inline constexpr uint32_t kAllEventTypes = 0xffffffff;
+
 // Does not check that the webhooks exist. MalformedXML, InvalidArgument, NotImplemented.
 absl::StatusOr<v1::Notifications> ParseNotifications(absl::string_view xml);
+// Of a stored document, whose rules may overlap: the subscriptions, reduced to `types`.
+absl::StatusOr<v1::Notifications> LoadNotifications(absl::string_view xml, uint32_t types);
+// Whether a stored document may have a rule for reads.
+bool NamesReadEvents(absl::string_view xml);
+// Of an S3 operation; EVENT_TYPE_UNSPECIFIED if it is no such read.
+v1::EventType ReadEventOf(absl::string_view operation);
 
 // As Subscription.types, for a text such as "s3:ObjectCreated:*"; 0 if it names no supported event.
 uint32_t EventTypesNamed(absl::string_view text);

@@ -20,10 +20,11 @@ Webhooks::Webhooks(client::Client& client)
                         .repair_hint = "add it again with 'ballast webhook add --replace'"}) {}
 
 absl::Status Webhooks::Add(const Webhook& webhook, bool replace) {
-  const SealedRecord record{{{"origin", webhook.origin},
-                             {"format", webhook.aws_format ? "aws" : "minio"},
-                             {"certificates", webhook.certificates}},
-                            absl::StrCat(webhook.url, "\n", webhook.token)};
+  SealedRecord record{{{"origin", webhook.origin},
+                       {"format", webhook.aws_format ? "aws" : "minio"},
+                       {"certificates", webhook.certificates}},
+                      absl::StrCat(webhook.url, "\n", webhook.token)};
+  if (webhook.configured) record.fields["source"] = "configuration";
   return records_.Store(webhook.name, record, replace ? std::nullopt : std::optional<uint64_t>(0));
 }
 
@@ -35,7 +36,8 @@ absl::StatusOr<Webhook> Webhooks::Read(const std::string& name, bool with_secret
                  .aws_format = record.fields["format"] == "aws",
                  .certificates = record.fields["certificates"],
                  .url = lines.first,
-                 .token = lines.second};
+                 .token = lines.second,
+                 .configured = record.fields.contains("source")};
 }
 
 }  // namespace ballast::s3

@@ -19,6 +19,12 @@ struct Webhook {
   // Secrets. They are set only by Webhooks::Open.
   std::string url = "";
   std::string token = "";
+
+  // It belongs to the stored configuration or to variables, and also trusts the system's authorities.
+  bool configured = false;
+  bool bare_token = false;  // is sent without "Bearer"; not stored
+
+  bool operator==(const Webhook&) const = default;
 };
 
 // The cluster's webhooks (docs/internals/formats/event_queue.md). Thread-safe. Failure: as SealedRecords.

@@ -136,7 +136,7 @@ absl::StatusOr<std::string> EventLines(const Call& call, uint32_t types,
 absl::Status ListenForEvents(Call& call) {
   uint32_t types = 0;
   for (const absl::string_view name : absl::StrSplit(call.arguments.Text(param::kEvents), ','))
-    types |= EventTypesNamed(name);
+    types |= EventTypesNamed(name) & kChangeEventTypes;
   if (types == 0) {
     return MakeError(kInvalidArgument,
                      "'events' must name some of s3:ObjectCreated:*, s3:ObjectRemoved:* and "

@@ -9,7 +9,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/cli/text_file.h"
 #include "common/env/clock.h"
+#include "common/env/system_authorities.h"
 #include "gateway/s3/http/curl_handles.h"
 #include "gateway/s3/notify/event_record.h"
 
@@ -33,9 +35,8 @@ class EventPost {
     request_.AddHeader("Expect:");
     if (!webhook.token.empty()) {
       // As in MinIO, a token with a space names its own scheme.
-      request_.AddHeader(
-          absl::StrCat("Authorization: ", absl::StrContains(webhook.token, ' ') ? "" : "Bearer ",
-                       webhook.token));
+      const bool is_whole = webhook.bare_token || absl::StrContains(webhook.token, ' ');
+      request_.AddHeader(absl::StrCat("Authorization: ", is_whole ? "" : "Bearer ", webhook.token));
     }
     request_.Set(CURLOPT_TIMEOUT_MS,
                  CurlNumber{absl::ToInt64Milliseconds(DeliveryRound::kRequestTimeout)});
@@ -43,7 +44,13 @@ class EventPost {
     request_.Set(CURLOPT_POSTFIELDSIZE, static_cast<CurlNumber>(body.size()));
     request_.Set(CURLOPT_COPYPOSTFIELDS, body.c_str());
     request_.Set(CURLOPT_WRITEFUNCTION, &DiscardResponse);
-    if (!webhook.certificates.empty()) request_.TrustCertificates(webhook.certificates);
+    if (!webhook.certificates.empty() && webhook.configured) {
+      static const auto* const kSystem =
+          new std::string(cli::ReadTextFile(SystemAuthoritiesFile()).value_or(""));
+      request_.TrustCertificates(absl::StrCat(webhook.certificates, "\n", *kSystem));
+    } else if (!webhook.certificates.empty()) {
+      request_.TrustCertificates(webhook.certificates);
+    }
     request_.Start();
   }
 
@@ -101,6 +108,15 @@ WebhookSender::~WebhookSender() = default;
 
 absl::Status WebhookSender::Send(const Webhook& webhook, absl::string_view region,
                                  DeliveryRound& round, client::Cancellation& stop) {
+  const auto body_of = [&](const v1::Event& event) {
+    return EventBody(event, region, webhook.aws_format);
+  };
+  return SendBodies(webhook, body_of, round, stop);
+}
+
+absl::Status WebhookSender::SendBodies(const Webhook& webhook,
+                                       absl::FunctionRef<std::string(const v1::Event&)> body_of,
+                                       DeliveryRound& round, client::Cancellation& stop) {
   CURLM* const multi = connections_->handle();
   const client::Cancellation::Hook wake(&stop, [multi] { curl_multi_wakeup(multi); });
   const SteadyTime begun = RealClock().SteadyNow();
@@ -108,8 +124,7 @@ absl::Status WebhookSender::Send(const Webhook& webhook, absl::string_view regio
   absl::Status first;
   while (!stop.cancelled()) {
     while (const v1::Event* event = round.Next(RealClock().SteadyNow() - begun)) {
-      auto post = std::make_unique<EventPost>(*connections_, webhook, *event,
-                                              EventBody(*event, region, webhook.aws_format));
+      auto post = std::make_unique<EventPost>(*connections_, webhook, *event, body_of(*event));
       CURL* const handle = post->handle();
       posts[handle] = std::move(post);
     }

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "client/public/cancellation.h"
@@ -27,6 +28,10 @@ class WebhookSender {
   // Runs the round to its end, or until `stop`. Returns the first failure, which names no secret.
   absl::Status Send(const Webhook& webhook, absl::string_view region, DeliveryRound& round,
                     client::Cancellation& stop);
+  // The same with other bodies than the events' records.
+  absl::Status SendBodies(const Webhook& webhook,
+                          absl::FunctionRef<std::string(const v1::Event&)> body_of,
+                          DeliveryRound& round, client::Cancellation& stop);
 
  private:
   struct Connections;

@@ -42,11 +42,33 @@ client::User UserOf(const std::string& provider, const Identity& identity) {
   return user;
 }
 
+uint64_t KeyExpiryOf(const client::User& user) {
+  return std::max(user.login_unix_ms, user.created_unix_ms) +
+         static_cast<uint64_t>(absl::ToInt64Milliseconds(kKeyLifetime));
+}
+
+absl::Status Accounts::ExtendKeys(const client::User& user, uint64_t previous_expiry) {
+  if (KeyExpiryOf(user) == previous_expiry) return absl::OkStatus();
+  const auto extend = [&](client::AccessKey& key) {
+    if (key.expires_unix_ms == previous_expiry) key.expires_unix_ms = KeyExpiryOf(user);
+    return absl::OkStatus();
+  };
+  ASSIGN_OR_RETURN(const std::vector<client::AccessKey> keys, keys_.ListOf(user.name));
+  absl::Status first;
+  for (const client::AccessKey& key : keys) {
+    if (key.expires_unix_ms == previous_expiry && !key.secret.empty())
+      first.Update(UnlessMissing(keys_.Change(key.id, extend).status()));
+  }
+  return first;
+}
+
 absl::Status Accounts::Update(const std::string& provider, const Identity& identity,
                               std::optional<absl::Time> logged_in_at) {
   client::User wanted = UserOf(provider, identity);
   if (logged_in_at.has_value()) wanted.login_unix_ms = absl::ToUnixMillis(*logged_in_at);
-  const auto change = [&wanted](client::User& user) {
+  uint64_t previous_expiry = 0;
+  const auto change = [&](client::User& user) {
+    previous_expiry = KeyExpiryOf(user);
     if (user.provider != wanted.provider || user.subject != wanted.subject)
       return absl::AlreadyExistsError(absl::StrCat("a local user has the name ", user.name));
     user.policies = wanted.policies;
@@ -58,7 +80,9 @@ absl::Status Accounts::Update(const std::string& provider, const Identity& ident
     }
     return absl::OkStatus();
   };
-  const absl::Status changed = users_.Change(wanted.name, change).status();
+  const absl::StatusOr<client::User> stored = users_.Change(wanted.name, change);
+  if (stored.ok()) return ExtendKeys(*stored, previous_expiry);
+  const absl::Status& changed = stored.status();
   if (!absl::IsNotFound(changed) || !logged_in_at.has_value()) return UnlessMissing(changed);
   const absl::Status created = users_.Create(wanted).status();
   return absl::IsAlreadyExists(created) ? users_.Change(wanted.name, change).status() : created;

@@ -24,6 +24,10 @@ inline constexpr absl::string_view kLoginKeyPrefix = "openid-login.";
 // The user that an identity stands for, whether it is stored or not.
 client::User UserOf(const std::string& provider, const Identity& identity);
 
+// The latest expiry of the keys that a provider's user creates. Those that have it follow later logins.
+inline constexpr absl::Duration kKeyLifetime = absl::Hours(30 * 24);
+uint64_t KeyExpiryOf(const client::User& user);
+
 // The stored users of OpenID providers, and the access keys behind their console logins.
 // Thread-safe. Failure: the client's.
 class Accounts {
@@ -47,6 +51,7 @@ class Accounts {
   absl::Status RemoveLoginKey(const std::string& id);
 
  private:
+  absl::Status ExtendKeys(const client::User& user, uint64_t previous_expiry);
   // What follows `prefix` in the keys of the reserved objects that start with it.
   absl::StatusOr<std::vector<std::string>> NamesAfter(const std::string& prefix);
   absl::StatusOr<std::vector<std::string>> UsersOf(const std::string& provider);

@@ -62,6 +62,7 @@ absl::StatusOr<Metadata> Discovery::Load(const Provider& provider) const {
     metadata.authorization_endpoint = EndpointOf(document, "authorization_endpoint");
     metadata.token_endpoint = EndpointOf(document, "token_endpoint");
     metadata.userinfo_endpoint = EndpointOf(document, "userinfo_endpoint");
+    metadata.scopes = ValuesOf(Member(document, "scopes_supported"));
     const auto methods = ValuesOf(Member(document, "token_endpoint_auth_methods_supported"));
     metadata.secret_in_form = absl::c_linear_search(methods, "client_secret_post") &&
                               !absl::c_linear_search(methods, "client_secret_basic");

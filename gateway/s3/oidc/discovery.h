@@ -31,6 +31,7 @@ struct Metadata {
   std::string token_endpoint = "";
   std::string userinfo_endpoint = "";
   bool secret_in_form = false;  // the token endpoint does not take basic authentication
+  std::vector<std::string> scopes = {};
 };
 
 // Fetches and caches the discovery documents and keys of providers, when they are first needed.

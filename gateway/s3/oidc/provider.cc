@@ -48,7 +48,7 @@ absl::Status ValidateEndpoints(const Provider& provider) {
               "the redirect URI must be the console's URL followed by /oauth_callback"));
   const bool discovered = !provider.config_url.empty();
   RETURN_IF_ERROR(Require(
-      provider.issuer.empty() == discovered && provider.jwks.empty() == discovered,
+      (discovered || !provider.issuer.empty()) && provider.jwks.empty() == discovered,
       "a provider needs either the URL of its discovery document, or an issuer and a key set"));
   if (discovered) {
     return Require(IsHttpUrl(provider.config_url),

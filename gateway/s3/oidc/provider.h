@@ -22,7 +22,8 @@ struct Provider {
   std::string name;
   std::string display_name = "";  // on the login page; empty: the name
 
-  // Either a discovery document, or an issuer with a fixed key set.
+  // Either a discovery document, or an issuer with a fixed key set. Beside a document, the issuer is
+  // a second name of the provider.
   std::string config_url = "";
   std::string issuer = "";
   std::string jwks = "";

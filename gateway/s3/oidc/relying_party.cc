@@ -33,10 +33,10 @@ std::string EncodeForm(
   return form;
 }
 
-std::string ScopeOf(const Provider& provider) {
-  if (provider.scopes.empty()) return "openid profile email";
-  return absl::StrCat(absl::c_linear_search(provider.scopes, "openid") ? "" : "openid ",
-                      absl::StrJoin(provider.scopes, " "));
+std::string ScopeOf(const std::vector<std::string>& scopes) {
+  if (scopes.empty()) return "openid profile email";
+  return absl::StrCat(absl::c_linear_search(scopes, "openid") ? "" : "openid ",
+                      absl::StrJoin(scopes, " "));
 }
 
 }  // namespace
@@ -82,8 +82,10 @@ absl::StatusOr<Json> RelyingParty::Verify(const Provider& provider, const Token&
     if (metadata == stale || !metadata->keys.Verifies(token))
       return InvalidToken("is not signed by a key of the provider");
   }
-  RETURN_IF_ERROR(
-      CheckClaims(token, {metadata->issuer, provider.client_id, nonce}, clock_.WallNow()));
+  const bool has_other_name =
+      !provider.issuer.empty() && TextOf(token.claims, "iss") == provider.issuer;
+  const std::string& issuer = has_other_name ? provider.issuer : metadata->issuer;
+  RETURN_IF_ERROR(CheckClaims(token, {issuer, provider.client_id, nonce}, clock_.WallNow()));
   Json claims = token.claims;
   if (!provider.claim_userinfo) return claims;
 
@@ -99,7 +101,7 @@ absl::StatusOr<Json> RelyingParty::Verify(const Provider& provider, const Token&
 }
 
 absl::StatusOr<std::string> RelyingParty::LoginUrl(const Provider& provider,
-                                                   const LoginSecrets& secrets) {
+                                                   const LoginSecrets& secrets, bool all_scopes) {
   ASSIGN_OR_RETURN(const auto metadata, discovery_.Get(provider));
   const std::string& endpoint = metadata->authorization_endpoint;
   if (endpoint.empty())
@@ -109,7 +111,8 @@ absl::StatusOr<std::string> RelyingParty::LoginUrl(const Provider& provider,
       EncodeForm({{"response_type", "code"},
                   {"client_id", provider.client_id},
                   {"redirect_uri", provider.redirect_uri},
-                  {"scope", ScopeOf(provider)},
+                  {"scope", ScopeOf(all_scopes && provider.scopes.empty() ? metadata->scopes
+                                                                          : provider.scopes)},
                   {"state", secrets.state},
                   {"nonce", secrets.nonce},
                   {"code_challenge", absl::WebSafeBase64Escape(security::Sha256(secrets.verifier))},
@@ -121,7 +124,7 @@ absl::StatusOr<Json> RelyingParty::FinishLogin(const Provider& provider,
                                                absl::string_view issuer) {
   ASSIGN_OR_RETURN(const auto metadata, discovery_.Get(provider));
   // RFC 9207: one provider must not get the code of another.
-  if (!issuer.empty() && issuer != metadata->issuer)
+  if (!issuer.empty() && issuer != metadata->issuer && issuer != provider.issuer)
     return ProviderFailed(provider, "the login returned from another issuer");
   FetchRequest request{metadata->token_endpoint, provider.certificates};
   request.form = EncodeForm({{"grant_type", "authorization_code"},

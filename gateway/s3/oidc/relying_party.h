@@ -34,8 +34,10 @@ class RelyingParty {
   absl::StatusOr<Json> Verify(const Provider& provider, const Token& token,
                               absl::string_view access_token, const std::string& nonce = "");
 
-  // Where the browser starts a login.
-  absl::StatusOr<std::string> LoginUrl(const Provider& provider, const LoginSecrets& secrets);
+  // Where the browser starts a login. With `all_scopes`, a provider without scopes asks for all that
+  // it supports, as in MinIO.
+  absl::StatusOr<std::string> LoginUrl(const Provider& provider, const LoginSecrets& secrets,
+                                       bool all_scopes = false);
   // Redeems the code with which the browser returned, and returns the claims of the ID token.
   // `issuer` is the callback's parameter `iss`, if it has one.
   absl::StatusOr<Json> FinishLogin(const Provider& provider, const LoginSecrets& secrets,

@@ -159,7 +159,8 @@ absl::Status CheckClaims(const Token& token, const ExpectedClaims& expected, abs
   if (const std::string issuer = TextOf(claims, "iss"); issuer != expected.issuer) {
     return InvalidToken(
         absl::StrCat("has the issuer '", PrintableText(issuer.substr(0, kSubjectBytesMax)),
-                     "', but the provider's is '", PrintableText(expected.issuer), "'"));
+                     "', but the provider's is '", PrintableText(expected.issuer),
+                     "'; if both are its names, set --issuer or MINIO_IDENTITY_OPENID_ISSUER"));
   }
   const bool of_login = !expected.nonce.empty();
   const std::string party = TextOf(claims, "azp");

@@ -32,6 +32,9 @@ def scenario(disk, public_key):
         ("WatchProtection", {}),
         ("SetReplicas", {"key": "files/", "replicas": 1}),
         ("Backup", {}),
+        ("ChangeConfig", {"set_lines": f"audit_webhook enable=off auth_token={TOKEN}"}),
+        ("ShowConfig", {}),
+        ("RestartNodes", {"dry_run": True}),
         ("ListServers", {}),
         ("DrainServers", {"servers": [disk]}),
         ("UndrainServers", {"servers": [disk]}),
@@ -164,7 +167,7 @@ class MethodsTest(AdminCase):
         ).stdout
         public_key = subprocess.run(["openssl", "pkey", "-pubout"], input=key, capture_output=True, check=True).stdout
         steps = scenario(str(self.scratch / "disk2"), public_key.decode())
-        self.assertEqual({step[0] for step in steps} | {"AddDisk", "Trace"}, set(admin_methods()))
+        self.assertEqual({step[0] for step in steps} | {"AddDisk", "FollowLog", "Trace"}, set(admin_methods()))
         results = {}
         for name, request, *code in steps:
             outcome = caller.admin(name, request)
@@ -190,6 +193,7 @@ class MethodsTest(AdminCase):
         self.assertEqual(results["Rewind"][-1].result.deleted, 3)
         self.assertEqual(self.grpc().admin("AddDisk", {"path": str(self.scratch / "disk3")}).code, "OK")
         self.assertEqual(self.grpc().admin("Trace", limit=1).responses[0].event, "keepalive")
+        self.assertEqual(len(self.grpc().admin("FollowLog", limit=1).responses), 1)
 
     def test_every_method_by_http(self):
         results = self.run_scenario(self.root, "api")

@@ -52,6 +52,8 @@ ADMINISTRATOR_ONLY = {
     "Backup",
     "ExportIdentities",
     "Trace",
+    "FollowLog",
+    "RestartNodes",
     "ReclaimSpace",
     "StartRebalance",
     "StopRebalance",

@@ -18,7 +18,9 @@ ROUTES = sorted(set(re.findall(r'\{\s*"([A-Z]+)",\s*"([\w/-]+)",\s*"(admin:\w+)"
 READ = policy(allow("GetObject", "files/*"))
 # Parameters and a body that every route understands. They name the user "victim" or the user's key.
 QUERY = {"accessKey": "victim-key", "user": "victim", "users": "victim", "listType": "all", "group": "absent",
-         "name": "absent", "bucket": "absent", "status": "enabled", "userOrGroup": "absent"}
+         "name": "absent", "bucket": "absent", "status": "enabled", "userOrGroup": "absent",
+         "action": "restart", "dry-run": "true", "threshold": "invalid", "node": "absent"}  # no restart, and no stream
+WITH_SECRETS = ("export-iam", "config", "get-config-kv", "help-config-kv", "trace", "log")
 BODY = {"targetUser": "victim", "user": "absent", "policies": ["absent"]}
 
 
@@ -79,7 +81,7 @@ class RoutesTest(AdminCase):
         reader = Client(self.store.url, made["id"], made["secret"])
         for method, route, _ in ROUTES:
             with self.subTest(route=route):
-                self.assertEqual(self.status_of(reader, method, route) == 403, method != "GET" or route == "export-iam")
+                self.assertEqual(self.status_of(reader, method, route) == 403, method != "GET" or route in WITH_SECRETS)
         self.assert_refused(404, self.root.add_key, targetUser=reader.key)
 
     def test_a_narrowed_key_or_a_session_creates_no_key(self):
@@ -274,7 +276,7 @@ class RoutesTest(AdminCase):
 
     def test_other_versions_and_routes_and_a_bucket_named_minio(self):
         self.assertEqual(self.root.send("GET", "/minio/admin/v4/info", region="").status, 426)
-        self.assert_refused(501, self.root.call, "POST", "service", action="restart")
+        self.assert_refused(501, self.root.call, "POST", "service", action="freeze")
         self.root.send("PUT", "/minio")
         self.root.send("PUT", "/minio/admin/v3/info", b"an object")
         self.assertEqual(self.root.send("GET", "/minio/admin/v3/info").body, b"an object")

@@ -73,7 +73,7 @@ class RootAccessTest(SafeguardCase):
         self.use("closed")
         greeting = self.run_ballastd(*self.command)
         self.assertEqual(self.working(*ALL), [ALICE])
-        self.assertIn("not applied: api cors_allow_origin\n", greeting)
+        self.assertNotIn("stored settings have no effect", greeting)
         self.call("ballast", "key", "create", "--id", OWN[0], "--secret", OWN[1])
         shutil.rmtree(self.scratch / "closed/.minio.sys")
         changed = (ROOT[0], "another password")

@@ -70,9 +70,9 @@ class SettingsTest(SwitchCase):
     def test_the_file_of_variables_takes_precedence_and_names_the_volumes(self):
         (self.scratch / "minio.env").write_bytes(
             b'\xef\xbb\xbf# root\r\nexport MINIO_ROOT_USER=from-file\r\n\r\nMINIO_ROOT_PASSWORD="a=b #c d"\r\n'
-            b"MINIO_VOLUMES='disk{1...2}'\r\nMINIO_COMPRESSION_ENABLE=on")
+            b"MINIO_VOLUMES='disk{1...2}'\r\nMINIO_SCANNER_SPEED=slow")
         greeting = self.run_ballastd(*self.server("unused"), **root_variables(), MINIO_CONFIG_ENV_FILE="minio.env")
-        self.assertEqual(ignored(greeting), {"MINIO_COMPRESSION_ENABLE", "MINIO_UPDATE"})
+        self.assertEqual(ignored(greeting), {"MINIO_SCANNER_SPEED", "MINIO_UPDATE"})
         self.assertEqual(self.working(ROOT, ("from-file", "a=b #c d")), [("from-file", "a=b #c d")])
         self.stop()
         self.assertEqual(sorted(path.parent.name for path in self.scratch.glob("*/chunkserver")), ["disk1", "disk2"])

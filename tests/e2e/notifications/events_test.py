@@ -155,7 +155,7 @@ class EventsTest(EndpointsCase):
         before = self.s3.get_bucket_notification_configuration(Bucket=self.bucket)["QueueConfigurations"]
         for rules in ([rule("missing")], [{**rule(name), "QueueArn": name}], [rule(name, [])],
                       [{**rule(name), "QueueArn": f"arn:minio:sqs::{name}:kafka"}], [rule(name, ["s3:*"])],
-                      [rule(name, ["s3:ObjectAccessed:*"])], [rule(name, infix="a")], [rule(name, suffix="*.jpg")],
+                      [rule(name, ["s3:ObjectRestore:*"])], [rule(name, infix="a")], [rule(name, suffix="*.jpg")],
                       [rule(name, prefix="a", Prefix="b")], [rule(name, prefix="a" * 1025)], [rule(name)] * 2,
                       [{**rule(name, prefix=prefix), "Id": "same"} for prefix in "ab"]):
             with self.subTest(rules):

@@ -105,6 +105,23 @@ class LoginTest(OpenIdCase):
         eventually("the issuer is known", lambda: "names no policy" in self.log_in(preferred_username="ann")[1])
         eventually("the key has no rights", lambda: statuses() == [403, 403])
 
+    def test_a_login_extends_keys_and_only_an_administrator_chooses_a_later_expiry(self):
+        self.add_provider()
+        browser, session = self.log_in(policy="readwrite")
+        user, own = session["account"], self.own_key(browser, session)
+        self.store.call("ballast", "key", "create", "--user", user, "--id", "for-a-year", "--expires", "365d")
+        self.assertEqual(browser.post("/api/admin/CreateKey", user=user, expires="365d").status, 400)
+        before = {key["id"]: key["expires_unix_ms"] for key in self.keys_of(session)}
+        self.assertEqual(round((before["for-a-year"] - before[own.key]) / 86_400_000), 335)
+        self.log_in(policy="readwrite")
+        after = {key["id"]: key["expires_unix_ms"] for key in self.keys_of(session)}
+        self.assertEqual([name for name in before if after[name] > before[name]], [own.key])
+
+    def test_a_provider_may_have_a_second_issuer(self):
+        self.add_provider("--issuer", "https://public.example")
+        self.assertIn("MINIO_IDENTITY_OPENID_ISSUER", self.log_in(policy="readwrite", iss="https://other.example")[1])
+        self.assertTrue(self.log_in(policy="readwrite", iss="https://public.example")[1]["account"])
+
     def test_a_short_key_makes_no_longer_one(self):
         self.add_provider()
         browser, session = self.log_in(policy="readwrite")

@@ -10,12 +10,12 @@ TEST(ServerConfigTest, NamesOnlyWhatIsChangedOrInUse) {
   const auto config = ParseServerConfig(R"({
     "api": {"_": [{"key": "root_access", "value": "off"}, {"key": "requests_max", "value": "0"}]},
     "audit_webhook": {"_": [{"key": "enable", "value": "off"}, {"key": "endpoint", "value": "x"}],
-                      "siem": [{"key": "endpoint", "value": "x"}]},
+                      "siem": [{"key": "enable", "value": "on"}, {"key": "endpoint", "value": "x"}]},
     "cache": {"_": null}, "site": {"_": [{"key": "region", "value": "eu"}]}})");
   ASSERT_TRUE(config.ok());
   EXPECT_FALSE(config->root_access);
-  EXPECT_EQ(config->other_settings,
-            (std::vector<std::string>{"audit_webhook:siem", "site region"}));
+  EXPECT_EQ(s3::config::Classify(config->settings).carried,
+            (std::vector<std::string>{"api root_access", "audit_webhook:siem", "site region"}));
   EXPECT_TRUE(ParseServerConfig(R"({"api": {"_": []}})")->root_access);
 }
 

@@ -137,6 +137,19 @@ TEST_F(RelyingPartyTest, ALoginUsesPkceAndChecksNonceAndIssuer) {
   EXPECT_TRUE(requests_.empty());
 }
 
+TEST_F(RelyingPartyTest, TakesASecondIssuerAndTheSupportedScopes) {
+  Json document = Json::parse(documents_["http://internal/config"]);
+  document["issuer"] = "http://internal/";
+  document["scopes_supported"] = Json::array({"openid", "groups"});
+  documents_["http://internal/config"] = document.dump();
+  provider_.issuer = "https://other.test/";
+  EXPECT_EQ(ErrorFor(key_), "InvalidIdentityToken");
+  provider_.issuer = "https://id.test/";
+  EXPECT_EQ(ErrorFor(key_), "");
+  EXPECT_THAT(*party_.LoginUrl(provider_, {"S", "N", "V"}, /*all_scopes=*/true),
+              HasSubstr("&scope=openid%20groups&"));
+}
+
 TEST_F(RelyingPartyTest, UserinfoAddsClaimsOfTheSameSubject) {
   provider_.claim_userinfo = true;
   const Token token = *Token::Parse(SignedBy(key_));

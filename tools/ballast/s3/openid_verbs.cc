@@ -143,7 +143,7 @@ void AddOpenIdVerbs(client::Verbs& verbs) {
   };
   text("--config-url", request.mutable_config_url(), "URL of the provider's discovery document");
   text("--issuer", request.mutable_issuer(),
-       "The tokens' issuer, with --jwks-file instead of --config-url");
+       "The tokens' issuer, with --jwks-file, or if the discovery document names another");
   text("--jwks-file", &flags->jwks_file, "File with the issuer's public keys");
   text("--ca-file", &flags->ca_file, "PEM certificates to trust besides the system's");
   text("--client-id", request.mutable_client_id(),

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <string>
-#include <vector>
-
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "gateway/s3/model/minio_config.h"
 
 // What `mc admin config set` stores below .minio.sys. Pure.
 
@@ -15,9 +13,7 @@ inline constexpr char kServerConfigKey[] = "config/config.json";
 
 struct ServerConfig {
   bool root_access = true;
-  // The targets that are in use, such as "audit_webhook:siem", and the changed settings that clients
-  // can notice, such as "site region". Without values, which may be secret.
-  std::vector<std::string> other_settings = {};
+  config::Settings settings = {};  // normalized
 };
 
 // DATA_LOSS.

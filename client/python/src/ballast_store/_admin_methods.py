@@ -87,6 +87,30 @@ class AdminMethods(AdminCalls):
         return self._stream("Trace", "EFFECT_READ_SECRETS", m.TraceRequest, m.TraceResponse, bucket=bucket,
                             prefix=prefix, errors=errors, slower_than_ms=slower_than_ms)
 
+    def follow_log(self, *, last: int | None = None) -> Generator[m.FollowLogResponse, None, None]:
+        """The latest lines of this server's log, and then new ones, until the caller leaves. `last`: earlier lines to
+        send first; 0: all that are kept."""
+        return self._stream("FollowLog", "EFFECT_READ_SECRETS", m.FollowLogRequest, m.FollowLogResponse, last=last)
+
+    def show_config(self, *, entry: str | None = None, with_secrets: bool | None = None) -> m.ShowConfigResponse:
+        """The settings of `mc admin config`. `entry`: SUBSYSTEM or SUBSYSTEM:TARGET; empty: all."""
+        return self._call("ShowConfig", "EFFECT_READ_SECRETS", m.ShowConfigRequest, m.ShowConfigResponse, entry=entry,
+                          with_secrets=with_secrets)
+
+    def change_config(
+            self, *, set_lines: str | None = None, reset_lines: str | None = None,
+            all_lines: str | None = None) -> m.ChangeConfigResponse:
+        """Changes the settings of `mc admin config`, and the webhooks and providers that they describe. NOT_FOUND for a
+        target to reset. `set_lines`: "ENTRY KEY=VALUE ..."; other keys stay. `reset_lines`: "ENTRY [KEY ...]".
+        `all_lines`: as set_lines, in place of all stored settings."""
+        return self._call("ChangeConfig", "EFFECT_CHANGE", m.ChangeConfigRequest, m.ChangeConfigResponse,
+                          set_lines=set_lines, reset_lines=reset_lines, all_lines=all_lines)
+
+    def restart_nodes(self, *, dry_run: bool | None = None) -> m.RestartNodesResponse:
+        """Has every ballastd restart at once, and does not wait for that. FAILED_PRECONDITION at s3gateway."""
+        return self._call("RestartNodes", "EFFECT_CHANGE", m.RestartNodesRequest, m.RestartNodesResponse,
+                          dry_run=dry_run)
+
     def list_servers(
             self, *, removed: bool | None = None, registered_only: bool | None = None) -> m.ListServersResponse:
         """The disks with their state and usage. `removed`: include removed servers. `registered_only`: ask no master,
@@ -543,12 +567,13 @@ class AdminMethods(AdminCalls):
             claim_userinfo: bool | None = None, replace: bool | None = None) -> m.OpenIdProvider:
         """Adds or replaces an OpenID provider, whose tokens can name any policy. ALREADY_EXISTS. A provider that does
         not respond is added with a warning. `name`: 1 to 64 letters, digits, - and _. `config_url`: of the discovery
-        document; excludes `issuer` and `jwks`. `jwks`: the issuer's public keys as JSON. `authorities`: PEM, besides
-        those of the system. `client_secret`: empty: a public client. `scopes`: empty: openid, profile and email.
-        `redirect_uri`: the console's URL and /oauth_callback; empty: no console login. `display_name`: on the login
-        page. `policy_claim`: empty: "policy", unless there are role policies. `role_policies`: need `conditions` or
-        `any_subject`. `groups_claim`: empty: none. `conditions`: all must hold. `claim_userinfo`: also take claims from
-        the userinfo endpoint. `replace`: a provider of this name; its users stay, and its STS sessions end."""
+        document; excludes `jwks`. `issuer`: with `config_url`: accepted besides the document's. `jwks`: the issuer's
+        public keys as JSON. `authorities`: PEM, besides those of the system. `client_secret`: empty: a public client.
+        `scopes`: empty: openid, profile and email. `redirect_uri`: the console's URL and /oauth_callback; empty: no
+        console login. `display_name`: on the login page. `policy_claim`: empty: "policy", unless there are role
+        policies. `role_policies`: need `conditions` or `any_subject`. `groups_claim`: empty: none. `conditions`: all
+        must hold. `claim_userinfo`: also take claims from the userinfo endpoint. `replace`: a provider of this name;
+        its users stay, and its STS sessions end."""
         return self._call("PutOpenIdProvider", "EFFECT_CHANGE", m.PutOpenIdProviderRequest, m.OpenIdProvider, name=name,
                           config_url=config_url, issuer=issuer, jwks=jwks, authorities=authorities, client_id=client_id,
                           client_secret=client_secret, scopes=scopes, redirect_uri=redirect_uri,
@@ -805,3 +830,13 @@ class AdminMethods(AdminCalls):
         the sealing key. `to_sealing_key`: wrap the ring with the sealing key in any case."""
         return self._call("RotateEncryption", "EFFECT_CHANGE", m.RotateEncryptionRequest, m.KeyRing, key_file=key_file,
                           to_sealing_key=to_sealing_key)
+
+    def list_kms_keys(self) -> m.ListKmsKeysResponse:
+        """The named keys of SSE-KMS, and whether the responding endpoint can use them."""
+        return self._call("ListKmsKeys", "EFFECT_READ", m.ListKmsKeysRequest, m.ListKmsKeysResponse)
+
+    def create_kms_key(self, *, name: str | None = None) -> m.CreateKmsKeyResponse:
+        """Adds a named key, which the endpoint's default key wraps. It cannot be removed. ALREADY_EXISTS the name is in
+        use FAILED_PRECONDITION the endpoint has no named key, or not the store's `name`: 1 to 128 printable ASCII
+        characters without a colon."""
+        return self._call("CreateKmsKey", "EFFECT_CHANGE", m.CreateKmsKeyRequest, m.CreateKmsKeyResponse, name=name)

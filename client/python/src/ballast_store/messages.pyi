@@ -1067,6 +1067,18 @@ class CancelShardMoveRequest(_Message):
     shard: int
     def __init__(self, *, shard: int | None = ...) -> None: ...
 
+class ChangeConfigRequest(_Message):
+    set_lines: str
+    reset_lines: str
+    all_lines: str
+    def __init__(self, *, set_lines: str | None = ..., reset_lines: str | None = ..., all_lines: str | None = ...) -> None: ...
+
+class ChangeConfigResponse(_Message):
+    changed: Sequence[str]
+    needs_restart: bool
+    warnings: Sequence[str]
+    def __init__(self, *, changed: Sequence[str] | None = ..., needs_restart: bool | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+
 class ChangeMemberRequest(_Message):
     group: int
     change: int
@@ -1118,6 +1130,13 @@ class CreateKeyRequest(_Message):
     description: str
     policy: builtins.bytes
     def __init__(self, *, user: str | None = ..., expires_unix_ms: int | None = ..., expires: str | None = ..., read_only: bool | None = ..., buckets: Sequence[str] | None = ..., id: str | None = ..., secret: str | None = ..., name: str | None = ..., description: str | None = ..., policy: builtins.bytes | None = ...) -> None: ...
+
+class CreateKmsKeyRequest(_Message):
+    name: str
+    def __init__(self, *, name: str | None = ...) -> None: ...
+
+class CreateKmsKeyResponse(_Message):
+    def __init__(self) -> None: ...
 
 class CreatePoolRequest(_Message):
     pool: str
@@ -1273,6 +1292,17 @@ class ExplainShardRequest(_Message):
 
 class ExportIdentitiesRequest(_Message):
     def __init__(self) -> None: ...
+
+class FollowLogRequest(_Message):
+    last: int
+    def __init__(self, *, last: int | None = ...) -> None: ...
+
+class FollowLogResponse(_Message):
+    time: str
+    level: str
+    text: str
+    cluster_id: str
+    def __init__(self, *, time: str | None = ..., level: str | None = ..., text: str | None = ..., cluster_id: str | None = ...) -> None: ...
 
 class FsckRequest(_Message):
     deep: bool
@@ -1483,7 +1513,8 @@ class KeyRing(_Message):
     ring_keys: Sequence[KeyRing.Key]
     error: Error
     warnings: Sequence[str]
-    def __init__(self, *, master_key: KeyRing.MasterKey | dict[str, Any] | None = ..., ring_keys: Sequence[KeyRing.Key | dict[str, Any]] | None = ..., error: Error | dict[str, Any] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+    sealing_key_is_wrapped: bool
+    def __init__(self, *, master_key: KeyRing.MasterKey | dict[str, Any] | None = ..., ring_keys: Sequence[KeyRing.Key | dict[str, Any]] | None = ..., error: Error | dict[str, Any] | None = ..., warnings: Sequence[str] | None = ..., sealing_key_is_wrapped: bool | None = ...) -> None: ...
 
 class KeyRotation(_Message):
     class Waiting(_Message):
@@ -1563,6 +1594,19 @@ class ListKeysResponse(_Message):
     keys: Sequence[AccessKey]
     bucket_count: int
     def __init__(self, *, keys: Sequence[AccessKey | dict[str, Any]] | None = ..., bucket_count: int | None = ...) -> None: ...
+
+class ListKmsKeysRequest(_Message):
+    def __init__(self) -> None: ...
+
+class ListKmsKeysResponse(_Message):
+    class Key(_Message):
+        name: str
+        created_unix_ms: int
+        is_default: bool
+        problem: str
+        def __init__(self, *, name: str | None = ..., created_unix_ms: int | None = ..., is_default: bool | None = ..., problem: str | None = ...) -> None: ...
+    keys: Sequence[ListKmsKeysResponse.Key]
+    def __init__(self, *, keys: Sequence[ListKmsKeysResponse.Key | dict[str, Any]] | None = ...) -> None: ...
 
 class ListMembersRequest(_Message):
     group: int
@@ -2068,6 +2112,13 @@ class ResetRecordResponse(_Message):
     outcome: str
     def __init__(self, *, outcome: str | None = ...) -> None: ...
 
+class RestartNodesRequest(_Message):
+    dry_run: bool
+    def __init__(self, *, dry_run: bool | None = ...) -> None: ...
+
+class RestartNodesResponse(_Message):
+    def __init__(self) -> None: ...
+
 class RevokeCredentialsRequest(_Message):
     id: str
     force: bool
@@ -2245,6 +2296,15 @@ class ShardMap(_Message):
     groups: Sequence[ShardMap.Group]
     shards: Sequence[ShardMap.Shard]
     def __init__(self, *, config_version: int | None = ..., groups: Sequence[ShardMap.Group | dict[str, Any]] | None = ..., shards: Sequence[ShardMap.Shard | dict[str, Any]] | None = ...) -> None: ...
+
+class ShowConfigRequest(_Message):
+    entry: str
+    with_secrets: bool
+    def __init__(self, *, entry: str | None = ..., with_secrets: bool | None = ...) -> None: ...
+
+class ShowConfigResponse(_Message):
+    text: str
+    def __init__(self, *, text: str | None = ...) -> None: ...
 
 class Snapshot(_Message):
     bucket: str

@@ -227,7 +227,7 @@ class Survey {
     for (const auto& [owner, secret] : secrets) {
       Note("the server", "secret of the " + owner, Brief(secret), Topic::kLocal);
     }
-    for (const char* method : {"ListOpenIdProviders", "ListSnapshots", "ListViews"}) {
+    for (const char* method : {"ListOpenIdProviders", "ListSnapshots", "ListViews", "ShowConfig"}) {
       Note("root", method, Document(root().Admin(method)), Topic::kLocal);
     }
   }

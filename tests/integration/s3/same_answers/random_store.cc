@@ -210,6 +210,7 @@ void RandomStore::AddOtherRecords() {
                        Element("Rule", Element("DefaultRetention", Element("Mode", "GOVERNANCE") +
                                                                        Element("Days", "1")))))
       .Must();
+  store_.Admin("ChangeConfig", {{"set_lines", "site name=" + std::string(5000, 's')}});
   store_.Admin("PutOpenIdProvider", {{"name", kPeerName},
                                      {"config_url", store_.url() + "/discovery"},
                                      {"client_id", RandomText(rng_, 2048)},

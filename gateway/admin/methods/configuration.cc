@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/admin/compression.h"
+#include "client/admin/records.h"
+#include "common/base/printable.h"
+#include "common/base/uuid.h"
+#include "common/types/error.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/s3/config_effects.h"
+#include "gateway/s3/config_watch.h"
+#include "gateway/s3/model/minio_config_text.h"
+#include "gateway/s3/recent_log.h"
+#include "protos/admin_config.pb.h"
+
+namespace ballast::admin {
+namespace {
+
+namespace config = s3::config;
+
+constexpr absl::Duration kLogPoll = absl::Milliseconds(200);
+constexpr int kLogPollsPerKeepalive = 10;
+constexpr size_t kConfigEntriesMax = 256;
+
+// In MinIO, admin:ConfigUpdate covers all settings. Other users must not gain by it what Ballast's own
+// methods keep behind `action`.
+absl::Status CheckConfigAction(const Call& call, absl::string_view what, absl::string_view action) {
+  if (call.reach == Reach::kStore || action.empty()) return absl::OkStatus();
+  const s3::iam::Principal& principal = *call.grant.principal;
+  const s3::iam::Decision decision = s3::iam::EvaluateAdmin(principal, action, call.grant.context);
+  if (decision.allowed || (principal.minio_rules && decision.statement == nullptr))
+    return absl::OkStatus();
+  return absl::PermissionDeniedError(absl::StrCat(what, " needs policies that allow ", action));
+}
+
+absl::Status CheckEntryAction(const Call& call, const std::string& entry) {
+  const config::Subsystem* const row = config::SubsystemOf(entry);
+  // Those that the table does not describe may hold the passwords of other services.
+  return CheckConfigAction(
+      call, entry, row == nullptr || row->is_unsupported() ? "admin:ExportIAM" : row->action);
+}
+
+const config::Process& ProcessOf(const Call& call) {
+  static const auto* const kNone = new config::Process;
+  return call.configuration == nullptr ? *kNone : call.configuration->process();
+}
+
+// The two settings that other records hold.
+absl::StatusOr<config::Settings> ReadStoreSwitches(Call& call) {
+  config::Settings settings;
+  ASSIGN_OR_RETURN(const v1::WatchResponse known,
+                   call.client.controller().Watch(v1::WatchRequest()));
+  if (known.registry().settings().compression() == v1::COMPRESSION_ON)
+    settings["compression"]["enable"] = "on";
+  const auto root = client::Records(call.client, "start").Read("root_access");
+  if (absl::IsNotFound(root.status())) return settings;
+  if (!client::IsUnreadableRecord(root.status())) RETURN_IF_ERROR(root.status());
+  const auto record = nlohmann::json::parse(root.ok() ? root->text : "", nullptr, false);
+  if (record.contains("state") && record["state"] != "on") settings["api"]["root_access"] = "off";
+  return settings;
+}
+
+bool IsSwitchedOn(const config::Settings& settings, const char* entry, const char* key) {
+  return config::ParseSwitch(config::ValueOf(settings, entry, key)).value_or(false);
+}
+
+absl::StatusOr<api::ShowConfigResponse> ShowConfig(Call& call,
+                                                   const api::ShowConfigRequest& request) {
+  ASSIGN_OR_RETURN(const config::Stored stored, config::Read(call.client));
+  ASSIGN_OR_RETURN(const config::Settings switches, ReadStoreSwitches(call));
+  const config::Settings variables =
+      config::Overlay(config::SettingsOfVariables(stored.Variables()), ProcessOf(call).variables);
+  const std::string subsystem = request.entry().substr(0, request.entry().find(':'));
+  for (const auto& entry : config::Overlay(stored.settings, variables)) {
+    if (subsystem.empty() || config::IsEntryOf(entry.first, subsystem))
+      RETURN_IF_ERROR(CheckEntryAction(call, entry.first));
+  }
+  api::ShowConfigResponse response;
+  ASSIGN_OR_RETURN(*response.mutable_text(),
+                   config::FormatLines(config::Overlay(stored.settings, switches), variables,
+                                       request.entry(), request.with_secrets()));
+  return response;
+}
+
+absl::Status CheckRootAccessChange(const Call& call, bool on) {
+  RETURN_IF_ERROR(CheckConfigAction(call, "api root_access", "admin:ConfigureRootAccess"));
+  const config::Process& process = ProcessOf(call);
+  if (process.set_root_access == nullptr)
+    return absl::FailedPreconditionError("change root_access at the S3 port of a ballastd");
+  config::Settings variables = process.variables;
+  if (config::ParseSwitch(variables["api"]["root_access"]).value_or(on) == on)
+    return absl::OkStatus();
+  return absl::FailedPreconditionError("MINIO_API_ROOT_ACCESS takes precedence over root_access");
+}
+
+// Checks only the entries that change, so that one which came from MinIO blocks no other.
+absl::StatusOr<api::ChangeConfigResponse> CheckConfigChange(Call& call,
+                                                            const config::Settings& before,
+                                                            const config::Stored& stored) {
+  const config::Settings& after = stored.settings;
+  if (after.size() > kConfigEntriesMax && after.size() > before.size())
+    return InvalidArgument(absl::StrCat("there can be ", kConfigEntriesMax, " entries"));
+  api::ChangeConfigResponse response;
+  for (const auto& [entry, values] : config::Overlay(before, after)) {
+    if (before.contains(entry) && after.contains(entry) && before.at(entry) == after.at(entry))
+      continue;
+    RETURN_IF_ERROR(config::CheckSupported(before, after, entry));
+    RETURN_IF_ERROR(CheckEntryAction(call, entry));
+    RETURN_IF_ERROR(config::CheckEntry(stored, entry));
+    RETURN_IF_ERROR(config::CheckTargetFits(call.client, stored, entry));
+    response.add_changed(entry);
+    // Nodes store the providers of their variables at their start.
+    if (config::IsEntryOf(entry, config::kOpenId) &&
+        config::SettingsOfVariables(stored.Variables()).contains(entry)) {
+      response.set_needs_restart(true);
+    }
+  }
+  if (config::StartSettingsOf(before) != config::StartSettingsOf(after))
+    response.set_needs_restart(true);
+  for (const std::string& line : config::Classify(after).not_carried)
+    response.add_warnings("without effect: " + line);
+  return response;
+}
+
+absl::StatusOr<api::ChangeConfigResponse> ChangeConfig(Call& call,
+                                                       const api::ChangeConfigRequest& request) {
+  ASSIGN_OR_RETURN(const config::Settings switches, ReadStoreSwitches(call));
+  const bool replaces = request.has_all_lines();
+  const std::string& lines = replaces ? request.all_lines() : request.set_lines();
+  api::ChangeConfigResponse response;
+  bool compresses = false;
+  bool root = true;
+  bool changes_root = false;
+  const auto change = [&](config::Stored& stored) -> absl::Status {
+    const config::Settings before = config::Overlay(stored.settings, switches);
+    ASSIGN_OR_RETURN(stored.settings, request.has_reset_lines()
+                                          ? config::ResetLines(before, request.reset_lines())
+                                          : config::SetLines(replaces ? switches : before, lines));
+    ASSIGN_OR_RETURN(response, CheckConfigChange(call, before, stored));
+    compresses = IsSwitchedOn(stored.settings, "compression", "enable");
+    root = IsSwitchedOn(stored.settings, "api", "root_access");
+    // A repeated "off" completes an interrupted one, and undoes `ballast key enable`.
+    changes_root = root != IsSwitchedOn(switches, "api", "root_access") ||
+                   (!root && absl::StrContains(request.set_lines(), "root_access="));
+    return changes_root ? CheckRootAccessChange(call, root) : absl::OkStatus();
+  };
+  using enum config::IfUnreadable;
+  RETURN_IF_ERROR(config::Change(call.client, replaces ? kReplace : kFail, change));
+  ASSIGN_OR_RETURN(const std::vector<std::string> problems, config::SyncTargets(call.client));
+  for (const std::string& problem : problems) response.add_warnings(PrintableText(problem));
+  if (compresses != IsSwitchedOn(switches, "compression", "enable"))
+    RETURN_IF_ERROR(client::SetCompression(call.client, compresses));
+  if (call.configuration != nullptr) RETURN_IF_ERROR(call.configuration->Refresh());
+  if (changes_root) RETURN_IF_ERROR(ProcessOf(call).set_root_access(root));
+  return response;
+}
+
+absl::StatusOr<api::RestartNodesResponse> RestartNodes(Call& call,
+                                                       const api::RestartNodesRequest& request) {
+  if (ProcessOf(call).restart == nullptr) {
+    return absl::FailedPreconditionError(
+        "only ballastd restarts itself; restart this program with its service manager");
+  }
+  if (request.dry_run()) return api::RestartNodesResponse();
+  RETURN_IF_ERROR(
+      config::Change(call.client, config::IfUnreadable::kFail, [](config::Stored& stored) {
+        stored.restart_id = absl::StrCat(MakeSeed());
+        return absl::OkStatus();
+      }));
+  // A stop waits for HTTP responses. A gRPC caller gets its response before the next poll.
+  if (!call.grant.role.has_value()) ProcessOf(call).restart();
+  return api::RestartNodesResponse();
+}
+
+absl::Status FollowLog(Call& call, const api::FollowLogRequest& request,
+                       Stream<api::FollowLogResponse> stream) {
+  uint64_t position = 0;
+  for (uint64_t polls = 0; polls == 0 || !call.cancel.WaitFor(kLogPoll); ++polls) {
+    std::vector<s3::RecentLine> lines = s3::ReadRecentLog(position);
+    if (polls == 0 && request.last() != 0 && lines.size() > request.last())
+      lines.erase(lines.begin(), lines.end() - request.last());
+    for (const s3::RecentLine& line : lines) {
+      api::FollowLogResponse response;
+      response.set_time(PrintableText(line.time));
+      response.set_level(line.level == 'E' ? "ERROR" : line.level == 'W' ? "WARNING" : "INFO");
+      response.set_text(PrintableText(line.text));
+      response.set_cluster_id(call.cluster_id());
+      RETURN_IF_ERROR(stream(response));
+    }
+    if (polls % kLogPollsPerKeepalive == 0) RETURN_IF_ERROR(stream(api::FollowLogResponse()));
+  }
+  return absl::CancelledError("the call was cancelled");
+}
+
+}  // namespace
+
+void AddConfigMethods(Handlers& handlers) {
+  handlers.Add(ShowConfig);
+  handlers.Add(ChangeConfig);
+  handlers.Add(RestartNodes);
+  handlers.Add(FollowLog);
+}
+
+}  // namespace ballast::admin

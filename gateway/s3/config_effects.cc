@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/config_effects.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "client/admin/records.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "common/types/events.h"
+#include "gateway/s3/notify/webhook_sender.h"
+#include "gateway/s3/oidc/provider_store.h"
+#include "gateway/s3/openid_settings.h"
+
+namespace ballast::s3::config {
+namespace {
+
+// Declares the stored providers, as a node declares those of its variables.
+constexpr char kProviderOwner[] = "configuration";
+constexpr size_t kConfiguredTokenBytesMax = 8192;
+
+absl::Status BadEntry(const std::string& entry, absl::string_view problem) {
+  return absl::InvalidArgumentError(absl::StrCat(entry, ": ", problem));
+}
+
+Settings WithVariables(const Stored& stored) {
+  return Overlay(stored.settings, SettingsOfVariables(stored.Variables()));
+}
+
+absl::StatusOr<OpenIdSettings> ProviderOfEntry(const Stored& stored, const std::string& entry) {
+  Values variables = {{kConsoleUrl, stored.Variables()[kConsoleUrl]}};
+  Settings settings = WithVariables(stored);
+  for (const auto& [key, value] : settings[entry]) variables[VariableOf(entry, key)] = value;
+  absl::StatusOr<OpenIdSettings> read = ReadOpenIdSettings(variables);
+  if (!read.ok()) return BadEntry(entry, read.status().message());
+  for (oidc::Provider& provider : read->providers) provider.certificates = stored.authorities;
+  return read;
+}
+
+// Returns the rule that the value breaks, or null.
+const char* ApplyStartSetting(const std::string& flag, const std::string& value,
+                              EndpointOptions& options) {
+  if (flag == "--region") {
+    if (!IsEventTargetName(value))
+      return "a region has 1 to 64 letters, digits, hyphens and underscores";
+    options.region = value;
+  } else if (flag == "--cors-origin") {
+    options.cors_origins = oidc::SplitList(value, ",");
+  } else if (flag == "--requests-max") {
+    auto count = options.admission.requests_max;
+    if (!absl::SimpleAtoi(value, &count)) return "api requests_max must be a number";
+    options.admission.requests_max = count;
+  } else {
+    absl::Duration wait;
+    if (!absl::ParseDuration(value, &wait) || wait < absl::ZeroDuration() || wait > absl::Hours(24))
+      return "api requests_deadline must be a duration of at most 24h, such as 30s";
+    options.admission.deadline = wait;
+  }
+  return nullptr;
+}
+
+absl::Status StoreConfiguredWebhook(Webhooks& webhooks, const Webhook& wanted) {
+  const absl::StatusOr<Webhook> present = webhooks.Open(wanted.name);
+  if (!present.ok()) {
+    if (!absl::IsNotFound(present.status()) && !absl::IsDataLoss(present.status()))
+      return present.status();
+  } else if (!present->configured) {
+    return InvalidArgument(
+        absl::StrCat("the webhook '", wanted.name, "' of 'ballast webhook add' takes precedence"));
+  } else if (*present == wanted) {
+    return absl::OkStatus();
+  }
+  return webhooks.Add(wanted, /*replace=*/true);
+}
+
+absl::Status SyncWebhooks(client::Client& client, const Stored& stored,
+                          std::vector<std::string>& problems) {
+  const Settings settings = WithVariables(stored);
+  Values entries;  // by target
+  for (const auto& [entry, values] : settings) {
+    if (IsEntryOf(entry, kEventWebhook) && IsInUse(settings, entry))
+      entries[TargetOf(entry)] = entry;
+  }
+  Webhooks webhooks(client);
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, webhooks.Names());
+  for (const std::string& name : names) {
+    if (entries.contains(name)) continue;
+    const absl::StatusOr<Webhook> present = webhooks.Describe(name);
+    if (present.ok() && !present->configured) continue;
+    const absl::Status removed = present.ok() ? webhooks.Remove(name) : present.status();
+    if (absl::IsNotFound(removed) || absl::IsDataLoss(removed)) continue;
+    RETURN_IF_ERROR(removed);
+    LogWarning("config.webhook_removed", {{"webhook", name}});
+  }
+  for (const auto& [name, entry] : entries) {
+    const absl::StatusOr<Webhook> wanted = WebhookOf(settings, entry, stored.authorities);
+    const absl::Status status =
+        wanted.ok() ? StoreConfiguredWebhook(webhooks, *wanted) : wanted.status();
+    if (!absl::IsInvalidArgument(status)) RETURN_IF_ERROR(status);
+    if (!status.ok()) problems.push_back(absl::StrCat("NOT applied: ", status.message()));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SyncProviders(client::Client& client, const Stored& stored,
+                           std::vector<std::string>& problems) {
+  OpenIdSettings all;
+  for (const auto& [entry, values] : stored.settings) {
+    if (!IsEntryOf(entry, kOpenId)) continue;
+    const absl::StatusOr<OpenIdSettings> one = ProviderOfEntry(stored, entry);
+    if (!one.ok()) {
+      problems.push_back(absl::StrCat("NOT applied: ", one.status().message()));
+      continue;
+    }
+    all.providers.insert(all.providers.end(), one->providers.begin(), one->providers.end());
+    problems.insert(problems.end(), one->warnings.begin(), one->warnings.end());
+  }
+  RETURN_IF_ERROR(StoreOpenIdSettings(all, kProviderOwner, client));
+  // That call only logs a failed withdrawal, after which a provider would still grant access.
+  oidc::ProviderStore providers(client);
+  ASSIGN_OR_RETURN(std::vector<std::string> others, providers.Names());
+  for (const oidc::Provider& provider : all.providers) std::erase(others, provider.name);
+  for (const std::string& name : others)
+    RETURN_IF_ERROR(providers.Withdraw(name, kProviderOwner).status());
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::string ProviderNameOf(const std::string& entry) {
+  return entry == kOpenId ? "default" : TargetOf(entry);
+}
+
+absl::StatusOr<Webhook> WebhookOf(const Settings& settings, const std::string& entry,
+                                  const std::string& authorities) {
+  Webhook webhook{.name = TargetOf(entry),
+                  .certificates = authorities,
+                  .url = ValueOf(settings, entry, "endpoint"),
+                  .token = ValueOf(settings, entry, "auth_token"),
+                  .configured = true,
+                  .bare_token = IsEntryOf(entry, kAuditWebhook)};
+  const absl::StatusOr<std::string> origin = WebhookOrigin(webhook.url);
+  if (!origin.ok()) return BadEntry(entry, origin.status().message());
+  webhook.origin = *origin;
+  if (webhook.token.size() > kConfiguredTokenBytesMax ||
+      !absl::c_all_of(webhook.token, absl::ascii_isprint)) {
+    return BadEntry(entry, "auth_token has at most 8192 printable ASCII characters");
+  }
+  if (!IsEventTargetName(webhook.name))
+    return BadEntry(entry, "a target has 1 to 64 letters, digits, hyphens and underscores");
+  return webhook;
+}
+
+absl::Status CheckEntry(const Stored& stored, const std::string& entry) {
+  if (!stored.settings.contains(entry)) return absl::OkStatus();
+  for (const char* key : {"enable", "root_access"}) {
+    const std::string value = ValueOf(stored.settings, entry, key);
+    if (!value.empty() && !ParseSwitch(value).has_value())
+      return BadEntry(entry, absl::StrCat(key, " must be on or off"));
+  }
+  if (IsEntryOf(entry, kOpenId)) return ProviderOfEntry(stored, entry).status();
+  if (IsEntryOf(entry, kEventWebhook) || IsEntryOf(entry, kAuditWebhook)) {
+    const Settings settings = WithVariables(stored);
+    return IsInUse(settings, entry) ? WebhookOf(settings, entry, "").status() : absl::OkStatus();
+  }
+  EndpointOptions options;
+  const auto problems = ApplyStartSettings({{entry, stored.settings.at(entry)}}, {}, options);
+  return problems.empty() ? absl::OkStatus() : absl::InvalidArgumentError(problems.front());
+}
+
+Values StartSettingsOf(const Settings& settings) {
+  Settings set = Normalize(settings);
+  Values values = {
+      {"--region", set["site"].contains("region") ? set["site"]["region"] : set["region"]["name"]},
+      {"--cors-origin", set["api"]["cors_allow_origin"]},
+      {"--requests-max", set["api"]["requests_max"]},
+      {"--requests-deadline", set["api"]["requests_deadline"]}};
+  std::erase_if(values, [](const auto& value) { return value.second.empty(); });
+  return values;
+}
+
+std::vector<std::string> ApplyStartSettings(const Settings& settings,
+                                            const std::set<std::string>& given,
+                                            EndpointOptions& options) {
+  std::vector<std::string> problems;
+  for (const auto& [flag, value] : StartSettingsOf(settings)) {
+    if (given.contains(flag)) continue;
+    if (const char* rule = ApplyStartSetting(flag, value, options)) problems.emplace_back(rule);
+  }
+  return problems;
+}
+
+absl::Status CheckTargetFits(client::Client& client, const Stored& stored,
+                             const std::string& entry) {
+  const Subsystem* const row = SubsystemOf(entry);
+  const Settings settings = WithVariables(stored);
+  if (!stored.settings.contains(entry) || row == nullptr || row->address.empty() ||
+      !IsInUse(settings, entry)) {
+    return absl::OkStatus();
+  }
+  std::vector<std::string> added;  // by commands
+  if (row->name == kEventWebhook) {
+    Webhooks webhooks(client);
+    ASSIGN_OR_RETURN(added, webhooks.Names());
+    std::erase_if(added, [&webhooks](const std::string& name) {
+      const absl::StatusOr<Webhook> webhook = webhooks.Describe(name);
+      return !webhook.ok() || webhook->configured;
+    });
+  } else if (row->name == kOpenId) {
+    oidc::ProviderStore providers(client);
+    ASSIGN_OR_RETURN(added, providers.Names());
+    std::erase_if(added, [&providers](const std::string& name) {
+      const absl::StatusOr<oidc::StoredProvider> provider = providers.Read(name);
+      return !provider.ok() || !provider->nodes.empty();
+    });
+  }
+  if (absl::c_linear_search(added, ProviderNameOf(entry)))
+    return BadEntry(entry, "one of this name was added with 'ballast'; remove that first");
+  static_assert(Webhooks::kCountMax == oidc::kProvidersMax);
+  size_t count = added.size();
+  for (const auto& other : settings) {
+    if (IsEntryOf(other.first, row->name) && IsInUse(settings, other.first)) ++count;
+  }
+  if (count <= Webhooks::kCountMax) return absl::OkStatus();
+  return BadEntry(entry, absl::StrCat("a store has at most ", Webhooks::kCountMax, " of these"));
+}
+
+absl::StatusOr<std::vector<std::string>> SyncTargets(client::Client& client) {
+  std::vector<std::string> problems;
+  RETURN_IF_ERROR(client::RepeatOnConflict([&]() -> absl::Status {
+    problems.clear();
+    ASSIGN_OR_RETURN(const Stored stored, Read(client));
+    absl::Status status = SyncWebhooks(client, stored, problems);
+    status.Update(SyncProviders(client, stored, problems));
+    // These writes may have undone those for a newer record.
+    ASSIGN_OR_RETURN(const uint64_t generation, ReadGeneration(client, nullptr));
+    if (generation == stored.generation) return status;
+    return ballast::MakeError(v1::REASON_GENERATION_MISMATCH, "the configuration keeps changing");
+  }));
+  return problems;
+}
+
+}  // namespace ballast::s3::config

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/config_watch.h"
+
+#include "absl/algorithm/container.h"
+#include "client/public/client.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/config_effects.h"
+#include "gateway/s3/observe/minio_audit.h"
+
+namespace ballast::s3::config {
+
+Watcher::Watcher(client::Client& client, const Process& process)
+    : client_(client), process_(process), cluster_id_(client.cluster().cluster_id()) {
+  if (process.at_start.has_value()) restart_id_ = process.at_start->restart_id;
+  SetAuditTargets(process.at_start.value_or(Stored()));
+  job_.Start(
+      {.name = "configuration", .interval = absl::Seconds(1), .first_delay = absl::Seconds(1)},
+      [this] { return Refresh(); });
+}
+
+Watcher::~Watcher() { stop_.Cancel(); }
+
+absl::Status Watcher::Refresh() {
+  ASSIGN_OR_RETURN(const uint64_t generation, ReadGeneration(client_, &stop_));
+  Stored stored;
+  if (generation != generation_) {
+    ASSIGN_OR_RETURN(stored, Read(client_));
+    SetAuditTargets(stored);
+  }
+  {
+    const absl::MutexLock lock(&mu_);
+    if (!restart_id_.has_value() && stored.generation == generation)
+      restart_id_ = stored.restart_id;
+    if (stored.restart_id.empty() || restart_id_.value_or(stored.restart_id) == stored.restart_id)
+      return absl::OkStatus();
+  }
+  if (process_.restart != nullptr) process_.restart();
+  return absl::OkStatus();
+}
+
+void Watcher::SetAuditTargets(const Stored& stored) {
+  const Settings settings = Overlay(stored.settings, process_.variables);
+  AuditTargets targets;  // holds the previous ones at the end, and stops them without the lock
+  for (const auto& [entry, values] : settings) {
+    if (!IsEntryOf(entry, kAuditWebhook) || !IsInUse(settings, entry)) continue;
+    const absl::StatusOr<Webhook> webhook = WebhookOf(settings, entry, stored.authorities);
+    if (webhook.ok()) {
+      targets.emplace_back(*webhook, nullptr);
+    } else {
+      LogError("config.not_applied", {{"error", webhook.status().message()}});
+    }
+  }
+  const absl::MutexLock lock(&mu_);
+  if (stored.generation != 0 && stored.generation < generation_) return;
+  for (auto& target : targets) {
+    const std::string& name = target.first.name;
+    // A corrected address gets the entries that wait.
+    const auto same = absl::c_find_if(audit_, [&](auto& one) { return one.first.name == name; });
+    target.second = same != audit_.end()
+                        ? same->second
+                        : std::make_shared<PostQueue>("audit_webhook", name, nullptr);
+    target.second->SetReceiver([webhook = target.first] { return webhook; });
+  }
+  audit_.swap(targets);
+  audits_ = !audit_.empty();
+  generation_ = stored.generation;
+}
+
+void Watcher::OnRequest(const RequestRecord& record) {
+  if (!audits_ || record.operation == "Health") return;
+  const std::string entry = MinioAuditEntry(record, cluster_id_);
+  const absl::ReaderMutexLock lock(&mu_);
+  for (const auto& target : std::as_const(audit_)) target.second->Push(entry);
+}
+
+}  // namespace ballast::s3::config

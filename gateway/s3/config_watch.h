@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "common/env/periodic_job.h"
+#include "gateway/s3/config_process.h"
+#include "gateway/s3/notify/post_queue.h"
+#include "gateway/s3/observe/request_record.h"
+
+namespace ballast::s3::config {
+
+// Follows the stored configuration for one endpoint: sends its requests to the audit webhooks, and
+// restarts the process when that is requested. While the record is unreadable, the previous settings
+// stay in force. Thread-safe. The arguments outlive it.
+class Watcher final : public RequestObserver {
+ public:
+  Watcher(client::Client& client, const Process& process);
+  ~Watcher() override;
+
+  // Applies the current record. That also happens every second.
+  absl::Status Refresh();
+  const Process& process() const { return process_; }
+
+  void OnRequest(const RequestRecord& record) override;
+
+ private:
+  using AuditTargets = std::vector<std::pair<Webhook, std::shared_ptr<PostQueue>>>;
+
+  void SetAuditTargets(const Stored& stored);
+
+  client::Client& client_;
+  const Process& process_;
+  const std::string cluster_id_;
+  client::Cancellation stop_;
+  absl::Mutex mu_;
+  AuditTargets audit_ ABSL_GUARDED_BY(mu_);
+  std::optional<std::string> restart_id_ ABSL_GUARDED_BY(mu_);  // the first one seen
+  std::atomic<uint64_t> generation_ = 0;                        // that `audit_` is from
+  std::atomic<bool> audits_ = false;                            // !audit_.empty()
+  PeriodicJob job_;
+};
+
+}  // namespace ballast::s3::config

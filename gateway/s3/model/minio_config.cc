@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/minio_config.h"
+
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "common/base/printable.h"
+
+namespace ballast::s3::config {
+namespace {
+
+constexpr char kUseEventWebhook[] = "send the events to a notify_webhook";
+constexpr char kUseOpenId[] = "use identity_openid, or users and access keys";
+constexpr char kUsePolicies[] = "only the store's policies decide; see 'mc admin policy'";
+constexpr char kUseProxy[] = "for a client certificate or a proxy, send through a relay";
+
+constexpr Subsystem kSubsystems[] = {
+    {.name = "site", .applied = "region", .ignored = "name"},
+    {.name = "region", .applied = "name"},
+    {.name = "api",
+     .applied = "cors_allow_origin=* requests_max=0 requests_deadline root_access=on",
+     .ignored = "cluster_deadline=10s remote_transport_deadline=2h list_quorum=strict "
+                "replication_priority=auto replication_max_workers=500 "
+                "replication_max_lrg_workers=10 replication_workers=250 "
+                "replication_failed_workers=8 transition_workers=100 "
+                "stale_uploads_cleanup_interval=6h stale_uploads_expiry=24h "
+                "delete_cleanup_interval=5m disable_odirect=off odirect=on gzip_objects=off "
+                "sync_events=off",
+     .unsupported = "object_max_versions=9223372036854775807",
+     .advice = "lifecycle rules limit versions and unfinished uploads"},
+    {.name = "compression",
+     .applied = "enable=off",
+     .ignored = "allow_encryption=off extensions=.txt,.log,.csv,.json,.tar,.xml,.bin "
+                "mime_types=text/*,application/json,application/xml,binary/octet-stream",
+     .advice = "Ballast compresses all unencrypted content that shrinks"},
+    {.name = kOpenId,
+     .applied = "enable display_name config_url client_id client_secret claim_name=policy "
+                "claim_prefix claim_userinfo role_policy redirect_uri scopes issuer",
+     .ignored = "redirect_uri_dynamic=off vendor keycloak_realm keycloak_admin_url jwks_url "
+                "user_readable_claim user_id_claim",
+     .address = "config_url",
+     .secret = "client_secret",
+     .action = "admin:ConfigureOpenId"},
+    {.name = kEventWebhook,
+     .applied = "enable=off endpoint auth_token",
+     .ignored = "queue_limit=0 queue_dir",
+     .unsupported = "client_cert client_key",
+     .address = "endpoint",
+     .secret = "auth_token",
+     .action = "admin:AddWebhook",
+     .advice = kUseProxy},
+    {.name = kAuditWebhook,
+     .applied = "enable=off endpoint auth_token",
+     .ignored = "batch_size=1 queue_size=100000 queue_dir max_retry=0 retry_interval=3s "
+                "http_timeout=5s",
+     .unsupported = "client_cert client_key proxy",
+     .address = "endpoint",
+     .secret = "auth_token",
+     .action = "admin:ServerTrace",
+     .advice = kUseProxy},
+
+    {.name = "identity_ldap", .address = "server_addr", .advice = kUseOpenId},
+    {.name = "identity_plugin", .address = "url", .advice = kUseOpenId},
+    {.name = "policy_plugin", .address = "url", .advice = kUsePolicies},
+    {.name = "policy_opa", .address = "url", .advice = kUsePolicies},
+    {.name = "notify_amqp", .address = "url", .advice = kUseEventWebhook},
+    {.name = "notify_kafka", .address = "brokers", .advice = kUseEventWebhook},
+    {.name = "notify_mqtt", .address = "broker", .advice = kUseEventWebhook},
+    {.name = "notify_nats", .address = "address", .advice = kUseEventWebhook},
+    {.name = "notify_nsq", .address = "nsqd_address", .advice = kUseEventWebhook},
+    {.name = "notify_mysql", .address = "dsn_string", .advice = kUseEventWebhook},
+    {.name = "notify_postgres", .address = "connection_string", .advice = kUseEventWebhook},
+    {.name = "notify_elasticsearch", .address = "url", .advice = kUseEventWebhook},
+    {.name = "notify_redis", .address = "address", .advice = kUseEventWebhook},
+    {.name = "audit_kafka", .address = "brokers", .advice = "use audit_webhook or --audit-log"},
+    {.name = "logger_webhook", .address = "endpoint", .advice = "collect standard error"},
+    {.name = "lambda_webhook", .address = "endpoint", .advice = "transform objects in a proxy"},
+    {.name = "etcd", .address = "endpoints", .advice = "use 'mc admin cluster iam import'"},
+    {.name = "cache", .address = "endpoint", .advice = "use a caching proxy"},
+
+    {.name = "storage_class",
+     .ignored = "standard rrs=EC:1 optimize=availability inline_block",
+     .advice = "see 'ballast protection'"},
+    {.name = "heal",
+     .ignored = "bitrotscan=off max_sleep=250ms max_io=100 drive_workers",
+     .advice = "see 'ballast settings'"},
+    {.name = "scanner",
+     .ignored = "speed=default alert_excess_versions=100 alert_excess_folders=50000",
+     .advice = "see --lifecycle-interval"},
+    {.name = "identity_tls", .ignored = "skip_verify=off", .advice = kUseOpenId},
+    {.name = "batch",
+     .ignored = "replication_workers_wait=0ms keyrotation_workers_wait=0ms "
+                "expiration_workers_wait=0ms"},
+    {.name = "browser",
+     .ignored = "hsts_seconds=0 hsts_include_subdomains=off hsts_preload=off "
+                "referrer_policy=strict-origin-when-cross-origin"},
+    {.name = "callhome", .ignored = "enable=off frequency=24h"},
+    {.name = "drive", .ignored = "max_timeout=30s"},
+    {.name = "ilm", .ignored = "transition_workers=100 expiration_workers=100"},
+    {.name = "subnet"},
+};
+
+// The rest of this default differs between releases.
+constexpr char kDefaultContentPolicy[] = "default-src 'self' 'unsafe-eval' 'unsafe-inline';";
+
+Values AllDefaultsOf(absl::string_view entry) {
+  const Subsystem* const row = SubsystemOf(entry);
+  if (row == nullptr) return {};
+  return DefaultsIn(
+      absl::StrCat("comment ", row->applied, " ", row->ignored, " ", row->unsupported));
+}
+
+// The entry and the key. The longest key wins, because one can start like another with a target.
+std::pair<std::string, std::string> SettingOfVariable(const Subsystem& row,
+                                                      absl::string_view variable) {
+  std::pair<std::string, std::string> found;
+  for (const auto& known : AllDefaultsOf(row.name)) {
+    absl::string_view rest = variable;
+    if (!absl::ConsumePrefix(&rest, VariableOf(row.name, known.first))) continue;
+    if (rest.empty()) {
+      found = {std::string(row.name), known.first};
+    } else if (!row.address.empty() && absl::ConsumePrefix(&rest, "_")) {
+      found = {absl::StrCat(row.name, ":", rest), known.first};
+    }
+  }
+  return found;
+}
+
+}  // namespace
+
+absl::Span<const Subsystem> Subsystems() { return kSubsystems; }
+
+bool IsEntryOf(absl::string_view entry, absl::string_view subsystem) {
+  return entry.substr(0, entry.find(':')) == subsystem;
+}
+
+const Subsystem* SubsystemOf(absl::string_view entry) {
+  for (const Subsystem& row : kSubsystems) {
+    if (IsEntryOf(entry, row.name)) return &row;
+  }
+  return nullptr;
+}
+
+std::string TargetOf(absl::string_view entry) {
+  const size_t colon = entry.find(':');
+  return colon == absl::string_view::npos ? "_" : std::string(entry.substr(colon + 1));
+}
+
+Values DefaultsIn(absl::string_view list) {
+  Values defaults;
+  for (const absl::string_view word : absl::StrSplit(list, ' ', absl::SkipEmpty())) {
+    const std::pair<std::string, std::string> pair = absl::StrSplit(word, '=');
+    defaults.insert(pair);
+  }
+  return defaults;
+}
+
+std::string ValueOf(const Settings& settings, const std::string& entry, const std::string& key) {
+  const auto found = settings.find(entry);
+  if (found != settings.end() && found->second.contains(key)) return found->second.at(key);
+  return AllDefaultsOf(entry)[key];
+}
+
+std::optional<bool> ParseSwitch(absl::string_view value) {
+  const std::string word = absl::AsciiStrToLower(value);
+  if (DefaultsIn("on true t 1 enabled").contains(word)) return true;
+  if (DefaultsIn("off false f 0 disabled").contains(word)) return false;
+  return std::nullopt;
+}
+
+bool IsInUse(const Settings& settings, const std::string& entry) {
+  return ParseSwitch(ValueOf(settings, entry, "enable"))
+      .value_or(!ValueOf(settings, entry, std::string(SubsystemOf(entry)->address)).empty());
+}
+
+Settings Normalize(Settings settings) {
+  for (auto& [entry, values] : settings) {
+    Values defaults = AllDefaultsOf(entry);
+    std::erase_if(values, [&defaults](const auto& pair) {
+      return pair.second.empty() || pair.second == defaults[pair.first] ||
+             (pair.first == "csp_policy" && absl::StartsWith(pair.second, kDefaultContentPolicy));
+    });
+    const Subsystem* const row = SubsystemOf(entry);
+    if (row != nullptr && row->is_unsupported() && !values.contains(std::string(row->address)) &&
+        !IsInUse(settings, entry)) {
+      values.clear();
+    }
+  }
+  std::erase_if(settings, [](const auto& entry) { return entry.second.empty(); });
+  return settings;
+}
+
+Settings Overlay(Settings settings, const Settings& preferred) {
+  for (const auto& [entry, values] : preferred) {
+    for (const auto& [key, value] : values) settings[entry][key] = value;
+  }
+  return settings;
+}
+
+std::string VariableOf(absl::string_view entry, absl::string_view key) {
+  const std::string target = TargetOf(entry);
+  return absl::AsciiStrToUpper(absl::StrCat("MINIO_", entry.substr(0, entry.find(':')), "_", key)) +
+         (target == "_" ? "" : "_" + target);
+}
+
+Settings SettingsOfVariables(const Values& variables) {
+  Settings settings;
+  for (const auto& [name, value] : variables) {
+    for (const Subsystem& row : kSubsystems) {
+      if (!absl::StartsWith(name, VariableOf(row.name, ""))) continue;
+      const auto [entry, key] = SettingOfVariable(row, name);
+      if (DefaultsIn(row.applied).contains(key)) settings[entry][key] = value;
+    }
+  }
+  return settings;
+}
+
+CarryOver Classify(const Settings& settings) {
+  CarryOver result;
+  for (const auto& [entry, values] : Normalize(settings)) {
+    const Subsystem* const row = SubsystemOf(entry);
+    const std::string name = PrintableText(entry);
+    if (row == nullptr) {
+      result.not_carried.push_back(name);
+      continue;
+    }
+    const bool is_target = !row->address.empty();
+    if (is_target && !IsInUse(settings, entry)) continue;
+    const std::string advice = row->advice.empty() ? "" : absl::StrCat(" (", row->advice, ")");
+    if (row->is_unsupported()) {
+      result.not_carried.push_back(name + advice);
+      continue;
+    }
+    std::string applied;
+    std::string others;
+    bool advises = row->unsupported.empty();
+    for (const auto& [key, value] : values) {
+      if (key == "comment") continue;
+      absl::StrAppend(DefaultsIn(row->applied).contains(key) ? &applied : &others, " ",
+                      PrintableText(key));
+      advises |= DefaultsIn(row->unsupported).contains(key);
+    }
+    if (!applied.empty()) result.carried.push_back(is_target ? name : name + applied);
+    if (!others.empty())
+      result.not_carried.push_back(absl::StrCat(name, others, advises ? advice : ""));
+  }
+  return result;
+}
+
+absl::Status CheckSupported(const Settings& before, const Settings& after,
+                            const std::string& entry) {
+  if (!after.contains(entry)) return absl::OkStatus();
+  const Subsystem* const row = SubsystemOf(entry);
+  if (row == nullptr) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "unknown subsystem '", entry, "'; 'mc admin config set ALIAS' lists the subsystems"));
+  }
+  if (row->address.empty() && entry != row->name)
+    return absl::InvalidArgumentError(absl::StrCat(row->name, " has no targets"));
+  const auto refuse = [row](absl::string_view what) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("Ballast does not support ", what, "; ", row->advice));
+  };
+  if (row->is_unsupported() && IsInUse(after, entry)) return refuse(row->name);
+  if (row->applied.empty()) return absl::OkStatus();
+  for (const auto& [key, value] : after.at(entry)) {
+    if (value == ValueOf(before, entry, key)) continue;
+    if (DefaultsIn(row->unsupported).contains(key))
+      return refuse(absl::StrCat(row->name, " ", key));
+    if (!AllDefaultsOf(entry).contains(key))
+      return absl::InvalidArgumentError(absl::StrCat(row->name, " has no key '", key, "'"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ballast::s3::config

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/status.h"
+#include "common/cli/command_line.h"
+#include "gateway/s3/endpoint.h"
+#include "node/minio_variables.h"
+#include "node/options.h"
+#include "node/store.h"
+
+// A node's part in the stored configuration (docs/s3/minio_config.md).
+
+namespace ballast::standalone {
+
+// Takes the variables of webhooks, providers and compression, and notes which stored settings a flag
+// or a variable overrides. Call it after the other variables were taken.
+void ResolveMinioConfiguration(const CommandLine::Outcome& parsed, MinioVariables& variables,
+                               Options& options);
+
+// Declares this node's variables, and applies the stored settings to the store, `options` and
+// `endpoint`. A bad setting, an unreadable record or a full store only adds a note; it fails if the
+// cluster does not respond. `store` outlives the endpoint.
+absl::Status ApplyStoredConfiguration(Store& store, Options& options,
+                                      s3::EndpointOptions& endpoint);
+
+// Whether an administrator's restart has ended WaitForStop.
+bool IsRestartRequested();
+
+}  // namespace ballast::standalone

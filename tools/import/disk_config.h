@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "gateway/s3/model/minio_config.h"
+#include "tools/import/disk_conversion.h"
+
+// The stored configuration and the buckets' event rules on MinIO's disks. What is unreadable or
+// invalid is named as not carried over, and is no error.
+
+namespace ballast::s3::importer {
+
+// What AdoptConfiguration would do. It only reads.
+absl::StatusOr<config::CarryOver> SurveyConfiguration(const MinioDisks& disks);
+// The same for these settings, and the notification documents of buckets.
+config::CarryOver SurveyConfiguration(const config::Settings& settings,
+                                      const std::map<std::string, std::string>& notifications);
+
+// Replaces the store's settings and the rules of the buckets that it has. Call it after the last
+// object was copied, so that no copy causes an event. Idempotent. Returns notes about what the store
+// does not keep.
+absl::StatusOr<std::vector<std::string>> AdoptConfiguration(client::Client& client,
+                                                            const MinioDisks& disks);
+
+}  // namespace ballast::s3::importer
