@@ -46,7 +46,7 @@ ballast_library(s3_admission_core
 # The access log, the audit log and traces.
 ballast_library(s3_request_log
   SOURCES observe/line_queue.cc observe/log_file.cc observe/request_lines.cc observe/request_log.cc
-          observe/trace_filter.cc observe/trace_output.cc observe/tracer.cc
+          observe/minio_audit.cc observe/trace_filter.cc observe/trace_output.cc observe/tracer.cc
   DEPS s3_http s3_policy)
 
 if(BALLAST_GRPC)
@@ -81,7 +81,7 @@ if(BALLAST_GRPC)
   # The stored configuration, and what it sends to webhooks.
   ballast_library(s3_configuration
     SOURCES config_effects.cc config_watch.cc model/stored_config.cc notify/post_queue.cc notify/read_events.cc
-            observe/minio_audit.cc recent_log.cc
+            recent_log.cc
     DEPS s3_endpoint s3_minio_config s3_openid_settings)
   target_compile_options(s3_configuration PRIVATE -O1)
   target_link_libraries(s3_endpoint PUBLIC s3_configuration s3_event_rules)

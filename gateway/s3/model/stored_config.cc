@@ -64,7 +64,8 @@ absl::StatusOr<Stored> Read(client::Client& client) {
                 .authorities_node = record->fields["authorities_node"],
                 .restart_id = record->fields["restart_id"],
                 .generation = record->generation};
-  if (record->secrets.empty()) return stored;
+  stored.lacks_key = record->secrets.empty();
+  if (stored.lacks_key) return stored;
   try {
     const nlohmann::json secrets = nlohmann::json::parse(record->secrets);
     secrets.at("settings").get_to(stored.settings);
@@ -93,6 +94,7 @@ absl::Status Change(client::Client& client, IfUnreadable unreadable,
     }
     RETURN_IF_ERROR(before.status());
     Stored after = *before;
+    after.lacks_key = false;
     RETURN_IF_ERROR(change(after));
     after.settings["api"].erase("root_access");
     after.settings["compression"].erase("enable");

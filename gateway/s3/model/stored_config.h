@@ -28,6 +28,7 @@ struct Stored {
   std::string authorities_node = "";
   std::string restart_id = "";  // nodes restart when it changes
   uint64_t generation = 0;      // 0: there is no record
+  bool lacks_key = false;       // it had no settings, and `declared` is lost
 
   // Those of all nodes; the latest change wins.
   Values Variables() const;
