@@ -8,6 +8,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
+#include "client/master/metadata_client.h"
+#include "client/object/all_shards.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -77,7 +79,21 @@ absl::Status StoreConfiguredWebhook(Webhooks& webhooks, const Webhook& wanted) {
   return webhooks.Add(wanted, /*replace=*/true);
 }
 
+absl::StatusOr<bool> HasUndeliveredEvents(client::Client& client, const std::string& webhook) {
+  v1::GetEventBacklogRequest request;
+  request.set_exact(true);
+  ASSIGN_OR_RETURN(const auto groups, client::AskAllShards<v1::GetEventBacklogResponse>(
+                                          client.metadata(), request, client::CallControl()));
+  for (const v1::GetEventBacklogResponse& group : groups) {
+    for (const auto& backlog : group.backlogs()) {
+      if (backlog.target() == webhook) return true;
+    }
+  }
+  return false;
+}
+
 absl::Status SyncWebhooks(client::Client& client, const Stored& stored,
+                          const std::set<std::string>& changed,
                           std::vector<std::string>& problems) {
   const Settings settings = WithVariables(stored);
   Values entries;  // by target
@@ -91,6 +107,14 @@ absl::Status SyncWebhooks(client::Client& client, const Stored& stored,
     if (entries.contains(name)) continue;
     const absl::StatusOr<Webhook> present = webhooks.Describe(name);
     if (present.ok() && !present->configured) continue;
+    const std::string entry = kEventWebhook + (name == "_" ? "" : ":" + name);
+    if (present.ok() && !changed.contains(entry) &&
+        HasUndeliveredEvents(client, name).value_or(true)) {
+      problems.push_back(entry +
+                         " is no longer configured, but stays because it has undelivered "
+                         "events; see 'ballast webhook remove'");
+      continue;
+    }
     const absl::Status removed = present.ok() ? webhooks.Remove(name) : present.status();
     if (absl::IsNotFound(removed) || absl::IsDataLoss(removed)) continue;
     RETURN_IF_ERROR(removed);
@@ -229,12 +253,13 @@ absl::Status CheckTargetFits(client::Client& client, const Stored& stored,
   return BadEntry(entry, absl::StrCat("a store has at most ", Webhooks::kCountMax, " of these"));
 }
 
-absl::StatusOr<std::vector<std::string>> SyncTargets(client::Client& client) {
+absl::StatusOr<std::vector<std::string>> SyncTargets(client::Client& client,
+                                                     const std::set<std::string>& changed) {
   std::vector<std::string> problems;
   RETURN_IF_ERROR(client::RepeatOnConflict([&]() -> absl::Status {
     problems.clear();
     ASSIGN_OR_RETURN(const Stored stored, Read(client));
-    absl::Status status = SyncWebhooks(client, stored, problems);
+    absl::Status status = SyncWebhooks(client, stored, changed, problems);
     status.Update(SyncProviders(client, stored, problems));
     // These writes may have undone those for a newer record.
     ASSIGN_OR_RETURN(const uint64_t generation, ReadGeneration(client, nullptr));

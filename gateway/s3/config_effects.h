@@ -34,7 +34,10 @@ std::vector<std::string> ApplyStartSettings(const Settings& settings,
 absl::Status CheckTargetFits(client::Client& client, const Stored& stored,
                              const std::string& entry);
 // Makes the store's webhooks and providers agree with the record, and returns a line for each entry that
-// it had to skip. Writes only what differs. After a failure, the next call completes it.
-absl::StatusOr<std::vector<std::string>> SyncTargets(client::Client& client);
+// it had to skip. Writes only what differs. After a failure, the next call completes it. A webhook
+// with undelivered events is removed only if its entry is among `changed`, since a start without its
+// variables may be a mistake.
+absl::StatusOr<std::vector<std::string>> SyncTargets(client::Client& client,
+                                                     const std::set<std::string>& changed = {});
 
 }  // namespace ballast::s3::config

@@ -75,6 +75,21 @@ config::CarryOver ClassifyConfiguration(DiskConfiguration& found) {
 
 }  // namespace
 
+absl::Status CheckNoPolicyPlugin(const MinioDisks& disks) {
+  if (disks.skips_locked) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const minio::Deployment deployment,
+                   minio::OpenDeployment(disks.paths, disks.files));
+  const auto server = ReadServerConfig(deployment, disks).value_or(minio::ServerConfig());
+  for (const char* entry : {"policy_plugin", "policy_opa"}) {
+    if (!config::IsInUse(server.settings, entry)) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("MinIO's ", entry,
+                     " is not supported, so the stored policies would decide access in its place. "
+                     "Review them, and start with --skip-unconvertible"));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<config::CarryOver> SurveyConfiguration(const MinioDisks& disks) {
   ASSIGN_OR_RETURN(DiskConfiguration found, ReadDiskConfiguration(disks));
   return ClassifyConfiguration(found);

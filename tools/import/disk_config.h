@@ -14,6 +14,10 @@
 
 namespace ballast::s3::importer {
 
+// FAILED_PRECONDITION if a plugin decided access, unless `disks.skips_locked`: the stored policies,
+// which MinIO did not use, may allow more.
+absl::Status CheckNoPolicyPlugin(const MinioDisks& disks);
+
 // What AdoptConfiguration would do. It only reads.
 absl::StatusOr<config::CarryOver> SurveyConfiguration(const MinioDisks& disks);
 // The same for these settings, and the notification documents of buckets.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <nlohmann/json.hpp>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -130,6 +131,10 @@ absl::StatusOr<api::ChangeConfigResponse> ChangeConfig(Call& call,
                                                        const api::ChangeConfigRequest& request) {
   ASSIGN_OR_RETURN(const config::Settings switches, ReadStoreSwitches(call));
   const bool replaces = request.has_all_lines();
+  if (replaces && !config::Read(call.client).ok()) {  // it may remove any entry
+    for (const config::Subsystem& row : config::Subsystems())
+      RETURN_IF_ERROR(CheckEntryAction(call, std::string(row.name)));
+  }
   const std::string& lines = replaces ? request.all_lines() : request.set_lines();
   api::ChangeConfigResponse response;
   bool compresses = false;
@@ -150,7 +155,9 @@ absl::StatusOr<api::ChangeConfigResponse> ChangeConfig(Call& call,
   };
   using enum config::IfUnreadable;
   RETURN_IF_ERROR(config::Change(call.client, replaces ? kReplace : kFail, change));
-  ASSIGN_OR_RETURN(const std::vector<std::string> problems, config::SyncTargets(call.client));
+  const std::set<std::string> changed(response.changed().begin(), response.changed().end());
+  ASSIGN_OR_RETURN(const std::vector<std::string> problems,
+                   config::SyncTargets(call.client, changed));
   for (const std::string& problem : problems) response.add_warnings(PrintableText(problem));
   if (compresses != IsSwitchedOn(switches, "compression", "enable"))
     RETURN_IF_ERROR(client::SetCompression(call.client, compresses));

@@ -140,7 +140,13 @@ class ConfigTest(ConfigCase):
 
         self.run_ballastd(*self.command, "--buckets", "files", MINIO_NOTIFY_WEBHOOK_ENABLE="on",
                           MINIO_NOTIFY_WEBHOOK_ENDPOINT=self.events.url)
-        self.assertEqual(self.webhooks(), ["_"])
+        self.events.respond_with(503)
+        subscribe(self.client(), "files", rule("_"))
+        self.client().put_object(Bucket="files", Key="a")
+        self.assertIn("stays because it has undelivered events", restart())
+        self.events.respond_with(200)
+        self.wait_until(lambda: self.admin("ListWebhooks")["webhooks"][0]["backlog_events"] == 0, "the delivery")
+        self.assertEqual(self.events.summary(1), [("s3:ObjectCreated:Put", "a")])
         content = (b'{"declared":[],"settings":{"site":{"region":"stored"},"api":{"requests_max":"many"},'
                    b'"identity_openid":{"config_url":"nowhere"},"identity_ldap":{"server_addr":"a"},"later":{"a":"b"},'
                    b'"notify_webhook:bad":{"enable":"on"},"notify_webhook:half":{"enable":"on"}}}')
@@ -213,6 +219,14 @@ class McTest(ConfigCase):
         self.mc("admin config reset m notify_webhook:hook")
         self.mc("admin config import m < exported")
         self.assertEqual(self.mc("admin config export m"), converted)
+
+    def test_a_policy_plugin_stops_the_conversion(self):
+        self.run_minio(*self.command)
+        (self.scratch / "lines").write_text(f"policy_plugin url={self.url}/plugin\n")
+        self.mc("admin config import m < lines")
+        self.stop()
+        self.assertIn("policy_plugin is not supported", self.call(BALLASTD, *self.command, status=1))
+        self.assertIn("no effect: policy_plugin", self.run_ballastd(*self.command, "--skip-unconvertible"))
 
     def test_mc_configures_restarts_and_follows(self):
         self.run_ballastd(*self.command)
