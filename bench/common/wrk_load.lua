@@ -124,6 +124,9 @@ function init(arguments)
   end
   math.randomseed(now())
   if options.operation == "put" then random_bytes = io.open("/dev/urandom", "rb"):read(RANDOM_BYTES) end
+  if random_bytes and options.compressible == 1 then
+    random_bytes = random_bytes:sub(1, RANDOM_BYTES / 4):gsub(("."):rep(8), '{"level":"info","id":"%0"}')
+  end
   options.limit = (options.operation == "put" or options.operation == "delete") and options.last - options.first
   renew_date()
 end

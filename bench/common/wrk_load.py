@@ -38,6 +38,7 @@ class Objects:
     size: int
     prefixes: int = PREFIXES
     shuffled: int = 0
+    compressible: bool = False
 
     def put(self, numbers: range, connections: int = LOAD_CONNECTIONS, seconds: float = DAY_SECONDS) -> Result:
         """Writes each object once, in order, until the time is over."""
@@ -56,7 +57,8 @@ class Objects:
     def _run(self, operation: str, numbers: range, connections: int, seconds: float) -> Result:
         options = {"operation": operation, "address": self.store.address, "access_key": KEYS[0], "secret_key": KEYS[1],
                    "bucket": self.bucket, "bytes": self.size, "prefixes": self.prefixes, "shuffled": self.shuffled,
-                   "first": numbers.start, "last": numbers.stop, "connections": connections, "seconds": seconds}
+                   "first": numbers.start, "last": numbers.stop, "connections": connections, "seconds": seconds,
+                   "compressible": int(self.compressible)}
         command = [str(WRK / "bin/wrk"), "--threads=1", f"--connections={connections}", f"--duration={DAY_SECONDS}s",
                    f"--script={Path(__file__).with_suffix('.lua')}", f"http://{self.store.address}", "--",
                    *(f"{name}={value}" for name, value in options.items())]

@@ -1,29 +1,63 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The conversion of MinIO's disks at the first start of ballastd, against Ballast's own PUT rate for the same objects.
+"""The conversion of MinIO's disks at the first start of ballastd, against Ballast's own PUT rate for the same objects,
+and the downtime with and without --minio-data prepare.
 
-A real MinIO writes the objects. The conversion's time is that from the start of ballastd to its first response, less
-the same time on empty disks. MinIO's files are in the page cache, as far as they fit.
+A real MinIO writes the objects. The downtime is from the start of ballastd to its first response. The conversion's time
+is that, less the same time on empty disks. After the preparation, 1 % of the objects are replaced in MinIO. Its files
+are in the page cache, as far as they fit.
 """
 
 import argparse
+import base64
+import dataclasses
 import os
+import shlex
+import shutil
 import signal
 import sys
 import time
 from pathlib import Path
 
 from hosts import enter_namespaces
-from machines import Machine
+from local_cluster import poll_until
+from machines import Machine, health
 from namespaces import new_machines
 from options import names_of
 from paths import TOP
 from report import MIB, Report, format_values, print_markdown
-from stores import BUCKET, Ballast, Minio, running
+from stores import BUCKET, Ballast, Minio, Store, running
 from wrk_load import CONNECTIONS, Objects
 
-# The size and the number of objects.
-LOADS = {"3KB": (3000, 40_000), "256KiB": (256 << 10, 4000), "8MiB": (8 * MIB, 200)}
 PREFIXES = 100
+POLL_SECONDS = 0.02
+VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+ENCRYPTION = {"MINIO_KMS_SECRET_KEY": "bench:" + base64.b64encode(bytes(range(32))).decode(),
+              "MINIO_KMS_AUTO_ENCRYPTION": "on"}
+COMPRESSION = {"MINIO_COMPRESSION_ENABLE": "on", "MINIO_COMPRESSION_MIME_TYPES": "*/*"}
+
+
+@dataclasses.dataclass(frozen=True)
+class Load:
+    size: int
+    count: int
+    environment: dict[str, str] = dataclasses.field(default_factory=dict)  # of both stores
+    versioned: bool = False
+
+    def put(self, store: Store, count: int) -> float:
+        """Returns the objects per second."""
+        if self.versioned:
+            store.request("PUT", f"/{BUCKET}", VERSIONING, versioning="")
+        objects = Objects(store, BUCKET, self.size, PREFIXES, compressible=self.environment is COMPRESSION)
+        return objects.put(range(count), min(CONNECTIONS, count)).rate
+
+
+LOADS = {"3KB": Load(3000, 10_000), "versioned": Load(3000, 10_000, versioned=True), "256KiB": Load(256 << 10, 1000),
+         "8MiB": Load(8 * MIB, 64), "encrypted": Load(MIB, 400, ENCRYPTION), "compressed": Load(MIB, 400, COMPRESSION)}
+
+
+def stop(machine: Machine) -> None:
+    machine.kill()
+    machine.processes.clear()
 
 
 def start_ballast(machine: Machine, arguments: argparse.Namespace) -> tuple[Ballast, float]:
@@ -32,26 +66,52 @@ def start_ballast(machine: Machine, arguments: argparse.Namespace) -> tuple[Ball
     os.sync()
     begin = time.monotonic()
     store.launch(machine)
+    poll_until(lambda: machine.processes["ballastd"].poll() is not None or health(machine) == 200,
+               arguments.start_seconds, "ballastd serves", POLL_SECONDS)
     store.retry("GET", "/")
     return store, time.monotonic() - begin
 
 
-def measure(arguments: argparse.Namespace, size: int, count: int) -> tuple[float, float]:
-    """The objects per second of PUT, and of the conversion."""
+def switch(machine: Machine, arguments: argparse.Namespace, count: int) -> float:
+    """Returns the downtime in seconds."""
+    stop(machine)
+    store, seconds = start_ballast(machine, arguments)
+    store.check_count(BUCKET, count)
+    stop(machine)
+    return seconds
+
+
+def prepare(machine: Machine, arguments: argparse.Namespace) -> None:
+    machine.spawn("prepare", Ballast.binaries.resolve() / "ballastd", "--minio-data", "prepare",
+                  *shlex.split(arguments.ballastd_flags), *machine.disks)
+    if machine.processes["prepare"].wait(arguments.start_seconds) != 0:
+        raise RuntimeError(machine.log("prepare")[-2000:])
+
+
+def measure(arguments: argparse.Namespace, load: Load, count: int) -> dict[str, float]:
     with new_machines(arguments, "a", arguments.disks) as (machine,):
+        machine.environment.update(load.environment)
         store, empty_seconds = start_ballast(machine, arguments)
         store.request("PUT", f"/{BUCKET}")
-        put = Objects(store, BUCKET, size, PREFIXES).put(range(count), CONNECTIONS)
+        put = load.put(store, count)
     with new_machines(arguments, "a", arguments.disks) as (machine,):
+        machine.environment.update(load.environment)
         with running(Minio([machine], arguments)) as minio:
-            Objects(minio, BUCKET, size, PREFIXES).put(range(count), CONNECTIONS)
-        machine.kill()
-        machine.processes.clear()
-        store, seconds = start_ballast(machine, arguments)
-        store.check_count(BUCKET, count)
+            load.put(minio, count)
+            prepare(machine, arguments)
+            load.put(minio, max(1, count // 100))
+        record = next(machine.disks[0].glob(f"{BUCKET}/*/*/xl.meta")).read_bytes()
+        if (b"-compression" in record, b"-Sealed-Key" in record) != (load.environment is COMPRESSION,
+                                                                     load.environment is ENCRYPTION):
+            raise RuntimeError("MinIO has not stored the objects as intended")
+        prepared = switch(machine, arguments, count)
+        for disk in machine.disks:
+            shutil.rmtree(disk / ".ballast")
+        seconds = switch(machine, arguments, count)
     if seconds <= empty_seconds:
         raise RuntimeError("the conversion was too short to measure; raise --scale")
-    return put.rate, count / (seconds - empty_seconds)
+    return {"PUT": put, "conversion": count / (seconds - empty_seconds), "downtime": seconds, "prepared": prepared,
+            "empty": empty_seconds}
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -59,7 +119,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--only", type=names_of(LOADS), default=list(LOADS), help=f"some of {','.join(LOADS)}")
     parser.add_argument("--disks", type=int, choices=(1, 6), default=1, help="of both stores; MinIO codes six as 4+2")
     parser.add_argument("--scale", type=float, default=1, help="a factor for the numbers of objects")
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--start-seconds", type=float, default=1200, help="the time limit for a start")
     parser.add_argument("--ballastd-flags", default="", help="as --ballastd-flags='--a 1'")
     parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
@@ -80,14 +140,15 @@ def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the directories are removed
     report = Report("objects/s")
     for name in arguments.only:
-        size, count = LOADS[name]
+        load = LOADS[name]
+        count = max(CONNECTIONS, int(load.count * arguments.scale))
         for _ in range(arguments.rounds):
-            put, conversion = measure(arguments, size, max(CONNECTIONS, int(count * arguments.scale)))
-            report.add("PUT", name, put)
-            report.add("conversion", name, conversion)
-    print_markdown(["objects/s", "PUT", "conversion", "ratio"],
+            for column, value in measure(arguments, load, count).items():
+                report.add(column, f"{name} ({count:,})", value)
+    print_markdown(["objects", "PUT/s", "converted/s", "ratio", "downtime", "if prepared", "empty start"],
                    [[name, format_values(cells["PUT"]), format_values(cells["conversion"]),
-                     f"{report.median('conversion', name) / report.median('PUT', name):.2f}"]
+                     f"{report.median('conversion', name) / report.median('PUT', name):.2f}",
+                     *(f"{report.median(column, name):.1f} s" for column in ("downtime", "prepared", "empty"))]
                     for name, cells in report.rows.items()])
 
 
