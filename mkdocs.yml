@@ -26,6 +26,7 @@ nav:
       - start/install.md
       - start/tutorial.md
       - start/from_minio.md
+      - start/short_downtime.md
       - start/import.md
   - S3:
       - Clients and operations: s3/README.md
@@ -220,6 +221,7 @@ nav:
           - internals/decisions/0055-kept-ids-and-wrapped-keys.md
           - internals/decisions/0056-may-stop.md
           - internals/decisions/0058-distributed-conversion.md
+          - internals/decisions/0059-prepared-conversion.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

@@ -24,7 +24,7 @@
 namespace ballast::standalone {
 
 struct ConversionFlags {
-  std::string mode = "convert";  // or "consume", "ignore" or "abandon"
+  std::string mode = "convert";  // or "check", "prepare", "consume", "ignore" or "abandon"
   bool skip_unconvertible = false;
   bool random_etags = false;  // MinIO ran with --no-compat
   std::string root_user;      // MinIO's, with which it may have encrypted its identities
@@ -39,6 +39,9 @@ struct ConversionFlags {
 
   // INVALID_ARGUMENT with one line that names the flag.
   absl::Status Validate() const;
+  bool prepares() const { return mode == "prepare"; }
+  // Without its paths.
+  s3::importer::MinioDisks Source() const;
 };
 
 // Converts MinIO's data at the first start on its disks (docs/start/from_minio.md). The state is a record in
@@ -81,6 +84,8 @@ class MinioConversion {
 
   // For the operator.
   const std::vector<std::string>& notes() const { return notes_; }
+  // After Run with --minio-data prepare, after which the store must not serve.
+  const std::string& preparation_report() const { return preparation_report_; }
 
  private:
   bool sees_all_disks() const { return flags_.hosts.empty() || machines_.leads(); }
@@ -96,6 +101,11 @@ class MinioConversion {
   absl::Status CheckSpace(Store& store, const s3::importer::ConversionOptions& options);
   absl::Status CheckMinioWasIdle(int64_t since) const;
   absl::StatusOr<s3::importer::ConversionResult> Copy(Store& store, s3::EndpointOptions endpoint);
+  absl::StatusOr<s3::importer::ConversionResult> RunStage(
+      client::Client& client, const s3::importer::ConversionOptions& options);
+  // Gives a prepared store MinIO's final versions, and sets the stage that remains.
+  absl::Status CatchUp(client::Client& client, s3::importer::ConversionOptions& options);
+  bool is_prepared() const;
   absl::Status Judge(const s3::importer::ConversionResult& result) const;
   // Logs it now and then, and cancels the work if it should not continue.
   void OnProgress(const char* event, const std::string& text);
@@ -117,6 +127,7 @@ class MinioConversion {
   MinioMachines machines_{flags_, source_, cancel_};
   std::optional<SteadyTime> next_log_;
   std::vector<std::string> notes_;
+  std::string preparation_report_;
 };
 
 }  // namespace ballast::standalone

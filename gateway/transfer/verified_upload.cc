@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/transfer/verified_upload.h"
 
+#include <atomic>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -15,6 +17,8 @@
 
 namespace ballast::s3::importer {
 namespace {
+
+std::atomic<uint32_t> part_senders = 0;
 
 absl::Status WrongBytes(absl::string_view against) {
   return absl::DataLossError(
@@ -183,18 +187,46 @@ class UploadSender {
     return upload_.on_upload == nullptr ? absl::OkStatus() : upload_.on_upload(id);
   }
 
+  // One result for each part. After a failure, later parts may not have been tried.
+  std::vector<absl::StatusOr<SentPart>> SendParts(const StoreRequest& upload) {
+    const std::vector<uint64_t>& sizes = upload_.parts;
+    std::vector<uint64_t> offsets(sizes.size());
+    for (size_t i = 1; i < sizes.size(); ++i) offsets[i] = offsets[i - 1] + sizes[i - 1];
+    std::vector<absl::StatusOr<SentPart>> sent(sizes.size());
+    std::atomic<size_t> next = 0;
+    const auto send_next = [&] {
+      const size_t i = next++;
+      if (i >= sizes.size()) return false;
+      const StoreRequest put = upload.With("PUT", {{"partNumber", absl::StrCat(i + 1)}});
+      uint32_t attempt = 0;
+      do {
+        sent[i] = SendPart(put, offsets[i], sizes[i]);
+      } while (absl::IsUnavailable(sent[i].status()) && destination_.AwaitRetry(attempt++));
+      if (!sent[i].ok()) next = sizes.size();
+      return true;
+    };
+    std::vector<std::thread> others;
+    ++part_senders;
+    do {
+      while (part_senders < upload_.part_senders_max && next + others.size() + 1 < sizes.size()) {
+        ++part_senders;
+        others.emplace_back([&send_next] {
+          while (send_next()) {
+          }
+          --part_senders;
+        });
+      }
+    } while (send_next());
+    --part_senders;
+    for (std::thread& other : others) other.join();
+    return sent;
+  }
+
   absl::Status FillUpload(const StoreRequest& upload) {
     pugi::xml_document document;
     pugi::xml_node root = AddRoot(document, "CompleteMultipartUpload");
     std::vector<std::string> etags;
-    uint64_t offset = 0;
-    for (const uint64_t size : upload_.parts) {
-      const StoreRequest put = upload.With("PUT", {{"partNumber", absl::StrCat(etags.size() + 1)}});
-      absl::StatusOr<SentPart> sent = SendPart(put, offset, size);
-      for (uint32_t attempt = 0;
-           absl::IsUnavailable(sent.status()) && destination_.AwaitRetry(attempt); ++attempt) {
-        sent = SendPart(put, offset, size);
-      }
+    for (const absl::StatusOr<SentPart>& sent : SendParts(upload)) {
       RETURN_IF_ERROR(sent.status());
       etags.push_back(sent->etag);
       const pugi::xml_node part = root.append_child("Part");
@@ -204,7 +236,6 @@ class UploadSender {
         const std::string element = "Checksum" + AlgorithmOfChecksumKind(*upload_.checksum_kind);
         AddText(part, element.c_str(), sent->checksum);
       }
-      offset += size;
     }
     if (!upload_.etag.empty() && !absl::EqualsIgnoreCase(EtagOfParts(etags), upload_.etag)) {
       return WrongBytes("ETag");

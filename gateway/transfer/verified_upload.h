@@ -47,6 +47,9 @@ struct Upload {
   // Called with the id of an upload in parts before its first part; its error ends the upload. Called with an empty id
   // once that is completed or aborted. May be null.
   std::function<absl::Status(const std::string& id)> on_upload = nullptr;
+  // Parts are sent in parallel while the process has fewer threads than this that send parts. Above 1,
+  // `read` and `admit` must be thread-safe.
+  uint32_t part_senders_max = 1;
 };
 
 struct Uploaded {

@@ -84,7 +84,8 @@ absl::Status ArrangeSpace(Store& store, const ConversionFlags& flags,
   const uint64_t ample =
       GiB(1) +
       kReplicasMax * (survey.bytes + kAmpleOverheadBytes * (survey.versions + survey.markers));
-  if (store.AwaitRedundancy().capacity.usable_bytes() > ample && !consume) return absl::OkStatus();
+  if (store.AwaitRedundancy().capacity.usable_bytes() > ample && !consume && !flags.prepares())
+    return absl::OkStatus();
   ASSIGN_OR_RETURN(s3::importer::SpaceNeeds needs, forecast());
   if (may_adopt && !consume && needs.missing_to_copy_bytes != 0) {
     ASSIGN_OR_RETURN(const bool changed, AdoptParity(store, survey.shards, notes));
@@ -93,6 +94,11 @@ absl::Status ArrangeSpace(Store& store, const ConversionFlags& flags,
     }
   }
   const uint64_t missing = consume ? needs.missing_to_consume_bytes : needs.missing_to_copy_bytes;
+  if (missing != 0 && flags.prepares()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("a copy does not fit beside the running MinIO: the disks lack ",
+                     FormatBytes(missing), ". --minio-data check shows the alternatives"));
+  }
   return missing == 0 ? absl::OkStatus() : RefuseForSpace(needs);
 }
 

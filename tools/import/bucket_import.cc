@@ -36,7 +36,8 @@ absl::StatusOr<PassOutcome> RunPasses(BucketJob& job, const std::vector<std::str
   // A dry run counts everything in one pass.
   job.versioning.at_end = job.options.dry_run ? Versioning::kEnabled : wanted;
   const bool suspends = job.versioning.at_end == Versioning::kSuspended;
-  if (before != Versioning::kEnabled && !job.options.dry_run) RETURN_IF_ERROR(pass(false));
+  if (before != Versioning::kEnabled && !job.options.dry_run && job.may_have_null_versions)
+    RETURN_IF_ERROR(pass(false));
   if (!last.has_value() || last->deferred_keys != 0 || job.source_locks) {
     RETURN_IF_ERROR(SetVersioning(job, Versioning::kEnabled));
     if (job.source_locks) RETURN_IF_ERROR(EnableObjectLock(job));
@@ -72,6 +73,13 @@ absl::Status ImportBucket(BucketJob job, const std::vector<std::string>& prefixe
   if (!prefixes.front().empty()) objection = "it would apply to more than the imported prefix";
   if (outcome.failed_keys != 0) objection = "it waits until the bucket's objects are copied";
   CopyRemainingSettings(job, objection);
+  return job.cancel.cancelled() ? absl::CancelledError("interrupted") : absl::OkStatus();
+}
+
+absl::Status FinishCopiedBucket(BucketJob job, const std::vector<std::string>& prefixes) {
+  RETURN_IF_ERROR(PrepareBucket(job));
+  if (job.source_locks) return ImportBucket(job, prefixes);
+  CopyRemainingSettings(job, "");
   return job.cancel.cancelled() ? absl::CancelledError("interrupted") : absl::OkStatus();
 }
 

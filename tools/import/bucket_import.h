@@ -14,4 +14,7 @@ namespace ballast::s3::importer {
 // single keys and settings go to the report; an error means that the bucket was not finished.
 absl::Status ImportBucket(BucketJob job, const std::vector<std::string>& prefixes);
 
+// The same for a bucket that has exactly the source's versions, but not their locks.
+absl::Status FinishCopiedBucket(BucketJob job, const std::vector<std::string>& prefixes);
+
 }  // namespace ballast::s3::importer

@@ -110,10 +110,21 @@ class KeyWorkers {
     return work;
   }
 
+  KeyOutcome Import(KeyWork work) const {
+    if (job_.before_key == nullptr) return ImportKey(job_, std::move(work));
+    const absl::StatusOr<bool> wanted =
+        job_.before_key(job_, work.key, work.source, work.destination);
+    if (wanted.value_or(false)) return ImportKey(job_, std::move(work));
+    KeyOutcome outcome;
+    outcome.status = wanted.status();
+    if (!wanted.ok()) job_.report.AddFailure(job_.bucket, work.key, "", wanted.status().message());
+    return outcome;
+  }
+
   void Run() {
     while (std::optional<KeyWork> work = Take()) {
       const std::string key = work->key;
-      const KeyOutcome outcome = ImportKey(job_, *std::move(work));
+      const KeyOutcome outcome = Import(*std::move(work));
       const bool deferred = !outcome.deferred_version.empty();
       if (deferred && is_last_ && job_.source.is_on_disks()) {
         job_.report.AddFailure(job_.bucket, key, outcome.deferred_version,

@@ -74,13 +74,7 @@ class VolumeFinder {
   size_t FindLocal(const SpaceInfo& info) {
     const auto [entry, is_new] =
         space_.volume_of_device.emplace(info.device, space_.volumes.size());
-    if (is_new) {
-      // docs/operations/disks.md#chunk-servers. A server that is below this reports only 0.
-      const uint64_t left_free = std::clamp(info.capacity_bytes / 64, MiB(32), GiB(1));
-      space_.volumes.push_back(
-          {static_cast<double>(info.free_bytes) - static_cast<double>(left_free),
-           static_cast<double>(info.capacity_bytes)});
-    }
+    if (is_new) space_.volumes.push_back(VolumeOf(info.free_bytes, info.capacity_bytes));
     return entry->second;
   }
 
@@ -155,6 +149,13 @@ DestinationSpace SpaceOfStatus(const api::GetStatusResponse& status,
 }
 
 }  // namespace
+
+Volume VolumeOf(uint64_t free_bytes, uint64_t capacity_bytes) {
+  // docs/operations/disks.md#chunk-servers. A server that is below this reports only 0.
+  const uint64_t left_free = std::clamp(capacity_bytes / 64, MiB(32), GiB(1));
+  return {static_cast<double>(free_bytes) - static_cast<double>(left_free),
+          static_cast<double>(capacity_bytes)};
+}
 
 absl::StatusOr<DestinationSpace> MeasureDestination(const AdminCall& admin,
                                                     const std::vector<std::string>& source_disks,

@@ -31,6 +31,9 @@ struct DestinationSpace {
   }
 };
 
+// Of a file system, without its disks and metadata.
+Volume VolumeOf(uint64_t free_bytes, uint64_t capacity_bytes);
+
 // `source_disks` identify file systems that the store has under other paths, as in a container.
 // Waits for disks that are starting. UNAVAILABLE, CANCELLED, and the errors of `admin`.
 absl::StatusOr<DestinationSpace> MeasureDestination(const AdminCall& admin,

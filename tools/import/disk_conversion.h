@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -42,7 +43,11 @@ struct MinioDisks {
   minio::DiskFiles* files = nullptr;  // null: the paths are this machine's
   // What needs a master key that is not given is unconvertible, instead of an error.
   bool skips_locked = false;
+  bool is_live = false;  // MinIO may be running
 };
+
+// Of each file system, which a copy beside a running MinIO leaves to it.
+inline constexpr int kHeadroomPercent = 5;
 
 // Sizes are those of the objects, without parity.
 struct DiskProgress {
@@ -84,6 +89,8 @@ struct DiskSurvey {
   SkippedData skipped = {};
   ErasureProfile shards =
       {};  // of the best protected versions; may be beyond what Ballast can store
+  std::set<std::string> buckets_without_null_versions = {};
+  absl::Duration took = {};
 };
 
 // Reads all metadata, but not the objects' bytes, and changes nothing.
@@ -110,6 +117,12 @@ struct ConversionOptions {
   // Blocks until all that was written has its full protection; keys are consumed only after it has
   // returned OK. Called on the caller's thread. May be null.
   std::function<absl::Status()> await_safety = nullptr;
+  enum class Stage {
+    kAll,
+    kDifference,  // only CopyDifference (live/difference.h), which deletes from the store
+    kRest,        // after kDifference has ended without a failure, and without `consume`
+  };
+  Stage stage = Stage::kAll;
 };
 
 struct ConversionResult {

@@ -14,6 +14,17 @@
 
 namespace ballast::s3::importer {
 
+// The destination of a dry run.
+class EmptyStore final : public Store {
+ public:
+  explicit EmptyStore(const client::Cancellation& cancel) : Store(/*retries=*/0, cancel) {}
+
+  bool is_source() const override { return false; }
+  absl::StatusOr<std::unique_ptr<HttpResponse>> Open(const StoreRequest& /*request*/) override {
+    return WithErrorCode(absl::NotFoundError("no such bucket"), "NoSuchBucket");
+  }
+};
+
 // An import from MinIO's disks. What its members refer to outlives it.
 struct DiskImport {
   const MinioDisks& disks;

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
@@ -20,6 +21,9 @@ namespace {
 std::string SettingsKey(const std::string& bucket) {
   return "buckets/" + bucket + "/.metadata.bin";
 }
+
+constexpr int kReloadsMax = 10;
+constexpr int kDamagedKeysAwaitedMax = 20;
 
 absl::Status CheckDiskBucketName(absl::string_view name) {
   if (CheckBucketName(name).ok() && CheckNewBucketName(name).ok()) return absl::OkStatus();
@@ -42,7 +46,7 @@ class DiskStore::Keys final : public KeyStream {
 
   absl::StatusOr<std::optional<KeyHistory>> Next() override {
     while (!store_.cancel().cancelled()) {
-      ASSIGN_OR_RETURN(const std::shared_ptr<const minio::StoredKey> stored, walker_.Next());
+      ASSIGN_OR_RETURN(const std::shared_ptr<const minio::StoredKey> stored, NextSettled());
       if (stored == nullptr) return std::nullopt;
       for (const std::string& note : stored->notes) Note(stored->key, note);
       if (stored->is_consumed && store_.options_.consume && !store_.options_.dry_run) {
@@ -64,6 +68,22 @@ class DiskStore::Keys final : public KeyStream {
   }
 
  private:
+  // A key that MinIO is writing looks damaged for a moment.
+  absl::StatusOr<std::shared_ptr<const minio::StoredKey>> NextSettled() {
+    ASSIGN_OR_RETURN(std::shared_ptr<const minio::StoredKey> stored, walker_.Next());
+    if (stored == nullptr || stored->key.empty() || !store_.options_.source_is_live) return stored;
+    const auto is_damaged = [](const minio::Version& one) { return absl::IsDataLoss(one.problem); };
+    for (int attempt = 0; damaged_keys_ < kDamagedKeysAwaitedMax; ++attempt) {
+      if (absl::c_none_of(stored->versions, is_damaged)) break;
+      if (attempt == kReloadsMax || store_.cancel().WaitFor(absl::Milliseconds(1 << attempt))) {
+        ++damaged_keys_;
+        break;
+      }
+      ASSIGN_OR_RETURN(stored, minio::LoadKey(store_.deployment_, bucket_, stored->key));
+    }
+    return stored;
+  }
+
   void Note(const std::string& key, const std::string& text) {
     store_.report_.AddNote(bucket_, key.empty() ? "its directory" : key, text);
   }
@@ -71,6 +91,7 @@ class DiskStore::Keys final : public KeyStream {
   DiskStore& store_;
   const std::string bucket_;
   minio::KeyWalker walker_;
+  int damaged_keys_ = 0;
 };
 
 DiskStore::DiskStore(const minio::Deployment& deployment, const ImportOptions& options,

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/policy/policy.h"
 #include "gateway/transfer/setting_documents.h"
 
 namespace ballast::s3::importer {
@@ -90,7 +91,10 @@ class IdentityImport {
     }
     return "";
   }
-  static std::string Lacks(const Identities::Policy& /*policy*/) { return ""; }
+  std::string Lacks(const Identities::Policy& policy) const {
+    if (job_.admin != nullptr) return "";  // the destination checks it
+    return std::string(iam::ParseNamedPolicy(policy.policy()).status().message());
+  }
   std::string Lacks(const Identities::Group& group) const {
     return Missing("policy", group.policies().names());
   }
@@ -174,6 +178,8 @@ std::string RootUserOf(const admin::minio::ArchiveFiles& files, const StoreOptio
   return source.key_id;
 }
 
+}  // namespace
+
 absl::StatusOr<api::Identities> FetchIdentities(const StoreJob& job, const StoreOptions& source) {
   StoreRequest request;
   request.admin_route = "export-iam";
@@ -189,8 +195,6 @@ absl::StatusOr<api::Identities> FetchIdentities(const StoreJob& job, const Store
   ASSIGN_OR_RETURN(const auto files, admin::minio::UnzipArchive(reply->body));
   return IdentitiesOfFiles(files, RootUserOf(files, source), job.report);
 }
-
-}  // namespace
 
 absl::StatusOr<api::Identities> IdentitiesOfFiles(const admin::minio::ArchiveFiles& files,
                                                   absl::string_view root_user, Report& report) {

@@ -23,4 +23,7 @@ void ImportIdentities(const StoreJob& job, api::Identities identities);
 // The same for those that the source exports through MinIO's admin API. `source` are its options.
 void ImportSourceIdentities(const StoreJob& job, const StoreOptions& source);
 
+// Through the admin API of `job.source`. What is left out goes to the report.
+absl::StatusOr<api::Identities> FetchIdentities(const StoreJob& job, const StoreOptions& source);
+
 }  // namespace ballast::s3::importer

@@ -57,27 +57,32 @@ absl::StatusOr<std::string> ReadZipEntry(zip_t* zip, zip_int64_t index, size_t b
 
 }  // namespace
 
-absl::StatusOr<ArchiveFiles> UnzipArchive(absl::string_view zip) {
+absl::StatusOr<ArchiveFiles> UnzipFiles(absl::string_view zip, absl::string_view prefix,
+                                        absl::string_view suffix, int64_t entries_max) {
   if (zip.size() > kArchiveBytesMax) return ArchiveTooLarge();
   const ZipSource source(zip_source_buffer_create(zip.data(), zip.size(), 0, nullptr),
                          zip_source_free);
   const Zip archive = OpenZip(source, ZIP_RDONLY | ZIP_CHECKCONS);
   if (archive == nullptr) return DamagedArchive("it is not a ZIP file, or it is incomplete");
   const zip_int64_t count = zip_get_num_entries(archive.get(), 0);
-  if (count > kZipEntriesMax) return DamagedArchive("it has too many files");
+  if (count > entries_max) return DamagedArchive("it has too many files");
   ArchiveFiles files;
   size_t bytes_left = kArchiveBytesMax;
   for (zip_int64_t index = 0; index < count; ++index) {
     const char* const path = zip_get_name(archive.get(), index, 0);
     if (path == nullptr) return DamagedArchive(zip_strerror(archive.get()));
     absl::string_view name = path;
-    if (!absl::ConsumePrefix(&name, kAssetPrefix) || !absl::ConsumeSuffix(&name, kAssetSuffix))
-      continue;
+    if (!absl::ConsumePrefix(&name, prefix) || !absl::ConsumeSuffix(&name, suffix)) continue;
     ASSIGN_OR_RETURN(std::string content, ReadZipEntry(archive.get(), index, bytes_left));
     bytes_left -= content.size();
     if (!files.emplace(name, std::move(content)).second)
       return DamagedArchive("it has two files of one name");
   }
+  return files;
+}
+
+absl::StatusOr<ArchiveFiles> UnzipArchive(absl::string_view zip) {
+  ASSIGN_OR_RETURN(ArchiveFiles files, UnzipFiles(zip, kAssetPrefix, kAssetSuffix, kZipEntriesMax));
   if (files.empty()) return DamagedArchive("it has no JSON file in iam-assets/");
   return files;
 }

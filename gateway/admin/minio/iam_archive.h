@@ -65,6 +65,9 @@ ExportedArchive ArchiveOfIdentities(const api::Identities& identities, absl::str
 // Ignores files outside iam-assets/. INVALID_ARGUMENT if the ZIP file is damaged, too large, has a
 // file twice or has none of these files.
 absl::StatusOr<ArchiveFiles> UnzipArchive(absl::string_view zip);
+// The files of any ZIP file whose names have this prefix and suffix, by the rest of their names.
+absl::StatusOr<ArchiveFiles> UnzipFiles(absl::string_view zip, absl::string_view prefix,
+                                        absl::string_view suffix, int64_t entries_max);
 // Adds the omissions, if any, as omitted.txt.
 absl::StatusOr<std::string> ZipArchive(const ExportedArchive& archive);
 

@@ -146,6 +146,27 @@ class DistributedTest(machines_case.MachinesCase):
         self.client(first).put_object(Bucket="files", Key="new", Body=b"new")
         self.assert_serves({"new": b"new"})
 
+    @needs("minio")
+    def test_a_check_and_a_preparation_beside_minio(self):
+        first, *others = self.build("g", [1] * 4, "http://g{1...4}/run/minio/disk1")
+        objects = self.fill_minio(SIZES[:5])
+        first.output(find("mc"), "admin", "config", "set", "m", "api", "cors_allow_origin=http://g1",
+                     env={**OFFLINE, "MC_HOST_m": f"http://{ROOT[0]}:{ROOT[1]}@127.0.0.1:9000"})
+        self.launch(others[:1], "--minio-data", "check")
+        self.assertEqual(others[0].wait_exit(), 0, others[0].log())
+        self.assertRegex(others[0].greeting(), r"(?s)versions 5 .*cors_allow_origin.*Not convertible: 0.*coding 2\+2")
+        self.launch(self.hosts, "--minio-data", "prepare")
+        self.assertEqual(first.wait_exit(), 0, first.log())
+        for host in others:
+            host.stop()
+        objects["new"] = objects.pop("key1000")
+        self.client(others[0]).put_object(Bucket="files", Key="new", Body=objects["new"])
+        self.client(first).delete_object(Bucket="files", Key="key1000")
+        self.kill(*self.hosts)
+        self.launch(self.hosts)
+        self.assert_serves(objects)
+        self.assertIn("copied at the switch: 1\n", first.greeting())
+
     def consume_when_full(self, interrupts=False):
         objects = self.fill_minio(SIZES)
         self.kill(*self.hosts)

@@ -115,6 +115,24 @@ class MinioImportTest(ImportCase):
         self.assertEqual([(read["ServerSideEncryption"], read["Body"].read() == b"".join(parts))
                           for read in found.values()], [("AES256", True)] * 4)
 
+    def test_copies_and_never_prunes_the_keys_that_the_listing_hides(self):
+        old = self.old
+        keys = ["a", "a-b/c", "a/1", "a/1/x", "a/d/[e", "b/é*", "b/é*/f"]
+        for key in keys:
+            old.put_object(Bucket="data", Key=key, Body=key.encode())
+        set_versioning(old, "data", "Enabled")
+        old.delete_object(Bucket="data", Key="a/1")
+        newest = old.put_object(Bucket="data", Key="a/1", Body=b"a/1", ServerSideEncryption="AES256")["VersionId"]
+        self.assertEqual(len(entries(old, "data")), 3)
+        self.assertIn("--from-disks", self.notes(self.run_import("data", "--no-hidden-keys"))["hidden keys"])
+        self.assertEqual(self.run_import("data/b/é*/")["versions_copied"], 1)
+        report = self.run_import("data", "--prune")
+        self.assertEqual((report["versions_copied"], report["delete_markers_copied"]), (4, 1))
+        self.assertIn("hiding of keys below an object", self.notes(report))
+        self.assertEqual(len(self.failures(self.run_import("data", "--prune", "--no-hidden-keys", status=1))), 4)
+        self.assertEqual([self.new.get_object(Bucket="data", Key=key)["Body"].read().decode() for key in keys], keys)
+        self.assertEqual(self.new.head_object(Bucket="data", Key="a/1")["VersionId"], newest)
+
     def test_follows_a_source_that_is_being_written(self):
         set_versioning(self.old, "data", "Enabled")
 

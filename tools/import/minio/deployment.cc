@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/import/minio/deployment.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <utility>
@@ -123,6 +124,23 @@ absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths,
   }
   for (const Pool& pool : pools) RETURN_IF_ERROR(AddSets(pool, paths_by_id, deployment));
   RETURN_IF_ERROR(CheckPools(pools.size(), deployment));
+  return deployment;
+}
+
+absl::StatusOr<Deployment> OpenSomeDisks(const std::vector<std::string>& paths) {
+  std::map<std::vector<std::string>, std::vector<std::string>> paths_by_set;
+  for (const std::string& path : paths) {
+    const absl::StatusOr<DiskFormat> format = ReadDiskFormat(nullptr, path);
+    if (IsDiskFault(format.status())) continue;
+    RETURN_IF_ERROR(format.status());
+    for (const std::vector<std::string>& ids : format->sets) {
+      if (std::ranges::count(ids, format->disk_id) != 0) paths_by_set[ids].push_back(path);
+    }
+  }
+  if (paths_by_set.empty()) return absl::FailedPreconditionError("no disk of MinIO was found");
+  Deployment deployment;
+  for (const auto& [ids, disks] : paths_by_set)
+    deployment.sets.push_back({.size = disks.size(), .disks = disks, .is_partial = true});
   return deployment;
 }
 

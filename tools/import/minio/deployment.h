@@ -18,6 +18,7 @@ struct ErasureSet {
   size_t size = 0;
   std::vector<std::string> disks;  // those that were found: at least half
   size_t healing = 0;              // of those: replacements that MinIO has yet to fill
+  bool is_partial = false;         // see OpenSomeDisks
 };
 
 // The disks of one MinIO.
@@ -35,6 +36,10 @@ struct Deployment {
 absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths);
 // The same through `files`, which outlives the result and all that is loaded from it.
 absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths, DiskFiles* files);
+
+// Only the sets of these disks, of which one each suffices. Their versions can be listed, but not read,
+// and damage does not show.
+absl::StatusOr<Deployment> OpenSomeDisks(const std::vector<std::string>& paths);
 
 // The directories that may be buckets.
 absl::StatusOr<std::set<std::string>> ListTopDirectories(const Deployment& deployment);

@@ -64,17 +64,22 @@ absl::Status OnTooFewDisks(absl::string_view what, size_t found, size_t needed) 
       absl::StrCat(what, " on ", found, " of the ", needed, " disks needed"));
 }
 
+absl::Status CheckRecordSupported(const Record& record) {
+  if (!record.unsupported.empty()) return absl::UnimplementedError(record.unsupported);
+  const auto transition = record.system.find("transition-status");
+  if (transition == record.system.end() || transition->second != "complete")
+    return absl::OkStatus();
+  return absl::UnimplementedError("its bytes are in a remote tier");
+}
+
 Version VersionOf(const Holders& holders, size_t set_size) {
   Version version{CommonestRecord(holders), ShardSourcesOf(holders), absl::OkStatus()};
   const Record& record = version.record;
   const size_t quorum = QuorumOf(record, set_size);
   if (holders.size() < quorum) {
     version.problem = OnTooFewDisks("it is", holders.size(), quorum);
-  } else if (!record.unsupported.empty()) {
-    version.problem = absl::UnimplementedError(record.unsupported);
-  } else if (record.system.contains("transition-status") &&
-             record.system.at("transition-status") == "complete") {
-    version.problem = absl::UnimplementedError("its bytes are in a remote tier");
+  } else if (const absl::Status supported = CheckRecordSupported(record); !supported.ok()) {
+    version.problem = supported;
   } else if (record.coding.size_bytes != 0 && version.shards.size() < quorum) {
     version.problem = OnTooFewDisks("its bytes are", version.shards.size(), quorum);
   }
@@ -164,6 +169,23 @@ void DropDangling(Versions& found) {
     if (version.is_dangling) found.stale_ids.push_back(version.record.id);
   }
   std::erase_if(found.versions, [](const Version& version) { return version.is_dangling; });
+}
+
+Versions ResolvePartialSet(absl::Span<const DiskCopy* const> copies) {
+  Versions result;
+  for (const DiskCopy* copy : copies) {
+    if (absl::IsUnimplemented(copy->records.status())) {
+      result.versions.push_back({{}, {}, copy->records.status()});
+    } else if (copy->records.ok()) {
+      for (const Record& record : *copy->records) {
+        if (!AwaitsPurge(record))
+          result.versions.push_back({record, {}, CheckRecordSupported(record)});
+      }
+    }
+    if (!result.versions.empty()) break;
+  }
+  SortByTime(result.versions);
+  return result;
 }
 
 void MergeVersions(Versions more, Versions& all) {

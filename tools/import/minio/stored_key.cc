@@ -66,7 +66,9 @@ class DirectoryLoader {
     }
     for (const std::string& name : children) children_[name].push_back(set_index);
     const size_t absent = listed - copies.size();
-    Versions found = ResolveSet(copies, set.size, absent - std::min(absent, set.healing));
+    Versions found = set.is_partial
+                         ? ResolvePartialSet(copies)
+                         : ResolveSet(copies, set.size, absent - std::min(absent, set.healing));
     // Without its settings a bucket may be less protected, so their readers decide.
     if (stored_->bucket != kSystemBucket) DropDangling(found);
     if (2 * listed < set.size) found.versions.push_back({{}, {}, fault});

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/minio/check.h"
+
+#include <algorithm>
+#include <iostream>
+#include <string>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/admin/protection.h"
+#include "common/base/byte_units.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/cli/text_file.h"
+#include "common/types/node_addresses.h"
+#include "common/types/profile_choice.h"
+#include "node/disk_entries.h"
+#include "node/minio/preparation.h"
+#include "node/minio/safety.h"
+#include "tools/import/live/check.h"
+
+namespace ballast::standalone {
+namespace {
+
+using s3::importer::BucketLayout;
+using s3::importer::DiskCheck;
+
+// As ApplySettings and then ArrangeSpace choose them.
+std::vector<BucketLayout> LayoutsOfStart(const Options& options, const FailureDomains& domains,
+                                         ErasureProfile minio) {
+  const auto disks = static_cast<uint32_t>(domains.size() * domains.front().size());
+  const auto coded = [](ErasureProfile profile) {
+    return BucketLayout{.copies = profile.parity + 1, .profile = profile, .bundles = true};
+  };
+  const uint32_t replicas = options.store.replicas;
+  const std::string& erasure = options.store.erasure;
+  BucketLayout own{.copies = std::min(disks, replicas == 0 ? 3 : replicas), .bundles = true};
+  if (const auto fixed = ErasureProfile::Parse(erasure); fixed && fixed->fragments() <= disks) {
+    own = coded(*fixed);
+  } else if (erasure == "compact" || (erasure.empty() && replicas == 0)) {
+    own.profile = ChooseCompactProfile(domains, domains.size(), own.copies - 1);
+  } else if (!erasure.empty() && erasure != "off") {
+    own.profile = ChooseProfile(domains, own.copies - 1);
+  }
+  const ErasureProfile adopted = ProfileLikeMinio(minio, disks);
+  if (options.conversion.protection_is_given || !adopted.coded() || adopted == own.profile)
+    return {own};
+  if (domains.size() > 1) return {coded(adopted)};
+  return {own, coded(adopted)};
+}
+
+// MinIO trusts its own certificate, and those in CAs beside it.
+std::string CertificatesOfMinio(const std::string& own) {
+  std::string text = cli::ReadTextFile(own).value_or("");
+  const std::string directory = JoinPath(ParentPath(own), "CAs");
+  for (const std::string& name :
+       PosixFileSystem().List(directory).value_or(std::vector<std::string>())) {
+    absl::StrAppend(&text, "\n", cli::ReadTextFile(JoinPath(directory, name)).value_or(""));
+  }
+  return text;
+}
+
+s3::importer::PlannedStore PlanStore(const Options& options) {
+  s3::importer::PlannedStore planned{options.store.disks};
+  planned.disks_hold_metadata = options.metadata.empty() || options.metadata.front() == "none";
+  planned.ignores_etags = options.conversion.random_etags;
+  planned.layouts = [&options](const FailureDomains& domains, ErasureProfile minio) {
+    return LayoutsOfStart(options, domains, minio);
+  };
+  if (options.conversion.hosts.empty()) return planned;
+  planned.machines = options.conversion.hosts.size();
+  const std::string& certificate = options.s3.tls_certificate;
+  const std::string& listen = options.s3.listen;
+  planned.url =
+      absl::StrCat(certificate.empty() ? "http://" : "https://",
+                   HostOfAddress(options.store.address), ":", listen.substr(listen.rfind(':') + 1));
+  if (!certificate.empty()) planned.certificates = CertificatesOfMinio(certificate);
+  return planned;
+}
+
+void PrintSection(const std::string& title, const std::vector<std::vector<std::string>>& lists) {
+  std::string text;
+  for (const std::vector<std::string>& lines : lists) {
+    for (const std::string& line : lines) absl::StrAppend(&text, "  ", PrintableText(line), "\n");
+  }
+  std::cout << title << "\n" << (text.empty() ? "  nothing\n" : text) << "\n";
+}
+
+std::string SpaceVerdict(const DiskCheck& check) {
+  const s3::importer::SpaceNeeds& needs = check.needs;
+  if (check.leaves_headroom) return "it fits beside the running MinIO";
+  if (needs.missing_to_copy_bytes == 0) {
+    return absl::StrCat(
+        "it fits once MinIO has stopped; a preparation would leave MinIO less than ",
+        s3::importer::kHeadroomPercent, " % of the disks");
+  }
+  if (needs.missing_to_consume_bytes != 0)
+    return "it does not fit, even in place of the original: " + needs.ExplainShortage();
+  return absl::StrCat("it fits only with --minio-data consume, or with ",
+                      FormatBytes(needs.missing_to_copy_bytes), " more");
+}
+
+void PrintCheck(const Options& options, const DiskCheck& check) {
+  using Lines = std::vector<std::string>;
+  const s3::importer::DiskSurvey& survey = check.survey;
+  Lines carried = {absl::StrCat("buckets ", survey.buckets, ", versions ", survey.versions, " (",
+                                FormatBytes(survey.bytes), "), delete markers ", survey.markers,
+                                ", with their ids, tags, locks and settings"),
+                   absl::StrCat("users ", survey.users, ", service accounts ",
+                                survey.service_accounts, ", with their groups and policies")};
+  if (!options.minio_variables.empty())
+    carried.push_back("variables: " + absl::StrJoin(options.minio_variables, ", "));
+  PrintSection("Carried over, unless it is named below", {carried, check.settings.carried});
+  PrintSection(absl::StrCat("Not convertible: ", survey.unconvertible_count),
+               {survey.unconvertible});
+  PrintSection("Not carried over, or changed",
+               {survey.notes, check.settings.not_carried, options.notes,
+                Lines{"incomplete uploads and temporary sessions, if there are any"}});
+  const BucketLayout& layout = check.layout;
+  PrintSection(
+      "Space",
+      {Lines{absl::StrCat("the copy takes ", FormatBytes(check.needs.written_bytes), " (",
+                          layout.profile.coded() ? "erasure coding " + layout.profile.ToString()
+                                                 : absl::StrCat("copies: ", layout.copies),
+                          ", uncompressed), and ", FormatBytes(check.free_bytes), " are free"),
+             SpaceVerdict(check)}});
+  const s3::importer::Downtime downtime = s3::importer::EstimateDowntime(check.downtime);
+  Lines times = {"about " + s3::importer::RoughDuration(downtime.unprepared)};
+  if (check.leaves_headroom) {
+    times.push_back("about " + s3::importer::RoughDuration(downtime.prepared) +
+                    " after --minio-data prepare, plus the time for what changes until the switch");
+  }
+  PrintSection("Downtime", {times, Lines{downtime.basis}});
+}
+
+}  // namespace
+
+absl::StatusOr<int> RunMinioCheck(const Options& options) {
+  YieldToMinio();
+  const ConversionFlags& flags = options.conversion;
+  RETURN_IF_ERROR(options.s3.ToOptions().status());
+  if (!options.store.erasure.empty())
+    RETURN_IF_ERROR(client::ParseErasure(options.store.erasure).status());
+  if (options.store.replicas > kReplicasMax)
+    return absl::InvalidArgumentError(absl::StrCat("--replicas: at most ", kReplicasMax));
+  s3::importer::MinioDisks disks = flags.Source();
+  disks.paths = options.store.disks;
+  ASSIGN_OR_RETURN(const DiskCheck check, s3::importer::CheckDisks(disks, PlanStore(options)));
+  PrintCheck(options, check);
+  if (!flags.hosts.empty()) {
+    std::cout << "The objects are those of the erasure sets on this machine's disks, and the other "
+                 "machines are assumed to have the same disks. Check one machine of each pool.\n";
+  }
+  const auto has_store = [](const std::string& disk) {
+    return IsExistingDisk(backup::StoreDirectory(disk));
+  };
+  if (absl::c_any_of(disks.paths, has_store)) {
+    std::cout << "The disks already have a store, whose copies the space and downtime do not allow "
+                 "for. If it is prepared, --minio-data prepare measures the rest.\n";
+  }
+  const bool loses = check.survey.unconvertible_count != 0 && !flags.skip_unconvertible;
+  const bool fits = check.needs.missing_to_copy_bytes == 0;
+  std::cout << (loses  ? "A start would refuse without --skip-unconvertible."
+                : fits ? "A start would convert this MinIO."
+                       : "A start would refuse for lack of space.")
+            << " Nothing was changed.\n"
+            << std::flush;
+  return loses || !fits ? 1 : 0;
+}
+
+}  // namespace ballast::standalone
