@@ -23,6 +23,7 @@ class LocalStore final : public Store {
              const client::Cancellation& cancel)
       : Store(retries, cancel), router_(router), key_id_(std::move(key_id)) {}
 
+  bool is_in_process() const override { return true; }
   bool is_source() const override { return false; }
   absl::StatusOr<std::unique_ptr<HttpResponse>> Open(const StoreRequest& request) override;
 

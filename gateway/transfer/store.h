@@ -62,6 +62,8 @@ class Store {
   virtual bool is_source() const = 0;
   // Whether it is MinIO's disks: they do not change, and hashes protect their bytes.
   virtual bool is_on_disks() const { return false; }
+  // Whether bytes reach it without a network, which could change them.
+  virtual bool is_in_process() const { return false; }
 
   // One attempt.
   virtual absl::StatusOr<std::unique_ptr<HttpResponse>> Open(const StoreRequest& request) = 0;

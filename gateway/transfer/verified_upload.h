@@ -21,7 +21,7 @@ namespace ballast::s3::importer {
 struct Upload {
   // How the MD5 of a part is obtained, or that of a whole object without `etag`.
   enum class Hashing {
-    kNone,           // the destination's MD5s are compared with `etag`, which is required
+    kNone,           // the destination's MD5s are compared with `etag`, if there is one
     kWhileSending,   // and compared with the ETag of the response
     kBeforeSending,  // the bytes are read twice, and also sent with Content-MD5
   };

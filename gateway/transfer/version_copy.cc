@@ -72,6 +72,7 @@ class VersionCopy {
       : job_(job), key_(key), entry_(entry), upload_{job.Request(key)} {
     upload_.condition = ConditionOn(current);
     upload_.size_bytes = entry.size_bytes;
+    if (job.destination.is_in_process()) upload_.hashing = Upload::Hashing::kNone;
     upload_.admit = [&job](uint64_t bytes) {
       job.report.counts.bytes_read += bytes;
       return absl::OkStatus();

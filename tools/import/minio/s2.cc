@@ -63,9 +63,19 @@ class S2BlockDecoder {
     return Copy(code < 5 ? 4 + code : kRepeatBases[code - 5] + Number(code - 4));
   }
 
+  // A fixed size needs no call. The following elements overwrite the excess.
+  bool CopyShort(const char* from, size_t readable, size_t bytes) {
+    constexpr size_t kShort = 32;
+    if (bytes > kShort || readable < kShort || out_.size() - written_ < kShort) return false;
+    std::memcpy(out_.data() + written_, from, kShort);
+    written_ += bytes;
+    return true;
+  }
+
   bool Literal(uint64_t bytes) {
     if (bytes > in_.size() || bytes > out_.size() - written_) return false;
-    written_ += in_.copy(out_.data() + written_, bytes);
+    if (!CopyShort(in_.data(), in_.size(), bytes))
+      written_ += in_.copy(out_.data() + written_, bytes);
     in_.remove_prefix(bytes);
     return true;
   }
@@ -74,6 +84,7 @@ class S2BlockDecoder {
   bool Copy(uint64_t bytes) {
     if (offset_ == 0 || offset_ > written_ || bytes > out_.size() - written_) return false;
     const size_t from = written_ - offset_;
+    if (CopyShort(out_.data() + from, offset_, bytes)) return true;
     for (const size_t end = written_ + bytes; written_ < end;) {
       const size_t step = std::min(end - written_, written_ - from);
       std::memcpy(out_.data() + written_, out_.data() + from, step);
