@@ -52,9 +52,9 @@
 #include "node/start_watchdog.h"
 #include "node/stop_watchdog.h"
 #include "node/store.h"
-#include "tools/backup/added_disks.h"
 #include "node/systemd/journal.h"
 #include "node/systemd/notify.h"
+#include "tools/backup/added_disks.h"
 
 // Read by jemalloc: threads keep the buffers of objects of a block or two, and an idle process
 // returns the memory that it has freed. Buffers of whole chunks are reused like all others; by default
@@ -263,7 +263,8 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
     return unless_lost(store.RunStartStep(nullptr, step));
   };
   RETURN_IF_ERROR(run([&] { return conversion.Run(store, s3); }));
-  if (options.conversion.prepares()) return EndPreparation(conversion.preparation_report());
+  if (options.conversion.prepares())
+    return EndPreparation(conversion.preparation_report(), std::cout);
   const auto directories = WithMetadata(options.store.disks, options.store.metadata);
   RETURN_IF_ERROR(run([&] { return SettleKeyWrapping(store, directories, /*is_checked=*/false); }));
   RETURN_IF_ERROR(store.RunStartStep(
@@ -378,7 +379,7 @@ void NoteCopy(const hold::CopiedStore& copy, const Store& store, Options& option
 }
 
 absl::StatusOr<int> Run(Options& options) {
-  if (options.conversion.mode == "check") return RunMinioCheck(options);
+  if (options.conversion.mode == "check") return RunMinioCheck(options, std::cout);
   const bool prepares = options.conversion.prepares();  // MinIO keeps its ports
   if (prepares) RETURN_IF_ERROR(BeginPreparation(options));
   DiskProbe probe;
@@ -395,7 +396,8 @@ absl::StatusOr<int> Run(Options& options) {
   for (const std::string& directory : directories) RETURN_IF_ERROR(CheckNotForeign(directory));
   ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(directories));
   if (!ownership.empty()) options.notes.push_back(ownership);
-  PrepareKeyWrapping(options.conversion.kms_secret_key, directories, !options.conversion.hosts.empty());
+  PrepareKeyWrapping(options.conversion.kms_secret_key, directories,
+                     !options.conversion.hosts.empty());
   const std::string host_directory = FindHostDirectory(probe);
   ASSIGN_OR_RETURN(hold::CopiedStore copy, hold::PrepareCopiedStore(directories, host_directory));
   ASSIGN_OR_RETURN(options.store.host, ConsultHost(directories, probe, options.store.degraded));

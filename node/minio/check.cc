@@ -2,7 +2,7 @@
 #include "node/minio/check.h"
 
 #include <algorithm>
-#include <iostream>
+#include <ostream>
 #include <string>
 #include <vector>
 
@@ -80,12 +80,13 @@ s3::importer::PlannedStore PlanStore(const Options& options) {
   return planned;
 }
 
-void PrintSection(const std::string& title, const std::vector<std::vector<std::string>>& lists) {
+void PrintSection(std::ostream& out, const std::string& title,
+                  const std::vector<std::vector<std::string>>& lists) {
   std::string text;
   for (const std::vector<std::string>& lines : lists) {
     for (const std::string& line : lines) absl::StrAppend(&text, "  ", PrintableText(line), "\n");
   }
-  std::cout << title << "\n" << (text.empty() ? "  nothing\n" : text) << "\n";
+  out << title << "\n" << (text.empty() ? "  nothing\n" : text) << "\n";
 }
 
 std::string SpaceVerdict(const DiskCheck& check) {
@@ -102,7 +103,7 @@ std::string SpaceVerdict(const DiskCheck& check) {
                       FormatBytes(needs.missing_to_copy_bytes), " more");
 }
 
-void PrintCheck(const Options& options, const DiskCheck& check) {
+void PrintCheck(std::ostream& out, const Options& options, const DiskCheck& check) {
   using Lines = std::vector<std::string>;
   const s3::importer::DiskSurvey& survey = check.survey;
   Lines carried = {absl::StrCat("buckets ", survey.buckets, ", versions ", survey.versions, " (",
@@ -112,15 +113,15 @@ void PrintCheck(const Options& options, const DiskCheck& check) {
                                 survey.service_accounts, ", with their groups and policies")};
   if (!options.minio_variables.empty())
     carried.push_back("variables: " + absl::StrJoin(options.minio_variables, ", "));
-  PrintSection("Carried over, unless it is named below", {carried, check.settings.carried});
-  PrintSection(absl::StrCat("Not convertible: ", survey.unconvertible_count),
+  PrintSection(out, "Carried over, unless it is named below", {carried, check.settings.carried});
+  PrintSection(out, absl::StrCat("Not convertible: ", survey.unconvertible_count),
                {survey.unconvertible});
-  PrintSection("Not carried over, or changed",
+  PrintSection(out, "Not carried over, or changed",
                {survey.notes, check.settings.not_carried, options.notes,
                 Lines{"incomplete uploads and temporary sessions, if there are any"}});
   const BucketLayout& layout = check.layout;
   PrintSection(
-      "Space",
+      out, "Space",
       {Lines{absl::StrCat("the copy takes ", FormatBytes(check.needs.written_bytes), " (",
                           layout.profile.coded() ? "erasure coding " + layout.profile.ToString()
                                                  : absl::StrCat("copies: ", layout.copies),
@@ -132,12 +133,12 @@ void PrintCheck(const Options& options, const DiskCheck& check) {
     times.push_back("about " + s3::importer::RoughDuration(downtime.prepared) +
                     " after --minio-data prepare, plus the time for what changes until the switch");
   }
-  PrintSection("Downtime", {times, Lines{downtime.basis}});
+  PrintSection(out, "Downtime", {times, Lines{downtime.basis}});
 }
 
 }  // namespace
 
-absl::StatusOr<int> RunMinioCheck(const Options& options) {
+absl::StatusOr<int> RunMinioCheck(const Options& options, std::ostream& out) {
   YieldToMinio();
   const ConversionFlags& flags = options.conversion;
   RETURN_IF_ERROR(options.s3.ToOptions().status());
@@ -148,25 +149,25 @@ absl::StatusOr<int> RunMinioCheck(const Options& options) {
   s3::importer::MinioDisks disks = flags.Source();
   disks.paths = options.store.disks;
   ASSIGN_OR_RETURN(const DiskCheck check, s3::importer::CheckDisks(disks, PlanStore(options)));
-  PrintCheck(options, check);
+  PrintCheck(out, options, check);
   if (!flags.hosts.empty()) {
-    std::cout << "The objects are those of the erasure sets on this machine's disks, and the other "
-                 "machines are assumed to have the same disks. Check one machine of each pool.\n";
+    out << "The objects are those of the erasure sets on this machine's disks, and the other "
+           "machines are assumed to have the same disks. Check one machine of each pool.\n";
   }
   const auto has_store = [](const std::string& disk) {
     return IsExistingDisk(backup::StoreDirectory(disk));
   };
   if (absl::c_any_of(disks.paths, has_store)) {
-    std::cout << "The disks already have a store, whose copies the space and downtime do not allow "
-                 "for. If it is prepared, --minio-data prepare measures the rest.\n";
+    out << "The disks already have a store, whose copies the space and downtime do not allow "
+           "for. If it is prepared, --minio-data prepare measures the rest.\n";
   }
   const bool loses = check.survey.unconvertible_count != 0 && !flags.skip_unconvertible;
   const bool fits = check.needs.missing_to_copy_bytes == 0;
-  std::cout << (loses  ? "A start would refuse without --skip-unconvertible."
-                : fits ? "A start would convert this MinIO."
-                       : "A start would refuse for lack of space.")
-            << " Nothing was changed.\n"
-            << std::flush;
+  out << (loses  ? "A start would refuse without --skip-unconvertible."
+          : fits ? "A start would convert this MinIO."
+                 : "A start would refuse for lack of space.")
+      << " Nothing was changed.\n"
+      << std::flush;
   return loses || !fits ? 1 : 0;
 }
 

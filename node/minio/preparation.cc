@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <iostream>
+#include <ostream>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
@@ -104,9 +104,9 @@ absl::StatusOr<std::string> RunPreparation(
   }
 }
 
-absl::StatusOr<int> EndPreparation(const std::string& report) {
+absl::StatusOr<int> EndPreparation(const std::string& report, std::ostream& out) {
   if (report.empty()) return RefusePreparation();
-  std::cout << report << std::flush;
+  out << report << std::flush;
   return 0;
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <iosfwd>
 #include <string>
 
 #include "absl/functional/function_ref.h"
@@ -31,6 +32,6 @@ absl::StatusOr<std::string> RunPreparation(
     absl::FunctionRef<absl::StatusOr<s3::importer::ConversionResult>()> round);
 
 // Prints it and returns the exit status. FAILED_PRECONDITION if it is empty.
-absl::StatusOr<int> EndPreparation(const std::string& report);
+absl::StatusOr<int> EndPreparation(const std::string& report, std::ostream& out);
 
 }  // namespace ballast::standalone
