@@ -168,7 +168,10 @@ absl::StatusOr<KnownCluster> FindCluster(ShardctlClient& controller, const Clien
       }
       // The masters would be no more acceptable, and would look like an outage.
       const bool untrusted = absl::StrContains(cluster.status().message(), kUntrustedServerText);
-      if (!untrusted && AnyMasterListens(known->configuration)) {
+      // Only the controller of this machine hands out the certificate that the masters require.
+      const bool lacks_certificate = known->facts.security_mode() >= v1::SECURITY_MODE_ENFORCED &&
+                                     !GetProcessSecurity().dials_tls;
+      if (!untrusted && !lacks_certificate && AnyMasterListens(known->configuration)) {
         say("; continuing with the last known masters");
         return *known;
       }

@@ -23,8 +23,8 @@
 namespace ballast::client {
 namespace {
 
-// The file: this line, then "CRC32C-OF-THE-REST CONTROLLERS CLUSTER-ID SHARDS[ LEARNED]\n", then
-// the configuration as Protocol Buffers write it. LEARNED: the controllers that the cluster named.
+// The file: this line, then "CRC32C-OF-THE-REST CONTROLLERS CLUSTER-ID SHARDS[ LEARNED[ tls]]\n",
+// then the configuration as Protocol Buffers write it. LEARNED: the controllers that the cluster named.
 constexpr absl::string_view kFirstLine = "ballast cluster 1\n";
 
 std::string ReadFile(const std::string& path) {
@@ -34,9 +34,11 @@ std::string ReadFile(const std::string& path) {
 
 std::string Body(const std::string& controllers, const KnownCluster& cluster) {
   const std::string learned = absl::StrJoin(cluster.facts.controllers(), ",");
+  const bool secured =
+      !learned.empty() && cluster.facts.security_mode() >= v1::SECURITY_MODE_ENFORCED;
   return absl::StrCat(controllers, " ", cluster.facts.cluster_id(), " ",
-                      cluster.facts.shard_count(), learned.empty() ? "" : " ", learned, "\n",
-                      cluster.configuration.SerializeAsString());
+                      cluster.facts.shard_count(), learned.empty() ? "" : " ", learned,
+                      secured ? " tls" : "", "\n", cluster.configuration.SerializeAsString());
 }
 
 }  // namespace
@@ -73,7 +75,7 @@ std::optional<KnownCluster> ClusterMemory::Recall(
   uint32_t shards = 0;
   KnownCluster known;
   if (!absl::SimpleHexAtoi(checked.first, &crc32c) ||
-      crc32c != ComputeCrc32c(checked.second).value || facts.size() < 3 || facts.size() > 4 ||
+      crc32c != ComputeCrc32c(checked.second).value || facts.size() < 3 || facts.size() > 5 ||
       facts[0] != absl::StrJoin(controllers, ",") || !IsUuid(facts[1]) ||
       !absl::SimpleAtoi(facts[2], &shards) ||
       !known.configuration.ParseFromArray(parts.second.data(),
@@ -83,7 +85,8 @@ std::optional<KnownCluster> ClusterMemory::Recall(
   }
   known.facts.set_cluster_id(facts[1]);
   known.facts.set_shard_count(shards);
-  if (facts.size() == 4) {
+  if (facts.size() == 5) known.facts.set_security_mode(v1::SECURITY_MODE_ENFORCED);
+  if (facts.size() >= 4) {
     for (const absl::string_view address : absl::StrSplit(facts[3], ',')) {
       known.facts.add_controllers(std::string(address));
     }

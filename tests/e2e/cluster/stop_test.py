@@ -3,6 +3,7 @@
 
 import contextlib
 import os
+import signal
 
 import machines_case
 from cluster_case import full_only, scaled
@@ -62,6 +63,19 @@ class StopTest(MachinesCase):
 
     def test_2_the_leader_hands_over_while_its_upload_continues(self):
         self.stop_during_uploads(self.machines[self.machines["a"].leader()])
+
+    @full_only
+    def test_2b_status_does_not_call_the_masters_without_its_certificate(self):
+        a = self.machines["a"]
+        self.wait_for_voters(self.named("abc"))
+        a.run("ballast", "status")
+        servers = [machine.processes["ballastd"] for machine in self.named("abc")]
+        for server in servers:
+            server.send_signal(signal.SIGSTOP)
+            self.addCleanup(server.send_signal, signal.SIGCONT)
+        status = a.run("ballast", "--timeout", "2s", "status")
+        self.assertIn("no shard controller responds", status.stderr)
+        self.assertNotIn("last known masters", status.stderr)
 
     @full_only
     def test_3_a_rolling_restart_fails_no_request_of_the_other_machines(self):
