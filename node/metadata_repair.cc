@@ -25,6 +25,7 @@
 #include "node/addresses.h"
 #include "node/disk_entries.h"
 #include "node/metadata_format.h"
+#include "node/other_nodes.h"
 #include "node/restart.h"
 #include "node/start_wait.h"
 #include "services/master/metadata/object_database.h"
@@ -67,8 +68,7 @@ void MetadataRepair::Stop() {
 std::vector<std::string> MetadataRepair::Peers(const std::string& service) const {
   security::StoredSecurity stored = security_.Get();
   std::vector<std::string> peers;
-  if (!stored.has_certificate() || stored.node_id == 0 || stored.controllers.size() < 2)
-    return peers;
+  if (!KnowsOtherNodes(stored)) return peers;
   stored.controllers.insert(stored.controllers.end(), controllers_.begin(), controllers_.end());
   for (const std::string& controller : stored.controllers) {
     std::string peer = PortBehind(controller, service == "master" ? kMasterPortOffset : 0);

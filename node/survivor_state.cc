@@ -10,6 +10,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/mirror/record.h"
+#include "node/other_nodes.h"
 
 namespace ballast::standalone {
 namespace {
@@ -40,8 +41,7 @@ std::vector<SurvivorState::Need> SurvivorState::ListNeeds() {
   };
   const auto has_sealing_keys = [this, has](const std::string& disk) {
     const security::StoredSecurity stored = security_.Get();
-    const bool only_others_have_them =
-        stored.sealing_key.empty() && stored.has_certificate() && stored.controllers.size() > 1;
+    const bool only_others_have_them = stored.sealing_key.empty() && KnowsOtherNodes(stored);
     return !only_others_have_them && has(SecurityPart::kSealingKeys)(disk);
   };
   return {
