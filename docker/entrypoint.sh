@@ -15,6 +15,8 @@
 #   BALLAST_VOLUMES=yes every argument VOLUME/disk is on a volume that is known to be mounted, as in a pod.
 #                       It is created, or replaced by VOLUME if that holds MinIO's data or a store
 set -eu
+# Process 1 loses the signals that it neither handles nor blocks.
+trap "exit 143" TERM INT
 
 DATA="${BALLAST_DATA:-/data}"
 
@@ -154,4 +156,5 @@ case "${1:-}" in
     fi
     ;;
 esac
+[ $$ != 1 ] || [ "$1" != ballastd ] || set -- env --block-signal=TERM,INT "$@"
 exec "$@"

@@ -319,13 +319,19 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   greeting += GreetingTail(store, options, endpoint->port(), key);
   std::cout << greeting << std::flush;
   const HealthMetrics health_metrics(store.client());
-  NotifyReady("Serving S3 at " + options.s3.Url(endpoint->port()));
-  const int exit_code = WaitForStop([&] { Reload(store, options); });
+  const std::string serving = "Serving S3 at " + options.s3.Url(endpoint->port());
+  NotifyReady(serving);
+  int exit_code = WaitForStop([&] {
+    NotifyStatus(serving);  // replaces the error of an earlier --check-config
+    Reload(store, options);
+  });
   if (exit_code != kRestartExitCode) {
     NotifyStopping(options.s3.shutdown_delay + options.s3.shutdown_timeout);
   }
   store.ReportStopping();
   const auto [deadline, grace] = stop.Await([&store] { store.TransferLeadership(); });
+  // A failure during the drain counts, but a process that was told to stop does not restart.
+  if (RequestedExitCode() != kRestartExitCode) exit_code = RequestedExitCode();
   store.set_stop_deadline(deadline);
   WatchStop(store, options, exit_code);
   endpoint->StopQueueing();
@@ -365,6 +371,10 @@ void NoteCopy(const hold::CopiedStore& copy, const Store& store, Options& option
 }
 
 absl::StatusOr<int> Run(Options& options) {
+  if (options.check_config) {
+    RETURN_IF_ERROR(options.s3.ToOptions().status());
+    return 0;
+  }
   DiskProbe probe;
   RETURN_IF_ERROR(probe.Run(options.store.disks, options.metadata));
   auto watchdog = WatchStart(probe, options.store);

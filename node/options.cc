@@ -260,6 +260,9 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
       .Bool("--skip-unconvertible", &options.conversion.skip_unconvertible,
             "Convert MinIO's data although some of it is encrypted, damaged or otherwise not "
             "convertible")
+      .Bool("--check-config", &options.check_config,
+            "Check the syntax of the settings and exit, without opening the store")
+      .Environment("")
       .Bool("--quiet", &options.quiet,
             "At the start, print only notes, warnings and a generated key")
       .Bool("--verbose", &options.verbose,

@@ -41,6 +41,7 @@ struct Options {
   bool converted = false;            // this start has converted MinIO's data
   uint64_t memory_bytes = 0;         // for AdoptMemoryBudget
   s3::ServiceAccountFlags service_accounts;
+  bool check_config = false;
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -51,12 +51,17 @@ int WaitForStop(const std::function<void()>& reload) {
   }
   const sigset_t signals = StopSignals();
   stopping = true;
+  if (getpid() == 1) {  // which receives only the signals that it handles
+    for (const int number : {SIGTERM, SIGINT}) signal(number, [](int got) { _exit(128 + got); });
+  }
   // Only this thread: a second signal to the process then finds a thread that takes it.
   CHECK_EQ(pthread_sigmask(SIG_UNBLOCK, &signals, nullptr), 0);
   return requested.load();
 }
 
 bool IsStopRequested() { return requested.load() != 0; }
+
+int RequestedExitCode() { return requested.load(); }
 
 bool IsStopSignalPending() {
   sigset_t pending;

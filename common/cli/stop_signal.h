@@ -22,6 +22,8 @@ int WaitForStop(const std::function<void()>& reload);
 void RequestStop(int exit_code);
 // True after RequestStop with a code other than 0.
 bool IsStopRequested();
+// The code of the first RequestStop, or 0.
+int RequestedExitCode();
 // True if a stop signal has arrived before WaitForStop.
 bool IsStopSignalPending();
 

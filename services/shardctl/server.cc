@@ -200,7 +200,7 @@ void Server::Introduce(NodeId member, const std::string& address) {
 }
 
 void Server::TransferLeadership(NodeId to) const {
-  RunAndWait(*state_->executor_, [&] { state_->log_->TransferLeadership(to); });
+  state_->executor_->Post([state = state_.get(), to] { state->log_->TransferLeadership(to); });
 }
 
 absl::Status Server::State::OpenLog(FileSystem& fs, const Options& own,

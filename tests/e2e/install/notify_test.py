@@ -89,7 +89,9 @@ class NotifyTest(DiskCase):
         config.write_text('disks = ["disk"]\nshutdown-timeout = 10m\n')
         service = Service(self, "--config", config, "--verbose", address=str(self.scratch / "socket"))
         url = service.ready()
+        self.call(BALLASTD, "--config", config, "--check-config")
         config.write_text("lisen = :1\n")
+        self.assertIn("lisen", self.call(BALLASTD, "--config", config, "--check-config", status=2))
         service.process.send_signal(signal.SIGHUP)
         self.assertEqual(http_status(url, "/minio/health/ready"), 200)
         service.await_line(r"^<3>\S+ E ballastd.reload_failed")
@@ -109,6 +111,19 @@ class NotifyTest(DiskCase):
                 self.assertRegex(service.journal.read_text(), f"(?m)^<3>ballastd: .*{reason}")
                 service.expect(f"STATUS=ballastd: .*{reason}")
 
+    @unittest.skipIf(NO_NAMESPACES, "needs namespaces")
+    def test_the_first_process_of_a_container_obeys_a_signal_before_it_has_read_its_settings(self):
+        os.mkfifo(self.scratch / "config")
+        container = self.enterContext(subprocess.Popen(
+            ["unshare", "--pid", "--kill-child", TOP / "docker/entrypoint.sh", "--config", "config", "disk"],
+            cwd=self.scratch, env=self.environment, stdout=subprocess.DEVNULL))
+        self.addCleanup(container.kill)
+        with open(self.scratch / "config", "w"):
+            os.kill(int(Path(f"/proc/{container.pid}/task/{container.pid}/children").read_text()), signal.SIGTERM)
+            (self.scratch / "config").unlink()
+            (self.scratch / "config").touch()
+        self.assertEqual(container.wait(WAIT_SECONDS), 0)
+
     def test_redirected_output_has_no_priorities(self):
         self.assertRegex(self.call(BALLASTD, "--lisen", status=2, JOURNAL_STREAM="8:1"), "^ballastd: ")
 
@@ -127,8 +142,6 @@ class NotifyTest(DiskCase):
         flags = [second, "--cluster-address", f"127.0.0.1:{free_ports(4)[0]}", "--join", token]
         service = Service(self, *flags)
         service.ready()
-        poll_until(lambda: (second / "security/state").read_text().count("\ncontroller ") == 2, WAIT_SECONDS,
-                   "the membership that a repair needs")
         service.process.terminate()
         service.process.wait(WAIT_SECONDS)
         self.stop()

@@ -170,8 +170,8 @@ class ServiceTest(unittest.TestCase):
             a.sh("systemctl reset-failed ballast; systemctl restart ballast; systemctl reload ballast")
             self.assert_serves(a)
 
-        a.sh(f"echo 'lisen = :443' >>{CONFIG}; systemctl reload ballast")
-        poll_until(lambda: "reload_failed" in a.journal("err"), WAIT_SECONDS, "the error")
+        self.assertEqual(a.sh(f"echo 'lisen = :443' >>{CONFIG}; systemctl reload ballast || echo refused"), "refused")
+        poll_until(lambda: "lisen" in a.journal("err"), WAIT_SECONDS, "the error")
         self.assert_serves(a)
         self.assertEqual(a.sh("systemctl restart ballast || echo refused"), "refused")
         self.assertEqual(a.show("ActiveState"), "failed")
