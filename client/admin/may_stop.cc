@@ -26,6 +26,30 @@ bool StopsWith(const Machines& machines, const v1::RegisteredServer& server, con
   return owner != nullptr ? owner == &node : OnSameHost(server.address(), node.address());
 }
 
+// The chunk servers that stop with `node`, or whose own stop the status does not show yet.
+std::set<std::string> StoppingServers(const StopEvidence& evidence, const v1::Node& node) {
+  const Machines machines(evidence.status);
+  const std::set<const v1::Node*> silent = SilentNodes(evidence.status);
+  std::set<std::string> ids;
+  for (const v1::RegisteredServer& server : evidence.status.registry.servers()) {
+    if (server.state() == v1::SERVER_STATE_REMOVED) continue;
+    const v1::Node* const owner = machines.NodeOfServer(server.server_id());
+    const bool unnoticed =
+        owner != nullptr && !silent.contains(owner) && !IsNodeRunning(evidence, owner->node_id());
+    if (unnoticed || StopsWith(machines, server, node)) ids.insert(server.server_id());
+  }
+  return ids;
+}
+
+// Unreadable objects, and unfinished uploads that need the discounted servers (CopyCensus::CountDraft).
+uint64_t CountInNoZone(const GroupCopies& copies) {
+  uint64_t count = 0;
+  for (const auto& [group, counts] : copies) {
+    if (counts.ok() && !counts->objects_by_zones().empty()) count += counts->objects_by_zones(0);
+  }
+  return count;
+}
+
 // None unless all shards were counted.
 std::optional<uint64_t> CountUnreadable(const ClusterStatus& status, const GroupCopies& copies) {
   uint64_t shards = 0;
@@ -148,12 +172,10 @@ class StopAssessment {
       WaitFor(machines_.NodeOfServer(disk.server_id), Kind::kCatchingUp,
               "has not reported " + disk.name);
     }
-    for (const MemberStatus& member : status_.members) {
-      if (!member.status.ok()) continue;
-      for (const v1::NodeStorageStatus::Report& report : member.status->node_storage().reports()) {
-        if (report.code() != v1::Finding::CODE_MACHINE_DOWN) continue;
-        WaitFor(machines_.NodeWithId(member.status->node_id()), Kind::kStopping, "is stopping");
-      }
+    for (const v1::Node& node : status_.nodes) {
+      const uint32_t id = node.node_id();
+      if (FindNodeStatus(evidence_, id) != nullptr && !IsNodeRunning(evidence_, id))
+        WaitFor(&node, Kind::kStopping, "is stopping");
     }
     for (const v1::Finding& finding : redundancy_.findings) {
       if (finding.code() != v1::Finding::CODE_PORT_UNREACHABLE) continue;
@@ -176,10 +198,26 @@ class StopAssessment {
       Add(Kind::kUnknown, "the copies on the other machines could not be counted");
     } else if (*count > 0) {
       Add(Kind::kData, Quantity(*count, "object", "objects") + " would have no readable copy");
+    } else if (CountInNoZone(evidence_.copies_without) > CountInNoZone(evidence_.copies)) {
+      Add(Kind::kData, "parts of unfinished uploads would have no readable copy");
     }
   }
 
-  // This also protects the parts of unfinished uploads, which are never counted as unreadable.
+  // Whether the settings protect every object from the loss of a zone when all disks work.
+  bool WantsTwoZones() const {
+    std::vector<DiskState> disks = disks_;
+    for (DiskState& disk : disks) {
+      if (disk.server_id.empty() || disk.kind == DiskState::Kind::kDraining ||
+          disk.kind == DiskState::Kind::kReplaced || disk.kind == DiskState::Kind::kRetired) {
+        continue;
+      }
+      disk.kind = DiskState::Kind::kWritable;
+      disk.fails_writes = false;
+    }
+    const auto fatal = PredictNewObjects(status_, disks, evidence_.maintenance).fatal;
+    return fatal.has_value() && fatal->zones >= 2;
+  }
+
   void AssessRebuild() {
     // Replacing a failed disk may take a stop, and the rebuild may need the new disk.
     const bool needs_service =
@@ -188,8 +226,10 @@ class StopAssessment {
                  machines_.NodeOfServer(disk.server_id) == node_;
         });
     if (needs_service || silent_.contains(node_)) return;
-    const auto fatal = PredictNewObjects(status_, disks_, evidence_.maintenance).fatal;
-    if (!fatal.has_value() || fatal->zones < 2) return;  // the settings ask for no more
+    const bool repairs_last_copies = absl::c_any_of(evidence_.maintenance, [](const auto& group) {
+      return group.maintenance.repair().chunks_one_left() > 0;
+    });
+    if (!repairs_last_copies && !WantsTwoZones()) return;
     const bool lacking = redundancy_.objects_below_wanted > redundancy_.objects_unavailable;
     const uint64_t count = redundancy_.objects_on_one_machine;
     if (count > (lacking ? 0 : redundancy_.objects_with_one_copy)) {
@@ -201,11 +241,8 @@ class StopAssessment {
 
   void AssessWrites() {
     std::vector<DiskState> others = disks_;
-    for (const v1::RegisteredServer& server : status_.registry.servers()) {
-      if (!StopsWith(machines_, server, *node_)) continue;
-      std::erase_if(others,
-                    [&](const DiskState& disk) { return disk.server_id == server.server_id(); });
-    }
+    const std::set<std::string> stopping = StoppingServers(evidence_, *node_);
+    std::erase_if(others, [&](const DiskState& disk) { return stopping.contains(disk.server_id); });
     const size_t copies = PredictNewObjects(status_, others, evidence_.maintenance).copies;
     const size_t needed = std::max(1u, status_.registry.settings().min_replicas());
     if (copies >= needed) return;
@@ -230,16 +267,31 @@ std::vector<StopObstacle> FindStopObstacles(const StopEvidence& evidence, uint32
   return StopAssessment(evidence, node_id).Run();
 }
 
+const v1::GetGroupStatusResponse* FindNodeStatus(const StopEvidence& evidence, uint32_t node_id) {
+  for (const auto* const masters : {&evidence.status.members, &evidence.spares}) {
+    for (const MemberStatus& master : *masters) {
+      if (master.status.ok() && master.status->node_id() == node_id) return &*master.status;
+    }
+  }
+  return nullptr;
+}
+
+bool IsNodeRunning(const StopEvidence& evidence, uint32_t node_id) {
+  const v1::GetGroupStatusResponse* const status = FindNodeStatus(evidence, node_id);
+  return status != nullptr &&
+         absl::c_none_of(status->node_storage().reports(), [](const auto& report) {
+           return report.code() == v1::Finding::CODE_MACHINE_DOWN;
+         });
+}
+
 std::set<std::string> ServersToDiscount(const StopEvidence& evidence, uint32_t node_id) {
   const Machines machines(evidence.status);
   const v1::Node* const node = machines.NodeWithId(node_id);
   if (node == nullptr) return {};
-  std::set<std::string> ids;
+  std::set<std::string> ids = StoppingServers(evidence, *node);
   std::set<std::string> zones;
   for (const v1::RegisteredServer& server : evidence.status.registry.servers()) {
-    if (server.state() == v1::SERVER_STATE_REMOVED || !StopsWith(machines, server, *node)) continue;
-    ids.insert(server.server_id());
-    zones.insert(server.zone());
+    if (ids.contains(server.server_id())) zones.insert(server.zone());
   }
   const bool survives_any_zone = absl::c_all_of(evidence.copies, [](const auto& group) {
     if (!group.second.ok()) return false;

@@ -21,7 +21,8 @@ struct StopEvidence {
   std::map<uint32_t, v1::GetMembersResponse> members = {};
   std::vector<MaintenanceClient::OfGroup> maintenance = {};
   GroupCopies copies = {};
-  GroupCopies copies_without = {};  // counted without ServersToDiscount, if there are any
+  GroupCopies copies_without = {};        // counted without ServersToDiscount, if there are any
+  std::vector<MemberStatus> spares = {};  // the masters of the nodes that are in no group
 };
 
 struct StopObstacle {
@@ -53,7 +54,14 @@ inline constexpr uint32_t kAnyMachine = 0;
 // every object is readable, and writes succeed. With kAnyMachine, only the obstacles for all machines.
 std::vector<StopObstacle> FindStopObstacles(const StopEvidence& evidence, uint32_t node_id);
 
-// The chunk servers that stop with the node. Empty if `copies` already shows that no object needs them.
+// What the node's master has reported; null if it has not responded.
+const v1::GetGroupStatusResponse* FindNodeStatus(const StopEvidence& evidence, uint32_t node_id);
+
+// True if the node has responded and is not stopping.
+bool IsNodeRunning(const StopEvidence& evidence, uint32_t node_id);
+
+// The chunk servers that stop with the node, and those of nodes that do not run but still count in
+// `copies`. Empty if `copies` already shows that no object needs them.
 std::set<std::string> ServersToDiscount(const StopEvidence& evidence, uint32_t node_id);
 
 // True for a ballastd that has never been part of a cluster.

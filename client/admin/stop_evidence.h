@@ -11,4 +11,8 @@ namespace ballast::client {
 // GetRedundancy. Needs the role "node".
 StopEvidence GatherStopEvidence(Client& client, uint32_t node_id, Cancellation& cancel);
 
+// Its two steps. The cost of the first does not depend on the number of objects.
+StopEvidence GatherStopStatus(Client& client, Cancellation& cancel);
+void AddCopyCounts(Client& client, uint32_t node_id, Cancellation& cancel, StopEvidence& evidence);
+
 }  // namespace ballast::client

@@ -72,6 +72,8 @@ absl::Status HealthChecks::Respond(HealthRoute route, const Query& query, Respon
   if (query.Get("gate") == "true" && stop_checks_ != nullptr) {
     const absl::string_view obstacle = stop_checks_->GateProblem();
     if (!obstacle.empty()) return response.Send(503, absl::StrCat(obstacle, "\n"));
+    // An election or a slow leader would fail the probe on all nodes together.
+    if (route == HealthRoute::kReady && !stop_checks_->LacksLeader()) return response.Send(200);
   }
   const Observation seen = Recent();
   if (route == HealthRoute::kWrite) {

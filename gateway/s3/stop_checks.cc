@@ -15,6 +15,9 @@ constexpr int kStopWaitersMax = 8;
 constexpr absl::Duration kStopDecisionTimeout = absl::Seconds(15);
 constexpr absl::Duration kStopCheckRestMin = absl::Milliseconds(100);
 constexpr absl::Duration kGateInterval = absl::Seconds(1);
+constexpr absl::Duration kOpenGateInterval = absl::Seconds(5);
+constexpr absl::Duration kStopRefusalLifetime = absl::Seconds(5);
+constexpr int kRestPerCount = 5;
 
 absl::string_view UndecidedText() {
   return client::PublicText(client::StopObstacle::Kind::kUnknown);
@@ -40,8 +43,14 @@ absl::string_view StopChecks::GateProblem() {
   return gate_problem_;
 }
 
+bool StopChecks::LacksLeader() {
+  const absl::MutexLock lock(&mu_);
+  return lacks_leader_;
+}
+
 absl::string_view StopChecks::StopProblem() {
   const absl::MutexLock lock(&mu_);
+  if (!stop_problem_.empty() && RealClock().SteadyNow() < refusal_expires_) return stop_problem_;
   if (waiters_ == kStopWaitersMax) return UndecidedText();
   ++waiters_;
   WakeJob();
@@ -66,32 +75,55 @@ void StopChecks::WakeJob() {
 
 JobResult StopChecks::Assess() {
   absl::ReleasableMutexLock requests(&mu_);
-  const bool for_gate = gate_requested_ && !gate_problem_.empty();
+  const bool for_gate = gate_requested_;
   const bool for_stop = waiters_ > 0;
   ++runs_;
   requests.Release();
-  if (!for_gate && !for_stop) return {absl::OkStatus(), absl::InfiniteDuration()};
+  if (for_stop && RealClock().SteadyNow() >= stop_due_) AssessStop();
+  if (for_gate && RealClock().SteadyNow() >= gate_due_) AssessGate();
 
-  const SteadyTime begin = RealClock().SteadyNow();
-  const client::StopEvidence evidence =
-      client::GatherStopEvidence(client_, for_stop ? node_id_ : client::kAnyMachine, cancel_);
-  if (for_gate) {
-    gate_.OnEvidence(evidence, RealClock().SteadyNow());
+  const SteadyTime now = RealClock().SteadyNow();
+  absl::Duration pause = for_gate ? gate_due_ - now : absl::InfiniteDuration();
+  if (for_stop) pause = std::min(pause, stop_due_ - now);
+  return {absl::OkStatus(), std::max(pause, absl::ZeroDuration())};
+}
+
+void StopChecks::AssessGate() {
+  const auto publish = [this] {
     const auto obstacle = gate_.obstacle();
     const absl::MutexLock lock(&mu_);
     gate_problem_ = obstacle.has_value() ? client::PublicText(*obstacle) : "";
+    lacks_leader_ = gate_.LacksLeader(RealClock().SteadyNow());
     decided_.NotifyAll();
+  };
+  client::StopEvidence evidence = client::GatherStopStatus(client_, cancel_);
+  const std::optional<uint32_t> count_for = gate_.OnStatus(evidence, RealClock().SteadyNow());
+  publish();
+  if (count_for.has_value() && RealClock().SteadyNow() >= gate_count_due_) {
+    gate_count_due_ = Count(*count_for, evidence);
+    gate_.OnEvidence(evidence, RealClock().SteadyNow());
+    publish();
   }
-  if (for_stop) {
-    const auto obstacles = client::FindStopObstacles(evidence, node_id_);
-    const absl::MutexLock lock(&mu_);
-    stop_problem_ = obstacles.empty() ? "" : client::PublicText(obstacles.front().kind);
-    decided_run_ = runs_;
-    decided_.NotifyAll();
-  }
-  // A caller would end the job's own pause.
-  cancel_.WaitFor(std::max(kStopCheckRestMin, RealClock().SteadyNow() - begin));
-  return absl::OkStatus();
+  gate_due_ =
+      RealClock().SteadyNow() + (gate_.obstacle().has_value() ? kGateInterval : kOpenGateInterval);
+}
+
+void StopChecks::AssessStop() {
+  client::StopEvidence evidence = client::GatherStopStatus(client_, cancel_);
+  stop_due_ = Count(node_id_, evidence);
+  const auto obstacles = client::FindStopObstacles(evidence, node_id_);
+  const absl::MutexLock lock(&mu_);
+  stop_problem_ = obstacles.empty() ? "" : client::PublicText(obstacles.front().kind);
+  refusal_expires_ = RealClock().SteadyNow() + kStopRefusalLifetime;
+  decided_run_ = runs_;
+  decided_.NotifyAll();
+}
+
+SteadyTime StopChecks::Count(uint32_t node_id, client::StopEvidence& evidence) {
+  const SteadyTime begin = RealClock().SteadyNow();
+  client::AddCopyCounts(client_, node_id, cancel_, evidence);
+  const SteadyTime end = RealClock().SteadyNow();
+  return end + std::max(kStopCheckRestMin, kRestPerCount * (end - begin));
 }
 
 }  // namespace ballast::s3

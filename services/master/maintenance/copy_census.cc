@@ -176,7 +176,17 @@ void CopyCensus::CountDraft(const Shard& shard, const Draft& draft, StrengthMete
   });
   // Every crash leaves empty drafts behind, and one that has lost a chunk cannot be committed.
   const bool counts = draft.sealed_count() > 0 || (outdated && draft.is_upload());
-  if (counts && weakest.copies > 0) Add(weakest, 1);
+  if (!counts) return;
+  if (weakest.copies > 0) return Add(weakest, 1);
+  // One that only the caller's failed servers could complete is no unreadable object, but must keep
+  // them from stopping. It is counted in objects_by_zones[0] alone.
+  const std::set<ServerIndex> none;
+  StrengthMeter with_all(shard, slice.fleet, none);
+  Strength actual;
+  draft.ForEachSealedRun([&](const Draft::PositionedRun& part) {
+    MeasureRun(shard, part.run, wanted, std::nullopt, with_all, actual);
+  });
+  if (actual.copies > 0) AddToHistogram(*result_.mutable_objects_by_zones(), 0, 1);
 }
 
 void CopyCensus::Add(const Strength& strength, uint64_t objects) {

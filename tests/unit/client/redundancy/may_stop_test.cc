@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/admin/may_stop.h"
 
+#include <algorithm>
 #include <set>
 
 #include "client/admin/readiness_gate.h"
@@ -47,10 +48,21 @@ class MayStopTest : public JoinedStatusTest {
   void Degrade(uint32_t copies) {
     SetObjects(copies, copies);
     counts_.set_objects_below_wanted(7);
+    Repair().set_bytes_short(copies > 0 ? 1 : 0);
+    without_[1] = counts_;
+  }
+  // Any machine that is asked about has the last copy of an object.
+  void MakeIndispensable() { without_[1]->set_objects_by_copies(0, 1); }
+  // The last machine's disk has a predecessor.
+  void AddReplacedDisk() {
+    auto& servers = *status_.registry.mutable_servers();
+    const v1::RegisteredServer current = *servers.rbegin();
+    servers.rbegin()->set_server_id("replaced");
+    *servers.Add() = current;
   }
 
   StopEvidence Evidence() const {
-    return {status_, members_, maintenance_, {{1, counts_}}, without_};
+    return {status_, members_, maintenance_, {{1, counts_}}, without_, spares_};
   }
   Kinds Obstacles(uint32_t id) const {
     Kinds kinds;
@@ -75,7 +87,30 @@ class MayStopTest : public JoinedStatusTest {
     }
     return gates;
   }
+  // The same for gates that keep running, one timeout later. That of a node that is down starts anew.
+  std::string Poll(bool may_count = true) {
+    now_ = now_ + kGateTimeout;
+    StopEvidence uncounted = Evidence();
+    uncounted.copies.clear();
+    uncounted.copies_without.clear();
+    std::string gates;
+    for (uint32_t id = 1; id <= status_.members.size(); ++id) {
+      if (!status_.members[id - 1].status.ok()) {
+        gates_.erase(id);
+        gates += '-';
+        continue;
+      }
+      ReadinessGate& gate = gates_.try_emplace(id, id).first->second;
+      if (gate.OnStatus(uncounted, now_).has_value() && may_count)
+        gate.OnEvidence(Evidence(), now_);
+      gates += gate.obstacle().has_value() ? 'c' : 'o';
+    }
+    return gates;
+  }
 
+  SteadyTime now_;
+  std::map<uint32_t, ReadinessGate> gates_;
+  std::vector<MemberStatus> spares_;
   std::map<uint32_t, v1::GetMembersResponse> members_;
   std::vector<MaintenanceClient::OfGroup> maintenance_ = std::vector<MaintenanceClient::OfGroup>(1);
   GroupCopies without_;
@@ -160,7 +195,8 @@ TEST_F(MayStopTest, AVoterThatIsFullIncompleteOrStoppingIsNotCountedOn) {
   EXPECT_EQ(Gates(), "oto");
   status_ = healthy;
   Storage(2).add_reports()->set_code(v1::Finding::CODE_MACHINE_DOWN);
-  EXPECT_EQ(Obstacles(1), Kinds{Kind::kStopping});
+  without_[1] = counts_;
+  EXPECT_EQ(Obstacles(1), (Kinds{Kind::kWrites, Kind::kStopping}));
 }
 
 TEST_F(MayStopTest, AReplacementIsNotMistakenForTheVoterThatHadItsAddress) {
@@ -176,19 +212,153 @@ TEST_F(MayStopTest, AReplacementIsNotMistakenForTheVoterThatHadItsAddress) {
   EXPECT_EQ(Gates(), "ooo");
 }
 
-TEST_F(MayStopTest, OnlyTheNewestMachineWaitsForARebuild) {
+TEST_F(MayStopTest, TheNewestMachineGuardsARebuild) {
   Form("vvv");
   Degrade(1);
   EXPECT_TRUE(Obstacles(1).contains(Kind::kRebuilding));
-  EXPECT_EQ(Gates(), "ooc");
-  Degrade(2);
-  EXPECT_EQ(Gates(), "oot") << "repair is stuck, but another machine may stop";
-  Repair().set_copies_under_way(1);
-  EXPECT_EQ(Gates(), "ooc");
+  EXPECT_EQ(Gates(), "otc");
   status_.registry.mutable_servers()->SwapElements(0, 2);
-  EXPECT_EQ(Gates(), "coc") << "the first has the newest disk";
+  EXPECT_EQ(Gates(), "cot") << "the first has the newest disk";
+}
+
+TEST_F(MayStopTest, OnlyAReplacementWaitsForAllCopiesWithoutLimit) {
+  Form("vvv");
+  Degrade(2);
+  Repair().set_copies_under_way(1);
+  EXPECT_EQ(Gates(), "oot");
+  AddReplacedDisk();
+  EXPECT_EQ(Gates(), "ooc");
+}
+
+TEST_F(MayStopTest, AGuardOutlastsTheRestartOfAnotherMachineAndAnUnknownCount) {
+  Form("vvv");
+  Degrade(1);
+  EXPECT_EQ(Poll(), "occ");
+  const ClusterStatus all_running = status_;
   Kill(2);
-  EXPECT_EQ(Gates(), "c-o");
+  for (const uint32_t copies : {1, 1, 0, 0}) {
+    Degrade(copies);
+    EXPECT_EQ(Poll(), "o-c");
+  }
+  status_ = all_running;
+  Degrade(1);
+  EXPECT_EQ(Poll(), "occ");
+  EXPECT_EQ(Poll(), "ooc");
+  counts_.set_shards_counted(0);
+  EXPECT_EQ(Poll(), "ooc");
+}
+
+TEST_F(MayStopTest, AFailedDiskClosesOpenGatesUntilItsDataIsRebuilt) {
+  Form("vvv");
+  EXPECT_EQ(Poll(), "ooo");
+  EXPECT_EQ(gates_.at(3).OnStatus(Evidence(), now_), std::nullopt) << "nothing has to be counted";
+  Storage(2).mutable_disks(0)->set_problem("I/O error");
+  Degrade(1);
+  EXPECT_EQ(Poll(), "ooc");
+  EXPECT_EQ(gates_.at(2).OnStatus(Evidence(), now_), 3u);
+  MakeIndispensable();
+  EXPECT_EQ(Poll(), "occ") << "the only unready pod could be evicted";
+  Degrade(2);
+  EXPECT_EQ(Poll(), "ooo");
+}
+
+TEST_F(MayStopTest, TheNextMachineTakesOverFromAGuardThatIsDownOrLeaving) {
+  Form("vvvvv");
+  EXPECT_EQ(Poll(), "ooooo");
+  Degrade(1);
+  Kill(5);
+  EXPECT_EQ(Poll(), "oooc-");
+  status_.nodes[3].set_state(v1::NODE_STATE_LEAVING);
+  EXPECT_EQ(Poll(), "ooco-");
+}
+
+TEST_F(MayStopTest, AGuardOpensWithoutACountIfNoOtherMachineMayBeServing) {
+  Form("vvv");
+  EXPECT_EQ(Poll(), "ooo");
+  Degrade(1);
+  MakeIndispensable();
+  EXPECT_EQ(Poll(), "occ");
+  Storage(1).add_reports()->set_code(v1::Finding::CODE_MACHINE_DOWN);
+  EXPECT_EQ(Poll(/*may_count=*/false), "ooc");
+  status_.nodes.clear();
+  EXPECT_EQ(Poll(), "ooc");
+  EXPECT_EQ(Poll(), "ooo");
+}
+
+TEST_F(MayStopTest, WhateverFollowersAreDownOrBehindOneGateIsOpenAndTwoPodsAreUnready) {
+  Form("vvvvv");
+  Degrade(1);
+  MakeIndispensable();
+  const ClusterStatus all_running = status_;
+  for (size_t leader = 0; leader < 4; ++leader) {
+    for (int states = 0; states < 3 * 3 * 3 * 3; ++states) {
+      status_ = all_running;
+      int rest = states;
+      for (size_t i = 0; i < 5; ++i) {
+        status_.members[i].status->set_is_leader(i == leader);
+        status_.controllers[i].status->set_is_leader(i == leader);
+        if (i == leader) continue;
+        if (rest % 3 == 1) Kill(i + 1);
+        if (rest % 3 == 2) status_.members[i].status->set_catching_up(true);
+        rest /= 3;
+      }
+      const auto works = [](const MemberStatus& member) {
+        return member.status.ok() && !member.status->catching_up();
+      };
+      if (std::ranges::count_if(status_.members, works) < 3) continue;
+      const std::string gates = Gates();
+      EXPECT_GE(std::ranges::count(gates, 'o'), 1) << gates;
+      EXPECT_GE(std::ranges::count(gates, 'c') + std::ranges::count(gates, '-'), 2) << gates;
+    }
+  }
+}
+
+TEST_F(MayStopTest, NeitherFullDisksNorABucketWithOneCopyHideARebuild) {
+  Form("vvv");
+  Degrade(1);
+  for (const size_t i : {1, 2}) (*status_.servers)[i].set_used_bytes(1000);
+  EXPECT_EQ(Gates().back(), 'c');
+  status_.registry.mutable_settings()->add_protections()->set_bucket("scratch");
+  EXPECT_EQ(Gates().back(), 't');
+  Repair().set_chunks_one_left(1);
+  EXPECT_EQ(Gates().back(), 'c');
+}
+
+TEST_F(MayStopTest, ACountThatNeverEndsBlocksAStartOnlyIfCopiesMayBeMissing) {
+  Form("vvv");
+  counts_.set_shards_counted(0);
+  EXPECT_EQ(Gates(), "ttt");
+  AddReplacedDisk();
+  EXPECT_EQ(Gates(), "ttc");
+}
+
+TEST_F(MayStopTest, AnElectionDoesNotAffectAnOpenGate) {
+  Form("vvv");
+  EXPECT_EQ(Poll(), "ooo");
+  status_.members[0].status->set_is_leader(false);
+  EXPECT_EQ(Poll(), "ooo");
+  EXPECT_FALSE(gates_.at(3).LacksLeader(now_ + kGateElectionTimeout / 2));
+  EXPECT_TRUE(gates_.at(3).LacksLeader(now_ + kGateElectionTimeout));
+  status_.members[1].status->set_is_leader(true);
+  EXPECT_EQ(Poll(), "ooo");
+  EXPECT_FALSE(gates_.at(3).LacksLeader(now_));
+}
+
+TEST_F(MayStopTest, AMachineWithoutASeatIsNotCountedOnOnceItStops) {
+  Form("vvvvvvv", 2);
+  spares_.assign(status_.members.begin() + 5, status_.members.end());
+  status_.members.resize(5);
+  status_.controllers.resize(5);
+  for (const uint32_t group : {0, 1}) members_[group].mutable_members()->DeleteSubrange(5, 2);
+  EXPECT_EQ(Obstacles(6), Kinds());
+  without_[1] = counts_;
+  spares_[1].status->mutable_node_storage()->add_reports()->set_code(
+      v1::Finding::CODE_MACHINE_DOWN);
+  EXPECT_EQ(Obstacles(6), Kinds{Kind::kStopping});
+  spares_[1].status = absl::UnavailableError("down");
+  EXPECT_THAT(ServersToDiscount(Evidence(), 6), ::testing::ElementsAre("id6", "id7"));
+  MakeIndispensable();
+  EXPECT_EQ(Obstacles(6), Kinds{Kind::kData});
 }
 
 TEST_F(MayStopTest, AFailedDiskInAReadyMachineDoesNotEndTheWaitForARebuild) {
@@ -198,12 +368,14 @@ TEST_F(MayStopTest, AFailedDiskInAReadyMachineDoesNotEndTheWaitForARebuild) {
   EXPECT_EQ(Gates().back(), 'c');
 }
 
-TEST_F(MayStopTest, UnreadableObjectsCloseTheGateOnlyIfTheyMayReturn) {
+TEST_F(MayStopTest, UnreadableObjectsCloseTheGateOnlyIfARebuildWaitsForThem) {
   Form("vvv");
   Degrade(0);
   EXPECT_EQ(Obstacles(1), Kinds{Kind::kUnreadable});
   EXPECT_EQ(Gates(), "ooo");
   Kill(2);
+  EXPECT_EQ(Gates(), "o-o");
+  AddReplacedDisk();
   EXPECT_EQ(Gates(), "o-c");
 }
 
@@ -226,10 +398,11 @@ TEST_F(MayStopTest, AMachineWithAFailedDiskMayStopForItsReplacement) {
   Form("vvv");
   Storage(2).mutable_disks(0)->set_problem("I/O error");
   Degrade(1);
-  without_[1] = counts_;
   EXPECT_EQ(Obstacles(2), Kinds());
   EXPECT_TRUE(Obstacles(1).contains(Kind::kWrites));
-  EXPECT_EQ(Gates().back(), 'o');
+  EXPECT_EQ(Gates().back(), 'c');
+  without_[1]->set_objects_by_zones(0, 1);
+  EXPECT_EQ(Obstacles(2), Kinds{Kind::kData}) << "only it has a part of an upload";
 }
 
 TEST_F(MayStopTest, AMachineWaitsUntilItsDisksAreReportedAndReached) {
@@ -271,8 +444,9 @@ TEST_F(MayStopTest, UnknownMeansNo) {
   EXPECT_EQ(Obstacles(9), Kinds{Kind::kUnknown});
 }
 
-TEST_F(MayStopTest, ProgressRestartsTheTimeoutAndAnOpenGateStaysOpen) {
+TEST_F(MayStopTest, ProgressRestartsTheTimeoutAndAStartEndsOnlyOnce) {
   Form("vvv");
+  AddReplacedDisk();
   Degrade(2);
   ReadinessGate gate(3);
   SteadyTime now;
@@ -283,7 +457,7 @@ TEST_F(MayStopTest, ProgressRestartsTheTimeoutAndAnOpenGateStaysOpen) {
     now = now + kGateTimeout;
   }
   gate.OnEvidence(Evidence(), now);
-  Degrade(1);
+  Seat(1, 3).set_caught_up(false);
   gate.OnEvidence(Evidence(), now);
   EXPECT_EQ(gate.obstacle(), std::nullopt);
 }

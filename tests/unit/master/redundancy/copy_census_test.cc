@@ -43,6 +43,14 @@ TEST_F(CopyCensusTest, AnUnfinishedWriteCountsUnlessItHasLostAChunk) {
   EXPECT_THAT(Census({ServerIndex(3)}).objects_by_copies(), ElementsAre());
 }
 
+TEST_F(CopyCensusTest, AnUnfinishedWriteThatNeedsADiscountedServerIsInNoZone) {
+  Prepare(NewKey(), 2, kDefault, {{1, 2}, {3}});
+  EXPECT_THAT(Census({ServerIndex(3)}).objects_by_zones(), ElementsAre(1));
+  server(3).Disconnect();
+  sim_.RunFor(absl::Seconds(20));
+  EXPECT_THAT(Census({ServerIndex(3)}).objects_by_zones(), ElementsAre());
+}
+
 TEST_F(CopyCensusTest, AnUploadFromBeforeMoreCopiesWereSetCountsAndAnEmptyDraftDoesNot) {
   const auto begin = [&](auto& operation) {
     operation.set_key(NewKey());
