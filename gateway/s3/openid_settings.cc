@@ -20,6 +20,7 @@ namespace {
 constexpr absl::string_view kOpenIdPrefix = "MINIO_IDENTITY_OPENID_";
 constexpr char kConsoleUrlVariable[] = "MINIO_BROWSER_REDIRECT_URL";
 constexpr char kUnnamedProvider[] = "default";
+constexpr absl::Duration kWithdrawalRetryInterval = absl::Seconds(2);
 
 // The settings of one provider: the variables that end with the same suffix.
 class ProviderVariables {
@@ -199,10 +200,28 @@ absl::Status WithdrawOthers(const OpenIdSettings& settings, const std::string& n
 
 absl::Status StoreOpenIdSettings(const OpenIdSettings& settings, const std::string& node,
                                  client::Client& client) {
+  std::unique_ptr<PeriodicJob> no_retry;
+  return ApplyOpenIdSettings(settings, node, client, no_retry);
+}
+
+absl::Status ApplyOpenIdSettings(const OpenIdSettings& settings, const std::string& node,
+                                 client::Client& client, std::unique_ptr<PeriodicJob>& retry) {
+  retry.reset();
   oidc::ProviderStore store(client);
   // A store that is full, or has a damaged record, must still start.
-  if (const absl::Status status = WithdrawOthers(settings, node, client); !status.ok())
+  if (const absl::Status status = WithdrawOthers(settings, node, client); !status.ok()) {
     LogError("openid.providers_not_checked", {{"error", status.message()}});
+    retry = std::make_unique<PeriodicJob>();
+    retry->Start({.name = "openid_withdrawal",
+                  .interval = kWithdrawalRetryInterval,
+                  .first_delay = kWithdrawalRetryInterval,
+                  .remedy = "a provider may still grant access; see 'ballast openid list'"},
+                 [settings, node, &client]() -> JobResult {
+                   const absl::Status result = WithdrawOthers(settings, node, client);
+                   if (!result.ok()) return result;
+                   return {result, absl::InfiniteDuration()};
+                 });
+  }
   for (const oidc::Provider& provider : settings.providers) {
     const absl::Status status = store.Declare(provider, node);
     if (!absl::IsAlreadyExists(status)) {

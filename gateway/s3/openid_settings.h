@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/client_parts.h"
+#include "common/env/periodic_job.h"
 #include "gateway/s3/oidc/provider.h"
 
 // OpenID providers that MinIO's environment variables describe (docs/s3/openid.md).
@@ -40,5 +42,10 @@ bool HasLeftCluster(const v1::ListNodesResponse& cluster, const std::string& nod
 // command is kept as it is, with a warning in the log. Failure: the client's; the same call completes it.
 absl::Status StoreOpenIdSettings(const OpenIdSettings& settings, const std::string& node,
                                  client::Client& client);
+
+// Likewise, and if a provider could not be withdrawn, `retry` becomes a job that repeats that until it
+// succeeds. `client` must outlive the job.
+absl::Status ApplyOpenIdSettings(const OpenIdSettings& settings, const std::string& node,
+                                 client::Client& client, std::unique_ptr<PeriodicJob>& retry);
 
 }  // namespace ballast::s3

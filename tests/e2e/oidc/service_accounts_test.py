@@ -92,6 +92,18 @@ class ServiceAccountsTest(StsCaller, StoreCase):
         self.serve("")
         self.assertEqual(self.status(sessions[0], "GET"), 403)
 
+    def test_a_withdrawal_that_fails_at_the_start_is_repeated(self):
+        self.serve("shop/web=readwrite")
+        session = self.session(self.token("shop:web"))
+        obstacle = ".ballast/s3/withdrawn_openid/kubernetes"
+        (self.scratch / "damaged").write_text("ballast-record ?")
+        self.call("ballast", "put", self.scratch / "damaged", obstacle)
+        self.stop()
+        self.serve("")
+        self.assertEqual(self.status(session, "PUT"), 200)
+        self.call("ballast", "rm", obstacle)
+        eventually("the access ends", lambda: self.status(session, "PUT") == 403)
+
     def test_the_signing_key_the_authority_and_the_own_token_rotate_without_a_restart(self):
         self.serve("shop/web=readwrite")
         self.session(self.token("shop:web"))
