@@ -21,7 +21,7 @@ if(BALLAST_GRPC)
     disk_prefetch.cc disk_service.cc disk_survey.cc metadata_format.cc options.cc provisioning.cc start_settings.cc store.cc store_settling.cc
     disk_keeper_metadata.cc former_member.cc master_host.cc metadata_directories.cc metadata_repair.cc peer_monitor.cc
     blocked_calls.cc degraded_start.cc disk_probe.cc forced_restart.cc host_memory.cc start_watchdog.cc stop_watchdog.cc
-    drain_service.cc store_stopping.cc
+    drain_service.cc removal_record.cc store_stopping.cc
     health_metrics.cc node_metrics.cc return_watch.cc survivor_state.cc
     minio_activity.cc minio_conversion.cc minio_settings.cc minio_skipped.cc root_access.cc root_key.cc start_record.cc
     DEPS apply_provision disk_conversion node_minio_variables node_port_rotation s3_openid_settings

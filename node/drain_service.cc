@@ -32,6 +32,7 @@ absl::StatusOr<bool> DrainService::Poll(grpc::CallbackServerContext& context, ui
   if (node_id != target_.node_id) {
     return absl::NotFoundError(absl::StrCat("this is node ", target_.node_id, ", not ", node_id));
   }
+  requested_ = true;
   return target_.stop->Poll();
 }
 

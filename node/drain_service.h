@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <string>
 
@@ -21,6 +22,8 @@ class DrainService final : public v1::NodeDrain::CallbackService {
   };
   // When it returns, no call uses the previous target.
   void SetTarget(Target target);
+  // Whether a drain was requested, which happens only after all data has left the node.
+  bool requested() const { return requested_; }
 
   grpc::ServerUnaryReactor* DrainNode(grpc::CallbackServerContext* context,
                                       const v1::DrainNodeRequest* request,
@@ -29,6 +32,7 @@ class DrainService final : public v1::NodeDrain::CallbackService {
  private:
   absl::StatusOr<bool> Poll(grpc::CallbackServerContext& context, uint32_t node_id);
 
+  std::atomic<bool> requested_ = false;
   absl::Mutex mu_;
   Target target_ ABSL_GUARDED_BY(mu_);
 };

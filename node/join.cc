@@ -27,6 +27,7 @@
 #include "node/enrollment.h"
 #include "node/founding.h"
 #include "node/metadata_directories.h"
+#include "node/removal_record.h"
 #include "node/second_cluster.h"
 #include "node/start_wait.h"
 #include "services/chunkserver/store/server_identity.h"
@@ -175,6 +176,12 @@ class Joiner {
     for (const std::string& peer : others) token.add_addresses(peer);
     if (stored_.locked_out || HasLostMetadata()) return Rejoin(join, token);
     if (absl::c_any_of(used_, HasMetadata)) return absl::OkStatus();
+    // In a cluster that grew with this setting, an emptied first peer could create a second one.
+    if (join.bootstrap_alone && !is_first && !stored_.has_certificate()) {
+      return InvalidArgument(
+          "no peer joins with --bootstrap-alone; remove it from the settings of all peers. On "
+          "Kubernetes, grow with 'helm upgrade --set replicas=N', not with 'kubectl scale'");
+    }
 
     RETURN_IF_ERROR(HoldPort({}));
     return RetryFor(absl::InfiniteDuration(), [&] {
@@ -210,6 +217,7 @@ class Joiner {
       return RetryFor(absl::InfiniteDuration(), [&] { return Attempt(token); });
     }
     if (stored_.locked_out) {
+      LogIfRemovalIsComplete(fs_, Disks(), stored_.credentials.certificate);
       return InvalidArgument(
           absl::StrCat(kLockedOutText, ", or keep --peers and add --rejoin ", id));
     }

@@ -40,6 +40,7 @@
 #include "node/minio_conversion.h"
 #include "node/options.h"
 #include "node/provisioning.h"
+#include "node/removal_record.h"
 #include "node/restart.h"
 #include "node/root_key.h"
 #include "node/start_wait.h"
@@ -285,8 +286,10 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
       return ApplyProvisionFile(store, s3, options);
     }));
   }
-  RETURN_IF_ERROR(run(
-      [&] { return s3::StoreOpenIdSettings(options.openid, store.NodeKey(), store.client()); }));
+  std::unique_ptr<PeriodicJob> openid_retry;
+  RETURN_IF_ERROR(run([&] {
+    return s3::ApplyOpenIdSettings(options.openid, store.NodeKey(), store.client(), openid_retry);
+  }));
   starting.reset();
   s3::EndpointOptions of_node = s3;
   of_node.node_id = store.node_id();
@@ -338,6 +341,10 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   services.Stop(grace);
   if (has_console) (*console)->Stop(grace);
   endpoint->Stop(grace);
+  if (exit_code == 2 && removal.requested()) {
+    RecordCompleteRemoval(PosixFileSystem(),
+                          WithMetadata(options.store.disks, options.store.metadata));
+  }
   return exit_code;
 }
 

@@ -226,7 +226,7 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
               "BALLASTD_CLUSTER_SECRET_FILE)")
       .Bool("--bootstrap-alone", &options.join.bootstrap_alone,
             "Let the first of --peers create the cluster while the host names of the others do not "
-            "exist; remove it when they have joined")
+            "exist; remove it everywhere before they join")
       .Texts("--rejoin", &options.join.rejoin,
              "Ids of nodes, separated by commas, that join their --peers again if they are locked "
              "out or have lost their metadata")

@@ -84,8 +84,12 @@ class GrowthTest(PodsCase):
 
     def test_1_one_pod_serves_and_grows_without_a_restart(self):
         self.install(self.pods[:1])
-        self.upgrade(replicas=3)
         self.publish(*self.pods)
+        self.launch(self.pods[1])  # as after kubectl scale
+        self.assertEqual(self.wait_logged(self.pods[1], "helm upgrade|S3 endpoint")[0], "helm upgrade")
+        self.assertEqual(self.pods[1].wait_exit(), 2)
+        self.assertEqual(contents(self.pods[1].disks[0] / "disk"), {})
+        self.upgrade(replicas=3)
         self.start(*self.pods[1:])
         self.wait_for_voters(self.pods)
         self.wait_for_redundancy(self.pods[0])
@@ -97,7 +101,7 @@ class GrowthTest(PodsCase):
         self.publish(self.pods[0])
         self.assert_creates_no_store(self.pods[0])
 
-    def test_3_after_kubectl_scale_it_waits_for_stopped_pods_and_for_the_name_server(self):
+    def test_3_with_the_values_of_one_pod_it_waits_for_stopped_pods_and_for_the_name_server(self):
         self.upgrade(replicas=1)
         self.set_name_sources("files dns")
         self.assert_creates_no_store(self.pods[0])
@@ -107,6 +111,7 @@ class GrowthTest(PodsCase):
 
     @full_only
     def test_4_it_joins_when_they_return(self):
+        self.upgrade(replicas=3)
         self.publish(*self.pods)
         self.start(*self.pods)
         self.wait_for_voters(self.pods)
@@ -169,6 +174,7 @@ class RecoveryTest(PodsCase):
         for _ in range(2):  # the first start learns that it is locked out
             self.launch(pod)
             self.assertEqual(pod.wait_exit(), 2)
+            self.assertNotIn("removal_complete", pod.log())
         self.upgrade(rejoin=[99, int(re.search(r"--rejoin (\d+)$", pod.log())[1])])
         self.start(pod)
         self.assertNotIn(self.wait_for_voters(self.pods)[pod.name]["id"], self.values["rejoin"])
@@ -178,6 +184,29 @@ class RecoveryTest(PodsCase):
     def test_4_a_code_that_is_left_in_the_values_does_not_recover_again(self):
         self.kill(*self.pods)
         self.assertNotEqual(self.ask_for_code(self.pods[2]), self.values["recover"])
+
+
+@full_only
+class RemovalTest(PodsCase):
+
+    def test_only_a_pod_whose_data_has_moved_says_so_at_every_exit(self):
+        first, _, last = self.pods
+        self.install(self.pods)
+        self.wait_for_voters(self.pods)
+        first.output("ballast", "settings", "--default-replicas", "2", "--min-replicas", "1")
+        first.output("ballast", "machine", "remove", last.name)
+        self.assertEqual((last.wait_exit(), "ballastd.removal_complete" in last.log()), (2, True))
+        self.launch(last)
+        self.assertEqual((last.wait_exit(), "ballastd.removal_complete" in last.log()), (2, True))
+
+        self.upgrade(rejoin=[int(re.search(r"--rejoin (\d+)$", last.log())[1])])
+        self.start(last)
+        self.wait_for_voters(self.pods)
+        last.stop()
+        first.output("ballast", "machine", "remove", last.name, "--force")
+        for _ in range(2):  # the first start learns that it is locked out
+            self.launch(last)
+            self.assertEqual((last.wait_exit(), "ballastd.removal_complete" in last.log()), (2, False))
 
 
 @full_only
