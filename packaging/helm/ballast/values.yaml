@@ -8,6 +8,10 @@ imagePullSecrets: []
 
 # 1, or at least 3. Before lowering it, run `ballast node remove` for the pods that will go.
 replicas: 3
+# Whether a single empty pod creates a store. With tools that use `helm template`, set it to false when you add pods.
+bootstrapAlone: true
+# OnDelete: an upgrade restarts no pod, and applies to each when it is evicted or deleted.
+updateStrategy: RollingUpdate
 
 # The name of a Secret with the keys cluster-secret, access-key and secret-key.
 existingSecret: ""

@@ -55,6 +55,8 @@ def pod_environment(objects, pod_name):
                 value = value.replace(f"$({name})", earlier)
         elif secret := variable["valueFrom"].get("secretKeyRef"):
             value = objects["Secret", secret["name"]]["stringData"][secret["key"]]
+        elif entry := variable["valueFrom"].get("configMapKeyRef"):
+            value = objects["ConfigMap", entry["name"]]["data"][entry["key"]]
         else:
             value = {"metadata.name": pod_name}[variable["valueFrom"]["fieldRef"]["fieldPath"]]
         environment[variable["name"]] = value

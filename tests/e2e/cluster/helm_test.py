@@ -124,7 +124,7 @@ class HelmTest(unittest.TestCase):
 
     def test_an_upgrade_from_1_0_changes_no_immutable_field(self):
         immutable = {name: value for name, value in self.stateful_set.items()
-                     if name not in ("replicas", "template", "minReadySeconds")}
+                     if name not in ("replicas", "template", "minReadySeconds", "updateStrategy")}
         self.assertEqual(immutable, {
             "serviceName": "ballast-nodes", "podManagementPolicy": "Parallel",
             "selector": {"matchLabels": {"app.kubernetes.io/name": "ballast", "app.kubernetes.io/instance": "ballast"}},
@@ -140,6 +140,7 @@ class HelmTest(unittest.TestCase):
                                                   "metadata: {name: all}\nvalues: {{ toJson .Values }}")
         defaults = yaml.safe_load((CHART / "values.yaml").read_text())
         self.assertEqual(render(chart=chart, userId=0)["Values", "all"]["values"], {**defaults, **VALUES, "userId": 0})
+        self.assertIn("ignoredBefore", helm("template", "ballast", chart=chart, ignoredBefore=1).stderr)
 
     def test_scaling_and_recovery_change_the_next_start_and_restart_no_pod(self):
         self.assertEqual(pod_environment(self.objects, "ballast-0")["BALLASTD_BOOTSTRAP_ALONE"], "false")
@@ -158,16 +159,37 @@ class HelmTest(unittest.TestCase):
             objects = render("ballast", *server.flags, replicas=1)
             self.assertEqual(pod_environment(objects, "ballast-0")["BALLASTD_BOOTSTRAP_ALONE"], alone)
 
+    def test_a_value_forbids_one_pod_to_create_a_store(self):
+        objects = render(replicas=1, bootstrapAlone=False)
+        self.assertEqual(pod_environment(objects, "ballast-0")["BALLASTD_BOOTSTRAP_ALONE"], "false")
+
     def test_shrinking_is_refused_until_the_nodes_are_removed(self):
         server = self.start_api()
-        container = {"name": "ballastd", "started": False, "lastState": {"terminated": {"exitCode": 137}}}
+        container = {"name": "ballastd", "started": False, "lastState": {"terminated": {"exitCode": 2}}}
         server.objects = {("StatefulSet", "ballast"): {"spec": {"replicas": 5}},
                           ("PersistentVolumeClaim", "data-ballast-4"): {"status": {"phase": "Bound"}},
                           ("Pod", "ballast-4"): {"status": {"containerStatuses": [container]}}}
         refusal = helm("template", "ballast", "--is-upgrade", *server.flags).stderr
         self.assertIn("ballast node remove ballast-4", refusal)
-        container["lastState"]["terminated"]["exitCode"] = 2
+        container["lastState"]["terminated"]["message"] = "W ballastd.removal_complete\nballastd: locked out"
         self.assertEqual(render("ballast", "--is-upgrade", *server.flags), self.objects)
+
+    def test_no_update_begins_above_a_pod_that_is_down(self):
+        server = self.start_api()
+        ready = {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}
+        unready = {"status": {"conditions": [{"type": "Ready", "status": "False"}]}}
+        stopping = {**ready, "metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}}
+
+        def refusal(*pods, **values):
+            server.objects = {("StatefulSet", "ballast"): self.objects["StatefulSet", "ballast"],
+                              **{("Pod", f"ballast-{number}"): pod for number, pod in enumerate(pods) if pod}}
+            return helm("template", "ballast", "--is-upgrade", *server.flags, **values).stderr
+
+        for down in (unready, stopping, None):
+            self.assertIn("stop ballast-2 while ballast-1 is not ready", refusal(ready, down, ready, image="new"))
+        self.assertEqual(refusal(ready, ready, unready, image="corrected"), "")
+        self.assertEqual(refusal(unready, ready, ready, image="new", updateStrategy="OnDelete"), "")
+        self.assertEqual(refusal(unready, ready, ready, recover="ask", rejoin=[1], replicas=5), "")
 
     def test_a_stopping_pod_leaves_the_service_and_has_time_for_its_transfers(self):
         longer = render(shutdown={"delaySeconds": 4, "timeoutSeconds": 600})
@@ -230,6 +252,15 @@ class HelmTest(unittest.TestCase):
         variables = pod_environment(objects, "ballast-0")
         self.assertEqual((variables["BALLASTD_SERVICE_ACCOUNTS"], variables["BALLASTD_SERVICE_ACCOUNT_AUDIENCE"]),
                          ("shop/web=a,b;ci-*/*=c", "ballast"))
+
+    def test_new_rules_replace_the_pods_and_an_outdated_pod_restores_no_old_ones(self):
+        old, new = (render(serviceAccountAccess={"rules": [{"namespace": "a", "name": name, "policies": ["p"]}]})
+                    for name in ("old", "new"))
+        pods = ("StatefulSet", "ballast")
+        self.assertNotEqual(old[pods]["spec"]["template"], new[pods]["spec"]["template"])
+        for before, after, rules in ((old, new, "a/new=p"), (old, self.objects, ""), (self.objects, new, None)):
+            variables = pod_environment({**after, pods: before[pods]}, "ballast-0")
+            self.assertEqual(variables.get("BALLASTD_SERVICE_ACCOUNTS"), rules)
 
     def test_every_selector_matches_the_pods(self):
         [term] = self.pod["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]

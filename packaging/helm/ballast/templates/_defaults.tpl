@@ -2,6 +2,8 @@
 
 {{- /* `helm upgrade --reuse-values` ignores the new values.yaml, so the values added since 1.0 are repeated here. */ -}}
 {{- define "ballast.addedValues" -}}
+bootstrapAlone: true
+updateStrategy: RollingUpdate
 serviceAccountAccess: {audience: ballast, rules: []}
 storage: {volumes: 1, existingClaim: "", subPath: "", metadata: {size: "", className: ""}}
 service: {annotations: {}}

@@ -90,3 +90,12 @@ labelSelector:
 {{- end -}}
 {{- $url -}}
 {{- end -}}
+
+{{- /* Takes a pod. Empty if it is missing, stopping or not ready. */ -}}
+{{- define "ballast.isReady" -}}
+{{- if not (dig "metadata" "deletionTimestamp" "" .) -}}
+{{- range dig "status" "conditions" list . -}}
+{{- if and (eq .type "Ready") (eq .status "True") }}yes{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}

@@ -37,20 +37,34 @@
 {{- end }}
 {{- end }}
 
-{{- /* A removed node exits with status 2. Any other pod with a volume may have data or a vote, even while it is down. */ -}}
+{{- /* Unless its removal is complete, a pod with a volume may have data or a vote, even while it is down. */ -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- range untilStep $replicas (int .spec.replicas) 1 }}
 {{- $pod := printf "%s-%d" $name . }}
 {{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s" $pod) }}
 {{- $needed := eq (dig "status" "phase" "" $claim) "Bound" }}
 {{- range dig "status" "containerStatuses" list (lookup "v1" "Pod" $.Release.Namespace $pod) }}
-{{- $status := dig "state" "terminated" "exitCode" (dig "lastState" "terminated" "exitCode" 0 .) . }}
-{{- if and (eq .name "ballastd") (not .started) (eq (int $status) 2) }}
+{{- $log := dig "state" "terminated" "message" (dig "lastState" "terminated" "message" "" .) . }}
+{{- if and (eq .name "ballastd") (not .started) (contains "ballastd.removal_complete" $log) }}
 {{- $needed = false }}
 {{- end }}
 {{- end }}
 {{- if $needed }}
-{{- fail (printf "replicas=%d would delete %s, which may still be a node. Run 'ballast node remove %s' in another pod, and wait until it has exited. If it cannot start and 'ballast node list' does not show it, run 'kubectl scale statefulset/%s --replicas=%d' first" $replicas $pod $pod $name $replicas) }}
+{{- fail (printf "replicas=%d would delete %s, which may still hold data. Run 'ballast node remove %s' in another pod, and wait until it has exited. If 'ballast node list' does not show it and 'ballast fsck' finds nothing missing, run 'kubectl scale statefulset/%s --replicas=%d' first" $replicas $pod $pod $name $replicas) }}
+{{- end }}
+{{- end }}
+
+{{- /* A rolling update goes from the last pod down, and ignores the state of those that it has yet to reach. */ -}}
+{{- $changes := ne (dig "metadata" "annotations" "checksum/update" "" .) (include "ballast.updateChecksum" $) }}
+{{- if and $changes (eq $.Values.updateStrategy "RollingUpdate") }}
+{{- $down := "" }}
+{{- range until (min $replicas .spec.replicas | int) }}
+{{- $pod := printf "%s-%d" $name . }}
+{{- if not (include "ballast.isReady" (lookup "v1" "Pod" $.Release.Namespace $pod)) }}
+{{- $down = $pod }}
+{{- else if $down }}
+{{- fail (printf "this upgrade would stop %s while %s is not ready. Wait for that pod, or set updateStrategy=OnDelete and replace the pods yourself (docs/operations/kubernetes.md)" $pod $down) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -6,7 +6,7 @@
 {{- $peers = append $peers (printf "%s-%d%s" $name . (include "ballast.addressSuffix" $)) }}
 {{- end }}
 {{- /* The volumes of pods that no longer exist may hold the cluster. */}}
-{{- $alone := eq (int .Values.replicas) 1 }}
+{{- $alone := and .Values.bootstrapAlone (eq (int .Values.replicas) 1) }}
 {{- range ternary (list 1 2) list $alone }}
 {{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $name .) }}
 {{- if eq (dig "status" "phase" "" $claim) "Bound" }}
@@ -28,6 +28,13 @@ data:
   {{- end }}
   BALLASTD_RECOVER_ONCE: {{ quote .Values.recover }}
   BALLASTD_REJOIN: {{ toJson .Values.rejoin | trimAll "[]" | quote }}
+  {{- $rules := list }}
+  {{- range .Values.serviceAccountAccess.rules }}
+  {{- $rules = append $rules (printf "%s/%s=%s" .namespace .name (join "," .policies)) }}
+  {{- end }}
+  # An outdated pod that restarts must not restore old rules. Only pods with a token pass these to ballastd.
+  SERVICE_ACCOUNT_RULES: {{ join ";" $rules | quote }}
+  SERVICE_ACCOUNT_AUDIENCE: {{ quote .Values.serviceAccountAccess.audience }}
 ---
 # A hook, so that a rollback to one pod does not again allow that pod to create a store.
 apiVersion: v1

@@ -66,9 +66,8 @@ class ChartTest(KubernetesCase):
 
     def test_upgrade_from_1_0_loses_nothing_and_no_later_request_fails(self):
         files = subprocess.run(["git", "archive", RELEASE_10, "packaging/helm", "docker", "Dockerfile"], cwd=TOP,
-                               stdout=subprocess.PIPE)
-        if files.returncode != 0 or not RELEASE_10_BINARIES.exists():
-            self.skipTest("needs release 1.0 in the git history, and its programs in BALLAST_RELEASE_10_BIN")
+                               stdout=subprocess.PIPE, check=True)
+        self.assertTrue(RELEASE_10_BINARIES.exists(), "BALLAST_RELEASE_10_BIN must have the programs of 1.0")
         subprocess.run(["tar", "-x", "-C", self.scratch], input=files.stdout, check=True)
         self.helm({"image": images.load_ballast(self.cluster, RELEASE_10_BINARIES, self.scratch)},
                   chart=self.scratch / "packaging/helm/ballast")
@@ -95,6 +94,23 @@ class ChartTest(KubernetesCase):
             self.wait_for_members(3)
         self.assert_no_restarts()
 
+    def test_a_failed_volume_blocks_evictions_until_its_data_is_rebuilt(self):
+        """The stripes use all six volumes, so the rebuild waits for a new one."""
+        load = self.install({"storage": {"volumes": 2}})
+        self.wait_for_members(3)
+        load.store([max(SIZES_WITH_STRIPES)] * 6)
+        with load.during("a failed volume"):
+            self.execute("mv", "/data2/disk", "/data2/failed")
+            poll_until(lambda: not any(self.evict(ordinal, dry_run=True) for ordinal in (1, 2)), 30,
+                       "the pods with the remaining fragments must stay")
+        self.assertEqual([self.evict(ordinal, dry_run=True) for ordinal in (1, 2)], [False, False])
+        with load.during("its replacement, and the next eviction"):
+            self.kubectl("delete", "--wait=false", f"pvc/data2-{RELEASE}-0", f"pod/{RELEASE}-0")
+            self.kubectl("delete", "--wait=false", f"pvc/data-{RELEASE}-1", f"pvc/data2-{RELEASE}-1")
+            poll_until(lambda: self.evict(1), 60, "pod 1 is evicted")
+            self.wait_ready()
+        self.assert_no_restarts()
+
     def test_scaling_from_1_to_3_to_5_to_3_pods_of_256_mib_fails_no_request(self):
         load = self.install({"replicas": 1, **LITTLE_MEMORY})
         first = self.pod_ids()
@@ -108,8 +124,7 @@ class ChartTest(KubernetesCase):
         with load.during("reduction to 3"):
             for ordinal in (4, 3):
                 self.ballast("machine", "remove", f"{RELEASE}-{ordinal}")
-                self.kubectl("wait", f"pod/{RELEASE}-{ordinal}", "--timeout=5m",
-                             "--for=jsonpath={.status.containerStatuses[0].lastState.terminated.exitCode}=2")
+                poll_until(lambda: "ballastd.removal_complete" in str(self.pod(ordinal)), 30, "it has exited")
             self.helm({"replicas": 3})
             self.wait_for_members(3)
         self.assert_no_restarts()

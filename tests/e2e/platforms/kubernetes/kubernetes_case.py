@@ -3,6 +3,7 @@
 
 import json
 import os
+import re
 import sys
 import tempfile
 import unittest
@@ -151,6 +152,9 @@ class KubernetesCase(unittest.TestCase):
         for pod in self.pods():
             for container in pod["status"]["containerStatuses"]:
                 self.assertEqual(container["restartCount"], 0, f"{pod['metadata']['name']}: {container['lastState']}")
+        peaks = [int(re.search(r"VmHWM:\s*(\d+)", self.execute("cat", "/proc/1/status", pod=ordinal))[1]) >> 10
+                 for ordinal in range(len(self.pods()))]
+        print(f"no restarts; peak resident memory of the pods in MiB: {peaks}", flush=True)
 
     def start_program(self, command, spec=None, container=None):
         """Starts a program of this machine in a pod, with these additions to the pod. Returns pods/NAME."""

@@ -6,7 +6,7 @@ import unittest
 
 from cluster_case import TOP, poll_until
 from kubernetes_case import CHART, KubernetesCase
-from single_node import HELM
+from single_node import HELM, has_condition
 
 
 class ManualTest(KubernetesCase):
@@ -15,7 +15,7 @@ class ManualTest(KubernetesCase):
         """Runs the first block of code that begins so."""
         script = re.search(rf"```sh\n({re.escape(beginning)}[^`]*)`",
                            (TOP / "docs/operations/kubernetes.md").read_text())[1]
-        for placeholder, value in {"registry.example/ballast:VERSION": self.image, "SIZE": "100Gi", "CLASS": "local",
+        for placeholder, value in {"registry.example/ballast:VERSION": self.image, "NAMESPACE": self.namespace,
                                    "packaging/helm/ballast": str(CHART)}.items():
             script = script.replace(placeholder, value)
         self.cluster.run("bash", "-euc", f"""cd {self.scratch}
@@ -46,10 +46,42 @@ class ManualTest(KubernetesCase):
         self.wait_ready()
         self.assertIn("ballast-2", self.ballast("node", "list"))
 
+    def test_an_update_is_refused_while_a_pod_is_down_and_evictions_can_apply_it(self):
+        load = self.install()
+        others = [self.pod(ordinal)["metadata"]["uid"] for ordinal in (1, 2)]
+        with self.cluster.volume_detached(self.find("persistentvolumeclaims/data-ballast-0")["spec"]["volumeName"]):
+            self.kubectl("delete", "pod", "ballast-0")
+            self.helm({"recover": "ask"}, wait=False)
+            with self.assertRaisesRegex(AssertionError, "while ballast-0 is not ready"):
+                self.helm({"recover": "", "podAnnotations": {"new": "yes"}}, wait=False)
+            self.helm({"updateStrategy": "OnDelete"}, wait=False)
+            self.assertFalse(self.evict(2))
+            self.follow("echo")
+        poll_until(lambda: (pod := self.pod(0)) and "new" in pod["metadata"]["annotations"]
+                   and has_condition(pod, "Ready"), 60, "the evicted pod is updated")
+        self.assertEqual([self.pod(ordinal)["metadata"]["uid"] for ordinal in (1, 2)], others)
+        load.verify_all()
+        self.helm({"updateStrategy": None}, wait=False)
+        self.assertEqual(self.get("statefulset", "ballast")["spec"]["updateStrategy"]["type"], "RollingUpdate")
+
+    def test_dropping_a_pod_is_refused_after_a_wrong_setting_and_allowed_after_its_removal(self):
+        load = self.install({"replicas": 4})
+        self.helm({"extraEnv": [{"name": "BALLASTD_MEMORY_BYTES", "value": "wrong"}]}, wait=False)
+        poll_until(lambda: "'exitCode': 2," in str(self.pod(3)), 30, "the last pod has failed")
+        with self.assertRaisesRegex(AssertionError, "would delete ballast-3"):
+            self.helm({"replicas": 3}, wait=False)
+        self.helm({"replicas": 4, "extraEnv": None})
+        self.follow("kubectl exec ballast-0 -- ballast node remove")
+        self.wait_ready()
+        self.assertEqual(len(self.pods()), 3)
+        load.verify_all()
+
     def test_a_store_on_an_existing_claim_grows(self):
         self.apply({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "minio"},
                     "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
         load = self.install({"replicas": 1, "storage": {"existingClaim": "minio", "subPath": "export"}})
+        volume = self.find("persistentvolumeclaims/minio")["spec"]["volumeName"]
+        self.kubectl("patch", "pv", volume, "--patch", '{"spec":{"capacity":{"storage":"1Gi"}}}')  # below storage.size
         self.follow("volume=")
         self.wait_ready()
         self.assertIn("ballast-2", self.ballast("node", "list"))
