@@ -43,10 +43,13 @@ jobs:
     container:
       image: debian:12
       # Tests make mount and network namespaces, and leave processes for init to reap.
-      options: --privileged --init
+      # containerd cannot keep its overlays in /var/tmp if that is on an overlay itself.
+      options: --privileged --init --cgroupns private --volume /var/tmp
     env:
       CCACHE_DIR: /var/cache/ccache
       STAGE: ${{ matrix.stage }}
+      ENCLOSED: ${{ matrix.stage == 'kubernetes' || matrix.stage == 'systemd' }}
+      BALLAST_CGROUP: /sys/fs/cgroup
     steps:
       - name: Install git, without which the checkout has no repository
         run: |
@@ -57,6 +60,17 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0 # the upgrade tests build earlier releases
+      - name: Delegate the container's control group, and fail before the build if the stage cannot run
+        if: env.ENCLOSED == 'true'
+        run: |
+          apt-get install -y -q --no-install-recommends python3
+          mkdir "$BALLAST_CGROUP/job"
+          mapfile -t pids <"$BALLAST_CGROUP/cgroup.procs"
+          for pid in "${pids[@]}"; do echo "$pid" >"$BALLAST_CGROUP/job/cgroup.procs" || true; done # it may have ended
+          sed -E 's/[^ ]+/+&/g' "$BALLAST_CGROUP/cgroup.controllers" >"$BALLAST_CGROUP/cgroup.subtree_control"
+          # New loop devices do not appear in a container.
+          for n in {0..127}; do [ -e "/dev/loop$n" ] || mknod "/dev/loop$n" b 7 "$n"; done
+          PYTHONPATH=tests/harness python3 -B -c 'import enclosure, sys; sys.exit(enclosure.unavailable())'
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
@@ -71,6 +85,9 @@ jobs:
         timeout-minutes: 345
       - name: Warn about what this runner skipped
         run: sed -e '/not named by --stage$/d' -e 's/^/::warning title=Skipped::/' build/reports/skipped.txt
+      - name: Fail if a part of Kubernetes or systemd was skipped
+        if: env.ENCLOSED == 'true'
+        run: if grep -i "^$STAGE" build/reports/skipped.txt; then exit 1; fi
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

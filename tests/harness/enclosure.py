@@ -11,19 +11,21 @@ from control_group import own_group
 
 PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
 NAMESPACES = ("--net", "--mount", "--pid", "--uts", "--ipc", "--cgroup")
+CONTROLLERS = ("cpu", "cpuset", "memory", "pids")
 
 # Both take the control groups in $0, one on each line, and a command.
 ENTER_GROUPS = 'IFS="\n"; for group in $0; do echo $$ >"$group/cgroup.procs" || exit; done; exec "$@"'
 REMOVE_GROUPS_AFTER = """IFS="\n"; "$@"
 for group in $0; do
-  while grep -q . "$group/cgroup.procs"; do sleep 0.1; done  # nsenter ends a moment after its program
+  while grep -rqs --include=cgroup.procs . "$group"; do sleep 0.1; done  # nsenter ends a moment after its program
   find "$group" -type d -delete
 done"""
 
-# Takes the hierarchies. The shell reaps orphans until its input is closed, and its exit ends all other processes.
+# Takes the hierarchies of version 1, if any.
+# The shell reaps orphans until its input is closed, and its exit ends all other processes.
 FIRST_PROCESS = """
 mount -t sysfs -o ro sysfs /sys
-mount -t tmpfs -o mode=755 tmpfs /sys/fs/cgroup
+if [ $# = 0 ]; then mount -t cgroup2 cgroup2 /sys/fs/cgroup; else mount -t tmpfs -o mode=755 tmpfs /sys/fs/cgroup; fi
 for hierarchy; do
   directory=/sys/fs/cgroup/${hierarchy#name=}
   mkdir "$directory"
@@ -36,26 +38,42 @@ mount -o remount,bind,ro /proc/sys
 # Some of these apply to the whole machine.
 [ ! -d /proc/sys/net/netfilter ] || mount --bind -o ro /proc/sys/net/netfilter /proc/sys/net/netfilter
 ip link set lo up
-echo ready
-cat >/dev/null
+{ echo ready; exec cat >/dev/null; } <&0 &  # no process starts after that word
+wait $!
 exit
 """
+
+
+def _delegated_group():
+    """The group of version 2 that gives the controllers to its children, or None. Except for the machine's root, a
+    group with processes cannot do that, so BALLAST_CGROUP may name another than the test's own."""
+    if not (own := own_group("")):
+        return None
+    group = Path(os.environ.get("BALLAST_CGROUP") or own[1])
+    enabled = group / "cgroup.subtree_control"
+    return group if enabled.exists() and set(CONTROLLERS) <= set(enabled.read_text().split()) else None
 
 
 def unavailable():
     """Why this machine cannot have an enclosure, or None."""
     if os.geteuid() != 0:
         return "needs root"
-    if not (memory := own_group("memory")) or not os.access(memory[1], os.W_OK):
-        return "needs writable control groups of version 1"
+    if not (parent := memory[1] if (memory := own_group("memory")) else _delegated_group()):
+        return f"needs a control group in BALLAST_CGROUP that delegates {', '.join(CONTROLLERS)}"
+    if not os.access(parent, os.W_OK):
+        return "needs writable control groups"
     if subprocess.run(["unshare", *NAMESPACES, "--fork", "true"], capture_output=True).returncode != 0:
         return "needs permission to create namespaces"
     return None if os.path.exists("/dev/loop-control") else "needs loop devices"
 
 
 def _make_groups():
-    """Returns {hierarchy: a new group}. Each is a child of the test's group, whose limits therefore still apply."""
+    """Returns {hierarchy: a new group}. Each is a child of the test's or the delegated group, whose limits apply."""
     name, groups = f"ballast-test-{os.urandom(4).hex()}", {}
+    if not own_group("memory"):
+        group = _delegated_group() / name
+        group.mkdir()
+        return {"": group}
     for line in Path("/proc/self/cgroup").read_text().splitlines():
         hierarchy = line.split(":")[1]
         if found := own_group(hierarchy.split(",")[0]):
@@ -65,6 +83,17 @@ def _make_groups():
                 for setting in ("cpuset.cpus", "cpuset.mems"):
                     (group / setting).write_text((group.parent / setting).read_text())
     return groups
+
+
+def _move_to_leaf(group, pids):
+    """Empties a group of version 2, so that its children can have controllers. Returns the processes' new group."""
+    leaf = group / "programs"
+    leaf.mkdir()
+    for pid in pids:
+        (leaf / "cgroup.procs").write_text(pid)
+    for controller in (group / "cgroup.controllers").read_text().split():
+        (group / "cgroup.subtree_control").write_text(f"+{controller}")
+    return leaf
 
 
 def _set_namespace(file):
@@ -133,8 +162,10 @@ class Enclosure(RunningEnclosure):
         if self._keeper.stdout.readline() != b"ready\n":
             self._keeper.communicate()
             raise AssertionError("the enclosure did not start")
-        members = (groups["memory"] / "cgroup.procs").read_text().split()
+        members = ((groups.get("memory") or groups[""]) / "cgroup.procs").read_text().split()
         first = next(pid for pid in members if f"\t{pid}\t1\n" in Path(f"/proc/{pid}/status").read_text())
+        if "memory" not in groups:
+            listed = _move_to_leaf(groups[""], members)
         Path(directory, "enclosure").write_text(f"{first}\n{listed}")
         super().__init__(directory)
 
