@@ -46,6 +46,7 @@
 #include "node/minio_conversion.h"
 #include "node/options.h"
 #include "node/provisioning.h"
+#include "node/removal_record.h"
 #include "node/restart.h"
 #include "node/root_key.h"
 #include "node/start_wait.h"
@@ -299,8 +300,10 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   }
   s3::EndpointOptions of_node = s3;
   RETURN_IF_ERROR(ApplyStoredConfiguration(store, options, of_node));
-  RETURN_IF_ERROR(run(
-      [&] { return s3::StoreOpenIdSettings(options.openid, store.NodeKey(), store.client()); }));
+  std::unique_ptr<PeriodicJob> openid_retry;
+  RETURN_IF_ERROR(run([&] {
+    return s3::ApplyOpenIdSettings(options.openid, store.NodeKey(), store.client(), openid_retry);
+  }));
   starting.reset();
   of_node.node_id = store.node_id();
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> endpoint,
@@ -332,20 +335,30 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   greeting += GreetingTail(store, options, endpoint->port(), key);
   std::cout << greeting << std::flush;
   const HealthMetrics health_metrics(store.client());
-  NotifyReady("Serving S3 at " + options.s3.Url(endpoint->port()));
-  int exit_code = WaitForStop([&] { Reload(store, options); });
+  const std::string serving = "Serving S3 at " + options.s3.Url(endpoint->port());
+  NotifyReady(serving);
+  int exit_code = WaitForStop([&] {
+    NotifyStatus(serving);  // replaces the error of an earlier --check-config
+    Reload(store, options);
+  });
   if (exit_code == 0 && IsRestartRequested()) exit_code = kRestartExitCode;
   if (exit_code != kRestartExitCode) {
     NotifyStopping(options.s3.shutdown_delay + options.s3.shutdown_timeout);
   }
   store.ReportStopping();
   const auto [deadline, grace] = stop.Await([&store] { store.TransferLeadership(); });
+  // A failure during the drain counts, but a process that was told to stop does not restart.
+  if (exit_code == 0 && RequestedExitCode() != kRestartExitCode) exit_code = RequestedExitCode();
   store.set_stop_deadline(deadline);
   WatchStop(store, options, exit_code);
   endpoint->StopQueueing();
   services.Stop(grace);
   if (has_console) (*console)->Stop(grace);
   endpoint->Stop(grace);
+  if (exit_code == 2 && removal.requested()) {
+    RecordCompleteRemoval(PosixFileSystem(),
+                          WithMetadata(options.store.disks, options.store.metadata));
+  }
   return exit_code;
 }
 
@@ -379,6 +392,10 @@ void NoteCopy(const hold::CopiedStore& copy, const Store& store, Options& option
 }
 
 absl::StatusOr<int> Run(Options& options) {
+  if (options.check_config) {
+    RETURN_IF_ERROR(options.s3.ToOptions().status());
+    return 0;
+  }
   if (options.conversion.mode == "check") return RunMinioCheck(options, std::cout);
   const bool prepares = options.conversion.prepares();  // MinIO keeps its ports
   if (prepares) RETURN_IF_ERROR(BeginPreparation(options));

@@ -240,7 +240,7 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
               "BALLASTD_CLUSTER_SECRET_FILE)")
       .Bool("--bootstrap-alone", &options.join.bootstrap_alone,
             "Let the first of --peers create the cluster while the host names of the others do not "
-            "exist; remove it when they have joined")
+            "exist; remove it everywhere before they join")
       .Texts("--rejoin", &options.join.rejoin,
              "Ids of nodes, separated by commas, that join their --peers again if they are locked "
              "out or have lost their metadata")
@@ -275,6 +275,9 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
       .Bool("--skip-unconvertible", &options.conversion.skip_unconvertible,
             "Convert MinIO's data although some of it is encrypted, damaged or otherwise not "
             "convertible")
+      .Bool("--check-config", &options.check_config,
+            "Check the syntax of the settings and exit, without opening the store")
+      .Environment("")
       .Bool("--quiet", &options.quiet,
             "At the start, print only notes, warnings and a generated key")
       .Bool("--verbose", &options.verbose,
