@@ -22,7 +22,10 @@ namespace ballast::standalone {
 namespace {
 
 // By name, whether it has content. The conversion reads MinIO's own disks, whose stores are nested.
-std::map<std::string, bool> FindBucketDirectories(const StoreOptions& store) {
+std::map<std::string, bool> FindBucketDirectories(const Options& options) {
+  const StoreOptions& store = options.store;
+  std::vector<std::string> configured = store.metadata;
+  configured.insert(configured.end(), {store.backups.directory, options.certificate_directory});
   FileSystem& fs = PosixFileSystem();
   const auto is_content = [](const std::string& name) {
     return !absl::StartsWith(name, ".") && name != "lost+found";
@@ -32,9 +35,12 @@ std::map<std::string, bool> FindBucketDirectories(const StoreOptions& store) {
     if (store.host.still_hangs(disk) || HasMinioData(disk)) continue;
     for (const std::string& name : fs.List(disk).value_or(std::vector<std::string>())) {
       const std::string path = JoinPath(disk, name);
+      const auto is_below = [&path](const std::string& other) {
+        return absl::StartsWith(other + "/", path + "/");
+      };
       if (IsStoreEntry(name) || !s3::CheckBucketName(name).ok() ||
           !s3::CheckNewBucketName(name).ok() || store.host.still_hangs(path) ||
-          path == store.backups.directory || IsExistingDisk(path)) {
+          absl::c_any_of(configured, is_below) || IsExistingDisk(path)) {
         continue;
       }
       if (const auto inside = fs.List(path); inside.ok()) {
@@ -64,7 +70,7 @@ void ResolveMinioDefaults(const CommandLine::Outcome& parsed, MinioVariables& va
 
 absl::Status CreateDirectoryBuckets(client::Client& client, Options& options) {
   if (!options.directory_buckets) return absl::OkStatus();
-  const std::map<std::string, bool> directories = FindBucketDirectories(options.store);
+  const std::map<std::string, bool> directories = FindBucketDirectories(options);
   if (directories.empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto keys, client::AccessKeys(client).List());
   const bool first = keys.empty();

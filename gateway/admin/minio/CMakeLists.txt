@@ -9,7 +9,7 @@ ballast_library(minio_iam_archive SOURCES archive_export.cc archive_import.cc ar
   DEPS admin_messages PkgConfig::ZIP)
 
 # The names and the bearer token of its metrics. Pure.
-ballast_library(minio_metrics SOURCES metrics_names.cc metrics_token.cc DEPS common_metrics minio_iam_archive s3_http)
+ballast_library(minio_metrics SOURCES metrics_names.cc metrics_token.cc DEPS common_metrics minio_iam_archive s3_http s3_request_log)
 target_compile_options(minio_metrics PRIVATE -O1)
 
 if(BALLAST_GRPC)

@@ -2,7 +2,6 @@
 #include "gateway/admin/minio/metrics_names.h"
 
 #include <map>
-#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -10,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
+#include "gateway/s3/observe/minio_audit.h"
 
 namespace ballast::admin::minio {
 namespace {
@@ -135,33 +135,8 @@ constexpr absl::string_view kTopGroups[] = {"/api",         "/audit",   "/bucket
                                             "/debug",       "/ilm",     "/logger", "/notification",
                                             "/replication", "/scanner", "/system"};
 
-// An empty name: MinIO does not count it as an S3 request.
-constexpr std::pair<absl::string_view, absl::string_view> kApiNames[] = {
-    {"Health", ""},
-    {"Preflight", ""},
-    {"Trace", ""},
-    {"CreateBucket", "PutBucket"},
-    {"CreateMultipartUpload", "NewMultipartUpload"},
-    {"DeleteObjects", "DeleteMultipleObjects"},
-    {"GetBucketLifecycleConfiguration", "GetBucketLifecycle"},
-    {"GetBucketNotificationConfiguration", "GetBucketNotification"},
-    {"GetObjectLockConfiguration", "GetBucketObjectLockConfig"},
-    {"ListObjects", "ListObjectsV1"},
-    {"ListParts", "ListObjectParts"},
-    {"PostObject", "PostPolicyBucket"},
-    {"PutBucketLifecycleConfiguration", "PutBucketLifecycle"},
-    {"PutBucketNotificationConfiguration", "PutBucketNotification"},
-    {"PutObjectLockConfiguration", "PutBucketObjectLockConfig"},
-    {"UploadPart", "PutObjectPart"},
-    {"UploadPartCopy", "CopyObjectPart"},
-};
-
-absl::string_view ApiNameOf(absl::string_view operation) {
-  for (const auto& [own, theirs] : kApiNames) {
-    if (own == operation) return theirs;
-  }
-  return operation;
-}
+// MinIO does not count these as S3 requests.
+constexpr absl::string_view kUncounted[] = {"Health", "Preflight", "Trace"};
 
 absl::string_view LabelOf(const prometheus::ClientMetric& series, absl::string_view name) {
   for (const prometheus::ClientMetric::Label& label : series.label) {
@@ -209,8 +184,7 @@ std::map<std::string, double> SumsOf(const prometheus::MetricFamily& family,
   for (const prometheus::ClientMetric& series : family.metric) {
     const absl::string_view operation = LabelOf(series, "operation");
     const absl::string_view key = LabelOf(series, rule.by);
-    if ((!operation.empty() && ApiNameOf(operation).empty()) ||
-        (rule.by == "bucket" && key.empty()) ||
+    if (absl::c_linear_search(kUncounted, operation) || (rule.by == "bucket" && key.empty()) ||
         (!rule.status_classes.empty() &&
          !absl::StrContains(rule.status_classes, LabelOf(series, "code").substr(0, 1)))) {
       continue;
@@ -225,7 +199,7 @@ metrics::Labels LabelsFor(const SeriesRule& rule, bool v2, const std::string& ke
                           const std::string& server) {
   metrics::Labels labels;
   if (rule.by == "operation") {
-    const std::string name(ApiNameOf(key));
+    const std::string name(s3::MinioOperationName(key));
     labels.push_back({v2 ? "api" : "name", v2 ? absl::AsciiStrToLower(name) : name});
   } else if (rule.by == "set") {
     labels.push_back({v2 ? "pool" : "pool_id", "0"});

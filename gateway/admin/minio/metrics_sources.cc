@@ -67,7 +67,7 @@ void AddCapacitySamples(const v1::Capacity& capacity, metrics::Samples& samples)
   if (total == 0) return;
   samples.Gauge("store_raw_bytes", "Size of the disks in service.", total);
   samples.Gauge("store_raw_free_bytes", "Free and reclaimable space on the disks in service.",
-                total - std::min(total, capacity.used_bytes() - capacity.reclaimable_bytes()));
+                total - std::min(total, capacity.used_bytes()) + capacity.reclaimable_bytes());
   const uint32_t fragments = capacity.data_fragments() + capacity.parity_fragments();
   if (!capacity.has_usable_bytes() || fragments == 0) return;
   samples.Gauge(

@@ -7,8 +7,8 @@ import re
 import signal
 import unittest
 
-from cluster_case import CALL_SECONDS, poll_until
-from image_case import ImageCase, bearer, request
+from cluster_case import poll_until
+from image_case import WAIT_SECONDS, ImageCase, bearer, request
 from local_cluster import free_ports
 
 KEY, SECRET = "storage-admin", 'a "quoted" \\ secret'
@@ -52,7 +52,7 @@ class DefaultsTest(ImageCase):
                 {"AllowedOrigins": ["https://other.test"], "AllowedMethods": ["PUT"], "AllowedHeaders": ["*"]}]})
             for path in ("/open/key", "/missing", "/"):
                 self.assertEqual(self.preflight(path), (204, PAGE))
-            poll_until(lambda: self.preflight("/ruled/key") == (403, None), CALL_SECONDS, "the rules apply")
+            poll_until(lambda: self.preflight("/ruled/key") == (403, None), WAIT_SECONDS, "the rules apply")
             self.assertEqual(self.preflight("/ruled/key", "https://other.test"), (200, "https://other.test"))
             missing = request(self.url + "/open/key", headers={"Origin": PAGE})
             self.assertEqual((missing.status, missing.getheader(ALLOWED)), (404, PAGE))
@@ -71,7 +71,7 @@ class DefaultsTest(ImageCase):
         with self.server("minio server data"):
             self.assertEqual(self.preflight("/files/key"), (204, PAGE))
             self.assertEqual(self.preflight("/files/key", "https://example.test"), (403, None))
-            poll_until(lambda: '"files"' in request(self.url + BUCKETS).text, CALL_SECONDS, "public metrics")
+            poll_until(lambda: '"files"' in request(self.url + BUCKETS).text, WAIT_SECONDS, "public metrics")
 
     def test_only_authorized_callers_see_the_usage_of_buckets(self):
         with self.server("minio server data --buckets payroll,minio"):
@@ -104,7 +104,7 @@ class DefaultsTest(ImageCase):
                 self.assertEqual(status(headers), 403)
             self.assertEqual(status(bearer("reader", "reader-secret")), 200)
             self.call("ballast", "key", "disable", "reader")
-            poll_until(lambda: status(bearer("reader", "reader-secret")) == 403, CALL_SECONDS, "the token is refused")
+            poll_until(lambda: status(bearer("reader", "reader-secret")) == 403, WAIT_SECONDS, "the token is refused")
 
             name = {"Bucket": "minio", "Key": "v2/metrics/bucket"}
             self.root.put_object(**name, Body=b"an object")
@@ -114,13 +114,13 @@ class DefaultsTest(ImageCase):
     def test_mc_waits_for_the_store_creates_buckets_and_refuses_the_rest(self):
         waited = self.scratch / "waited"
         with self.running("mc", "ready", "local", log=waited, MC_HOST_local=self.url) as ready:
-            poll_until(lambda: "not ready" in waited.read_text(), CALL_SECONDS, "a failed check")
+            poll_until(lambda: "not ready" in waited.read_text(), WAIT_SECONDS, "a failed check")
             with self.server("minio server data"):
-                self.assertEqual(ready.wait(CALL_SECONDS), 0)
+                self.assertEqual(ready.wait(10 * WAIT_SECONDS), 0)
                 self.assertIn("SignatureDoesNotMatch", self.call("mc", "alias", "set", "s3", self.url, KEY, "wrong",
                                                                  status=1))
                 self.assertIn("no alias", self.call("mc", "mb", "s3/one", status=1))
-                self.call("mc", "alias", "set", "s3", self.url, KEY, SECRET)
+                self.call("mc", "alias", "set", "s3", self.url, KEY, SECRET, "--api", "S3v4")
                 self.call("mc", "mb", "--with-lock", "s3/one")
                 self.call("mc", "mb", "s3/one", "s3/two", status=1)
                 self.call("mc", "mb", "--ignore-existing", "s3/one")

@@ -20,6 +20,8 @@ from cluster_case import BINARIES, CALL_SECONDS, TOP, poll_until
 from conda_tools import OFFLINE, find
 from store_case import StoreCase
 
+WAIT_SECONDS = 10
+
 
 def bearer(key, secret):
     """What `mc admin prometheus generate` prints."""
@@ -88,7 +90,7 @@ class ImageCase(StoreCase):
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)
             process.wait()
-            poll_until(lambda: not group_runs(process.pid), CALL_SECONDS, "its children have ended")
+            poll_until(lambda: not group_runs(process.pid), WAIT_SECONDS, "its children have ended")
 
     @contextlib.contextmanager
     def server(self, script, **environment):
@@ -98,7 +100,7 @@ class ImageCase(StoreCase):
                 text = self.log.read_text()
                 self.assertIsNone(process.poll(), text[-2000:])
                 return "\nAPI:" in text or "shows the store's health" in text
-            poll_until(greeted, CALL_SECONDS, "the greeting")
+            poll_until(greeted, WAIT_SECONDS, "the greeting")
             yield self.log.read_text()
 
     def client(self, key, secret, region="us-east-1"):

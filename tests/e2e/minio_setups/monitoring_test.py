@@ -9,8 +9,8 @@ import signal
 
 import yaml
 
-from cluster_case import CALL_SECONDS, poll_until
-from image_case import bearer, request
+from cluster_case import poll_until
+from image_case import WAIT_SECONDS, bearer, request
 from setup_case import SetupCase, main, needs_prometheus
 
 ROOT = {"MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "password"}
@@ -86,7 +86,7 @@ class MonitoringTest(SetupCase):
                 return [float(one) for one in re.findall(rf"^minio_cluster_{name}\{{.* (\S+)$", text, re.M)]
 
         def expect(**values):
-            poll_until(lambda: all(value(name) == [one] for name, one in values.items()), CALL_SECONDS, str(values))
+            poll_until(lambda: all(value(name) == [one] for name, one in values.items()), WAIT_SECONDS, str(values))
         peers = [f"127.0.0.{number}:7400" for number in (1, 2, 3)]
         nodes = [self.enterContext(self.running(
             "minio", "server", f"data{number}", "--address", f"127.0.0.{number}:9000", "--cluster-address", peer,
@@ -97,7 +97,7 @@ class MonitoringTest(SetupCase):
         def survives():
             report = self.call("sh", "-c", "ballast status || true", BALLAST_CLUSTER=peers[0])
             return "survives the loss of any 1 machine" in report
-        poll_until(survives, CALL_SECONDS, "three voters")
+        poll_until(survives, WAIT_SECONDS, "three voters")
         os.kill(nodes[2].pid, signal.SIGKILL)
         expect(nodes_offline_total=1, drive_offline_total=1, health_status=1)
         os.kill(nodes[1].pid, signal.SIGKILL)

@@ -9,8 +9,8 @@ import os
 
 from boto3.s3.transfer import TransferConfig
 
-from cluster_case import CALL_SECONDS, poll_until
-from image_case import request
+from cluster_case import poll_until
+from image_case import WAIT_SECONDS, request
 from setup_case import SetupCase, main, needs_chromium, needs_prometheus
 
 CONTENT = os.urandom(6 << 20)
@@ -131,7 +131,7 @@ class ProjectsTest(SetupCase):
     def test_lobe_chat(self):
         """github.com/lobehub/lobe-chat, docker-compose/local/docker-compose.yml: `mc` in the server's container."""
         def application():
-            poll_until(lambda: "script has ended" in self.log.read_text(), CALL_SECONDS, "the start script")
+            poll_until(lambda: "script has ended" in self.log.read_text(), WAIT_SECONDS, "the start script")
             s3 = self.client("admin", "chat-secret")
             self.upload_from_page(s3, "chat", {"Content-Type": "image/png"})
             return s3, "chat"

@@ -14,9 +14,9 @@ import threading
 import unittest
 from urllib.parse import urlencode
 
-from cluster_case import CALL_SECONDS, TOP, poll_until
+from cluster_case import TOP, poll_until
 from conda_tools import find, needs
-from image_case import ImageCase, request
+from image_case import WAIT_SECONDS, ImageCase, request
 
 CHROMIUM = shutil.which("chromium-headless-shell") or shutil.which("chromium")
 PROMETHEUS = shutil.which("prometheus", path=f"{TOP}/build/deps/prometheus/usr/bin:/usr/bin")
@@ -78,7 +78,7 @@ class SetupCase(ImageCase):
                                   "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
                                   f"--user-data-dir={tempfile.mkdtemp(dir=self.scratch)}",
                                   f"http://127.0.0.1:{site.server_port}/", log=self.scratch / "chromium.log"):
-                    return results.get(timeout=CALL_SECONDS)
+                    return results.get(timeout=10 * WAIT_SECONDS)
             finally:
                 site.shutdown()
 
@@ -96,4 +96,4 @@ class SetupCase(ImageCase):
         with self.running(PROMETHEUS, "--config.file=prometheus.yml", "--web.listen-address=127.0.0.1:9190",
                           f"--storage.tsdb.path={tempfile.mkdtemp(dir=self.scratch)}",
                           log=self.scratch / "prometheus.log"):
-            yield lambda query: poll_until(lambda: has_result(query), 15, query)
+            yield lambda query: poll_until(lambda: has_result(query), WAIT_SECONDS, query)
