@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/env/optional_thread.h"
 #include "gateway/s3/model/xml.h"
 #include "gateway/transfer/etags.h"
 #include "gateway/transfer/key_plan.h"
@@ -205,16 +206,19 @@ class UploadSender {
       if (!sent[i].ok()) next = sizes.size();
       return true;
     };
+    const auto send_rest = [&send_next] {
+      while (send_next()) {
+      }
+      --part_senders;
+    };
     std::vector<std::thread> others;
     ++part_senders;
     do {
       while (part_senders < upload_.part_senders_max && next + others.size() + 1 < sizes.size()) {
         ++part_senders;
-        others.emplace_back([&send_next] {
-          while (send_next()) {
-          }
-          --part_senders;
-        });
+        if (TryStartThread(others, send_rest)) continue;
+        --part_senders;
+        break;
       }
     } while (send_next());
     --part_senders;

@@ -99,6 +99,7 @@ absl::StatusOr<std::string> RunPreparation(
         "\ndowntime     about ", s3::importer::RoughDuration(survey.took + took),
         ", as long as reading MinIO's metadata and the last round took here; add the start, one "
         "write for each locked version, and what changes until then\n\n"
+        "Keep MinIO's files: the switch deletes the copy of whatever is missing there.\n"
         "To switch, stop MinIO and any other machine's preparation, and start ballastd without "
         "--minio-data prepare.\n");
   }

@@ -175,6 +175,10 @@ class PrepareTest(SwitchCase):
         command = self.server(*FOUR)
         self.call(BALLASTD, *command, *PREPARE)
         for disk in FOUR:
+            shutil.move(self.scratch / disk / "files", self.scratch / f"{disk}.files")
+        self.assertIn("may have the only copy", self.call(BALLASTD, *command, status=1))
+        for disk in FOUR:
+            shutil.move(self.scratch / f"{disk}.files", self.scratch / disk / "files")
             shutil.move(self.scratch / disk / "files/small", self.scratch / disk / "files/renamed")
         self.crash_at("conversion_copied", *command, "--minio-data", "consume")
         self.assertEqual(list(self.scratch.glob("four?/files/*")), [])

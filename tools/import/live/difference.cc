@@ -90,8 +90,18 @@ absl::Status SetUndoWindowOf(const BucketJob& job, const AdminCall& admin, const
 
 // Whether MinIO has deleted the bucket of which the destination has a copy. Versioning is never turned
 // off, so a bucket without it may be another one of that name.
-absl::StatusOr<bool> IsBucketGone(const BucketJob& job, const Selection& buckets) {
-  if (!buckets.contains(job.bucket)) return true;
+absl::StatusOr<bool> IsBucketGone(const BucketJob& job, const Selection& buckets,
+                                  const minio::Deployment& deployment) {
+  if (!buckets.contains(job.bucket)) {
+    const std::string settings = "buckets/" + job.bucket;
+    if (!minio::ReadSystemObject(deployment, settings + "/.metadata.bin").ok()) return true;
+    if (job.options.source_is_live) return false;
+    return absl::FailedPreconditionError(
+        absl::StrCat("the directory of bucket ", job.bucket,
+                     " is missing, but MinIO has not deleted it, and this store may have the only "
+                     "copy. Put it back, or remove .minio.sys/",
+                     settings, " from all disks to give the bucket up"));
+  }
   const absl::StatusOr<std::string> wanted = ReadSetting(job, job.source, "versioning");
   if (IsUnconvertible(wanted.status())) return !job.options.source_is_live;
   RETURN_IF_ERROR(wanted.status());
@@ -100,7 +110,8 @@ absl::StatusOr<bool> IsBucketGone(const BucketJob& job, const Selection& buckets
 }
 
 // Turns off undo in the destination's buckets, and removes those that MinIO has deleted.
-absl::Status ReviewBuckets(const StoreJob& store, const Selection& buckets) {
+absl::Status ReviewBuckets(const StoreJob& store, const Selection& buckets,
+                           const minio::Deployment& deployment) {
   ASSIGN_OR_RETURN(const StoreReply reply, store.destination.CallWithRetries({}));
   pugi::xml_document document;
   ASSIGN_OR_RETURN(const pugi::xml_node root,
@@ -110,7 +121,7 @@ absl::Status ReviewBuckets(const StoreJob& store, const Selection& buckets) {
                   store.report,  store.cancel, TextOf(bucket, "Name")};
     job.destination_exists = true;
     RETURN_IF_ERROR(SetUndoWindowOf(job, store.admin, "0"));
-    ASSIGN_OR_RETURN(const bool is_gone, IsBucketGone(job, buckets));
+    ASSIGN_OR_RETURN(const bool is_gone, IsBucketGone(job, buckets, deployment));
     if (!is_gone) continue;
     job.before_key = [](const BucketJob& own, const std::string& key, const History& /*source*/,
                         History& destination) -> absl::StatusOr<bool> {
@@ -181,7 +192,7 @@ absl::Status CopyDifference(const DiskImport& import, Store& destination, const 
                        return absl::NotFoundError("the setting waits for the switch");
                      });
   StoreJob job{options, source, destination, report, import.cancel, admin};
-  RETURN_IF_ERROR(ReviewBuckets(job, buckets));
+  RETURN_IF_ERROR(ReviewBuckets(job, buckets, deployment));
   HeadroomGate gate(admin, disks.paths);
   if (disks.is_live) job.admit = absl::bind_front(&HeadroomGate::Admit, &gate);
   absl::Status uncompared;

@@ -152,6 +152,8 @@ class StoreWithHiddenKeys::Keys final : public KeyStream {
       GiveUp(bucket_, "it would take too many requests after " + run_.before);
     if (gave_up_) return absl::OkStatus();
     auto found = store_.Find(bucket_, pattern, versions_);
+    for (uint32_t i = 0; absl::IsUnavailable(found.status()) && store_.AwaitRetry(i); ++i)
+      found = store_.Find(bucket_, pattern, versions_);
     if (absl::IsCancelled(found.status())) return found.status();
     if (found.ok()) {
       found->erase(found->begin(), found->upper_bound(run_.before));  // written meanwhile
