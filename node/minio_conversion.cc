@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/minio_conversion.h"
 
-#include <unistd.h>
-
-#include <cerrno>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,19 +14,18 @@
 #include "client/admin/records.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
-#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "gateway/s3/model/auto_encryption.h"
-#include "node/disk_access.h"
 #include "node/disk_entries.h"
 #include "node/enrollment.h"
 #include "node/key_wrapping.h"
 #include "node/minio/preparation.h"
 #include "node/minio/safety.h"
 #include "node/minio/space.h"
+#include "node/minio/verdicts.h"
 #include "node/minio_activity.h"
 #include "node/root_key.h"
 #include "node/start_wait.h"
@@ -62,25 +57,6 @@ using Stage = s3::importer::ConversionOptions::Stage;
 absl::Status RemoveConversionKey(client::Client& client) {
   const absl::Status removed = client::AccessKeys(client).Remove(kConversionKeyId);
   return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
-}
-
-void LogEach(const char* event, const std::vector<std::string>& lines) {
-  for (const std::string& line : lines) LogWarning(event, {{"what", line}});
-}
-
-absl::Status RefuseLoss(uint64_t count, const std::vector<std::string>& listed) {
-  return absl::FailedPreconditionError(
-      absl::StrCat("some of MinIO's data cannot be converted (", count, " in all; see the log)",
-                   listed.empty() ? "" : ", such as " + listed.front(),
-                   ". Start with --skip-unconvertible to convert the rest, or copy the data from a "
-                   "running MinIO with "
-                   "'ballast import'"));
-}
-
-std::string ImportAdvice(const std::vector<std::string>& disks) {
-  std::string text = "copy it with 'ballast import --from-disks";
-  for (const std::string& disk : disks) absl::StrAppend(&text, " ", ShellWord(disk));
-  return text + "'";
 }
 
 absl::Status SetAutoEncryption(client::Client& client, bool on, const s3::KeyFiles& keys) {
@@ -129,19 +105,7 @@ MinioConversion::MinioConversion(ConversionFlags flags, std::vector<std::string>
 absl::Status MinioConversion::Prepare(bool peers, bool joins) {
   if (source_.paths.empty() || absl::c_any_of(directories_, IsExistingDisk))
     return absl::OkStatus();
-  for (const std::string& disk : source_.paths) {
-    const std::string directory = JoinPath(disk, backup::kNestedStoreName);
-    if (const absl::Status writable = CheckMayWrite(directory); !writable.ok()) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(writable.message(), ", or start it as the user that ran MinIO"));
-    }
-    if (access(disk.c_str(), W_OK) != 0 && errno == EROFS && access(directory.c_str(), W_OK) != 0) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(disk, " is read-only, but Ballast needs to create ", directory,
-                       "; mount it for writing, or start with other disks and run 'ballast import "
-                       "--from-disks'"));
-    }
-  }
+  for (const std::string& disk : source_.paths) RETURN_IF_ERROR(CheckMayNestStore(disk));
   if (flags_.mode == "ignore" || joins) return absl::OkStatus();
   if (!flags_.hosts.empty()) return TakeOverFromMinio();
   if (!peers) return Survey();
@@ -194,6 +158,7 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
   if (status.ok() || cancel_.cancelled()) return status;
   // What has failed while a machine was down is repeated when that is back.
   is_new_store_ = false;
+  survey_.reset();
   machines_.Poll().IgnoreError();
   return machines_.TakeOutage()
              ? absl::UnavailableError("a machine was down; the conversion resumes")
@@ -244,16 +209,8 @@ absl::Status MinioConversion::Convert(Store& store, const s3::EndpointOptions& e
   RETURN_IF_ERROR(SetState(client, kStateCopied));
   CrashIfTested("conversion_recorded");
 
-  const std::string summary =
-      absl::StrCat("converted MinIO's data: buckets ", survey_->buckets, ", versions ",
-                   survey_->versions, " (", FormatBytes(survey_->bytes), ")",
-                   resumes_consuming ? " besides those that earlier starts consumed" : "",
-                   ", users ", survey_->users, ", service accounts ", survey_->service_accounts,
-                   result.failure_count == 0
-                       ? ""
-                       : absl::StrCat("; NOT converted: ", result.failure_count, ", see the log"));
   LogInfo("ballastd.converted", {{"versions", survey_->versions}});
-  notes_.push_back(summary);
+  notes_.push_back(SummarizeConversion(*survey_, result, resumes_consuming));
   notes_.insert(notes_.end(), dropped.begin(), dropped.end());
   for (size_t i = 0; i < result.notes.size() && i <= kConversionNotesShown; ++i) {
     notes_.push_back(i < kConversionNotesShown ? result.notes[i] : "the log has more notes");
@@ -262,6 +219,8 @@ absl::Status MinioConversion::Convert(Store& store, const s3::EndpointOptions& e
 }
 
 absl::Status MinioConversion::RestrictRoot(client::Client& client, client::AccessKey& first_key) {
+  if (record_.Field(kConversionState) == kStateCopying)  // the start goes on after a damaged record
+    return absl::DataLossError("the conversion is incomplete: the new store's metadata is damaged");
   const RootAccessSources sources = {flags_.root_user, first_key.id, flags_.root_access,
                                      [this] { return ReadRootRestriction(); }};
   ASSIGN_OR_RETURN(const std::string note, ApplyRootAccess(client, sources));
@@ -502,23 +461,8 @@ absl::Status MinioConversion::AwaitSafety(client::Client& client) const {
 }
 
 absl::Status MinioConversion::Judge(const s3::importer::ConversionResult& result) const {
-  std::vector<std::string> notes = result.notes;
-  const std::set<std::string> logged(survey_->notes.begin(), survey_->notes.end());
-  std::erase_if(notes, [&logged](const std::string& note) { return logged.contains(note); });
-  LogEach("ballastd.conversion_note", notes);
-  LogEach("ballastd.not_converted", result.failures);
-  if (result.complete || (result.only_damage_remains && flags_.skip_unconvertible)) {
-    return absl::OkStatus();
-  }
-  if (result.only_damage_remains) return RefuseLoss(result.failure_count, result.failures);
-  RETURN_IF_ERROR(cancel_.cancelled() ? Explain(absl::CancelledError("stopped"))
-                                      : absl::OkStatus());
-  return absl::FailedPreconditionError(
-      absl::StrCat("the conversion of MinIO's data is incomplete (", result.failure_count,
-                   " failures; see the log)",
-                   result.failures.empty() ? "" : ", such as " + result.failures.back(),
-                   ". The next start continues it; if the disks are full, free some space or name "
-                   "further disks"));
+  absl::Status verdict = JudgeConversion(*survey_, result, flags_.skip_unconvertible);
+  return verdict.ok() || !cancel_.cancelled() ? verdict : Explain(absl::CancelledError("stopped"));
 }
 
 void MinioConversion::OnProgress(const char* event, const std::string& text) {

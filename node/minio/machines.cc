@@ -31,7 +31,12 @@ absl::StatusOr<bool> AwaitsMachines(client::Client& client, bool has_urls, Start
     // The conversion may have made that key or bucket, after the record.
     ASSIGN_OR_RETURN(record, ReadStartRecordOrBlank(client, kMachinesRecord));
   }
-  return !record.Field(kConvertingField).empty();
+  if (!record.Field(kConvertingField).empty()) return true;
+  if (!has_urls) return false;
+  // The record may be unreadable.
+  ASSIGN_OR_RETURN(const StartRecord conversion,
+                   ReadStartRecordOrBlank(client, "minio_conversion"));
+  return conversion.Field("state") == "copying";
 }
 
 }  // namespace

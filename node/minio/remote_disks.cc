@@ -113,7 +113,10 @@ absl::StatusOr<std::vector<std::string>> RemoteDisks::Poll() {
     if (!found.ok()) return NoteOutage(host, found.status());
     {
       const absl::MutexLock lock(&mu_);
-      last_write_ = std::max<int64_t>(last_write_, found->last_write_unix_ns());
+      const int64_t time = found->last_write_unix_ns();
+      int64_t& known = last_write_by_host_.emplace(host, time).first->second;
+      last_write_ = std::max(last_write_ + (time > known ? 1 : 0), time);
+      known = std::max(known, time);
     }
     if (!found->running().empty() && !options_.minio_may_run)
       return absl::UnavailableError(absl::StrCat(host, ": ", found->running()));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -33,7 +34,7 @@ class RemoteDisks final : public s3::importer::minio::DiskFiles {
   // Asks each machine once, and returns the disks of all. UNAVAILABLE names one that does not respond,
   // still runs MinIO, or does not consume although this one does.
   absl::StatusOr<std::vector<std::string>> Poll();
-  // The newest LastMinioWrite that Poll has seen.
+  // The newest LastMinioWrite that Poll has seen. It also rises with a write under a slower clock.
   int64_t last_write() const;
   // Whether a machine has failed to respond since the previous call.
   bool TakeOutage();
@@ -47,6 +48,7 @@ class RemoteDisks final : public s3::importer::minio::DiskFiles {
   ChannelPool channels_;
   mutable absl::Mutex mu_;
   int64_t last_write_ ABSL_GUARDED_BY(mu_) = 0;
+  std::map<std::string, int64_t> last_write_by_host_ ABSL_GUARDED_BY(mu_);
   bool had_outage_ ABSL_GUARDED_BY(mu_) = false;
   std::optional<SteadyTime> next_log_ ABSL_GUARDED_BY(mu_);
 };

@@ -51,7 +51,9 @@ void KeyWalker::RunLoads() {
 }
 
 absl::StatusOr<KeyDirectory> KeyWalker::TakeFirst() {
-  while (threads_.size() < std::min(pending_.size(), kWalkerThreadsMax)) {
+  // Over a network the threads mostly wait.
+  const size_t threads_max = deployment_.files == nullptr ? kWalkerThreadsMax : kDirectoriesAhead;
+  while (threads_.size() < std::min(pending_.size(), threads_max)) {
     threads_.emplace_back([this] { RunLoads(); });
   }
   const absl::MutexLock lock(&mu_);

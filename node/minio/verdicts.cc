@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/minio/verdicts.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/log.h"
+#include "common/base/printable.h"
+#include "common/env/file_system.h"
+#include "node/disk_access.h"
+#include "tools/backup/store_directory.h"
+
+namespace ballast::standalone {
+
+absl::Status CheckMayNestStore(const std::string& disk) {
+  const std::string directory = JoinPath(disk, backup::kNestedStoreName);
+  if (const absl::Status writable = CheckMayWrite(directory); !writable.ok()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(writable.message(), ", or start it as the user that ran MinIO"));
+  }
+  if (access(disk.c_str(), W_OK) != 0 && errno == EROFS && access(directory.c_str(), W_OK) != 0) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(disk, " is read-only, but Ballast needs to create ", directory,
+                     "; mount it for writing, or start with other disks and run 'ballast import "
+                     "--from-disks'"));
+  }
+  return absl::OkStatus();
+}
+
+void LogEach(const char* event, const std::vector<std::string>& lines) {
+  for (const std::string& line : lines) LogWarning(event, {{"what", line}});
+}
+
+absl::Status RefuseLoss(uint64_t count, const std::vector<std::string>& listed) {
+  return absl::FailedPreconditionError(
+      absl::StrCat("some of MinIO's data cannot be converted (", count, " in all; see the log)",
+                   listed.empty() ? "" : ", such as " + listed.front(),
+                   ". Start with --skip-unconvertible to convert the rest, or copy the data from a "
+                   "running MinIO with "
+                   "'ballast import'"));
+}
+
+std::string ImportAdvice(const std::vector<std::string>& disks) {
+  std::string text = "copy it with 'ballast import --from-disks";
+  for (const std::string& disk : disks) absl::StrAppend(&text, " ", ShellWord(disk));
+  return text + "'";
+}
+
+absl::Status JudgeConversion(const s3::importer::DiskSurvey& survey,
+                             const s3::importer::ConversionResult& result,
+                             bool skip_unconvertible) {
+  std::vector<std::string> notes = result.notes;
+  const std::set<std::string> logged(survey.notes.begin(), survey.notes.end());
+  std::erase_if(notes, [&logged](const std::string& note) { return logged.contains(note); });
+  LogEach("ballastd.conversion_note", notes);
+  LogEach("ballastd.not_converted", result.failures);
+  if (result.complete || (result.only_damage_remains && skip_unconvertible)) {
+    return absl::OkStatus();
+  }
+  if (result.only_damage_remains) return RefuseLoss(result.failure_count, result.failures);
+  return absl::FailedPreconditionError(
+      absl::StrCat("the conversion of MinIO's data is incomplete (", result.failure_count,
+                   " failures; see the log)",
+                   result.failures.empty() ? "" : ", such as " + result.failures.back(),
+                   ". The next start continues it; if the disks are full, free some space or name "
+                   "further disks"));
+}
+
+std::string SummarizeConversion(const s3::importer::DiskSurvey& survey,
+                                const s3::importer::ConversionResult& result,
+                                bool resumes_consuming) {
+  return absl::StrCat(
+      "converted MinIO's data: buckets ", survey.buckets, ", versions ", survey.versions, " (",
+      FormatBytes(survey.bytes), ")",
+      resumes_consuming ? " besides those that earlier starts consumed" : "", ", users ",
+      survey.users, ", service accounts ", survey.service_accounts,
+      result.failure_count == 0
+          ? ""
+          : absl::StrCat("; NOT converted: ", result.failure_count, ", see the log"));
+}
+
+}  // namespace ballast::standalone
