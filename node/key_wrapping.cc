@@ -8,25 +8,36 @@
 #include "common/security/wrapping_key.h"
 #include "node/disk_entries.h"
 #include "node/start_record.h"
+#include "tools/backup/store_directory.h"
 
 namespace ballast::standalone {
 
 void PrepareKeyWrapping(const std::string& kms_secret_key,
-                        const std::vector<std::string>& directories, bool awaits_check) {
+                        const std::vector<std::string>& directories, bool several_hosts) {
   security::SetWrappingKey(kms_secret_key);
+  const auto is_beside_minio = [](const std::string& path) {
+    return !backup::EnclosingDisk(path).empty();
+  };
+  const bool awaits_check = several_hosts && absl::c_any_of(directories, is_beside_minio);
   if (!awaits_check && absl::c_none_of(directories, IsExistingDisk)) security::StartWrapping();
 }
 
 absl::Status SettleKeyWrapping(Store& store, const std::vector<std::string>& directories,
-                               bool is_checked) {
+                               bool is_checked, std::vector<std::string>& notes) {
   const std::string id = security::WrappingKeyId();
-  if (id.empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(StartRecord record, ReadStartRecordOrBlank(store.client(), "wrapping_key"));
-  if (record.Field("id") != id) {
-    // A node that joined knows nothing about the others' disks.
-    if (!is_checked && (!security::IsWrapping() || store.joined())) return absl::OkStatus();
+  // A node that joined knows nothing about the others' disks.
+  const bool decides = !id.empty() && (is_checked || (security::IsWrapping() && !store.joined()));
+  if (decides && record.Field("id") != id) {
     record.fields["id"] = id;
     RETURN_IF_ERROR(ReplaceStartRecord(store.client(), record));
+  }
+  if (record.Field("id").empty()) return absl::OkStatus();
+  if (record.Field("id") != id) {
+    notes.emplace_back(
+        "this node lacks the store's MINIO_KMS_SECRET_KEY, so that key does NOT protect the "
+        "secrets on its disks");
+    return absl::OkStatus();
   }
   security::StartWrapping();
   // A disk that is away or fails is updated when it returns, like any outdated copy.

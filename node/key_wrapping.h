@@ -13,13 +13,13 @@
 namespace ballast::standalone {
 
 // Before the first use of `directories`, which are the disks and metadata directories.
-// `awaits_check`: the store is created before the key can be tried on MinIO's data.
+// With `several_hosts`, the store is created before the key can be tried on MinIO's data.
 void PrepareKeyWrapping(const std::string& kms_secret_key,
-                        const std::vector<std::string>& directories, bool awaits_check);
+                        const std::vector<std::string>& directories, bool several_hosts);
 
 // Records that the store's sealing keys are wrapped, or wraps this node's if the record says so: after
 // a restore, or a conversion by another node. `is_checked`: the key has opened MinIO's data.
 absl::Status SettleKeyWrapping(Store& store, const std::vector<std::string>& directories,
-                               bool is_checked);
+                               bool is_checked, std::vector<std::string>& notes);
 
 }  // namespace ballast::standalone

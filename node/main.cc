@@ -267,7 +267,7 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   if (options.conversion.prepares())
     return EndPreparation(conversion.preparation_report(), std::cout);
   const auto directories = WithMetadata(options.store.disks, options.store.metadata);
-  RETURN_IF_ERROR(run([&] { return SettleKeyWrapping(store, directories, /*is_checked=*/false); }));
+  RETURN_IF_ERROR(run([&] { return SettleKeyWrapping(store, directories, /*is_checked=*/false, options.notes); }));
   RETURN_IF_ERROR(store.RunStartStep(
       nullptr, [&] { return conversion.RestrictRoot(store.client(), options.first_key); }));
   RETURN_IF_ERROR(run([&] { return conversion.machines().Finish(store.client()); }));

@@ -193,7 +193,7 @@ absl::Status MinioConversion::Convert(Store& store, const s3::EndpointOptions& e
   client::Client& client = store.client();
   const bool resumes_consuming = !record_.Field(kConsumedField).empty();
   if (!survey_.has_value()) RETURN_IF_ERROR(Survey());
-  RETURN_IF_ERROR(SettleKeyWrapping(store, directories_, /*is_checked=*/true));
+  RETURN_IF_ERROR(SettleKeyWrapping(store, directories_, /*is_checked=*/true, notes_));
   RETURN_IF_ERROR(Begin(store));
   CrashIfTested("conversion_begun");
   ASSIGN_OR_RETURN(const s3::importer::ConversionResult result, Copy(store, endpoint));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/import/disk_store.h"
 
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <utility>
@@ -106,7 +107,8 @@ absl::StatusOr<bool> DiskStore::HasObjects(const std::string& bucket) const {
   minio::KeyWalker walker(deployment_, bucket, "");
   while (!cancel().cancelled()) {
     ASSIGN_OR_RETURN(const auto stored, walker.Next());
-    if (stored == nullptr || !stored->versions.empty()) return stored != nullptr;
+    if (stored == nullptr) return false;
+    if (!std::ranges::all_of(stored->versions, &minio::Version::is_dangling)) return true;
   }
   return absl::CancelledError("interrupted");
 }

@@ -7,6 +7,7 @@
 #include "gateway/admin/minio/encrypted_body.h"
 #include "protos/admin_s3.pb.h"
 #include "tools/import/minio/data_keys.h"
+#include "tools/import/minio/directory.h"
 #include "tools/import/minio/identity_files.h"
 #include "tools/import/minio/server_config.h"
 
@@ -37,8 +38,9 @@ absl::StatusOr<std::string> OpenSealedFile(absl::string_view kms_secret_key, abs
 
 absl::Status CheckMasterKey(const minio::Deployment& deployment, const MinioDisks& disks) {
   if (disks.kms_secret_key.empty() && disks.skips_locked) return absl::OkStatus();
-  const std::string file =
-      minio::ReadSystemObject(deployment, minio::kServerConfigKey).value_or("");
+  const auto stored = minio::ReadSystemObject(deployment, minio::kServerConfigKey);
+  if (!minio::IsDiskFault(stored.status())) RETURN_IF_ERROR(stored.status());
+  const std::string file = stored.value_or("");
   if (!minio::IsSealedByKeyService(file)) return absl::OkStatus();
   const absl::Status opened =
       minio::OpenFileHeader(disks.kms_secret_key, minio::kServerConfigKey, file).status();

@@ -61,6 +61,8 @@ class EncryptedVolumeTest(DisksCase):
         self.assertEqual(self.fingerprint("d?/.ballast/security"), before)
         for path in self.paths("d?/.ballast/security/sealing.key"):  # as for a restore
             shutil.copy(self.scratch / "exported", path)
+        self.assertIn("does NOT protect", self.start(BALLASTD, *consume))
+        self.stop()
         self.start(BALLASTD, *consume, **KMS)
         self.call("grep", "-rlF", sealing_key, *self.paths("d?/.ballast/security"), status=1)
 

@@ -120,6 +120,9 @@ class ErasureTest(DisksCase):
         self.assertIn("the others have dropped it", notes["deleted"])
         self.assertEqual([bucket["Name"] for bucket in self.new.list_buckets()["Buckets"]], ["data", "history"])
         self.assert_converted()
+        for directory in self.paths("d[345]/data"):  # no deletion looks like this
+            shutil.rmtree(directory)
+        self.assertIn("tagged", self.failures(self.convert("d{1...5}", "--dry-run", status=1)))
 
 
 if __name__ == "__main__":

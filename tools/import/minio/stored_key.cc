@@ -70,7 +70,10 @@ class DirectoryLoader {
                          ? ResolvePartialSet(copies)
                          : ResolveSet(copies, set.size, absent - std::min(absent, set.healing));
     // Without its settings a bucket may be less protected, so their readers decide.
-    if (stored_->bucket != kSystemBucket) DropDangling(found);
+    if (stored_->bucket != kSystemBucket &&
+        std::ranges::any_of(found.versions, &Version::is_dangling) && AllHaveBucket(set)) {
+      DropDangling(found);
+    }
     if (2 * listed < set.size) found.versions.push_back({{}, {}, fault});
     MergeVersions(std::move(found), versions_);
     return absl::OkStatus();
@@ -96,6 +99,14 @@ class DirectoryLoader {
   }
 
  private:
+  // A disk without the bucket's directory may be half restored, so it proves no deletion.
+  bool AllHaveBucket(const ErasureSet& set) const {
+    return std::ranges::all_of(set.disks, [this](const std::string& disk) {
+      return RunStep(stored_->disks, {FileStep::kList, JoinPath(disk, stored_->bucket)})
+          .status.ok();
+    });
+  }
+
   // Null if the directory has no record of a key.
   absl::StatusOr<const DiskCopy*> LoadCopy(const std::string& directory, Directory listing,
                                            FileResult meta) {
