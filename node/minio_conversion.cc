@@ -314,6 +314,7 @@ absl::Status MinioConversion::Survey() {
   };
   auto survey = s3::importer::SurveyDisks(source_, cancel_, progress);
   RETURN_IF_ERROR(Explain(survey.status()));
+  RETURN_IF_ERROR(s3::importer::CheckNoPolicyPlugin(source_));
   LogEach("ballastd.conversion_note", survey->notes);
   LogEach("ballastd.not_convertible", survey->unconvertible);
   if (survey->unconvertible_count > 0 && !flags_.skip_unconvertible) {

@@ -12,7 +12,6 @@
 #include "common/base/status_macros.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/transfer/local_store.h"
-#include "tools/import/disk_config.h"
 #include "tools/import/disk_identities.h"
 #include "tools/import/disk_import.h"
 #include "tools/import/live/difference.h"
