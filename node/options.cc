@@ -151,9 +151,6 @@ absl::Status Resolve(const CommandLine::Outcome& parsed, const MinioFlags& minio
   ResolveMinioConfiguration(parsed, variables, options);
   std::vector<std::string> ignored = MinioFlags::IgnoredAmong(parsed.given);
   absl::c_copy(variables.IgnoredNames(), std::back_inserter(ignored));
-  for (const auto& [name, value] : variables.values()) {
-    if (!absl::c_linear_search(ignored, name)) options.minio_variables.push_back(name);
-  }
   if (!ignored.empty()) {
     options.notes.push_back("these settings of MinIO are ignored: " + absl::StrJoin(ignored, ", "));
   }

@@ -44,7 +44,6 @@ struct Options {
   uint64_t memory_bytes = 0;         // for AdoptMemoryBudget
   s3::ServiceAccountFlags service_accounts;
   bool check_config = false;
-  std::vector<std::string> minio_variables;  // the names of those that have an effect
   bool directory_buckets = false;  // see CreateDirectoryBuckets
   std::map<std::string, std::string> minio_variables;  // those that have an effect
   std::set<std::string> overriding_flags;  // given, or set by a variable: stored settings yield

@@ -111,8 +111,9 @@ void PrintCheck(std::ostream& out, const Options& options, const DiskCheck& chec
                                 ", with their ids, tags, locks and settings"),
                    absl::StrCat("users ", survey.users, ", service accounts ",
                                 survey.service_accounts, ", with their groups and policies")};
+  const auto add_name = [](std::string* out, const auto& variable) { *out += variable.first; };
   if (!options.minio_variables.empty())
-    carried.push_back("variables: " + absl::StrJoin(options.minio_variables, ", "));
+    carried.push_back("variables: " + absl::StrJoin(options.minio_variables, ", ", add_name));
   PrintSection(out, "Carried over, unless it is named below", {carried, check.settings.carried});
   PrintSection(out, absl::StrCat("Not convertible: ", survey.unconvertible_count),
                {survey.unconvertible});

@@ -46,7 +46,7 @@ bool IsLoginKey(absl::string_view id) { return absl::StartsWith(id, s3::oidc::kL
 // The latest expiry that the caller may give a key of this user; 0: any. A key that expires must not make one that
 // outlives it, and a user who has left the provider must not keep access unless an administrator has chosen so.
 absl::StatusOr<uint64_t> LatestExpiry(Call& call, const std::string& name,
-                                      uint64_t requested_unix_ms) {
+                                      uint64_t requested_unix_ms = 0) {
   if (name.empty()) return 0;
   ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Find(name));
   const uint64_t by_login = user.provider.empty() ? 0 : s3::oidc::KeyExpiryOf(user);
