@@ -16,6 +16,7 @@
 #include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/buckets.h"
 #include "node/disk_entries.h"
+#include "node/metadata_directories.h"
 #include "node/provisioning.h"
 
 namespace ballast::standalone {
@@ -24,7 +25,7 @@ namespace {
 // By name, whether it has content. The conversion reads MinIO's own disks, whose stores are nested.
 std::map<std::string, bool> FindBucketDirectories(const Options& options) {
   const StoreOptions& store = options.store;
-  std::vector<std::string> configured = store.metadata;
+  std::vector<std::string> configured = WithMetadata({}, store.metadata);
   configured.insert(configured.end(), {store.backups.directory, options.certificate_directory});
   FileSystem& fs = PosixFileSystem();
   const auto is_content = [](const std::string& name) {
