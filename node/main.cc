@@ -251,9 +251,8 @@ struct Starting {
 absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainService& removal,
                           Options& options, const s3::EndpointOptions& s3,
                           MinioConversion& conversion, std::unique_ptr<Starting>& starting) {
-  for (const std::string& disk : WithMetadata(options.store.disks, options.store.metadata)) {
-    MakeDiskPrivate(disk);
-  }
+  const auto directories = WithMetadata(options.store.disks, options.store.metadata);
+  for (const std::string& disk : directories) MakeDiskPrivate(disk);
   // A record can only be replaced while the store runs.
   const auto unless_lost = [&options](const absl::Status& status) {
     if (!IsLostContent(status)) return status;
@@ -266,7 +265,6 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   RETURN_IF_ERROR(run([&] { return conversion.Run(store, s3); }));
   if (options.conversion.prepares())
     return EndPreparation(conversion.preparation_report(), std::cout);
-  const auto directories = WithMetadata(options.store.disks, options.store.metadata);
   RETURN_IF_ERROR(run([&] { return SettleKeyWrapping(store, directories, /*is_checked=*/false, options.notes); }));
   RETURN_IF_ERROR(store.RunStartStep(
       nullptr, [&] { return conversion.RestrictRoot(store.client(), options.first_key); }));
@@ -413,8 +411,7 @@ absl::StatusOr<int> Run(Options& options) {
   for (const std::string& directory : directories) RETURN_IF_ERROR(CheckNotForeign(directory));
   ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(directories));
   if (!ownership.empty()) options.notes.push_back(ownership);
-  PrepareKeyWrapping(options.conversion.kms_secret_key, directories,
-                     !options.conversion.hosts.empty());
+  PrepareKeyWrapping(options.conversion.kms_secret_key, directories, !options.conversion.hosts.empty());
   const std::string host_directory = FindHostDirectory(probe);
   ASSIGN_OR_RETURN(hold::CopiedStore copy, hold::PrepareCopiedStore(directories, host_directory));
   ASSIGN_OR_RETURN(options.store.host, ConsultHost(directories, probe, options.store.degraded));
