@@ -51,6 +51,7 @@ class GatePlanner {
     AssignRoles();
   }
 
+  bool IsAnyDown() const { return !down_.empty(); }
   bool IsGuard() const { return HasRank(0) || HasRank(1); }
   uint32_t NodeToCountFor() const { return HasRank(1) ? ranked_[0]->node_id() : kAnyMachine; }
 
@@ -69,9 +70,10 @@ class GatePlanner {
   }
 
   // `guarding`: the previous result, which stands while the state is unknown.
-  bool MustGuard(bool guarding) const {
+  bool MustGuard(bool guarding, bool long_absence) const {
     if (!IsGuard()) return false;
-    if (!IsDataAtRisk(guarding)) return guarding && Has(Kind::kUnknown) && MayLackCopies();
+    if (!IsDataAtRisk(guarding, long_absence))
+      return guarding && Has(Kind::kUnknown) && MayLackCopies();
     if (HasRank(0)) return true;
     // A budget allows the eviction of the only unready pod.
     return absl::c_any_of(FindStopObstacles(evidence_, NodeToCountFor()), [](const auto& obstacle) {
@@ -95,7 +97,7 @@ class GatePlanner {
     if (Has(Kind::kUnknown))
       waits.push_back({.kind = Kind::kUnknown, .times_out = !newest || !MayLackCopies()});
     if (newest) AddRepair(waits);
-    if (!IsDataAtRisk(/*guarding=*/false)) return waits;
+    if (!IsDataAtRisk(/*guarding=*/false, /*long_absence=*/false)) return waits;
     if (node_ == anchor_) {
       // All other nodes may be guards.
       std::erase_if(waits, [](const GateWait& wait) { return wait.times_out; });
@@ -136,15 +138,16 @@ class GatePlanner {
     });
   }
 
-  bool IsDataAtRisk(bool guarding) const {
+  bool IsDataAtRisk(bool guarding, bool long_absence) const {
     if (down_.empty()) return Has(Kind::kRebuilding);
     // A machine that went down during a rebuild may have the last copies.
     if (guarding || HasReplacedDisk()) return Has(Kind::kRebuilding) || Has(Kind::kUnreadable);
-    // If only two run, the missing pod blocks evictions, and its return ends the risk.
+    // The missing pod blocks evictions, and its return ends the risk. But if three others run, it may
+    // have been scaled away.
     const bool disk_failed = absl::c_any_of(disks_, [&](const DiskState& disk) {
       return disk.lost() && !down_.contains(machines_.NodeOfServer(disk.server_id));
     });
-    return Has(Kind::kRebuilding) && (ranked_.size() > 1 || disk_failed);
+    return Has(Kind::kRebuilding) && (disk_failed || (long_absence && ranked_.size() > 1));
   }
 
   std::vector<GateWait> OwnWaits(const v1::Node& node) const {
@@ -211,6 +214,7 @@ std::optional<uint32_t> ReadinessGate::OnStatus(const StopEvidence& evidence, St
   track(leaderless_since_, !HasAllLeaders(evidence.status));
   track(unlisted_since_, evidence.status.nodes.empty());
   const GatePlanner planner(evidence, node_id_);
+  track(absence_since_, planner.IsAnyDown());
   // Without the list of nodes, a guard cannot tell whether the anchor still runs.
   guarding_ &=
       unlisted_since_.has_value() ? now - *unlisted_since_ < kGateTimeout : planner.IsGuard();
@@ -220,7 +224,8 @@ std::optional<uint32_t> ReadinessGate::OnStatus(const StopEvidence& evidence, St
 
 void ReadinessGate::OnEvidence(const StopEvidence& evidence, SteadyTime now) {
   const GatePlanner planner(evidence, node_id_);
-  if (!evidence.status.nodes.empty()) guarding_ = planner.MustGuard(guarding_);
+  const bool long_absence = now - absence_since_.value_or(now) >= kGateAbsenceTimeout;
+  if (!evidence.status.nodes.empty()) guarding_ = planner.MustGuard(guarding_, long_absence);
   if (!start_obstacle_.has_value()) return;
   const std::vector<GateWait> waits = planner.PlanStart();
   const auto firm = absl::c_find_if(waits, [](const GateWait& wait) { return !wait.times_out; });

@@ -14,6 +14,8 @@ namespace ballast::client {
 inline constexpr absl::Duration kGateTimeout = absl::Minutes(1);
 // For how long a group of masters may lack a leader before that affects readiness.
 inline constexpr absl::Duration kGateElectionTimeout = absl::Seconds(15);
+// For how long a machine that is down is assumed to have an unready pod, which blocks evictions.
+inline constexpr absl::Duration kGateAbsenceTimeout = absl::Minutes(10);
 
 // Keeps a node from reporting ready until it has completed its start, and whenever it is one of the two
 // guards that block evictions during a rebuild (docs/internals/decisions/0056-may-stop.md). Pure; not
@@ -45,6 +47,7 @@ class ReadinessGate {
       deadline_;  // set while all waits of the start are subject to kGateTimeout
   bool guarding_ = false;
   std::optional<SteadyTime> leaderless_since_;
+  std::optional<SteadyTime> absence_since_;   // some machine has been down
   std::optional<SteadyTime> unlisted_since_;  // the controllers have not listed the nodes
 };
 

@@ -58,7 +58,11 @@ class MayStopTest : public JoinedStatusTest {
     auto& servers = *status_.registry.mutable_servers();
     const v1::RegisteredServer current = *servers.rbegin();
     servers.rbegin()->set_server_id("replaced");
+    servers.rbegin()->set_state(v1::SERVER_STATE_DRAINING);
     *servers.Add() = current;
+    v1::ServerStatus& replaced = status_.servers->emplace_back();
+    replaced.set_server_id("replaced");
+    replaced.set_liveness(v1::LIVENESS_DEAD);
   }
 
   StopEvidence Evidence() const {
@@ -262,9 +266,19 @@ TEST_F(MayStopTest, AFailedDiskClosesOpenGatesUntilItsDataIsRebuilt) {
   EXPECT_EQ(Poll(), "ooo");
 }
 
+TEST_F(MayStopTest, AMachineThatIsDownClosesAGateOnlyIfItStaysAway) {
+  Form("vvvvv");
+  Degrade(1);
+  Kill(2);
+  EXPECT_EQ(Poll(), "o-ooo");
+  now_ = now_ + kGateAbsenceTimeout;
+  EXPECT_EQ(Poll(), "o-ooc");
+}
+
 TEST_F(MayStopTest, TheNextMachineTakesOverFromAGuardThatIsDownOrLeaving) {
   Form("vvvvv");
   EXPECT_EQ(Poll(), "ooooo");
+  Storage(2).mutable_disks(0)->set_problem("I/O error");
   Degrade(1);
   Kill(5);
   EXPECT_EQ(Poll(), "oooc-");
@@ -289,6 +303,7 @@ TEST_F(MayStopTest, WhateverFollowersAreDownOrBehindOneGateIsOpenAndTwoPodsAreUn
   Form("vvvvv");
   Degrade(1);
   MakeIndispensable();
+  AddReplacedDisk();
   const ClusterStatus all_running = status_;
   for (size_t leader = 0; leader < 4; ++leader) {
     for (int states = 0; states < 3 * 3 * 3 * 3; ++states) {
