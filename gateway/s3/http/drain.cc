@@ -18,7 +18,14 @@ Drain::Progress Drain::Advance(SteadyTime now) {
     if (now < closing || !port->StopAccepting()) accepts = true;
     progress.in_flight += port->CountInFlight();
   }
-  progress.ended = now >= progress.deadline || (!accepts && progress.in_flight == 0);
+  const bool timed_out = now >= progress.deadline;
+  if (!timed_out && (accepts || progress.in_flight > 0)) return progress;
+  // A removed node keeps running for a moment after its drain, and would fail further requests.
+  for (Drainable* const port : ports_) {
+    port->CloseIdle();
+    if (!timed_out) progress.in_flight += port->CountInFlight();  // one may have just begun
+  }
+  progress.ended = timed_out || progress.in_flight == 0;
   return progress;
 }
 

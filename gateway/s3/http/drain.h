@@ -21,6 +21,8 @@ class Drainable {
   virtual bool StopAccepting() = 0;
   // The requests that a stop would break. Endless streams do not count.
   virtual size_t CountInFlight() = 0;
+  // Closes the connections on which a request could still begin after StopAccepting.
+  virtual void CloseIdle() {}
 
  protected:
   ~Drainable() = default;

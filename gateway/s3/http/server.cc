@@ -65,6 +65,7 @@ struct Server::State final : Drainable {
   void AnnounceStop() override { context.draining = true; }
   bool StopAccepting() override;
   size_t CountInFlight() override { return context.table.CountBusy(RealClock().SteadyNow()); }
+  void CloseIdle() override { context.table.CloseIdle(); }
 
   absl::Status Listen();
   void Accept();

@@ -63,7 +63,7 @@ class Server {
   // Of the certificate that new connections get; none without TLS.
   std::optional<absl::Time> CertificateExpiry() const;
 
-  // While it drains, each response closes its connection. Idle connections stay open until Stop,
+  // While it drains, each response closes its connection. Idle connections stay open to its end,
   // because closing one can cross a request.
   Drainable& drainable();
 

@@ -2,8 +2,10 @@
 """A cluster of --peers forms without false alarms, and its machines stop and leave without a failed request."""
 
 import contextlib
+import http.client
 import os
 import signal
+import time
 
 import machines_case
 from cluster_case import full_only, scaled
@@ -91,10 +93,21 @@ class StopTest(MachinesCase):
         a.output("ballast", "settings", "--default-replicas", "2", "--min-replicas", "1")
         self.wait_for_voters(self.named("abc"))
         upload = self.begin_upload(c)
+        idle = [http.client.HTTPConnection(c.url.removeprefix("http://")) for _ in range(40)]
+        for connection in idle:
+            self.addCleanup(connection.close)
+            connection.request("GET", "/minio/health/live")
+            connection.getresponse().read()
         a.output("ballast", "machine", "remove", "c", "--no-wait")
         self.wait_for("its port is closed", lambda: health(c) == 0)
         self.assertEqual(a.nodes()["c"]["state"], "leaving")
         self.assertEqual(upload.finish(), "ok")
+        url = RawClient(c.url, ACCESS_KEY, SECRET_KEY).sign("HEAD", f"/{BUCKET}/c", presigned=True)[0]
+        with contextlib.suppress(ConnectionError):  # as long as a connection is open, it is served
+            for connection in idle:
+                connection.request("HEAD", url)
+                self.assertEqual(connection.getresponse().status, 200)
+                time.sleep(0.05)
         self.assertEqual(c.wait_exit(), 2)
         self.assert_uploaded(c, a)
 

@@ -14,7 +14,13 @@ struct FakePort final : Drainable {
   void AnnounceStop() override { announced = true; }
   bool StopAccepting() override { return closed = !has_backlog; }
   size_t CountInFlight() override { return in_flight; }
+  void CloseIdle() override {
+    if (has_idle) in_flight += beginning;
+    has_idle = false;
+  }
 
+  bool has_idle = true;
+  size_t beginning = 0;
   size_t in_flight = 0;
   bool has_backlog = false;
   bool announced = false;
@@ -41,6 +47,19 @@ TEST(DrainTest, AnIdlePortAcceptsUntilTheDelayHasPassed) {
   EXPECT_FALSE(port.closed);
   EXPECT_TRUE(drain.Advance(AtSecond(105)).ended);
   EXPECT_TRUE(port.closed);
+}
+
+TEST(DrainTest, NoRequestCanBeginAfterItsEnd) {
+  FakePort port;
+  port.in_flight = port.beginning = 1;
+  Drain drain({}, {&port});
+  EXPECT_FALSE(drain.Advance(AtSecond(100)).ended);
+  EXPECT_TRUE(port.has_idle);
+  port.in_flight = 0;
+  EXPECT_FALSE(drain.Advance(AtSecond(101)).ended);
+  EXPECT_FALSE(port.has_idle);
+  port.in_flight = 0;
+  EXPECT_TRUE(drain.Advance(AtSecond(102)).ended);
 }
 
 TEST(DrainTest, AllPortsShareOneTimeoutThatFollowsTheDelay) {
