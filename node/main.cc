@@ -18,6 +18,7 @@
 #include "common/env/process_memory.h"
 #include "common/metrics/exporter.h"
 #include "common/rpc/bulk_channel.h"
+#include "common/security/join_token.h"
 #include "common/types/lost_content.h"
 #include "gateway/rpc/graceful_stop.h"
 #include "gateway/rpc/services.h"
@@ -379,6 +380,9 @@ void NoteCopy(const hold::CopiedStore& copy, const Store& store, Options& option
 
 absl::StatusOr<int> Run(Options& options) {
   if (options.check_config) {
+    RETURN_IF_ERROR(ValidateStoreOptions(options.store));
+    if (!options.join.token.empty())
+      RETURN_IF_ERROR(security::DecodeJoinToken(options.join.token).status());
     RETURN_IF_ERROR(options.s3.ToOptions().status());
     return 0;
   }

@@ -67,8 +67,7 @@ absl::Status AdoptNamedSealingKey(security::SecurityStore& store) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreOptions& options,
-                                                    const OnFailure& on_failure) {
+absl::Status ValidateStoreOptions(const StoreOptions& options) {
   if (!options.address.empty()) {
     RETURN_IF_ERROR(ValidateAddress(options.address));
   }
@@ -82,6 +81,12 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
       RETURN_IF_ERROR(client::PlanProtection({}, protection, options.replicas - 1).status());
     }
   }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreOptions& options,
+                                                    const OnFailure& on_failure) {
+  RETURN_IF_ERROR(ValidateStoreOptions(options));
   // Its errors wait for the survey, which explains a mix of stores better.
   const auto peeked = security::SecurityStore::Open(
       fs, SecurityDirectories(WithMetadata(options.disks, options.metadata)));

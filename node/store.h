@@ -65,6 +65,9 @@ struct StoreOptions {
   std::function<bool()> admits_peers = nullptr;  // as in NodeKeeper::Self
 };
 
+// The checks of Store::Start that need no disk.
+absl::Status ValidateStoreOptions(const StoreOptions& options);
+
 // A whole cluster in one process: a shard controller, a master, a chunk server for each disk, and a client
 // of theirs. The folders are those of the separate programs, which can go on with them:
 //

@@ -106,6 +106,8 @@ class NotifyTest(DiskCase):
                                      ("tls-key = missing\ntls-certificate = missing", 1, "missing")):
             with self.subTest(line):
                 (self.scratch / "config").write_text(line)
+                if status == 2:
+                    self.assertIn(reason, self.call(BALLASTD, "--config=config", "--check-config", "disk", status=2))
                 service = Service(self, "--config", "config", "disk")
                 self.assertEqual(service.process.wait(WAIT_SECONDS), status)
                 self.assertRegex(service.journal.read_text(), f"(?m)^<3>ballastd: .*{reason}")
