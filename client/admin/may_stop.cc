@@ -234,8 +234,12 @@ class StopAssessment {
     const uint64_t count = redundancy_.objects_on_one_machine;
     if (count > (lacking ? 0 : redundancy_.objects_with_one_copy)) {
       Add(Kind::kRebuilding,
-          absl::StrCat(Quantity(count, "object depends", "objects depend"), " on one ",
-                       machines_.noun(), " until repair has finished"));
+          absl::StrCat(
+              Quantity(count, "object depends", "objects depend"), " on one ", machines_.noun(),
+              " until repair has finished",
+              absl::c_any_of(disks_, [](const DiskState& disk) { return disk.lost(); })
+                  ? " ('ballast status' says whether that needs a disk replaced or removed)"
+                  : ""));
     }
   }
 
