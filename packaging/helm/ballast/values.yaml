@@ -32,7 +32,7 @@ serviceAccountAccess:
   audience: ballast
   rules: []  # such as [{namespace: shop, name: web, policies: [readwrite]}]
 
-# Kubernetes does not let an upgrade change the claims of a StatefulSet.
+# An upgrade cannot change these.
 storage:
   size: 100Gi        # of each data volume
   className: ""      # empty: the default class

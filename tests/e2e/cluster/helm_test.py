@@ -112,11 +112,18 @@ class HelmTest(unittest.TestCase):
                      "shutdown.timeoutSeconds", "serviceAccountAccess.rules.0.policies.0"):
             self.assertRegex(done.stderr, rf"\b{name}\b")
 
-    def test_values_that_contradict_each_other_are_refused(self):
+    def test_values_that_cannot_work_are_refused(self):
         ingress = {"enabled": True, "hosts": ["s3.example"]}
         for text, values in (("existingClaim needs replicas=1", {"storage": {"existingClaim": "minio"}}),
                              ("ingress.hosts needs", {"ingress": {"enabled": True}}),
                              ("host name of its own", {"ingress": ingress, "console": {"ingress": ingress}}),
+                             ("metrics.port", {"metrics": {"port": 9000}}),
+                             ("metrics.port", {"metrics": {"port": 7403}, "storage": {"volumes": 2}}),
+                             ("buckets", {"buckets": ["abc:foo"]}),
+                             ("256Mi, not 255Mi", {"resources": {"limits": {"memory": "255Mi"}}}),
+                             ("256Mi, not 512m", {"resources": {"limits": {"memory": "512m"}}}),
+                             ("storage.size: 100 is", {"storage": {"size": 100}}),
+                             ("storage.subPath", {"storage": {"subPath": "../x"}}),
                              ("console.pod", {"console": {"pod": 3}}),
                              ("podLabels", {"podLabels": {"app.kubernetes.io/name": "s3"}}),
                              ("data2 is taken", {"storage": {"volumes": 2}, "extraVolumes": [{"name": "data2"}]})):
@@ -173,6 +180,22 @@ class HelmTest(unittest.TestCase):
         self.assertIn("ballast node remove ballast-4", refusal)
         container["lastState"]["terminated"]["message"] = "W ballastd.removal_complete\nballastd: locked out"
         self.assertEqual(render("ballast", "--is-upgrade", *server.flags), self.objects)
+
+    def test_quantities_may_have_any_notation(self):
+        for size in ("256Mi", "0.25Gi", "1G", 1 << 28):
+            template = pod_template(resources={"limits": {"memory": size}}, storage={"size": size},
+                                    buckets=["abc:public", "def"])
+            self.assertEqual(template["spec"]["containers"][0]["resources"]["limits"], {"memory": size})
+
+    def test_an_upgrade_cannot_move_the_pods_away_from_their_data(self):
+        server = self.start_api()
+        storage = {"existingClaim": "minio", "subPath": "export"}
+        server.objects = render(replicas=1, storage=storage)
+        upgrade = ("ballast", "--is-upgrade", *server.flags)
+        self.assertEqual(render(*upgrade, replicas=1, storage=storage), server.objects)
+        for key, value in (("existingClaim", "other"), ("subPath", "")):
+            self.assertIn(f'storage.{key} must remain "{storage[key]}"',
+                          helm("template", *upgrade, replicas=1, storage={**storage, key: value}).stderr)
 
     def test_no_update_begins_above_a_pod_that_is_down(self):
         server = self.start_api()

@@ -99,3 +99,12 @@ labelSelector:
 {{- end -}}
 {{- end -}}
 {{- end -}}
+
+{{- /* Takes a quantity of bytes. Rounds down. */ -}}
+{{- define "ballast.mebibytes" -}}
+{{- $unit := regexFind "[A-Za-z]*$" (toString .) -}}
+{{- $factors := dict "" 1 "n" 1e-9 "u" 1e-6 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "E" 1e18 -}}
+{{- $factor := 1 -}}
+{{- range list "Ki" "Mi" "Gi" "Ti" "Pi" "Ei" }}{{ $factor = mul $factor 1024 }}{{ $_ := set $factors . $factor }}{{ end -}}
+{{- divf (mulf (trimSuffix $unit (toString .)) (get $factors $unit)) 1048576 | int64 -}}
+{{- end -}}

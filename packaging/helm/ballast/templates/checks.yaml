@@ -16,6 +16,24 @@
 {{- if and .Values.storage.metadata.className (not .Values.storage.metadata.size) }}
 {{- fail "storage.metadata.className needs storage.metadata.size" }}
 {{- end }}
+{{- if has ".." (splitList "/" .Values.storage.subPath) }}
+{{- fail "storage.subPath must not contain .." }}
+{{- end }}
+{{- $port := int .Values.metrics.port }}
+{{- if and .Values.metrics.enabled (has $port (concat (list 9000 9001) (untilStep 7400 (add 7402 .Values.storage.volumes | int) 1))) }}
+{{- fail (printf "metrics.port: ballastd already uses %d" $port) }}
+{{- end }}
+{{- with ((.Values.resources).limits).memory }}
+{{- if lt (include "ballast.mebibytes" . | int) 256 }}
+{{- fail (printf "resources.limits.memory must be at least 256Mi, not %v" .) }}
+{{- end }}
+{{- end }}
+{{- /* An upgrade cannot correct a size. */ -}}
+{{- range $key, $size := dict "storage.size" .Values.storage.size "storage.metadata.size" .Values.storage.metadata.size }}
+{{- if and $.Release.IsInstall $size (lt (include "ballast.mebibytes" $size | int) 1) }}
+{{- fail (printf "%s: %v is less than 1Mi; use a unit such as Gi" $key $size) }}
+{{- end }}
+{{- end }}
 {{- range .Values.extraVolumes }}
 {{- if has .name (include "ballast.volumes" $ | fromJsonArray) }}
 {{- fail (printf "extraVolumes: the name %s is taken by storage" .name) }}
@@ -51,6 +69,23 @@
 {{- end }}
 {{- if $needed }}
 {{- fail (printf "replicas=%d would delete %s, which may still hold data. Run 'ballast node remove %s' in another pod, and wait until it has exited. If 'ballast node list' does not show it and 'ballast fsck' finds nothing missing, run 'kubectl scale statefulset/%s --replicas=%d' first" $replicas $pod $pod $name $replicas) }}
+{{- end }}
+{{- end }}
+
+{{- $inUse := dict }}
+{{- range dig "spec" "template" "spec" "containers" list . }}
+{{- if eq .name "ballastd" }}
+{{- range .volumeMounts }}
+{{- if eq .name "data" }}{{ $inUse = dict "subPath" (get . "subPath") "existingClaim" "" }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- range dig "spec" "template" "spec" "volumes" list . }}
+{{- if eq .name "data" }}{{ $_ := set $inUse "existingClaim" (dig "persistentVolumeClaim" "claimName" "" .) }}{{ end }}
+{{- end }}
+{{- range $key, $value := $inUse }}
+{{- if ne $value (get $.Values.storage $key) }}
+{{- fail (printf "storage.%s must remain %q, or the pods would start without their data. To use other data, uninstall first; that keeps the claims" $key $value) }}
 {{- end }}
 {{- end }}
 
