@@ -88,10 +88,18 @@ absl::Status WarnOfNewKeyRing(client::Command& command, const Report& report) {
   return absl::OkStatus();
 }
 
+// The servers may not have this shell's key, so it only opens a ring and never creates one.
+absl::StatusOr<std::string> SecretKeyOfRing(client::Command& command) {
+  const std::string key = s3::KmsSecretKeyOfEnvironment().value_or("");
+  if (key.empty() || command.endpoint != nullptr) return "";
+  ASSIGN_OR_RETURN(const auto ring, command.Call<api::KeyRing>(api::GetEncryptionRequest()));
+  return ring.has_master_key() ? key : "";
+}
+
 absl::Status ApplyFile(client::Command& command, const ApplyFlags& flags) {
   ASSIGN_OR_RETURN(const auto document,
                    ReadDocument(flags.file == "-" ? "/dev/stdin" : flags.file));
-  ASSIGN_OR_RETURN(const std::string secret_key, s3::KmsSecretKeyOfEnvironment());
+  ASSIGN_OR_RETURN(const std::string secret_key, SecretKeyOfRing(command));
   const std::unique_ptr<BucketApi> buckets =
       command.endpoint != nullptr
           ? std::make_unique<EndpointBuckets>(command)

@@ -69,7 +69,8 @@ export async function deleteObject(object: ObjectRef, bypassGovernance = false):
 export async function restoreVersion(version: ObjectRef): Promise<void> {
   const { bucket, key } = version;
   // A copy is encrypted only if the request or the bucket says so.
-  const { encryption } = await headObject(version);
-  const headers = { "x-amz-copy-source": targetOf(version), ...(encryption && { [ENCRYPTION_HEADER]: encryption }) };
+  const stored = await request("HEAD", version);
+  const encryption = [...stored.headers].filter(([name]) => name.startsWith(ENCRYPTION_HEADER));
+  const headers = { "x-amz-copy-source": targetOf(version), ...Object.fromEntries(encryption) };
   await requestXml("PUT", { bucket, key }, { headers });
 }

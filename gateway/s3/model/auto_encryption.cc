@@ -30,6 +30,12 @@ absl::StatusOr<AutoMode> ReadAutoMode(client::Client& client) {
 // A rule that is already on stays as it is if the keys cannot be used.
 absl::Status StoreAutoMode(client::Client& client, const KeyFiles& files, bool was_on) {
   KeyRingStore ring(client, files);
+  if (was_on) {  // until the ring needs a key off the disks, other nodes may have none
+    ASSIGN_OR_RETURN(const auto stored, ring.Describe());
+    if (!stored.has_value() || stored->master_source != crypto::MasterKey::Source::kKeyFile) {
+      return absl::OkStatus();
+    }
+  }
   const absl::Status kms = ring.named_keys().CurrentKey("").status();
   if (!kms.ok()) {
     if (was_on) return absl::OkStatus();

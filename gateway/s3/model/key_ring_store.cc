@@ -5,10 +5,10 @@
 #include "client/admin/records.h"
 #include "client/admin/sealing_keys.h"
 #include "client/master/cache_age.h"
-#include "client/public/client.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/security/wrapping_key.h"
 #include "common/types/error.h"
 #include "gateway/s3/model/object_facts.h"
 
@@ -71,45 +71,22 @@ absl::Status KeyRingStore::CheckKeys(client::Cancellation* cancel) {
   if (!ring.has_value()) return absl::OkStatus();
   RETURN_IF_ERROR(named_keys_.CheckAll(cancel));
   if (ring->master_source == MasterKey::Source::kKeyFile) return CheckOpens(*ring);
-  if (!files_.has_secret_key()) return absl::OkStatus();
+  if (!files_.has_secret_key() || security::IsWrapping()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "the sealing key on the disks still opens SSE-S3; once every node has MINIO_KMS_SECRET_KEY, "
       "put its value into a file and run 'ballast encryption rotate --encryption-key-file FILE'");
 }
 
-bool KeyRingStore::ShouldMove(const OpenRing& ring) const {
-  return ring.master_source == MasterKey::Source::kSealingKey && files_.has_secret_key() &&
-         !has_peers_;
-}
-
-absl::Status KeyRingStore::MoveIfAlone(const Snapshot& ring) {
-  ASSIGN_OR_RETURN(const client::ClusterStatus status, client_.Status());
-  if (status.members.size() > 1 || status.nodes.size() > 1) {
-    has_peers_ = true;
-    return absl::OkStatus();
-  }
-  RETURN_IF_ERROR(status.controller);
-  ASSIGN_OR_RETURN(const auto moved, Replace(ring, /*to_sealing_key=*/false));
-  if (moved.has_value())
-    LogWarning("s3.key_ring_moved", {{"master_key", moved->master_fingerprint}});
-  return absl::OkStatus();
-}
-
 absl::StatusOr<crypto::RingKey> KeyRingStore::CurrentKey() {
   {
     absl::MutexLock lock(&mu_);
-    if (ring_ != nullptr && !ShouldMove(*ring_) &&
-        client::CacheAge::IsValid(fresh_until_, RealClock().SteadyNow())) {
+    if (ring_ != nullptr && client::CacheAge::IsValid(fresh_until_, RealClock().SteadyNow())) {
       return ring_->keys.back();
     }
   }
   for (int i = 0; i < kRingWritesMax; ++i) {
     ASSIGN_OR_RETURN(const Snapshot ring, Refresh());
     if (ring != nullptr) {
-      if (ShouldMove(*ring)) {
-        RETURN_IF_ERROR(MoveIfAlone(ring));
-        continue;
-      }
       if (!files_.empty() && ring->master_source == MasterKey::Source::kSealingKey &&
           !warned_.exchange(true)) {
         LogWarning(

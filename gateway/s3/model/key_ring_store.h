@@ -49,8 +49,7 @@ class KeyRingStore {
   // MINIO_KMS_SECRET_KEY does not protect the ring. It changes nothing.
   absl::Status CheckKeys(client::Cancellation* cancel);
 
-  // The key for new objects, as of at most a second ago. Creates the ring if there is none. With
-  // MINIO_KMS_SECRET_KEY, a store of one machine first moves its ring away from the sealing key.
+  // The key for new objects, as of at most a second ago. Creates the ring if there is none.
   absl::StatusOr<crypto::RingKey> CurrentKey();
   absl::StatusOr<crypto::Key> FindKey(const std::string& id);
 
@@ -77,8 +76,6 @@ class KeyRingStore {
   };
   using Snapshot = std::shared_ptr<const OpenRing>;
 
-  bool ShouldMove(const OpenRing& ring) const;
-  absl::Status MoveIfAlone(const Snapshot& ring);
   // One attempt of Rotate; absent if `old` is no longer current.
   absl::StatusOr<std::optional<crypto::WrappedRing>> Replace(const Snapshot& old,
                                                              bool to_sealing_key);
@@ -95,8 +92,7 @@ class KeyRingStore {
   client::Client& client_;
   const KeyFiles files_;
   NamedKeys named_keys_;
-  std::atomic<bool> has_peers_{false};  // which may lack MINIO_KMS_SECRET_KEY
-  std::atomic<bool> warned_{false};     // that the key file does not protect the ring
+  std::atomic<bool> warned_{false};  // that the key file does not protect the ring
   absl::Mutex mu_;
   Snapshot ring_ ABSL_GUARDED_BY(mu_);
   SteadyTime fresh_until_ ABSL_GUARDED_BY(mu_);

@@ -168,10 +168,11 @@ TEST_F(KmsTest, PoliciesRestrictKeysAndTheirAdministration) {
 
 TEST_F(KmsTest, AMissingOrDifferentKeyNeitherReadsNorWrites) {
   Restart("");
-  root_.Put("/b/s3", "secret", sse_s3_).Must();  // under the sealing key, until the next write
+  root_.Put("/b/s3", "secret", sse_s3_).Must();  // under the sealing key
   Restart(kMainKey);
-  EXPECT_TRUE(absl::IsFailedPrecondition(CheckKeys()));
   root_.Put("/b/kms", "secret", Kms("main")).Must();
+  EXPECT_THAT(CheckKeys().ToString(), ::testing::HasSubstr("encryption rotate"));
+  root_.Admin("RotateEncryption", {{"key_file", {{"content", kMainKey}}}}).Must();
   root_.Put("/b/plain", "open").Must();
   for (const std::string& wrong : {std::string(), KeyLine("main", 'x'), KeyLine("new", 'x')}) {
     Restart(wrong);
@@ -196,7 +197,7 @@ TEST_F(KmsTest, ARotationReplacesTheValueOfANamedKey) {
   root_.Admin("CreateKmsKey", {{"name", "other"}}).Must();
   root_.Put("/b/k", "secret", Kms("other")).Must();
   const auto file = [](const std::string& content) {
-    return Json{{"key_file", {{"content", absl::Base64Escape(content)}}}};
+    return Json{{"key_file", {{"content", content}}}};
   };
   EXPECT_FALSE(root_.Admin("RotateEncryption", file(KeyLine("main", 'n'))).ok());
   root_.Admin("RotateEncryption", file(KeyLine("main", 'n') + kMainKey)).Must();
