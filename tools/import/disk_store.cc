@@ -13,6 +13,7 @@
 #include "gateway/s3/model/bucket_name.h"
 #include "tools/import/disk_versions.h"
 #include "tools/import/minio/directory.h"
+#include "tools/import/minio/disk_files.h"
 #include "tools/import/minio/key_removal.h"
 #include "tools/import/minio/key_walker.h"
 
@@ -25,6 +26,24 @@ std::string SettingsKey(const std::string& bucket) {
 
 constexpr int kReloadsMax = 10;
 constexpr int kDamagedKeysAwaitedMax = 20;
+
+// A bucket that mkdir has made has no settings. A deleted one remains on at most half of a set.
+absl::StatusOr<bool> IsEmptyOnMostDisks(const minio::Deployment& deployment,
+                                        const std::string& name) {
+  const auto is_hidden = [](const std::string& file) { return file.starts_with('.'); };
+  for (const minio::ErasureSet& set : deployment.sets) {
+    size_t empty = 0;
+    for (const std::string& disk : set.disks) {
+      const minio::FileResult found =
+          minio::RunStep(deployment.files, {minio::FileStep::kList, JoinPath(disk, name)});
+      if (!minio::IsDiskFault(found.status)) RETURN_IF_ERROR(found.status);
+      empty += found.status.ok() && found.directory.subdirectories.empty() &&
+               absl::c_all_of(found.directory.files, is_hidden);
+    }
+    if (2 * empty <= set.size) return false;
+  }
+  return true;
+}
 
 absl::Status CheckDiskBucketName(absl::string_view name) {
   if (CheckBucketName(name).ok() && CheckNewBucketName(name).ok()) return absl::OkStatus();
@@ -123,6 +142,9 @@ absl::StatusOr<Selection> DiskStore::SelectAllBuckets() {
     // A disk that was away may still have a deleted bucket.
     if (settings->versions.empty() || settings->versions.back().is_dangling) {
       ASSIGN_OR_RETURN(is_bucket, HasObjects(name));
+    }
+    if (!is_bucket && CheckDiskBucketName(name).ok()) {
+      ASSIGN_OR_RETURN(is_bucket, IsEmptyOnMostDisks(deployment_, name));
     }
     if (is_bucket) {
       selection[name] = {""};

@@ -122,7 +122,7 @@ class OneDiskTest(DisksCase):
         shutil.copytree(data / "plain", self.scratch / "disk/no bucket/key")
         (data / "stray.txt").write_text("copied in by hand")
         (data / "loop").symlink_to(data)
-        (self.scratch / "disk/chunkserver").mkdir()
+        (self.scratch / "disk/chunkserver/chunks").mkdir(parents=True)
 
         self.start_destination()
         report = self.convert("disk", "--skip-damaged", status=1)

@@ -7,7 +7,7 @@ import re
 import signal
 import unittest
 
-from cluster_case import poll_until
+from cluster_case import TOP, poll_until
 from image_case import WAIT_SECONDS, ImageCase, bearer, request
 from local_cluster import free_ports
 
@@ -45,6 +45,12 @@ class DefaultsTest(ImageCase):
         with self.server("docker-entrypoint.sh minio server data") as greeting:
             self.assertEqual(self.buckets(), ["filled"])
             self.assertIn("use --buckets to create photos\n", greeting)
+
+    def test_an_empty_directory_on_most_of_minios_disks_is_converted_to_a_bucket(self):
+        self.call("tar", "--no-same-owner", "-xf", TOP / "tests/e2e/minio_switch/fixtures/disks.tar.xz")
+        self.call("bash", "-c", "mkdir four{1,2,3}/empty four{1,2}/deleted four{1,2,3,4}/'no name'")
+        with self.server("minio server 'four{1...4}' --skip-unconvertible"):
+            self.assertEqual(self.buckets(), ["empty", "files"])
 
     def test_every_origin_is_allowed_except_by_the_console_and_by_buckets_with_rules(self):
         with self.server("minio server data --buckets open:download,ruled"):
