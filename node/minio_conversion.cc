@@ -145,6 +145,8 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
                                     : absl::OkStatus();
   } else if (flags_.mode == "ignore") {
     notes_.emplace_back("the conversion of MinIO's data was given up; buckets may be incomplete");
+    if (is_prepared()) RETURN_IF_ERROR(RestoreUndoWindows(client));
+    RETURN_IF_ERROR(s3::importer::AdoptConfiguration(client, source_, /*gives_up=*/true, notes_));
     RETURN_IF_ERROR(RecordSkippedData(client, SkipOrigin::kInterrupted));
     RETURN_IF_ERROR(RemoveConversionKey(client));
     return SetState(client, kStateCopied);
@@ -202,8 +204,7 @@ absl::Status MinioConversion::Convert(Store& store, const s3::EndpointOptions& e
   RETURN_IF_ERROR(AwaitCluster(nullptr, [this] { return machines_.Poll(); }));
   RETURN_IF_ERROR(CheckMinioWasIdle(last_write_));
   RETURN_IF_ERROR(Judge(result));
-  ASSIGN_OR_RETURN(const auto dropped, s3::importer::AdoptConfiguration(client, source_));
-  LogEach("ballastd.conversion_note", dropped);
+  RETURN_IF_ERROR(s3::importer::AdoptConfiguration(client, source_, /*gives_up=*/false, notes_));
   RETURN_IF_ERROR(RecordSkippedData(client, SkipOrigin::kConversion, result.skipped));
   RETURN_IF_ERROR(RemoveConversionKey(client));
   RETURN_IF_ERROR(SetState(client, kStateCopied));
@@ -211,7 +212,6 @@ absl::Status MinioConversion::Convert(Store& store, const s3::EndpointOptions& e
 
   LogInfo("ballastd.converted", {{"versions", survey_->versions}});
   notes_.push_back(SummarizeConversion(*survey_, result, resumes_consuming));
-  notes_.insert(notes_.end(), dropped.begin(), dropped.end());
   for (size_t i = 0; i < result.notes.size() && i <= kConversionNotesShown; ++i) {
     notes_.push_back(i < kConversionNotesShown ? result.notes[i] : "the log has more notes");
   }
@@ -260,7 +260,7 @@ std::unique_ptr<SkippedDataWatch> MinioConversion::WatchSkippedData(Store& store
     notes_.push_back(
         absl::StrCat("MinIO has run on ", disks,
                      " since the conversion, and what it stored then is NOT in this store; ",
-                     ImportAdvice(source_.paths),
+                     ImportAdvice(source_.paths, !flags_.hosts.empty()),
                      ", which also brings back the objects that you have deleted here"));
     LogWarning("ballastd.conversion_note", {{"what", notes_.back()}});
   } else if (record_.Field(kConversionState) == kStateUnknown && !disks.empty()) {
@@ -314,7 +314,7 @@ absl::Status MinioConversion::Survey() {
   };
   auto survey = s3::importer::SurveyDisks(source_, cancel_, progress);
   RETURN_IF_ERROR(Explain(survey.status()));
-  RETURN_IF_ERROR(s3::importer::CheckNoPolicyPlugin(source_));
+  RETURN_IF_ERROR(s3::importer::CheckNoPolicyPlugin(source_, flags_.has_policy_plugin));
   LogEach("ballastd.conversion_note", survey->notes);
   LogEach("ballastd.not_convertible", survey->unconvertible);
   if (survey->unconvertible_count > 0 && !flags_.skip_unconvertible) {
@@ -491,7 +491,8 @@ absl::Status MinioConversion::SetState(client::Client& client, const char* state
 void MinioConversion::NoteUnusedData(const std::string& why) {
   if (source_.paths.empty()) return;
   notes_.push_back(absl::StrCat("the data of MinIO in ", absl::StrJoin(source_.paths, ", "), " ",
-                                why, "; 'ballast import --from-disks' copies it"));
+                                why, "; 'ballast import ",
+                                flags_.hosts.empty() ? "--from-disks" : "URL", "' copies it"));
 }
 
 }  // namespace ballast::standalone

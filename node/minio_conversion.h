@@ -35,7 +35,9 @@ struct ConversionFlags {
   std::optional<bool> auto_encryption = std::nullopt;
   std::vector<std::string> hosts = {};  // the cluster addresses of a MinIO on several machines
   bool is_first_host = false;
+  bool has_weak_secret = false;      // it admits the hosts only until the store serves
   bool protection_is_given = false;  // by --replicas or --erasure
+  bool has_policy_plugin = false;    // by a variable
 
   // INVALID_ARGUMENT with one line that names the flag.
   absl::Status Validate() const;

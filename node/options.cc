@@ -315,6 +315,17 @@ bool MetadataTookTheDisks(const std::vector<std::string>& arguments) {
 
 }  // namespace
 
+absl::Status CheckArgumentsAgain(const std::vector<std::string>& arguments) {
+  Options now;
+  now.arguments = arguments;
+  MinioFlags minio;
+  const CommandLine::Outcome parsed = Parse(arguments, now, &minio);
+  if (!parsed.proceed) return InvalidArgument(absl::StripAsciiWhitespace(parsed.text));
+  RETURN_IF_ERROR(Resolve(parsed, minio, now));
+  if (!now.provision_file.empty()) RETURN_IF_ERROR(apply::ReadDocument(now.provision_file).status());
+  return now.s3.ToOptions().status();
+}
+
 absl::StatusOr<std::vector<std::string>> ReadDisksAgain(const Options& options) {
   Options now;
   MinioFlags minio;

@@ -52,6 +52,7 @@ const char* ApplyStartSetting(const std::string& flag, const std::string& value,
     options.region = value;
   } else if (flag == "--cors-origin") {
     options.cors_origins = oidc::SplitList(value, ",");
+    std::erase(options.cors_origins, "none");
   } else if (flag == "--requests-max") {
     auto count = options.admission.requests_max;
     if (!absl::SimpleAtoi(value, &count)) return "api requests_max must be a number";
@@ -143,13 +144,18 @@ absl::Status SyncProviders(client::Client& client, const Stored& stored,
     all.providers.insert(all.providers.end(), one->providers.begin(), one->providers.end());
     problems.insert(problems.end(), one->warnings.begin(), one->warnings.end());
   }
-  RETURN_IF_ERROR(StoreOpenIdSettings(all, kProviderOwner, client));
-  // That call only logs a failed withdrawal, after which a provider would still grant access.
   oidc::ProviderStore providers(client);
   ASSIGN_OR_RETURN(std::vector<std::string> others, providers.Names());
   for (const oidc::Provider& provider : all.providers) std::erase(others, provider.name);
   for (const std::string& name : others)
     RETURN_IF_ERROR(providers.Withdraw(name, kProviderOwner).status());
+  for (const oidc::Provider& provider : all.providers) {
+    const absl::Status status = providers.Declare(provider, kProviderOwner);
+    if (status.ok()) continue;
+    if (!absl::IsAlreadyExists(status) && !absl::IsInvalidArgument(status)) RETURN_IF_ERROR(status);
+    problems.push_back(
+        absl::StrCat("NOT applied: ", kOpenId, ":", provider.name, ": ", status.message()));
+  }
   return absl::OkStatus();
 }
 

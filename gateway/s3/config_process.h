@@ -14,7 +14,8 @@ namespace ballast::s3::config {
 struct Process {
   Settings variables = {};
   std::optional<Stored> at_start = std::nullopt;  // absent: it could not be read
-  std::function<void()> restart = nullptr;        // returns at once
+  // Returns at once. FAILED_PRECONDITION, without a restart, if the next start would fail.
+  std::function<absl::Status(bool dry_run)> restart = nullptr;
   std::function<absl::Status(bool on)> set_root_access = nullptr;
 };
 

@@ -34,8 +34,11 @@ absl::Status Watcher::Refresh() {
       restart_id_ = stored.restart_id;
     if (stored.restart_id.empty() || restart_id_.value_or(stored.restart_id) == stored.restart_id)
       return absl::OkStatus();
+    restart_id_ = stored.restart_id;
   }
-  if (process_.restart != nullptr) process_.restart();
+  if (process_.restart == nullptr) return absl::OkStatus();
+  if (const absl::Status status = process_.restart(/*dry_run=*/false); !status.ok())
+    LogError("config.restart_refused", {{"error", status.message()}});
   return absl::OkStatus();
 }
 

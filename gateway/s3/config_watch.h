@@ -43,7 +43,7 @@ class Watcher final : public RequestObserver {
   client::Cancellation stop_;
   absl::Mutex mu_;
   AuditTargets audit_ ABSL_GUARDED_BY(mu_);
-  std::optional<std::string> restart_id_ ABSL_GUARDED_BY(mu_);  // the first one seen
+  std::optional<std::string> restart_id_ ABSL_GUARDED_BY(mu_);  // the last one seen
   std::atomic<uint64_t> generation_ = 0;                        // that `audit_` is from
   std::atomic<bool> audits_ = false;                            // !audit_.empty()
   PeriodicJob job_;

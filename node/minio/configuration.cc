@@ -32,10 +32,15 @@ constexpr std::pair<const char*, const char*> kOverridingVariables[] = {
 std::atomic<bool> restart_requested = false;
 
 // With exit code 0, requests in flight get their time as at any stop.
-void RequestRestart() {
-  if (restart_requested.exchange(true)) return;
+absl::Status RequestRestart(const std::vector<std::string>& arguments, bool dry_run) {
+  if (const absl::Status valid = CheckArgumentsAgain(arguments); !valid.ok()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("this node would not start again: ", valid.message()));
+  }
+  if (dry_run || restart_requested.exchange(true)) return absl::OkStatus();
   LogWarning("ballastd.restart_requested");
   RequestStop(0);
+  return absl::OkStatus();
 }
 
 // Those that describe records of the whole store.
@@ -110,6 +115,8 @@ void ApplyToNode(const s3::config::Settings& settings, Options& options,
 void ResolveMinioConfiguration(const CommandLine::Outcome& parsed, MinioVariables& variables,
                                Options& options) {
   variables.Take(s3::config::kConsoleUrl);
+  for (const char* name : {"MINIO_POLICY_PLUGIN_URL", "MINIO_POLICY_OPA_URL", "MINIO_IAM_OPA_URL"})
+    options.conversion.has_policy_plugin |= !variables.Peek(name).empty();
   for (const auto& [entry, values] : s3::config::SettingsOfVariables(variables.values())) {
     if (s3::config::SubsystemOf(entry)->address.empty()) continue;
     for (const auto& value : values) variables.Take(s3::config::VariableOf(entry, value.first));
@@ -133,7 +140,9 @@ absl::Status ApplyStoredConfiguration(Store& store, Options& options,
   const auto process = std::make_shared<s3::config::Process>();
   endpoint.process = process;
   process->variables = s3::config::SettingsOfVariables(options.minio_variables);
-  process->restart = RequestRestart;
+  process->restart = [arguments = options.arguments](bool dry_run) {
+    return RequestRestart(arguments, dry_run);
+  };
   process->set_root_access = [&store, user = options.conversion.root_user,
                               own = options.first_key.id](bool on) {
     return ApplyRootAccess(store.client(), {user, own, on, nullptr, "api root_access"}).status();

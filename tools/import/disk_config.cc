@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/config_effects.h"
@@ -24,6 +25,14 @@ struct DiskConfiguration {
   std::vector<std::string> lost;
 };
 
+// It may have restricted the origins.
+void NoteUnreadableConfiguration(const absl::Status& problem, DiskConfiguration& found) {
+  found.settings["api"]["cors_allow_origin"] = "none";
+  found.lost.push_back(absl::StrCat("the stored configuration, which is unreadable (",
+                                    problem.message(),
+                                    "); browsers of other origins need 'api cors_allow_origin'"));
+}
+
 void AddEventRules(const std::string& bucket, const std::string& document,
                    DiskConfiguration& found) {
   const AdoptedEventRules adopted = AdoptEventRules(document);
@@ -41,8 +50,7 @@ absl::StatusOr<DiskConfiguration> ReadDiskConfiguration(const MinioDisks& disks)
   if (server.ok()) {
     found.settings = server->settings;
   } else {
-    found.lost.push_back(absl::StrCat("the stored configuration, which is unreadable (",
-                                      server.status().message(), ")"));
+    NoteUnreadableConfiguration(server.status(), found);
   }
   ASSIGN_OR_RETURN(const std::set<std::string> buckets, minio::ListTopDirectories(deployment));
   for (const std::string& bucket : buckets) {
@@ -75,13 +83,13 @@ config::CarryOver ClassifyConfiguration(DiskConfiguration& found) {
 
 }  // namespace
 
-absl::Status CheckNoPolicyPlugin(const MinioDisks& disks) {
+absl::Status CheckNoPolicyPlugin(const MinioDisks& disks, bool has_variable) {
   if (disks.skips_locked) return absl::OkStatus();
   ASSIGN_OR_RETURN(const minio::Deployment deployment,
                    minio::OpenDeployment(disks.paths, disks.files));
   const auto server = ReadServerConfig(deployment, disks).value_or(minio::ServerConfig());
   for (const char* entry : {"policy_plugin", "policy_opa"}) {
-    if (!config::IsInUse(server.settings, entry)) continue;
+    if (!has_variable && !config::IsInUse(server.settings, entry)) continue;
     return absl::FailedPreconditionError(
         absl::StrCat("MinIO's ", entry,
                      " is not supported, so the stored policies would decide access in its place. "
@@ -105,12 +113,17 @@ config::CarryOver SurveyConfiguration(const config::Settings& settings,
   return ClassifyConfiguration(found);
 }
 
-absl::StatusOr<std::vector<std::string>> AdoptConfiguration(client::Client& client,
-                                                            const MinioDisks& disks) {
-  ASSIGN_OR_RETURN(DiskConfiguration found, ReadDiskConfiguration(disks));
+absl::Status AdoptConfiguration(client::Client& client, const MinioDisks& disks, bool gives_up,
+                                std::vector<std::string>& notes) {
+  const absl::StatusOr<DiskConfiguration> read = disks.paths.empty()
+                                                     ? absl::NotFoundError("MinIO's files are gone")
+                                                     : ReadDiskConfiguration(disks);
+  if (!gives_up) RETURN_IF_ERROR(read.status());
+  DiskConfiguration found = read.value_or(DiskConfiguration());
+  if (!read.ok()) NoteUnreadableConfiguration(read.status(), found);
   const absl::Status status =
-      config::Change(client, config::IfUnreadable::kReplace, [&found](config::Stored& stored) {
-        stored.settings = found.settings;
+      config::Change(client, config::IfUnreadable::kReplace, [&](config::Stored& stored) {
+        if (read.ok() || stored.settings.empty()) stored.settings = found.settings;
         return absl::OkStatus();
       });
   if (!absl::IsInvalidArgument(status)) RETURN_IF_ERROR(status);
@@ -125,8 +138,11 @@ absl::StatusOr<std::vector<std::string>> AdoptConfiguration(client::Client& clie
     if (ErrorOf(ToS3(changed)).http_status >= 500) return changed;
     found.lost.push_back(absl::StrCat("events of bucket ", rules.first, ": ", changed.message()));
   }
-  for (std::string& line : found.lost) line.insert(0, "NOT converted: ");
-  return std::move(found.lost);
+  for (const std::string& line : found.lost) {
+    notes.push_back("NOT converted: " + line);
+    LogWarning("ballastd.conversion_note", {{"what", notes.back()}});
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace ballast::s3::importer

@@ -16,7 +16,7 @@ namespace ballast::s3::importer {
 
 // FAILED_PRECONDITION if a plugin decided access, unless `disks.skips_locked`: the stored policies,
 // which MinIO did not use, may allow more.
-absl::Status CheckNoPolicyPlugin(const MinioDisks& disks);
+absl::Status CheckNoPolicyPlugin(const MinioDisks& disks, bool has_variable);
 
 // What AdoptConfiguration would do. It only reads.
 absl::StatusOr<config::CarryOver> SurveyConfiguration(const MinioDisks& disks);
@@ -25,9 +25,9 @@ config::CarryOver SurveyConfiguration(const config::Settings& settings,
                                       const std::map<std::string, std::string>& notifications);
 
 // Replaces the store's settings and the rules of the buckets that it has. Call it after the last
-// object was copied, so that no copy causes an event. Idempotent. Returns notes about what the store
-// does not keep.
-absl::StatusOr<std::vector<std::string>> AdoptConfiguration(client::Client& client,
-                                                            const MinioDisks& disks);
+// object was copied, so that no copy causes an event. Idempotent. Adds notes about what the store
+// does not keep. If the conversion `gives_up`, the disks need not be readable.
+absl::Status AdoptConfiguration(client::Client& client, const MinioDisks& disks, bool gives_up,
+                                std::vector<std::string>& notes);
 
 }  // namespace ballast::s3::importer

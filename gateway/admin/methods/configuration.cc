@@ -172,6 +172,7 @@ absl::StatusOr<api::RestartNodesResponse> RestartNodes(Call& call,
     return absl::FailedPreconditionError(
         "only ballastd restarts itself; restart this program with its service manager");
   }
+  RETURN_IF_ERROR(ProcessOf(call).restart(/*dry_run=*/true));
   if (request.dry_run()) return api::RestartNodesResponse();
   RETURN_IF_ERROR(
       config::Change(call.client, config::IfUnreadable::kFail, [](config::Stored& stored) {
@@ -179,7 +180,7 @@ absl::StatusOr<api::RestartNodesResponse> RestartNodes(Call& call,
         return absl::OkStatus();
       }));
   // A stop waits for HTTP responses. A gRPC caller gets its response before the next poll.
-  if (!call.grant.role.has_value()) ProcessOf(call).restart();
+  if (!call.grant.role.has_value()) RETURN_IF_ERROR(ProcessOf(call).restart(/*dry_run=*/false));
   return api::RestartNodesResponse();
 }
 

@@ -103,7 +103,10 @@ class ConfigTest(ConfigCase):
         self.assert_in_force()
 
     def test_bad_input_and_missing_rights_change_nothing(self):
-        self.run_ballastd(*self.command)
+        self.run_ballastd(*self.command, MINIO_CONFIG_ENV_FILE="variables", MINIO_IDENTITY_OPENID_CLIENT_ID="web",
+                          MINIO_IDENTITY_OPENID_CONFIG_URL=f"{self.url}/discovery")
+        (self.scratch / "variables").write_text("a typing error")
+        self.assertIn("would not start again", self.admin("RestartNodes", "FAILED_PRECONDITION"))
         self.admin("AddWebhook", name="own", url=self.events.url)
         provider = f"identity_openid:sso config_url={self.url}/discovery client_id=web"
         for name, minio_rules in (("native", False), (ADMIN[0], True)):
@@ -116,7 +119,7 @@ class ConfigTest(ConfigCase):
                            ("api requests_max=-1", "number"), ("notify_webhook:a endpoint=ftp://a", "URL"),
                            ("notify_kafka:a brokers=a", "notify_webhook"), ("identity_ldap server_addr=a", "openid"),
                            (f"notify_webhook:own endpoint={self.url}", "remove that first"),
-                           ("identity_openid client_id=a", "CONFIG_URL")):
+                           ("identity_openid:a client_id=a", "CONFIG_URL")):
             self.assertIn(text, self.admin("ChangeConfig", "INVALID_ARGUMENT", set_lines=f"{self.lines[2]}\n{line}"))
         for line in (provider, "api root_access=off", *self.lines[2:]):
             self.admin("ChangeConfig", "PERMISSION_DENIED", ("native", ADMIN[1]), set_lines=line)
@@ -128,7 +131,7 @@ class ConfigTest(ConfigCase):
         self.assertEqual(self.working(ROOT), [])
         self.assertIn("role/sso", self.call("ballast", "openid", "list"))
         self.admin("ChangeConfig", pair=ADMIN, reset_lines="api\nidentity_openid:sso")
-        self.assertEqual(self.admin("ListOpenIdProviders")["providers"], [])
+        self.assertEqual([one["name"] for one in self.admin("ListOpenIdProviders")["providers"]], ["default"])
 
     def test_variables_take_precedence_and_no_stored_setting_stops_a_start(self):
         def restart(record=None, **variables):
@@ -160,6 +163,14 @@ class ConfigTest(ConfigCase):
         self.assertEqual((self.webhooks(), self.allows("https://other.test")), (["half"], False))
         self.admin("ChangeConfig", all_lines=self.lines[2])
         self.assertEqual(self.webhooks(), ["hook"])
+
+    def test_a_conversion_that_is_given_up_keeps_the_settings(self):
+        self.unpack("closed")
+        command = self.server("closed", "--buckets", "files")
+        self.assertIn("policy_plugin", self.call(BALLASTD, *command, status=1, MINIO_POLICY_PLUGIN_URL=self.url))
+        self.crash_at("conversion_begun", *command)
+        self.run_ballastd(*command, "--minio-data", "ignore", MINIO_API_ROOT_ACCESS="on")
+        self.assertEqual([self.allows("https://app.test"), self.allows("https://other.test")], [True, False])
 
     @unittest.skipUnless(os.environ.get("BALLAST_FULL"), "runs with --full")
     def test_a_joined_node_restarts_and_applies_them(self):
@@ -242,7 +253,8 @@ class McTest(ConfigCase):
         self.follow("logs", "config.webhook_removed")
         for line, advice in (("admin heal m/files", "ballast fsck"), ("ilm tier ls m", "ballast replicate"),
                              ("idp openid ls m", "identity_openid"), ("idp ldap ls m", "OpenID"),
-                             ("batch list m", "ballast import"), ("admin cluster bucket export m", "ballast backup"),
+                             ("batch list m", "ballast import"),
+                             ("--debug admin cluster bucket export m", "ballast backup"),
                              ("admin service stop m", "SIGTERM"), ("admin trace --call os m", "--call s3"),
                              ("admin config set m notify_amqp:a url=amqp://a", "notify_webhook")):
             with self.subTest(line):
