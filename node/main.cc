@@ -449,7 +449,7 @@ absl::StatusOr<int> Run(Options& options) {
   };
   gateway_rpc::Services services;
   options.store.services = services.grpc_services();
-  options.store.services.push_back(conversion.machines().service());
+  conversion.machines().Attach(options.store);
   DrainService removal;
   options.store.services.push_back(&removal);
   static auto* const fs = new hold::HoldingFileSystem();  // calls on a hung disk outlive the store

@@ -12,6 +12,7 @@
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server_call.h"
+#include "common/security/crypto.h"
 #include "common/types/error.h"
 #include "common/types/node_addresses.h"
 #include "gateway/s3/model/job_reports.h"
@@ -78,6 +79,9 @@ absl::StatusOr<bool> NodeKeeper::Step() {
     return OpenToPeers();
   }
   if (!stored.has_certificate() || stored.mode < v1::SECURITY_MODE_ENCRYPTING) return false;
+  closed_to_peers_ &= leads;
+  if (leads && !closed_to_peers_ && self_.refuses_peers != nullptr && self_.refuses_peers())
+    closed_to_peers_ = SetStandingSecret(security::RandomBytes(security::kSealingKeyBytes)).ok();
 
   const uint64_t version = trust_.version();
   if (!announced_ || disks_.ServerIds() != announced_servers_) {
@@ -110,13 +114,18 @@ absl::StatusOr<bool> NodeKeeper::OpenToPeers() {
   }
   if (!announced_) RETURN_IF_ERROR(Announce());  // before others take this node's name
   announced_ = true;
-  v1::CreateInvitationRequest request;
-  request.set_secret(self_.standing_secret);
-  RETURN_IF_ERROR(
-      CallServer<v1::CreateInvitationResponse>(*local, cluster_id, request, kKeeperCallLimit)
-          .status());
+  RETURN_IF_ERROR(SetStandingSecret(self_.standing_secret));
   open_to_peers_ = true;
   return true;
+}
+
+absl::Status NodeKeeper::SetStandingSecret(const std::string& secret) {
+  v1::CreateInvitationRequest request;
+  request.set_secret(secret);
+  return CallServer<v1::CreateInvitationResponse>(*client::MakeLocalChannel(self_.address),
+                                                  controller_.identity().cluster_id, request,
+                                                  kKeeperCallLimit)
+      .status();
 }
 
 absl::Status NodeKeeper::Announce() {

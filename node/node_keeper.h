@@ -34,6 +34,8 @@ class NodeKeeper {
     std::string standing_secret;  // of --cluster-secret, stretched; empty: none
     // Until it returns true, a new cluster stays closed to its peers. Thread-safe; may be null.
     std::function<bool()> admits_peers = nullptr;
+    // Once it returns true, no secret admits peers any more. Thread-safe; may be null.
+    std::function<bool()> refuses_peers = nullptr;
   };
 
   NodeKeeper(Self self, TrustAgent& trust, const shardctl::Server& controller,
@@ -46,6 +48,7 @@ class NodeKeeper {
   // Returns whether the next step should follow soon.
   absl::StatusOr<bool> Step();
   absl::StatusOr<bool> OpenToPeers();
+  absl::Status SetStandingSecret(const std::string& secret);
   absl::Status Announce();
   absl::Status Follow(const v1::Node& node);
   absl::Status FinishRecovery();
@@ -61,6 +64,7 @@ class NodeKeeper {
   bool announced_ = false;
   std::set<std::string> announced_servers_;
   bool open_to_peers_ = false;
+  bool closed_to_peers_ = false;  // since this node last began to lead
   uint64_t followed_version_ = 0;
   std::string reported_;  // the last error that was logged
 

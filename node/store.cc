@@ -235,7 +235,8 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
                                                     .zone = options.zone,
                                                     .adapts_replicas = options.replicas == 0,
                                                     .standing_secret = options.standing_secret,
-                                                    .admits_peers = options.admits_peers},
+                                                    .admits_peers = options.admits_peers,
+                                                    .refuses_peers = options.refuses_peers},
                                    *trust_, *shardctl_, *client_, *keeper_);
   RETURN_IF_ERROR(AwaitMasters(options));
   AwaitDisks();

@@ -63,6 +63,7 @@ struct StoreOptions {
   std::string compression = "";  // on or off. Empty: as it was; at first on.
   std::string recover_once = "";  // see CheckRecoveryCode
   std::function<bool()> admits_peers = nullptr;  // as in NodeKeeper::Self
+  std::function<bool()> refuses_peers = nullptr;  // likewise
 };
 
 // The checks of Store::Start that need no disk.

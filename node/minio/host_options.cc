@@ -54,9 +54,13 @@ absl::Status ResolveMinioHosts(Options& options) {
   }
   join.cluster_secret =
       absl::StrCat("root key of MinIO\n", options.first_key.id, "\n", options.first_key.secret);
-  options.notes.emplace_back(
-      "as in MinIO, the root user and password admit machines to the cluster; --cluster-secret "
-      "replaces them for that");
+  options.conversion.has_weak_secret = options.first_key.secret.size() < kClusterSecretBytesMin;
+  options.notes.emplace_back(options.conversion.has_weak_secret
+                                 ? "the root password is too short to admit further machines; to "
+                                   "add or replace one, give all a --cluster-secret"
+                                 : "as in MinIO, the root user and password admit machines to the "
+                                   "cluster; --cluster-secret "
+                                   "replaces them for that");
   return absl::OkStatus();
 }
 

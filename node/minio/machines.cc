@@ -57,7 +57,13 @@ MinioMachines::MinioMachines(const ConversionFlags& flags, s3::importer::MinioDi
 
 MinioMachines::~MinioMachines() = default;
 
-grpc::Service* MinioMachines::service() const { return service_.get(); }
+void MinioMachines::Attach(StoreOptions& options) {
+  options.services.push_back(service_.get());
+  if (!flags_.has_weak_secret) return;
+  // The cluster proves its secret to anybody, who could then guess a short password offline.
+  options.admits_peers = [this] { return takes_part_ && !finished_; };
+  options.refuses_peers = [this] { return finished_.load(); };
+}
 
 absl::Status MinioMachines::Join(Store& store, const WaitObserver& on_waiting) {
   if (leads()) return Lead(store, on_waiting);
@@ -79,6 +85,7 @@ absl::Status MinioMachines::Join(Store& store, const WaitObserver& on_waiting) {
                      " is incomplete; start with the same URLs as before"));
   }
   OfferDisks(store);
+  takes_part_ = true;
   if (!is_first) {
     return AwaitCluster(on_waiting, [&]() -> absl::Status {
       ASSIGN_OR_RETURN(const bool still, AwaitsMachines(client, has_urls, record));
@@ -133,6 +140,7 @@ absl::Status MinioMachines::Finish(client::Client& client) {
     remote_.reset();
   }
   service_->Close();
+  finished_ = true;
   return absl::OkStatus();
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -27,7 +28,8 @@ class MinioMachines {
                 const client::Cancellation& cancel);
   ~MinioMachines();
 
-  grpc::Service* service() const;
+  // Adds its service, and limits when a weak secret admits peers. It outlives the store.
+  void Attach(StoreOptions& options);
 
   // Returns when this node is to convert and all machines take part, or when no other node converts
   // any more. Repeatable. CANCELLED, and the errors of the client.
@@ -53,6 +55,8 @@ class MinioMachines {
   const std::unique_ptr<MinioFileService> service_;
   std::vector<std::string> own_disks_;
   std::unique_ptr<RemoteDisks> remote_;
+  std::atomic<bool> takes_part_ = false;
+  std::atomic<bool> finished_ = false;
 };
 
 // A store that has served has a key or a bucket.

@@ -44,7 +44,9 @@ absl::Status RefuseLoss(uint64_t count, const std::vector<std::string>& listed) 
                    "'ballast import'"));
 }
 
-std::string ImportAdvice(const std::vector<std::string>& disks) {
+std::string ImportAdvice(const std::vector<std::string>& disks, bool of_several_machines) {
+  if (of_several_machines)
+    return "start MinIO on another port, and copy it with 'ballast import URL'";
   std::string text = "copy it with 'ballast import --from-disks";
   for (const std::string& disk : disks) absl::StrAppend(&text, " ", ShellWord(disk));
   return text + "'";

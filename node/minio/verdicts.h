@@ -17,7 +17,7 @@ absl::Status CheckMayNestStore(const std::string& disk);
 
 void LogEach(const char* event, const std::vector<std::string>& lines);
 absl::Status RefuseLoss(uint64_t count, const std::vector<std::string>& listed);
-std::string ImportAdvice(const std::vector<std::string>& disks);
+std::string ImportAdvice(const std::vector<std::string>& disks, bool of_several_machines);
 
 // Whether the store may serve. Logs the failures, and the notes that the survey did not have.
 absl::Status JudgeConversion(const s3::importer::DiskSurvey& survey,

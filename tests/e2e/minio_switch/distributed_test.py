@@ -139,6 +139,20 @@ class DistributedTest(machines_case.MachinesCase):
         self.assert_serves(objects)
 
     @needs("minio")
+    def test_an_empty_machine_stands_in_for_a_lost_one(self):
+        first, lost, _, _ = self.build("g", [4] * 4, "http://g{1...4}/run/minio/disk{1...4}")
+        objects = self.fill_minio(SIZES)
+        self.kill(*self.hosts)
+        self.launch(self.hosts, *CONSUME, BALLAST_TEST_CRASH_AT="conversion_consumes")
+        self.assertEqual(first.wait_exit(), -signal.SIGKILL)
+        self.assertIn("set to 8+4, because MinIO had 12+4", first.log())
+        lost.kill()
+        machines_case.wipe(lost)
+        self.launch([lost, first], *CONSUME)
+        self.assert_serves(objects)
+        self.assertEqual(self.left(), [])
+
+    @needs("minio")
     def test_empty_disks_become_a_cluster(self):
         first, _ = self.build("c", [1, 1], "http://c1/run/minio/disk1", "http://c2/run/minio/disk1")
         self.launch(self.hosts, MINIO_DEFAULT_BUCKETS="files")
@@ -166,6 +180,24 @@ class DistributedTest(machines_case.MachinesCase):
         self.launch(self.hosts)
         self.assert_serves(objects)
         self.assertIn("copied at the switch: 1\n", first.greeting())
+
+    @needs("minio")
+    def test_a_short_password_admits_machines_only_at_first(self):
+        first, last = self.build("w", [1, 1], "http://w{1...2}/run/minio/disk1")
+        self.variables = {"MINIO_ROOT_PASSWORD": "password"}
+        self.launch(self.hosts)
+        last.wait_serving()
+        self.wait_for_voters(self.hosts)
+        first.wait_serving()
+        last.stop()
+        machines_case.wipe(last)
+        self.launch([last])
+        self.wait_for_log(last, "has a different --cluster-secret")
+        self.kill(*self.hosts)
+        self.variables["BALLASTD_CLUSTER_SECRET"] = "secret-of-the-cluster"
+        for host in self.hosts:
+            self.launch([host])
+            host.wait_serving()
 
     def consume_when_full(self, interrupts=False):
         objects = self.fill_minio(SIZES)
