@@ -33,7 +33,7 @@ POLL_SECONDS = 0.02
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 ENCRYPTION = {"MINIO_KMS_SECRET_KEY": "bench:" + base64.b64encode(bytes(range(32))).decode(),
               "MINIO_KMS_AUTO_ENCRYPTION": "on"}
-COMPRESSION = {"MINIO_COMPRESSION_ENABLE": "on", "MINIO_COMPRESSION_MIME_TYPES": "*/*"}
+COMPRESSION = {"MINIO_COMPRESSION_ENABLE": "on", "MINIO_COMPRESSION_MIME_TYPES": "*"}
 
 
 @dataclasses.dataclass(frozen=True)

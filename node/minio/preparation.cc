@@ -14,6 +14,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "gateway/s3/model/undo_window.h"
 #include "node/disk_entries.h"
 #include "tools/import/live/downtime.h"
 
@@ -73,6 +74,18 @@ absl::Status CheckPreparedState(const ConversionFlags& flags, const StartRecord&
       "this store is only prepared: it may have objects that MinIO has deleted, and has no "
       "identities or settings. Start without --minio-data ignore to finish it, or delete the "
       "directories .ballast for an empty store");
+}
+
+absl::Status RestoreUndoWindows(client::Client& client) {
+  s3::Buckets buckets(client);
+  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> all, buckets.List());
+  for (const s3::Bucket& listed : all) {
+    RETURN_IF_ERROR(buckets.ChangeRules(listed.name, [](s3::Bucket& bucket) {
+      bucket.undo = s3::EncodeUndoWindow(std::nullopt);
+      return absl::OkStatus();
+    }));
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> RunPreparation(

@@ -26,6 +26,9 @@ absl::Status BeginPreparation(const Options& options);
 absl::Status CheckPreparedState(const ConversionFlags& flags, const StartRecord& record,
                                 bool has_minio_files);
 
+// For a prepared store that serves without a switch, which would have turned undo on again.
+absl::Status RestoreUndoWindows(client::Client& client);
+
 // Calls `round` until the store has caught up, or a few times. Returns the report for the operator.
 absl::StatusOr<std::string> RunPreparation(
     const s3::importer::DiskSurvey& survey,

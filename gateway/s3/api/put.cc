@@ -19,13 +19,24 @@
 namespace ballast::s3 {
 namespace {
 
+// An import has just listed the key. The commit enforces its condition, so a small body is not worth a lookup.
+absl::StatusOr<Pin> PinOfPut(Call& call) {
+  const Arguments& given = call.arguments;
+  if (given.Has(param::kImportedTime) && given.Text(param::kIfNoneMatch) == "*" &&
+      !given.Has(param::kIfMatch) && !given.Has(param::kIfNewest) &&
+      call.request.content_length.value_or(UINT64_MAX) <= kBlockBytes) {
+    return Pin{0, std::nullopt};
+  }
+  return CheckWriteConditions(call);
+}
+
 // Stores the request's content. Adds the response's headers, and returns the quoted ETag.
 absl::StatusOr<std::string> StoreObject(Call& call, const ObjectName& name) {
   RETURN_IF_ERROR(CheckKey(name));
   client::PutOptions put;
   ASSIGN_OR_RETURN(const std::optional<DataKey> key, PrepareNewObject(call, name.key, put));
   ASSIGN_OR_RETURN(Content content, Content::Open(call, {key}));
-  ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
+  ASSIGN_OR_RETURN(const Pin pin, PinOfPut(call));
   pin.ApplyTo(put);
   put.metadata_at_end = [&content] { return content.Metadata(); };
   const auto stored = call.client.Put(KeyPrefixOf(name.bucket) + name.key, content.source(), put);

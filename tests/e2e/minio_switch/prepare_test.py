@@ -170,6 +170,17 @@ class PrepareTest(SwitchCase):
         self.assertEqual(found, wanted)
 
     @slow
+    def test_without_minios_files_the_copy_serves_only_as_incomplete(self):
+        self.unpack(*FOUR)
+        command = self.server(*FOUR)
+        self.call(BALLASTD, *command, *PREPARE)
+        for disk in FOUR:
+            shutil.rmtree(self.scratch / disk / ".minio.sys")
+        self.assertIn("incomplete", self.call(BALLASTD, *command, status=1))
+        self.assertIn("may be incomplete", self.run_ballastd(*command, "--minio-data", "ignore"))
+        self.client().delete_object(Bucket="files", Key="plain")
+        self.assertIn("files/plain", self.call("ballast", "deleted", "files"))
+
     def test_a_switch_that_consumes_resumes_without_deleting_its_copies(self):
         self.unpack(*FOUR)
         command = self.server(*FOUR)

@@ -60,22 +60,22 @@ class SpaceTest(SwitchCase):
 
     @slow
     def test_a_preparation_leaves_space_to_minio(self):
-        self.mount_four(400, "large", 40)
+        self.mount_four(400, "small", 200)
         disk, prepare = self.disks[0], (*self.command, "--minio-data", "prepare")
 
         def leave_free(megabytes):
-            (disk / "filler").unlink(missing_ok=True)
-            with open(disk / "filler", "wb") as filler:
-                os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - (megabytes << 20))
+            for each in self.disks:
+                with open(each / "filler", "wb") as filler:
+                    os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(each).free - (megabytes << 20))
 
         self.assertIn("it fits beside", self.call(*self.command, "--minio-data", "check"))
         leave_free(100)
         self.call(*self.command, "--minio-data", "check", status=1)
         self.refusal(*prepare)
         self.assertFalse((disk / ".ballast").exists())
-        leave_free(150)
+        leave_free(130)
         self.refusal(*prepare)
-        (disk / "filler").unlink()
+        leave_free(250)
         self.launch(*prepare, BALLAST_TEST_PAUSE_AT="conversion_begun")
         self.wait_until(lambda: "(stopped)" in Path(f"/proc/{self.process.pid}/status").read_text(), "the pause")
         leave_free(80)
@@ -83,6 +83,7 @@ class SpaceTest(SwitchCase):
         self.assertEqual(self.process.wait(CALL_SECONDS), 1)
         self.assertIn("does not fit beside the running MinIO", self.output.read_text())
         self.assertGreater(shutil.disk_usage(disk).free, 45 << 20)
+        self.assertIn("--minio-data consume", self.refusal(*self.command))
 
     def test_small_objects_that_grow_are_refused(self):
         self.mount_four(128, "small", 160)

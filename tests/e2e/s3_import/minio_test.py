@@ -129,7 +129,7 @@ class MinioImportTest(ImportCase):
         report = self.run_import("data", "--prune")
         self.assertEqual((report["versions_copied"], report["delete_markers_copied"]), (4, 1))
         self.assertIn("hiding of keys below an object", self.notes(report))
-        self.assertEqual(len(self.failures(self.run_import("data", "--prune", "--no-hidden-keys", status=1))), 4)
+        self.assertEqual(len(self.failures(self.run_import("data", "--prune", "--no-hidden-keys", status=1))), 3)
         self.assertEqual([self.new.get_object(Bucket="data", Key=key)["Body"].read().decode() for key in keys], keys)
         self.assertEqual(self.new.head_object(Bucket="data", Key="a/1")["VersionId"], newest)
 

@@ -193,8 +193,8 @@ absl::Status CopyDifference(const DiskImport& import, Store& destination, const 
                      });
   StoreJob job{options, source, destination, report, import.cancel, admin};
   RETURN_IF_ERROR(ReviewBuckets(job, buckets, deployment));
-  HeadroomGate gate(admin, disks.paths);
-  if (disks.is_live) job.admit = absl::bind_front(&HeadroomGate::Admit, &gate);
+  HeadroomGate gate(admin, disks.paths, disks.is_live);
+  if (!import.options.consume) job.admit = absl::bind_front(&HeadroomGate::Admit, &gate);
   absl::Status uncompared;
   job.import_bucket = [&](const BucketJob& bucket, const std::vector<std::string>& prefixes) {
     absl::Status status = BucketDifference(import).Run(bucket, prefixes);

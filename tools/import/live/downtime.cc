@@ -9,9 +9,9 @@
 namespace ballast::s3::importer {
 namespace {
 
-// Rounded down from ./dev bench conversion.
+// Assumed for two cores and an SSD. Compare them with ./dev bench conversion.
 constexpr uint64_t kWrittenVersionsPerSecond = 3000;
-constexpr uint64_t kComparedVersionsPerSecond = 10'000;
+constexpr uint64_t kComparedVersionsPerSecond = 5000;
 constexpr uint64_t kWrittenBytesPerSecond = MiB(200);
 constexpr absl::Duration kStartOfStore = absl::Seconds(2);
 

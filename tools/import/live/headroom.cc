@@ -26,7 +26,7 @@ void ReserveHeadroom(DestinationSpace& space) {
 
 absl::Status HeadroomGate::Measure(const BucketJob& job) {
   ASSIGN_OR_RETURN(space_, MeasureDestination(admin_, source_disks_, job.cancel));
-  ReserveHeadroom(space_);
+  if (minio_runs_) ReserveHeadroom(space_);
   measured_ = RealClock().SteadyNow();
   return absl::OkStatus();
 }
@@ -60,12 +60,12 @@ absl::Status HeadroomGate::Admit(const BucketJob& job, const History& source,
   RETURN_IF_ERROR(Measure(job));
   admitted_ = use;
   if (Fits(use)) return absl::OkStatus();
-  return WithErrorCode(
-      absl::ResourceExhaustedError(absl::StrCat(
-          "the rest of the copy does not fit beside the running MinIO, which keeps ",
-          kHeadroomPercent,
-          " % of each file system; free some space, or switch with --minio-data consume")),
-      kStorageFullCode);
+  const std::string beside = absl::StrCat(" beside the running MinIO, which keeps ",
+                                          kHeadroomPercent, " % of each file system");
+  return WithErrorCode(absl::ResourceExhaustedError(absl::StrCat(
+                           "the rest of the copy does not fit", minio_runs_ ? beside : "",
+                           "; free some space, or switch with --minio-data consume")),
+                       kStorageFullCode);
 }
 
 }  // namespace ballast::s3::importer

@@ -20,8 +20,9 @@ void ReserveHeadroom(DestinationSpace& space);
 // arguments outlive it.
 class HeadroomGate {
  public:
-  HeadroomGate(const AdminCall& admin, const std::vector<std::string>& source_disks)
-      : admin_(admin), source_disks_(source_disks) {}
+  HeadroomGate(const AdminCall& admin, const std::vector<std::string>& source_disks,
+               bool minio_runs)
+      : admin_(admin), source_disks_(source_disks), minio_runs_(minio_runs) {}
 
   // As BucketJob::admit. IsStorageFull if the key does not fit.
   absl::Status Admit(const BucketJob& job, const History& source, const History& destination,
@@ -33,6 +34,7 @@ class HeadroomGate {
 
   const AdminCall& admin_;
   const std::vector<std::string>& source_disks_;
+  const bool minio_runs_;  // otherwise the volumes keep only what chunk servers leave free
   DestinationSpace space_;
   SteadyTime measured_;
   SpaceUse admitted_;  // since no key was in flight, so `space_` may not show it
