@@ -50,9 +50,9 @@ constexpr absl::string_view kRestrictingHeaders[] = {"content-range",       "if-
                                                      "if-modified-since",   "if-none-match",
                                                      "if-unmodified-since", "range"};
 
-// A write that ignored one of these, however it is spelled, would change the wrong object.
-constexpr const Parameter* kSelectors[] = {&param::kPartNumber, &param::kUploadId,
-                                           &param::kVersionId};
+// A write that ignored one of these, however it is spelled, would be another operation.
+constexpr const Parameter* kSelectors[] = {&param::kListType, &param::kPartNumber,
+                                           &param::kUploadId, &param::kVersionId};
 
 // A listing that ignored the other version's cursor would repeat its first page forever.
 constexpr const Parameter* kCursors[] = {&param::kMarker, &param::kStartAfter,

@@ -220,8 +220,8 @@ ROWS = [
     (CREATES, "StorageClass", stored_header("x-amz-storage-class", "STANDARD_IA"), refused("COLD", [400])),
     (CREATES, "BucketKeyEnabled", harmless("It is only a cache of KMS keys.", ServerSideEncryption="AES256"),
      leaves(False, encryption.algorithm, None)),
-    (CREATES, "SSEKMSKeyId SSEKMSEncryptionContext", refused(ServerSideEncryption="aws:kms"), refused(outcomes=[400]),
-     refused(outcomes=[400], ServerSideEncryption="AES256")),
+    (CREATES, "SSEKMSKeyId SSEKMSEncryptionContext", refused("e30=", ServerSideEncryption="aws:kms"),
+     refused(outcomes=[400]), refused(outcomes=[400], ServerSideEncryption="AES256")),
     ("PutObject", "WriteOffsetBytes", refused(len(OBJECTS["k"]))),
 
     # Encryption.
