@@ -7,6 +7,7 @@
 #include "common/security/security_directory.h"
 #include "common/security/wrapping_key.h"
 #include "node/disk_entries.h"
+#include "node/disk_survey.h"
 #include "node/start_record.h"
 #include "tools/backup/store_directory.h"
 
@@ -26,8 +27,9 @@ absl::Status SettleKeyWrapping(Store& store, const std::vector<std::string>& dir
                                bool is_checked, std::vector<std::string>& notes) {
   const std::string id = security::WrappingKeyId();
   ASSIGN_OR_RETURN(StartRecord record, ReadStartRecordOrBlank(store.client(), "wrapping_key"));
+  const bool was_wrapping = security::IsWrapping();
   // A node that joined knows nothing about the others' disks.
-  const bool decides = !id.empty() && (is_checked || (security::IsWrapping() && !store.joined()));
+  const bool decides = !id.empty() && (is_checked || (was_wrapping && !store.joined()));
   if (decides && record.Field("id") != id) {
     record.fields["id"] = id;
     RETURN_IF_ERROR(ReplaceStartRecord(store.client(), record));
@@ -37,13 +39,16 @@ absl::Status SettleKeyWrapping(Store& store, const std::vector<std::string>& dir
     notes.emplace_back(
         "this node lacks the store's MINIO_KMS_SECRET_KEY, so that key does NOT protect the "
         "secrets on its disks");
-    return absl::OkStatus();
+    // It may have joined with a mistyped key, and must still start when that is corrected.
+    security::SetWrappingKey("");
   }
   security::StartWrapping();
+  if (security::IsWrapping() == was_wrapping) return absl::OkStatus();
   // A disk that is away or fails is updated when it returns, like any outdated copy.
   security::SecurityStore& files = store.security_store();
   for (const std::string& disk : directories) {
-    const std::string directory = JoinPath(disk, security::kSecurityDirectoryName);
+    const std::string directory =
+        JoinPath(AbsolutePath(disk).value_or(disk), security::kSecurityDirectoryName);
     if (!files.IsCurrent(directory, security::SecurityPart::kCredentials)) continue;
     const absl::Status written = files.AddDirectory(directory);
     if (!written.ok()) LogWarning("security.copy_not_written", {{"error", written.message()}});

@@ -25,9 +25,15 @@ std::string ParseWrappingKey(absl::string_view text) {
 }
 
 std::string WrappingKeyVariable() {
-  if (const char* text = std::getenv("MINIO_KMS_SECRET_KEY")) return text;
+  if (const char* text = std::getenv("MINIO_KMS_SECRET_KEY"); text != nullptr && *text != 0)
+    return text;
   const char* const path = std::getenv("MINIO_KMS_SECRET_KEY_FILE");
-  return path == nullptr ? "" : ReadFile(PosixFileSystem(), path, KiB(4)).value_or("");
+  if (path == nullptr) return "";
+  const auto read = [](const std::string& file) {
+    return ReadFile(PosixFileSystem(), file, KiB(4));
+  };
+  const absl::StatusOr<std::string> text = read(path);
+  return text.ok() ? *text : read(JoinPath("/run/secrets", path)).value_or("");
 }
 
 struct WrappingState {

@@ -19,7 +19,6 @@
 #include "common/types/reserved_keys.h"
 #include "services/master/leader/registry_file.h"
 #include "services/master/metadata/group_image.h"
-#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/master_machine.h"
 #include "tools/backup/converted_chunks.h"
 #include "tools/backup/disk_survey.h"
@@ -69,8 +68,7 @@ void ReportShard(ConvertedChunks& search, const master::Shard& shard, const Disk
   });
   shard.versions().records().Scan("", "", [&](const master::ObjectRecord& version) {
     if (!absl::c_all_of(version.chunks(), present)) {
-      const uint64_t id = master::PublicIdOf(version);
-      report.missing_objects.insert(master::VersionLabel(version.key(), id));
+      report.missing_objects.insert(master::VersionLabel(version.key(), version.version_id()));
     }
     return true;
   });
@@ -300,6 +298,12 @@ absl::Status ValidateRestoreOptions(const RestoreOptions& options) {
 
 absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const RestoreOptions& options) {
   RETURN_IF_ERROR(ValidateRestoreOptions(options));
+  // Later steps take an unreadable directory for a damaged one, and would forget its revocations.
+  for (const std::string& disk : options.disks) {
+    const auto keys =
+        security::SecurityStore::Open(fs, {JoinPath(disk, security::kSecurityDirectoryName)});
+    if (absl::StrContains(keys.status().message(), "MINIO_KMS_SECRET_KEY")) return keys.status();
+  }
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(backup));
   ASSIGN_OR_RETURN(DiskSurvey survey,
                    SurveyDisks(fs, options.disks, reader.header(), !options.dry_run));

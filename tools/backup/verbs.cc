@@ -15,6 +15,7 @@
 #include "common/cli/disk_arguments.h"
 #include "common/env/clock.h"
 #include "common/mirror/metadata_directories.h"
+#include "common/security/wrapping_key.h"
 #include "protos/admin_s3.pb.h"
 #include "tools/backup/added_disks.h"
 #include "tools/backup/report_output.h"
@@ -132,6 +133,7 @@ absl::Status RunRestore(client::Command& command, RestoreOptions options) {
     if (!command.options.quiet) client::Note("including the metadata directory " + path);
     options.disks.push_back(path);
   }
+  security::WrappingKeyId();  // loads the key, whose file the store's owner may be unable to read
   RETURN_IF_ERROR(BecomeStoreOwner(options.disks));
   options.now = RealClock().WallNow();
   ASSIGN_OR_RETURN(const RestoreReport report, Restore(fs, *file, options));

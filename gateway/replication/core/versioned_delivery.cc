@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/status/status.h"
 #include "common/base/status_macros.h"
 #include "gateway/replication/core/key_attempt.h"
@@ -68,10 +69,12 @@ absl::Status SendEntries(KeyAttempt& attempt) {
   return CompareAndAppend(attempt);
 }
 
-absl::Status SendRemovals(KeyAttempt& attempt) {
+// Sends the first `count`.
+absl::Status SendRemovals(KeyAttempt& attempt, size_t count) {
+  if (count == 0) return absl::OkStatus();
   RemoteHistory history(attempt.rules, attempt.stores);
   RETURN_IF_ERROR(history.Read(attempt.receipts));
-  while (!attempt.removals.empty()) {
+  for (; count > 0; --count) {
     const v1::PendingKey::Removal& removal = *attempt.removals.front();
     ASSIGN_OR_RETURN(const std::string id, history.Take(removal));
     if (!id.empty()) RETURN_IF_ERROR(attempt.stores.Remove(id));
@@ -84,8 +87,18 @@ absl::Status SendRemovals(KeyAttempt& attempt) {
 }  // namespace
 
 absl::Status AppendToVersioned(KeyAttempt& attempt) {
+  // An undeleted entry gets its kept id only if that is free. A failure, as for a lock, delays no entry.
+  const auto frees_id = [&attempt](const v1::PendingKey::Removal* removal) {
+    return removal->version_id() != 0 && removal->version_id() != removal->generation() &&
+           absl::c_any_of(attempt.entries, [removal](const SourceEntry& entry) {
+             return entry.object->version_id() == removal->version_id();
+           });
+  };
+  const auto others = absl::c_stable_partition(attempt.removals, frees_id);
+  const absl::Status freed = SendRemovals(attempt, others - attempt.removals.begin());
+  if (absl::IsUnavailable(freed) || absl::IsCancelled(freed)) return freed;
   if (!attempt.entries.empty()) RETURN_IF_ERROR(SendEntries(attempt));
-  return attempt.removals.empty() ? absl::OkStatus() : SendRemovals(attempt);
+  return SendRemovals(attempt, attempt.removals.size());
 }
 
 }  // namespace ballast::replication

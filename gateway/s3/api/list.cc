@@ -118,7 +118,12 @@ class ObjectListing : public Listing {
   size_t size() const { return page_.objects.size(); }
   bool more() const { return page_.more; }
   absl::string_view last() const { return NameOf(page_.objects.back().key()); }
-  std::string last_version_id() const { return VersionIdOf(page_.objects.back()); }
+  // Unlike a kept id, a generation is still a position after the client has deleted that entry.
+  std::string next_version_marker() const {
+    const v1::ObjectInfo& last = page_.objects.back();
+    return VersionIdText(IsKeptVersionId(last.version_id()) ? last.generation()
+                                                            : last.version_id());
+  }
 
   absl::Status Send(bool owners) {
     pugi::xml_node root = document_.document_element();
@@ -307,7 +312,7 @@ absl::Status ListVersions(Call& call) {
   AddText(root, "VersionIdMarker", call.arguments.Text(param::kVersionMarker));
   if (listing.more()) {
     listing.AddName(root, "NextKeyMarker", listing.last());
-    AddText(root, "NextVersionIdMarker", listing.last_version_id());
+    AddText(root, "NextVersionIdMarker", listing.next_version_marker());
   }
   return listing.Send(/*owners=*/true);
 }

@@ -8,17 +8,21 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/master/metadata_client.h"
+#include "gateway/s3/model/version_ids.h"
 
 namespace ballast::s3 {
 namespace {
 
 // True for a version and the copy that an earlier rewind made of it.
 bool HaveSameContent(const v1::ObjectInfo& a, const v1::ObjectInfo& b) {
-  return a.size_bytes() == b.size_bytes() && a.crc32c() == b.crc32c() &&
-         std::equal(a.metadata().begin(), a.metadata().end(), b.metadata().begin(),
-                    b.metadata().end(), [](const v1::UserMetadata& x, const v1::UserMetadata& y) {
-                      return x.name() == y.name() && x.value() == y.value();
-                    });
+  const auto copied = [](const v1::ObjectInfo& version) {
+    std::vector<std::pair<absl::string_view, absl::string_view>> entries;
+    for (const v1::UserMetadata& entry : version.metadata()) {
+      if (entry.name() != kKeptIdName) entries.emplace_back(entry.name(), entry.value());
+    }
+    return entries;
+  };
+  return a.size_bytes() == b.size_bytes() && a.crc32c() == b.crc32c() && copied(a) == copied(b);
 }
 
 uint64_t WrittenUnixMs(const v1::ObjectInfo& object) {

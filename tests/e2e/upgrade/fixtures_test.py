@@ -7,6 +7,8 @@ import re
 import shutil
 import tempfile
 import unittest
+from subprocess import CalledProcessError
+from unittest import mock
 
 from botocore.exceptions import ClientError
 
@@ -20,6 +22,7 @@ import level7_records
 import level8_records
 import level9_records
 import level12_records
+import minio_records
 from cluster_case import FULL, full_only, poll_until
 from disk_case import garble
 from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, content_of, fixture_addresses
@@ -245,6 +248,18 @@ class FixturesTest(unittest.TestCase):
 
     def test_level13_bundles(self) -> None:
         bundle_records.check(self, self.check("level13-bundles"))
+
+    def test_level13_minio(self) -> None:
+        self.enterContext(mock.patch.dict(os.environ, minio_records.KMS))
+        store = self.check("level13-minio")
+        self.assertIn("format 2", store.path("disk1/security/sealing.key").read_text())
+        for name in minio_records.NAMES:
+            minio_records.check(self, store, name)
+        with mock.patch.dict(os.environ, MINIO_KMS_SECRET_KEY=""), self.assertRaises(CalledProcessError) as refused:
+            large_records.restore(store)
+        self.assertIn("MINIO_KMS_SECRET_KEY is not set", refused.exception.stderr)
+        large_records.restore(store)
+        minio_records.check(self, store, minio_records.NAMES[0])
 
     def restore_bundles(self, backup: str) -> None:
         store = self.new_store()

@@ -17,6 +17,7 @@ import level7_records
 import level8_records
 import level9_records
 import level12_records
+import minio_records
 from cluster_case import poll_until
 from fixture_store import (ADMIN_KEY, BUCKET, FIRST_PORT, FIXTURES, HOST, PREFIX, READER_KEY, FixtureStore, content_of,
                            digest, fixture_addresses)
@@ -299,13 +300,24 @@ def write_bundles(store: FixtureStore, writer: Writer) -> None:
     bundle_records.write_after_snapshot(store)
 
 
+def write_minio(store: FixtureStore, writer: Writer) -> None:
+    os.environ.update(minio_records.KMS)
+    start_ballastd(store, writer)
+    writer.s3_records()
+    minio_records.write(store, minio_records.NAMES[0])
+    store.path("backups").mkdir()
+    store.ballast("backup", store.path("backups") / "before.backup")
+    writer.force_master_snapshot()
+    minio_records.write(store, minio_records.NAMES[1])
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
              "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata,
              "history": write_history, "copies": write_copies, "rotation": write_rotation,
              "survivors": write_survivors, "records": write_records, "queues": write_queues, "rules": write_rules,
-             "bundles": write_bundles}
+             "bundles": write_bundles, "minio": write_minio}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)

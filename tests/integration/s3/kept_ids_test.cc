@@ -57,7 +57,8 @@ TEST(KeptIdFormatTest, IsFrozen) {
 TEST_F(KeptIdsTest, EveryRequestTakesAndShowsThem) {
   EXPECT_THAT(Listed(root_), ElementsAre(kMarker, kNew, kOld));
   const std::string next = root_.Get(bucket_ + "?versions&max-keys=2").Xml("NextVersionIdMarker");
-  EXPECT_THAT(Listed(root_, "&key-marker=k&version-id-marker=" + next), ElementsAre(kOld));
+  const std::string after = "&key-marker=k&version-id-marker=";
+  EXPECT_THAT(Listed(root_, after + kNew), ElementsAre(kOld));
   EXPECT_EQ(IdOf(root_.Get(key_)), kMarker);
   EXPECT_EQ(root_.Get(At(kMarker)).code, "MethodNotAllowed");
   EXPECT_EQ(root_.Get(At(kOld)).body, "old");
@@ -78,6 +79,16 @@ TEST_F(KeptIdsTest, EveryRequestTakesAndShowsThem) {
   EXPECT_EQ(IdOf(root_.Delete(At(kNew)).Must()), kNew);
   EXPECT_EQ(root_.Get(At(kNew)).code, "NoSuchVersion");
   EXPECT_THAT(Listed(root_), ElementsAre(SizeIs(16), kOld));
+  EXPECT_THAT(Listed(root_, after + next), ElementsAre(kOld));
+}
+
+TEST_F(KeptIdsTest, ARepeatedRewindRecognizesItsCopy) {
+  root_.Delete(At(kMarker)).Must();
+  root_.Put(key_, "later").Must();
+  for (const int restored : {1, 0}) {
+    const Json events = store_.Admin("Rewind", {{"target", name_}, {"to_unix_ms", 6000}});
+    EXPECT_EQ(events.back().at("result").at("restored"), restored);
+  }
 }
 
 TEST_F(KeptIdsTest, NobodyDuplicatesOneAndAWriterForgesNone) {
@@ -141,12 +152,12 @@ TEST_F(KeptIdsTest, EventsShowThem) {
 }
 
 TEST_F(KeptIdsTest, TheySurviveUndoARestartAndReplication) {
-  for (const char* id : {kOld, kNew, kMarker}) root_.Delete(At(id)).Must();
+  for (const char* id : {kMarker, kOld, kNew}) root_.Delete(At(id)).Must();
   store_.Admin("Undelete", {{"target", name_}, {"all_versions", true}});
-  if (root_.Head(key_).ok()) root_.Delete(key_, Imported(kMarker)).Must();
+  root_.Delete(key_, Imported(kMarker)).Must();
   store_.Stop();
   store_.Start();
-  EXPECT_THAT(Listed(root_), ElementsAre(kMarker, kNew, kOld));
+  ASSERT_THAT(Listed(root_), ElementsAre(kMarker, kNew, kOld));
   EXPECT_EQ(root_.Get(At(kOld)).body, "old");
 
   TestStore copy;
@@ -156,11 +167,20 @@ TEST_F(KeptIdsTest, TheySurviveUndoARestartAndReplication) {
                          {"secret_access_key", there.secret},
                          {"allow_plaintext", true}};
   store_.Admin("AddDestination", {{"name", name_}, {"settings", settings}});
-  store_.Admin("AddReplication", {{"all", true}, {"destination", name_}});
+  store_.Admin("AddReplication",
+               {{"all", true}, {"destination", name_}, {"permanent_deletes", true}});
   ASSERT_TRUE(Eventually([&] { return Listed(there).size() == 3; }));
   EXPECT_EQ(Listed(there), Listed(root_));
   root_.Delete(At(kMarker)).Must();
   EXPECT_TRUE(Eventually([&] { return IdOf(there.Head(key_)) == kNew; }));
+
+  // The copy learns of a deletion and of its undoing at once.
+  copy.Stop();
+  for (const char* id : {kOld, kNew}) root_.Delete(At(id)).Must();
+  store_.Admin("Undelete", {{"target", name_}});
+  copy.Start();
+  ASSERT_TRUE(Eventually([&] { return there.Get(At(kOld)).code == "NoSuchVersion"; }));
+  EXPECT_THAT(Listed(there), ElementsAre(kNew));
 }
 
 }  // namespace

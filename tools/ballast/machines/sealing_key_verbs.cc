@@ -50,9 +50,15 @@ absl::Status WriteSealingKeyFile(FileSystem& fs, const std::string& path, const 
   const auto file = fs.Open(path, OpenMode::kCreateExclusive);
   if (absl::IsAlreadyExists(file.status())) {
     std::error_code error;
-    if (std::filesystem::is_regular_file(path, error) &&
-        ReadFile(fs, path, text.size()).value_or("") == text)
-      return absl::OkStatus();
+    const std::string found = std::filesystem::is_regular_file(path, error)
+                                  ? ReadFile(fs, path, 2 * text.size()).value_or("")
+                                  : "";
+    if (found == text) return absl::OkStatus();
+    if (absl::StartsWith(found, "ballast sealing key, format 2")) {
+      return absl::FailedPreconditionError(path +
+                                           " is encrypted with MINIO_KMS_SECRET_KEY and cannot be "
+                                           "compared; keep it, and choose another name");
+    }
     return absl::FailedPreconditionError(
         path + " exists and does not hold the current sealing key; choose another name");
   }
