@@ -322,6 +322,7 @@ absl::Status CheckArgumentsAgain(const std::vector<std::string>& arguments) {
   const CommandLine::Outcome parsed = Parse(arguments, now, &minio);
   if (!parsed.proceed) return InvalidArgument(absl::StripAsciiWhitespace(parsed.text));
   RETURN_IF_ERROR(Resolve(parsed, minio, now));
+  RETURN_IF_ERROR(ValidateStoreOptions(now.store));
   if (!now.provision_file.empty()) RETURN_IF_ERROR(apply::ReadDocument(now.provision_file).status());
   return now.s3.ToOptions().status();
 }

@@ -173,6 +173,16 @@ class ConfigTest(ConfigCase):
         self.assertEqual([self.allows("https://app.test"), self.allows("https://other.test")], [True, False])
 
     @unittest.skipUnless(os.environ.get("BALLAST_FULL"), "runs with --full")
+    def test_a_gateway_applies_them(self):
+        self.run_ballastd(*self.command)
+        self.configure()
+        address = f"127.0.0.1:{free_ports(1)[0]}"
+        self.url, self.output = f"http://{address}", self.scratch / "gateway.output"
+        self.serve(BALLASTD.with_name("s3gateway"), "--cluster", self.environment["BALLAST_CLUSTER"],
+                   "--listen", address, "--console-address", "off")
+        self.assert_in_force()
+
+    @unittest.skipUnless(os.environ.get("BALLAST_FULL"), "runs with --full")
     def test_a_joined_node_restarts_and_applies_them(self):
         self.run_ballastd(*self.command, MINIO_NOTIFY_WEBHOOK_ENABLE="on", MINIO_NOTIFY_WEBHOOK_ENDPOINT=self.audit.url)
         token = json.loads(self.call("ballast", "invite", "--json"))["token"]
