@@ -210,7 +210,7 @@ class DistributedTest(machines_case.MachinesCase):
             for disk in self.disks:
                 shutil.copytree(disk / f"files/key{size}", disk / f"files/copy{number:05}")
         self.launch(self.hosts, *CONSUME)
-        for host, key in [(self.hosts[-1], "copy00200"), (self.hosts[0], "copy00800")] if interrupts else []:
+        for host, key in [(self.hosts[-1], "copy01000"), (self.hosts[0], "copy02000")] if interrupts else []:
             self.wait_for(f"{key} is consumed", lambda key=key: not (self.disks[0] / "files" / key).exists()
                           or self.hosts[0].processes["ballastd"].poll() is not None)
             self.assertIsNone(self.hosts[0].processes["ballastd"].poll())
