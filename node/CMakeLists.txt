@@ -30,5 +30,5 @@ if(BALLAST_GRPC)
     DEPS apply_provision node_minio_hosts disk_conversion node_minio_variables node_port_rotation s3_openid_settings
          backup_core chunkserver_server client common_disk_arguments common_mirror gateway_rpc master_server node_cluster node_restart s3_console s3_endpoint_flags shardctl_server
          node_hold_keeper common_metrics_exporter)
-  ballast_binary(ballastd SOURCES main.cc DEPS node_store grpc_lookups ballast_allocator)
+  ballast_binary(ballastd SOURCES main.cc greeting.cc DEPS node_store grpc_lookups ballast_allocator)
 endif()
