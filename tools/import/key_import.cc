@@ -277,7 +277,24 @@ class KeyImport {
     return absl::OkStatus();
   }
 
+  // A key that MinIO hides and that ends with a delete marker responds only to a version's id.
+  absl::Status CheckGoneFromSource() {
+    if (!work_.source.empty() || job_.source_versioning == Versioning::kOff)
+      return absl::OkStatus();
+    for (const Entry& entry : work_.destination) {
+      if (!entry.origin_etag.has_value()) continue;
+      absl::Status served =
+          job_.source.Call(job_.VersionRequest(work_.key, entry).With("HEAD")).status();
+      if (absl::IsUnavailable(served)) return served;
+      if (!served.ok()) continue;
+      return absl::FailedPreconditionError(
+          "the source serves a version of it but does not list it, so its copy is kept");
+    }
+    return absl::OkStatus();
+  }
+
   absl::Status Prune(const KeyPlan& plan) {
+    RETURN_IF_ERROR(CheckGoneFromSource());
     for (const size_t index : plan.extra) {
       const Entry& entry = work_.destination[index];
       if (!entry.origin_etag.has_value()) continue;

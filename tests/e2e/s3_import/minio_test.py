@@ -132,6 +132,9 @@ class MinioImportTest(ImportCase):
         self.assertEqual(len(self.failures(self.run_import("data", "--prune", "--no-hidden-keys", status=1))), 3)
         self.assertEqual([self.new.get_object(Bucket="data", Key=key)["Body"].read().decode() for key in keys], keys)
         self.assertEqual(self.new.head_object(Bucket="data", Key="a/1")["VersionId"], newest)
+        old.delete_object(Bucket="data", Key="a/1")
+        self.run_import("data", "--prune", "--no-hidden-keys", status=1)
+        self.assertEqual(self.new.head_object(Bucket="data", Key="a/1", VersionId=newest)["ContentLength"], 3)
 
     def test_follows_a_source_that_is_being_written(self):
         set_versioning(self.old, "data", "Enabled")
