@@ -17,6 +17,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/reserved_keys.h"
+#include "tools/import/skipped_data.h"
 
 namespace ballast::standalone {
 namespace {

@@ -39,6 +39,27 @@ int64_t IdentifyingTime(const History& history, const std::string& version_id) {
   return absl::c_count_if(history, has_time) == 1 ? time : SkippedData::kUnknownTime;
 }
 
+absl::Status AddCompressedVersions(const minio::Deployment& deployment, const std::string& bucket,
+                                   const client::Cancellation& cancel, SkippedData& skipped) {
+  constexpr size_t kItemsMax = 20'000;
+  minio::KeyWalker walker(deployment, bucket, "");
+  while (!cancel.cancelled()) {
+    ASSIGN_OR_RETURN(const auto stored, walker.Next());
+    if (stored == nullptr) return absl::OkStatus();
+    const History history = HistoryOf(stored);
+    for (const Entry& entry : history) {
+      if (!entry.obstacle.ok() || !entry.stored->content.is_compressed) continue;
+      if (skipped.items.size() >= kItemsMax) {
+        ++skipped.unlisted;
+      } else {
+        skipped.items.push_back(
+            {absl::StrCat(bucket, "/", stored->key), IdentifyingTime(history, entry.version_id)});
+      }
+    }
+  }
+  return absl::CancelledError("interrupted");
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<IdentityFile>> ListIdentityFiles(const minio::Deployment& deployment) {
@@ -92,6 +113,19 @@ absl::StatusOr<SkippedData> ListSkippedData(const MinioDisks& disks, const Repor
     }
   }
   return skipped;
+}
+
+absl::StatusOr<SkippedData> ListSkippedByVersion1(MinioDisks disks,
+                                                  const client::Cancellation& cancel) {
+  disks.kms_secret_key.clear();
+  disks.skips_locked = true;
+  ASSIGN_OR_RETURN(DiskSurvey survey, SurveyDisks(disks, cancel));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment,
+                   minio::OpenDeployment(disks.paths, disks.files));
+  ASSIGN_OR_RETURN(const auto buckets, minio::ListTopDirectories(deployment));
+  for (const std::string& bucket : buckets)
+    RETURN_IF_ERROR(AddCompressedVersions(deployment, bucket, cancel, survey.skipped));
+  return std::move(survey.skipped);
 }
 
 }  // namespace ballast::s3::importer

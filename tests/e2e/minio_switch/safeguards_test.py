@@ -5,6 +5,7 @@ import base64
 import json
 import shutil
 import unittest
+from pathlib import Path
 
 import urllib3
 
@@ -143,8 +144,13 @@ class SkippedDataTest(SafeguardCase):
         self.convert()
         both = "skipped 2 of its versions and identities, including files/encrypted, users/alice"
         self.assert_warns(self.restart(), both)
-        self.call("ballast", "rm", ".ballast/start/minio_skipped")  # as after version 1.0
-        self.assert_warns(self.restart(), both)
+        self.call("ballast", "rm", ".ballast/start/minio_skipped")  # as after version 1.0, which could not decrypt
+        self.assert_warns(self.restart(**KMS), both)
+        compressed = self.scratch / "sealed/files/compressed"  # or decompress
+        compressed.mkdir()
+        shutil.copy(Path(__file__).parents[2] / "fuzz/corpus/minio_disk/compressed", compressed / "xl.meta")
+        self.call("ballast", "rm", ".ballast/start/minio_skipped")
+        self.assert_warns(self.restart(), "files/compressed")
 
         self.put_record("minio_skipped", SKIPPED_RECORD)
         s3 = self.client()

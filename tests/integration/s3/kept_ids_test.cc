@@ -178,8 +178,11 @@ TEST_F(KeptIdsTest, TheySurviveUndoARestartAndReplication) {
   copy.Stop();
   for (const char* id : {kOld, kNew}) root_.Delete(At(id)).Must();
   store_.Admin("Undelete", {{"target", name_}});
+  ASSERT_THAT(Listed(root_), ElementsAre(kNew));
   copy.Start();
-  ASSERT_TRUE(Eventually([&] { return there.Get(At(kOld)).code == "NoSuchVersion"; }));
+  ASSERT_TRUE(Eventually([&] {
+    return store_.Admin("WaitForReplication", {{"wait_ms", 5000}}).at("complete").get<bool>();
+  }));
   EXPECT_THAT(Listed(there), ElementsAre(kNew));
 }
 
