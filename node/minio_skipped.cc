@@ -186,7 +186,7 @@ absl::Status SkippedDataWatch::Survey() {
     publish_(NodeReport{
         .code = v1::Finding::CODE_CONVERSION_INCOMPLETE,
         .text = "keep MinIO's files: they are being checked for data that was not converted"});
-    survey_ = s3::importer::SurveyDisks(disks_, stop_);
+    survey_ = s3::importer::SurveyAsVersion1(disks_, stop_);
   }
   RETURN_IF_ERROR(survey_->status());
   return RecordSkippedData(client_, SkipOrigin::kSurvey, (*survey_)->skipped);

@@ -115,8 +115,7 @@ absl::StatusOr<SkippedData> ListSkippedData(const MinioDisks& disks, const Repor
   return skipped;
 }
 
-absl::StatusOr<SkippedData> ListSkippedByVersion1(MinioDisks disks,
-                                                  const client::Cancellation& cancel) {
+absl::StatusOr<DiskSurvey> SurveyAsVersion1(MinioDisks disks, const client::Cancellation& cancel) {
   disks.kms_secret_key.clear();
   disks.skips_locked = true;
   ASSIGN_OR_RETURN(DiskSurvey survey, SurveyDisks(disks, cancel));
@@ -125,7 +124,7 @@ absl::StatusOr<SkippedData> ListSkippedByVersion1(MinioDisks disks,
   ASSIGN_OR_RETURN(const auto buckets, minio::ListTopDirectories(deployment));
   for (const std::string& bucket : buckets)
     RETURN_IF_ERROR(AddCompressedVersions(deployment, bucket, cancel, survey.skipped));
-  return std::move(survey.skipped);
+  return survey;
 }
 
 }  // namespace ballast::s3::importer

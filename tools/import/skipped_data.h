@@ -24,9 +24,8 @@ absl::StatusOr<std::vector<IdentityFile>> ListIdentityFiles(const minio::Deploym
 // unreadable, it lists all identities. Errors: as SurveyDisks.
 absl::StatusOr<SkippedData> ListSkippedData(const MinioDisks& disks, const Report& report);
 
-// What a conversion by version 1.0 has left out, which could neither decrypt nor decompress. Errors: as
+// Its `skipped` is what version 1.0 left out, which could neither decrypt nor decompress. Errors: as
 // SurveyDisks.
-absl::StatusOr<SkippedData> ListSkippedByVersion1(MinioDisks disks,
-                                                  const client::Cancellation& cancel);
+absl::StatusOr<DiskSurvey> SurveyAsVersion1(MinioDisks disks, const client::Cancellation& cancel);
 
 }  // namespace ballast::s3::importer
