@@ -326,7 +326,9 @@ absl::Status MinioConversion::Survey() {
 
 absl::Status MinioConversion::Begin(Store& store) {
   if (record_.generation == 0) {
-    RETURN_IF_ERROR(CheckSpace(store, {.key_id = "", .ignore_etags = flags_.random_etags}));
+    RETURN_IF_ERROR(CheckSpace(
+        store,
+        {.key_id = "", .consume = flags_.mode == "consume", .ignore_etags = flags_.random_etags}));
     RETURN_IF_ERROR(BeginRootKeyRecord(store.client()));
     record_.fields[kDeploymentField] = survey_->deployment_id;
     if (flags_.prepares()) record_.fields[kPreparedField] = "true";

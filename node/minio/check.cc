@@ -19,6 +19,7 @@
 #include "node/disk_entries.h"
 #include "node/minio/preparation.h"
 #include "node/minio/safety.h"
+#include "node/minio/verdicts.h"
 #include "tools/import/live/check.h"
 
 namespace ballast::standalone {
@@ -66,6 +67,8 @@ s3::importer::PlannedStore PlanStore(const Options& options) {
   s3::importer::PlannedStore planned{options.store.disks};
   planned.disks_hold_metadata = options.metadata.empty() || options.metadata.front() == "none";
   planned.ignores_etags = options.conversion.random_etags;
+  planned.compresses =
+      options.store.compression != "off" && !options.conversion.auto_encryption.value_or(false);
   planned.layouts = [&options](const FailureDomains& domains, ErasureProfile minio) {
     return LayoutsOfStart(options, domains, minio);
   };
@@ -89,7 +92,7 @@ void PrintSection(std::ostream& out, const std::string& title,
   out << title << "\n" << (text.empty() ? "  nothing\n" : text) << "\n";
 }
 
-std::string SpaceVerdict(const DiskCheck& check) {
+std::string SpaceVerdict(const DiskCheck& check, bool of_several_machines) {
   const s3::importer::SpaceNeeds& needs = check.needs;
   if (check.leaves_headroom) return "it fits beside the running MinIO";
   if (needs.missing_to_copy_bytes == 0) {
@@ -98,7 +101,8 @@ std::string SpaceVerdict(const DiskCheck& check) {
         s3::importer::kHeadroomPercent, " % of the disks");
   }
   if (needs.missing_to_consume_bytes != 0)
-    return "it does not fit, even in place of the original: " + needs.ExplainShortage();
+    return "it does not fit, even in place of the original: " + needs.ExplainShortage() +
+           ShortageAdvice(needs, of_several_machines);
   return absl::StrCat("it fits only with --minio-data consume, or with ",
                       FormatBytes(needs.missing_to_copy_bytes), " more");
 }
@@ -126,8 +130,10 @@ void PrintCheck(std::ostream& out, const Options& options, const DiskCheck& chec
       {Lines{absl::StrCat("the copy takes ", FormatBytes(check.needs.written_bytes), " (",
                           layout.profile.coded() ? "erasure coding " + layout.profile.ToString()
                                                  : absl::StrCat("copies: ", layout.copies),
-                          ", uncompressed), and ", FormatBytes(check.free_bytes), " are free"),
-             SpaceVerdict(check)}});
+                          check.needs.counts_on_compression ? ", if it compresses as in MinIO"
+                                                            : ", uncompressed",
+                          "), and ", FormatBytes(check.free_bytes), " are free"),
+             SpaceVerdict(check, options.conversion.hosts.size() > 1)}});
   const s3::importer::Downtime downtime = s3::importer::EstimateDowntime(check.downtime);
   Lines times = {"about " + s3::importer::RoughDuration(downtime.unprepared)};
   if (check.leaves_headroom) {

@@ -48,6 +48,8 @@ class ResultStream final : public grpc::ServerWriteReactor<v1::AccessMinioRespon
   void Send(const absl::Status& status) {
     if (!status.ok() || sent_ == messages_.size()) {
       Finish(ToGrpc(status));
+    } else if (sent_ + 1 == messages_.size()) {
+      StartWriteAndFinish(&messages_.back(), grpc::WriteOptions(), grpc::Status::OK);
     } else {
       StartWrite(&messages_[sent_++]);
     }

@@ -101,7 +101,8 @@ absl::Status MinioMachines::Join(Store& store, const WaitObserver& on_waiting) {
       RemoteDisks::Options{.cluster_id = store.cluster_id(),
                            .hosts = flags_.hosts,
                            .consumes = flags_.mode == "consume",
-                           .minio_may_run = flags_.mode == "prepare" || flags_.mode == "ignore"},
+                           .minio_may_run = flags_.mode == "prepare" || flags_.mode == "ignore",
+                           .own_host = flags_.hosts.front()},
       cancel_);
   return Lead(store, on_waiting);
 }

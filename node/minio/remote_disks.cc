@@ -40,7 +40,7 @@ absl::StatusOr<std::vector<FileResult>> ReceiveResults(const std::string& host, 
   std::vector<FileResult> results;
   bool in_order = true;
   for (v1::AccessMinioResponse response; call.reader->Read(&response);) {
-    for (const auto& piece : response.pieces()) {
+    for (auto& piece : *response.mutable_pieces()) {
       if (piece.step() == results.size()) results.emplace_back();
       in_order &= size_t{piece.step()} + 1 == results.size();
       if (!in_order) continue;
@@ -48,6 +48,7 @@ absl::StatusOr<std::vector<FileResult>> ReceiveResults(const std::string& host, 
       result.directory.subdirectories.insert(piece.subdirectories().begin(),
                                              piece.subdirectories().end());
       result.directory.files.insert(piece.files().begin(), piece.files().end());
+      if (result.bytes.empty()) result.bytes.swap(*piece.mutable_data());
       result.bytes += piece.data();
       result.status = absl::Status(static_cast<absl::StatusCode>(piece.code()),
                                    absl::StrCat(host, ": ", piece.message()));
@@ -69,7 +70,19 @@ RemoteDisks::RemoteDisks(Options options, const client::Cancellation& cancel)
 std::vector<FileResult> RemoteDisks::Run(absl::Span<const FileStep> steps) {
   std::vector<FileResult> results(steps.size());
   std::set<size_t> open;
-  for (size_t i = 0; i < steps.size(); ++i) open.insert(open.end(), i);
+  const std::string own = options_.own_host + "/";
+  // The service names the file systems, and guards the removals.
+  const bool only_reads = std::ranges::all_of(
+      steps, [](const FileStep& step) { return step.kind < FileStep::kMeasure; });
+  for (size_t i = 0; i < steps.size(); ++i) {
+    if (!only_reads || !steps[i].path.starts_with(own)) {
+      open.insert(open.end(), i);
+      continue;
+    }
+    FileStep local = steps[i];
+    local.path.erase(0, own.size() - 1);
+    results[i] = s3::importer::minio::RunStep(nullptr, local);
+  }
   while (!open.empty()) {
     std::map<std::string, FileCall> calls;
     for (const size_t index : open) {

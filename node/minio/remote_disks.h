@@ -24,6 +24,7 @@ class RemoteDisks final : public s3::importer::minio::DiskFiles {
     std::vector<std::string> hosts;
     bool consumes = false;
     bool minio_may_run = false;
+    std::string own_host = {};  // its disks are read without a call
   };
   // `cancel` outlives it.
   RemoteDisks(Options options, const client::Cancellation& cancel);

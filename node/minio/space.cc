@@ -11,6 +11,7 @@
 #include "common/base/status_macros.h"
 #include "common/rpc/shardctl_client.h"
 #include "node/minio/safety.h"
+#include "node/minio/verdicts.h"
 
 namespace ballast::standalone {
 namespace {
@@ -19,7 +20,7 @@ namespace {
 constexpr uint64_t kAmpleOverheadBytes = KiB(64);
 constexpr absl::Duration kDeletionWait = absl::Seconds(10);
 
-absl::Status RefuseForSpace(const s3::importer::SpaceNeeds& needs) {
+absl::Status RefuseForSpace(const s3::importer::SpaceNeeds& needs, const ConversionFlags& flags) {
   if (needs.missing_to_consume_bytes == 0) {
     return absl::FailedPreconditionError(absl::StrCat(
         "a copy of MinIO's data does not fit: the disks lack ",
@@ -33,6 +34,10 @@ absl::Status RefuseForSpace(const s3::importer::SpaceNeeds& needs) {
       needs.fits_with_a_copy_less
           ? absl::StrCat(", or start with --replicas ", needs.copies - 1,
                          ", with which the store survives one lost disk less")
+          : "",
+      ShortageAdvice(needs, flags.hosts.size() > 1),
+      needs.counts_on_compression && flags.mode != "consume"
+          ? ". Compressed sizes are estimated; --minio-data consume measures them first"
           : ""));
 }
 
@@ -99,7 +104,7 @@ absl::Status ArrangeSpace(Store& store, const ConversionFlags& flags,
         absl::StrCat("a copy does not fit beside the running MinIO: the disks lack ",
                      FormatBytes(missing), ". --minio-data check shows the alternatives"));
   }
-  return missing == 0 ? absl::OkStatus() : RefuseForSpace(needs);
+  return missing == 0 ? absl::OkStatus() : RefuseForSpace(needs, flags);
 }
 
 absl::Status DiscardUploads(client::Client& client) {

@@ -85,4 +85,13 @@ std::string SummarizeConversion(const s3::importer::DiskSurvey& survey,
           : absl::StrCat("; NOT converted: ", result.failure_count, ", see the log"));
 }
 
+std::string ShortageAdvice(const s3::importer::SpaceNeeds& needs, bool of_several_machines) {
+  const ErasureProfile profile = needs.fitting_profile;
+  if (!profile.coded()) return "";
+  return absl::StrCat(
+      ". It fits in place with --erasure ", profile.ToString(), ", with which objects survive ",
+      of_several_machines ? "one lost machine, or " : "", profile.parity,
+      profile.parity == 1 ? " lost disk" : " lost disks", " instead of ", profile.parity + 1);
+}
+
 }  // namespace ballast::standalone

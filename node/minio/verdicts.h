@@ -26,4 +26,7 @@ std::string SummarizeConversion(const s3::importer::DiskSurvey& survey,
                                 const s3::importer::ConversionResult& result,
                                 bool resumes_consuming);
 
+// Empty, or ". " and a sentence with the --erasure that fits and what it gives up.
+std::string ShortageAdvice(const s3::importer::SpaceNeeds& needs, bool of_several_machines);
+
 }  // namespace ballast::standalone

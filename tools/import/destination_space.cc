@@ -129,6 +129,7 @@ DestinationSpace SpaceOfStatus(const api::GetStatusResponse& status,
   }
   DestinationSpace space;
   space.heartbeat_interval = absl::Milliseconds(status.settings().heartbeat_interval_ms());
+  space.compresses = status.settings().compression() == v1::COMPRESSION_ON;
   space.layouts = LayoutsOf(status, static_cast<uint32_t>(accepting.size()));
   for (const api::GroupMaintenance& group : status.maintenance()) {
     const v1::ProtectionState& state = group.state().protection();

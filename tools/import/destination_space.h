@@ -25,6 +25,10 @@ struct DestinationSpace {
   bool converting = false;
   uint64_t chunks_converted = 0;
   std::map<std::string, size_t> volume_of_server = {};
+  bool compresses = false;  // the store's setting
+  bool may_encrypt_new_buckets = true;
+  // `volumes` has this many equal runs, and what is freed in one is freed in each.
+  size_t alike_machines = 1;
 
   const BucketLayout& LayoutOf(const std::string& bucket) const {
     return layouts.at(layouts.contains(bucket) ? bucket : "");

@@ -11,6 +11,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/s3/model/auto_encryption.h"
 #include "gateway/transfer/local_store.h"
 #include "tools/import/disk_identities.h"
 #include "tools/import/disk_import.h"
@@ -108,7 +109,11 @@ std::string SpaceNeeds::ExplainShortage() const {
                  : "",
       "; deleting MinIO's objects frees ", FormatBytes(freed_bytes),
       " on the store's disks, and at the fullest point they would lack ",
-      FormatBytes(missing_to_consume_bytes));
+      FormatBytes(missing_to_consume_bytes),
+      largest_key_bytes < missing_to_consume_bytes
+          ? ""
+          : absl::StrCat("; the largest key, ", PrintableText(largest_key), ", needs ",
+                         FormatBytes(largest_key_bytes), " for all its versions at once"));
 }
 
 absl::StatusOr<SpaceNeeds> ForecastConversion(client::Client& client, const MinioDisks& disks,
@@ -119,6 +124,10 @@ absl::StatusOr<SpaceNeeds> ForecastConversion(client::Client& client, const Mini
   const ProgressTicker ticker(report, progress);
   DiskImport import{disks, {}, cancel};
   import.options.ignore_etags = options.ignore_etags;
+  import.options.consume = options.consume;
+  Bucket created;
+  RETURN_IF_ERROR(ApplyAutoEncryption(client, created));
+  import.may_encrypt_new_buckets = !created.encryption.empty();
   std::optional<LocalStore> destination;
   if (options.router != nullptr) {
     destination.emplace(*options.router, options.key_id, import.options.retries, cancel);

@@ -148,6 +148,11 @@ struct SpaceNeeds {
   uint64_t missing_to_consume_bytes = 0;
   uint32_t copies = 1;                 // of small objects
   bool fits_with_a_copy_less = false;  // when consuming, and with at least two
+  ErasureProfile fitting_profile =
+      {};  // if coded: that of WithLessParity, with which consuming fits
+  bool counts_on_compression = false;
+  std::string largest_key = {};  // BUCKET/KEY
+  uint64_t largest_key_bytes = 0;
 
   // Why consuming does not fit, for people.
   std::string ExplainShortage() const;

@@ -124,17 +124,19 @@ absl::StatusOr<SpaceNeeds> DiskImport::Forecast(Store* destination, const AdminC
   ASSIGN_OR_RETURN(DestinationSpace space, MeasureDestination(admin, disks.paths, cancel));
   if (disks.is_live) ReserveHeadroom(space);
   EmptyStore nothing(cancel);
-  const StoreJob job{options, source, destination == nullptr ? nothing : *destination, report,
-                     cancel};
+  space.may_encrypt_new_buckets = may_encrypt_new_buckets;
+  ImportOptions planned = options;
+  planned.source_is_live = disks.is_live;
+  const StoreJob job{planned, source, destination == nullptr ? nothing : *destination,
+                     report,  cancel, admin};
   ASSIGN_OR_RETURN(const SpaceNeeds needs, ForecastSpace(job, deployment, buckets, space,
                                                          with_reserves, disks.kms_secret_key));
   if (disks.is_live) return needs;
   if (needs.missing_to_consume_bytes == 0 || (!space.converting && space.chunks_converted == 0))
     return needs;
   // An interrupted import leaves small objects that still have all their replicas.
-  ASSIGN_OR_RETURN(const DestinationSpace settled,
-                   MeasureSettledDestination(admin, disks.paths, cancel));
-  report.counts.versions = 0;
+  ASSIGN_OR_RETURN(DestinationSpace settled, MeasureSettledDestination(admin, disks.paths, cancel));
+  settled.may_encrypt_new_buckets = may_encrypt_new_buckets;
   return ForecastSpace(job, deployment, buckets, settled, with_reserves, disks.kms_secret_key);
 }
 

@@ -34,6 +34,7 @@ struct DiskImport {
   bool copies_identities = true;
   BucketImporter import_bucket = ImportBucket;
   std::function<absl::Status()> await_safety = nullptr;  // as in ConversionOptions
+  bool may_encrypt_new_buckets = true;  // the destination, which then does not compress them
 
   // A dry run into an empty store: it reads all metadata, and lists in `report` what cannot be
   // converted. The result's lists are empty. Errors: as SurveyDisks.

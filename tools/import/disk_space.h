@@ -15,7 +15,8 @@
 namespace ballast::s3::importer {
 
 // Reads the metadata of both stores, and changes nothing. Versions that the destination has need no
-// space. `with_reserves`: as in SpaceLeft.
+// space. `with_reserves`: as in SpaceLeft. If the plain sizes do not fit, it also reads the content
+// that MinIO compressed, or beside a live MinIO estimates its size.
 absl::StatusOr<SpaceNeeds> ForecastSpace(const StoreJob& job, const minio::Deployment& deployment,
                                          const Selection& selection, const DestinationSpace& space,
                                          bool with_reserves, absl::string_view kms_secret_key);

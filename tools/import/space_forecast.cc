@@ -12,7 +12,6 @@
 namespace ballast::s3::importer {
 namespace {
 
-constexpr uint64_t kEndpointChunkBytes = MiB(8);
 // Upper bounds for the headers, checksums, padding and index entries of a replica or fragment.
 constexpr uint64_t kChunkFileOverheadBytes = KiB(13);
 constexpr uint64_t kLargeRecordOverheadBytes = KiB(3);
@@ -116,15 +115,41 @@ double SpaceLeft(absl::Span<const Volume> volumes, const SpaceUse& use, bool wit
   return overdrawn == 0 ? left : std::min(left, 0.0) - overdrawn;
 }
 
+BucketLayout WithLessParity(const BucketLayout& layout, absl::Span<const Volume> volumes) {
+  if (layout.profile.parity < 2) return {};
+  std::map<std::string, uint32_t> by_domain;
+  size_t disks = 0;
+  for (const Volume& volume : volumes) {
+    for (const std::string& domain : volume.domains) ++by_domain[domain];
+    disks += volume.domains.size();
+  }
+  std::vector<uint32_t> counts;
+  counts.reserve(by_domain.size());
+  for (const auto& [name, count] : by_domain) counts.push_back(count);
+  for (ErasureProfile profile{kDataFragmentsMax, layout.profile.parity - 1};
+       profile.data >= layout.profile.data; --profile.data) {
+    if (profile.fragments() <= disks &&
+        (counts.size() == 1 || SpreadLimit(counts, profile.fragments()) <= profile.parity)) {
+      return {profile.parity + 1, profile, layout.inline_bytes, layout.bundles};
+    }
+  }
+  return {};
+}
+
 SpaceForecast::SpaceForecast(std::vector<Volume> volumes, bool with_reserves)
     : with_reserves_(with_reserves), volumes_(std::move(volumes)) {
   passes_.fill({volumes_});
 }
 
 void SpaceForecast::Write(size_t pass, const SpaceUse& use) {
+  Borrow(pass, use);
+  passes_.at(pass).use += use;
+}
+
+void SpaceForecast::Borrow(size_t pass, const SpaceUse& use) {
   Pass& own = passes_.at(pass);
-  own.use += use;
   SpaceUse all = use_;
+  all += use;
   all += own.use;
   own.least_left = std::min(own.least_left, SpaceLeft(own.volumes, all, with_reserves_));
 }

@@ -10,11 +10,14 @@
 #include <vector>
 
 #include "absl/types/span.h"
+#include "common/base/byte_units.h"
 #include "common/types/erasure_profile.h"
 
 // Whether an import fits at each of its steps (docs/start/import.md#space). Pure.
 
 namespace ballast::s3::importer {
+
+inline constexpr uint64_t kEndpointChunkBytes = MiB(8);
 
 // A file system of the destination.
 struct Volume {
@@ -53,6 +56,10 @@ SpaceUse SpaceOfVersion(const BucketLayout& layout, absl::Span<const uint64_t> p
 // allows for logs and reserves that have yet to reach their working size.
 double SpaceLeft(absl::Span<const Volume> volumes, const SpaceUse& use, bool with_reserves);
 
+// The layout with one parity fragment less that takes the least space and, if there are several failure
+// domains, survives the loss of one. Its profile is not coded if there is none.
+BucketLayout WithLessParity(const BucketLayout& layout, absl::Span<const Volume> volumes);
+
 // Follows the keys in the order of the import, which makes up to three passes over each bucket.
 class SpaceForecast {
  public:
@@ -61,6 +68,8 @@ class SpaceForecast {
   SpaceForecast(std::vector<Volume> volumes, bool with_reserves);
 
   void Write(size_t pass, const SpaceUse& use);
+  // Space that is needed only for a moment.
+  void Borrow(size_t pass, const SpaceUse& use);
   void Free(size_t pass, size_t volume, double bytes);
   void EndBucket();
 

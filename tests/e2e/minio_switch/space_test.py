@@ -16,6 +16,7 @@ from switch_case import SwitchCase, root_variables
 
 FOUR = [f"four{number}" for number in range(1, 5)]
 CONSUME = ("--minio-data", "consume")
+KMS = {"MINIO_KMS_SECRET_KEY": f"key:{'A' * 43}="}
 slow = unittest.skipUnless(os.environ.get("BALLAST_FULL"), "needs ./dev test --full")
 
 
@@ -107,6 +108,16 @@ class SpaceTest(SwitchCase):
         self.assert_consumes("--replicas", "2")
 
     @slow
+    def test_the_advice_on_parity_works(self):
+        self.mount_four(450, "large", 100)
+        for disk in self.disks:
+            self.call("cp", "-al", disk / "files", disk / ".saved")
+        advice = "--erasure 3+1, with which objects survive 1 lost disk instead of 2"
+        self.assertIn(advice, self.refusal(*self.command, "--minio-data", "check"))
+        self.assertIn(advice, self.refusal(*self.command, *CONSUME))
+        self.assert_consumes("--erasure", "3+1")
+
+    @slow
     def test_the_missing_space_is_enough(self):
         self.mount_four(256, "small", 300)
         for disk in self.disks:
@@ -138,6 +149,44 @@ class SpaceTest(SwitchCase):
         for disk in self.disks:
             (disk / ".filler").unlink()
         self.assert_consumes()
+
+    def mount_compressed(self, contents, megabytes, count, encrypts_later=False):
+        self.run_minio(*self.server("one"), **root_variables(), **KMS, MINIO_COMPRESSION_ENABLE="on")
+        s3 = self.client()
+        s3.create_bucket(Bucket="files")
+        for key, content in contents.items():
+            s3.put_object(Bucket="files", Key=key, Body=content, ContentType="text/plain")
+        if encrypts_later:
+            s3.put_bucket_encryption(Bucket="files", ServerSideEncryptionConfiguration={
+                "Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]})
+        self.stop()
+        self.mount(["one"], megabytes, "log", count)
+        self.environment.update(KMS, BALLASTD_COMPRESSION="on")
+
+    @needs("minio")
+    def test_a_full_compressed_volume_moves_if_the_store_compresses(self):
+        log = b"".join(os.urandom(100) * 2 for _ in range(50_000))
+        larger_than_the_free_space = bytes(240 << 20)
+        self.mount_compressed({"log": log, "empty": larger_than_the_free_space}, 1536, 260)
+        self.assertGreater(shutil.disk_usage(self.disks[0]).used, 0.85 * (1536 << 20))
+        self.assertIn("fits only with --minio-data consume",
+                      self.call(*self.command, "--minio-data", "check", status=1))
+        self.assertIn("start with --minio-data consume", self.refusal(*self.command))
+        self.refusal(*self.command, *CONSUME, "--compression", "off")
+        self.refusal("env", "MINIO_KMS_AUTO_ENCRYPTION=on", *self.command, *CONSUME)
+        self.environment.update(MINIO_KMS_AUTO_ENCRYPTION="off")
+        self.assert_consumes()
+        self.assertTrue(self.client().get_object(Bucket="files", Key="log7")["Body"].read() == log)
+
+    @needs("minio")
+    def test_content_that_only_minio_compresses_is_refused(self):
+        self.mount_compressed({"log": os.urandom(16 << 10) * 512}, 200, 30)  # no sample has a repetition
+        self.refusal(*self.command, *CONSUME)
+
+    @needs("minio")
+    def test_a_bucket_that_encrypts_counts_uncompressed(self):
+        self.mount_compressed({"log": bytes(150 << 20)}, 200, 0, encrypts_later=True)
+        self.assertIn("the largest key, files/log, needs 15", self.refusal(*self.command, *CONSUME))
 
     @needs("minio")
     def test_large_objects_that_fit_only_in_turn_finish_after_a_kill(self):

@@ -57,6 +57,9 @@ DestinationSpace SpaceOfNewStore(const PlannedStore& planned, const std::vector<
                                  const BucketLayout& layout) {
   DestinationSpace space;
   space.layouts[""] = layout;
+  space.compresses = planned.compresses;
+  space.may_encrypt_new_buckets = false;
+  space.alike_machines = planned.machines;
   for (size_t machine = 0; machine < planned.machines; ++machine) {
     space.volume_of_device.clear();  // the last machine is this one
     for (size_t i = 0; i < disks.size(); ++i) {
@@ -217,10 +220,6 @@ class DiskChecker {
         if (needs.missing_to_copy_bytes == 0) return absl::OkStatus();
       }
     }
-    if (planned_.machines == 1) return absl::OkStatus();
-    needs.freed_bytes *= planned_.machines;
-    needs.missing_to_consume_bytes =
-        needs.missing_to_copy_bytes - std::min(needs.missing_to_copy_bytes, needs.freed_bytes);
     return absl::OkStatus();
   }
 

@@ -28,6 +28,7 @@ struct PlannedStore {
   size_t machines = 1;
   std::string url = "";
   std::string certificates = "";  // PEM, if the system's authorities do not suffice
+  bool compresses = false;
 };
 
 struct DiskCheck {
