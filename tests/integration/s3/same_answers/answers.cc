@@ -36,7 +36,9 @@ std::string Outcome(const Reply& reply) {
 }
 
 std::string Document(const Reply& reply) {
-  return reply.ok() ? Brief(absl::StrReplaceAll(reply.body, {{R"(<?xml version="1.0"?>)", ""}}))
+  constexpr char kNamespace[] = R"( xmlns="http://s3.amazonaws.com/doc/2006-03-01/")";
+  return reply.ok() ? Brief(absl::StrReplaceAll(
+                          reply.body, {{R"(<?xml version="1.0"?>)", ""}, {kNamespace, ""}}))
                     : Outcome(reply);
 }
 
@@ -193,8 +195,10 @@ class Survey {
     const Reply head = root().Head(target.substr(0, target.size() - 1));
     Note("root", "form of " + label,
          head.Header("x-amz-server-side-encryption").empty() ? kPlaintext : "encrypted", topic);
+    // Undelete may put a copy on top, and the id stays with the version below it.
     const std::string id = head.Header("x-amz-version-id");
-    Note("root", "kept id of " + label, head.ok() && id.size() > 16 ? id : "none", topic);
+    Note("root", "kept id of " + label, head.ok() && id.size() > 16 ? id : "none",
+         topic == Topic::kEverywhere ? Topic::kOlderVersions : topic);
     Note("root", "GET " + label + "?tagging",
          unless_absent(Listed(root().Get(target + "tagging"), "Tag")), topic);
   }
