@@ -173,6 +173,8 @@ absl::StatusOr<std::optional<DataKey>> NewDataKey(Call& call) {
   const EncryptionSetting setting = EncryptionSetting::Load(call.bucket.encryption);
   if (algorithm == kSseKmsAlgorithm) {
     const std::string id(given.Text(param::kSseKmsKey));
+    // It would select the default key under a spelling that no policy lists.
+    if (id == crypto::kKmsArnPrefix) return BadHeader(param::kSseKmsKey, "has no key name");
     ASSIGN_OR_RETURN(const std::string context, KmsContextOf(given));
     return WrappedByKms(call, crypto::Key::Random(), {id.empty() ? setting.key_id : id, context});
   }

@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "common/base/status_macros.h"
@@ -78,6 +79,17 @@ bool IsPrivateNetwork(const Network& network) {
     if (Network::Parse(range).value_or(Network()).Contains(network)) return true;
   }
   return false;
+}
+
+// NAME and arn:aws:kms:NAME are one key. The ARN counts only for a pattern that needs one of its
+// colons, which no name has; otherwise "a*" would match every key.
+bool MatchesKmsKey(const Pattern& pattern, absl::string_view id, const Context& context) {
+  constexpr absl::string_view kBeforeKeyName = "arn:aws:kms:";
+  const absl::string_view name = absl::StripPrefix(id, kBeforeKeyName);
+  const std::string arn = absl::StrCat(kBeforeKeyName, name);
+  return pattern.Matches(name, context) ||
+         (pattern.Matches(arn, context) &&
+          !pattern.Matches(absl::StrReplaceAll(arn, {{":", "\n"}}), context));
 }
 
 }  // namespace
@@ -169,7 +181,10 @@ bool Condition::MatchesOne(const std::string& given, const Context& context) con
     return host.has_value() &&
            absl::c_any_of(networks_, [&](const Network& one) { return one.Contains(*host); });
   }
-  return absl::c_any_of(patterns_, [&](const Pattern& one) { return one.Matches(given, context); });
+  const bool names_kms_key = key_ == "s3:x-amz-server-side-encryption-aws-kms-key-id";
+  return absl::c_any_of(patterns_, [&](const Pattern& one) {
+    return names_kms_key ? MatchesKmsKey(one, given, context) : one.Matches(given, context);
+  });
 }
 
 bool Condition::Holds(const Context& context) const { return HoldsFor(quantifier_, context); }

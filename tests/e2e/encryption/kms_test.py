@@ -3,21 +3,30 @@
 
 import json
 import os
+import re
 import subprocess
 import unittest
 
+import grpc
 import urllib3
 
 from cluster_case import poll_until
 from conda_tools import OFFLINE, find, needs
 from encryption_case import BUCKET, SSE_C, SSE_S3, EncryptionCase, content, encoded, refusal
 from local_cluster import free_ports
+from object_caller import ObjectCaller
 from store_case import BALLASTD
 
 SECRET = os.urandom(32)
 KEY = "main:" + encoded(SECRET)
 DATA = content(100_000)
+SSE = "x-amz-server-side-encryption"
+KEY_ID = SSE + "-aws-kms-key-id"
 PAIR = "tester:secret-of-the-tester"
+
+
+def kms(key_id):
+    return {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": key_id}
 
 
 class KmsTest(EncryptionCase):
@@ -64,6 +73,70 @@ class KmsTest(EncryptionCase):
         for key, key_id in keys.items():
             self.assert_reads(key, DATA)
             self.assertEqual(self.head(key).get("SSEKMSKeyId"), key_id)
+
+    def test_a_policy_treats_a_name_and_its_arn_as_one_key(self):
+        self.serve("disk", MINIO_KMS_SECRET_KEY=KEY)
+        self.ballast("encryption", "create-key", "archive")
+        channel = self.enterContext(grpc.insecure_channel(self.addresses["BALLAST_CLUSTER"]))
+        caller = ObjectCaller(channel, PAIR.split(":"))
+        for operator, value in (("StringEquals", "archive"), ("StringEquals", "arn:aws:kms:archive"),
+                                ("StringNotEquals", "main"), ("ForAnyValue:ArnNotEquals", "arn:aws:kms:main"),
+                                ("StringLike", "ar*"), ("ArnLike", "arn:*:archive")):
+            self.client.put_bucket_policy(Bucket=BUCKET, Policy=json.dumps({"Version": "2012-10-17", "Statement": [{
+                "Effect": "Deny", "Principal": "*", "Action": "s3:PutObject", "Resource": f"arn:aws:s3:::{BUCKET}/*",
+                "Condition": {operator: {"s3:" + KEY_ID: value}}}]}))
+            for prefix in ("", "arn:aws:kms:"):
+                with self.subTest(operator=operator, value=value, prefix=prefix):
+                    self.assertEqual(refusal(self.put, "k", b"x", **kms(prefix + "archive"))[0], 403)
+                    self.put("k", b"x", **kms(prefix + "main"))
+        self.assertEqual(caller.put(f"{BUCKET}/k", DATA, {SSE: "aws:kms", KEY_ID: "archive"}).code,
+                         "PERMISSION_DENIED AccessDenied")
+        self.assertEqual(refusal(self.put, "k", b"x", **kms("arn:aws:kms:"))[0], 400)
+
+    def apply(self, bucket, status=0, **environment):
+        (self.scratch / "store.yaml").write_text(f"buckets: [{{name: {bucket}, encryption: true}}]")
+        return self.call("ballast", "apply", "store.yaml", status=status, **environment)
+
+    def default_of(self, bucket):
+        [rule] = self.client.get_bucket_encryption(Bucket=bucket)["ServerSideEncryptionConfiguration"]["Rules"]
+        return rule["ApplyServerSideEncryptionByDefault"]["SSEAlgorithm"]
+
+    def test_the_object_service_and_apply_use_the_keys_of_the_store(self):
+        self.serve("disk", MINIO_KMS_SECRET_KEY=KEY)
+        self.apply("first", MINIO_KMS_SECRET_KEY=KEY)
+        self.client.put_object(Bucket="first", Key="k", Body=DATA)
+        self.ballast("encryption", "create-key", "other")
+        self.apply("second", MINIO_KMS_SECRET_KEY=KEY)
+        self.assertEqual(self.default_of("second"), "AES256")
+        channel = self.enterContext(grpc.insecure_channel(self.addresses["BALLAST_CLUSTER"]))
+        caller = ObjectCaller(channel, PAIR.split(":"))
+        for name, code in (("other", "OK"), ("unknown", "NOT_FOUND kms:KeyNotFound")):
+            self.assertEqual(caller.put(f"{BUCKET}/k", DATA, {SSE: "aws:kms", KEY_ID: name}).code, code)
+        self.assertEqual(self.head("k")["SSEKMSKeyId"], "other")
+        self.assertEqual(caller.get(f"{BUCKET}/k"), DATA)
+        self.assertEqual(self.files_with(DATA[:32]), [])
+
+    def test_a_key_that_is_added_later_is_reported_and_unused_until_a_rotation(self):
+        self.serve("disk", MINIO_KMS_AUTO_ENCRYPTION="on")
+        self.put("k", DATA)
+        self.stop()
+        variables = {"MINIO_KMS_AUTO_ENCRYPTION": "on", "MINIO_KMS_SECRET_KEY": KEY}
+        metrics = f"127.0.0.1:{free_ports(1)[0]}"
+        self.serve("disk", "--metrics-address", metrics, **variables)
+        self.client.create_bucket(Bucket="before")
+        failed = re.compile(rb'ballast_job_failures_total{name="encryption_keys"} [1-9]')
+        with urllib3.PoolManager() as http:
+            poll_until(lambda: failed.search(http.request("GET", f"http://{metrics}/metrics").data), 70, "a failed job")
+        (self.scratch / "secret").write_text(KEY + "\n")
+        self.ballast("encryption", "rotate", "--encryption-key-file", "secret")
+        self.stop()
+        self.serve("disk", **variables)
+        self.client.create_bucket(Bucket="after")
+        self.assertEqual([self.default_of(one) for one in (BUCKET, "before", "after")], ["AES256", "AES256", "aws:kms"])
+        self.assert_reads("k", DATA)
+        self.apply("applied", status=1, MINIO_KMS_SECRET_KEY="main:" + encoded(bytes(32)))
+        self.apply("applied", MINIO_KMS_SECRET_KEY=KEY)
+        self.assertEqual(self.default_of("applied"), "AES256")
 
     @needs("minio")
     def test_an_import_keeps_the_key_and_mc_gets_the_results_of_minio(self):
