@@ -246,7 +246,7 @@ std::vector<Operation> AllOperations() {
     // S3 ignores them without a body, and some SDKs send the whole file's when they start an upload.
     if (operation.body == Operation::Body::kNone) {
       std::erase(parameters, &param::kContentMd5);
-      // On a copy, it would appear to have verified the content.
+      // A copy verifies them against its source.
       if (operation.variant != Operation::Variant::kCopy)
         std::erase(parameters, &param::kChecksums);
     }

@@ -51,10 +51,13 @@ absl::Status CheckObjectName(const ObjectName& name) {
 
 // Verifies the body of an operation that takes none.
 absl::Status DiscardBody(const Operation& operation, const Request& request, const Caller& caller) {
-  const bool claims = absl::c_any_of(
-      request.headers, [](const HeaderField& header) { return IsChecksumName(header.name); });
-  if (request.content_length == 0 && !claims) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const auto payload, Payload::Open(request, caller));
+  if (request.content_length == 0) return absl::OkStatus();
+  // The checksums of a copy describe its source.
+  std::vector<HeaderField> headers(request.headers.begin(), request.headers.end());
+  std::erase_if(headers, [](const HeaderField& header) { return IsChecksumName(header.name); });
+  Request of_body = request;
+  of_body.headers = headers;
+  ASSIGN_OR_RETURN(const auto payload, Payload::Open(of_body, caller));
   ASSIGN_OR_RETURN(const std::string body, ReadAll(*payload, kDiscardedBytesMax));
   if (!body.empty() && operation.variant == Operation::Variant::kCopy) {
     return MakeError(kInvalidRequest, "a copy must not have a body");

@@ -155,12 +155,16 @@ bool MayBeInQuery(absl::string_view header, bool writes) {
 }
 
 // For a write. Reads ignore every unknown parameter.
-absl::Status CheckUnknownQuery(const QueryParameter& given) {
+absl::Status CheckUnknownQuery(const QueryParameter& given, const Request& request,
+                               absl::string_view subresource) {
   for (const Parameter* selector : kSelectors) {
     if (absl::EqualsIgnoreCase(given.name, selector->name)) {
       return NotUnderstood(kInvalidRequest, given.name);
     }
   }
+  const bool names_operation = !subresource.empty() || request.method == "POST" ||
+                               request.Find(param::kCopySource.name).has_value();
+  if (names_operation) return absl::OkStatus();
   // A word without a value may be a sub-resource that S3 has gained, whose document must not replace the object.
   const bool is_word = !given.name.empty() && absl::c_all_of(given.name, [](char c) {
     return absl::ascii_isalpha(c) || c == '-';
@@ -213,7 +217,7 @@ absl::StatusOr<Arguments> Arguments::Parse(const Parameters& understood, const R
       if (IsIrrelevantHeader(understood, request, subresource, {header, given.value})) continue;
       RETURN_IF_ERROR(arguments.AddHeader(understood, header, given.value, writes));
     } else if (writes && given.name != subresource) {
-      RETURN_IF_ERROR(CheckUnknownQuery(given));
+      RETURN_IF_ERROR(CheckUnknownQuery(given, request, subresource));
     } else if (lists && subresource.empty() && !given.value.empty() &&
                absl::c_any_of(
                    kCursors, [&](const Parameter* cursor) { return cursor->name == given.name; })) {

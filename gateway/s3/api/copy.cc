@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/functional/function_ref.h"
@@ -171,6 +172,35 @@ absl::StatusOr<client::MetadataPairs> DigestsOfCopy(Call& call, const FoundSourc
   return known;
 }
 
+// The request's x-amz-checksum-* values, except those that describe its own empty body.
+absl::StatusOr<std::vector<Checksum>> ClaimsOfCopy(const Call& call) {
+  std::vector<Checksum> claims;
+  for (const HeaderField& header : call.request.headers) {
+    if (!IsChecksumName(header.name)) continue;
+    const std::optional<ChecksumKind> kind = ChecksumKindOfHeader(header.name);
+    std::string value;
+    if (!kind.has_value() || !absl::Base64Unescape(header.value, &value) ||
+        value.size() != ChecksumBytes(*kind)) {
+      return MakeError(kInvalidRequest, absl::StrCat(header.name, " is not a valid checksum"));
+    }
+    if (value != ComputeChecksum(*kind, "")) claims.push_back({*kind, std::move(value)});
+  }
+  return claims;
+}
+
+absl::Status VerifyClaimsOfCopy(Call& call, const FoundSource& source,
+                                const client::ByteRange& range,
+                                const std::vector<Checksum>& claims) {
+  for (const Checksum& claim : claims) {
+    ASSIGN_OR_RETURN(const auto digests, DigestsOfCopy(call, source, range, claim.kind));
+    if (digests.back().second != absl::Base64Escape(claim.value)) {
+      return MakeError(kBadDigest, absl::StrCat("the source does not match the ",
+                                                AlgorithmOfChecksumKind(claim.kind), " checksum"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 // `object` has the copy's ETag and checksums.
 absl::Status SendCopyResult(Call& call, const char* element, const v1::ObjectInfo& object,
                             bool with_type) {
@@ -338,7 +368,9 @@ absl::Status AwaitCopy(const Call& call, uint64_t bytes) {
 absl::Status CopyObject(Call& call) {
   RETURN_IF_ERROR(CheckKey(call.name));
   ASSIGN_OR_RETURN(const CopySource from, AuthorizeSource(call));
-  ASSIGN_OR_RETURN(const std::optional<ChecksumKind> kind, RequestedChecksum(call));
+  ASSIGN_OR_RETURN(std::optional<ChecksumKind> kind, RequestedChecksum(call));
+  ASSIGN_OR_RETURN(const std::vector<Checksum> claims, ClaimsOfCopy(call));
+  if (!kind.has_value() && !claims.empty()) kind = claims.front().kind;
   ASSIGN_OR_RETURN(const client::MetadataUpdate requested, RequestedChanges(call));
   ASSIGN_OR_RETURN(const std::optional<DataKey> key, NewDataKey(call));
   const bool unversioned = call.bucket.versioning.empty();
@@ -375,6 +407,7 @@ absl::Status CopyObject(Call& call) {
     if (!in_place || kind.has_value()) {
       RETURN_IF_ERROR(AwaitCopy(call, source.object.size_bytes()));
     }
+    RETURN_IF_ERROR(VerifyClaimsOfCopy(call, source, {}, claims));
     absl::StatusOr<v1::ObjectInfo> copy;
     if (in_place) copy = CopyOntoItself(call, source, changes, kind);
     if (!in_place || ReasonOf(copy.status()) == v1::REASON_VERSION_IMMUTABLE) {
@@ -391,6 +424,7 @@ absl::Status CopyObject(Call& call) {
 absl::Status UploadPartCopy(Call& call) {
   ASSIGN_OR_RETURN(const CopySource from, AuthorizeSource(call));
   ASSIGN_OR_RETURN(const PartTarget target, FindPartTarget(call));
+  ASSIGN_OR_RETURN(const std::vector<Checksum> claims, ClaimsOfCopy(call));
   ASSIGN_OR_RETURN(const std::optional<DataKey> key, OpenPartKey(call, target.upload));
   return AgainIfReplaced(call, [&]() -> absl::Status {
     ASSIGN_OR_RETURN(const FoundSource source, FindSource(call, from));
@@ -398,6 +432,7 @@ absl::Status UploadPartCopy(Call& call) {
     ASSIGN_OR_RETURN(const client::ByteRange range,
                      CopyRange(call.arguments.Text(param::kCopyRange), PlainSizeOf(object)));
     RETURN_IF_ERROR(AwaitCopy(call, range.length_bytes.value_or(object.size_bytes())));
+    RETURN_IF_ERROR(VerifyClaimsOfCopy(call, source, range, claims));
     client::PutOptions put;
     put.may_compress = !key.has_value();
     if (StaysPrivate(from.bucket.promoted, object)) SetEntry(put.metadata, kAclName, kPrivate);

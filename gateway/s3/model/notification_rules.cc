@@ -120,14 +120,13 @@ absl::StatusOr<v1::Notifications> ParseSubscriptions(absl::string_view xml, bool
   pugi::xml_document document;
   ASSIGN_OR_RETURN(const pugi::xml_node root,
                    ParseRoot(document, xml, "NotificationConfiguration"));
-  for (const char* other :
-       {"TopicConfiguration", "CloudFunctionConfiguration", "EventBridgeConfiguration"}) {
+  for (const char* other : {"TopicConfiguration", "CloudFunctionConfiguration"}) {
     if (root.child(other)) {
       return MakeError(kNotImplemented,
                        absl::StrCat(other, " is not supported; use a QueueConfiguration"));
     }
   }
-  RETURN_IF_ERROR(CheckChildren(root, {"*QueueConfiguration/"}));
+  RETURN_IF_ERROR(CheckChildren(root, {"*QueueConfiguration/", "EventBridgeConfiguration"}));
   v1::Notifications notifications;
   for (const pugi::xml_node node : root.children("QueueConfiguration")) {
     ASSIGN_OR_RETURN(v1::Subscription next, ParseSubscription(node));

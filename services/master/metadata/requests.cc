@@ -233,8 +233,8 @@ static absl::Status CheckListing(const Request& request) {
   if (request.start_after().size() > kKeyBytesMax) {
     return InvalidArgument("start_after is over 1152 bytes");
   }
-  if (request.delimiter().size() > kDelimiterBytesMax || !IsValidUtf8(request.delimiter())) {
-    return InvalidArgument("delimiter: at most 16 bytes of UTF-8");
+  if (!IsValidUtf8(request.delimiter())) {
+    return InvalidArgument("delimiter is not valid UTF-8");
   }
   return CheckLimit(request.limit());
 }

@@ -336,6 +336,19 @@ class ChecksumsTest(RequestCase):
         self.assertEqual(parse(self.assert_ok(self.copy("source", "k"))).findtext("ETag"), md5_etag(DATA))
         self.assert_checksum("k", "SHA256", checksum("SHA256", DATA))
 
+    def test_a_copy_accepts_the_checksum_of_its_content(self):
+        self.store("source", DATA, claim("CRC32", DATA))
+        part = {**self.begin("k"), "partNumber": 1}
+        for algorithm in ("CRC32", "SHA256"):
+            for source in ("source", "k"):
+                self.assert_ok(self.copy(source, "k", claim(algorithm, DATA)))
+                self.assert_checksum("k", algorithm, checksum(algorithm, DATA))
+            self.assert_ok(self.copy("source", "k", claim(algorithm, b"")))
+            some = {"x-amz-copy-source-range": "bytes=1-2"}
+            self.assert_ok(self.copy("source", "k", {**some, **claim(algorithm, DATA[1:3])}, part))
+            self.assert_error(self.copy("source", "k", {**some, **claim(algorithm, DATA)}, part), 400, "BadDigest")
+        self.assert_error(self.copy("source", "k", {"x-amz-checksum-crc32": "?"}), 400, "InvalidRequest")
+
     def test_a_copy_does_not_accept_a_wrong_checksum(self):
         self.store("source", DATA)
         part = {**self.begin("k"), "partNumber": 1}

@@ -170,6 +170,33 @@ class ParametersTest(RequestCase):
 
     # --- parameters that are honoured ----------------------------------------------------------
 
+    def test_a_delimiter_may_be_long(self):
+        long = "-" * 500
+        keys = [f"a{long}1", f"a{long}2", "b"]
+        for key in keys:
+            self.store(key)
+        for query in ({}, {"list-type": 2}, {"versions": None}):
+            for delimiter, wanted in ((long, (["a" + long], ["b"])), (long * 4, ([], keys))):
+                page = parse(self.ok("GET", None, {**query, "delimiter": delimiter}))
+                self.assertEqual((texts(page, "CommonPrefixes/Prefix"), texts(page, ".//Key")), wanted)
+
+    def test_an_unknown_word_is_ignored_unless_it_could_name_the_operation(self):
+        self.store("k")
+        for method in ("PUT", "DELETE"):
+            self.assert_error(self.send(method, "k", "word"), 501, "NotImplemented")
+        self.ok("PUT", "k", "tagging&word", body=tagging(("a", "1")))
+        self.assert_ok(self.copy("k", "copy", query="word"))
+        self.assert_holds("copy", b"old")
+        self.assertEqual(self.tags("copy"), {"a": "1"})
+        upload = {**self.begin("k"), "word": None}
+        self.assert_ok(self.complete("k", upload, [self.part("k", upload, 1, b"new")]))
+        self.assert_holds("k", b"new")
+
+    def test_event_bridge_is_accepted_but_not_reported_as_enabled(self):
+        self.ok("PUT", None, "notification",
+                body="<NotificationConfiguration><EventBridgeConfiguration/></NotificationConfiguration>")
+        self.assertEqual(list(parse(self.ok("GET", None, "notification"))), [])
+
     def test_harmless_parameters_keep_working(self):
         for way, write in self.writers().items():
             with self.subTest(way=way):
