@@ -32,7 +32,7 @@
 namespace ballast::standalone {
 namespace {
 
-constexpr std::array kIgnoredSwitches = {"--anonymous", "--json", "--log-compress", "--no-compat"};
+constexpr std::array kIgnoredSwitches = {"--anonymous", "--json", "--log-compress"};
 constexpr std::array kIgnoredFlags = {"--conn-client-read-deadline",
                                       "--conn-client-write-deadline",
                                       "--conn-read-deadline",
@@ -140,6 +140,7 @@ void MinioFlags::AddTo(FlagSet& flags) {
   flags.String("-C,--config-dir", &config_directory_, "").Environment("");
   // It asks for the ETags of S3, which Ballast always has.
   flags.Bool("--compat", &ignored_switch_, "").Environment("");
+  flags.Bool("--no-compat", &ignored_switch_, "").Environment("");
   for (const char* name : kIgnoredSwitches) flags.Bool(name, &ignored_switch_, "").Environment("");
   for (const char* name : kIgnoredFlags) flags.Texts(name, &ignored_values_, "").Environment("");
 }

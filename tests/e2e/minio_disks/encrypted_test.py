@@ -20,7 +20,7 @@ def everything(s3):
         facts.pop("ETag", None)  # MinIO's is no digest
     for mode in MODES:
         head = s3.head_object(Bucket=mode, Key="checksum.log", ChecksumMode="ENABLED")
-        found[mode] += [head["ChecksumSHA256"], head.get("SSEKMSKeyId", "").removeprefix("arn:aws:kms:")]
+        found[mode] += [head["ChecksumSHA256"], head.get("SSEKMSKeyId", "")]
     return found
 
 

@@ -18,6 +18,10 @@ class ErasureTest(DisksCase):
         for size in (0, 1, 1000, 500_000, (1 << 20) + 1, (3 << 20) - 1):
             self.old.put_object(Bucket="data", Key=f"size/{size}", Body=os.urandom(size))
         put_in_parts(self.old, "data", "parts", [os.urandom(PART + 1), b"end"])
+        for size in (100, 101, 102, 600_000, 600_001, 600_002):  # MinIO then records wrong shard numbers
+            edited = {"Bucket": "data", "Key": f"edited {size}"}
+            self.old.put_object(**edited, Body=os.urandom(size))
+            self.old.copy_object(**edited, CopySource=edited, MetadataDirective="REPLACE", Metadata={"a": "b"})
 
     def test_merges_sets_and_pools_in_any_order_and_refuses_foreign_or_too_few_disks(self):
         self.start_minio("other{1...4}")

@@ -90,8 +90,8 @@ absl::Status DescribeEncrypted(const Record& record, absl::string_view path,
   const std::string header = "x-amz-server-side-encryption";
   content.headers[header] = is_kms ? "aws:kms" : "AES256";
   if (!is_kms) return absl::OkStatus();
-  content.headers[header + "-aws-kms-key-id"] =
-      std::string(EncryptionField(record, "s3-kms-key-id"));
+  content.headers[header + "-aws-kms-key-id"] = absl::StrCat(
+      "arn:aws:kms:", absl::StripPrefix(EncryptionField(record, "s3-kms-key-id"), "arn:aws:kms:"));
   if (const absl::string_view context = EncryptionField(record, "context"); !context.empty())
     content.headers[header + "-context"] = std::string(context);
   return absl::OkStatus();

@@ -51,6 +51,7 @@ absl::Status AddSets(const Pool& pool, const std::map<std::string, std::string>&
     for (const std::string& id : std::set(ids.begin(), ids.end())) {
       if (const auto found = paths_by_id.find(id); found != paths_by_id.end()) {
         set.disks.push_back(found->second);
+        set.positions.push_back(std::ranges::find(ids, id) - ids.begin());
         set.healing += MayBeHealing(deployment.files, found->second) ? 1 : 0;
       }
     }

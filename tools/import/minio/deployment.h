@@ -16,9 +16,10 @@ inline constexpr char kSystemBucket[] = ".minio.sys";
 
 struct ErasureSet {
   size_t size = 0;
-  std::vector<std::string> disks;  // those that were found: at least half
-  size_t healing = 0;              // of those: replacements that MinIO has yet to fill
-  bool is_partial = false;         // see OpenSomeDisks
+  std::vector<std::string> disks;      // those that were found: at least half
+  size_t healing = 0;                  // of those: replacements that MinIO has yet to fill
+  bool is_partial = false;             // see OpenSomeDisks
+  std::vector<size_t> positions = {};  // of `disks` in format.json, unless it is partial
 };
 
 // The disks of one MinIO.

@@ -20,6 +20,15 @@ namespace {
 
 constexpr char kFinalSlash[] = "__XLDIR__";
 
+// A copy of an object onto itself overwrites EcIndex with the disk's position, and moves no shard.
+void AssignShards(size_t position, DiskCopy& copy) {
+  if (!copy.records.ok()) return;
+  for (Record& record : *copy.records) {
+    if (record.shard == position && position < record.shards_by_position.size())
+      record.shard = record.shards_by_position[position];
+  }
+}
+
 class DirectoryLoader {
  public:
   DirectoryLoader(DiskFiles* files, const std::string& bucket, const std::string& path)
@@ -56,9 +65,11 @@ class DirectoryLoader {
       stored_->directories.push_back(directory);
       children.insert(listing.directory.subdirectories.begin(),
                       listing.directory.subdirectories.end());
-      ASSIGN_OR_RETURN(const DiskCopy* copy, LoadCopy(directory, std::move(listing.directory),
+      ASSIGN_OR_RETURN(DiskCopy* const copy, LoadCopy(directory, std::move(listing.directory),
                                                       std::move(results[i + 1])));
-      if (copy != nullptr) copies.push_back(copy);
+      if (copy == nullptr) continue;
+      if (!set.positions.empty()) AssignShards(set.positions[i / 2], *copy);
+      copies.push_back(copy);
     }
     for (const DiskCopy* copy : copies) {
       if (!copy->records.ok()) continue;
@@ -108,8 +119,8 @@ class DirectoryLoader {
   }
 
   // Null if the directory has no record of a key.
-  absl::StatusOr<const DiskCopy*> LoadCopy(const std::string& directory, Directory listing,
-                                           FileResult meta) {
+  absl::StatusOr<DiskCopy*> LoadCopy(const std::string& directory, Directory listing,
+                                     FileResult meta) {
     const bool is_current = listing.files.erase(kMetaFile) != 0;
     const bool is_consumed = listing.files.erase(kConsumedMetaFile) != 0 && !is_current;
     const bool is_legacy = listing.files.erase("xl.json") != 0 && !is_current;

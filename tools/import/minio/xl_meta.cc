@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -67,6 +68,17 @@ bool ReadParts(const Packed& object, Coding& coding) {
   return IntegerOf(FieldOf(object, "Size")) == static_cast<int64_t>(coding.size_bytes);
 }
 
+std::vector<uint32_t> ReadDistribution(const Packed& object, uint32_t count) {
+  std::vector<uint32_t> shards;
+  for (const Packed& item : ItemsOf(FieldOf(object, "EcDist"))) {
+    uint32_t index = 0;
+    if (!ReadBounded(item, 1, count, index) || absl::c_linear_search(shards, index - 1)) return {};
+    shards.push_back(index - 1);
+  }
+  if (shards.size() != count) shards.clear();
+  return shards;
+}
+
 bool ReadCoding(const Packed& object, Record& record) {
   Coding coding;
   const absl::string_view directory = BytesOf(FieldOf(object, "DDir"));
@@ -83,6 +95,7 @@ bool ReadCoding(const Packed& object, Record& record) {
     return false;
   }
   coding.data_directory = UuidText(directory);
+  record.shards_by_position = ReadDistribution(object, coding.data_shards + coding.parity_shards);
   record.coding = std::move(coding);
   record.shard = index - 1;
   return true;

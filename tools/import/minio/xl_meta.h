@@ -55,6 +55,7 @@ struct Record {
   Coding coding;
   uint32_t shard = 0;  // this disk's, from 0
   std::optional<absl::string_view> inline_shards;
+  std::vector<uint32_t> shards_by_position = {};  // of the disks in the set; empty if invalid
 
   bool has_bytes() const { return !is_marker && unsupported.empty(); }
 };
