@@ -15,6 +15,7 @@
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/version_ids.h"
+#include "gateway/s3/model/webhooks.h"
 
 namespace ballast::s3 {
 namespace {
@@ -102,6 +103,12 @@ std::string FormatEvent(const v1::Event& event, absl::string_view region, bool a
 
 std::string EventBody(const v1::Event& event, absl::string_view region, bool aws_format) {
   return FormatEvent(event, region, aws_format, /*with_metadata=*/!aws_format);
+}
+
+std::string EventBodyFor(const Webhook& webhook, v1::Event event, absl::string_view region) {
+  constexpr uint64_t kAboveUnixNanoseconds = uint64_t{1} << 62;
+  if (webhook.configured) event.set_sequence(event.sequence() + kAboveUnixNanoseconds);
+  return EventBody(event, region, webhook.aws_format);
 }
 
 std::string EventBodyWithoutMetadata(const v1::Event& event, absl::string_view region) {

@@ -8,8 +8,13 @@
 
 namespace ballast::s3 {
 
+struct Webhook;
+
 // The JSON body that reports one event (docs/s3/notifications.md#the-request). Pure.
 std::string EventBody(const v1::Event& event, absl::string_view region, bool aws_format);
+
+// The same for a webhook. The sequencers of one from MinIO's settings are above those that MinIO sent.
+std::string EventBodyFor(const Webhook& webhook, v1::Event event, absl::string_view region);
 
 // The same in MinIO's format, without what a listing would not show: content type and user metadata.
 std::string EventBodyWithoutMetadata(const v1::Event& event, absl::string_view region);

@@ -61,7 +61,7 @@ void ReadEvents::Push(const std::string& target, const v1::Event& event,
         [region](const std::string& message, const Webhook& webhook) {
           v1::Event queued;
           queued.ParseFromString(message);
-          return EventBody(queued, region, webhook.aws_format);
+          return EventBodyFor(webhook, queued, region);
         });
   }
   queues_[target]->Push(event.SerializeAsString());

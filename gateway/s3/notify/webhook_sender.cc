@@ -108,9 +108,7 @@ WebhookSender::~WebhookSender() = default;
 
 absl::Status WebhookSender::Send(const Webhook& webhook, absl::string_view region,
                                  DeliveryRound& round, client::Cancellation& stop) {
-  const auto body_of = [&](const v1::Event& event) {
-    return EventBody(event, region, webhook.aws_format);
-  };
+  const auto body_of = [&](const v1::Event& event) { return EventBodyFor(webhook, event, region); };
   return SendBodies(webhook, body_of, round, stop);
 }
 

@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import subprocess
+import time
 import unittest
 
 from admin_case import HttpCaller
@@ -69,6 +70,7 @@ class ConfigCase(SwitchCase):
         self.assertEqual([receiver.attempts[-1][1]["Authorization"] for receiver in (self.events, self.audit)],
                          [f"Bearer {TOKEN}", TOKEN])
         self.assertNotIn(TOKEN, self.output.read_text())
+        self.assertGreater(self.events.records()[0]["s3"]["object"]["sequencer"], f"{time.time_ns():016X}")
         self.events.bodies.clear()
 
     def configure(self):
