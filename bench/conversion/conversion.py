@@ -9,6 +9,7 @@ are in the page cache, as far as they fit.
 
 import argparse
 import base64
+import contextlib
 import dataclasses
 import os
 import shlex
@@ -17,15 +18,16 @@ import signal
 import sys
 import time
 from pathlib import Path
+from typing import Iterator
 
 from hosts import enter_namespaces
 from local_cluster import poll_until
 from machines import Machine, health
-from namespaces import new_machines
+from namespaces import new_machines, wait_settled
 from options import names_of
 from paths import TOP
 from report import MIB, Report, format_values, print_markdown
-from stores import BUCKET, Ballast, Minio, Store, running
+from stores import BUCKET, KEYS, Ballast, Minio, Store, running
 from wrk_load import CONNECTIONS, Objects
 
 PREFIXES = 100
@@ -55,59 +57,76 @@ LOADS = {"3KB": Load(3000, 10_000), "versioned": Load(3000, 10_000, versioned=Tr
          "8MiB": Load(8 * MIB, 64), "encrypted": Load(MIB, 400, ENCRYPTION), "compressed": Load(MIB, 400, COMPRESSION)}
 
 
-def stop(machine: Machine) -> None:
-    machine.kill()
-    machine.processes.clear()
+def stop(machines: list[Machine]) -> None:
+    for machine in machines:
+        machine.kill()
+        machine.processes.clear()
 
 
-def start_ballast(machine: Machine, arguments: argparse.Namespace) -> tuple[Ballast, float]:
+def spawn_ballastd(machines: list[Machine], arguments: argparse.Namespace, name: str, *flags: str) -> None:
+    disks = [f"http://{peer.host}:9000{disk}" if machines[1:] else disk for peer in machines for disk in peer.disks]
+    for machine in machines:
+        machine.spawn(name, Ballast.binaries.resolve() / "ballastd", "server", *flags,
+                      *shlex.split(arguments.ballastd_flags), *disks,
+                      env={"MINIO_ROOT_USER": KEYS[0], "MINIO_ROOT_PASSWORD": KEYS[1]})
+
+
+def start_ballast(machines: list[Machine], arguments: argparse.Namespace) -> tuple[Ballast, float]:
     """Also returns the seconds until it serves."""
-    store = Ballast([machine], arguments)
+    store = Ballast(machines, arguments)
     os.sync()
     begin = time.monotonic()
-    store.launch(machine)
-    poll_until(lambda: machine.processes["ballastd"].poll() is not None or health(machine) == 200,
-               arguments.start_seconds, "ballastd serves", POLL_SECONDS)
+    spawn_ballastd(machines, arguments, "ballastd")
+    poll_until(lambda: any(machine.processes["ballastd"].poll() is not None for machine in machines)
+               or health(machines[0]) == 200, arguments.start_seconds, "ballastd serves", POLL_SECONDS)
     store.retry("GET", "/")
+    if machines[1:]:
+        wait_settled(machines)  # as a conversion does before it begins
     return store, time.monotonic() - begin
 
 
-def switch(machine: Machine, arguments: argparse.Namespace, count: int) -> float:
+def switch(machines: list[Machine], arguments: argparse.Namespace, count: int) -> float:
     """Returns the downtime in seconds."""
-    stop(machine)
-    store, seconds = start_ballast(machine, arguments)
+    stop(machines)
+    store, seconds = start_ballast(machines, arguments)
     store.check_count(BUCKET, count)
-    stop(machine)
+    stop(machines)
     return seconds
 
 
-def prepare(machine: Machine, arguments: argparse.Namespace) -> None:
-    machine.spawn("prepare", Ballast.binaries.resolve() / "ballastd", "--minio-data", "prepare",
-                  *shlex.split(arguments.ballastd_flags), *machine.disks)
-    if machine.processes["prepare"].wait(arguments.start_seconds) != 0:
-        raise RuntimeError(machine.log("prepare")[-2000:])
+def prepare(machines: list[Machine], arguments: argparse.Namespace) -> None:
+    spawn_ballastd(machines, arguments, "prepare", "--minio-data", "prepare")
+    first = min(machines, key=lambda machine: f"{machine.host}:")
+    if first.processes["prepare"].wait(arguments.start_seconds) != 0:
+        raise RuntimeError(first.log("prepare")[-2000:])
+
+
+@contextlib.contextmanager
+def machines_for(arguments: argparse.Namespace, load: Load) -> Iterator[list[Machine]]:
+    with new_machines(arguments, "abcd"[:arguments.machines], arguments.disks) as machines:
+        for machine in machines:
+            machine.environment.update(load.environment)
+        yield machines
 
 
 def measure(arguments: argparse.Namespace, load: Load, count: int) -> dict[str, float]:
-    with new_machines(arguments, "a", arguments.disks) as (machine,):
-        machine.environment.update(load.environment)
-        store, empty_seconds = start_ballast(machine, arguments)
+    with machines_for(arguments, load) as machines:
+        store, empty_seconds = start_ballast(machines, arguments)
         store.request("PUT", f"/{BUCKET}")
         put = load.put(store, count)
-    with new_machines(arguments, "a", arguments.disks) as (machine,):
-        machine.environment.update(load.environment)
-        with running(Minio([machine], arguments)) as minio:
+    with machines_for(arguments, load) as machines:
+        with running(Minio(machines, arguments)) as minio:
             load.put(minio, count)
-            prepare(machine, arguments)
+            prepare(machines, arguments)
             load.put(minio, max(1, count // 100))
-        record = next(machine.disks[0].glob(f"{BUCKET}/*/*/xl.meta")).read_bytes()
+        record = next(machines[0].disks[0].glob(f"{BUCKET}/*/*/xl.meta")).read_bytes()
         if (b"-compression" in record, b"-Sealed-Key" in record) != (load.environment is COMPRESSION,
                                                                      load.environment is ENCRYPTION):
             raise RuntimeError("MinIO has not stored the objects as intended")
-        prepared = switch(machine, arguments, count)
-        for disk in machine.disks:
+        prepared = switch(machines, arguments, count)
+        for disk in (disk for machine in machines for disk in machine.disks):
             shutil.rmtree(disk / ".ballast")
-        seconds = switch(machine, arguments, count)
+        seconds = switch(machines, arguments, count)
     if seconds <= empty_seconds:
         raise RuntimeError("the conversion was too short to measure; raise --scale")
     return {"PUT": put, "conversion": count / (seconds - empty_seconds), "downtime": seconds, "prepared": prepared,
@@ -118,6 +137,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", type=names_of(LOADS), default=list(LOADS), help=f"some of {','.join(LOADS)}")
     parser.add_argument("--disks", type=int, choices=(1, 6), default=1, help="of both stores; MinIO codes six as 4+2")
+    parser.add_argument("--machines", type=int, choices=(1, 4), default=1, help="both stores code four as 3+1")
     parser.add_argument("--scale", type=float, default=1, help="a factor for the numbers of objects")
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--start-seconds", type=float, default=1200, help="the time limit for a start")
@@ -129,6 +149,8 @@ def parse_arguments() -> argparse.Namespace:
         arguments.rounds, arguments.scale = 1, 0.1
     if arguments.rounds < 1 or arguments.scale <= 0:
         parser.error("--rounds and --scale must be positive")
+    if arguments.machines > 1 and arguments.disks > 1:
+        parser.error("several machines have one disk each")
     arguments.directory = arguments.directory.resolve()
     return arguments
 
