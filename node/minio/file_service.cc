@@ -12,6 +12,7 @@
 #include "common/base/status_macros.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/status_bridge.h"
+#include "common/security/wrapping_key.h"
 #include "node/minio_activity.h"
 #include "tools/import/minio/disk_files.h"
 
@@ -158,6 +159,7 @@ grpc::ServerUnaryReactor* MinioFileService::DescribeMinio(
     response->set_running(PrintableText(CheckNoMinioRuns(offer.disks).message()));
     response->set_last_write_unix_ns(LastMinioWrite(offer.disks));
     response->set_consumes(offer.consumes);
+    response->set_wrapping_key_id(security::WrappingKeyId());
     reactor->Finish(grpc::Status::OK);
   });
   if (!status.ok()) reactor->Finish(ToGrpc(status));

@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "client/admin/access_keys.h"
 #include "common/base/status_macros.h"
+#include "common/security/wrapping_key.h"
 #include "gateway/s3/model/buckets.h"
 #include "node/minio/file_service.h"
 #include "node/minio/remote_disks.h"
@@ -102,7 +103,10 @@ absl::Status MinioMachines::Join(Store& store, const WaitObserver& on_waiting) {
                            .hosts = flags_.hosts,
                            .consumes = flags_.mode == "consume",
                            .minio_may_run = flags_.mode == "prepare" || flags_.mode == "ignore",
-                           .own_host = flags_.hosts.front()},
+                           .own_host = flags_.hosts.front(),
+                           .wrapping_key_id = flags_.mode == "ignore"
+                                                  ? std::nullopt
+                                                  : std::optional(security::WrappingKeyId())},
       cancel_);
   return Lead(store, on_waiting);
 }

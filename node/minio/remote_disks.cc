@@ -135,6 +135,13 @@ absl::StatusOr<std::vector<std::string>> RemoteDisks::Poll() {
       return absl::UnavailableError(absl::StrCat(host, ": ", found->running()));
     if (options_.consumes && !found->consumes())
       return absl::UnavailableError(absl::StrCat("start ", host, " with --minio-data consume too"));
+    // A machine that began empty already depends on its key, and could not restart with another.
+    if (!found->disks().empty() && options_.wrapping_key_id.has_value() &&
+        options_.wrapping_key_id != found->wrapping_key_id()) {
+      return absl::UnavailableError(
+          absl::StrCat("MINIO_KMS_SECRET_KEY differs between this machine and ", host,
+                       "; restart the one that lacks MinIO's value"));
+    }
     for (const std::string& disk : found->disks()) disks.push_back(host + disk);
   }
   return disks;

@@ -24,7 +24,8 @@ class RemoteDisks final : public s3::importer::minio::DiskFiles {
     std::vector<std::string> hosts;
     bool consumes = false;
     bool minio_may_run = false;
-    std::string own_host = {};  // its disks are read without a call
+    std::string own_host = {};                                  // its disks are read without a call
+    std::optional<std::string> wrapping_key_id = std::nullopt;  // absent: any will do
   };
   // `cancel` outlives it.
   RemoteDisks(Options options, const client::Cancellation& cancel);
@@ -33,7 +34,7 @@ class RemoteDisks final : public s3::importer::minio::DiskFiles {
       absl::Span<const s3::importer::minio::FileStep> steps) override;
 
   // Asks each machine once, and returns the disks of all. UNAVAILABLE names one that does not respond,
-  // still runs MinIO, or does not consume although this one does.
+  // still runs MinIO, has another key, or does not consume although this one does.
   absl::StatusOr<std::vector<std::string>> Poll();
   // The newest LastMinioWrite that Poll has seen. It also rises with a write under a slower clock.
   int64_t last_write() const;

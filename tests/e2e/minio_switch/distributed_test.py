@@ -199,6 +199,40 @@ class DistributedTest(machines_case.MachinesCase):
             self.launch([host])
             host.wait_serving()
 
+    @needs("minio")
+    def test_it_waits_until_all_machines_have_the_same_master_key(self):
+        first, last = self.build("k", [1, 1], "http://k{1...2}/run/minio/disk1")
+        self.variables = {"MINIO_KMS_SECRET_KEY": f"key:{'A' * 43}="}
+        objects = self.fill_minio(SIZES[:1])
+        self.kill(*self.hosts)
+        self.launch([first])
+        self.launch([last], MINIO_KMS_SECRET_KEY=f"key:B{'A' * 42}=")
+        self.wait_for("it waits or serves", lambda: "KEY differs" in first.log() or first.greeting())
+        self.assertIn("MINIO_KMS_SECRET_KEY differs between this machine and k2", first.log())
+        last.kill()
+        self.launch([last])
+        self.assert_serves(objects)
+        self.assertNotIn("lacks the store's", last.greeting())
+
+    @needs("minio")
+    def test_compressed_objects_are_measured_across_machines(self):
+        first, *_ = self.build("z", [1] * 4, "http://z{1...4}/run/minio/disk1", size="256M")
+        self.variables = {"MINIO_COMPRESSION_ENABLE": "on"}
+        self.fill_minio([])
+        log = b"".join(os.urandom(100) * 5 for _ in range(20_000))
+        self.client(first).put_object(Bucket="files", Key="log0", Body=log, ContentType="text/plain")
+        for disk, number in itertools.product(self.disks, range(1, 48)):
+            shutil.copytree(disk / "files/log0", disk / f"files/log{number}")
+        for disk in self.disks:
+            (disk / ".filler").write_bytes(bytes(shutil.disk_usage(disk).free - (120 << 20)))
+        self.launch([first], "--minio-data", "check")
+        self.assertEqual(first.wait_exit(), 1, first.greeting())
+        self.assertIn("fits only with --minio-data consume", first.greeting())
+        self.kill(*self.hosts)
+        self.launch(self.hosts, *CONSUME)
+        self.assert_serves({f"log{number}": log for number in range(48)})
+        self.assertEqual(self.left(), [])
+
     def consume_when_full(self, interrupts=False):
         objects = self.fill_minio(SIZES)
         self.kill(*self.hosts)
