@@ -58,7 +58,8 @@ class ClangTidy:
         # Without LLVM's headers there is no plugin, and the same checks take longer.
         llvm = Path(shutil.which("clang") or "clang").resolve().parents[1]
         self.plugins = [PLUGIN] if (llvm / "include/clang/AST/ASTConsumer.h").exists() else []
-        self._make([*self.plugins, "ballast_protos_generated", "gen/bench/metadata/etcd.pb.h"])  # refreshes the flags
+        self._make([*self.plugins, "ballast_protos_generated", "gateway_protos_generated",
+                    "gen/bench/metadata/etcd.pb.h"])  # refreshes the flags
         self.units = self._units_of({file for file in files if file.suffix != ".h"})
         self._make(sorted({Path(flag).stem for unit in self.units for flag in unit.flags
                            if flag.endswith(".pch")}))
