@@ -70,7 +70,16 @@ absl::StatusOr<std::string> OpenObjectKey(const Record& record, bool is_kms, abs
 absl::Status DescribeEncrypted(const Record& record, absl::string_view path,
                                absl::string_view kms_secret_key, Content& content) {
   const bool is_kms = !EncryptionField(record, "kms-sealed-key").empty();
-  ASSIGN_OR_RETURN(content.key, OpenObjectKey(record, is_kms, path, kms_secret_key));
+  absl::string_view context = EncryptionField(record, "context");
+  absl::StatusOr<std::string> key = OpenObjectKey(record, is_kms, path, kms_secret_key);
+  if (absl::IsUnimplemented(key.status()) && !context.empty()) {
+    // A copy that was encrypted without a context still records that of its source.
+    Record corrected = record;
+    corrected.system.erase("server-side-encryption-context");
+    key = OpenObjectKey(corrected, is_kms, path, kms_secret_key);
+    context = "";
+  }
+  ASSIGN_OR_RETURN(content.key, std::move(key));
   content.has_part_keys = record.system.contains("encrypted-multipart");
   std::string& etag = content.etag;
   const bool is_sealed =
@@ -92,8 +101,7 @@ absl::Status DescribeEncrypted(const Record& record, absl::string_view path,
   if (!is_kms) return absl::OkStatus();
   content.headers[header + "-aws-kms-key-id"] = absl::StrCat(
       "arn:aws:kms:", absl::StripPrefix(EncryptionField(record, "s3-kms-key-id"), "arn:aws:kms:"));
-  if (const absl::string_view context = EncryptionField(record, "context"); !context.empty())
-    content.headers[header + "-context"] = std::string(context);
+  if (!context.empty()) content.headers[header + "-context"] = std::string(context);
   return absl::OkStatus();
 }
 
@@ -150,7 +158,17 @@ class ContentStream {
     }
     part_ = ReadStored(version_, offset, part.size_bytes);
     if (!content_.key.empty()) part_ = Decrypted(KeyOfPart(part.number), std::move(part_));
-    if (content_.is_compressed) part_ = Decompressed(std::move(part_));
+    if (content_.is_compressed && !IsStoredVerbatim(part, offset))
+      part_ = Decompressed(std::move(part_));
+  }
+
+  // A copy of an object onto itself may record a compression without rewriting the bytes.
+  bool IsStoredVerbatim(const Part& part, uint64_t offset) const {
+    constexpr absl::string_view kStreamStart("\xff\x06\0\0", 4);
+    if (!content_.key.empty() || part.size_bytes != left_in_part_) return false;
+    const uint64_t size = std::min<uint64_t>(part.size_bytes, kStreamStart.size());
+    const absl::StatusOr<std::string> start = ReadStream(ReadStored(version_, offset, size), size);
+    return start.ok() && *start != kStreamStart;
   }
 
   std::string KeyOfPart(uint32_t number) const {

@@ -47,7 +47,10 @@ std::vector<ShardSource> ShardSourcesOf(const Holders& holders) {
   std::map<uint32_t, ShardSource> by_index;
   for (const auto& [copy, record] : holders) {
     const std::string& name = record->coding.data_directory;
-    if (copy->subdirectories.contains(name)) {
+    // An interrupted overwrite leaves a data directory, without parts, to an inline version too.
+    const bool is_inline =
+        record->system.contains("inline-data") && !record->inline_shards.value_or("").empty();
+    if (!is_inline && copy->subdirectories.contains(name)) {
       by_index[record->shard] = {record->shard, absl::StrCat(copy->directory, "/", name), {}};
     } else if (record->inline_shards.has_value()) {
       by_index[record->shard] = {record->shard, "", *record->inline_shards};

@@ -40,6 +40,7 @@ uint32_t ConsumeVarint(absl::string_view& bytes) {
 
 bool IsEncryptedRecord(const Record& record) {
   for (const auto& [name, value] : record.system) {
+    if (name == "server-side-encryption-context") continue;  // a decrypted copy inherits it
     if (absl::StartsWith(name, "server-side-encryption") || name == "encrypted-multipart") {
       return true;
     }
