@@ -82,24 +82,25 @@ absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Ca
   DiskImport import{disks, {}, cancel};
   const SteadyTime begin = RealClock().SteadyNow();
   std::set<std::string> without_null;
-  import.import_bucket = ticker.Importer([&](BucketJob job, const std::vector<std::string>& prefixes) {
+  const auto import_bucket = [&](BucketJob job, const std::vector<std::string>& prefixes) {
     without_null.insert(job.bucket);
-  job.before_key = [&](const BucketJob& own, const std::string& /*key*/, const History& source,
-                       History& /*destination*/) {
-    if (std::ranges::any_of(source, &Entry::is_null)) without_null.erase(own.bucket);
-    return true;
+    job.before_key = [&](const BucketJob& own, const std::string& /*key*/, const History& source,
+                         History& /*destination*/) {
+      if (std::ranges::any_of(source, &Entry::is_null)) without_null.erase(own.bucket);
+      return true;
+    };
+    return ImportBucket(std::move(job), prefixes);
   };
-  return ImportBucket(std::move(job), prefixes);
-});
-import.options.adopts_configuration = true;
-ASSIGN_OR_RETURN(DiskSurvey survey, import.Survey(report));
-survey.unconvertible = report.FailureLines();
-survey.unconvertible_count = report.failure_count();
-survey.notes = report.NoteLines();
-survey.buckets_without_null_versions = std::move(without_null);
-survey.took = RealClock().SteadyNow() - begin;
-ASSIGN_OR_RETURN(survey.skipped, ListSkippedData(disks, report));
-return survey;
+  import.import_bucket = ticker.Importer(import_bucket);
+  import.options.adopts_configuration = true;
+  ASSIGN_OR_RETURN(DiskSurvey survey, import.Survey(report));
+  survey.unconvertible = report.FailureLines();
+  survey.unconvertible_count = report.failure_count();
+  survey.notes = report.NoteLines();
+  survey.buckets_without_null_versions = std::move(without_null);
+  survey.took = RealClock().SteadyNow() - begin;
+  ASSIGN_OR_RETURN(survey.skipped, ListSkippedData(disks, report));
+  return survey;
 }  // namespace ballast::s3::importer
 
 std::string SpaceNeeds::ExplainShortage() const {
@@ -170,30 +171,32 @@ absl::StatusOr<ConversionResult> ConvertDisks(client::Client& client, const Mini
   import.options.skip_damaged = options.accept_unconvertible;
   import.options.ignore_etags = options.ignore_etags;
   using Stage = ConversionOptions::Stage;
-  import.import_bucket = ticker.Importer([&](BucketJob job, const std::vector<std::string>& prefixes) {
-    job.may_have_null_versions = disks.is_live || !survey.buckets_without_null_versions.contains(job.bucket);
-  return options.stage == Stage::kRest ? FinishCopiedBucket(job, prefixes)
-                                       : ImportBucket(job, prefixes);
-});
-import.options.adopts_configuration = true;
-LocalStore destination(*options.router, options.key_id, import.options.retries, cancel);
-const AdminCall call = AdminOf(client, cancel);
-RETURN_IF_ERROR(options.stage == Stage::kDifference
-                    ? CopyDifference(import, destination, call, report)
-                    : import.Run(destination, call, report));
-if (cancel.cancelled()) return absl::CancelledError("the conversion was interrupted");
-const bool is_final = report.failures_of(Report::Failure::kTemporary) == 0;
-const bool found_damage = report.failures_of(Report::Failure::kFinal) != 0 ||
-                          (!options.accept_unconvertible && !report.complete());
-ASSIGN_OR_RETURN(SkippedData skipped, ListSkippedData(disks, report));
-return ConversionResult{.complete = is_final && !found_damage,
-                        .only_damage_remains = is_final&& found_damage,
-                        .versions = report.counts.versions,
-                        .bytes = report.counts.bytes,
-                        .failures = report.FailureLines(),
-                        .failure_count = report.failure_count(),
-                        .notes = report.NoteLines(),
-                        .skipped = std::move(skipped)};
+  const auto import_bucket = [&](BucketJob job, const std::vector<std::string>& prefixes) {
+    job.may_have_null_versions =
+        disks.is_live || !survey.buckets_without_null_versions.contains(job.bucket);
+    return options.stage == Stage::kRest ? FinishCopiedBucket(job, prefixes)
+                                         : ImportBucket(job, prefixes);
+  };
+  import.import_bucket = ticker.Importer(import_bucket);
+  import.options.adopts_configuration = true;
+  LocalStore destination(*options.router, options.key_id, import.options.retries, cancel);
+  const AdminCall call = AdminOf(client, cancel);
+  RETURN_IF_ERROR(options.stage == Stage::kDifference
+                      ? CopyDifference(import, destination, call, report)
+                      : import.Run(destination, call, report));
+  if (cancel.cancelled()) return absl::CancelledError("the conversion was interrupted");
+  const bool is_final = report.failures_of(Report::Failure::kTemporary) == 0;
+  const bool found_damage = report.failures_of(Report::Failure::kFinal) != 0 ||
+                            (!options.accept_unconvertible && !report.complete());
+  ASSIGN_OR_RETURN(SkippedData skipped, ListSkippedData(disks, report));
+  return ConversionResult{.complete = is_final && !found_damage,
+                          .only_damage_remains = is_final && found_damage,
+                          .versions = report.counts.versions,
+                          .bytes = report.counts.bytes,
+                          .failures = report.FailureLines(),
+                          .failure_count = report.failure_count(),
+                          .notes = report.NoteLines(),
+                          .skipped = std::move(skipped)};
 }
 
 }  // namespace ballast::s3::importer
