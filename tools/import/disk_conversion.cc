@@ -101,7 +101,7 @@ absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Ca
   survey.took = RealClock().SteadyNow() - begin;
   ASSIGN_OR_RETURN(survey.skipped, ListSkippedData(disks, report));
   return survey;
-}  // namespace ballast::s3::importer
+}
 
 std::string SpaceNeeds::ExplainShortage() const {
   return absl::StrCat(

@@ -4,6 +4,7 @@
 import hashlib
 import json
 import subprocess
+import threading
 import sys
 from pathlib import Path
 
@@ -47,6 +48,7 @@ class DisksCase(ImportCase):
         self.addCleanup(self.minio.wait)
         self.addCleanup(self.minio.kill)
         self.assertTrue(any(line.startswith("API:") for line in self.minio.stdout), "MinIO did not start")
+        threading.Thread(target=self.minio.stdout.read, daemon=True).start()  # a full pipe would block it
         self.old = self.minio_client(SOURCE_KEY, SOURCE_SECRET)
 
     def minio_client(self, key, secret):

@@ -6,7 +6,6 @@ import json
 import random
 import re
 import shutil
-import threading
 import unittest
 import uuid
 import zlib
@@ -189,7 +188,6 @@ class EditedObjectsTest(DisksCase):
 
     def write_disks(self):
         self.start_minio("d{1...4}", **KMS, **COMPRESSION)
-        threading.Thread(target=self.minio.stdout.read, daemon=True).start()  # a full pipe would block it
         for bucket in BUCKETS:
             self.old.create_bucket(Bucket=bucket, ObjectLockEnabledForBucket=bucket == "versioned")
         set_versioning(self.old, "suspended", "Enabled")
