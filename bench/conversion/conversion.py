@@ -71,7 +71,7 @@ def spawn_ballastd(machines: list[Machine], arguments: argparse.Namespace, name:
                       env={"MINIO_ROOT_USER": KEYS[0], "MINIO_ROOT_PASSWORD": KEYS[1]})
 
 
-def start_ballast(machines: list[Machine], arguments: argparse.Namespace) -> tuple[Ballast, float]:
+def start_ballast(machines: list[Machine], arguments: argparse.Namespace, empty: bool) -> tuple[Ballast, float]:
     """Also returns the seconds until it serves."""
     store = Ballast(machines, arguments)
     os.sync()
@@ -80,7 +80,7 @@ def start_ballast(machines: list[Machine], arguments: argparse.Namespace) -> tup
     poll_until(lambda: any(machine.processes["ballastd"].poll() is not None for machine in machines)
                or health(machines[0]) == 200, arguments.start_seconds, "ballastd serves", POLL_SECONDS)
     store.retry("GET", "/")
-    if machines[1:]:
+    if empty and machines[1:]:
         wait_settled(machines)  # as a conversion does before it begins
     return store, time.monotonic() - begin
 
@@ -88,7 +88,7 @@ def start_ballast(machines: list[Machine], arguments: argparse.Namespace) -> tup
 def switch(machines: list[Machine], arguments: argparse.Namespace, count: int) -> float:
     """Returns the downtime in seconds."""
     stop(machines)
-    store, seconds = start_ballast(machines, arguments)
+    store, seconds = start_ballast(machines, arguments, empty=False)
     store.check_count(BUCKET, count)
     stop(machines)
     return seconds
@@ -111,7 +111,7 @@ def machines_for(arguments: argparse.Namespace, load: Load) -> Iterator[list[Mac
 
 def measure(arguments: argparse.Namespace, load: Load, count: int) -> dict[str, float]:
     with machines_for(arguments, load) as machines:
-        store, empty_seconds = start_ballast(machines, arguments)
+        store, empty_seconds = start_ballast(machines, arguments, empty=True)
         store.request("PUT", f"/{BUCKET}")
         put = load.put(store, count)
     with machines_for(arguments, load) as machines:
