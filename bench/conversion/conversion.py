@@ -64,7 +64,8 @@ def stop(machines: list[Machine]) -> None:
 
 
 def spawn_ballastd(machines: list[Machine], arguments: argparse.Namespace, name: str, *flags: str) -> None:
-    disks = [f"http://{peer.host}:9000{disk}" if machines[1:] else disk for peer in machines for disk in peer.disks]
+    disks = [f"http://{peer.host}:9000{disk}" if machines[1:] else str(disk)
+             for peer in machines for disk in peer.disks]
     for machine in machines:
         machine.spawn(name, Ballast.binaries.resolve() / "ballastd", "server", *flags,
                       *shlex.split(arguments.ballastd_flags), *disks,

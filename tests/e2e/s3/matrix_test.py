@@ -72,6 +72,11 @@ CHANGES = {
 CHANGES |= {(method, resource, f"{query}&versionId=null".lstrip("&")): expected
             for (method, resource, query), expected in CHANGES.items()
             if "object" in resource and query in ("", "tagging", "uploads")}
+# An unknown word is ignored where something else names the operation.
+CHANGES |= {(method, resource, "tagging&unknown"): expected
+            for (method, resource, query), expected in CHANGES.items() if query == "tagging"}
+CHANGES |= {(method, resource, word): CHANGES[method, resource, ""]
+            for method, resource in (("POST", "bucket"), (COPY, "object")) for word in ("unknown", "Tagging")}
 
 # The same for a ProtectedFixture. OLD stands for the ID of the noncurrent version, LOCKED for that of the current one.
 PROTECTED_METHODS = ["GET", "PUT", COPY, "POST", "DELETE"]
