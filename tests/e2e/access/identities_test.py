@@ -168,13 +168,12 @@ class IdentitiesTest(AdminCase):
              "RotateKeys", "Secure"},
         )
         self.assertEqual(actions.pop("CreateBucket"), "s3:CreateBucket")  # judged once the request has been read
-        for number, allowed in enumerate(("admin:*", "admin:ServerInfo", "admin:CreateUser", "admin:Unknown")):
+        for number, allowed in enumerate(("admin:*", "kms:*", "admin:ServerInfo", "admin:CreateUser", "admin:Unknown")):
             self.ok(self.root, "PutNamedPolicy", name=f"policy{number}", policy=admin_policy(allowed))
             caller = self.user(f"user{number}", f"policy{number}")
             opened = {name for name in actions if caller.admin_with_unknown_field(name).code != DENIED}
-            self.assertEqual(
-                opened, {name for name, action in actions.items() if action and allowed in (action, "admin:*")}
-            )
+            self.assertEqual(opened, {name for name, action in actions.items()
+                                      if action and allowed in (action, action.split(":")[0] + ":*")})
 
     def test_an_administrator_by_policy_does_not_reach_the_stores_own_keys(self):
         admin = self.user("admin", "consoleAdmin")
