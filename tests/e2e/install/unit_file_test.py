@@ -14,7 +14,7 @@ DEBIAN = TOP / "packaging/debian"
 class UnitFileTest(unittest.TestCase):
 
     def setUp(self):
-        self.unit = configparser.ConfigParser(interpolation=None)
+        self.unit = configparser.ConfigParser(interpolation=None, strict=False)
         self.unit.read(DEBIAN / "ballast.service")
         self.disks = json.loads(re.search(r"(?m)^disks = (.*)", (DEBIAN / "ballastd.conf").read_text())[1])
 
