@@ -15,6 +15,7 @@ from conda_tools import needs
 from disks_case import SOURCE_KEY, SOURCE_SECRET, DisksCase, change_byte
 from import_case import put_in_parts
 from store_case import http_status
+from polling import poll_until
 
 STEPS = 12
 # Kills the process, or reports a full disk, at the FAULT_STEP-th change of the bucket "data".
@@ -132,6 +133,10 @@ class ConsumeTest(DisksCase):
         for key in missing:
             self.assertEqual(len(self.paths(f"d?/data/{key}/xl.meta")), 2)
         (small / "filler").unlink()
+        poll_until(lambda: subprocess.run(["ballast", "put", "-", "probe"], input=b"x", env=self.environment,
+                                          capture_output=True, check=False).returncode == 0,
+                   120, "the store has noticed the free space")
+        self.call("ballast", "rm", "probe")
         self.convert("d{1...2}", "--consume")
         self.assert_finished()
 
