@@ -100,9 +100,10 @@ std::string SpaceVerdict(const DiskCheck& check, bool of_several_machines) {
         "it fits once MinIO has stopped; a preparation would leave MinIO less than ",
         s3::importer::kHeadroomPercent, " % of the disks");
   }
-  if (needs.missing_to_consume_bytes != 0)
+  if (needs.missing_to_consume_bytes != 0) {
     return "it does not fit, even in place of the original: " + needs.ExplainShortage() +
            ShortageAdvice(needs, of_several_machines);
+  }
   return absl::StrCat("it fits only with --minio-data consume, or with ",
                       FormatBytes(needs.missing_to_copy_bytes), " more");
 }

@@ -262,9 +262,10 @@ class ForecastWalk {
       ASSIGN_OR_RETURN(const KeySpace key, started_.front().get());
       ForecastWrites(key, layout, copying_);
       ForecastWrites(key, fewer, with_fewer_copies_);
-      if (less_parity_.profile.coded())
+      if (less_parity_.profile.coded()) {
         ForecastWrites(key, space_.layouts.contains(bucket) ? layout : less_parity_,
                        with_less_parity_);
+      }
       const auto bytes = static_cast<uint64_t>(ForecastWrites(key, layout, consuming_));
       if (bytes > needs_.largest_key_bytes) {
         needs_.largest_key_bytes = bytes;
