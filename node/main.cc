@@ -153,7 +153,8 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   RETURN_IF_ERROR(run([&] { return conversion.Run(store, s3); }));
   if (options.conversion.prepares())
     return EndPreparation(conversion.preparation_report(), std::cout);
-  RETURN_IF_ERROR(run([&] { return SettleKeyWrapping(store, directories, /*is_checked=*/false, options.notes); }));
+  RETURN_IF_ERROR(run(
+      [&] { return SettleKeyWrapping(store, directories, /*is_checked=*/false, options.notes); }));
   RETURN_IF_ERROR(store.RunStartStep(
       nullptr, [&] { return conversion.RestrictRoot(store.client(), options.first_key); }));
   RETURN_IF_ERROR(run([&] { return conversion.machines().Finish(store.client()); }));
@@ -302,7 +303,8 @@ absl::StatusOr<int> Run(Options& options) {
   for (const std::string& directory : directories) RETURN_IF_ERROR(CheckNotForeign(directory));
   ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(directories));
   if (!ownership.empty()) options.notes.push_back(ownership);
-  PrepareKeyWrapping(options.conversion.kms_secret_key, directories, !options.conversion.hosts.empty());
+  PrepareKeyWrapping(options.conversion.kms_secret_key, directories,
+                     !options.conversion.hosts.empty());
   const std::string host_directory = FindHostDirectory(probe);
   ASSIGN_OR_RETURN(hold::CopiedStore copy, hold::PrepareCopiedStore(directories, host_directory));
   ASSIGN_OR_RETURN(options.store.host, ConsultHost(directories, probe, options.store.degraded));

@@ -250,9 +250,10 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
               "Continue alone after a majority of the voters is lost for good; the value is the "
               "cluster id, as confirmation")
       .Environment("")
-      .String("--recover-once", &options.store.recover_once,
-              "Like --recover, for settings that all nodes share: 'ask' logs a code, which is valid "
-              "only for that node and outage")
+      .String(
+          "--recover-once", &options.store.recover_once,
+          "Like --recover, for settings that all nodes share: 'ask' logs a code, which is valid "
+          "only for that node and outage")
       .String("--access-key", &options.first_key.id,
               "Access key, created if the store has none (default: MINIO_ROOT_USER, or generated)")
       .Secret(
@@ -323,7 +324,8 @@ absl::Status CheckArgumentsAgain(const std::vector<std::string>& arguments) {
   if (!parsed.proceed) return InvalidArgument(absl::StripAsciiWhitespace(parsed.text));
   RETURN_IF_ERROR(Resolve(parsed, minio, now));
   RETURN_IF_ERROR(ValidateStoreOptions(now.store));
-  if (!now.provision_file.empty()) RETURN_IF_ERROR(apply::ReadDocument(now.provision_file).status());
+  if (!now.provision_file.empty())
+    RETURN_IF_ERROR(apply::ReadDocument(now.provision_file).status());
   return now.s3.ToOptions().status();
 }
 
