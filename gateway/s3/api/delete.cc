@@ -167,11 +167,7 @@ absl::Status DeleteObject(Call& call) {
   ASSIGN_OR_RETURN(client::Deletion deletion, Prepare(call, call.name.key, call.version_id()));
   ASSIGN_OR_RETURN(deletion.new_version, NewVersionOf(call, call.name.key));
   ASSIGN_OR_RETURN(const std::string kept_id, RequestedKeptId(call));
-  if (!kept_id.empty()) {
-    v1::UserMetadata& of_marker = *deletion.expiry.emplace().add_metadata();
-    of_marker.set_name(kKeptIdName);
-    of_marker.set_value(kept_id);
-  }
+  if (deletion.new_version.has_value()) deletion.new_version->set_kept_marker_id(kept_id);
   AddEventOrigin(call, deletion.new_version);
   ASSIGN_OR_RETURN(const Pin newest, CheckNewestEntry(call));
   if (newest.generation.has_value() && deletion.version_id.has_value()) {

@@ -37,11 +37,6 @@ std::string KeptIdValue(const ObjectRecord& entry) {
   return IsKeptId(PublicIdOf(entry)) ? std::string(KeptValueIn(entry.metadata())) : "";
 }
 
-bool NamesMarker(const v1::master_log::VersionOptions& options) {
-  return options.modified_unix_ms() != 0 && !options.has_version_id() &&
-         options.if_metadata_size() == 1 && options.if_metadata(0).name() == kKeptIdEntry;
-}
-
 std::string IndexPosition(absl::string_view key, uint64_t version_id) {
   return version_id == 0 ? std::string(key) : VersionPosition(key, Generation(version_id));
 }

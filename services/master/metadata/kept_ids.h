@@ -5,7 +5,6 @@
 #include <string>
 
 #include "absl/strings/string_view.h"
-#include "protos/master_log.pb.h"
 #include "services/master/metadata/object_record.h"
 
 // The ids that imported entries had in another store (docs/internals/protocols/versions.md#kept-ids).
@@ -15,6 +14,7 @@ namespace ballast::master {
 
 // A metadata entry: the id's number in 16 hexadecimal digits, a space, and its text.
 inline constexpr char kKeptIdEntry[] = "x-ballast-version-id";
+inline constexpr size_t kKeptIdValueBytesMax = 256;
 
 // No generation has this bit.
 constexpr bool IsKeptId(uint64_t version_id) { return version_id >> 63 != 0; }
@@ -25,9 +25,6 @@ uint64_t PublicIdOf(const ObjectFacts& entry);
 
 // The value of kKeptIdEntry; empty if the entry has no kept id.
 std::string KeptIdValue(const ObjectRecord& entry);
-
-// Whether the `if_metadata` of a deletion is no condition, but the kept id of its marker.
-bool NamesMarker(const v1::master_log::VersionOptions& options);
 
 // Whether a version table needs its index to find this id, and the id's position in that index.
 constexpr bool IsIndexedId(uint64_t version_id) { return version_id == 0 || IsKeptId(version_id); }

@@ -15,6 +15,7 @@ std::vector<GatedField> GatedFields() {
       {"AcknowledgeEvents.error", 12},
       {"AcknowledgeEvents.failed", 12},
       {"BucketRules.compression", 13},
+      {"BucketRules.fence", 13},
       {"BucketRules.notifications", 6},
       {"BucketRules.replication", 9},
       {"BucketRules.snapshots", 9},
@@ -59,6 +60,7 @@ std::vector<GatedField> GatedFields() {
       {"Command.version", 3},
       {"Command.wall_unix_ms", 3},
       {"Command.write_epoch", 1},
+      {"Request.writer", 13},
       {"SealedChunk.content_bytes", 13},
       {"SealedChunk.content_crc32c", 13},
       {"SealedChunk.stripe", 5},
@@ -66,6 +68,7 @@ std::vector<GatedField> GatedFields() {
       {"VersionOptions.if_metadata_checksum", 12},
       {"VersionOptions.if_newest_id", 9},
       {"VersionOptions.if_no_entry", 9},
+      {"VersionOptions.kept_marker_id", 13},
       {"VersionOptions.unique_id", 7},
   };
   // clang-format on

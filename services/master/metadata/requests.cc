@@ -20,6 +20,7 @@
 #include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/deleted_entries.h"
+#include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/version_commands.h"
 
 namespace ballast::master {
@@ -311,6 +312,8 @@ absl::Status Check(const v1::PutInlineRequest& request, uint32_t shard_count,
 
 absl::Status Check(const v1::DeleteObjectRequest& request, uint32_t shard_count) {
   RETURN_IF_ERROR(CheckLock(request.new_version().lock()));
+  if (request.new_version().kept_marker_id().size() > kKeptIdValueBytesMax)
+    return InvalidArgument("new_version.kept_marker_id is too long");
   RETURN_IF_ERROR(CheckMetadata(request.expiry().metadata()));
   if (request.expiry().newer_noncurrent_min() > kNewerNoncurrentMax) {
     return InvalidArgument("expiry.newer_noncurrent_min is over 100");

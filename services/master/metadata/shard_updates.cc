@@ -61,7 +61,7 @@ std::unique_ptr<mlog::Command> Shard::WaiveLostConditions(const mlog::Command& c
   if (waived->has_version()) {
     waived->mutable_version()->clear_if_newest_id();
     waived->mutable_version()->clear_if_no_entry();
-    if (!NamesMarker(command.version())) waived->mutable_version()->clear_if_metadata();
+    waived->mutable_version()->clear_if_metadata();
     waived->mutable_version()->clear_if_metadata_checksum();
   }
   if (waived->has_put_inline()) waived->mutable_put_inline()->clear_if_generation_match();

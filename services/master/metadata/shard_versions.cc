@@ -223,7 +223,7 @@ bool Shard::MeetsExpiry(const ObjectRecord& entry, const mlog::VersionOptions& o
     };
     if (versions_.CountLeading(entry.key(), wanted, is_newer) < wanted) return false;
   }
-  if (options.if_metadata().empty() || NamesMarker(options)) return true;
+  if (options.if_metadata().empty()) return true;
   const MetadataList metadata = entry.metadata();
   return absl::c_all_of(options.if_metadata(), [&](const mlog::Metadata& wanted) {
     return absl::c_linear_search(metadata, std::make_pair(wanted.name(), wanted.value()));
@@ -262,8 +262,8 @@ mlog::Result Shard::Delete(const mlog::Command& command, uint64_t now_ms) {
     marker.key = op.key();
     marker.modified_unix_ms = command.wall_unix_ms();
     marker.is_inline = marker.is_delete_marker = true;
-    if (NamesMarker(options))
-      marker.metadata.emplace_back(kKeptIdEntry, options.if_metadata(0).value());
+    if (options.modified_unix_ms() != 0 && !options.kept_marker_id().empty())
+      marker.metadata.emplace_back(kKeptIdEntry, options.kept_marker_id());
     if (absl::Status status = PrepareEntry(options, marker); !status.ok()) return Refusal(status);
     result = AddEntry(std::move(marker), op.grace_ms(), now_ms);
   } else {

@@ -91,6 +91,8 @@ void CopyNewVersion(const v1::NewVersion& version, mlog::Command& command) {
 void CopyVersionOptions(const v1::DeleteObjectRequest& request, mlog::Command& command) {
   command.mutable_delete_object()->set_mark_missing(request.mark_missing());
   CopyNewVersion(request.new_version(), command);
+  if (const std::string& id = request.new_version().kept_marker_id(); !id.empty())
+    command.mutable_version()->set_kept_marker_id(id);
   if (request.has_version_id()) command.mutable_version()->set_version_id(request.version_id());
   if (request.bypass_governance()) command.mutable_version()->set_bypass_governance(true);
   if (!request.has_expiry()) return;
