@@ -120,6 +120,7 @@ nav:
           - internals/protocols/history.md
           - internals/protocols/replication.md
           - internals/protocols/delivery.md
+          - internals/protocols/write_fence.md
           - internals/protocols/stripes.md
           - internals/protocols/bundles.md
           - internals/protocols/chunk_views.md

@@ -20,7 +20,7 @@ ballast_library(client_logic
           admin/key_findings.cc admin/node_findings.cc
           admin/compression.cc
           admin/protection.cc admin/new_objects.cc admin/savings.cc admin/server_names.cc admin/status_words.cc object/versions.cc
-          object/history.cc admin/survivor_findings.cc admin/may_stop.cc admin/readiness_gate.cc
+          object/history.cc admin/survivor_findings.cc admin/may_stop.cc admin/readiness_gate.cc master/writer_scope.cc
   DEPS client_record_format client_upload common_cli common_env common_retry common_routing common_security common_types)
 
 # How many groups of masters a cluster should have.
@@ -30,7 +30,7 @@ ballast_library(client_group_count SOURCES admin/group_count.cc DEPS common_type
 ballast_library(client_identities
   SOURCES admin/access_keys.cc admin/named_policies.cc admin/record_cache.cc admin/records.cc
           admin/removed_users.cc admin/sealing_keys.cc admin/user_groups.cc admin/users.cc admin/sealing_key_copies.cc
-          records/reseal.cc records/storage.cc
+          records/reseal.cc records/storage.cc admin/write_fence.cc
   DEPS client_logic)
 
 # The backup file, and how a running cluster's metadata gets into one.

@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "client/master/writer_scope.h"
+
 namespace ballast::client {
 
 std::optional<v1::RequestId> RequestIdentity::Begin(ShardId shard) {
@@ -19,6 +21,7 @@ std::optional<v1::RequestId> RequestIdentity::Begin(ShardId shard) {
   request.set_session_id(session.id.value());
   request.set_sequence(sequence);
   request.set_first_incomplete(*session.incomplete.begin());
+  request.set_writer(WriterScope::Current());
   return request;
 }
 

@@ -8,6 +8,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "client/master/writer_scope.h"
 #include "client/object/space_wait.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
@@ -150,7 +151,7 @@ absl::Status DraftWriter::RunWorkers() {
   std::vector<std::thread> threads;
   const bool needs_threads = count + extra > 1 || renew_every_ <= kChunkTimeout;
   while (needs_threads && threads.size() < count &&
-         TryStartThread(threads, [this] { WorkerMain(); })) {
+         TryStartThread(threads, InWriterScope([this] { WorkerMain(); }))) {
   }
   if (!threads.empty()) StartExtraWorkers(extra, threads);
   const bool works_itself = threads.empty() && count > 0;
@@ -179,7 +180,7 @@ uint64_t DraftWriter::MemoryForExtraWorkers() const {
 
 void DraftWriter::StartExtraWorkers(uint64_t count, std::vector<std::thread>& threads) {
   for (uint64_t i = 0; i < count; ++i) {
-    if (!TryStartThread(threads, [this] { WorkerMain(/*extra=*/true); })) return;
+    if (!TryStartThread(threads, InWriterScope([this] { WorkerMain(/*extra=*/true); }))) return;
   }
 }
 

@@ -79,6 +79,7 @@ absl::Status BlameServer(const absl::Status& status) {
 
 s3::S3Error HttpErrorOf(const absl::Status& status) {
   if (s3::S3Error error = s3::ErrorOf(status); error.http_status != 500) return error;
+  if (ReasonOf(status) == v1::REASON_WRITES_PAUSED) return {"ServiceUnavailable", 503};
   switch (status.code()) {
     case absl::StatusCode::kInvalidArgument:
     case absl::StatusCode::kOutOfRange:

@@ -103,6 +103,7 @@ importer::StoreOptions StoreOptionsOf(const Destination& destination) {
   options.key_id = destination.key_id;
   options.secret = destination.secret;
   options.certificates = destination.certificates;
+  options.replicates = true;
   return options;
 }
 

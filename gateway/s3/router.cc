@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/master/writer_scope.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/printable.h"
@@ -27,6 +28,7 @@
 #include "gateway/s3/http/socket_budget.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/notify/read_events.h"
 #include "gateway/s3/observe/request_lines.h"
@@ -65,7 +67,23 @@ absl::Status DiscardBody(const Operation& operation, const Request& request, con
   return absl::OkStatus();
 }
 
+// For the write fence. The records that a read or an object's write changes are only bookkeeping.
+v1::Writer WriterOf(const Operation& operation, const Call& call) {
+  if (operation.method == "GET" || operation.method == "HEAD") return v1::WRITER_UNSPECIFIED;
+  if (!call.received.Get(kReplicationHeader).empty() &&
+      IsAllowedByIdentity(call, "s3:ReplicateObject", {call.bucket, call.name.key})) {
+    return v1::WRITER_STORE;
+  }
+  if (operation.resource != Resource::kBucket || operation.method == "POST")
+    return v1::WRITER_UNSPECIFIED;
+  static constexpr absl::string_view kOfEachStore[] = {"lifecycle", "notification", "replication"};
+  return call.principal.is_store() && absl::c_linear_search(kOfEachStore, operation.subresource)
+             ? v1::WRITER_ADMINISTRATOR
+             : v1::WRITER_APPLICATION;
+}
+
 absl::Status RunHandler(const Operation& operation, Call& call) {
+  const client::WriterScope writer(WriterOf(operation, call));
   RETURN_IF_ERROR(AdmitUnbucketed(call, operation.name));
   RETURN_IF_ERROR(CheckExpectedOwner(call.arguments, param::kExpectedOwner, call.bucket));
   if (operation.body == Operation::Body::kNone && operation.method != "GET" &&

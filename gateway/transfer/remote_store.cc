@@ -19,6 +19,7 @@
 #include "gateway/s3/auth/signature_v4.h"
 #include "gateway/s3/body/checksum.h"
 #include "gateway/s3/http/uri_coding.h"
+#include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3::importer {
@@ -116,6 +117,7 @@ HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& re
                                   ? "UNSIGNED-PAYLOAD"
                                   : absl::BytesToHexString(Sha256(request.document));
   http.headers["host"] = std::string(HostOfUrl(options_.url));
+  if (options_.replicates) http.headers[kReplicationHeader] = "true";
   http.headers["x-amz-date"] = time;
   http.headers["x-amz-content-sha256"] = payload;
   if (!options_.session_token.empty())

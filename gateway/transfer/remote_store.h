@@ -28,6 +28,7 @@ struct StoreOptions {
   bool use_proxy = false;
   std::string certificates = "";  // PEM, instead of `ca_file`
   std::string probe_url = "";     // as in HttpClient::Options
+  bool replicates = false;        // its requests pass a write fence
 };
 
 // INVALID_ARGUMENT unless it is http[s]://HOST[:PORT]. Does not quote it: it may hold a password.

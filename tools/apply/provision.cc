@@ -7,6 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/master/cache_age.h"
+#include "client/master/writer_scope.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/contract.h"
@@ -178,6 +179,7 @@ absl::StatusOr<Report> Apply(const Document& document, BucketApi& api, const Adm
 
 absl::StatusOr<Report> Provision(const Document& document, client::Client& client,
                                  const s3::EndpointOptions& endpoint) {
+  const client::WriterScope writer(v1::WRITER_STORE);  // a write fence must not prevent a start
   client::Cancellation cancel;
   const AdminCall run_here = [&](const admin::Message& request, admin::Message& response) {
     admin::Call call{client, cancel, kMethodTimeout, {}};

@@ -2,6 +2,8 @@
 #include "gateway/admin/methods/call.h"
 
 #include <utility>
+#include "absl/algorithm/container.h"
+#include "client/master/writer_scope.h"
 #include "common/base/check.h"
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
@@ -9,6 +11,30 @@
 #include "gateway/admin/methods/snapshots.h"
 
 namespace ballast::admin {
+namespace {
+
+// The methods that change records which a copy receives.
+constexpr absl::string_view kFencedMethods[] = {
+    "AssignBucket",     "AttachPolicies", "CreateBucket",    "CreateUser",
+    "ImportIdentities", "PutNamedPolicy", "PutUserGroup",    "RemoveNamedPolicy",
+    "RemovePolicy",     "RemoveUser",     "RemoveUserGroup", "SetBucketCompression",
+    "SetBucketLimits",  "SetPolicy",      "SetQuota",        "SetUndoWindow",
+    "SetUserLimits",    "Undelete",       "UpdateUser"};
+
+// For the write fence. After a switch, an administrator can still revoke keys and create the store's own.
+v1::Writer WriterOfMethod(const Call& call, const Message& request) {
+  const std::string name = Method::Of(request).name();
+  if (name == "PromoteCopy") return v1::WRITER_STORE;
+  if (absl::c_linear_search(kFencedMethods, name)) return v1::WRITER_APPLICATION;
+  if (name != "CreateKey" && name != "UpdateKey" && name != "RemoveKey")
+    return v1::WRITER_UNSPECIFIED;
+  const bool for_user =
+      name == "CreateKey" && static_cast<const api::CreateKeyRequest&>(request).has_user();
+  return for_user || call.reach != Reach::kStore ? v1::WRITER_APPLICATION
+                                                 : v1::WRITER_ADMINISTRATOR;
+}
+
+}  // namespace
 
 absl::Status Call::Await(absl::Duration limit, absl::FunctionRef<absl::Status()> check) const {
   constexpr absl::Duration kPause = absl::Milliseconds(100);
@@ -65,6 +91,7 @@ absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
     CHECK_EQ(static_cast<int>(handlers->by_request_.size()), Method::Service().method_count());
     return handlers;
   }();
+  const client::WriterScope writer(WriterOfMethod(call, request));
   return kHandlers->by_request_.at(request.GetDescriptor())(call, request, emit);
 }
 

@@ -36,6 +36,8 @@ absl::Status ToS3(const absl::Status& status) {
                        status.message());
     case v1::REASON_EVENT_QUEUE_FULL:
       return MakeError(kSlowDown, status.message());
+    case v1::REASON_STORE_MOVED:
+      return MakeError({"StoreMoved", 403}, status.message());
     case v1::REASON_OUT_OF_RANGE:
       return MakeError(kInvalidRange, status.message());
     case v1::REASON_INVALID_ARGUMENT:

@@ -19,6 +19,8 @@ inline constexpr char kBucketIdHeader[] = "x-amz-ballast-bucket-id";
 inline constexpr char kReplicaHeader[] = "x-amz-ballast-replica";
 inline constexpr char kIfNewestHeader[] = "x-amz-ballast-if-newest";
 inline constexpr char kNoEntry[] = "none";  // its value for a key without any entry
+// On every request to a destination, so that it passes a write fence.
+inline constexpr char kReplicationHeader[] = "x-ballast-replication";
 inline constexpr char kPeerHeader[] = "x-amz-ballast-peer";
 inline constexpr char kForeignHeader[] = "x-amz-ballast-foreign";
 // The entries that S3 has no header for (object_attributes.h). In the response to GetBucketVersioning, it

@@ -70,4 +70,5 @@ ballast_library(master_metadata
     version_reads.cc
     version_table.cc
     kept_ids.cc
+    write_fence.cc
   DEPS common_types common_routing common_raft_interface ballast_protos)

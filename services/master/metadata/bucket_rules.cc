@@ -11,6 +11,7 @@
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
+#include "common/types/write_fence.h"
 #include "protos/common.pb.h"
 #include "services/master/metadata/results.h"
 
@@ -61,12 +62,20 @@ absl::Status CheckReplication(const mlog::ReplicationTargets& replication) {
   return absl::OkStatus();
 }
 
+absl::Status CheckFenceRules(const mlog::BucketRules& rules) {
+  mlog::BucketRules others = rules;
+  others.clear_fence();
+  return rules.bucket() == kWriteFenceRules && RemovesRules(others)
+             ? CheckWriteFence(rules.fence())
+             : InvalidArgument("rules: a fence must be the only rule of '.ballast'");
+}
+
 }  // namespace
 
 bool RemovesRules(const mlog::BucketRules& rules) {
   return rules.versioning() == mlog::VERSIONING_UNSPECIFIED && !rules.has_notifications() &&
          !rules.has_undo() && !rules.has_snapshots() && !rules.has_replication() &&
-         !rules.has_compression();
+         !rules.has_compression() && !rules.has_fence();
 }
 
 absl::Status CheckBucketName(absl::string_view bucket) {
@@ -78,7 +87,7 @@ absl::Status CheckBucketName(absl::string_view bucket) {
 }
 
 absl::Status CheckBucketRules(const mlog::BucketRules& rules) {
-  RETURN_IF_ERROR(CheckBucketName(rules.bucket()));
+  RETURN_IF_ERROR(rules.has_fence() ? CheckFenceRules(rules) : CheckBucketName(rules.bucket()));
   if (rules.revision() == 0) return InvalidArgument("revision is missing");
   if (!mlog::Versioning_IsValid(rules.versioning()) ||
       !mlog::RetentionMode_IsValid(rules.default_mode())) {

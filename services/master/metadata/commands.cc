@@ -26,6 +26,7 @@ mlog::Command Begin(ShardId shard, const v1::RequestId& id, mlog::Command::OpCas
   request.set_session_id(id.session_id());
   request.set_sequence(id.sequence());
   request.set_first_incomplete(id.first_incomplete());
+  request.set_writer(static_cast<uint32_t>(id.writer()));
   std::string bytes(1, static_cast<char>(kind));
   CHECK(operation.AppendToString(&bytes));
   request.set_fingerprint(ComputeCrc32c(bytes).value);

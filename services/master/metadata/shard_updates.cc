@@ -6,11 +6,13 @@
 #include "absl/strings/match.h"
 #include "common/types/buckets.h"
 #include "common/types/metadata_checksum.h"
+#include "common/types/write_fence.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/entry_notes.h"
 #include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/lost_entries.h"
 #include "services/master/metadata/shard.h"
+#include "services/master/metadata/write_fence.h"
 
 // Changes that leave an object's bytes alone, and the conditions that order writes against them.
 
@@ -75,6 +77,10 @@ std::unique_ptr<mlog::Command> Shard::WaiveLostConditions(const mlog::Command& c
 }
 
 std::optional<mlog::Result> Shard::CheckCommandConditions(const mlog::Command& command) {
+  if (const mlog::BucketRules* const rules = FindRules(kWriteFenceRules)) {
+    if (absl::Status status = CheckPassesFence(rules->fence(), command); !status.ok())
+      return Refusal(status);
+  }
   if (command.has_write_epoch() && command.write_epoch() < write_epoch_) {
     mlog::Result refusal = Refusal(v1::REASON_STALE_WRITE_EPOCH, "the write epoch was raised");
     refusal.set_write_epoch(write_epoch_);

@@ -4,6 +4,7 @@
 #include "common/types/events.h"
 #include "common/types/history.h"
 #include "common/types/metadata_checksum.h"
+#include "common/types/write_fence.h"
 #include "services/master/metadata/entry_notes.h"
 #include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/results.h"
@@ -41,6 +42,13 @@ void CopyHistoryRules(const v1::BucketRules& rules, mlog::BucketRules& copy) {
     target.set_only_new(one.only_new());
     target.set_permanent_deletes(one.permanent_deletes());
   }
+}
+
+void CopyWriteFence(const v1::WriteFence& fence, mlog::WriteFence& copy) {
+  copy.set_state(static_cast<uint32_t>(fence.state()));
+  copy.set_other_store(fence.other_store());
+  *copy.mutable_buckets() = fence.buckets();
+  *copy.mutable_open_buckets() = fence.open_buckets();
 }
 
 void FillNotes(const mlog::EntryNotes& notes, v1::ObjectInfo& info) {
@@ -116,6 +124,7 @@ mlog::BucketRules ToRules(const v1::SetBucketRulesRequest& request) {
   rules.set_default_mode(static_cast<mlog::RetentionMode>(request.rules().default_mode()));
   rules.set_default_retention_ms(request.rules().default_retention_ms());
   CopyHistoryRules(request.rules(), rules);
+  if (request.rules().has_fence()) CopyWriteFence(request.rules().fence(), *rules.mutable_fence());
   if (request.rules().has_compression()) {
     rules.set_compression(static_cast<uint32_t>(request.rules().compression()));
   }
@@ -145,6 +154,7 @@ void FitVersionOptions(FeatureLevel level, mlog::Command& command) {
     if (command.update_metadata().if_generation_match() == id)
       command.mutable_update_metadata()->clear_if_generation_match();
   }
+  if (level < kWriteFenceLevel && command.has_request()) command.mutable_request()->clear_writer();
   if (level < kMetadataConditionLevel && command.has_version())
     command.mutable_version()->clear_if_metadata_checksum();
   if (level < kHistoryLevel) {

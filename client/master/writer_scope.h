@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <utility>
+
+#include "protos/common.pb.h"
+
+namespace ballast::client {
+
+// While it exists, the mutations of this thread tell the masters for whom they are made, which
+// decides whether a write fence refuses them (docs/internals/protocols/write_fence.md).
+// Scopes nest. The innermost one counts, except that WRITER_STORE stays in force.
+class WriterScope {
+ public:
+  explicit WriterScope(v1::Writer writer);
+  ~WriterScope();
+  WriterScope(const WriterScope&) = delete;
+  WriterScope& operator=(const WriterScope&) = delete;
+
+  // WRITER_UNSPECIFIED outside any scope.
+  static v1::Writer Current();
+
+ private:
+  const v1::Writer outer_;
+};
+
+// Wraps the body of a new thread, so that it continues the scope of this one.
+template <typename Function>
+auto InWriterScope(Function function) {
+  return [function = std::move(function), writer = WriterScope::Current()] {
+    const WriterScope scope(writer);
+    function();
+  };
+}
+
+}  // namespace ballast::client
