@@ -11,6 +11,8 @@ versioned, as MinIO requires.
   large   The same for --large objects of 32 MiB.
   memory  The memory of ballastd with a backlog of --keys small objects, against the same objects without a rule. They
           are written in gRPC batches.
+  switch  For how long writes are refused, and how many are lost, in `ballast replicate switch` and `return`. Eight
+          writers create, replace and delete objects in an unversioned bucket, retry, and move to the other store.
 """
 
 import argparse
@@ -28,6 +30,7 @@ from parts import run_parts
 from paths import TOP
 from report import MIB, Report
 from stores import BUCKET, KEYS, STORES, Minio, Store, running
+from switch_load import switch
 from wrk_load import CONNECTIONS, LOAD_CONNECTIONS, Objects, put_in_batches
 
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
@@ -157,7 +160,7 @@ def memory(arguments: argparse.Namespace, report: Report) -> None:
 
 
 PARTS: dict[str, Callable[[argparse.Namespace, Report], None]] = {
-    "put": put, "small": small, "large": large, "memory": memory}
+    "put": put, "small": small, "large": large, "memory": memory, "switch": switch}
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -169,7 +172,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--large", type=int, default=32, help="the number of large objects")
     parser.add_argument("--keys", type=int, default=1_000_000, help="of the backlog in 'memory'")
     parser.add_argument("--rounds", type=int, default=3, help="of 'put' and 'large'")
-    parser.add_argument("--seconds", type=float, default=3, help="of each measurement in 'put'")
+    parser.add_argument("--seconds", type=float, default=3, help="of each measurement in 'put' and 'switch'")
+    parser.add_argument("--write-rate", type=float, default=500, help="writes per second in 'switch', at most")
     parser.add_argument("--catch-up-seconds", type=float, default=600, help="the time limit for catching up")
     parser.add_argument("--rest-seconds", type=float, default=12, help="without requests before memory is measured")
     parser.add_argument("--start-seconds", type=float, default=600, help="the time limit for a start")
