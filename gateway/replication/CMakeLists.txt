@@ -11,9 +11,11 @@ ballast_library(replication_core
 if(BALLAST_GRPC)
   # What the admin service needs too: the test of a destination, and the progress.
   ballast_library(replication_progress SOURCES bucket_claims.cc progress.cc progress_metrics.cc remote_bucket.cc
+    wakeup.cc
+            limitations/limitation.cc limitations/probe.cc limitations/records.cc limitations/reduction.cc
     DEPS gateway_protos s3_endpoint s3_transfer)
   ballast_library(replication
     SOURCES destination_load.cc key_requests.cc key_sender.cc lane.cc lost_copy.cc remote_link.cc replicator.cc
-            source_keys.cc source_versions.cc verify.cc
+            pending_upload.cc source_keys.cc source_versions.cc verify.cc
     DEPS replication_core replication_progress)
 endif()

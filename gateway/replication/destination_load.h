@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "absl/time/time.h"
 #include "client/public/cancellation.h"
 #include "gateway/replication/core/pacing.h"
+#include "gateway/transfer/retry_after.h"
 
 namespace ballast::replication {
 
@@ -46,6 +48,8 @@ class DestinationLoad {
   uint64_t PieceBytes() const;
 
   Availability availability;
+  const std::shared_ptr<s3::importer::RequestedPause> pause =
+      std::make_shared<s3::importer::RequestedPause>(s3::importer::kTransferPauseMax);
   std::atomic<uint64_t> bytes_per_second = 0;  // 0: unlimited
   std::atomic<uint32_t> lanes = 0;             // that are running
   std::atomic<bool> is_crowded = false;        // more are waiting to run

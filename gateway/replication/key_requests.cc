@@ -13,7 +13,6 @@
 #include "common/types/history.h"
 #include "common/types/key.h"
 #include "common/types/replica_origin.h"
-#include "gateway/replication/source_keys.h"
 #include "gateway/replication/source_versions.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/parameters.h"
@@ -35,10 +34,6 @@ using s3::importer::Headers;
 using s3::importer::StoreReply;
 using s3::importer::StoreRequest;
 using s3::importer::Upload;
-
-constexpr absl::Duration kAbortMax = absl::Seconds(2);  // it delays a shutdown
-// Once a key has failed so often, an upload that cannot be aborted no longer holds it back.
-constexpr uint32_t kAbortFailuresMax = 2;
 
 constexpr absl::string_view kBucketFailureCodes[] = {
     "AccountProblem",     "AllAccessDisabled", "AuthorizationHeaderMalformed", "ExpiredToken",
@@ -89,38 +84,8 @@ KeyRequests::KeyRequests(const Context& context, const RemoteTraits& traits, uin
       traits_(traits),
       key_(key.key()),
       name_(context.link.NameOf(key_)),
-      target_(target),
-      failures_(key.failures()) {
-  // The destination may be another store by now, where the id could be somebody else's.
-  ReceiptText upload = ReceiptText::Parse(key.upload());
-  if (upload.bucket_id == traits_.bucket_id) upload_id_ = std::move(upload.version_id);
-}
-
-absl::Status KeyRequests::OnUpload(const std::string& id) {
-  upload_id_ = id;
-  const std::string text = ReceiptText{id, traits_.bucket_id}.Text();
-  if (id.empty() || text.size() > kRemoteVersionIdBytesMax) return absl::OkStatus();
-  const absl::Status status = RecordUpload(context_.client, target_, key_, text, context_.cancel);
-  return status.ok() || absl::IsCancelled(status)
-             ? status
-             : absl::FailedPreconditionError(
-                   absl::StrCat("cannot record its upload in the source: ", status.message()));
-}
-
-absl::Status KeyRequests::AbortUpload() {
-  if (upload_id_.empty()) return absl::OkStatus();
-  absl::Status status =
-      Write(context_.link.Request(name_).With("DELETE", {{"uploadId", upload_id_}})).status();
-  if (absl::IsCancelled(status) || IsBucketFailure(status) ||
-      (absl::IsUnavailable(status) && failures_ < kAbortFailuresMax)) {
-    return status;
-  }
-  if (!status.ok() && !absl::IsNotFound(status)) {
-    LogWarning("replication.upload_left", {{"key", key_}, {"error", status.message()}});
-  }
-  upload_id_.clear();
-  return absl::OkStatus();
-}
+      pending_upload_({context.client, context.link, context.cancel, context.admit, traits}, target,
+                      key) {}
 
 absl::StatusOr<std::vector<v1::ObjectInfo>> KeyRequests::ListSource() {
   auto entries = ListSourceKey(context_.client, key_, context_.cancel);
@@ -188,9 +153,7 @@ absl::StatusOr<Upload> KeyRequests::PrepareUpload(const v1::ObjectInfo& version,
   }
   upload.object = context_.link.Request(name_);
   upload.condition = ConditionOn(newest);
-  upload.abort_max = kAbortMax;
   upload.admit = context_.admit;
-  upload.on_upload = [this](const std::string& id) { return OnUpload(id); };
   upload.read = [this, &version](uint64_t offset, uint64_t size) {
     return OpenSourceRange(context_.client, context_.ring, version, offset, size,
                            context_.piece_bytes);
@@ -225,9 +188,7 @@ absl::StatusOr<RemoteEntry> KeyRequests::Put(const v1::ObjectInfo& version,
   RETURN_IF_ERROR(WriteError(upload.status()));
   absl::StatusOr<s3::importer::Uploaded> uploaded;
   do {
-    RETURN_IF_ERROR(WriteError(AbortUpload()));  // the pending key holds only one id
-    RETURN_IF_ERROR(context_.admit(0));
-    uploaded = s3::importer::SendUpload(context_.link.store(), *upload);
+    uploaded = pending_upload_.Send(*upload);
   } while (Simplify(uploaded.status(), *upload));
   RETURN_IF_ERROR(WriteError(uploaded.status()));
   if (upload->condition.empty()) context_.link.lacks_conditions = true;

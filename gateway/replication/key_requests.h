@@ -12,6 +12,7 @@
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
 #include "gateway/replication/core/key_stores.h"
+#include "gateway/replication/pending_upload.h"
 #include "gateway/replication/remote_link.h"
 #include "gateway/s3/model/key_ring_store.h"
 #include "gateway/transfer/verified_upload.h"
@@ -49,11 +50,11 @@ class KeyRequests final : public KeyStores {
   absl::Status Remove(const std::string& version_id) override;
   absl::Status Update(const v1::ObjectInfo& version, const std::string& version_id) override;
   absl::Status UpdateAccess(const v1::ObjectInfo& version, const std::string& version_id) override;
-  absl::Status AbortUpload() override;
+  absl::Status AbortUpload() override { return pending_upload_.Abort(); }
+
+  PendingUpload& pending_upload() { return pending_upload_; }
 
  private:
-  // As Upload::on_upload. Records the id with the pending key.
-  absl::Status OnUpload(const std::string& id);
   s3::importer::Headers ConditionOn(const RemoteEntry* newest) const;
   absl::StatusOr<s3::importer::Upload> PrepareUpload(const v1::ObjectInfo& version,
                                                      const ReplicaOrigin& origin,
@@ -74,9 +75,7 @@ class KeyRequests final : public KeyStores {
   const RemoteTraits& traits_;
   const std::string& key_;  // with its bucket
   const std::string name_;
-  const uint64_t target_;
-  const uint32_t failures_;
-  std::string upload_id_;  // of an upload that may be incomplete
+  PendingUpload pending_upload_;
 };
 
 // Whether every key would fail like this, until an administrator acts: wrong credentials, no bucket, no space.

@@ -81,7 +81,9 @@ KeySender::KeySender(const Context& context, const s3::Destination& destination,
       cancel_(cancel),
       await_reservation_(std::move(await_reservation)),
       link_(destination, binding.target.remote_bucket,
-            BucketIdOf(context.client.cluster().cluster_id(), binding.bucket.name), cancel) {}
+            BucketIdOf(context.client.cluster().cluster_id(), binding.bucket.name), cancel) {
+  link_.store().set_pause(context.load.pause);
+}
 
 absl::Duration KeySender::Pause() const { return context_.state.availability.Pause(); }
 
@@ -144,7 +146,10 @@ std::optional<RemoteTraits> KeySender::Traits(const Binding& binding) {
     if (Pause() > absl::ZeroDuration()) return std::nullopt;
     idle_ = false;
   }
+  const bool is_first = context_.state.prepared == BucketNeeds::kNothing;
   const absl::StatusOr<RemoteTraits> traits = Probe(binding, needs);
+  if (traits.ok() && !traits->is_ballast())
+    link_.limitations().Refresh(context_.client, link_.store(), is_first ? link_.bucket() : "");
   if (!traits.ok()) {
     context_.state.EndBlame();
     OnOutage(traits.status());
@@ -167,6 +172,7 @@ std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& 
   const std::optional<RemoteTraits> traits = Traits(binding);
   if (!traits.has_value()) return std::nullopt;
   const auto admit = [this](uint64_t bytes) -> absl::Status {
+    if (bytes == 0) RETURN_IF_ERROR(link_.store().AwaitPause());  // a body is not interrupted
     RETURN_IF_ERROR(context_.load.AdmitBytes(bytes, cancel_));
     return await_reservation_();
   };
@@ -185,7 +191,11 @@ std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& 
     if (key.failures() > 0) context_.state.EndBlame();
     return std::move(acknowledgement);
   }
+  if (abandons_uploads_) requests.pending_upload().Abandon();
   if (cancel_.cancelled()) return std::nullopt;
+  // A key that advances is not failing, however many attempts it takes.
+  const bool has_advanced = requests.pending_upload().has_advanced();
+  if (has_advanced) context_.state.OnDelivered(key.key());
   if (!absl::IsUnavailable(error) && !IsBucketFailure(error)) {
     if (acknowledgement.error() != key.error()) {
       LogWarning("replication.key_failed", {{"key", key.key()}, {"error", error.message()}});
@@ -193,7 +203,7 @@ std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& 
     return std::move(acknowledgement);
   }
   // The probe before each attempt has succeeded, so it may be this key that the destination cannot take.
-  if (absl::IsUnavailable(error) && context_.state.BlamesKey(key.key())) {
+  if (absl::IsUnavailable(error) && !has_advanced && context_.state.BlamesKey(key.key())) {
     acknowledgement.set_retry_after_ms(
         std::min(acknowledgement.retry_after_ms(), kBlamedRetryMsMax));
     cancel_.WaitFor(context_.state.OnBlamedFailure());

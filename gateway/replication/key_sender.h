@@ -84,6 +84,8 @@ class KeySender {
   void Prepare(const Binding& binding);
   // Absent if the key is to stay as it is.
   std::optional<Acknowledgement> Send(const v1::PendingKey& key, const Binding& binding);
+  // From now on an interrupted upload is aborted, because nobody will continue it.
+  void AbandonUploads() { abandons_uploads_ = true; }
 
  private:
   // Recent ones. One thread at a time reads them, and reports its failure.
@@ -96,6 +98,7 @@ class KeySender {
   client::Cancellation& cancel_;
   const std::function<absl::Status()> await_reservation_;
   RemoteLink link_;
+  std::atomic<bool> abandons_uploads_ = false;
 
   absl::Mutex mu_;
   bool idle_ ABSL_GUARDED_BY(mu_) = true;  // no thread is probing

@@ -6,10 +6,13 @@
 #include <system_error>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "client/client_parts.h"
 #include "common/base/byte_units.h"
 #include "common/env/clock.h"
 #include "common/types/history.h"
+#include "gateway/replication/source_keys.h"
+#include "gateway/s3/model/errors.h"
 
 namespace ballast::replication {
 namespace {
@@ -56,6 +59,10 @@ void Lane::Run() {
   if (binding_->target.from_all && shared.state.prepared < NeedsOf(binding_->bucket)) {
     sender_.Prepare(*binding_);
   }
+  if (context_.retries_at_once) {
+    // If it fails, the keys are retried when they are due.
+    RetryFailingKeys(shared.client, context_.group, binding_->target.id, cancel_).IgnoreError();
+  }
   const SteadyTime begun = RealClock().SteadyNow();
   for (absl::Duration poll = kPollMin; !cancel_.cancelled();) {
     const bool progressed = Acknowledge(&cancel_);
@@ -76,7 +83,7 @@ void Lane::Run() {
                : std::min(poll * 2, kPollMax);
     const absl::MutexLock lock(&mu_);
     progressed_.WaitFor(mu_, poll, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-      return finished_.size() >= kBatchKeys || cancel_.cancelled();
+      return finished_.size() >= kBatchKeys || finished_large_ || cancel_.cancelled();
     });
   }
   End();
@@ -153,6 +160,7 @@ bool Lane::Acknowledge(client::Cancellation* cancel) {
   {
     const absl::MutexLock lock(&mu_);
     finished.swap(finished_);
+    finished_large_ = false;
   }
   for (size_t next = 0; next < finished.size();) {
     v1::AcknowledgePendingKeysRequest request;
@@ -234,8 +242,9 @@ void Lane::RunSender(size_t queue) {
       if (cancel_.cancelled() && !finished.acknowledgement.has_value()) interrupted_ = true;
     }
     const absl::MutexLock lock(&mu_);
+    finished_large_ |= queue == kLargeQueue && finished.acknowledgement.has_value();
     finished_.push_back(std::move(finished));
-    if (finished_.size() == kBatchKeys) progressed_.NotifyAll();
+    if (finished_.size() == kBatchKeys || finished_large_) progressed_.NotifyAll();
   }
 }
 
@@ -247,7 +256,23 @@ absl::Status Lane::AwaitReservation() {
   return cancel_.cancelled() ? absl::CancelledError("interrupted") : absl::OkStatus();
 }
 
+bool Lane::IsTargetRemoved() {
+  const absl::StatusOr<s3::Bucket> bucket = context_.buckets.FindCurrent(binding_->bucket.name);
+  if (!bucket.ok()) return s3::ErrorOf(bucket.status()).name == s3::kNoSuchBucket.name;
+  const absl::StatusOr<s3::Replication> replication = s3::ParseReplication(bucket->replication);
+  return replication.ok() && absl::c_none_of(replication->targets, [this](const auto& target) {
+           return target.id == binding_->target.id && !target.rules.empty();
+         });
+}
+
 void Lane::End() {
+  if (!cancel_.cancelled() && reservation_.key_count() != 0) {
+    {
+      const absl::MutexLock lock(&mu_);
+      writable_until_ = {};  // the reservation may be lost, and the lookup may take a while
+    }
+    if (IsTargetRemoved()) sender_.AbandonUploads();
+  }
   Cancel();
   for (Sender& sender : senders_) sender.thread.join();
   Acknowledge(nullptr);

@@ -43,6 +43,7 @@ class Lane {
     s3::Buckets& buckets;
     GroupId group;
     uint64_t caller;
+    bool retries_at_once = false;  // the destination has changed since keys may have failed
   };
 
   Lane(const Context& context, const s3::Destination& destination, Binding binding);
@@ -83,6 +84,7 @@ class Lane {
   size_t SendersMax(size_t queue) const;
   void RunSender(size_t queue);
   absl::Status AwaitReservation();
+  bool IsTargetRemoved();
   void End();
 
   const Context context_;
@@ -103,6 +105,7 @@ class Lane {
   SteadyCondition reserved_;
   std::array<Queue, 4> queues_ ABSL_GUARDED_BY(mu_);
   std::vector<Finished> finished_ ABSL_GUARDED_BY(mu_);
+  bool finished_large_ ABSL_GUARDED_BY(mu_) = false;  // such a key is worth a batch of its own
   SteadyTime writable_until_ ABSL_GUARDED_BY(mu_);
   std::atomic<bool> interrupted_ = false;  // a request may still be in flight
 };

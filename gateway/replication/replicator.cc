@@ -26,6 +26,7 @@
 #include "gateway/replication/destination_load.h"
 #include "gateway/replication/key_sender.h"
 #include "gateway/replication/lane.h"
+#include "gateway/replication/wakeup.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/destinations.h"
 #include "gateway/s3/model/job_reports.h"
@@ -35,6 +36,9 @@ namespace ballast::replication {
 namespace {
 
 constexpr absl::Duration kBacklogPoll = absl::Seconds(1);
+// While the scan for a new target has yet to find its first key.
+constexpr absl::Duration kScanPoll = absl::Milliseconds(20);
+constexpr uint32_t kScanPollsMax = 8;
 constexpr absl::Duration kRulesPoll = absl::Seconds(5);
 constexpr absl::Duration kRulesPollWithoutTargets = absl::Minutes(10);
 constexpr uint32_t kLanesMax = 32;  // to one destination
@@ -76,11 +80,14 @@ class Replicator::Poller {
     std::unique_ptr<TargetState> state;
     uint64_t destination_generation = 0;
     uint64_t started_round = 0;  // of its latest lane
+    std::map<GroupId, uint64_t>
+        lane_generations;  // of the destination, in each group's latest lane
   };
   struct Work {
     LaneId id;
     std::string bucket;
     bool has_keys;
+    bool is_first_copy;
   };
   // What one round has read of a destination.
   struct Opened {
@@ -89,7 +96,7 @@ class Replicator::Poller {
     bool is_crowded = false;
   };
 
-  absl::Status Poll() {
+  JobResult Poll() {
     ++round_;
     for (auto it = lanes_.begin(); it != lanes_.end();) {
       const bool done = it->second.done;
@@ -104,8 +111,12 @@ class Replicator::Poller {
       rules_job_.Wake();
       rules_checked_ = now;
     }
+    const bool awaits_scan =
+        absl::c_any_of(work, [](const Work& one) { return one.is_first_copy && !one.has_keys; });
+    scan_polls_ = awaits_scan ? scan_polls_ + 1 : 0;
     StartLanes(std::move(work), checks_rules);
-    return status;
+    return {std::move(status),
+            awaits_scan && scan_polls_ <= kScanPollsMax ? kScanPoll : kBacklogPoll};
   }
 
   // Adds one for each target of each group that responds, also without pending keys.
@@ -121,7 +132,10 @@ class Replicator::Poller {
       status.Update(response.status());
       if (!response.ok()) continue;  // also from an older release
       for (const auto& backlog : response->backlogs()) {
-        work.push_back({{backlog.target(), group}, backlog.bucket(), backlog.keys() != 0});
+        work.push_back({{backlog.target(), group},
+                        backlog.bucket(),
+                        backlog.keys() != 0,
+                        backlog.first_copy()});
       }
     }
     if (status.ok()) ForgetOtherTargets(work);
@@ -147,7 +161,10 @@ class Replicator::Poller {
     std::map<std::string, Opened> opened;
     for (const Work& one : work) {
       if (stop_.cancelled()) return;
-      const absl::StatusOr<s3::Bucket> bucket = buckets_.Find(one.bucket);
+      // A cached record may be older than a new target.
+      const absl::StatusOr<s3::Bucket> bucket =
+          one.has_keys && targets_[one.id.first].state == nullptr ? buckets_.FindCurrent(one.bucket)
+                                                                  : buckets_.Find(one.bucket);
       std::optional<Binding> binding;
       if (bucket.ok()) binding = FindBinding(*bucket, one.id.first);
       if (binding.has_value()) StartLane(one, *std::move(binding), opened);
@@ -177,6 +194,7 @@ class Replicator::Poller {
             std::exchange(target.destination_generation, destination->generation);
         before != 0 && before != destination->generation) {
       load.availability.OnSuccess();  // the new settings get an attempt at once
+      load.pause->End();
       target.state->availability.OnSuccess();
       target.state->prepared = BucketNeeds::kNothing;
     }
@@ -190,8 +208,13 @@ class Replicator::Poller {
     }
     target.started_round = round_;
     RunningLane& running = lanes_[work.id];
-    const Lane::Context context{
-        {client_, ring_, load, *target.state}, buckets_, work.id.second, caller_};
+    const uint64_t previous =
+        std::exchange(target.lane_generations[work.id.second], destination->generation);
+    const Lane::Context context{{client_, ring_, load, *target.state},
+                                buckets_,
+                                work.id.second,
+                                caller_,
+                                previous != 0 && previous != destination->generation};
     running.lane = std::make_unique<Lane>(context, *destination, std::move(binding));
     ++load.lanes;
     try {
@@ -238,6 +261,7 @@ class Replicator::Poller {
 
   // Of the polling thread.
   uint64_t round_ = 0;
+  uint64_t scan_polls_ = 0;  // in a row
   SteadyTime rules_checked_ = RealClock().SteadyNow();
   std::map<uint64_t, Target> targets_;
   std::map<LaneId, RunningLane> lanes_;
@@ -245,6 +269,7 @@ class Replicator::Poller {
   const metrics::Source metrics_;
   PeriodicJob rules_job_;
   PeriodicJob job_;
+  const WakeupSubscription wakeup_{job_};
 };
 
 Replicator::Replicator(client::Client& client, s3::KeyRingStore& ring)

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
+#include <map>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -70,6 +71,43 @@ absl::Status RecordUpload(client::Client& client, uint64_t target, const std::st
   one.set_key(key);
   one.set_begun_upload(upload);
   return AcknowledgeKey(client, target, std::move(one), cancel);
+}
+
+absl::Status RetryFailingKeys(client::Client& client, GroupId group, uint64_t target,
+                              client::Cancellation& cancel) {
+  v1::FetchPendingKeysRequest fetch;
+  fetch.set_target(target);
+  fetch.set_selection(v1::FetchPendingKeysRequest::SELECTION_FAILING);
+  fetch.set_limit(256);
+  std::map<uint32_t, std::pair<uint64_t, std::string>> reached;  // by shard
+  while (true) {
+    const auto page = client.metadata().Ask<v1::FetchPendingKeysResponse>(client::Target(group),
+                                                                          fetch, {&cancel, {}});
+    RETURN_IF_ERROR(page.status());
+    // Repeating a key's error without a delay changes nothing else but its count of failures.
+    v1::AcknowledgePendingKeysRequest retry;
+    retry.set_target(target);
+    for (const v1::PendingKey& key : page->keys()) {
+      std::pair<uint64_t, std::string> position(key.since_unix_ms(), key.key());
+      if (position <= reached[key.shard()] || key.error().empty()) continue;
+      reached[key.shard()] = std::move(position);
+      v1::AcknowledgePendingKeysRequest::Key& one = *retry.add_keys();
+      one.set_key(key.key());
+      one.set_error(key.error());
+    }
+    if (retry.keys().empty()) return absl::OkStatus();
+    RETURN_IF_ERROR(
+        client.metadata()
+            .Ask<v1::AcknowledgePendingKeysResponse>(client::Target(group), retry, {&cancel, {}})
+            .status());
+    fetch.clear_cursors();
+    for (const auto& [shard, position] : reached) {
+      v1::FetchPendingKeysRequest::Cursor& cursor = *fetch.add_cursors();
+      cursor.set_shard(shard);
+      cursor.set_unix_ms(position.first);
+      cursor.set_key(position.second);
+    }
+  }
 }
 
 }  // namespace ballast::replication

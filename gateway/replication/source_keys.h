@@ -12,6 +12,7 @@
 #include "client/object/versions.h"
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
+#include "common/types/ids.h"
 #include "common/types/unbucketed.h"
 #include "protos/object_info.pb.h"
 
@@ -45,5 +46,9 @@ absl::Status ResendEntries(client::Client& client, uint64_t target, const std::s
 // Stores `upload` with the pending key, in the place of an earlier one.
 absl::Status RecordUpload(client::Client& client, uint64_t target, const std::string& key,
                           const std::string& upload, client::Cancellation& cancel);
+
+// Makes the retries of a group's failing keys due. With a master of version 1.0, only those of the first page.
+absl::Status RetryFailingKeys(client::Client& client, GroupId group, uint64_t target,
+                              client::Cancellation& cancel);
 
 }  // namespace ballast::replication

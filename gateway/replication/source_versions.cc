@@ -7,6 +7,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/object/versions.h"
@@ -27,6 +28,7 @@
 #include "gateway/s3/model/tags.h"
 #include "gateway/transfer/etags.h"
 #include "gateway/transfer/key_plan.h"
+#include "gateway/transfer/resumption.h"
 
 namespace ballast::replication {
 namespace {
@@ -45,9 +47,26 @@ Selection SelectionOf(s3::ReplicationTarget::Selection selection) {
   return selection == From::kSkip ? Selection::kSkip : Selection::kPaused;
 }
 
-bool IsSentWhole(const v1::ObjectInfo& version) {
-  return s3::MetadataOf(version, s3::kPartsName).empty() &&
-         s3::PlainSizeOf(version) <= kWholeBytesMax;
+bool IsSinglePut(const v1::ObjectInfo& version) {
+  return s3::MetadataOf(version, s3::kPartsName).empty();
+}
+
+// A Ballast 1.0 keeps the ETag only of a single PUT.
+uint64_t UnsplitBytesMax(const RemoteTraits& remote) {
+  return remote.is_ballast() && !remote.takes_entries ? kWholeBytesMax
+                                                      : s3::importer::kUnsplitBytesMax;
+}
+
+void PlanSplit(const v1::ObjectInfo& version, const RemoteTraits& remote, Upload& upload) {
+  s3::importer::SplitUpload(upload);
+  if (!remote.takes_entries) upload.whole_digests.clear();
+  if (upload.whole_digests.empty() || s3::IsEncrypted(version)) return;
+  // The destination verifies the CRC from the original write, so the source has nothing to hash.
+  upload.checksum_kind = s3::ChecksumKind::kCrc32c;
+  upload.checksum = absl::Base64Escape(
+      absl::HexStringToBytes(absl::StrCat(absl::Hex(version.crc32c(), absl::kZeroPad8))));
+  upload.etag.clear();
+  upload.hashing = Upload::Hashing::kNone;
 }
 
 // Other clients of the cluster store any names and values. This sends what a GET of the source shows.
@@ -150,14 +169,18 @@ KeyRules RulesOfKey(const std::string& key, const s3::ReplicationTarget& target,
     rules.source_id = UnbucketedId(source_id, key);
     rules.remote_id = UnbucketedId(remote.bucket_id, key);
   }
-  rules.describe = [&target, name = std::move(name)](const v1::ObjectInfo& object) {
+  const uint64_t same_etag_bytes_max =
+      remote.is_ballast() ? kWholeBytesMax : UnsplitBytesMax(remote);
+  rules.describe = [&target, same_etag_bytes_max,
+                    name = std::move(name)](const v1::ObjectInfo& object) {
     SourceVersion version;
     version.selection = SelectionOf(
         target.SelectVersion(name, s3::DecodeTags(s3::MetadataOf(object, s3::kTaggingName))));
     version.origin = s3::ReplicaOriginOf(object);
     version.size_bytes = s3::PlainSizeOf(object);
     version.etag = s3::EtagOf(object);
-    version.keeps_etag = s3::IsMd5Etag(version.etag) && IsSentWhole(object);
+    version.keeps_etag = s3::IsMd5Etag(version.etag) && IsSinglePut(object) &&
+                         version.size_bytes <= same_etag_bytes_max;
     if (!s3::HasUnknownAccess(object)) {
       version.access = s3::EncodeEntries(object, s3::ObjectPath::kVerify);
     }
@@ -216,7 +239,7 @@ Upload PlanUpload(const v1::ObjectInfo& version, const RemoteTraits& remote) {
   upload.hashing = Upload::Hashing::kBeforeSending;
   const std::string etag = s3::EtagOf(version);
   bool keeps_parts = false;
-  if (IsSentWhole(version)) {
+  if (IsSinglePut(version)) {
     if (s3::IsMd5Etag(etag)) upload.etag = etag;
   } else {
     keeps_parts = PlanParts(version, upload);
@@ -235,6 +258,8 @@ Upload PlanUpload(const v1::ObjectInfo& version, const RemoteTraits& remote) {
       upload.checksum = value;
     }
   }
+  if (upload.parts.empty() && upload.size_bytes > UnsplitBytesMax(remote))
+    PlanSplit(version, remote, upload);
   return upload;
 }
 

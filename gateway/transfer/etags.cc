@@ -44,7 +44,7 @@ std::string EtagOfParts(const std::vector<std::string>& md5s) {
 }
 
 std::vector<uint64_t> EvenParts(uint64_t size_bytes) {
-  const uint64_t part_bytes = std::max(MiB(64), CeilDiv(size_bytes, kUploadPartsMax));
+  const uint64_t part_bytes = std::max(MiB(16), CeilDiv(size_bytes, kUploadPartsMax));
   std::vector<uint64_t> sizes(size_bytes / part_bytes, part_bytes);
   if (sizes.empty() || size_bytes % part_bytes != 0) sizes.push_back(size_bytes % part_bytes);
   return sizes;

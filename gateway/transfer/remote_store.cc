@@ -38,8 +38,51 @@ absl::StatusCode CodeOfHttpStatus(int status) {
   if (status == 404) return absl::StatusCode::kNotFound;
   if (status == 409 || status == 412) return absl::StatusCode::kAborted;
   if (status == 405 || status == 501) return absl::StatusCode::kUnimplemented;
-  const bool passes = status == 408 || status == 429 || (status >= 500 && status != 507);
+  const bool passes =
+      status == 407 || status == 408 || status == 429 || (status >= 500 && status != 507);
   return passes ? absl::StatusCode::kUnavailable : absl::StatusCode::kInvalidArgument;
+}
+
+// Wasabi and Amazon's KMS send these with a status below 500.
+bool IsTransientCode(absl::string_view code) {
+  return code == "RequestTimeout" || code == "RequestRateLimitExceeded" ||
+         code == "ConnectionClosed" || code == "SlowDown" || absl::StrContains(code, "Throttl");
+}
+
+// Empty unless it is a request on a bucket for which replication needs a right of its own.
+std::string BucketOperationOf(const StoreRequest& request) {
+  if (request.bucket.empty() || !request.key.empty()) return "";
+  const bool puts = request.method == "PUT";
+  for (const auto& [name, value] : request.query) {
+    if (name == "versioning") return puts ? "PutBucketVersioning" : "GetBucketVersioning";
+    if (name == "object-lock")
+      return puts ? "PutObjectLockConfiguration" : "GetObjectLockConfiguration";
+    if (name == "acl") return puts ? "PutBucketAcl" : "GetBucketAcl";
+    if (name == "versions") return "ListObjectVersions";
+    if (name == "list-type") return "ListObjectsV2";
+  }
+  return puts && request.query.empty() ? "CreateBucket" : "";
+}
+
+// With what an administrator needs to correct the address or the key's rights.
+absl::Status ExplainedRefusal(absl::string_view store, const StoreRequest& request,
+                              const HttpResponse& response, absl::string_view body) {
+  absl::Status refusal = RefusalOf(store, response.status(), body);
+  std::string hint;
+  const auto add = [&hint](absl::string_view label, const std::string& value) {
+    if (!value.empty())
+      absl::StrAppend(&hint, hint.empty() ? "" : ", ", label, value.substr(0, kQuotedBytesMax));
+  };
+  if (response.status() / 100 == 3) {
+    add("endpoint ", RootText(body, "Endpoint"));
+    add("region ", HeaderOf(response.headers(), "x-amz-bucket-region"));
+  }
+  if (ErrorCodeOf(refusal) == "AccessDenied") add("request ", BucketOperationOf(request));
+  if (response.status() == 407) add("", "the proxy needs other credentials");
+  if (hint.empty()) return refusal;
+  return WithErrorCode(
+      absl::Status(refusal.code(), absl::StrCat(refusal.message(), " (", hint, ")")),
+      ErrorCodeOf(refusal));
 }
 
 std::string PathOf(const StoreRequest& request) {
@@ -61,10 +104,11 @@ std::string CanonicalQuery(QueryPairs query) {
 absl::Status RefusalOf(absl::string_view store, int status, absl::string_view body) {
   const std::string code = RootText(body, "Code").substr(0, kQuotedBytesMax);
   const std::string message = RootText(body, "Message").substr(0, kQuotedBytesMax);
-  absl::Status error(
-      code == "RequestTimeout" ? absl::StatusCode::kUnavailable : CodeOfHttpStatus(status),
-      absl::StrCat(store, ": HTTP ", status, code.empty() ? "" : " ", code,
-                   message.empty() ? "" : ": ", message));
+  absl::Status error(IsTransientCode(code)    ? absl::StatusCode::kUnavailable
+                     : code == "Unauthorized" ? absl::StatusCode::kPermissionDenied
+                                              : CodeOfHttpStatus(status),
+                     absl::StrCat(store, ": HTTP ", status, code.empty() ? "" : " ", code,
+                                  message.empty() ? "" : ": ", message));
   return WithErrorCode(std::move(error), code);
 }
 
@@ -83,11 +127,17 @@ absl::Status CheckStoreUrl(absl::string_view what, absl::string_view url) {
       what, " must be http://HOST[:PORT] or https://HOST[:PORT], without credentials or a path"));
 }
 
+absl::Status CheckProxyUrl(absl::string_view what, absl::string_view url) {
+  if (CheckStoreUrl(what, SplitProxyUrl(url).url).ok()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat(what, " must be http[s]://[USER:PASSWORD@]HOST[:PORT]"));
+}
+
 RemoteStore::RemoteStore(StoreOptions options, uint32_t retries, const client::Cancellation& cancel)
     : Store(retries, cancel),
       options_(std::move(options)),
       http_({options_.name, options_.ca_file, options_.is_source || options_.use_proxy,
-             options_.certificates, options_.probe_url}),
+             options_.certificates, options_.probe_url, options_.proxy}),
       region_(options_.region) {}
 
 HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& region) const {
@@ -141,7 +191,15 @@ HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& re
 }
 
 absl::StatusOr<std::unique_ptr<HttpResponse>> RemoteStore::Send(const StoreRequest& request) {
-  return http_.Send(Sign(request, CurrentRegion()), &cancel());
+  return Exchange(request, CurrentRegion());
+}
+
+absl::StatusOr<std::unique_ptr<HttpResponse>> RemoteStore::Exchange(const StoreRequest& request,
+                                                                    const std::string& region) {
+  if (request.method == "GET" || request.method == "HEAD") RETURN_IF_ERROR(AwaitPause());
+  auto response = http_.Send(Sign(request, region), request.is_cleanup ? nullptr : &cancel());
+  if (response.ok()) NoteRetryAfter(**response);
+  return response;
 }
 
 std::string RemoteStore::CurrentRegion() {
@@ -166,13 +224,12 @@ absl::StatusOr<std::unique_ptr<HttpResponse>> RemoteStore::Open(const StoreReque
   if (!request.admin_route.empty()) return OpenAdminRoute(request);
   for (bool may_repeat = request.stream == nullptr;; may_repeat = false) {
     const std::string region = CurrentRegion();
-    ASSIGN_OR_RETURN(std::unique_ptr<HttpResponse> response,
-                     http_.Send(Sign(request, region), request.is_cleanup ? nullptr : &cancel()));
+    ASSIGN_OR_RETURN(std::unique_ptr<HttpResponse> response, Exchange(request, region));
     if (response->status() / 100 == 2) return response;
     const std::string body = ReadWholeBody(*response).value_or("");
     const std::string wanted = RootText(body, "Region");
     if (!may_repeat || response->status() != 400 || wanted.empty() || wanted == region) {
-      return RefusalOf(options_.name, response->status(), body);
+      return ExplainedRefusal(options_.name, request, *response, body);
     }
     const absl::MutexLock lock(&mu_);
     region_ = wanted;

@@ -29,16 +29,19 @@ struct StoreOptions {
   std::string certificates = "";  // PEM, instead of `ca_file`
   std::string probe_url = "";     // as in HttpClient::Options
   bool replicates = false;        // its requests pass a write fence
+  std::string proxy = "";         // passes CheckProxyUrl; overrides `use_proxy`
 };
 
 // INVALID_ARGUMENT unless it is http[s]://HOST[:PORT]. Does not quote it: it may hold a password.
 absl::Status CheckStoreUrl(absl::string_view what, absl::string_view url);
+// The same, but it may have credentials.
+absl::Status CheckProxyUrl(absl::string_view what, absl::string_view url);
 
 // An S3 endpoint, addressed in path style with signature version 4. Thread-safe.
 //
 // Errors: those of HttpClient, and by HTTP status: NOT_FOUND (404), PERMISSION_DENIED (403),
-// ABORTED (409, 412), UNIMPLEMENTED (405, 501), UNAVAILABLE (408, 429, 5xx but 507), and
-// otherwise INVALID_ARGUMENT.
+// ABORTED (409, 412), UNIMPLEMENTED (405, 501), UNAVAILABLE (407, 408, 429, 5xx but 507, and
+// the codes of throttling), and otherwise INVALID_ARGUMENT.
 class RemoteStore final : public Store {
  public:
   RemoteStore(StoreOptions options, uint32_t retries, const client::Cancellation& cancel);
@@ -50,6 +53,8 @@ class RemoteStore final : public Store {
   bool is_source() const override { return options_.is_source; }
 
  private:
+  absl::StatusOr<std::unique_ptr<HttpResponse>> Exchange(const StoreRequest& request,
+                                                         const std::string& region);
   absl::StatusOr<std::unique_ptr<HttpResponse>> OpenAdminRoute(const StoreRequest& request);
   std::string CurrentRegion();
   HttpRequest Sign(const StoreRequest& request, const std::string& region) const;

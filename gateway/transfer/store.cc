@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
 #include "common/types/unbucketed.h"
 #include "gateway/transfer/key_lister.h"
 
@@ -66,8 +67,32 @@ absl::StatusOr<History> Store::ListHistory(const std::string& bucket, const std:
 }
 
 bool Store::AwaitRetry(uint32_t attempt) const {
-  return attempt < retries_ &&
-         !cancel_.WaitFor(absl::Milliseconds(250) * (1 << std::min<uint32_t>(attempt, 6)));
+  return attempt < retries_ && AwaitBackoff(attempt);
+}
+
+bool Store::AwaitBackoff(uint32_t attempt) const {
+  return !cancel_.WaitFor(absl::Milliseconds(250) * (1 << std::min<uint32_t>(attempt, 6))) &&
+         AwaitPause().ok();
+}
+
+absl::Status Store::AwaitPause() const {
+  while (true) {
+    const absl::Duration left = pause_->Remaining(RealClock().SteadyNow());
+    if (left == absl::ZeroDuration()) return absl::OkStatus();
+    // In steps, because the pause may be ended.
+    if (cancel_.WaitFor(std::min(left, absl::Seconds(1))))
+      return absl::CancelledError("interrupted");
+  }
+}
+
+void Store::NoteRetryAfter(const HttpResponse& response) {
+  if (response.status() != 429 && response.status() < 500) return;
+  const Headers& headers = response.headers();
+  const std::string value = HeaderOf(headers, "retry-after");
+  // Ballast adds this to every 503, also to one that concerns a single key.
+  if (value == "1" && HeaderOf(headers, "server") == "Ballast") return;
+  pause_->Extend(ParseRetryAfter(value, HeaderOf(headers, "date"), RealClock().WallNow()),
+                 RealClock().SteadyNow());
 }
 
 std::unique_ptr<HttpResponse> DocumentResponse(std::string document, Headers headers) {

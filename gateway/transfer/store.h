@@ -5,12 +5,14 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "client/public/cancellation.h"
 #include "gateway/transfer/http_client.h"
 #include "gateway/transfer/listing_page.h"
+#include "gateway/transfer/retry_after.h"
 
 namespace ballast::s3::importer {
 
@@ -81,13 +83,23 @@ class Store {
 
   // After the failure of attempt number `attempt`, from 0: waits and returns true if another is due.
   bool AwaitRetry(uint32_t attempt) const;
+  // The wait alone, which doubles from 250 ms to 16 s. False if it was interrupted.
+  bool AwaitBackoff(uint32_t attempt) const;
+
+  // Waits while a Retry-After is in force. Reads and retries do so by themselves. A first write does
+  // not, because its caller may have to check afterwards that it may still write. CANCELLED.
+  absl::Status AwaitPause() const;
+  // Before the first request. Several clients of one store may share it.
+  void set_pause(std::shared_ptr<RequestedPause> pause) { pause_ = std::move(pause); }
 
  protected:
+  void NoteRetryAfter(const HttpResponse& response);
   const client::Cancellation& cancel() const { return cancel_; }
 
  private:
   const uint32_t retries_;
   const client::Cancellation& cancel_;
+  std::shared_ptr<RequestedPause> pause_ = std::make_shared<RequestedPause>(kInteractivePauseMax);
 };
 
 // A successful response that is in memory.

@@ -10,16 +10,29 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/env/optional_thread.h"
+#include "gateway/s3/body/md5.h"
+#include "gateway/s3/model/replicas.h"
+#include "gateway/s3/model/tags.h"
 #include "gateway/s3/model/xml.h"
 #include "gateway/transfer/etags.h"
 #include "gateway/transfer/key_plan.h"
 #include "gateway/transfer/listing_page.h"
 #include "gateway/transfer/remote_store.h"
+#include "gateway/transfer/resumption.h"
 
 namespace ballast::s3::importer {
 namespace {
 
+// Of a request, once an upload has parts: another attempt would have to read and compare them all.
+constexpr uint32_t kRetriesWithPartsMin = 5;
+
 std::atomic<uint32_t> part_senders = 0;
+
+// The destination will never complete the upload with these parts.
+bool RejectsParts(const absl::Status& status) {
+  const std::string code = ErrorCodeOf(status);
+  return code == "InvalidPart" || code == "InvalidPartOrder" || code == "EntityTooSmall";
+}
 
 absl::Status WrongBytes(absl::string_view against) {
   return absl::DataLossError(
@@ -33,7 +46,9 @@ absl::Status ChangedInTransit() {
 class UploadSender {
  public:
   UploadSender(Store& destination, const Upload& upload)
-      : destination_(destination), upload_(upload) {}
+      : destination_(destination), upload_(upload) {
+    if (!upload.parts.empty() && !upload.etag.empty() && !EtagIsComposite()) whole_md5_.emplace();
+  }
 
   absl::StatusOr<Uploaded> Run() {
     const absl::Status status = upload_.parts.empty() ? SendWhole() : SendInParts();
@@ -55,16 +70,28 @@ class UploadSender {
   };
 
   bool ChecksumIsComposite() const { return absl::StrContains(upload_.checksum, '-'); }
+  bool EtagIsComposite() const { return absl::StrContains(upload_.etag, '-'); }
+
+  // A part may be hashed several times, and only the last time counts for the object's MD5.
+  std::unique_ptr<Hasher> BeginMd5() {
+    if (whole_md5_.has_value()) whole_md5_ = md5_before_part_;
+    return MakeHasher(ChecksumKind::kMd5);
+  }
+
+  void AddBytes(absl::string_view bytes, Hasher& md5) {
+    md5.Add(bytes);
+    if (whole_md5_.has_value()) whole_md5_->Add(bytes);
+  }
 
   absl::StatusOr<Digests> Hash(uint64_t offset, uint64_t size, std::optional<ChecksumKind> kind) {
-    const std::unique_ptr<Hasher> md5 = MakeHasher(ChecksumKind::kMd5);
+    const std::unique_ptr<Hasher> md5 = BeginMd5();
     const std::unique_ptr<Hasher> checksum = kind.has_value() ? MakeHasher(*kind) : nullptr;
     if (size != 0) {
       ASSIGN_OR_RETURN(const std::unique_ptr<HttpResponse> body, upload_.read(offset, size));
       while (true) {
         ASSIGN_OR_RETURN(const absl::string_view bytes, body->Read());
         if (bytes.empty()) break;
-        md5->Add(bytes);
+        AddBytes(bytes, *md5);
         if (checksum != nullptr) checksum->Add(bytes);
       }
     }
@@ -93,7 +120,7 @@ class UploadSender {
       if (bytes.empty() || bytes.size() > left) return WrongBytes("size");
       left -= bytes.size();
       RETURN_IF_ERROR(upload_.admit(bytes.size()));
-      if (md5 != nullptr) md5->Add(bytes);
+      if (md5 != nullptr) AddBytes(bytes, *md5);
       if (left != 0) return bytes;
       last = std::string(bytes);
       RETURN_IF_ERROR(expect_end());
@@ -108,9 +135,10 @@ class UploadSender {
     std::unique_ptr<Hasher> hasher;
     if (!md5.empty()) {
       put.headers["content-md5"] = absl::Base64Escape(md5);
-    } else if (upload_.hashing != Hashing::kNone) {
-      hasher = MakeHasher(ChecksumKind::kMd5);
+    } else if (upload_.hashing != Hashing::kNone || whole_md5_.has_value()) {
+      hasher = BeginMd5();
     }
+    RETURN_IF_ERROR(destination_.AwaitPause());
     const bool is_empty_part = size == 0 && !upload_.parts.empty();
     ASSIGN_OR_RETURN(const std::unique_ptr<HttpResponse> body,
                      is_empty_part ? DocumentResponse("") : upload_.read(offset, size));
@@ -164,7 +192,26 @@ class UploadSender {
                                                   ": ", removed.message()));
   }
 
-  absl::Status SendInParts() {
+  StoreRequest RequestFor(const std::string& id) const {
+    return upload_.object.With("DELETE", {{"uploadId", id}});
+  }
+
+  // False if a new upload is needed.
+  absl::StatusOr<bool> Resume() {
+    if (upload_.resumed_id.empty()) return false;
+    absl::StatusOr<StoredParts> listed =
+        ListStoredParts(destination_, RequestFor(upload_.resumed_id));
+    if (absl::IsUnavailable(listed.status()) || absl::IsCancelled(listed.status()))
+      return listed.status();
+    if (!listed.ok()) return false;
+    stored_ = *std::move(listed);
+    has_failed_ = true;
+    return true;
+  }
+
+  // Returns the id.
+  absl::StatusOr<std::string> Create() {
+    RETURN_IF_ERROR(destination_.AwaitPause());
     StoreRequest create = upload_.object.With("POST", {{"uploads", ""}});
     create.headers = upload_.attributes;
     if (upload_.checksum_kind.has_value()) {
@@ -172,12 +219,28 @@ class UploadSender {
       create.headers["x-amz-checksum-type"] = ChecksumIsComposite() ? "COMPOSITE" : "FULL_OBJECT";
     }
     ASSIGN_OR_RETURN(const StoreReply created, destination_.Call(create));
-    const std::string id = RootText(created.body, "UploadId");
+    std::string id = RootText(created.body, "UploadId");
     // Without it, the requests below would replace and delete the object itself.
     if (id.empty()) return absl::UnavailableError("destination: it began no upload");
-    StoreRequest abort = upload_.object.With("DELETE", {{"uploadId", id}});
-    absl::Status status = Report(id);
-    if (status.ok()) status = FillUpload(abort);
+    return id;
+  }
+
+  absl::Status SendInParts() {
+    ASSIGN_OR_RETURN(const bool resumes, Resume());
+    std::string id = upload_.resumed_id;
+    absl::Status status;
+    if (!resumes) {
+      ASSIGN_OR_RETURN(id, Create());
+      status = Report(id);
+    }
+    StoreRequest abort = RequestFor(id);
+    if (status.ok()) {
+      status = FillUpload(abort);
+      if (!status.ok() && !RejectsParts(status) && upload_.keeps_parts != nullptr &&
+          upload_.keeps_parts(status)) {
+        return status;
+      }
+    }
     abort.is_cleanup = true;
     abort.silence_max = upload_.abort_max;
     if (status.ok() || destination_.Call(abort).ok()) Report("").IgnoreError();
@@ -186,6 +249,14 @@ class UploadSender {
 
   absl::Status Report(const std::string& id) const {
     return upload_.on_upload == nullptr ? absl::OkStatus() : upload_.on_upload(id);
+  }
+
+  bool AwaitRetry(const absl::Status& status, uint32_t attempt) {
+    if (!absl::IsUnavailable(status)) return false;
+    has_failed_ = true;
+    return has_parts_ && upload_.keeps_parts != nullptr && attempt < kRetriesWithPartsMin
+               ? destination_.AwaitBackoff(attempt)
+               : destination_.AwaitRetry(attempt);
   }
 
   // One result for each part. After a failure, later parts may not have been tried.
@@ -198,12 +269,16 @@ class UploadSender {
     const auto send_next = [&] {
       const size_t i = next++;
       if (i >= sizes.size()) return false;
-      const StoreRequest put = upload.With("PUT", {{"partNumber", absl::StrCat(i + 1)}});
       uint32_t attempt = 0;
       do {
-        sent[i] = SendPart(put, offsets[i], sizes[i]);
-      } while (absl::IsUnavailable(sent[i].status()) && destination_.AwaitRetry(attempt++));
-      if (!sent[i].ok()) next = sizes.size();
+        sent[i] = ProvidePart(upload, i + 1, offsets[i], sizes[i]);
+      } while (AwaitRetry(sent[i].status(), attempt++));
+      if (sent[i].ok()) {
+        has_parts_ = true;
+        if (whole_md5_.has_value()) md5_before_part_ = *whole_md5_;
+      } else {
+        next = sizes.size();
+      }
       return true;
     };
     const auto send_rest = [&send_next] {
@@ -214,7 +289,8 @@ class UploadSender {
     std::vector<std::thread> others;
     ++part_senders;
     do {
-      while (part_senders < upload_.part_senders_max && next + others.size() + 1 < sizes.size()) {
+      while (!whole_md5_.has_value() && part_senders < upload_.part_senders_max &&
+             next + others.size() + 1 < sizes.size()) {
         ++part_senders;
         if (TryStartThread(others, send_rest)) continue;
         --part_senders;
@@ -241,8 +317,10 @@ class UploadSender {
         AddText(part, element.c_str(), sent->checksum);
       }
     }
-    if (!upload_.etag.empty() && !absl::EqualsIgnoreCase(EtagOfParts(etags), upload_.etag)) {
-      return WrongBytes("ETag");
+    if (!upload_.etag.empty()) {
+      const std::string etag = whole_md5_.has_value() ? absl::BytesToHexString(whole_md5_->Finish())
+                                                      : EtagOfParts(etags);
+      if (!absl::EqualsIgnoreCase(etag, upload_.etag)) return WrongBytes("ETag");
     }
     StoreRequest complete = upload.With("POST");
     complete.document = ToText(document);
@@ -252,35 +330,83 @@ class UploadSender {
       complete.headers[HeaderOfChecksumKind(*upload_.checksum_kind)] = upload_.checksum;
       if (!upload_.to_ballast) complete.headers["x-amz-checksum-type"] = "FULL_OBJECT";
     }
-    absl::StatusOr<StoreReply> reply;
-    uint32_t attempt = 0;
-    do {
-      RETURN_IF_ERROR(upload_.admit(0));
-      reply = destination_.Call(complete);
-    } while (absl::IsUnavailable(reply.status()) && destination_.AwaitRetry(attempt++));
-    RETURN_IF_ERROR(reply.status());
-    NoteWritten(*reply, RootText(reply->body, "ETag"));
-    return uploaded_.etag.empty()
-               ? absl::UnavailableError("destination: the upload was not completed")
-               : absl::OkStatus();
+    if (!upload_.whole_digests.empty())
+      complete.headers[kWholeHeader] = EncodeTags(upload_.whole_digests);
+    for (uint32_t attempt = 0;; ++attempt) {
+      absl::Status status = Complete(complete);
+      if (!AwaitRetry(status, attempt)) return status;
+    }
   }
 
-  absl::StatusOr<SentPart> SendPart(StoreRequest put, uint64_t offset, uint64_t size) {
+  absl::Status Complete(const StoreRequest& request) {
+    RETURN_IF_ERROR(destination_.AwaitPause());
+    RETURN_IF_ERROR(upload_.admit(0));
+    ASSIGN_OR_RETURN(const StoreReply reply, destination_.Call(request));
+    NoteWritten(reply, RootText(reply.body, "ETag"));
+    if (!uploaded_.etag.empty()) return absl::OkStatus();
+    // A store may send the status 200 before it knows the outcome.
+    absl::Status refusal = RefusalOf("destination", 200, reply.body);
+    if (RejectsParts(refusal)) return refusal;
+    return WithErrorCode(
+        absl::UnavailableError(absl::StrCat(refusal.message(), "; the upload was not completed")),
+        ErrorCodeOf(refusal));
+  }
+
+  // Uses the part that the destination has if it is the right one, and otherwise sends it.
+  absl::StatusOr<SentPart> ProvidePart(const StoreRequest& upload, uint64_t number, uint64_t offset,
+                                       uint64_t size) {
+    const auto found = stored_.find(number);
+    const std::string etag =
+        found != stored_.end() && found->second.size_bytes == size ? found->second.etag : "";
+    const bool hashes_first = upload_.hashing == Hashing::kBeforeSending;
+    const bool is_verified_at_end =
+        EtagIsComposite() || (upload_.checksum_kind.has_value() && !whole_md5_.has_value());
+    if (!etag.empty() && !hashes_first && is_verified_at_end) return SentPart{etag, ""};
     Digests digests;
-    if (upload_.hashing == Hashing::kBeforeSending) {
+    if (hashes_first || !etag.empty()) {
       ASSIGN_OR_RETURN(digests, Hash(offset, size, upload_.checksum_kind));
     }
+    if (!etag.empty() && (IsEtagOf(digests, etag) || (hashes_first && has_opaque_etags_))) {
+      return SentPart{etag, digests.checksum};
+    }
+    // A proxy may accept a whole body before the store refuses it, despite "Expect: 100-continue".
+    if (has_failed_ && upload_.keeps_parts != nullptr) {
+      absl::Status ready = destination_.Call(upload.With("GET", {{"max-parts", "1"}})).status();
+      if (absl::IsUnavailable(ready)) return ready;
+    }
+    auto sent = SendPart(upload.With("PUT", {{"partNumber", absl::StrCat(number)}}), offset, size,
+                         std::move(digests));
+    if (sent.ok() && etag.empty() && upload_.on_part != nullptr) upload_.on_part();
+    return sent;
+  }
+
+  static bool IsEtagOf(const Digests& digests, absl::string_view etag) {
+    return absl::EqualsIgnoreCase(etag, absl::BytesToHexString(digests.md5));
+  }
+
+  absl::StatusOr<SentPart> SendPart(StoreRequest put, uint64_t offset, uint64_t size,
+                                    Digests digests) {
     if (!digests.checksum.empty()) {
       put.headers[HeaderOfChecksumKind(*upload_.checksum_kind)] = digests.checksum;
     }
     ASSIGN_OR_RETURN(const StoreReply reply, SendRange(std::move(put), offset, size, digests.md5));
     if (!Confirms(reply, digests.md5)) return ChangedInTransit();
-    return SentPart{BareEtag(HeaderOf(reply.headers, "etag")), digests.checksum};
+    SentPart part{BareEtag(HeaderOf(reply.headers, "etag")), digests.checksum};
+    has_opaque_etags_ = !IsEtagOf(digests, part.etag);
+    return part;
   }
 
   Store& destination_;
   const Upload& upload_;
   Uploaded uploaded_;
+  StoredParts stored_;  // by an earlier attempt
+  std::optional<Md5>
+      whole_md5_;  // if parts have to give a plain ETag; they are then sent in sequence
+  Md5 md5_before_part_;
+  std::atomic<bool> has_parts_ = false;
+  std::atomic<bool> has_failed_ = false;
+  // The destination encrypts, so only its own check of Content-MD5 has verified the stored parts.
+  std::atomic<bool> has_opaque_etags_ = false;
 };
 
 }  // namespace

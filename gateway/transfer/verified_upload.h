@@ -44,12 +44,20 @@ struct Upload {
       read = nullptr;
   // Called before these bytes are sent, and with 0 before the last request. Its error ends the upload.
   std::function<absl::Status(uint64_t bytes)> admit = nullptr;
-  // Called with the id of an upload in parts before its first part; its error ends the upload. Called with an empty id
+  // Called with the id of a new upload in parts before its first part; its error ends the upload. Called with an empty id
   // once that is completed or aborted. May be null.
   std::function<absl::Status(const std::string& id)> on_upload = nullptr;
   // Parts are sent in parallel while the process has fewer threads than this that send parts. Above 1,
   // `read` and `admit` must be thread-safe.
   uint32_t part_senders_max = 1;
+
+  Headers whole_digests =
+      {};  // from SplitUpload: what a Ballast stores instead of the digests of parts
+  // An upload with the same FingerprintOf, which is continued if its parts can be listed; empty: none.
+  std::string resumed_id = "";
+  // Whether the parts stay at the destination after this error. Null: the upload is always aborted.
+  std::function<bool(const absl::Status& error)> keeps_parts = nullptr;
+  std::function<void()> on_part = nullptr;  // one more has arrived; may be null
 };
 
 struct Uploaded {

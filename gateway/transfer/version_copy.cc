@@ -12,9 +12,11 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/body/checksum.h"
+#include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/version_ids.h"
 #include "gateway/transfer/etags.h"
 #include "gateway/transfer/object_acls.h"
+#include "gateway/transfer/resumption.h"
 #include "gateway/transfer/verified_upload.h"
 #include "gateway/transfer/version_attributes.h"
 
@@ -82,6 +84,7 @@ class VersionCopy {
   absl::StatusOr<Entry> Run() {
     const uint32_t parts = ClassifyEtag(entry_.etag, entry_.size_bytes, "").parts;
     RETURN_IF_ERROR(parts == 0 ? PrepareWhole() : PrepareParts(parts));
+    RETURN_IF_ERROR(PrepareResumption());
     ASSIGN_OR_RETURN(const Uploaded uploaded, SendUpload(job_.destination, upload_));
     Entry copy = entry_;
     copy.version_id = uploaded.version_id;
@@ -177,10 +180,50 @@ class VersionCopy {
     if (!upload_.etag.empty() && job_.source.is_on_disks())
       upload_.hashing = Upload::Hashing::kNone;
     if (job_.source.is_on_disks()) upload_.part_senders_max = job_.options.parallel / 2;
+    ReadInRanges();
+    return absl::OkStatus();
+  }
+
+  void ReadInRanges() {
     upload_.read = [this](uint64_t offset, uint64_t size) {
       StoreRequest get = PinnedRead(job_, key_, entry_);
       get.headers["range"] = absl::StrCat("bytes=", offset, "-", offset + size - 1);
       return job_.source.Open(get);
+    };
+  }
+
+  // Without an MD5, only a single PUT can verify a checksum that is no CRC.
+  bool MaySplit() const {
+    return whole_ != nullptr && entry_.size_bytes > kUnsplitBytesMax &&
+           !job_.source.is_on_disks() &&
+           (!upload_.etag.empty() || !upload_.checksum_kind.has_value() ||
+            IsCrc(*upload_.checksum_kind));
+  }
+
+  // An import keeps no state, so the destination stores the fingerprint with the upload.
+  absl::Status PrepareResumption() {
+    // A conversion has no network to fail, and may need the space of the parts.
+    if (job_.options.consume || (job_.source.is_on_disks() && job_.destination.is_in_process()) ||
+        (!MaySplit() && !IsWorthResuming(upload_))) {
+      return absl::OkStatus();
+    }
+    const auto probe =
+        job_.destination.CallWithRetries(job_.Request().With("GET", {{"versioning", ""}}));
+    if (absl::IsUnavailable(probe.status())) return probe.status();
+    if (!probe.ok() || !probe->headers.contains(kEntriesHeader)) return absl::OkStatus();  // 1.0
+    if (MaySplit()) {
+      whole_.reset();
+      SplitUpload(upload_);
+      ReadInRanges();
+    }
+    if (has_placeholder_) return absl::OkStatus();  // its date differs in each attempt
+    const std::string fingerprint = FingerprintOf(upload_);
+    const auto found = FindUploadByFingerprint(job_.destination, upload_.object, fingerprint);
+    if (!found.ok()) return absl::IsUnavailable(found.status()) ? found.status() : absl::OkStatus();
+    upload_.resumed_id = *found;
+    upload_.attributes[kFingerprintHeader] = fingerprint;
+    upload_.keeps_parts = [](const absl::Status& error) {
+      return absl::IsUnavailable(error) || absl::IsCancelled(error);
     };
     return absl::OkStatus();
   }

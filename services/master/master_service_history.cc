@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "common/raft/level_rules.h"
 #include "common/types/error.h"
 #include "common/types/history.h"
@@ -77,7 +78,14 @@ grpc::ServerUnaryReactor* MasterService::GetReplicationBacklog(
       response->set_shards(ListedShards(machine_));
       return absl::OkStatus();
     };
-    if (request->may_be_stale()) return answer.Finish(read());
+    if (request->may_be_stale()) {
+      const absl::Status status = read();
+      const bool awaits_scan = absl::c_any_of(response->backlogs(), [](const auto& backlog) {
+        return backlog.first_copy() && backlog.keys() == 0;
+      });
+      if (awaits_scan) leader().history.RunRound();
+      return answer.Finish(status);
+    }
     // Before the barrier, which covers only what was acknowledged when it began.
     response->set_unix_ms(ContextNow().wall_unix_ms);
     ReadBehindBarrier(std::move(answer), read);

@@ -279,9 +279,11 @@ absl::Status ImportSelection(client::Command& command, const ImportArguments& ar
                              bool key_is_temporary) {
   const ImportOptions& options = arguments.options;
   RemoteStore destination(arguments.destination, options.retries, command.cancel);
+  destination.set_pause(std::make_shared<RequestedPause>(kTransferPauseMax));
   RETURN_IF_ERROR(CheckDestination(destination, arguments, key_is_temporary));
   if (arguments.from_disks) return ImportFromDisks(command, arguments, destination);
   RemoteStore source(arguments.source, options.retries, command.cancel);
+  source.set_pause(std::make_shared<RequestedPause>(kTransferPauseMax));
   Report report(options.dry_run);
   Selection selection = arguments.selection;
   if (selection.empty()) {

@@ -17,11 +17,13 @@
 #include "common/types/history.h"
 #include "common/types/unbucketed.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/destination_features.h"
 #include "gateway/admin/methods/destinations.h"
 #include "gateway/admin/replication_report.h"
 #include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/progress.h"
 #include "gateway/replication/remote_bucket.h"
+#include "gateway/replication/wakeup.h"
 #include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/replication_rules.h"
 #include "gateway/s3/model/replication_store.h"
@@ -258,6 +260,7 @@ absl::StatusOr<api::AddReplicationResponse> AddReplication(
                    request.all()
                        ? ReplicateAllBuckets(call, request, destination, response)
                        : ReplicateOneBucket(call, request, wanted, destination, response));
+  replication::WakeReplicators();
   if (!versioned) {
     response.add_warnings(absl::StrCat(
         "in a remote bucket without versioning, an overwrite replaces the copy",
@@ -270,6 +273,10 @@ absl::StatusOr<api::AddReplicationResponse> AddReplication(
       *response.add_targets() = TargetMessage(bucket.name, target);
   }
   response.mutable_warnings()->Add(found.warnings.begin(), found.warnings.end());
+  const auto probed = absl::c_find_if(
+      response.targets(), [](const auto& target) { return target.bucket() != kUnbucketed; });
+  if (probed != response.targets().end())
+    WarnOfLimitations(call, destination, probed->remote_bucket(), *response.mutable_warnings());
   return response;
 }
 

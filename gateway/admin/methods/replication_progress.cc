@@ -20,6 +20,7 @@
 #include "common/types/key.h"
 #include "common/types/unbucketed.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/destination_features.h"
 #include "gateway/admin/methods/destinations.h"
 #include "gateway/admin/standby/progress.h"
 #include "gateway/replication/bucket_claims.h"
@@ -27,6 +28,7 @@
 #include "gateway/replication/remote_bucket.h"
 #include "gateway/replication/remote_link.h"
 #include "gateway/replication/verify.h"
+#include "gateway/replication/wakeup.h"
 #include "gateway/transfer/remote_store.h"
 #include "protos/admin_replication.pb.h"
 #include "protos/replication.pb.h"
@@ -108,6 +110,7 @@ absl::StatusOr<api::ReplicationStatus> GetReplication(Call& call,
   if (request.bucket().empty()) {
     RETURN_IF_ERROR(standby::AddProgress(call.client, request.destination(), 0, status).status());
   }
+  AddLimitations(call, status);
   if (!request.with_errors()) return status;
   std::map<std::string, absl::Status> by_destination;
   for (int i = 0; i < status.targets_size(); ++i) {
@@ -143,6 +146,7 @@ absl::StatusOr<api::WaitForReplicationResponse> WaitForReplication(
   if (request.unix_ms() == 0) {
     ASSIGN_OR_RETURN(const uint64_t now_unix_ms, LatestMasterTime(call));
     response.set_unix_ms(now_unix_ms);
+    replication::WakeReplicators();
   }
   do {
     ASSIGN_OR_RETURN(*response.mutable_status(),

@@ -101,8 +101,7 @@ KeyOutcome DeliverKey(const v1::PendingKey& key, const KeyRules& rules, KeyStore
   attempt.acknowledgement.set_key(key.key());
   attempt.acknowledgement.set_token(key.token());
   absl::Status left;
-  absl::Status error = stores.AbortUpload();
-  if (error.ok()) error = Classify(attempt, left);
+  absl::Status error = Classify(attempt, left);
   if (error.ok()) {
     attempt.may_guess = MayGuess(attempt);
     int conflicts = 0;

@@ -10,6 +10,7 @@
 #include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/uploads.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
@@ -38,6 +39,18 @@ absl::StatusOr<client::MetadataPairs> ChecksumSettings(const Call& call) {
                                {kChecksumTypeName, std::string(type)}};
 }
 
+// The completion replaces this entry with the upload's id.
+absl::Status AddFingerprint(Call& call, client::MetadataPairs& metadata) {
+  if (!call.arguments.Has(param::kFingerprint)) return absl::OkStatus();
+  RETURN_IF_ERROR(AuthorizeReplication(call, call.name.key, kFingerprintHeader));
+  const absl::string_view fingerprint = call.arguments.Text(param::kFingerprint);
+  if (!IsMd5Etag(fingerprint)) {
+    return MakeError(kInvalidArgument, absl::StrCat(kFingerprintHeader, " must be 32 hex digits"));
+  }
+  SetEntry(metadata, kUploadName, fingerprint);
+  return absl::OkStatus();
+}
+
 void AddAbortDate(Call& call, uint64_t begun_unix_ms) {
   const Expiry expiry = UploadExpiry(*call.bucket.rules, call.name.key, begun_unix_ms);
   if (expiry.time == absl::InfiniteFuture()) return;
@@ -64,6 +77,7 @@ absl::Status CreateUpload(Call& call) {
   upload.metadata.insert(upload.metadata.end(), settings.begin(), settings.end());
   ASSIGN_OR_RETURN(const auto version, NewVersionOf(call, call.name.key));
   KeepNewVersion(version, upload.metadata);
+  RETURN_IF_ERROR(AddFingerprint(call, upload.metadata));
   ASSIGN_OR_RETURN(const std::optional<DataKey> key, NewDataKey(call));
   if (key.has_value()) upload.metadata.emplace_back(kEncryptionName, key->envelope);
   upload.replicas = call.options.replicas;

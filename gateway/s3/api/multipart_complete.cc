@@ -19,10 +19,12 @@
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/uploads.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/tags.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
@@ -254,6 +256,34 @@ absl::StatusOr<client::MetadataPairs> MetadataOfParts(const Call& call,
   return metadata;
 }
 
+// Gives the copy of an object that was stored by one PUT the digests of its original. The sender
+// has verified them; they cannot be derived from those of the parts.
+absl::Status ApplyWholeDigests(Call& call, const v1::UploadInfo& upload,
+                               client::MetadataPairs& metadata) {
+  if (!call.arguments.Has(param::kWhole)) return absl::OkStatus();
+  RETURN_IF_ERROR(AuthorizeReplication(call, call.name.key, kWholeHeader));
+  const Tags digests = DecodeTags(call.arguments.Text(param::kWhole));
+  const auto is_valid = [](const auto& digest) {
+    if (digest.first == kEtagName) return IsMd5Etag(digest.second);
+    const std::optional<ChecksumKind> kind = ChecksumKindOfHeader(digest.first);
+    std::string bytes;
+    return kind.has_value() && absl::Base64Unescape(digest.second, &bytes) &&
+           bytes.size() == ChecksumBytes(*kind) && absl::Base64Escape(bytes) == digest.second;
+  };
+  if (!digests.contains(kEtagName) || !absl::c_all_of(digests, is_valid)) {
+    return MakeError(
+        kInvalidArgument,
+        absl::StrCat(kWholeHeader, " must have an MD5 as etag, and otherwise only checksums"));
+  }
+  // Decryption needs the sizes.
+  std::erase_if(metadata, [&](const auto& entry) {
+    return IsChecksumName(entry.first) || entry.first == kPartChecksumsName ||
+           entry.first == kPartsName || (entry.first == kPartSizesName && !IsEncrypted(upload));
+  });
+  for (const auto& [name, value] : digests) SetEntry(metadata, name, value);
+  return absl::OkStatus();
+}
+
 // The stored form of those entries. An encrypted object may lack the room for the checksums of its parts.
 client::MetadataPairs StoredMetadata(const StoredUpload& upload, client::MetadataPairs entries) {
   client::MetadataPairs stored = entries;
@@ -294,6 +324,7 @@ absl::Status TryComplete(Call& call, uint64_t id, const std::vector<NamedPart>& 
   ASSIGN_OR_RETURN(const ChosenParts parts, ChooseParts(named, upload));
   client::PutOptions put;
   ASSIGN_OR_RETURN(client::MetadataPairs metadata, MetadataOfParts(call, upload.info, parts));
+  RETURN_IF_ERROR(ApplyWholeDigests(call, upload.info, metadata));
   put.metadata = StoredMetadata(upload, metadata);
   ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
   put.guard = GuardOfContent(call, IsEncrypted(upload.info));
@@ -318,6 +349,9 @@ absl::Status TryComplete(Call& call, uint64_t id, const std::vector<NamedPart>& 
 // Whether `object`, which was made of the upload, is what this request would have made of it.
 bool IsResultOf(const Call& call, const std::vector<NamedPart>& named,
                 const v1::ObjectInfo& object) {
+  if (call.arguments.Has(param::kWhole)) {
+    return DecodeTags(call.arguments.Text(param::kWhole))[kEtagName] == EtagOf(object);
+  }
   std::vector<std::string> etags;
   etags.reserve(named.size());
   for (const NamedPart& part : named) etags.push_back(part.etag);

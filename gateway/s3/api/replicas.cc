@@ -136,6 +136,7 @@ absl::Status AdmitUnbucketed(Call& call, absl::string_view operation) {
                                                          "GetObjectTagging",
                                                          "HeadObject",
                                                          "ListObjectsV2",
+                                                         "ListParts",
                                                          "PutObject",
                                                          "PutObjectTagging",
                                                          "PutReplicaAccess",

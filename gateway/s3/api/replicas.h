@@ -18,6 +18,8 @@ inline constexpr Parameter kReplica{kReplicaHeader, kHeader};
 inline constexpr Parameter kIfNewest{kIfNewestHeader, kHeader};
 inline constexpr Parameter kPeer{kPeerHeader, kHeader};
 inline constexpr Parameter kEntries{kEntriesHeader, kHeader};
+inline constexpr Parameter kWhole{kWholeHeader, kHeader};
+inline constexpr Parameter kFingerprint{kFingerprintHeader, kHeader};
 inline constexpr Parameter kImportedOwner{kOwnerHeader, kHeader};
 
 }  // namespace param

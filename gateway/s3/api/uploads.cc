@@ -43,6 +43,10 @@ void DescribeUpload(const Call& call, const v1::UploadInfo& upload, pugi::xml_no
   AddOwner(call, node, owner, "Initiator");
   AddOwner(call, node, owner);
   AddText(node, "StorageClass", StorageClassOf(upload));
+  if (const absl::string_view fingerprint = MetadataOf(upload, kUploadName);
+      IsMd5Etag(fingerprint)) {
+    AddText(node, "BallastFingerprint", fingerprint);
+  }
 }
 
 absl::StatusOr<v1::UploadInfo> FindUpload(Call& call) {

@@ -26,6 +26,10 @@ inline constexpr char kForeignHeader[] = "x-amz-ballast-foreign";
 // The entries that S3 has no header for (object_attributes.h). In the response to GetBucketVersioning, it
 // says that the store accepts them.
 inline constexpr char kEntriesHeader[] = "x-amz-ballast-entries";
+// Completes an upload as if it had been one PUT: its ETag and checksum, encoded like tags.
+inline constexpr char kWholeHeader[] = "x-amz-ballast-whole";
+// Begins an upload that an import can find again.
+inline constexpr char kFingerprintHeader[] = "x-amz-ballast-fingerprint";
 inline constexpr char kReplicaAccessSubresource[] = "ballast-access";
 inline constexpr char kOwnerHeader[] = "x-amz-ballast-owner";  // a user's name, from an import
 

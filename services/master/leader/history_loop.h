@@ -32,10 +32,11 @@ class HistoryLoop {
   void SetDefaultWindow(uint64_t window_ms) { default_window_ms_ = window_ms; }
   // Ends the window of all deleted entries. `done` is told the log's first failure.
   void EndAll(absl::AnyInvocable<void(absl::Status)> done);
+  // Proposes what is due without waiting for the next tick.
+  void RunRound();
 
  private:
   void Arm();
-  void RunRound();
   bool NeedsSpace() const;
   void PlanFor(const Shard& shard, bool needs_space, std::vector<mlog::Command>& commands);
 

@@ -56,7 +56,7 @@ std::vector<QueueStart> ShardsWith(const MasterMachine& machine,
                                    const std::set<ShardId>& withheld = {}) {
   std::map<uint32_t, std::string> cursors;
   for (const v1::FetchPendingKeysRequest::Cursor& cursor : request.cursors()) {
-    if (queue == (cursor.retries() ? Queue::kRetries : Queue::kFresh)) {
+    if (cursor.retries() == (queue == Queue::kRetries)) {
       cursors[cursor.shard()] = OrderedBytes(cursor.unix_ms()) + cursor.key();
     }
   }
