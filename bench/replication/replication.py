@@ -8,7 +8,11 @@ versioned, as MinIO requires.
           Each round starts both stores empty, in alternating order.
   small   The time from adding a rule until --small existing objects of 3 KB have arrived: Ballast to Ballast, and
           MinIO to MinIO. A store that exceeds --catch-up-seconds is rated by the objects that it has delivered.
-  large   The same for --large objects of 32 MiB.
+  large   The same for --large objects of --large-mib, each stored by one PUT.
+  throttled  The bytes that the source sends, with headers and refused bodies, for each byte of two objects of
+          --throttled-mib: one PUT, and parts of 8 MiB. After every third part, all requests get 503 with Retry-After
+          for 2 s. Halfway, the source is killed while a part is in flight.
+  buffered   The same behind a proxy that accepts a body before it refuses it, and sends no Retry-After.
   memory  The memory of ballastd with a backlog of --keys small objects, against the same objects without a rule. They
           are written in gRPC batches.
   switch  For how long writes are refused, and how many are lost, in `ballast replicate switch` and `return`. Eight
@@ -17,13 +21,17 @@ versioned, as MinIO requires.
 
 import argparse
 import contextlib
+import functools
 import http.client
 import os
 import sys
+import threading
 import time
 from pathlib import Path
 from typing import Callable, Iterator
+from xml.etree import ElementTree
 
+from hosts import Network
 from namespaces import new_machines
 from options import names_of
 from parts import run_parts
@@ -31,6 +39,7 @@ from paths import TOP
 from report import MIB, Report
 from stores import BUCKET, KEYS, STORES, Minio, Store, running
 from switch_load import switch
+from throttling_proxy import ThrottlingProxy
 from wrk_load import CONNECTIONS, LOAD_CONNECTIONS, Objects, put_in_batches
 
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
@@ -51,7 +60,7 @@ def mc_environment(source: Store) -> dict[str, str]:
     return {"MC_HOST_source": f"http://{':'.join(KEYS)}@{source.address}", "MC_UPDATE": "off"}
 
 
-def add_rule(source: Store, copy: Store) -> None:
+def add_rule(source: Store, copy: Store | ThrottlingProxy) -> None:
     machine = source.machines[0]
     if isinstance(source, Minio):
         machine.output("mc", "replicate", "add", f"source/{BUCKET}", "--remote-bucket",
@@ -142,8 +151,46 @@ def small(arguments: argparse.Namespace, report: Report) -> None:
 def large(arguments: argparse.Namespace, report: Report) -> None:
     for number in range(arguments.rounds):
         for name in arguments.stores[::-1 if number % 2 else 1]:
-            report.add(name, f"MiB/s, {arguments.large:,} of 32 MiB",
-                       32 * catch_up_rate(name, 32 * MIB, arguments.large, arguments))
+            report.add(name, f"MiB/s, {arguments.large:,} of {arguments.large_mib} MiB",
+                       arguments.large_mib * catch_up_rate(name, arguments.large_mib * MIB, arguments.large, arguments))
+
+
+def put_in_parts(store: Store, path: str, data: bytes) -> None:
+    upload = ElementTree.fromstring(store.request("POST", path, uploads="")).findtext("{*}UploadId", "")
+    parts = ""
+    for number, offset in enumerate(range(0, len(data), 8 * MIB), 1):
+        store.request("PUT", path, data[offset:offset + 8 * MIB], uploadId=upload, partNumber=str(number))
+        parts += f"<Part><PartNumber>{number}</PartNumber></Part>"
+    store.request("POST", path, f"<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>".encode(), uploadId=upload)
+
+
+def throttled(arguments: argparse.Namespace, report: Report, buffers: bool = False) -> None:
+    data = os.urandom(arguments.throttled_mib * MIB)
+    paths = (f"/{BUCKET}/whole", f"/{BUCKET}/parts")
+    halfway, restarted = threading.Event(), threading.Event()
+
+    def loses_part() -> bool:
+        if proxy.received_bytes < len(data) or restarted.is_set():
+            return False
+        halfway.set()
+        return restarted.wait()
+
+    with (new_pair("ballast", arguments) as (source, copy),
+          ThrottlingProxy(Network.CLIENTS, copy.address, buffers, loses_part) as proxy):
+        source.request("PUT", paths[0], data)
+        put_in_parts(source, paths[1], data)
+        end = time.monotonic() + arguments.catch_up_seconds
+        add_rule(source, proxy)
+        halfway.wait(arguments.catch_up_seconds)
+        source.restart_seconds(f"/{BUCKET}")
+        restarted.set()
+        while not has_arrived(source, copy, len(paths)):
+            if time.monotonic() > end:
+                raise RuntimeError(f"the objects have not arrived after {proxy.received_bytes // MIB} MiB")
+        if any(copy.request("GET", path) != data for path in paths):
+            raise RuntimeError("the copy has other bytes")
+        report.add("ballast", "bytes sent for each byte", proxy.received_bytes / (len(paths) * len(data)))
+        report.add("ballast", "refused requests", proxy.refusals)
 
 
 def memory(arguments: argparse.Namespace, report: Report) -> None:
@@ -160,7 +207,8 @@ def memory(arguments: argparse.Namespace, report: Report) -> None:
 
 
 PARTS: dict[str, Callable[[argparse.Namespace, Report], None]] = {
-    "put": put, "small": small, "large": large, "memory": memory, "switch": switch}
+    "put": put, "small": small, "large": large, "throttled": throttled,
+    "buffered": functools.partial(throttled, buffers=True), "memory": memory, "switch": switch}
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -170,6 +218,8 @@ def parse_arguments() -> argparse.Namespace:
                         help="of 'small' and 'large'")
     parser.add_argument("--small", type=int, default=100_000, help="the number of small objects")
     parser.add_argument("--large", type=int, default=32, help="the number of large objects")
+    parser.add_argument("--large-mib", type=int, default=32, help="the size of each")
+    parser.add_argument("--throttled-mib", type=int, default=192, help="of each object in 'throttled' and 'buffered'")
     parser.add_argument("--keys", type=int, default=1_000_000, help="of the backlog in 'memory'")
     parser.add_argument("--rounds", type=int, default=3, help="of 'put' and 'large'")
     parser.add_argument("--seconds", type=float, default=3, help="of each measurement in 'put' and 'switch'")
@@ -183,9 +233,11 @@ def parse_arguments() -> argparse.Namespace:
     arguments = parser.parse_args()
     if arguments.quick:
         arguments.small, arguments.large, arguments.keys = 300, 2, 3000
+        arguments.throttled_mib = 9
         arguments.rounds, arguments.seconds, arguments.rest_seconds = 1, 0.3, 0.3
-    if min(arguments.small, arguments.large, arguments.keys, arguments.rounds) < 1:
-        parser.error("the numbers of objects and rounds must be positive")
+    if min(arguments.small, arguments.large, arguments.keys, arguments.rounds, arguments.large_mib,
+           arguments.throttled_mib) < 1:
+        parser.error("the sizes and the numbers of objects and rounds must be positive")
     arguments.directory = arguments.directory.resolve()
     return arguments
 

@@ -23,6 +23,7 @@ constexpr absl::Duration kAbortMax = absl::Seconds(2);  // it delays a shutdown
 constexpr uint32_t kAbortFailuresMax = 2;
 // After so many failures, an internal error of the destination may be due to the upload itself.
 constexpr uint32_t kFailuresPerUpload = 16;
+constexpr uint32_t kPartRetries = 5;  // 8 s in all
 constexpr size_t kFingerprintDigits = 32;
 // Version 1.0 would take a fingerprint for a part of the id, and fail to abort the upload.
 constexpr FeatureLevel kFingerprintLevel = 13;
@@ -57,6 +58,7 @@ absl::StatusOr<s3::importer::Uploaded> PendingUpload::Send(s3::importer::Upload 
   upload.on_upload = [&](const std::string& id) { return Replace(id, fingerprint); };
   if (!fingerprint.empty()) {
     if (fingerprint == fingerprint_) upload.resumed_id = id_;
+    upload.retries_min = kPartRetries;
     upload.keeps_parts = [this](const absl::Status&) { return !fingerprint_.empty(); };
     // An upload that had to be replaced may have to be again, so its parts are no progress.
     upload.on_part = [this, before = id_] {

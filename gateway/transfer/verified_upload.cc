@@ -23,9 +23,6 @@
 namespace ballast::s3::importer {
 namespace {
 
-// Of a request, once an upload has parts: another attempt would have to read and compare them all.
-constexpr uint32_t kRetriesWithPartsMin = 5;
-
 std::atomic<uint32_t> part_senders = 0;
 
 // The destination will never complete the upload with these parts.
@@ -254,9 +251,8 @@ class UploadSender {
   bool AwaitRetry(const absl::Status& status, uint32_t attempt) {
     if (!absl::IsUnavailable(status)) return false;
     has_failed_ = true;
-    return has_parts_ && upload_.keeps_parts != nullptr && attempt < kRetriesWithPartsMin
-               ? destination_.AwaitBackoff(attempt)
-               : destination_.AwaitRetry(attempt);
+    return has_parts_ && attempt < upload_.retries_min ? destination_.AwaitBackoff(attempt)
+                                                       : destination_.AwaitRetry(attempt);
   }
 
   // One result for each part. After a failure, later parts may not have been tried.

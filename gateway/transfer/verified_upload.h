@@ -57,6 +57,8 @@ struct Upload {
   std::string resumed_id = "";
   // Whether the parts stay at the destination after this error. Null: the upload is always aborted.
   std::function<bool(const absl::Status& error)> keeps_parts = nullptr;
+  // Of a request once there are parts, if the store allows fewer: another attempt may read them all again.
+  uint32_t retries_min = 0;
   std::function<void()> on_part = nullptr;  // one more has arrived; may be null
 };
 

@@ -3,5 +3,8 @@ ballast_test(replication_core_test LABEL unit
   SOURCES key_delivery_test.cc pacing_test.cc
   ALONE key_comparison_test.cc
   DEPS replication_core)
+if(BALLAST_GRPC)
+  ballast_test(resumption_test LABEL unit SOURCES resumption_test.cc DEPS s3_transfer)
+endif()
 ballast_test(reservation_test LABEL unit SOURCES fetch_cursors_test.cc reservation_test.cc
   DEPS master_leader replication_core test_support)
