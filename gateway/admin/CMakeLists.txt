@@ -15,6 +15,7 @@ if(BALLAST_GRPC)
             methods/pools.cc methods/protection.cc methods/rewind.cc methods/secure.cc methods/server_lookup.cc
             methods/servers.cc methods/shards.cc methods/status.cc methods/webhooks.cc
             methods/bucket_status.cc methods/rotation.cc methods/snapshots.cc
+            methods/destination_features.cc
             methods/destinations.cc methods/replication.cc methods/replication_progress.cc
     DEPS admin_identity_methods admin_messages client client_backup s3_endpoint replication)
   ballast_library(admin_identity_methods

@@ -3,10 +3,12 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
 #include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/admin/findings.h"
 #include "common/base/byte_units.h"
 #include "protos/findings.pb.h"
@@ -44,6 +46,8 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
   Targets behind;
   Targets failing;
   Targets first;
+  Targets limited;
+  std::set<std::string> omitted;
   for (const api::ReplicationProgress& target : status.targets()) {
     if (!target.has_complete_unix_ms()) {
       first.push_back(&target);
@@ -51,6 +55,11 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
       behind.push_back(&target);
     }
     if (target.failing_keys() > 0) failing.push_back(&target);
+    for (const api::CopyLimitation& limitation : target.limitations()) {
+      if (!limitation.affects_objects()) continue;
+      omitted.insert(limitation.feature());
+      if (limited.empty() || limited.back() != &target) limited.push_back(&target);
+    }
   }
   absl::c_stable_sort(
       behind, [](auto* a, auto* b) { return a->complete_unix_ms() < b->complete_unix_ms(); });
@@ -80,6 +89,11 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
     findings.push_back(
         client::MakeFinding(Finding::CODE_REPLICATION_FAILING, Finding::SEVERITY_WARNING, {},
                             absl::StrCat("replication of ", ProgressText(settings)), remedy));
+  }
+  if (!limited.empty()) {
+    findings.push_back(client::MakeFinding(
+        Finding::CODE_COPY_LIMITED, Finding::SEVERITY_NOTICE, {},
+        absl::StrCat(subject(limited), " has left out ", absl::StrJoin(omitted, ", "))));
   }
   if (!first.empty()) {
     findings.push_back(client::MakeFinding(

@@ -13,6 +13,7 @@
 #include "common/types/history.h"
 #include "common/types/key.h"
 #include "common/types/replica_origin.h"
+#include "gateway/replication/limitations/reduction.h"
 #include "gateway/replication/source_versions.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/parameters.h"
@@ -36,8 +37,9 @@ using s3::importer::StoreRequest;
 using s3::importer::Upload;
 
 constexpr absl::string_view kBucketFailureCodes[] = {
-    "AccountProblem",     "AllAccessDisabled", "AuthorizationHeaderMalformed", "ExpiredToken",
-    "InvalidAccessKeyId", "NoSuchBucket",      "RequestTimeTooSkewed",         "PermanentRedirect"};
+    "AccountProblem",       "AllAccessDisabled",  "AuthorizationHeaderMalformed",
+    "ExpiredToken",         "InvalidAccessKeyId", "NoSuchBucket",
+    "RequestTimeTooSkewed", "PermanentRedirect",  "Unauthorized"};
 
 // A version or an upload that was there a moment ago is a conflict. NOT_FOUND is reserved for the source.
 absl::Status WriteError(const absl::Status& status) {
@@ -112,7 +114,8 @@ Headers KeyRequests::ConditionOn(const RemoteEntry* newest) const {
   if (traits_.is_ballast()) {
     headers[s3::kIfNewestHeader] = newest == nullptr ? s3::kNoEntry : newest->version_id;
     if (!is_version || newest->version_id != kNullVersionId) return headers;
-  } else if (context_.link.lacks_conditions) {
+  } else if (context_.link.lacks_conditions ||
+             context_.link.limitations().lacks().contains(Limitation::kConditions)) {
     return headers;
   }
   if (is_version) {
@@ -140,10 +143,20 @@ absl::StatusOr<Upload> KeyRequests::PrepareUpload(const v1::ObjectInfo& version,
       headers.contains("x-amz-object-lock-legal-hold")) {
     RETURN_IF_ERROR(CheckObjectLock());
   }
+  Limitations omitted;
+  if (!traits_.is_ballast()) omitted = ReduceInAdvance(context_.link.limitations().lacks(), upload);
+  if (!traits_.versioned && version.version_id() != 0) omitted.insert(Limitation::kVersions);
   if (s3::IsEncrypted(version)) {
-    const auto mode = s3::EncryptionHeaders(s3::MetadataOf(version, s3::kEncryptionName));
-    RETURN_IF_ERROR(context_.link.AddEncryption(name_, Headers(mode.begin(), mode.end()), headers));
+    const auto pairs = s3::EncryptionHeaders(s3::MetadataOf(version, s3::kEncryptionName));
+    const Headers mode(pairs.begin(), pairs.end());
+    RETURN_IF_ERROR(context_.link.AddEncryption(name_, mode, headers));
+    const std::string key_id(s3::param::kSseKmsKey.name);
+    if (mode.contains(key_id) && HeaderOf(headers, key_id) != HeaderOf(mode, key_id))
+      omitted.insert(Limitation::kNamedKeys);
+    if (!headers.contains(std::string(s3::param::kSse.name)))
+      omitted.insert(Limitation::kEncryption);
   }
+  RETURN_IF_ERROR(NoteOmitted(std::move(omitted)));
   if (traits_.is_ballast()) {
     headers[s3::kReplicaHeader] = origin.Text();
     headers[std::string(s3::param::kImportedTime.name)] = absl::StrCat(origin.unix_ms);
@@ -161,24 +174,58 @@ absl::StatusOr<Upload> KeyRequests::PrepareUpload(const v1::ObjectInfo& version,
   return upload;
 }
 
-bool KeyRequests::Simplify(const absl::Status& refusal, Upload& upload) {
-  // The ETag of an upload with copied parts need not be a digest of its bytes.
-  if (absl::IsDataLoss(refusal) && upload.hashing == Upload::Hashing::kNone) {
-    upload.hashing = Upload::Hashing::kBeforeSending;
-    upload.etag.clear();
-    return true;
+absl::Status KeyRequests::NoteOmitted(Limitations omitted) {
+  omitted.erase(Limitation::kConditions);  // it is no part of an object
+  const absl::Status status = context_.link.limitations().NoteOmitted(context_.client, omitted);
+  return status.ok() ? status
+                     : absl::FailedPreconditionError(absl::StrCat(
+                           "cannot record what its replica lacks: ", status.message()));
+}
+
+absl::Status KeyRequests::CheckBucketIsPrivate(const absl::Status& refusal) {
+  if (ErrorCodeOf(refusal) == "AccessControlListNotSupported") return absl::OkStatus();
+  const auto acl = context_.link.store().Call(context_.link.Request("").With("GET", {{"acl", ""}}));
+  // B2 refuses the ACL with 400 exactly if the bucket is public.
+  if (absl::IsPermissionDenied(acl.status()) && absl::IsInvalidArgument(refusal)) return refusal;
+  if (RefusesAcls(acl.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(acl.status());
+  if (s3::importer::TranslateAcl(acl->body).text == s3::kPrivate) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("it is private, and the remote bucket is public: ", refusal.message()));
+}
+
+absl::StatusOr<s3::importer::Uploaded> KeyRequests::SendReducing(Upload& upload) {
+  KnownLimitations& known = context_.link.limitations();
+  Limitations removed;
+  bool blames_condition = false;
+  while (true) {
+    absl::StatusOr<s3::importer::Uploaded> uploaded = pending_upload_.Send(upload);
+    if (uploaded.ok()) {
+      if (blames_condition) known.Learn(context_.client, Limitation::kConditions);
+      RETURN_IF_ERROR(NoteOmitted(removed));
+      return uploaded;
+    }
+    const absl::Status& refusal = uploaded.status();
+    // The ETag of an upload with copied parts need not be a digest of its bytes.
+    if (absl::IsDataLoss(refusal) && upload.hashing == Upload::Hashing::kNone) {
+      upload.hashing = Upload::Hashing::kBeforeSending;
+      upload.etag.clear();
+      continue;
+    }
+    if (traits_.is_ballast() || IsBucketFailure(refusal)) return uploaded;
+    const std::optional<Reduction> reduction = ReduceAfter(refusal, upload);
+    if (!reduction.has_value()) return uploaded;
+    blames_condition = reduction->removed == Limitation::kConditions && IsUnsupported(refusal);
+    if (reduction->is_general) known.Learn(context_.client, reduction->removed);
+    if (reduction->removed == Limitation::kAcls) {
+      RETURN_IF_ERROR(CheckBucketIsPrivate(refusal));
+      continue;  // MakePrivate tries again, and records a refusal
+    }
+    if (reduction->removed == Limitation::kLargeMetadata)
+      LogWarning("replication.metadata_omitted", {{"key", key_}});
+    removed.insert(reduction->removed);
+    if (reduction->is_named) RETURN_IF_ERROR(NoteOmitted({reduction->removed}));
   }
-  if (traits_.is_ballast() || IsBucketFailure(refusal)) return false;
-  if (RefusesAcls(refusal) && upload.attributes.erase(s3::kAclName) != 0) return true;
-  // Content-MD5 still protects the bytes.
-  if (upload.checksum_kind.has_value() &&
-      (absl::IsUnimplemented(refusal) || absl::IsInvalidArgument(refusal))) {
-    upload.checksum_kind.reset();
-    return true;
-  }
-  if (!absl::IsUnimplemented(refusal) || upload.condition.empty()) return false;
-  upload.condition.clear();
-  return true;
 }
 
 absl::StatusOr<RemoteEntry> KeyRequests::Put(const v1::ObjectInfo& version,
@@ -186,12 +233,8 @@ absl::StatusOr<RemoteEntry> KeyRequests::Put(const v1::ObjectInfo& version,
                                              const RemoteEntry* newest) {
   absl::StatusOr<Upload> upload = PrepareUpload(version, origin, newest);
   RETURN_IF_ERROR(WriteError(upload.status()));
-  absl::StatusOr<s3::importer::Uploaded> uploaded;
-  do {
-    uploaded = pending_upload_.Send(*upload);
-  } while (Simplify(uploaded.status(), *upload));
+  const absl::StatusOr<s3::importer::Uploaded> uploaded = SendReducing(*upload);
   RETURN_IF_ERROR(WriteError(uploaded.status()));
-  if (upload->condition.empty()) context_.link.lacks_conditions = true;
   RETURN_IF_ERROR(CheckVersionId(uploaded->version_id));
   // The ACL may not have been what the store refused.
   if (!traits_.is_ballast() && !upload->attributes.contains(s3::kAclName)) {
@@ -294,21 +337,24 @@ absl::Status KeyRequests::UpdateAccess(const v1::ObjectInfo& version,
 absl::Status KeyRequests::MakePrivate(const StoreRequest& replica) {
   // A store that does not know the sub-resource would take the PUT for an empty object.
   const auto found = context_.link.store().Call(replica.With("GET", {{"acl", ""}}));
-  if (RefusesAcls(found.status())) return absl::OkStatus();
+  if (RefusesAcls(found.status())) return NoteOmitted({Limitation::kAcls});
   RETURN_IF_ERROR(found.status());
   if (!absl::StrContains(found->body, "<AccessControlPolicy") || found->headers.contains("etag"))
-    return absl::OkStatus();
+    return NoteOmitted({Limitation::kAcls});
   StoreRequest request = replica.With("PUT", {{"acl", ""}});
   request.headers[s3::kAclName] = s3::kPrivate;
   absl::Status status = Write(request).status();
   if (!RefusesAcls(status)) return status;
-  if (s3::importer::TranslateAcl(found->body).text == s3::kPrivate) return absl::OkStatus();
+  if (s3::importer::TranslateAcl(found->body).text == s3::kPrivate)
+    return NoteOmitted({Limitation::kAcls});
   return absl::FailedPreconditionError(
       absl::StrCat("it is private, but its replica stays public: ", status.message()));
 }
 
 absl::Status KeyRequests::UpdateTags(const v1::ObjectInfo& version, const StoreRequest& replica) {
   const s3::Tags wanted = s3::DecodeTags(s3::MetadataOf(version, s3::kTaggingName));
+  if (context_.link.limitations().lacks().contains(Limitation::kTags))
+    return wanted.empty() ? absl::OkStatus() : NoteOmitted({Limitation::kTags});
   ASSIGN_OR_RETURN(const s3::Tags found, s3::importer::ReadTags(context_.link.store(), replica));
   if (wanted == found) return absl::OkStatus();
   const absl::Status status =
@@ -316,7 +362,9 @@ absl::Status KeyRequests::UpdateTags(const v1::ObjectInfo& version, const StoreR
                 ? replica.With("DELETE", {{"tagging", ""}})
                 : s3::importer::AttributeRequest(replica, "tagging", s3::TaggingDocument(wanted)))
           .status();
-  return absl::IsUnimplemented(status) ? absl::OkStatus() : status;  // the store has no tags
+  const bool is_refused = (absl::IsUnimplemented(status) && IsUnsupported(status)) ||
+                          (found.empty() && ErrorCodeOf(status) == "InvalidTag");
+  return is_refused ? NoteOmitted({Limitation::kTags}) : status;
 }
 
 absl::Status KeyRequests::UpdateLock(const v1::ObjectInfo& version, const StoreRequest& replica) {

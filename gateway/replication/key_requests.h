@@ -59,8 +59,11 @@ class KeyRequests final : public KeyStores {
   absl::StatusOr<s3::importer::Upload> PrepareUpload(const v1::ObjectInfo& version,
                                                      const ReplicaOrigin& origin,
                                                      const RemoteEntry* newest);
-  // Drops from `upload` what may have caused this refusal. False if there is nothing.
-  bool Simplify(const absl::Status& refusal, s3::importer::Upload& upload);
+  // After a refusal, sends it again without what may have caused that.
+  absl::StatusOr<s3::importer::Uploaded> SendReducing(s3::importer::Upload& upload);
+  absl::Status NoteOmitted(Limitations omitted);
+  // Fails unless a private object may be sent without the ACL that caused `refusal`.
+  absl::Status CheckBucketIsPrivate(const absl::Status& refusal);
   absl::StatusOr<s3::importer::StoreReply> Write(const s3::importer::StoreRequest& request);
   absl::StatusOr<s3::importer::StoreReply> DeleteCurrent(uint64_t unix_ms,
                                                          const RemoteEntry* newest,

@@ -5,11 +5,13 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "client/object/uploads.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/types/unbucketed.h"
+#include "gateway/replication/limitations/probe.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/setting_table.h"
 #include "gateway/s3/model/xml.h"
@@ -35,7 +37,10 @@ absl::StatusOr<std::string> ReadRemoteSetting(importer::Store& remote, const Sto
   const auto reply = remote.CallWithRetries(bucket.With("GET", {{subresource, ""}}));
   if (reply.ok()) return importer::RootText(reply->body, element);
   const absl::Status& status = reply.status();
-  if (absl::IsUnimplemented(status) ||
+  const bool has_no_versions =
+      absl::IsPermissionDenied(status) &&
+      absl::IsUnimplemented(replication::ReadVersioning(remote, bucket).status());
+  if (absl::IsUnimplemented(status) || has_no_versions ||
       (absl::IsNotFound(status) && importer::ErrorCodeOf(status) != "NoSuchBucket")) {
     return "";
   }
@@ -104,6 +109,12 @@ importer::StoreOptions StoreOptionsOf(const Destination& destination) {
   options.secret = destination.secret;
   options.certificates = destination.certificates;
   options.replicates = true;
+  options.proxy = destination.proxy;
+  if (const size_t scheme = options.proxy.find("://");
+      scheme != std::string::npos && !destination.proxy_credentials.empty()) {
+    options.proxy.insert(scheme + 3,
+                         absl::StrReplaceAll(destination.proxy_credentials, {{"%", "%25"}}) + "@");
+  }
   return options;
 }
 

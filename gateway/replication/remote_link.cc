@@ -59,6 +59,7 @@ std::string UnbucketedId(const std::string& id, const std::string& key) {
 RemoteLink::RemoteLink(const s3::Destination& destination, std::string bucket,
                        std::string source_id, const client::Cancellation& cancel)
     : store_(s3::StoreOptionsOf(destination), kRetries, cancel),
+      limitations_(destination, bucket),
       bucket_(std::move(bucket)),
       source_id_(std::move(source_id)),
       over_tls_(absl::StartsWith(destination.url, "https://")),
@@ -104,9 +105,9 @@ absl::Status RemoteLink::LocateUnbucketed() {
 
 absl::StatusOr<RemoteTraits> RemoteLink::ReadTraits() {
   RETURN_IF_ERROR(LocateUnbucketed());
-  const absl::StatusOr<StoreReply> reply =
-      store_.Call(Request("").With("GET", {{"versioning", ""}}));
-  if (absl::IsUnimplemented(reply.status())) return RemoteTraits{};
+  const absl::StatusOr<StoreReply> reply = ReadVersioning(store_, Request(""));
+  if (absl::IsUnimplemented(reply.status()) && !ErrorCodeOf(reply.status()).empty())
+    return RemoteTraits{};
   RETURN_IF_ERROR(reply.status());
   // Taking a versioned bucket for one without versioning would drop versions.
   if (!absl::StrContains(reply->body, "VersioningConfiguration")) {
@@ -118,6 +119,7 @@ absl::StatusOr<RemoteTraits> RemoteLink::ReadTraits() {
   traits.suspended = status == s3::kVersioningSuspended;
   if (std::string id = HeaderOf(reply->headers, s3::kBucketIdHeader); IsBucketId(id)) {
     traits.bucket_id = std::move(id);
+    to_ballast_ = true;
     traits.takes_entries = reply->headers.contains(s3::kEntriesHeader);
   }
   return traits;
@@ -218,31 +220,37 @@ absl::Status RemoteLink::AddEncryption(const std::string& key, const s3::importe
   if (over_tls_ || allows_plaintext_) {
     RETURN_IF_ERROR(kms_.AddEncryption(store_, Request(key), mode, headers).status());
     if (headers[kEncryptionHeader] != "AES256") return absl::OkStatus();
+    ASSIGN_OR_RETURN(const s3::importer::Headers preset, DefaultKmsHeaders(key));
+    for (const auto& [name, value] : preset) headers[name] = value;
+    if (!preset.empty()) return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(const bool encrypts, Encrypts(key));
   if (!encrypts) headers.erase(kEncryptionHeader);
   return absl::OkStatus();
 }
 
-// Some stores ignore the header, so only a response that confirms it counts.
-absl::StatusOr<bool> RemoteLink::TestEncryption(const std::string& key) {
-  StoreRequest create = Request(key).With("POST", {{"uploads", ""}});
-  create.headers[kEncryptionHeader] = "AES256";
-  absl::StatusOr<StoreReply> reply = store_.Call(create);
-  if (absl::IsUnimplemented(reply.status()) || absl::IsInvalidArgument(reply.status()))
-    return false;
-  RETURN_IF_ERROR(reply.status());
-  const std::string id = RootText(reply->body, "UploadId");
-  if (id.empty()) return absl::UnavailableError("destination: it began no upload");
-  StoreRequest abort = Request(key).With("DELETE", {{"uploadId", id}});
-  if (!reply->headers.contains(kEncryptionHeader)) {
-    StoreRequest part = abort.With("PUT", {{"partNumber", "1"}});
-    part.document = "test";
-    reply = store_.Call(part);
+// They are sent with each object, so that it is encrypted even if the default is removed meanwhile.
+absl::StatusOr<s3::importer::Headers> RemoteLink::DefaultKmsHeaders(const std::string& key) {
+  if (to_ballast_) return s3::importer::Headers();
+  {
+    const absl::MutexLock lock(&mu_);
+    if (default_kms_.has_value()) return *default_kms_;
   }
-  store_.Call(abort).IgnoreError();
-  RETURN_IF_ERROR(reply.status());
-  return reply->headers.contains(kEncryptionHeader);
+  const auto preset = s3::importer::TryEncryptedUpload(store_, Request(key), {});
+  // A policy may demand the header.
+  if (absl::IsPermissionDenied(preset.status())) return s3::importer::Headers();
+  RETURN_IF_ERROR(preset.status());
+  const bool is_kms = absl::StartsWith(HeaderOf(*preset, kEncryptionHeader), "aws:kms");
+  const absl::MutexLock lock(&mu_);
+  return default_kms_.emplace(is_kms ? *preset : s3::importer::Headers());
+}
+
+absl::StatusOr<bool> RemoteLink::TestEncryption(const std::string& key) {
+  const auto confirmed =
+      s3::importer::TryEncryptedUpload(store_, Request(key), {{kEncryptionHeader, "AES256"}});
+  if (IsUnsupported(confirmed.status())) return false;
+  RETURN_IF_ERROR(confirmed.status());
+  return confirmed->contains(kEncryptionHeader);
 }
 
 std::vector<RemoteEntry> RemoteEntriesOf(const s3::importer::History& history) {

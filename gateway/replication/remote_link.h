@@ -8,9 +8,11 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
 #include "client/public/cancellation.h"
 #include "common/types/replica_origin.h"
 #include "gateway/replication/core/key_stores.h"
+#include "gateway/replication/limitations/records.h"
 #include "gateway/s3/model/destinations.h"
 #include "gateway/transfer/key_lister.h"
 #include "gateway/transfer/key_plan.h"
@@ -47,6 +49,7 @@ class RemoteLink {
              const client::Cancellation& cancel);
 
   s3::importer::RemoteStore& store() { return store_; }
+  KnownLimitations& limitations() { return limitations_; }
   const std::string& source_id() const { return source_id_; }
   // For kUnbucketed at another kind of store, ReadTraits changes it to the name of a real bucket.
   std::string bucket() const;
@@ -69,11 +72,12 @@ class RemoteLink {
   // Whether a version that is encrypted in the source is to be sent with SSE-S3. FAILED_PRECONDITION if it would be
   // exposed without the administrator's consent. The first call tests it with an upload to `key`, which it aborts.
   absl::StatusOr<bool> Encrypts(const std::string& key);
-  // Adds the headers for a version with those of `mode`: its KMS key if the destination has it, or else as Encrypts.
+  // Adds the headers for a version with those of `mode`: its KMS key if the destination has it, or else the default
+  // KMS key of a bucket in another kind of store, or else as Encrypts.
   absl::Status AddEncryption(const std::string& key, const s3::importer::Headers& mode,
                              s3::importer::Headers& headers);
 
-  // Set when the store has refused a conditional write as not implemented.
+  // If set, no condition is sent to another kind of store, whatever `limitations` says.
   std::atomic<bool> lacks_conditions = false;
 
  private:
@@ -81,9 +85,12 @@ class RemoteLink {
 
   absl::Status LocateUnbucketed();
   absl::StatusOr<bool> TestEncryption(const std::string& key);
+  // Empty if there is none.
+  absl::StatusOr<s3::importer::Headers> DefaultKmsHeaders(const std::string& key);
 
   s3::importer::RemoteStore store_;
   s3::importer::KmsProbe kms_;
+  KnownLimitations limitations_;
   const std::string bucket_;
   const std::string source_id_;
   const bool over_tls_;
@@ -91,6 +98,9 @@ class RemoteLink {
   std::atomic<bool> locks_ = false;  // object lock cannot be disabled
   std::atomic<Support> encryption_ = Support::kUnknown;
   std::atomic<Support> unbucketed_ = Support::kUnknown;
+  std::atomic<bool> to_ballast_ = false;
+  absl::Mutex mu_;
+  std::optional<s3::importer::Headers> default_kms_ ABSL_GUARDED_BY(mu_);
 };
 
 std::vector<RemoteEntry> RemoteEntriesOf(const s3::importer::History& history);

@@ -18,6 +18,7 @@
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
+#include "common/env/system_authorities.h"
 #include "gateway/s3/http/curl_handles.h"
 
 namespace ballast::s3::importer {
@@ -97,6 +98,7 @@ class HttpClient::Transfer final : public HttpResponse {
     curl_->Set(CURLOPT_BUFFERSIZE, kPieceBytes);
     curl_->Set(CURLOPT_UPLOAD_BUFFERSIZE, kPieceBytes);
     SetAuthorities(*curl_);
+    SetProxy(*curl_);
     if (request_.at_most_once) {
       curl_->Enable(CURLOPT_FRESH_CONNECT);
       curl_->Enable(CURLOPT_FORBID_REUSE);
@@ -121,6 +123,17 @@ class HttpClient::Transfer final : public HttpResponse {
     if (!client_.options_.ca_file.empty()) curl.TrustFile(client_.options_.ca_file);
     if (!client_.options_.certificates.empty())
       curl.TrustCertificates(client_.options_.certificates);
+  }
+
+  void SetProxy(CurlRequest& curl) const {
+    if (client_.options_.proxy.empty()) return;
+    // Separately, because libcurl's errors may quote the URL.
+    const auto [url, credentials] = SplitProxyUrl(client_.options_.proxy);
+    curl.Set(CURLOPT_PROXY, url.c_str());
+    curl.Set(CURLOPT_NOPROXY, "");
+    if (!credentials.empty()) curl.Set(CURLOPT_PROXYUSERPWD, credentials.c_str());
+    static const std::string kAuthorities = SystemAuthoritiesFile();
+    if (!kAuthorities.empty()) curl.Set(CURLOPT_PROXY_CAINFO, kAuthorities.c_str());
   }
 
   static size_t OnHeader(char* data, size_t /*one*/, size_t size, void* context) {
@@ -202,6 +215,7 @@ class HttpClient::Transfer final : public HttpResponse {
     probe.Enable(CURLOPT_NOBODY);
     probe.Set(CURLOPT_TIMEOUT, kProbeSeconds);
     SetAuthorities(probe);
+    SetProxy(probe);
     probe.Start();
     int count = 0;
     while ((cancel_ == nullptr || !cancel_->cancelled()) &&
@@ -234,7 +248,7 @@ class HttpClient::Transfer final : public HttpResponse {
     absl::Status status = absl::UnavailableError(
         code == CURLE_SSL_CONNECT_ERROR ? text + "; if the port has no TLS, use http://" : text);
     if (code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
-        code == CURLE_OPERATION_TIMEDOUT) {
+        code == CURLE_COULDNT_RESOLVE_PROXY || code == CURLE_OPERATION_TIMEDOUT) {
       const bool stalled = code == CURLE_OPERATION_TIMEDOUT && connected();
       status.SetPayload(kUnreachablePayload, absl::Cord(stalled ? "stalled" : ""));
     }
@@ -271,6 +285,15 @@ absl::StatusOr<std::unique_ptr<HttpResponse>> HttpClient::Send(HttpRequest reque
 std::string HeaderOf(const Headers& headers, const std::string& name) {
   const auto found = headers.find(name);
   return found == headers.end() ? "" : found->second;
+}
+
+ProxyUrl SplitProxyUrl(absl::string_view url) {
+  const size_t scheme = url.find("://");
+  const size_t at = url.rfind('@');
+  if (at == url.npos || scheme > at) return {std::string(url), ""};
+  const size_t start = scheme + 3;
+  return {absl::StrCat(url.substr(0, start), url.substr(at + 1)),
+          std::string(url.substr(start, at - start))};
 }
 
 bool WasNotSent(const absl::Status& status) {

@@ -60,6 +60,7 @@ class HttpClient {
     // If set, it is fetched whenever a response has been quiet for 3 s. A request then fails as
     // soon as the server ignores that too, however long its `silence_max` is.
     std::string probe_url = "";
+    std::string proxy = "";  // http[s]://[USER:PASSWORD@]HOST[:PORT], whatever the environment says
   };
 
   explicit HttpClient(Options options);
@@ -77,6 +78,12 @@ class HttpClient {
   absl::Mutex mu_;
   std::vector<std::unique_ptr<Connection>> idle_ ABSL_GUARDED_BY(mu_);
 };
+
+struct ProxyUrl {
+  std::string url;
+  std::string credentials;  // USER:PASSWORD, percent-encoded; may be empty
+};
+ProxyUrl SplitProxyUrl(absl::string_view url);
 
 // Whether the error says that no connection could be made, or that one stalled.
 bool IsUnreachable(const absl::Status& status);

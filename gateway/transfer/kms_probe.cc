@@ -15,28 +15,16 @@ constexpr char kSseKeyIdHeader[] = "x-amz-server-side-encryption-aws-kms-key-id"
 constexpr char kSseContextHeader[] = "x-amz-server-side-encryption-context";
 constexpr size_t kKnownKmsKeysMax = 10'000;
 
-// Some stores ignore the headers, so only a response that confirms them counts. MinIO confirms a part.
 absl::StatusOr<bool> TryKmsUpload(Store& store, const StoreRequest& object,
                                   const std::string& key_id) {
-  StoreRequest create = object.With("POST", {{"uploads", ""}});
-  create.headers[kSseModeHeader] = kSseKmsAlgorithm;
-  if (!key_id.empty()) create.headers[kSseKeyIdHeader] = key_id;
-  absl::StatusOr<StoreReply> reply = store.CallWithRetries(create);
-  if (reply.ok()) {
-    const std::string id = RootText(reply->body, "UploadId");
-    if (id.empty()) return absl::UnavailableError("destination: it began no upload");
-    StoreRequest abort = object.With("DELETE", {{"uploadId", id}});
-    if (!reply->headers.contains(kSseModeHeader)) {
-      StoreRequest part = abort.With("PUT", {{"partNumber", "1"}});
-      part.document = "test";
-      reply = store.CallWithRetries(part);
-    }
-    abort.is_cleanup = true;
-    store.Call(abort).IgnoreError();
-  }
-  if (reply.ok()) return HeaderOf(reply->headers, kSseModeHeader) == kSseKmsAlgorithm;
+  Headers requested = {{kSseModeHeader, std::string(kSseKmsAlgorithm)}};
+  if (!key_id.empty()) requested[kSseKeyIdHeader] = key_id;
+  const absl::StatusOr<Headers> reply = TryEncryptedUpload(store, object, requested);
+  if (reply.ok()) return HeaderOf(*reply, kSseModeHeader) == kSseKmsAlgorithm;
   // Any other failure may pass, and must not decide how all later objects are encrypted.
   const std::string code = ErrorCodeOf(reply.status());
+  if (absl::IsUnavailable(reply.status()) && !absl::StrContains(code, "NotFound"))
+    return reply.status();
   // Amazon denies the use of a key in this way, but a policy may also deny just this object.
   const bool denies_key =
       code == "AccessDenied" && absl::StrContains(reply.status().message(), "kms:");
@@ -48,6 +36,30 @@ absl::StatusOr<bool> TryKmsUpload(Store& store, const StoreRequest& object,
 }
 
 }  // namespace
+
+absl::StatusOr<Headers> TryEncryptedUpload(Store& store, const StoreRequest& object,
+                                           const Headers& requested) {
+  StoreRequest create = object.With("POST", {{"uploads", ""}});
+  create.headers.insert(requested.begin(), requested.end());
+  absl::StatusOr<StoreReply> reply = store.CallWithRetries(create);
+  RETURN_IF_ERROR(reply.status());
+  const std::string id = RootText(reply->body, "UploadId");
+  if (id.empty()) return absl::UnavailableError("destination: it began no upload");
+  StoreRequest abort = object.With("DELETE", {{"uploadId", id}});
+  if (!reply->headers.contains(kSseModeHeader)) {  // MinIO confirms only a part
+    StoreRequest part = abort.With("PUT", {{"partNumber", "1"}});
+    part.document = "test";
+    reply = store.CallWithRetries(part);
+  }
+  abort.is_cleanup = true;
+  store.CallWithRetries(abort).IgnoreError();
+  RETURN_IF_ERROR(reply.status());
+  Headers confirmed;
+  for (const char* name : {kSseModeHeader, kSseKeyIdHeader}) {
+    if (reply->headers.contains(name)) confirmed[name] = HeaderOf(reply->headers, name);
+  }
+  return confirmed;
+}
 
 absl::StatusOr<bool> KmsProbe::HasKey(Store& store, const StoreRequest& object,
                                       const std::string& key_id) {

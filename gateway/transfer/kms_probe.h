@@ -12,6 +12,11 @@
 
 namespace ballast::s3::importer {
 
+// Begins an upload to `object` with these headers, and aborts it. Returns the algorithm and the key
+// id that the store confirms, as headers; some stores ignore what is requested.
+absl::StatusOr<Headers> TryEncryptedUpload(Store& store, const StoreRequest& object,
+                                           const Headers& requested);
+
 // Which KMS keys one destination has. Thread-safe. Failure: the store's.
 class KmsProbe {
  public:

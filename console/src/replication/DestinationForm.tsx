@@ -19,6 +19,8 @@ const LABELS = {
   "--secret-file": "Secret key",
   "--region": "Region",
   "--ca-file": "Certificate authorities",
+  "--proxy-credentials-file": "Proxy login",
+  "--proxy": "Proxy",
   "--bandwidth": "Bandwidth",
   "--allow-plaintext": "“Allow plain text”",
 };
@@ -36,6 +38,8 @@ function DestinationForm({ stored, onSaved }: { stored?: Destination; onSaved?: 
   const [secret, setSecret] = useInputState("");
   const [region, setRegion] = useInputState(stored?.region ?? "");
   const [authorities, setAuthorities] = useInputState("");
+  const [proxy, setProxy] = useInputState(stored?.proxy ?? "");
+  const [proxyLogin, setProxyLogin] = useInputState("");
   // Unset until it is edited, so that rounding does not change a stored limit.
   const [bandwidth, setBandwidth] = useState<string | number>();
   const [plaintext, setPlaintext] = useInputState(stored?.allow_plaintext ?? false);
@@ -48,6 +52,8 @@ function DestinationForm({ stored, onSaved }: { stored?: Destination; onSaved?: 
       authorities: authorities.trim() ? authorities : undefined,
       bandwidth_bytes_per_second: bandwidth === undefined ? undefined : Math.ceil(Number(bandwidth) * MIB),
       allow_plaintext: plaintext,
+      proxy: proxy.trim(),
+      proxy_credentials: proxyLogin || undefined,
     };
     const method = stored ? "SetDestination" : "AddDestination";
     const { warnings } = await callAdmin(method, { name: name.trim(), settings }, LABELS);
@@ -79,6 +85,17 @@ function DestinationForm({ stored, onSaved }: { stored?: Destination; onSaved?: 
           hideControls
           value={bandwidth ?? ((stored?.bandwidth_bytes_per_second ?? 0) / MIB || "")}
           onChange={setBandwidth}
+        />
+      </Group>
+      <Group grow align="flex-start">
+        <TextInput label="Proxy" placeholder="None" {...plain} value={proxy} onChange={setProxy} />
+        <TextInput
+          label="Proxy login"
+          type="password"
+          autoComplete="new-password"
+          placeholder={proxy && proxy === stored?.proxy ? "Unchanged" : "user:password"}
+          value={proxyLogin}
+          onChange={setProxyLogin}
         />
       </Group>
       <Textarea

@@ -7,14 +7,18 @@ import { Paged } from "../access/forms/Paged";
 import { RowMenu } from "../access/forms/RowMenu";
 import { callAdmin, useSession } from "../api";
 import type { Destination } from "../api/admin_types";
-import { confirm, ErrorAlert, formatBytes, formatCount, Panel, WarningAlerts } from "../ui";
+import { confirm, ErrorAlert, formatBytes, formatCount, notifyWarnings, Panel, WarningAlerts } from "../ui";
 import { openDestination } from "./DestinationForm";
+import { Limitations } from "./Limitations";
 import { useDestinations, useReplicationChange } from "./queries";
 
 export function Destinations() {
   const admin = useSession().role === "admin";
   const destinations = useDestinations();
   const removal = useReplicationChange((name: string) => callAdmin("RemoveDestination", { name }));
+  const probe = useReplicationChange(async (name: string) => {
+    notifyWarnings((await callAdmin("SetDestination", { name, probe: true })).warnings);
+  });
   const remove = async ({ name }: Destination) => {
     const message = `No rule may use ${name}. Its access key is forgotten here, and its objects stay there.`;
     if (await confirm({ title: "Remove this destination?", message, action: "Remove" })) removal.mutate(name);
@@ -33,7 +37,9 @@ export function Destinations() {
           </Group>
           <Text size="xs" c="dimmed">
             {url}
+            {destination.proxy && ` through ${destination.proxy}`}
           </Text>
+          <Limitations label="Lacks" limitations={destination.limitations} />
         </Table.Td>
         <Table.Td visibleFrom="sm">{access_key_id}</Table.Td>
         <Table.Td visibleFrom="xs">{bandwidth > 0 ? `${formatBytes(bandwidth)}/s` : "Unlimited"}</Table.Td>
@@ -43,6 +49,7 @@ export function Destinations() {
         {admin && (
           <RowMenu name={name}>
             <Menu.Item onClick={() => openDestination(destination)}>Edit</Menu.Item>
+            <Menu.Item onClick={() => probe.mutate(name)}>Probe again</Menu.Item>
             <Menu.Item color="red" onClick={() => remove(destination)}>
               Remove
             </Menu.Item>
@@ -59,7 +66,7 @@ export function Destinations() {
   );
   return (
     <Panel title="Destinations" aside={admin && add}>
-      <ErrorAlert error={removal.error} />
+      <ErrorAlert error={removal.error ?? probe.error} />
       <WarningAlerts warnings={destinations.data?.warnings} />
       <Loaded query={destinations}>
         {(all) => (

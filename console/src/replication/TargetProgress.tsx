@@ -4,6 +4,7 @@ import { Alert, Badge, Group, Stack, Text } from "@mantine/core";
 import type { ReplicationProgress, SettingsProgress } from "../api/admin_types";
 import { Name } from "../buckets/Name";
 import { ErrorAlert, formatBytes, formatCount, formatTime, WarningAlerts } from "../ui";
+import { Limitations } from "./Limitations";
 import { completeText, stateOf } from "./progress";
 
 export function TargetProgress({ progress }: { progress: ReplicationProgress }) {
@@ -20,6 +21,7 @@ export function TargetProgress({ progress }: { progress: ReplicationProgress }) 
           </Text>
         )}
       </Group>
+      <Limitations label="Without" limitations={progress.limitations.filter((one) => one.affects_objects)} />
       <ErrorAlert error={progress.destination_error} />
       {failing_keys > 0 && (
         <Alert color="red" role="group" mt="xs" title={`${formatCount(failing_keys, "key")} failing`} className="wrap">

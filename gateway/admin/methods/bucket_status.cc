@@ -8,6 +8,7 @@
 #include "client/public/cancellation.h"
 #include "common/env/optional_thread.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/destination_features.h"
 #include "gateway/admin/methods/snapshots.h"
 #include "gateway/admin/replication_report.h"
 #include "gateway/admin/standby/progress.h"
@@ -36,6 +37,7 @@ void AddBucketStatus(Call& call, absl::Duration timeout, api::GetStatusResponse&
     auto replication = s3::MeasureAllProgress(call.client, &brief.cancel);
     if (replication.ok() && replication->has_value()) {
       standby::AddProgress(call.client, "", 0, **replication, &brief.cancel).IgnoreError();
+      AddLimitations(brief, **replication);
       AddReplicationStatus(**replication, response);
     }
   });

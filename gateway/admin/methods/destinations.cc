@@ -7,6 +7,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
@@ -17,7 +18,10 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/replica_origin.h"
+#include "common/types/unbucketed.h"
+#include "gateway/admin/methods/destination_features.h"
 #include "gateway/admin/request_checks.h"
+#include "gateway/replication/limitations/records.h"
 #include "gateway/replication/lost_copy.h"
 #include "gateway/replication/progress.h"
 #include "gateway/replication/remote_bucket.h"
@@ -45,12 +49,36 @@ api::Destination DestinationMessage(const s3::Destination& destination) {
   message.set_bandwidth_bytes_per_second(destination.bandwidth_bytes_per_second);
   message.set_allow_plaintext(destination.allow_plaintext);
   message.set_has_authorities(!destination.certificates.empty());
+  message.set_proxy(destination.proxy);
   message.set_temporary(destination.from_mc);
   return message;
 }
 
 bool IsFieldOf(absl::string_view text, bool (*allowed)(unsigned char)) {
   return !text.empty() && text.size() <= kDestinationFieldBytesMax && absl::c_all_of(text, allowed);
+}
+
+absl::Status ApplyProxySettings(const api::DestinationSettings& settings,
+                                s3::Destination& destination) {
+  if (const absl::string_view proxy = absl::StripSuffix(settings.proxy(), "/");
+      settings.has_proxy() && proxy != destination.proxy) {
+    if (!proxy.empty()) {
+      RETURN_IF_ERROR(s3::importer::CheckStoreUrl(
+          "--proxy", proxy.size() > kDestinationFieldBytesMax ? "" : proxy));
+    }
+    destination.proxy = std::string(proxy);
+    destination.proxy_credentials.clear();
+  }
+  if (!settings.has_proxy_credentials()) return absl::OkStatus();
+  const std::string& credentials = destination.proxy_credentials = settings.proxy_credentials();
+  if (credentials.empty()) return absl::OkStatus();
+  if (destination.proxy.empty())
+    return absl::InvalidArgumentError("--proxy-credentials-file needs --proxy");
+  return IsFieldOf(credentials, absl::ascii_isprint) && absl::StrContains(credentials, ':')
+             ? absl::OkStatus()
+             : absl::InvalidArgumentError(
+                   "--proxy-credentials-file must hold USER:PASSWORD, in at most 1024 printable "
+                   "ASCII characters");
 }
 
 absl::Status ApplyDestinationSettings(const api::DestinationSettings& settings,
@@ -64,6 +92,7 @@ absl::Status ApplyDestinationSettings(const api::DestinationSettings& settings,
     destination.bandwidth_bytes_per_second = settings.bandwidth_bytes_per_second();
   }
   if (settings.has_allow_plaintext()) destination.allow_plaintext = settings.allow_plaintext();
+  RETURN_IF_ERROR(ApplyProxySettings(settings, destination));
 
   RETURN_IF_ERROR(s3::importer::CheckStoreUrl(
       "the URL", destination.url.size() > kDestinationFieldBytesMax ? "" : destination.url));
@@ -98,7 +127,8 @@ std::set<std::string> BucketsOfDestination(const s3::BoundTargets& found, const 
   return buckets;
 }
 
-void WarnUnlessKeyWorks(Call& call, const s3::Destination& destination,
+// Returns whether it can list buckets.
+bool WarnUnlessKeyWorks(Call& call, const s3::Destination& destination,
                         api::DestinationResponse& response) {
   s3::importer::StoreRequest list;
   list.silence_max = kKeyTestSilenceMax;
@@ -106,12 +136,29 @@ void WarnUnlessKeyWorks(Call& call, const s3::Destination& destination,
       s3::importer::RemoteStore(s3::StoreOptionsOf(destination), 0, call.cancel)
           .Call(list)
           .status();
-  if (status.ok()) return;
+  if (status.ok()) return true;
   response.add_warnings(PrintableText(
       absl::StrCat(s3::importer::ErrorCodeOf(status) == "AccessDenied"
                        ? "the key is wrong or may not list buckets, which only --all needs: "
                        : "the settings were stored, but do not work now: ",
                    status.message())));
+  return false;
+}
+
+// A failure is a warning, unless the probe was asked for.
+absl::Status ProbeBoundBuckets(Call& call, const s3::Destination& destination,
+                               const s3::BoundTargets& found, bool is_requested,
+                               api::DestinationResponse& response) {
+  std::vector<std::string> buckets;
+  for (const auto& [bucket, target] : found.targets) {
+    if (bucket.name != kUnbucketed && !(target.from_all && target.rules.empty()))
+      buckets.push_back(target.remote_bucket);
+  }
+  absl::Status status = BlameDestination(
+      ProbeDestination(call, destination, buckets, is_requested, *response.mutable_warnings()));
+  if (status.ok() || is_requested) return status;
+  response.add_warnings(absl::StrCat("cannot probe it yet: ", status.message()));
+  return absl::OkStatus();
 }
 
 absl::StatusOr<api::DestinationResponse> AddDestination(Call& call,
@@ -123,8 +170,10 @@ absl::StatusOr<api::DestinationResponse> AddDestination(Call& call,
   RETURN_IF_ERROR(s3::Destinations(call.client).Store(destination));
   api::DestinationResponse response;
   // A temporary one is tested by its binding.
-  if (!request.temporary()) WarnUnlessKeyWorks(call, destination, response);
+  if (!request.temporary() && WarnUnlessKeyWorks(call, destination, response))
+    RETURN_IF_ERROR(ProbeBoundBuckets(call, destination, {}, /*is_requested=*/false, response));
   *response.mutable_destination() = DestinationMessage(destination);
+  AddLimitations(call, *response.mutable_destination());
   return response;
 }
 
@@ -148,10 +197,10 @@ absl::StatusOr<api::DestinationResponse> SetDestination(Call& call,
                                                         const api::SetDestinationRequest& request) {
   s3::Destinations destinations(call.client);
   const api::DestinationSettings& settings = request.settings();
+  absl::StatusOr<s3::Destination> before = destinations.Open(request.name());
   // A secret that is replaced need not be readable.
-  const absl::StatusOr<s3::Destination> before = settings.has_secret_access_key()
-                                                     ? destinations.Describe(request.name())
-                                                     : destinations.Open(request.name());
+  if (absl::IsDataLoss(before.status()) && settings.has_secret_access_key())
+    before = destinations.Describe(request.name());
   RETURN_IF_ERROR(WithoutObjectReason(before.status()));
   s3::Destination destination = *before;
   RETURN_IF_ERROR(ApplyDestinationSettings(settings, destination));
@@ -164,6 +213,8 @@ absl::StatusOr<api::DestinationResponse> SetDestination(Call& call,
   if (moved) {
     ASSIGN_OR_RETURN(lost, PrepareAddress(call, destination, found));
   }
+  if (request.probe() || (moved && !found.targets.empty()))
+    RETURN_IF_ERROR(ProbeBoundBuckets(call, destination, found, request.probe(), response));
   RETURN_IF_ERROR(destinations.Store(destination));
   // Only now, or the old address would get the new copy.
   RETURN_IF_ERROR(RestartCopies(call, lost, *response.mutable_warnings()));
@@ -172,10 +223,12 @@ absl::StatusOr<api::DestinationResponse> SetDestination(Call& call,
         "if this is another store that already had a part of the copy, run 'ballast replicate "
         "verify --repair'");
   } else if (moved || settings.has_access_key_id() || settings.has_secret_access_key() ||
-             settings.has_region() || settings.has_authorities()) {
+             settings.has_region() || settings.has_authorities() || settings.has_proxy() ||
+             settings.has_proxy_credentials()) {
     WarnUnlessKeyWorks(call, destination, response);
   }
   *response.mutable_destination() = DestinationMessage(destination);
+  AddLimitations(call, *response.mutable_destination());
   return response;
 }
 
@@ -195,6 +248,7 @@ absl::StatusOr<api::ListDestinationsResponse> ListDestinations(
     }
     api::Destination& message = *response.add_destinations() = DestinationMessage(*read);
     for (const std::string& bucket : BucketsOfDestination(found, name)) message.add_buckets(bucket);
+    AddLimitations(call, message);
     message.set_all_buckets(HasStoreRule(found, name));
   }
   return response;
@@ -212,6 +266,7 @@ absl::StatusOr<api::RemoveDestinationResponse> RemoveDestination(
                      "; run 'ballast replicate remove' first"));
   }
   RETURN_IF_ERROR(WithoutObjectReason(s3::Destinations(call.client).Remove(name)));
+  replication::ForgetLimitations(call.client, name).IgnoreError();
   api::RemoveDestinationResponse response;
   response.set_removed(name);
   return response;

@@ -21,6 +21,7 @@
 #include "gateway/admin/methods/destinations.h"
 #include "gateway/admin/replication_report.h"
 #include "gateway/replication/bucket_claims.h"
+#include "gateway/replication/limitations/records.h"
 #include "gateway/replication/progress.h"
 #include "gateway/replication/remote_bucket.h"
 #include "gateway/replication/wakeup.h"
@@ -302,7 +303,9 @@ absl::Status RemoveTemporaryDestinations(Call& call, const s3::BoundTargets& rem
     if (!destination.ok() || !destination->from_mc) continue;
     ASSIGN_OR_RETURN(const s3::BoundTargets left,
                      s3::FindTargets(call.client, {.destination = destination->name}));
-    if (left.targets.empty()) RETURN_IF_ERROR(destinations.Remove(destination->name));
+    if (!left.targets.empty()) continue;
+    RETURN_IF_ERROR(destinations.Remove(destination->name));
+    replication::ForgetLimitations(call.client, destination->name).IgnoreError();
   }
   return absl::OkStatus();
 }

@@ -71,8 +71,9 @@ absl::StatusOr<std::optional<api::ReceiveSettingsResponse>> Post(
 
 bool KeepsSecrets(const s3::Destination& destination) {
   const std::string url = absl::StrCat(absl::StripSuffix(destination.url, "/"), ":");
-  return destination.allow_plaintext || absl::StartsWith(url, "https://") ||
-         absl::StartsWith(url, "http://127.0.0.1:") || absl::StartsWith(url, "http://localhost:") ||
+  if (destination.allow_plaintext || absl::StartsWith(url, "https://")) return true;
+  if (!destination.proxy.empty()) return false;
+  return absl::StartsWith(url, "http://127.0.0.1:") || absl::StartsWith(url, "http://localhost:") ||
          absl::StartsWith(url, "http://[::1]:");
 }
 

@@ -28,6 +28,12 @@ absl::Status Destinations::Store(const Destination& destination) {
                       destination.secret};
   if (destination.allow_plaintext) record.fields["plaintext"] = "allowed";
   if (destination.from_mc) record.fields["creator"] = "mc";
+  if (!destination.proxy.empty()) {
+    constexpr uint32_t kProxyLevel = 13;  // older endpoints would bypass it
+    record.level = kProxyLevel;
+    record.fields["proxy"] = destination.proxy;
+    absl::StrAppend(&record.secrets, "\n", destination.proxy_credentials);
+  }
   return records_.Store(destination.name, record, destination.generation);
 }
 
@@ -46,6 +52,11 @@ absl::StatusOr<Destination> Destinations::Read(const std::string& name, bool wit
   if (destination.url.empty() ||
       !absl::SimpleAtoi(fields["bandwidth"], &destination.bandwidth_bytes_per_second)) {
     return absl::DataLossError(absl::StrCat("destination '", name, "' has a damaged record"));
+  }
+  destination.proxy = fields["proxy"];
+  if (const size_t end = destination.secret.find('\n'); end != std::string::npos) {
+    destination.proxy_credentials = destination.secret.substr(end + 1);
+    destination.secret.resize(end);
   }
   return destination;
 }

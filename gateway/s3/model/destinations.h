@@ -24,8 +24,10 @@ struct Destination {
   // SSE-S3 objects may be sent over plain HTTP, and without encryption to a store that has none.
   bool allow_plaintext = false;
   bool from_mc = false;  // was created for one target by set-remote-target, and is removed with it
-  std::string secret = "";  // set only by Destinations::Open
-  uint64_t generation = 0;  // of the record; changes with any field
+  std::string secret = "";             // set only by Destinations::Open
+  uint64_t generation = 0;             // of the record; changes with any field
+  std::string proxy = "";              // http[s]://HOST[:PORT]; empty: none
+  std::string proxy_credentials = "";  // USER:PASSWORD; set like `secret`
 
   bool operator==(const Destination&) const = default;
 };

@@ -331,10 +331,10 @@ class MockStore(Store):
         rows = rows[places.index(marker) + 1:] if marker in places else [row for row in rows if row[0] > marker[0]]
         rows, more = self.page(request, rows)
         ends = {"NextKeyMarker": request.encoded(rows[-1][0]), "NextVersionIdMarker": rows[-1][1].id} if more else {}
-        return document("ListVersionsResult", *(
-            self.listed("DeleteMarker" if one.is_marker else "Version", one, Key=request.encoded(key),
-                        VersionId=one.id, IsLatest=one is bucket.keys[key][-1]) for key, one in rows),
-            Name=request.bucket, EncodingType=request.query.get("encoding-type"), IsTruncated=more, **ends)
+        entries = [self.listed("DeleteMarker" if one.is_marker else "Version", one, Key=request.encoded(key),
+                               VersionId=one.id, IsLatest=one is bucket.keys[key][-1]) for key, one in rows]
+        return document("ListVersionsResult", *entries, Name=request.bucket, IsTruncated=more,
+                        EncodingType=request.query.get("encoding-type"), **ends)
 
     def find(self, request, bucket):
         wanted = request.query.get("versionId")

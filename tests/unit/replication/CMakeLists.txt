@@ -8,3 +8,6 @@ if(BALLAST_GRPC)
 endif()
 ballast_test(reservation_test LABEL unit SOURCES fetch_cursors_test.cc reservation_test.cc
   DEPS master_leader replication_core test_support)
+if(BALLAST_GRPC)
+  ballast_test(limitations_test LABEL unit SOURCES limitations_test.cc DEPS replication_progress)
+endif()

@@ -29,6 +29,9 @@ struct DestinationFlags {
   client::FlagText ca_file;
   client::FlagText region;
   client::FlagText bandwidth;
+  client::FlagText proxy;
+  client::FlagText proxy_credentials_file;
+  bool probe = false;
   bool allow_plaintext = false;
   bool no_plaintext = false;
   bool no_ca_file = false;
@@ -61,6 +64,11 @@ absl::StatusOr<api::DestinationSettings> DestinationSettingsOf(const Destination
     if (settings.authorities().empty())
       return absl::InvalidArgumentError("--ca-file: the file is empty");
   }
+  if (flags.proxy.has_value()) settings.set_proxy(*flags.proxy == "none" ? "" : *flags.proxy);
+  if (flags.proxy_credentials_file.has_value()) {
+    ASSIGN_OR_RETURN(*settings.mutable_proxy_credentials(),
+                     ReadFlagFile("--proxy-credentials-file", *flags.proxy_credentials_file));
+  }
   if (flags.no_ca_file) settings.set_authorities("");
   if (flags.bandwidth.has_value()) {
     ASSIGN_OR_RETURN(const uint64_t bytes, ParseBandwidth(*flags.bandwidth));
@@ -71,14 +79,24 @@ absl::StatusOr<api::DestinationSettings> DestinationSettingsOf(const Destination
   return settings;
 }
 
+std::string LimitationsText(const api::Destination& destination) {
+  std::string text;
+  for (const api::CopyLimitation& one : destination.limitations())
+    absl::StrAppend(&text, "  lacks      ", one.feature(), ": ", one.consequence(), "\n");
+  if (!destination.probed()) text += "  probed     not yet; 'ballast replicate add' does it\n";
+  return text;
+}
+
 std::string DestinationText(const api::Destination& destination) {
   const uint64_t bandwidth = destination.bandwidth_bytes_per_second();
-  return absl::StrCat(
-      destination.name(), "\n  url        ", destination.url(), ", region ", destination.region(),
-      destination.has_authorities() ? ", with its own certificate authorities" : "",
-      "\n  key        ", destination.access_key_id(), "\n  bandwidth  ",
-      bandwidth == 0 ? "unlimited" : FormatBytes(bandwidth) + "/s", "\n  plaintext  ",
-      destination.allow_plaintext() ? "allowed" : "not allowed", "\n");
+  return absl::StrCat(destination.name(), "\n  url        ", destination.url(), ", region ",
+                      destination.region(),
+                      destination.has_authorities() ? ", with its own certificate authorities" : "",
+                      destination.proxy().empty() ? "" : "\n  proxy      ", destination.proxy(),
+                      "\n  key        ", destination.access_key_id(), "\n  bandwidth  ",
+                      bandwidth == 0 ? "unlimited" : FormatBytes(bandwidth) + "/s",
+                      "\n  plaintext  ", destination.allow_plaintext() ? "allowed" : "not allowed",
+                      "\n", LimitationsText(destination));
 }
 
 absl::Status RunDestinationAdd(client::Command& command, const DestinationFlags& flags) {
@@ -94,7 +112,8 @@ absl::Status RunDestinationSet(client::Command& command, const DestinationFlags&
   api::SetDestinationRequest request;
   request.set_name(flags.name);
   ASSIGN_OR_RETURN(*request.mutable_settings(), DestinationSettingsOf(flags));
-  if (request.settings().ByteSizeLong() == 0)
+  request.set_probe(flags.probe);
+  if (request.settings().ByteSizeLong() == 0 && !flags.probe)
     return client::Misuse("name a setting to change; see --help");
   ASSIGN_OR_RETURN(const auto response, command.Call<api::DestinationResponse>(request));
   return client::PrintEither(command, response, DestinationText(response.destination()));
@@ -139,6 +158,11 @@ FlagSet& AddDestinationFlags(FlagSet& set, DestinationFlags& flags, bool is_new)
       .String("--bandwidth", &flags.bandwidth,
               "Bytes per second to send at most, such as 10MiB, or none")
       .Environment("")
+      .String("--proxy", &flags.proxy, "HTTP proxy to use: http[s]://HOST:PORT, or none")
+      .Environment("")
+      .String("--proxy-credentials-file", &flags.proxy_credentials_file,
+              "File with USER:PASSWORD for the proxy")
+      .Environment("")
       .Bool("--allow-plaintext", &flags.allow_plaintext,
             "Send SSE-S3 objects and access keys over plain HTTP, and objects to a store that "
             "cannot encrypt")
@@ -178,6 +202,8 @@ void AddDestinationVerbs(client::Verbs& verbs) {
           .String("--url", &flags->url, "A new address of the same store")
           .Environment("");
   AddDestinationFlags(set, *flags, /*is_new=*/false)
+      .Bool("--probe", &flags->probe, "Test again which features it lacks")
+      .Environment("")
       .Bool("--no-plaintext", &flags->no_plaintext, "Withdraw --allow-plaintext")
       .Environment("")
       .Bool("--no-ca-file", &flags->no_ca_file, "Trust the system's certificates again")

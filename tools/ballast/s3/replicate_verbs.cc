@@ -100,6 +100,10 @@ std::string ReplicationStatusText(const api::ReplicationStatus& status) {
     absl::StrAppend(&text, admin::TargetName(target), ": ", admin::ProgressText(target), "\n");
     if (!target.destination_error().empty())
       absl::StrAppend(&text, "  error    ", target.destination_error(), "\n");
+    for (const api::CopyLimitation& one : target.limitations()) {
+      if (one.affects_objects())
+        absl::StrAppend(&text, "  without  ", one.feature(), ": ", one.consequence(), "\n");
+    }
     for (const auto& failure : target.failures()) {
       absl::StrAppend(&text, "  failing  ", PrintableKey(failure.key()), ": ", failure.error(),
                       "\n");

@@ -12,6 +12,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/types/reserved_keys.h"
+#include "gateway/replication/limitations/records.h"
 #include "gateway/s3/model/auto_encryption.h"
 #include "gateway/s3/model/named_keys.h"
 #include "gateway/s3/model/plaintext_scan.h"
@@ -90,6 +91,8 @@ void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
   RequireOk(named.CurrentKey("").status());
   RequireOk(s3::AdvancePlaintextScan(store.client(), absl::Now(), s3::kPlaintextScanKeys, nullptr)
                 .status());
+  RequireOk(replication::StoreProbe(store.client(), {.name = "cloud", .url = "https://s3.test"},
+                                    {.lacks = {replication::Limitation::kTags}}));
   RequireOk(client::Records(store.client(), "job_reports")
                 .Write("a gateway", {{"problems", Json::array()}}, 0));
 }

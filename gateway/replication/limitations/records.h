@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "client/public/client.h"
+#include "gateway/replication/limitations/limitation.h"
+#include "gateway/replication/limitations/probe.h"
+#include "gateway/s3/model/destinations.h"
+#include "gateway/transfer/store.h"
+
+// What each destination lacks, and what was left out of each remote bucket
+// (docs/internals/formats/replication_records.md#limitations). Failure: the client's.
+
+namespace ballast::replication {
+
+inline constexpr char kLimitationsDirectory[] = "s3/limitations";
+
+struct LimitationRecord {
+  std::string url = "";  // of a destination; its record does not apply to another
+  bool probed = false;
+  Limitations limitations = {};
+
+  // A damaged record is empty.
+  static LimitationRecord Parse(const std::string& text);
+  bool operator==(const LimitationRecord&) const = default;
+};
+
+absl::StatusOr<LimitationRecord> ReadLacks(client::Client& client,
+                                           const s3::Destination& destination);
+// Changes only the features that were decided.
+absl::Status StoreProbe(client::Client& client, const s3::Destination& destination,
+                        const ProbedFeatures& found);
+// Removes all records of a destination.
+absl::Status ForgetLimitations(client::Client& client, const std::string& destination);
+
+// A sender's cache of the records for one remote bucket. Thread-safe.
+class KnownLimitations {
+ public:
+  KnownLimitations(const s3::Destination& destination, std::string bucket)
+      : destination_{.name = destination.name, .url = destination.url},
+        bucket_(std::move(bucket)) {}
+
+  // Reads the destination's record. If it was never probed, it is probed in `bucket`, unless
+  // that is empty. A failure costs only refused requests.
+  void Refresh(client::Client& client, s3::importer::Store& store, const std::string& bucket);
+  Limitations lacks();
+  // Likewise ignores a failure.
+  void Learn(client::Client& client, Limitation lack);
+  // Records durably that a replica is without these.
+  absl::Status NoteOmitted(client::Client& client, const Limitations& omitted);
+
+ private:
+  const s3::Destination destination_;
+  const std::string bucket_;
+  absl::Mutex mu_;
+  Limitations lacks_ ABSL_GUARDED_BY(mu_);
+  Limitations omitted_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace ballast::replication
