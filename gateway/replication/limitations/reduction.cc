@@ -116,7 +116,9 @@ Limitations ReduceInAdvance(const Limitations& lacks, Upload& upload) {
 std::optional<Reduction> ReduceAfter(const absl::Status& refusal, Upload& upload) {
   std::vector<Limitation> suspects;
   if (absl::IsUnimplemented(refusal) || absl::IsInvalidArgument(refusal)) {
-    const std::string text = absl::AsciiStrToLower(refusal.message());
+    // Without the destination's name.
+    const std::string text =
+        absl::AsciiStrToLower(refusal.message().substr(refusal.message().find(':') + 1));
     for (const RefusalClue& clue : kRefusalClues) {
       if (absl::StrContains(text, clue.text) && RemoveFromUpload(clue.cause, upload))
         return Reduction{clue.cause, /*is_named=*/true, IsGeneralRefusal(clue.cause, refusal)};

@@ -47,7 +47,7 @@ class CloudsTest(StoresCase):
         keys = cls.scratch / "keys"
         keys.write_text("".join(f"{name}:{base64.b64encode(os.urandom(32)).decode()}\n" for name in ("both", "ours")))
         keys.chmod(0o600)
-        cls.source = cls.new_store(Ballast, "source", "--sse-key-file", keys)
+        cls.source = cls.new_store(Ballast, "source", "--encryption-key-file", keys)
         cls.s3 = cls.source.s3
 
     def create(self, kind, locks=False):
@@ -193,8 +193,9 @@ class CloudsTest(StoresCase):
     def test_a_proxy_carries_every_request_and_its_password_is_never_shown(self):
         self.create(Amazon)
         source = self.source
-        source.call("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
-                    "/CN=cloud", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", "tls.key", "-out", "tls.pem")
+        source.call("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                    "-subj", "/CN=cloud", "-addext", "subjectAltName=IP:127.0.0.1",
+                    "-keyout", "tls.key", "-out", "tls.pem")
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(source.directory / "tls.pem", source.directory / "tls.key")
         proxy = FaultyProxy(self, FaultyProxy(self, self.cloud.url, tls).url)
