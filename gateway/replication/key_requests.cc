@@ -145,6 +145,9 @@ absl::StatusOr<Upload> KeyRequests::PrepareUpload(const v1::ObjectInfo& version,
   }
   Limitations omitted;
   if (!traits_.is_ballast()) omitted = ReduceInAdvance(context_.link.limitations().lacks(), upload);
+  if (!traits_.is_ballast() && !upload.checksum_kind.has_value() &&
+      !s3::ChecksumsOf(version).empty())
+    omitted.insert(Limitation::kChecksums);
   if (!traits_.versioned && version.version_id() != 0) omitted.insert(Limitation::kVersions);
   if (s3::IsEncrypted(version)) {
     const auto pairs = s3::EncryptionHeaders(s3::MetadataOf(version, s3::kEncryptionName));
