@@ -120,6 +120,7 @@ nav:
           - internals/protocols/history.md
           - internals/protocols/replication.md
           - internals/protocols/delivery.md
+          - internals/protocols/copy_check.md
           - internals/protocols/write_fence.md
           - internals/protocols/stripes.md
           - internals/protocols/bundles.md
@@ -155,6 +156,7 @@ nav:
           - internals/formats/raft_storage.md
           - internals/formats/replication_records.md
           - internals/formats/standby_records.md
+          - internals/formats/check_records.md
           - internals/formats/security_directory.md
           - internals/formats/system_records.md
           - internals/formats/start_records.md

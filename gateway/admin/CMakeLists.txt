@@ -4,7 +4,7 @@
 # Its contract, and its messages as JSON. No gRPC.
 ballast_library(admin_messages SOURCES command_json.cc contract.cc group_report.cc message_json.cc replication_report.cc request_checks.cc
   rate_limits.cc request_rights.cc
-  event_report.cc views.cc
+  check_report.cc event_report.cc switchover/plan.cc views.cc
   DEPS client_group_count client_identities gateway_protos s3_policy)
 
 if(BALLAST_GRPC)
@@ -14,9 +14,9 @@ if(BALLAST_GRPC)
             methods/maintenance.cc methods/master_groups.cc methods/members.cc methods/nodes.cc
             methods/pools.cc methods/protection.cc methods/rewind.cc methods/secure.cc methods/server_lookup.cc
             methods/servers.cc methods/shards.cc methods/status.cc methods/webhooks.cc
-            methods/bucket_status.cc methods/rotation.cc methods/snapshots.cc
+            copy_checker.cc methods/bucket_status.cc methods/rotation.cc methods/snapshots.cc
             methods/destination_features.cc
-            methods/destinations.cc methods/replication.cc methods/replication_progress.cc
+            methods/copies.cc methods/destinations.cc methods/replication.cc methods/replication_progress.cc
     DEPS admin_identity_methods admin_messages client client_backup s3_endpoint replication)
   ballast_library(admin_identity_methods
     SOURCES methods/effective_rights.cc methods/explain_access.cc methods/identities.cc methods/identity_plan.cc
@@ -27,10 +27,17 @@ if(BALLAST_GRPC)
   ballast_library(admin_standby
     SOURCES methods/standby.cc standby/bucket_settings.cc standby/entries.cc standby/entry_records.cc
             standby/lease.cc standby/pages.cc standby/progress.cc standby/receive_plan.cc standby/sender.cc
-            standby/namesakes.cc standby/transfer.cc
+            standby/bucket_deletions.cc standby/namesakes.cc standby/transfer.cc
     DEPS admin_identity_methods admin_messages client replication_progress)
   target_compile_options(admin_standby PRIVATE -O1)
   target_link_libraries(admin_methods PUBLIC admin_standby)
+
+  ballast_library(admin_switchover
+    SOURCES methods/switchover.cc switchover/catch_up.cc switchover/coordinator.cc switchover/link.cc switchover/peer.cc
+            switchover/state.cc switchover/steps.cc switchover/takeover.cc switchover/unsent_writes.cc
+    DEPS admin_methods)
+  target_compile_options(admin_switchover PRIVATE -O1)
+  target_link_libraries(admin_methods PUBLIC admin_switchover)
 
   set(openapi ${CMAKE_SOURCE_DIR}/protos/admin_openapi.json)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${openapi})

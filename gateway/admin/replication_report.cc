@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "client/admin/findings.h"
 #include "common/base/byte_units.h"
+#include "gateway/admin/check_report.h"
 #include "protos/findings.pb.h"
 
 namespace ballast::admin {
@@ -24,12 +25,18 @@ std::string CompleteTimeText(uint64_t unix_ms) {
                           absl::FromUnixMillis(static_cast<int64_t>(unix_ms)), absl::UTCTimeZone());
 }
 
+bool CopyDiffers(const api::ReplicationProgress& target) {
+  return target.check().differing_keys() > 0;
+}
+
 template <typename Progress>
-std::string DescribeProgress(const Progress& progress) {
+std::string DescribeProgress(const Progress& progress, bool differs) {
   std::string text =
       progress.has_complete_unix_ms()
           ? absl::StrCat("complete up to ", CompleteTimeText(progress.complete_unix_ms()))
-          : "not complete until a first copy or a repair ends";
+      : differs                     ? "not complete, because the copy differs"
+      : progress.failing_keys() > 0 ? "not complete while keys fail"
+                                    : "not complete until a first copy or a repair ends";
   if (progress.pending_keys() > 0) {
     absl::StrAppend(&text, "; ", client::Quantity(progress.pending_keys(), "key", "keys"), " and ",
                     FormatBytes(progress.pending_bytes()), " pending");
@@ -37,6 +44,36 @@ std::string DescribeProgress(const Progress& progress) {
   if (progress.failing_keys() > 0)
     absl::StrAppend(&text, "; ", progress.failing_keys(), " failing");
   return text;
+}
+
+std::string CopySourceText(const api::CopySource& source) {
+  return absl::StrCat(source.bucket().empty() ? "all buckets" : source.bucket(), " <- ",
+                      source.name(), source.bucket().empty() ? "" : "/", source.source_bucket(),
+                      ": ",
+                      source.has_complete_unix_ms()
+                          ? "complete up to " + CompleteTimeText(source.complete_unix_ms())
+                          : "not complete",
+                      source.partial() ? "; its rules leave out some objects" : "",
+                      source.state() == "ended" ? "; its rule was removed" : "",
+                      source.state() == "silent"
+                          ? "; no report since " + CompleteTimeText(source.reported_unix_ms())
+                          : "");
+}
+
+// One for each store.
+void AddSilentSources(const api::ReplicationStatus& status, client::Findings& findings) {
+  std::set<std::string> seen;
+  for (const api::CopySource& source : status.sources()) {
+    if (source.state() != "silent" || !seen.insert(source.cluster_id()).second) continue;
+    findings.push_back(client::MakeFinding(
+        Finding::CODE_SOURCE_SILENT, Finding::SEVERITY_WARNING, {},
+        "the source of this copy is silent: " + CopySourceText(source),
+        source.bucket().empty()
+            ? client::Remedy{"check the source; if it is lost, take over",
+                             "ballast replicate takeover --dry-run"}
+            : client::Remedy{"check the source; if it no longer replicates here, forget it",
+                             "ballast replicate forget " + source.cluster_id()}));
+  }
 }
 
 // One finding of each kind, which names the worst target, so that an outage of a thousand buckets is one line.
@@ -50,7 +87,7 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
   std::set<std::string> omitted;
   for (const api::ReplicationProgress& target : status.targets()) {
     if (!target.has_complete_unix_ms()) {
-      first.push_back(&target);
+      if (target.check().differing_keys() == 0) first.push_back(&target);
     } else if (target.pending_keys() > 0 && target.complete_unix_ms() + lag_ms < status.unix_ms()) {
       behind.push_back(&target);
     }
@@ -69,7 +106,8 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
         targets.size() == 1 ? "" : absl::StrCat(" (and ", targets.size() - 1, " more)"));
   };
   const client::Remedy remedy{"see why", "ballast replicate status"};
-  client::Findings findings;
+  client::Findings findings = CheckFindings(status);
+  AddSilentSources(status, findings);
   if (!behind.empty()) {
     findings.push_back(
         client::MakeFinding(Finding::CODE_REPLICATION_BEHIND, Finding::SEVERITY_WARNING, {},
@@ -106,13 +144,14 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
 }  // namespace
 
 std::string ProgressText(const api::ReplicationProgress& target) {
-  return absl::StrCat(target.state() == "paused" ? "paused; " : "", DescribeProgress(target));
+  return absl::StrCat(target.state() == "paused" ? "paused; " : "",
+                      DescribeProgress(target, CopyDiffers(target)));
 }
 
 std::string ProgressText(const api::ReplicationStatus& status) {
   if (status.targets().empty()) return "no replication rules";
   return absl::StrCat(client::Quantity(status.targets_size(), "target", "targets"), ": ",
-                      DescribeProgress(status));
+                      DescribeProgress(status, absl::c_any_of(status.targets(), CopyDiffers)));
 }
 
 std::string ProgressText(const api::SettingsProgress& settings) {
@@ -121,6 +160,18 @@ std::string ProgressText(const api::SettingsProgress& settings) {
                           ? "not sent, because it has no admin API of Ballast"
                           : settings.state(),
                       settings.error().empty() ? "" : ": ", settings.error());
+}
+
+std::vector<std::string> CopyLines(const api::ReplicationStatus& status) {
+  std::vector<std::string> lines;
+  lines.reserve(status.sources().size() + 1);
+  for (const api::CopySource& source : status.sources()) lines.push_back(CopySourceText(source));
+  if (status.retained_objects() > 0) {
+    lines.push_back(
+        absl::StrCat("retains ", client::Quantity(status.retained_objects(), "object", "objects"),
+                     " (", FormatBytes(status.retained_bytes()), ") deleted at the source"));
+  }
+  return lines;
 }
 
 void AddReplicationStatus(const api::ReplicationStatus& replication,

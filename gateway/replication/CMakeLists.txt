@@ -3,19 +3,22 @@
 
 # The decisions about one key. Pure.
 ballast_library(replication_core
-  SOURCES core/fetch_cursors.cc
+  SOURCES core/check_plan.cc core/check_state.cc core/fetch_cursors.cc
           core/key_attempt.cc core/key_comparison.cc core/key_delivery.cc core/remote_history.cc core/reservation.cc
-          core/source_entry.cc core/unversioned_delivery.cc core/versioned_delivery.cc
+          core/source_entry.cc core/surplus.cc core/unversioned_delivery.cc core/versioned_delivery.cc
   DEPS common_replica_origin)
 
 if(BALLAST_GRPC)
   # What the admin service needs too: the test of a destination, and the progress.
-  ballast_library(replication_progress SOURCES bucket_claims.cc progress.cc progress_metrics.cc remote_bucket.cc
+  ballast_library(replication_progress SOURCES check/check_records.cc
+    bucket_claims.cc progress.cc progress_metrics.cc
+    copy_status.cc source_reports.cc remote_bucket.cc
     wakeup.cc
             limitations/limitation.cc limitations/probe.cc limitations/records.cc limitations/reduction.cc
-    DEPS gateway_protos s3_endpoint s3_transfer)
+    DEPS gateway_protos replication_core s3_endpoint s3_transfer)
   ballast_library(replication
     SOURCES destination_load.cc key_requests.cc key_sender.cc lane.cc lost_copy.cc remote_link.cc replicator.cc
-            pending_upload.cc source_keys.cc source_versions.cc verify.cc
+            pending_upload.cc prune.cc source_keys.cc source_versions.cc verify.cc
+            check/check_step.cc check/copy_comparison.cc check/data_comparison.cc check/remote_expiry.cc
     DEPS replication_core replication_progress)
 endif()

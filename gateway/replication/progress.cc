@@ -16,6 +16,7 @@
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "common/types/unbucketed.h"
+#include "gateway/replication/check/check_records.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/replication_store.h"
 #include "gateway/s3/model/unbucketed_objects.h"
@@ -122,6 +123,15 @@ absl::StatusOr<BoundTargets> FindTargets(client::Client& client, const TargetSel
 absl::StatusOr<ReplicationStatus> MeasureProgress(client::Client& client, const BoundTargets& found,
                                                   client::Cancellation* cancel) {
   std::map<uint64_t, client::TargetBacklog> backlogs;
+  // First, because a repair makes a key pending before its difference is forgotten.
+  const replication::CheckRecords check_records(client, cancel);
+  std::map<std::string, replication::StoredCheck> checks;
+  if (found.targets.size() == 1) {
+    const std::string& uuid = found.targets.front().target.uuid;
+    ASSIGN_OR_RETURN(checks[uuid], check_records.Read(uuid));
+  } else if (!found.targets.empty()) {
+    ASSIGN_OR_RETURN(checks, check_records.ReadAll());
+  }
   if (absl::c_any_of(found.targets, [](const auto& bound) { return bound.target.id != 0; })) {
     ASSIGN_OR_RETURN(backlogs, client::History(client, cancel).Backlog({}));
   }
@@ -132,8 +142,9 @@ absl::StatusOr<ReplicationStatus> MeasureProgress(client::Client& client, const 
   uint64_t complete_unix_ms = std::numeric_limits<uint64_t>::max();
   for (const BoundTarget& bound : found.targets) {
     if (bound.target.rules.empty()) continue;
-    const ReplicationProgress& progress = *status.add_targets() =
+    ReplicationProgress& progress = *status.add_targets() =
         ProgressOf(bound, backlogs[bound.target.id]);
+    replication::AddCheck(checks[bound.target.uuid].state, bound.target.id, progress);
     all_complete = all_complete && progress.has_complete_unix_ms();
     complete_unix_ms = std::min(complete_unix_ms, progress.complete_unix_ms());
     status.set_pending_keys(status.pending_keys() + progress.pending_keys());
@@ -155,10 +166,17 @@ absl::StatusOr<std::optional<ReplicationStatus>> MeasureAllProgress(client::Clie
   RETURN_IF_ERROR(groups.status());
   if (absl::c_all_of(*groups, [](const auto& group) { return group.backlogs().empty(); })) {
     ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, LoadStoreRules(client, cancel));
-    if (rules.empty()) return std::nullopt;
+    if (rules.empty()) {
+      ReplicationStatus of_copy;
+      RETURN_IF_ERROR(AddCopySources(client, of_copy, cancel));
+      if (of_copy.sources().empty() && of_copy.retained_objects() == 0) return std::nullopt;
+      of_copy.set_unix_ms(absl::ToUnixMillis(RealClock().WallNow()));
+      return std::optional(std::move(of_copy));
+    }
   }
   ASSIGN_OR_RETURN(const BoundTargets found, FindTargets(client, {}, cancel));
   ASSIGN_OR_RETURN(ReplicationStatus status, MeasureProgress(client, found, cancel));
+  RETURN_IF_ERROR(AddCopySources(client, status, cancel));
   return std::optional(std::move(status));
 }
 

@@ -11,6 +11,24 @@ namespace {
 
 constexpr absl::Duration kProgressInterval = absl::Seconds(5);
 
+void CollectSources(const v1::admin::ReplicationStatus& status, metrics::Samples& samples) {
+  for (const v1::admin::CopySource& source : status.sources()) {
+    const metrics::Labels labels = {{"source", source.cluster_id()},
+                                    {"source_bucket", source.source_bucket()},
+                                    {"bucket", source.bucket()}};
+    if (source.has_complete_unix_ms()) {
+      samples.Gauge("ballast_copy_complete_timestamp_seconds",
+                    "Every change of the source up to this Unix time has arrived here.",
+                    static_cast<double>(source.complete_unix_ms()) / 1000, labels);
+    }
+    samples.Gauge("ballast_copy_source_silent", "1 if the source has stopped reporting.",
+                  source.state() == "silent" ? 1 : 0, labels);
+  }
+  if (status.sources().empty() && status.retained_objects() == 0) return;
+  samples.Gauge("ballast_copy_retained_bytes", "Size of the objects that sources have deleted.",
+                status.retained_bytes(), {});
+}
+
 }  // namespace
 
 ProgressMetrics::ProgressMetrics(client::Client& client)
@@ -33,6 +51,7 @@ absl::Status ProgressMetrics::Measure() {
 
 void ProgressMetrics::Collect(metrics::Samples& samples) {
   const absl::MutexLock lock(&mu_);
+  CollectSources(status_, samples);
   for (const v1::admin::ReplicationProgress& target : status_.targets()) {
     const metrics::Labels labels = {{"bucket", target.bucket()},
                                     {"destination", target.destination()},
@@ -51,6 +70,18 @@ void ProgressMetrics::Collect(metrics::Samples& samples) {
                   target.pending_bytes(), labels);
     samples.Gauge("ballast_replication_failing_keys", "Pending keys whose last attempt failed.",
                   target.failing_keys(), labels);
+    const v1::admin::CopyCheck& check = target.check();
+    samples.Gauge("ballast_replication_check_timestamp_seconds",
+                  "When the last check of the copy ended; 0 before the first.",
+                  static_cast<double>(check.finished_unix_ms()) / 1000, labels);
+    samples.Gauge("ballast_replication_check_differing_keys",
+                  "Keys that differ at the destination and were not repaired.",
+                  check.differing_keys(), labels);
+    samples.Gauge("ballast_replication_check_repairs",
+                  "Keys or buckets that the last and the running check have sent again.",
+                  check.repaired_keys() + (check.lost_bucket() ? 1 : 0), labels);
+    samples.Gauge("ballast_replication_check_failures", "Failed attempts of the check in a row.",
+                  check.failures(), labels);
   }
 }
 

@@ -52,12 +52,26 @@ absl::StatusOr<std::vector<v1::ObjectInfo>> SourceKeys::Next() {
   return entries;
 }
 
+absl::StatusOr<bool> IsKeyPending(client::Client& client, uint64_t target, const std::string& key,
+                                  client::Cancellation& cancel) {
+  ASSIGN_OR_RETURN(const ShardId shard, client.metadata().ShardOfKey(key));
+  v1::FetchPendingKeysRequest request;
+  request.set_target(target);
+  request.set_only_key(key);
+  ASSIGN_OR_RETURN(const auto response, client.metadata().Ask<v1::FetchPendingKeysResponse>(
+                                            client::Target(shard), request, {&cancel, {}}));
+  return !response.keys().empty();
+}
+
 // The oldest first, because a worker may fetch the key between two calls.
 absl::Status ResendEntries(client::Client& client, uint64_t target, const std::string& key,
-                           const std::vector<uint64_t>& generations, client::Cancellation& cancel) {
+                           const std::vector<uint64_t>& generations, client::Cancellation& cancel,
+                           ResendMode mode) {
   for (size_t next = 0; next < generations.size();) {
     v1::AcknowledgePendingKeysRequest::Key one;
     one.set_key(key);
+    one.set_counts_repair(mode.counts_repair);
+    one.set_damaged(mode.damaged);
     const size_t end = std::min(next + kPendingEntriesMax, generations.size());
     for (; next < end; ++next) one.add_resend(generations[next]);
     RETURN_IF_ERROR(AcknowledgeKey(client, target, std::move(one), cancel));

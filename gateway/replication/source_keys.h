@@ -27,6 +27,8 @@ class SourceKeys {
     list_.cancel = &cancel;
   }
 
+  // Before the first Next. `name` is without the bucket.
+  void StartAfter(const std::string& name) { list_.start_after = list_.prefix + name; }
   // The entries of one key, oldest first. Empty at the end.
   absl::StatusOr<std::vector<v1::ObjectInfo>> Next();
 
@@ -39,9 +41,20 @@ class SourceKeys {
   bool more_ = true;
 };
 
+// Whether the key has any undelivered change. Masters of version 1.0 may deny that wrongly.
+absl::StatusOr<bool> IsKeyPending(client::Client& client, uint64_t target, const std::string& key,
+                                  client::Cancellation& cancel);
+
+// As in AcknowledgePendingKeysRequest.
+struct ResendMode {
+  bool counts_repair = false;
+  bool damaged = false;
+};
+
 // These entries of a key, oldest first, lose their receipts of the target and become pending.
 absl::Status ResendEntries(client::Client& client, uint64_t target, const std::string& key,
-                           const std::vector<uint64_t>& generations, client::Cancellation& cancel);
+                           const std::vector<uint64_t>& generations, client::Cancellation& cancel,
+                           ResendMode mode = {});
 
 // Stores `upload` with the pending key, in the place of an earlier one.
 absl::Status RecordUpload(client::Client& client, uint64_t target, const std::string& key,

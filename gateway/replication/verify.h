@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
+#include "gateway/s3/model/key_ring_store.h"
 #include "gateway/s3/model/replication_rules.h"
 
 namespace ballast::replication {
@@ -28,11 +29,23 @@ struct VerifyProgress {
   uint64_t extra_keys = 0;
   uint64_t repaired_keys = 0;
   bool done = false;
+  uint64_t read_bytes = 0;
+  uint64_t unread_keys = 0;  // whose data a side did not provide
+};
+
+struct VerifyOptions {
+  bool repair = false;
+  bool read_data = false;  // all; otherwise only where the background check has found damage
+  s3::KeyRingStore* ring = nullptr;  // null: without the master keys of an endpoint
 };
 
 // Compares the listings of a bucket and of one of its targets, which has rules. With `repair`, entries that are missing or
 // differ become pending again; it never writes to the destination itself. Calls `report` after every 1000 keys and at
 // the end, and stops if that fails. Failure: as the client's and RemoteStore's.
+absl::Status VerifyCopy(client::Client& client, const std::string& bucket,
+                        const s3::ReplicationTarget& target, const VerifyOptions& options,
+                        client::Cancellation& cancel,
+                        absl::FunctionRef<absl::Status(const VerifyProgress&)> report);
 absl::Status VerifyTarget(client::Client& client, const std::string& bucket,
                           const s3::ReplicationTarget& target, bool repair,
                           client::Cancellation& cancel,

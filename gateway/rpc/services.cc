@@ -185,7 +185,9 @@ void Services::Start(client::Client& client, const std::vector<std::string>& con
   endpoint.router().ServeMetrics(metrics_handler_);
   settings_sender_.emplace(client);
   replicator_.emplace(client, endpoint.router().encryption().ring());
+  copy_checker_.emplace(client, endpoint.router().encryption().ring());
   replication_metrics_.emplace(client);
+  source_reporter_.emplace(client);
   plaintext_scan_.Start({.name = "plaintext_scan",
                          .interval = s3::kPlaintextScanInterval,
                          .first_delay = s3::kPlaintextScanInterval},
@@ -214,9 +216,11 @@ void Services::Stop(absl::Duration grace) {
   if (minio_metrics_.has_value()) minio_metrics_->Stop();
   stop_scan_.Cancel();
   plaintext_scan_.Stop();
+  copy_checker_.reset();
   replicator_.reset();
   settings_sender_.reset();
   replication_metrics_.reset();
+  source_reporter_.reset();
 }
 
 }  // namespace ballast::gateway_rpc

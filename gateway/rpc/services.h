@@ -6,12 +6,14 @@
 #include <vector>
 #include "absl/time/time.h"
 #include "common/env/periodic_job.h"
+#include "gateway/admin/copy_checker.h"
 #include "gateway/admin/minio/admin_api.h"
 #include "gateway/admin/minio/metrics_api.h"
 #include "gateway/admin/service.h"
 #include "gateway/admin/standby/sender.h"
 #include "gateway/replication/progress_metrics.h"
 #include "gateway/replication/replicator.h"
+#include "gateway/replication/source_reports.h"
 #include "gateway/rpc/blocking_service.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/router.h"
@@ -46,7 +48,9 @@ class Services {
   s3::Router::Handler metrics_handler_;
   std::optional<admin::standby::Sender> settings_sender_;
   std::optional<replication::Replicator> replicator_;
+  std::optional<admin::CopyChecker> copy_checker_;
   std::optional<s3::ProgressMetrics> replication_metrics_;
+  std::optional<s3::SourceReporter> source_reporter_;
   client::Cancellation stop_scan_;
   PeriodicJob plaintext_scan_;
 };

@@ -20,6 +20,10 @@ class KeyLister final : public KeyStream {
 
   // As in ParseListingPage. By default, only for a source.
   void set_merge_by_time(bool merge) { merge_by_time_ = merge; }
+  // Before the first Next.
+  void StartAfter(const std::string& key) {
+    page_.next = QueryPairs(1, {versions_ ? "key-marker" : "start-after", key});
+  }
   void AddHeader(const std::string& name, const std::string& value) {
     request_.headers[name] = value;
   }

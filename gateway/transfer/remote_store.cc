@@ -141,6 +141,7 @@ RemoteStore::RemoteStore(StoreOptions options, uint32_t retries, const client::C
       region_(options_.region) {}
 
 HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& region) const {
+  ++requests_;
   const std::string path = PathOf(request);
   const std::string query = CanonicalQuery(request.query);
   HttpRequest http{.method = request.method,

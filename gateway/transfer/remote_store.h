@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -51,6 +52,8 @@ class RemoteStore final : public Store {
 
   absl::StatusOr<std::unique_ptr<HttpResponse>> Open(const StoreRequest& request) override;
   bool is_source() const override { return options_.is_source; }
+  // How many it has made.
+  uint64_t requests() const { return requests_; }
 
  private:
   absl::StatusOr<std::unique_ptr<HttpResponse>> Exchange(const StoreRequest& request,
@@ -61,6 +64,7 @@ class RemoteStore final : public Store {
 
   const StoreOptions options_;
   HttpClient http_;
+  mutable std::atomic<uint64_t> requests_ = 0;
   absl::Mutex mu_;
   std::string region_ ABSL_GUARDED_BY(mu_);  // follows what the store asks for
 };

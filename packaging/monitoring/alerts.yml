@@ -175,6 +175,24 @@ groups:
           summary: "The first copy of {{ $labels.bucket }} to {{ $labels.destination }} is not complete after a day"
           action: Run 'ballast replicate status', and check that the number of pending keys falls.
 
+      - alert: BallastCopyDiffers
+        expr: >
+          max by (job, bucket, destination, remote_bucket)
+          (ballast_replication_check_differing_keys + ballast_replication_check_repairs) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of {{ $labels.bucket }} at {{ $labels.destination }} has lost or damaged objects"
+          action: Run 'ballast replicate status', which says what was repaired and what was not.
+
+      - alert: BallastCopyCheckFailing
+        expr: max by (job, destination) (ballast_replication_check_failures) >= 3
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A copy at {{ $labels.destination }} cannot be checked"
+          action: Run 'ballast replicate status', which names the error.
+
       - alert: BallastS3Errors
         expr: >
           sum by (job) (rate(ballast_s3_requests_total{operation!="Health", code=~"5..", code!="501"}[5m]))

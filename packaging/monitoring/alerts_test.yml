@@ -402,6 +402,33 @@ tests:
               action: Run 'ballast replicate status', which names the error of the destination and the failing keys.
       - {alertname: BallastReplicationBehind, eval_time: 41m, exp_alerts: []}
 
+  - name: a copy that is repaired, and later cannot be checked
+    interval: 1m
+    input_series:
+      - series: 'ballast_replication_check_differing_keys{job="ballast", instance="a", bucket="photos", destination="offsite", remote_bucket="copy"}'
+        values: 0x9
+      - series: 'ballast_replication_check_repairs{job="ballast", instance="a", bucket="photos", destination="offsite", remote_bucket="copy"}'
+        values: 0 2x3 0x4
+      - series: 'ballast_replication_check_failures{job="ballast", instance="a", bucket="photos", destination="offsite", remote_bucket="copy"}'
+        values: 0x4 1 2 3x2
+    alert_rule_test:
+      - alertname: BallastCopyDiffers
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ballast, bucket: photos, destination: offsite, remote_bucket: copy}
+            exp_annotations:
+              summary: The copy of photos at offsite has lost or damaged objects
+              action: Run 'ballast replicate status', which says what was repaired and what was not.
+      - {alertname: BallastCopyDiffers, eval_time: 6m, exp_alerts: []}
+      - {alertname: BallastCopyCheckFailing, eval_time: 6m, exp_alerts: []}
+      - alertname: BallastCopyCheckFailing
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ballast, destination: offsite}
+            exp_annotations:
+              summary: A copy at offsite cannot be checked
+              action: Run 'ballast replicate status', which names the error.
+
   - name: a first copy that does not end
     interval: 4m
     input_series:

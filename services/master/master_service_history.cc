@@ -98,6 +98,10 @@ grpc::ServerUnaryReactor* MasterService::FetchPendingKeys(
     Context* context, const v1::FetchPendingKeysRequest* request,
     v1::FetchPendingKeysResponse* response) {
   const auto read = [this, request, response] {
+    if (!request->only_key().empty()) {
+      absl::Status serving = machine_.Serving(machine_.ShardOf(request->only_key())).status();
+      if (!serving.ok()) return serving;
+    }
     leader().reservations.Fetch(*request, clock_.SteadyNow(), ContextNow().wall_unix_ms, *response);
     return absl::OkStatus();
   };

@@ -97,7 +97,7 @@ RULES = [
     (r"gateway/rpc/", [r"common/", r"client/", MESSAGES, r"gateway/(rpc|admin|replication|transfer)/", S3_CORE]),
     (r"gateway/admin/", [r"common/", r"client/", MESSAGES, r"gateway/(admin|replication|transfer)/", S3_CORE]),
     (r"gateway/replication/core/",
-     [BASE, TYPES, MESSAGES, r"gateway/replication/core/", r"gateway/s3/model/version_ids\.h"]),
+     [BASE, TYPES, MESSAGES, r"gateway/replication/core/", r"gateway/s3/model/(check_budget|version_ids)\.h"]),
     (r"gateway/replication/", [r"common/", r"client/", MESSAGES, r"gateway/(replication|transfer)/", S3_CORE]),
     (r"gateway/transfer/", [r"common/", r"client/", MESSAGES, r"gateway/transfer/", S3_CORE]),
     (r"gateway/s3/(console/|main\.cc)", [r"common/", r"client/", MESSAGES, r"gateway/(s3|admin|rpc)/"]),

@@ -5,6 +5,7 @@ import type { ReplicationProgress, SettingsProgress } from "../api/admin_types";
 import { Name } from "../buckets/Name";
 import { ErrorAlert, formatBytes, formatCount, formatTime, WarningAlerts } from "../ui";
 import { Limitations } from "./Limitations";
+import { LastCheck } from "./LastCheck";
 import { completeText, stateOf } from "./progress";
 
 export function TargetProgress({ progress }: { progress: ReplicationProgress }) {
@@ -22,6 +23,7 @@ export function TargetProgress({ progress }: { progress: ReplicationProgress }) 
         )}
       </Group>
       <Limitations label="Without" limitations={progress.limitations.filter((one) => one.affects_objects)} />
+      <LastCheck check={progress.check} />
       <ErrorAlert error={progress.destination_error} />
       {failing_keys > 0 && (
         <Alert color="red" role="group" mt="xs" title={`${formatCount(failing_keys, "key")} failing`} className="wrap">

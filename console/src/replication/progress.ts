@@ -8,6 +8,7 @@ const UNKNOWN = { state: "", label: "Unknown", color: "gray", tone: "unknown" };
 const STATES = [
   { state: "unreachable", label: "Unreachable", color: "red", tone: "bad" },
   { state: "failing", label: "Failing", color: "red", tone: "bad" },
+  { state: "differs", label: "Copy differs", color: "red", tone: "bad" },
   { state: "paused", label: "Paused", color: "orange", tone: "warn" },
   { state: "first_copy", label: "First copy", color: "blue", tone: "unknown" },
   { state: "pending", label: "Copying", color: "blue", tone: "good" },

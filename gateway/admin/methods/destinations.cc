@@ -50,6 +50,9 @@ api::Destination DestinationMessage(const s3::Destination& destination) {
   message.set_allow_plaintext(destination.allow_plaintext);
   message.set_has_authorities(!destination.certificates.empty());
   message.set_proxy(destination.proxy);
+  message.set_check_interval_ms(destination.check.interval_ms);
+  message.set_check_requests(destination.check.requests);
+  message.set_check_bytes(destination.check.bytes);
   message.set_temporary(destination.from_mc);
   return message;
 }
@@ -81,6 +84,19 @@ absl::Status ApplyProxySettings(const api::DestinationSettings& settings,
                    "ASCII characters");
 }
 
+absl::Status ApplyCheckSettings(const api::DestinationSettings& settings, s3::CheckBudget& check) {
+  constexpr uint64_t kYearMs = uint64_t{365} * 86'400'000;
+  if (settings.has_check_interval_ms()) check.interval_ms = settings.check_interval_ms();
+  if (settings.has_check_requests()) check.requests = settings.check_requests();
+  if (settings.has_check_bytes()) check.bytes = settings.check_bytes();
+  if (check.interval_ms != 0 && (check.interval_ms < 1000 || check.interval_ms > kYearMs)) {
+    return absl::InvalidArgumentError(
+        "--check-interval must be from 1s to 365d, or 0s for no check");
+  }
+  return check.requests < 10 ? absl::InvalidArgumentError("--check-requests must be at least 10")
+                             : absl::OkStatus();
+}
+
 absl::Status ApplyDestinationSettings(const api::DestinationSettings& settings,
                                       s3::Destination& destination) {
   if (settings.has_url()) destination.url = std::string(absl::StripSuffix(settings.url(), "/"));
@@ -92,6 +108,7 @@ absl::Status ApplyDestinationSettings(const api::DestinationSettings& settings,
     destination.bandwidth_bytes_per_second = settings.bandwidth_bytes_per_second();
   }
   if (settings.has_allow_plaintext()) destination.allow_plaintext = settings.allow_plaintext();
+  RETURN_IF_ERROR(ApplyCheckSettings(settings, destination.check));
   RETURN_IF_ERROR(ApplyProxySettings(settings, destination));
 
   RETURN_IF_ERROR(s3::importer::CheckStoreUrl(

@@ -20,6 +20,7 @@
 #include "common/types/key.h"
 #include "common/types/unbucketed.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/copies.h"
 #include "gateway/admin/methods/destination_features.h"
 #include "gateway/admin/methods/destinations.h"
 #include "gateway/admin/standby/progress.h"
@@ -111,6 +112,12 @@ absl::StatusOr<api::ReplicationStatus> GetReplication(Call& call,
     RETURN_IF_ERROR(standby::AddProgress(call.client, request.destination(), 0, status).status());
   }
   AddLimitations(call, status);
+  RETURN_IF_ERROR(s3::AddCopySources(call.client, status, &call.cancel));
+  auto& sources = *status.mutable_sources();
+  const auto is_other = [&](const api::CopySource& one) {
+    return !request.bucket().empty() && !one.bucket().empty() && one.bucket() != request.bucket();
+  };
+  sources.erase(std::remove_if(sources.begin(), sources.end(), is_other), sources.end());
   if (!request.with_errors()) return status;
   std::map<std::string, absl::Status> by_destination;
   for (int i = 0; i < status.targets_size(); ++i) {
@@ -163,6 +170,7 @@ absl::StatusOr<api::WaitForReplicationResponse> WaitForReplication(
                                             status.complete_unix_ms() >= response.unix_ms())));
   } while (!response.complete() && RealClock().SteadyNow() < deadline &&
            !call.cancel.WaitFor(kProgressPoll));
+  if (response.complete()) ReportToCopies(call, {request.bucket(), request.destination()});
   return response;
 }
 
@@ -185,6 +193,8 @@ api::VerifyReplicationResponse VerificationMessage(const s3::BoundTarget& bound,
   response.set_different_keys(progress.different_keys);
   response.set_extra_keys(progress.extra_keys);
   response.set_repaired_keys(progress.repaired_keys);
+  response.set_read_bytes(progress.read_bytes);
+  response.set_unread_keys(progress.unread_keys);
   response.set_done(progress.done);
   return response;
 }
@@ -194,27 +204,30 @@ absl::Status VerifyReplication(Call& call, const api::VerifyReplicationRequest& 
   ASSIGN_OR_RETURN(const s3::BoundTargets found,
                    FindActiveTargets(call, request.bucket(), request.destination()));
   if (found.targets.empty()) return NoActiveRule();
+  const replication::VerifyOptions options{request.repair(), request.read_data(), call.key_ring};
   // A target that cannot be verified does not keep the others from it.
   absl::Status first;
   for (const s3::BoundTarget& bound : found.targets) {
     absl::Status sent;
     const absl::Status status =
-        bound.target.id == 0 ? absl::FailedPreconditionError("it has not started")
-                             : replication::VerifyTarget(
-                                   call.client, bound.bucket.name, bound.target, request.repair(),
-                                   call.cancel, [&](const auto& progress) {
-                                     return sent = stream(VerificationMessage(bound, progress));
-                                   });
+        bound.target.id == 0
+            ? absl::FailedPreconditionError("it has not started")
+            : replication::VerifyCopy(call.client, bound.bucket.name, bound.target, options,
+                                      call.cancel, [&](const auto& progress) {
+                                        return sent = stream(VerificationMessage(bound, progress));
+                                      });
     RETURN_IF_ERROR(sent);
     if (call.cancel.cancelled()) return absl::CancelledError("interrupted");
     if (!status.ok()) first.Update(BlameDestination(client::Annotate(status, bound.Name() + ": ")));
   }
+  if (request.repair()) ReportToCopies(call, {.destination = request.destination()});
   return first;
 }
 
 }  // namespace
 
 void AddReplicationProgressMethods(Handlers& handlers) {
+  AddCopyMethods(handlers);
   handlers.Add(GetReplication);
   handlers.Add(WaitForReplication);
   handlers.Add(VerifyReplication);

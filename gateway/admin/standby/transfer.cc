@@ -18,6 +18,7 @@
 #include "gateway/admin/contract.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/identity_transfer.h"
+#include "gateway/admin/standby/bucket_deletions.h"
 #include "gateway/admin/standby/bucket_settings.h"
 #include "gateway/admin/standby/entries.h"
 #include "gateway/admin/standby/entry_records.h"
@@ -57,8 +58,10 @@ absl::StatusOr<std::optional<api::ReceiveSettingsResponse>> Post(
   const nlohmann::json json = ParseJson(body).value_or(nullptr);
   api::Error error;
   if (json.contains("error") && FromJson(json["error"], UnknownFields::kIgnore, error).ok()) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("destination: ", error.text().substr(0, kQuotedTextBytesMax)));
+    return s3::importer::WithErrorCode(
+        absl::FailedPreconditionError(
+            absl::StrCat("destination: ", error.text().substr(0, kQuotedTextBytesMax))),
+        error.code());
   }
   api::ReceiveSettingsResponse response;
   if (reply->status() != 200 || !json.contains("left_out") ||
@@ -127,6 +130,30 @@ absl::StatusOr<std::vector<api::BucketSettings>> ReadBuckets(client::Client& cli
   return all;
 }
 
+// Without `store`, which is then not a Ballast, it only removes their records.
+absl::Status TransferDeletions(client::Client& client, const std::string& destination,
+                               s3::importer::RemoteStore* store,
+                               absl::FunctionRef<absl::Status()> go_on,
+                               std::vector<std::string>& warnings) {
+  absl::Status status =
+      SendBucketDeletions(client, destination, [&](const BucketDeletion& deletion) -> absl::Status {
+        if (store == nullptr) return absl::OkStatus();
+        RETURN_IF_ERROR(go_on());
+        api::ReceiveSettingsRequest request;
+        *request.mutable_bucket_deletion() = deletion;
+        ASSIGN_OR_RETURN(const auto response, Post(*store, request));
+        if (response.has_value() && !response->deletion_unfinished()) return absl::OkStatus();
+        return absl::UnavailableError(
+            absl::StrCat("the destination is still deleting the bucket '", deletion.name(), "'"));
+      });
+  if (!absl::StrContains(status.message(), "bucket_deletion'") &&
+      !absl::StrContains(status.message(), "feature level")) {
+    return status;
+  }
+  warnings.emplace_back("deleted buckets stay at the destination until you upgrade it");
+  return absl::OkStatus();
+}
+
 void Shorten(std::vector<std::string>& warnings) {
   if (const size_t count = warnings.size(); count > kWarningsMax) {
     warnings.resize(kWarningsMax);
@@ -146,13 +173,16 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
   s3::importer::RemoteStore store(s3::StoreOptionsOf(destination), /*retries=*/0, cancel);
   // Another kind of store must not see a secret.
   ASSIGN_OR_RETURN(const auto probe, Post(store, {}));
+  TransferResult result;
+  // First, because a new bucket of the same name needs the remote one. A failure delays no setting.
+  const absl::Status deleted = TransferDeletions(
+      client, destination_name, probe.has_value() ? &store : nullptr, go_on, result.warnings);
   if (!probe.has_value()) return TransferResult{.unsupported = true};
   if (!KeepsSecrets(destination)) {
     return absl::FailedPreconditionError(
         "secret keys are not sent over plain HTTP; use HTTPS, or 'ballast destination set "
         "--allow-plaintext'");
   }
-  TransferResult result;
   ASSIGN_OR_RETURN(StoredIdentities stored, ReadIdentities(client));
   // A promoted copy's own keys would work at the old source after the switch back.
   ASSIGN_OR_RETURN(const Entries entries, ReadEntries(client));
@@ -213,9 +243,24 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
                                            name.substr(0, kQuotedNameBytesMax), "' yet")));
     }
   }
+  RETURN_IF_ERROR(deleted);
   RETURN_IF_ERROR(missing);
   Shorten(result.warnings);
   return result;
+}
+
+absl::Status CheckNotPromoted(s3::importer::RemoteStore& store, const std::string& cluster_id) {
+  // Every release reports a promotion before it refuses this invalid, empty range.
+  api::ReceiveSettingsRequest request;
+  request.set_source(cluster_id);
+  request.mutable_after()->set_kind("none");
+  request.mutable_through()->set_kind("policy");
+  absl::Status status = Post(store, request).status();
+  const std::string code = s3::importer::ErrorCodeOf(status);
+  // A store that takes no settings from this key is not its standby.
+  const bool is_refused = code == "INVALID_ARGUMENT" || code == "PERMISSION_DENIED" ||
+                          code == "UNIMPLEMENTED" || code == "NOT_FOUND";
+  return is_refused ? absl::OkStatus() : status;
 }
 
 }  // namespace ballast::admin::standby

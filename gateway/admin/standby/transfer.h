@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
+#include "gateway/transfer/remote_store.h"
 
 namespace ballast::admin::standby {
 
@@ -23,5 +24,8 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
                                                 const std::string& destination_name,
                                                 const client::Cancellation& cancel,
                                                 absl::FunctionRef<absl::Status()> go_on);
+
+// Fails if the destination is a Ballast that has been promoted, or that cannot say now. Changes nothing there.
+absl::Status CheckNotPromoted(s3::importer::RemoteStore& store, const std::string& cluster_id);
 
 }  // namespace ballast::admin::standby

@@ -70,12 +70,20 @@ absl::Status RemoteHistory::Search(const std::vector<SourceEntry>& entries) {
 }
 
 absl::StatusOr<size_t> RemoteHistory::SearchVersions(const SourceEntry& first) {
+  const std::optional<size_t> outdated =
+      IndexOf(first.remote_version_id.empty() ? kNullVersionId : first.remote_version_id,
+              /*is_marker=*/false);
   for (size_t end = remote_.size(); end > 0; --end) {
     const size_t index = end - 1;
     if (!claims_.contains(index) && !remote_[index].is_marker) {
       RETURN_IF_ERROR(Describe(index));
       const RemoteEntry& remote = remote_[index];
       if (remote.origin.has_value() && remote.origin->Precedes(first.origin)) return end;
+      // A damaged replica has the origin too, so only one that is newer than it is its replacement.
+      if (first.is_rewritten && first.IsOriginOf(remote) && outdated.has_value() &&
+          index <= *outdated) {
+        continue;
+      }
       const auto original = std::find_if(source_.rbegin(), source_.rend(), [&](const auto& entry) {
         return !replicas_.contains(entry.generation()) &&
                ((entry.IsOriginOf(remote) && !entry.Contradicts(remote)) ||
@@ -191,7 +199,13 @@ absl::StatusOr<std::string> RemoteHistory::Take(const v1::PendingKey::Removal& r
       if (!other.has_value()) continue;
       if (other->Precedes(origin)) break;
       if (origin.Precedes(*other)) end = begin - 1;
-      if (other->IsSameEntry(origin)) found = begin - 1;
+      // The removed entry may have been a replica itself, of whose origin only the time is known.
+      const auto is_kept = [&](const SourceEntry& one) { return one.origin.IsSameEntry(*other); };
+      if (other->IsSameEntry(origin) ||
+          (other->bucket_id != origin.bucket_id && other->unix_ms == origin.unix_ms &&
+           !remote_[begin - 1].is_foreign && absl::c_none_of(source_, is_kept))) {
+        found = begin - 1;
+      }
     }
     if (removal.is_delete_marker()) found = FindMarker(origin, begin, end);
   }

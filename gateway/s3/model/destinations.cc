@@ -27,6 +27,9 @@ absl::Status Destinations::Store(const Destination& destination) {
                        {"bandwidth", absl::StrCat(destination.bandwidth_bytes_per_second)}},
                       destination.secret};
   if (destination.allow_plaintext) record.fields["plaintext"] = "allowed";
+  record.fields["check_interval_ms"] = absl::StrCat(destination.check.interval_ms);
+  record.fields["check_requests"] = absl::StrCat(destination.check.requests);
+  record.fields["check_bytes"] = absl::StrCat(destination.check.bytes);
   if (destination.from_mc) record.fields["creator"] = "mc";
   if (!destination.proxy.empty()) {
     constexpr uint32_t kProxyLevel = 13;  // older endpoints would bypass it
@@ -49,7 +52,13 @@ absl::StatusOr<Destination> Destinations::Read(const std::string& name, bool wit
                           .from_mc = fields["creator"] == "mc",
                           .secret = std::move(record.secrets),
                           .generation = record.generation};
+  const auto read_optional = [&fields](const char* field, uint64_t& value) {
+    return !fields.contains(field) || absl::SimpleAtoi(fields[field], &value);
+  };
   if (destination.url.empty() ||
+      !read_optional("check_interval_ms", destination.check.interval_ms) ||
+      !read_optional("check_requests", destination.check.requests) ||
+      !read_optional("check_bytes", destination.check.bytes) ||
       !absl::SimpleAtoi(fields["bandwidth"], &destination.bandwidth_bytes_per_second)) {
     return absl::DataLossError(absl::StrCat("destination '", name, "' has a damaged record"));
   }

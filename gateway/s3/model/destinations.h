@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/public/client.h"
+#include "gateway/s3/model/check_budget.h"
 #include "gateway/s3/model/sealed_records.h"
 
 namespace ballast::s3 {
@@ -28,6 +29,7 @@ struct Destination {
   uint64_t generation = 0;             // of the record; changes with any field
   std::string proxy = "";              // http[s]://HOST[:PORT]; empty: none
   std::string proxy_credentials = "";  // USER:PASSWORD; set like `secret`
+  CheckBudget check = {};
 
   bool operator==(const Destination&) const = default;
 };

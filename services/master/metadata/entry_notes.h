@@ -35,6 +35,7 @@ inline Undelivered UndeliveredOf(const ObjectRecord& entry, const mlog::TargetSt
         notes.never_sent() || entry.generation().value() <= target.ignored_generation();
     return ignored ? Undelivered::kNothing : Undelivered::kEntry;
   }
+  if (receipt->damaged()) return Undelivered::kEntry;
   if (receipt->revision() >= notes.revision()) return Undelivered::kNothing;
   // New tags may match a filter that the old ones did not.
   const bool whole = receipt->skipped() || receipt->revision() < notes.rewritten_revision();

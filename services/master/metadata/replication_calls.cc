@@ -191,6 +191,8 @@ mlog::AcknowledgePending::Key ToLogged(const v1::AcknowledgePendingKeysRequest::
   logged.set_error(done.error());
   logged.set_retry_after_ms(done.retry_after_ms());
   *logged.mutable_resend() = done.resend();
+  logged.set_counts_repair(done.counts_repair());
+  logged.set_damaged(done.damaged());
   logged.set_begun_upload(done.begun_upload());
   return logged;
 }
@@ -204,6 +206,7 @@ absl::Status Check(const v1::GetReplicationBacklogRequest& request) {
 }
 
 absl::Status Check(const v1::FetchPendingKeysRequest& request) {
+  if (!request.only_key().empty()) RETURN_IF_ERROR(ValidateKey(request.only_key()));
   if (request.limit() > kPendingKeysMax) return InvalidArgument("limit is over 1024");
   if (static_cast<uint32_t>(request.cursors_size()) > 2 * kShardsMax) {
     return InvalidArgument("cursors: more than 131072");
@@ -304,6 +307,15 @@ void ReadPendingKeys(const MasterMachine& machine, const v1::FetchPendingKeysReq
   constexpr uint64_t kNever = std::numeric_limits<uint64_t>::max();
   const size_t limit = std::min<size_t>(request.limit(), kFetchedKeysMax);
   response.set_supports_cursors(true);
+  if (const std::string& key = request.only_key(); !key.empty()) {
+    const Shard* const shard = machine.FindShard(machine.ShardOf(key));
+    const mlog::TargetState* const target =
+        shard == nullptr ? nullptr : FindServed(*shard, request.target());
+    if (target != nullptr && PendingKeys(shard->auxiliary(), *target).Find(key).has_value()) {
+      FillPendingKey(*shard, *target, key, *response.add_keys());
+    }
+    return;
+  }
   Fetch fetch(machine, request, withheld, response);
   if (request.selection() == v1::FetchPendingKeysRequest::SELECTION_FAILING) {
     return fetch.Add(Queue::kFailing, kNever, limit);

@@ -319,6 +319,8 @@ class Shard {
   // Replaces or, without `receipt`, removes the entry's receipt of a target. False if there is no such entry.
   bool SetReceipt(absl::string_view key, Generation generation, uint64_t target,
                   const mlog::EntryNotes::Receipt* receipt);
+  // Applies `counts_repair` and `damaged` to an entry that has a receipt.
+  void NoteRepair(const mlog::AcknowledgePending::Key& done, Generation generation, uint64_t target);
   // Sets the record's lowest generation and bytes from the key's entries. False if none is undelivered.
   bool FindUndelivered(absl::string_view key, const mlog::TargetState& target,
                        mlog::PendingRecord& record) const;

@@ -19,6 +19,8 @@ namespace {
 
 using Acknowledged = mlog::AcknowledgePending::Key;
 
+constexpr int kNotedRepairsMax = 32;  // of an entry; part of what the log means
+
 // For an acknowledgement without an error.
 void NoteSuccess(const mlog::PendingToken& token, mlog::PendingRecord& record) {
   record.clear_failures();
@@ -61,8 +63,9 @@ bool Shard::SetReceipt(absl::string_view key, Generation generation, uint64_t ta
   if (entry == nullptr) return false;
   mlog::EntryNotes notes = NotesOf(*entry);
   const mlog::EntryNotes::Receipt* const known = FindReceipt(notes, target);
-  if (receipt != nullptr && (receipt->revision() > notes.revision() ||
-                             (known != nullptr && known->revision() >= receipt->revision()))) {
+  if (receipt != nullptr &&
+      (receipt->revision() > notes.revision() ||
+       (known != nullptr && !known->damaged() && known->revision() >= receipt->revision()))) {
     return true;
   }
   mlog::EntryNotes::Receipt kept = receipt != nullptr ? *receipt : mlog::EntryNotes::Receipt();
@@ -84,13 +87,36 @@ bool Shard::SetReceipt(absl::string_view key, Generation generation, uint64_t ta
   return true;
 }
 
+void Shard::NoteRepair(const Acknowledged& done, Generation generation, uint64_t target) {
+  const ObjectRecord* entry = objects_.Find(done.key());
+  if (entry == nullptr || entry->generation() != generation)
+    entry = versions_.Find(done.key(), generation);
+  if (entry == nullptr) return;
+  mlog::EntryNotes notes = NotesOf(*entry);
+  auto& receipts = *notes.mutable_receipts();
+  const auto receipt =
+      absl::c_find_if(receipts, [target](const auto& one) { return one.target() == target; });
+  if (receipt == receipts.end() || receipt->damaged()) return;  // the call was repeated
+  receipt->set_damaged(done.damaged());
+  if (done.counts_repair()) notes.add_repairs(target);
+  if (notes.repairs_size() > kNotedRepairsMax) {
+    notes.mutable_repairs()->erase(notes.repairs().begin());
+  }
+  ObjectFacts facts = entry->ToFacts();
+  facts.notes = notes.SerializeAsString();
+  StoreEntry(std::move(facts));
+}
+
 void Shard::AcknowledgeKey(const Acknowledged& done, mlog::TargetState& target,
                            PendingKeysWriter& pending) {
   const std::string& key = done.key();
   if (!done.resend().empty()) {
     if (!Selects(target, key)) return;
     for (const uint64_t generation : done.resend()) {
-      SetReceipt(key, Generation(generation), target.target(), nullptr);
+      if (done.counts_repair() || done.damaged()) {
+        NoteRepair(done, Generation(generation), target.target());
+      }
+      if (!done.damaged()) SetReceipt(key, Generation(generation), target.target(), nullptr);
     }
     return pending.Mark(key, command_unix_ms_, [&](mlog::PendingRecord& record) {
       record.set_lowest_generation(0);

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/version_commands.h"
 
+#include "absl/algorithm/container.h"
 #include "common/types/events.h"
 #include "common/types/history.h"
 #include "common/types/metadata_checksum.h"
+#include "common/types/retained.h"
 #include "common/types/write_fence.h"
 #include "services/master/metadata/entry_notes.h"
 #include "services/master/metadata/kept_ids.h"
@@ -58,6 +60,7 @@ void FillNotes(const mlog::EntryNotes& notes, v1::ObjectInfo& info) {
     receipt.set_target(one.target());
     receipt.set_remote_version_id(one.remote_version_id());
     receipt.set_skipped(one.skipped());
+    receipt.set_repairs(static_cast<uint32_t>(absl::c_count(notes.repairs(), one.target())));
   }
 }
 
@@ -103,6 +106,7 @@ void CopyVersionOptions(const v1::DeleteObjectRequest& request, mlog::Command& c
     command.mutable_version()->set_kept_marker_id(id);
   if (request.has_version_id()) command.mutable_version()->set_version_id(request.version_id());
   if (request.bypass_governance()) command.mutable_version()->set_bypass_governance(true);
+  if (request.new_version().retains()) command.mutable_undo()->set_retains(true);
   if (!request.has_expiry()) return;
   mlog::VersionOptions& options = *command.mutable_version();
   options.set_if_noncurrent_unix_ms(request.expiry().noncurrent_unix_ms());
@@ -147,6 +151,10 @@ void FitVersionOptions(FeatureLevel level, mlog::Command& command) {
                                    command.has_delete_object() || command.has_restore_deleted())) {
     command.mutable_version()->set_unique_id(true);
   }
+  if (level >= kRetainedLevel && command.has_delete_object() && command.has_undo() &&
+      command.version().has_version_id()) {
+    command.mutable_undo()->set_records_removals(true);
+  }
   // Clients repeat an id as the generation for masters without versions, but a kept id is none.
   if (const uint64_t id = command.version().version_id(); IsKeptId(id)) {
     if (command.delete_object().if_generation_match() == id)
@@ -158,7 +166,7 @@ void FitVersionOptions(FeatureLevel level, mlog::Command& command) {
   if (level < kMetadataConditionLevel && command.has_version())
     command.mutable_version()->clear_if_metadata_checksum();
   if (level < kHistoryLevel) {
-    command.clear_undo();
+    if (!command.undo().retains()) command.clear_undo();  // otherwise the log refuses it
     if (command.has_shorten_grace()) {
       command.mutable_shorten_grace()->clear_keeps_windows();
       command.mutable_shorten_grace()->clear_due_until_ms();

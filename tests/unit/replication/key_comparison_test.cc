@@ -88,5 +88,56 @@ TEST_P(KeyComparisonTest, ADestinationWithoutVersioningNeedsOnlyTheNewestVersion
   EXPECT_EQ(RemoteHistory(), "2");
 }
 
+TEST_P(KeyComparisonTest, ARestoredSourceNeitherReplacesNorHidesALaterVersion) {
+  for (const bool versioned : {false, true}) {
+    remote_.versioned = versioned;
+    remote_.entries.clear();
+    source_ = {.versioned = false};
+    Put(1);
+    Settle();
+    const FakeSource backup = source_;
+    Put(2);
+    Settle();
+    source_ = backup;
+    if (versioned) remote_.entries.erase(remote_.entries.begin());
+    EXPECT_THAT(Compare().detail, testing::HasSubstr("a later version"));
+    EXPECT_TRUE(Compare().resend.empty());
+    EXPECT_TRUE(PairReplicas(source_.entries, remote_.entries, rules_).empty());
+  }
+}
+
+TEST_P(KeyComparisonTest, WhatTheDestinationHasExpiredIsNotSentAgain) {
+  const auto compare = [this](bool noncurrent, bool current) {
+    return CompareUnexpired(
+        source_.entries, remote_.entries, rules_,
+        [=](const v1::ObjectInfo&, bool is_current) { return is_current ? current : noncurrent; });
+  };
+  Put(1);
+  Put(2);
+  Settle();
+  remote_.entries.erase(remote_.entries.begin());
+  EXPECT_EQ(compare(true, false).kind, Kind::kNone);
+  EXPECT_EQ(compare(false, true).kind, Kind::kMissing);
+  remote_.entries.clear();
+  EXPECT_EQ(compare(true, true).kind, Kind::kExpired);
+  EXPECT_EQ(compare(true, false).resend.size(), 2);
+  Delete();
+  Settle();
+  remote_.entries.clear();
+  EXPECT_EQ(compare(true, false).kind, Kind::kNone);
+}
+
+TEST_P(KeyComparisonTest, OnlyTheNewestReplicaThatTheSourceSentIsReplaced) {
+  Put(1);
+  const uint64_t newest = Put(2);
+  Settle();
+  const auto pairs = PairReplicas(source_.entries, remote_.entries, rules_);
+  ASSERT_EQ(pairs.size(), 2);
+  EXPECT_THAT(DamageOf(pairs[0], rules_, false).resend, testing::ElementsAre(newest));
+  EXPECT_TRUE(DamageOf(pairs[1], rules_, false).resend.empty());
+  remote_.entries.back().origin.reset();
+  EXPECT_TRUE(DamageOf(pairs[0], rules_, false).resend.empty());
+}
+
 }  // namespace
 }  // namespace ballast::replication

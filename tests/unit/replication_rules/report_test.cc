@@ -53,8 +53,7 @@ TEST(ReplicationReportTest, FindingsStayOrderedBySeverity) {
   ASSERT_EQ(response.findings_size(), 4);
   EXPECT_EQ(response.findings(1).code(), Finding::CODE_REPLICATION_FAILING);
   EXPECT_EQ(response.findings(3).code(), Finding::CODE_REPLICATION_BEHIND);
-  EXPECT_EQ(ProgressText(target),
-            "not complete until a first copy or a repair ends; 1 key and 0 B pending; 1 failing");
+  EXPECT_EQ(ProgressText(target), "not complete while keys fail; 1 key and 0 B pending; 1 failing");
 }
 
 }  // namespace

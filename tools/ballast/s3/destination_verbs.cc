@@ -8,9 +8,11 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/time.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
+#include "gateway/s3/model/check_budget.h"
 #include "protos/admin_replication.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/s3/flag_file.h"
@@ -35,6 +37,9 @@ struct DestinationFlags {
   bool allow_plaintext = false;
   bool no_plaintext = false;
   bool no_ca_file = false;
+  CheckBudget check;
+  absl::Duration check_interval = absl::Milliseconds(check.interval_ms);
+  std::set<std::string> given;
 };
 
 absl::StatusOr<uint64_t> ParseBandwidth(const std::string& text) {
@@ -76,6 +81,12 @@ absl::StatusOr<api::DestinationSettings> DestinationSettingsOf(const Destination
   }
   if (flags.allow_plaintext || flags.no_plaintext)
     settings.set_allow_plaintext(flags.allow_plaintext);
+  if (flags.given.contains("--check-interval")) {
+    settings.set_check_interval_ms(
+        absl::ToInt64Milliseconds(absl::Ceil(flags.check_interval, absl::Milliseconds(1))));
+  }
+  if (flags.given.contains("--check-requests")) settings.set_check_requests(flags.check.requests);
+  if (flags.given.contains("--check-bytes")) settings.set_check_bytes(flags.check.bytes);
   return settings;
 }
 
@@ -87,6 +98,13 @@ std::string LimitationsText(const api::Destination& destination) {
   return text;
 }
 
+std::string CheckBudgetText(const api::Destination& destination) {
+  if (destination.check_interval_ms() == 0) return "off";
+  return absl::StrCat("up to ", destination.check_requests(), " requests and ",
+                      FormatBytes(destination.check_bytes()), " every ",
+                      absl::FormatDuration(absl::Milliseconds(destination.check_interval_ms())));
+}
+
 std::string DestinationText(const api::Destination& destination) {
   const uint64_t bandwidth = destination.bandwidth_bytes_per_second();
   return absl::StrCat(destination.name(), "\n  url        ", destination.url(), ", region ",
@@ -95,8 +113,9 @@ std::string DestinationText(const api::Destination& destination) {
                       destination.proxy().empty() ? "" : "\n  proxy      ", destination.proxy(),
                       "\n  key        ", destination.access_key_id(), "\n  bandwidth  ",
                       bandwidth == 0 ? "unlimited" : FormatBytes(bandwidth) + "/s",
-                      "\n  plaintext  ", destination.allow_plaintext() ? "allowed" : "not allowed",
-                      "\n", LimitationsText(destination));
+                      "\n  check      ", CheckBudgetText(destination), "\n  plaintext  ",
+                      destination.allow_plaintext() ? "allowed" : "not allowed", "\n",
+                      LimitationsText(destination));
 }
 
 absl::Status RunDestinationAdd(client::Command& command, const DestinationFlags& flags) {
@@ -163,6 +182,13 @@ FlagSet& AddDestinationFlags(FlagSet& set, DestinationFlags& flags, bool is_new)
       .String("--proxy-credentials-file", &flags.proxy_credentials_file,
               "File with USER:PASSWORD for the proxy")
       .Environment("")
+      .Duration("--check-interval", &flags.check_interval,
+                "How often the copy is checked; 0s: never")
+      .Environment("")
+      .Uint("--check-requests", &flags.check.requests, "Requests of the check in each interval")
+      .Environment("")
+      .Bytes("--check-bytes", &flags.check.bytes, "Data that the check reads in each interval")
+      .Environment("")
       .Bool("--allow-plaintext", &flags.allow_plaintext,
             "Send SSE-S3 objects and access keys over plain HTTP, and objects to a store that "
             "cannot encrypt")
@@ -173,7 +199,8 @@ FlagSet& AddDestinationFlags(FlagSet& set, DestinationFlags& flags, bool is_new)
 
 void AddDestinationVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<DestinationFlags>();
-  const auto check = [flags](const std::set<std::string>&) {
+  const auto check = [flags](const std::set<std::string>& given) {
+    flags->given = given;
     return CheckDestinationFlags(*flags);
   };
   verbs.Add("destination",

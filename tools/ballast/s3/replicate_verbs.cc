@@ -15,11 +15,13 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
 #include "common/cli/command_line.h"
 #include "common/env/clock.h"
+#include "gateway/admin/check_report.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/replication_report.h"
 #include "protos/admin_replication.pb.h"
@@ -43,6 +45,9 @@ struct ReplicateFlags {
   bool permanent_deletes = false;
   bool bind_only = false;
   bool repair = false;
+  bool dry_run = false;
+  std::string source;
+  bool read_data = false;
 };
 
 // With --all, the only argument is the destination.
@@ -94,27 +99,42 @@ std::string ReplicationTargetText(const api::ReplicationTarget& target) {
   return text;
 }
 
+// A line for each reason why the target does not become complete.
+std::string ObstaclesText(const api::ReplicationProgress& target) {
+  std::string text;
+  if (!target.destination_error().empty())
+    absl::StrAppend(&text, "  error    ", target.destination_error(), "\n");
+  for (const auto& failure : target.failures()) {
+    absl::StrAppend(&text, "  failing  ", PrintableKey(failure.key()), ": ", failure.error(), "\n");
+  }
+  for (const auto& difference : target.check().differences()) {
+    absl::StrAppend(&text, "  differs  ", PrintableKey(difference.key()), ": ", difference.detail(),
+                    "\n");
+  }
+  if (target.state() == "paused") absl::StrAppend(&text, "  paused   all its rules are disabled\n");
+  return text;
+}
+
 std::string ReplicationStatusText(const api::ReplicationStatus& status) {
   std::string text;
   for (const api::ReplicationProgress& target : status.targets()) {
     absl::StrAppend(&text, admin::TargetName(target), ": ", admin::ProgressText(target), "\n");
-    if (!target.destination_error().empty())
-      absl::StrAppend(&text, "  error    ", target.destination_error(), "\n");
     for (const api::CopyLimitation& one : target.limitations()) {
       if (one.affects_objects())
         absl::StrAppend(&text, "  without  ", one.feature(), ": ", one.consequence(), "\n");
     }
-    for (const auto& failure : target.failures()) {
-      absl::StrAppend(&text, "  failing  ", PrintableKey(failure.key()), ": ", failure.error(),
-                      "\n");
-    }
+    if (target.has_check())
+      absl::StrAppend(&text, "  checked  ", admin::CheckText(target.check()), "\n");
+    absl::StrAppend(&text, ObstaclesText(target));
   }
   for (const api::SettingsProgress& settings : status.settings()) {
     absl::StrAppend(&text, admin::ProgressText(settings), "\n");
     for (const std::string& warning : settings.warnings())
       absl::StrAppend(&text, "  warning  ", warning, "\n");
   }
-  if (status.targets_size() != 1) absl::StrAppend(&text, admin::ProgressText(status), "\n");
+  if (status.targets_size() > 1 || (status.targets().empty() && status.sources().empty()))
+    absl::StrAppend(&text, admin::ProgressText(status), "\n");
+  for (const std::string& line : admin::CopyLines(status)) absl::StrAppend(&text, line, "\n");
   return text;
 }
 
@@ -172,6 +192,25 @@ absl::Status RunReplicateStatus(client::Command& command, const ReplicateFlags& 
   return client::PrintEither(command, response, ReplicationStatusText(response));
 }
 
+// Adds the errors to `status`, and returns those of the first target that has any.
+std::string AddObstacles(client::Command& command, const ReplicateFlags& flags,
+                         api::ReplicationStatus& status) {
+  auto request = SelectingRequest<api::GetReplicationRequest>(flags);
+  request.set_with_errors(true);
+  // Only then, because the call makes requests to the destination.
+  if (status.pending_keys() > 0) {
+    const auto detailed = command.Call<api::ReplicationStatus>(request);
+    if (detailed.ok()) *status.mutable_targets() = detailed->targets();
+  }
+  for (const api::ReplicationProgress& target : status.targets()) {
+    std::string text = ObstaclesText(target);
+    if (text.empty()) continue;
+    text.pop_back();
+    return absl::StrCat("\n", admin::TargetName(target), ":\n", text);
+  }
+  return status.warnings().empty() ? "" : "; " + status.warnings(0);
+}
+
 absl::Status RunReplicateWait(client::Command& command, const ReplicateFlags& flags) {
   auto request = SelectingRequest<api::WaitForReplicationRequest>(flags);
   const SteadyTime begun = RealClock().SteadyNow();
@@ -182,7 +221,9 @@ absl::Status RunReplicateWait(client::Command& command, const ReplicateFlags& fl
   for (std::string noted; !command.cancel.cancelled();) {
     request.set_wait_ms(static_cast<uint32_t>(
         absl::ToInt64Milliseconds(std::clamp(remaining(), absl::ZeroDuration(), kWaitPerCall))));
-    ASSIGN_OR_RETURN(const auto response, command.Call<api::WaitForReplicationResponse>(request));
+    ASSIGN_OR_RETURN(auto response, command.Call<api::WaitForReplicationResponse>(request));
+    const std::string obstacles =
+        response.complete() ? "" : AddObstacles(command, flags, *response.mutable_status());
     if (response.complete() || remaining() <= absl::ZeroDuration()) {
       RETURN_IF_ERROR(
           client::PrintEither(command, response, ReplicationStatusText(response.status())));
@@ -196,9 +237,11 @@ absl::Status RunReplicateWait(client::Command& command, const ReplicateFlags& fl
     for (const api::SettingsProgress& settings : response.status().settings()) {
       absl::StrAppend(&progress, "; ", admin::ProgressText(settings));
     }
+    progress += obstacles;
     if (std::exchange(noted, progress) != progress && !command.options.quiet &&
         !command.options.json) {
-      client::Note("waiting: " + progress);
+      for (const absl::string_view line : absl::StrSplit("waiting: " + progress, '\n'))
+        client::Note(line);
     }
   }
   return absl::CancelledError("interrupted");
@@ -213,6 +256,11 @@ std::string VerificationText(const api::VerifyReplicationResponse& result, bool 
       absl::StrCat(admin::TargetName(result), ": ", result.keys(), " compared, ",
                    result.pending_keys(), " pending, ", result.missing_keys(), " missing, ",
                    result.different_keys(), " different, ", result.extra_keys(), " extra");
+  if (result.read_bytes() != 0)
+    absl::StrAppend(&text, "; ", FormatBytes(result.read_bytes()), " read");
+  if (result.unread_keys() != 0) {
+    absl::StrAppend(&text, "; the data of ", result.unread_keys(), " could not be compared");
+  }
   if (result.repaired_keys() != 0) {
     absl::StrAppend(&text, "; ", result.repaired_keys(), " will be sent again");
   }
@@ -225,11 +273,13 @@ std::string VerificationText(const api::VerifyReplicationResponse& result, bool 
 absl::Status RunReplicateVerify(client::Command& command, const ReplicateFlags& flags) {
   auto request = SelectingRequest<api::VerifyReplicationRequest>(flags);
   request.set_repair(flags.repair);
+  request.set_read_data(flags.read_data);
   admin::Json targets = admin::Json::array();
   api::VerifyReplicationResponse collected;  // only for JSON, which is one document
   const absl::Status ended = command.Follow<api::VerifyReplicationResponse>(
       request, [&](const api::VerifyReplicationResponse& response) {
-        if (response.done() && UnrepairedKeys(response) != 0) command.failed = true;
+        if (response.done() && UnrepairedKeys(response) + response.unread_keys() != 0)
+          command.failed = true;
         if (command.options.json) {
           if (admin::TargetName(collected) != admin::TargetName(response)) collected.Clear();
           collected.MergeFrom(response);
@@ -248,6 +298,41 @@ absl::Status RunReplicateVerify(client::Command& command, const ReplicateFlags& 
   if (command.options.json && !targets.empty())
     RETURN_IF_ERROR(client::Print(admin::JsonText({{"targets", targets}}) + "\n"));
   return ended;
+}
+
+absl::Status RunReplicatePrune(client::Command& command, const ReplicateFlags& flags) {
+  auto request = SelectingRequest<api::PruneCopyRequest>(flags);
+  request.set_dry_run(flags.dry_run);
+  return command.Follow<api::PruneCopyResponse>(
+      request, [&](const api::PruneCopyResponse& response) {
+        std::string text;
+        for (const std::string& key : response.keys())
+          absl::StrAppend(&text, "prune  ", PrintableKey(absl::StrCat(response.bucket(), "/", key)),
+                          "\n");
+        if (response.done()) {
+          absl::StrAppend(&text, response.bucket(), " -> ", response.destination(), ": ",
+                          response.deleted_bucket()
+                              ? "the bucket"
+                              : absl::StrCat(response.pruned_keys(), " key(s)"),
+                          flags.dry_run               ? " would be"
+                          : response.deleted_bucket() ? " will be"
+                                                      : "",
+                          " pruned",
+                          response.locked_keys() == 0
+                              ? ""
+                              : absl::StrCat(", ", response.locked_keys(), " locked there"),
+                          "\n");
+        }
+        return client::PrintEither(command, response, text);
+      });
+}
+
+absl::Status RunReplicateForget(client::Command& command, const ReplicateFlags& flags) {
+  api::ForgetSourceRequest request;
+  request.set_source(flags.source);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::ForgetSourceResponse>(request));
+  return client::PrintEither(command, response,
+                             absl::StrCat("forgot ", flags.source, "; its objects stay\n"));
 }
 
 FlagSet& AddSelection(FlagSet& set, ReplicateFlags& flags) {
@@ -318,11 +403,25 @@ void AddReplicateVerbs(client::Verbs& verbs) {
   AddSelection(verbs.Add("replicate verify", "Compare the listings of buckets and their copies",
                          run(RunReplicateVerify)),
                *flags)
+      .Bool("--read-data", &flags->read_data, "Also download every version and compare its data")
+      .Environment("")
       .Bool("--repair", &flags->repair, "Send again what is missing or differs; nothing is deleted")
       .Environment("")
       .Footer(
           "Exits with 1 if keys are missing or differ, and were not repaired.\n"
           "Example: ballast replicate verify photos --repair");
+  AddSelection(verbs.Add("replicate prune",
+                         "Delete at a Ballast copy, recoverably, what this store no longer has",
+                         run(RunReplicatePrune)),
+               *flags)
+      .Bool("--dry-run", &flags->dry_run, "List the keys without deleting them")
+      .Environment("")
+      .Footer("Example: ballast replicate prune --dry-run");
+  verbs
+      .Add("replicate forget", "At a copy: stop showing a source that no longer replicates here",
+           run(RunReplicateForget))
+      .Positional("SOURCE", &flags->source, "Its name or cluster id")
+      .Footer("Example: ballast replicate forget node1");
 }
 
 }  // namespace ballast::s3

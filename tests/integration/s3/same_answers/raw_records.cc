@@ -93,6 +93,8 @@ void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
                 .status());
   RequireOk(replication::StoreProbe(store.client(), {.name = "cloud", .url = "https://s3.test"},
                                     {.lacks = {replication::Limitation::kTags}}));
+  RequireOk(client::Records(store.client(), "s3/checks/destinations")
+                .Write("unused", {{"requests", 7}}, 0));
   RequireOk(client::Records(store.client(), "job_reports")
                 .Write("a gateway", {{"problems", Json::array()}}, 0));
 }

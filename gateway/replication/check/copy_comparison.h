@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/public/cancellation.h"
+#include "client/public/client.h"
+#include "gateway/replication/core/check_state.h"
+#include "gateway/replication/remote_link.h"
+#include "gateway/replication/source_keys.h"
+#include "gateway/s3/model/bucket.h"
+#include "gateway/s3/model/key_ring_store.h"
+#include "gateway/s3/model/replication_rules.h"
+#include "gateway/transfer/key_lister.h"
+
+namespace ballast::replication {
+
+// Compares a bucket with its copy key by key (docs/internals/protocols/copy_check.md). It only reads the destination.
+// For one thread. Failure: as the client's and RemoteStore's.
+class CopyComparison {
+ public:
+  // Everything outlives the comparison.
+  struct Context {
+    client::Client& client;
+    s3::KeyRingStore& ring;
+    const s3::Bucket& bucket;
+    const s3::ReplicationTarget& target;
+    RemoteLink& link;
+    client::Cancellation& cancel;
+  };
+  struct Options {
+    std::string start_after = "";
+    // It tolerates the destination's lifecycle rules, repairs a version only a few times, and ends with the
+    // source's last key.
+    bool background = false;
+    // The ranges to read of a key with these versions.
+    std::function<std::vector<DataRange>(const std::string& name, const std::vector<DataRange>&)>
+        sample;
+  };
+
+  CopyComparison(const Context& context, RemoteTraits traits, Options options);
+
+  // Absent at the end. A key that no rule selects counts as not in the source, and as equal.
+  absl::StatusOr<std::optional<CheckedKey>> Next();
+  // Makes pending again what can be sent again, and sets `key.resent`.
+  absl::Status Repair(CheckedKey& key);
+
+ private:
+  using Entries = std::vector<v1::ObjectInfo>;  // of one key, oldest first
+  using RemoteEntries = std::vector<RemoteEntry>;
+
+  absl::Status Check(const Entries& source, const RemoteEntries& remote, CheckedKey& key);
+  absl::Status Confirm(const KeyRules& rules, bool was_listed, CheckedKey& key);
+  absl::StatusOr<KeyDifference> Compare(const Entries& source, const RemoteEntries& remote,
+                                        const KeyRules& rules);
+  // Reads the sample, or only `suspect` if that is not empty.
+  absl::Status ReadData(const Entries& source, const RemoteEntries& remote, const KeyRules& rules,
+                        DataRange suspect, CheckedKey& key);
+  absl::StatusOr<bool> HasUndelivered(const Entries& entries, const KeyRules& rules);
+  absl::StatusOr<RemoteEntries> ReadRemoteKey(const std::string& name, const Entries& source);
+  absl::StatusOr<bool> IsHidden(const std::string& name, const RemoteEntries& remote);
+  s3::importer::KeyLister ListAfterPrevious(size_t page_entries);
+
+  const Context context_;
+  const RemoteTraits traits_;
+  const Options options_;
+  std::string previous_;  // the last key that was returned
+  SourceKeys source_keys_;
+  s3::importer::KeyLister remote_keys_;
+  Entries next_source_;
+  std::optional<s3::importer::KeyHistory> next_remote_;
+  MayHaveExpired expiry_;  // null until it is needed
+};
+
+}  // namespace ballast::replication
