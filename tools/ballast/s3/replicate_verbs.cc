@@ -192,23 +192,30 @@ absl::Status RunReplicateStatus(client::Command& command, const ReplicateFlags& 
   return client::PrintEither(command, response, ReplicationStatusText(response));
 }
 
-// Adds the errors to `status`, and returns those of the first target that has any.
-std::string AddObstacles(client::Command& command, const ReplicateFlags& flags,
-                         api::ReplicationStatus& status) {
-  auto request = SelectingRequest<api::GetReplicationRequest>(flags);
+// Adds the errors to the target that is worst off, and returns them. Asking for all would make a request to the
+// destination for each bucket.
+std::string AddObstacles(client::Command& command, api::ReplicationStatus& status) {
+  const auto rank = [](const api::ReplicationProgress& target) {
+    return std::tuple(target.failing_keys() + target.check().differing_keys() == 0,
+                      target.pending_keys() == 0, target.oldest_unix_ms());
+  };
+  if (status.targets().empty()) return "";
+  api::ReplicationProgress& worst =
+      *std::min_element(status.mutable_targets()->begin(), status.mutable_targets()->end(),
+                        [&](const auto& a, const auto& b) { return rank(a) < rank(b); });
+  api::GetReplicationRequest request;
+  request.set_bucket(worst.bucket());
+  request.set_destination(worst.destination());
   request.set_with_errors(true);
-  // Only then, because the call makes requests to the destination.
-  if (status.pending_keys() > 0) {
-    const auto detailed = command.Call<api::ReplicationStatus>(request);
-    if (detailed.ok()) *status.mutable_targets() = detailed->targets();
+  const auto detailed =
+      command.Call<api::ReplicationStatus>(request).value_or(api::ReplicationStatus());
+  for (const api::ReplicationProgress& target : detailed.targets()) {
+    if (target.remote_bucket() == worst.remote_bucket()) worst = target;
   }
-  for (const api::ReplicationProgress& target : status.targets()) {
-    std::string text = ObstaclesText(target);
-    if (text.empty()) continue;
-    text.pop_back();
-    return absl::StrCat("\n", admin::TargetName(target), ":\n", text);
-  }
-  return status.warnings().empty() ? "" : "; " + status.warnings(0);
+  std::string text = ObstaclesText(worst);
+  if (text.empty()) return status.warnings().empty() ? "" : "; " + status.warnings(0);
+  text.pop_back();
+  return absl::StrCat("\n", admin::TargetName(worst), ":\n", text);
 }
 
 absl::Status RunReplicateWait(client::Command& command, const ReplicateFlags& flags) {
@@ -223,7 +230,7 @@ absl::Status RunReplicateWait(client::Command& command, const ReplicateFlags& fl
         absl::ToInt64Milliseconds(std::clamp(remaining(), absl::ZeroDuration(), kWaitPerCall))));
     ASSIGN_OR_RETURN(auto response, command.Call<api::WaitForReplicationResponse>(request));
     const std::string obstacles =
-        response.complete() ? "" : AddObstacles(command, flags, *response.mutable_status());
+        response.complete() ? "" : AddObstacles(command, *response.mutable_status());
     if (response.complete() || remaining() <= absl::ZeroDuration()) {
       RETURN_IF_ERROR(
           client::PrintEither(command, response, ReplicationStatusText(response.status())));
