@@ -72,7 +72,6 @@ test("buckets are copied to another store, and what fails is named", async ({
   await expect(panel(page, "Destinations").getByRole("alert")).toContainText("photos");
   await remove("photos to offsite/photos-copy");
   await expect(summary).toBeHidden();
-  if (!process.env.BALLAST_FULL) return;
 
   await button(page, "Add rule").click();
   await button(rule, "Add").click();
@@ -80,8 +79,18 @@ test("buckets are copied to another store, and what fails is named", async ({
     /All bucketsoffsite.*settings are up to date.*offsite\/photos.*Up to date/,
   );
   expect(await read(copyApi, "/photos/%3Cb%3Enew")).toBe("content");
+  await api.s3("DELETE", "/photos/old");
+  await store.ballast("replicate", "wait");
   await remove("all buckets to offsite");
   await expect(panel(page, "Rules")).toContainText("No replicated buckets.");
   await remove("offsite");
   await expect(panel(page, "Destinations")).toContainText("No destinations.");
+
+  await store.stop();
+  await open("/replication", { store: copy });
+  const sources = panel(page, "This store is a copy");
+  await expect(sources).toContainText(/All buckets from .*Complete up to.*photos-copy from .*takeover.*1 object/);
+  await page.getByRole("link", { name: "Overview" }).click();
+  await expect(panel(page, "Disks")).toBeVisible();
+  await expect(sources).toContainText("Complete up to");
 });

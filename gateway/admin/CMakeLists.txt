@@ -27,9 +27,10 @@ if(BALLAST_GRPC)
   ballast_library(admin_standby
     SOURCES methods/standby.cc standby/bucket_settings.cc standby/entries.cc standby/entry_records.cc
             standby/lease.cc standby/pages.cc standby/progress.cc standby/receive_plan.cc standby/sender.cc
-            standby/bucket_deletions.cc standby/namesakes.cc standby/transfer.cc
+            standby/bucket_deletions.cc standby/describer.cc standby/namesakes.cc standby/transfer.cc
     DEPS admin_identity_methods admin_messages client replication_progress)
   target_compile_options(admin_standby PRIVATE -O1)
+  target_link_libraries(admin_standby PUBLIC replication_recovery)
   target_link_libraries(admin_methods PUBLIC admin_standby)
 
   ballast_library(admin_switchover

@@ -123,7 +123,7 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
                             remedy));
   }
   for (const api::SettingsProgress& settings : status.settings()) {
-    if (settings.state() != "failing") continue;
+    if (settings.state() != "failing" && settings.description_state() != "failing") continue;
     findings.push_back(
         client::MakeFinding(Finding::CODE_REPLICATION_FAILING, Finding::SEVERITY_WARNING, {},
                             absl::StrCat("replication of ", ProgressText(settings)), remedy));
@@ -155,11 +155,18 @@ std::string ProgressText(const api::ReplicationStatus& status) {
 }
 
 std::string ProgressText(const api::SettingsProgress& settings) {
-  return absl::StrCat("keys and settings -> ", settings.destination(), ": ",
-                      settings.state() == "unsupported"
-                          ? "not sent, because it has no admin API of Ballast"
-                          : settings.state(),
-                      settings.error().empty() ? "" : ": ", settings.error());
+  std::string text = absl::StrCat("keys and settings -> ", settings.destination(), ": ",
+                                  settings.state() == "unsupported"
+                                      ? "no standby, because it has no admin API of Ballast"
+                                      : settings.state(),
+                                  settings.error().empty() ? "" : ": ", settings.error());
+  if (settings.description_state() == "complete") {
+    absl::StrAppend(&text, "; restorable up to ", CompleteTimeText(settings.description_unix_ms()));
+  } else if (!settings.description_state().empty()) {
+    absl::StrAppend(&text, "; the description for a restore is ", settings.description_state(),
+                    settings.description_error().empty() ? "" : ": ", settings.description_error());
+  }
+  return text;
 }
 
 std::vector<std::string> CopyLines(const api::ReplicationStatus& status) {

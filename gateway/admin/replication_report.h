@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "gateway/admin/contract.h"
@@ -28,6 +29,9 @@ std::string ProgressText(const api::ReplicationStatus& status);
 
 // "keys and settings -> offsite: failing: REASON".
 std::string ProgressText(const api::SettingsProgress& settings);
+
+// The store as a copy: a line for each source, and one for what it retains.
+std::vector<std::string> CopyLines(const api::ReplicationStatus& status);
 
 // Adds `replication` and its findings to the status of the store.
 void AddReplicationStatus(const api::ReplicationStatus& replication,

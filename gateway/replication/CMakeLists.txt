@@ -16,9 +16,14 @@ if(BALLAST_GRPC)
     wakeup.cc
             limitations/limitation.cc limitations/probe.cc limitations/records.cc limitations/reduction.cc
     DEPS gateway_protos replication_core s3_endpoint s3_transfer)
+  # What is written beside the objects, so that a lost store can be restored.
+  ballast_library(replication_recovery
+    SOURCES recovery/catalog.cc recovery/described_records.cc recovery/description_writer.cc recovery/format.cc
+            recovery/journal.cc recovery/remote_files.cc
+    DEPS replication_progress)
   ballast_library(replication
     SOURCES destination_load.cc key_requests.cc key_sender.cc lane.cc lost_copy.cc remote_link.cc replicator.cc
             pending_upload.cc prune.cc source_keys.cc source_versions.cc verify.cc
             check/check_step.cc check/copy_comparison.cc check/data_comparison.cc check/remote_expiry.cc
-    DEPS replication_core replication_progress)
+    DEPS replication_core replication_progress replication_recovery)
 endif()

@@ -305,6 +305,13 @@ absl::Status KeyRequests::Delete(uint64_t unix_ms, const RemoteEntry& newest) {
   return DeleteCurrent(unix_ms, &newest, /*marker=*/nullptr).status();
 }
 
+absl::Status KeyRequests::Retain(const RemoteEntry& entry) {
+  const auto reply = Write(context_.link.RetainRequest(name_, entry, traits_.versioned));
+  if (reply.ok() && reply->headers.contains(s3::kLockedHeader))
+    LogWarning("replication.locked_version_kept", {{"key", key_}});
+  return WriteError(reply.status());
+}
+
 absl::Status KeyRequests::Remove(const std::string& version_id) {
   return IgnoreMissing(Write(context_.link.Request(name_, version_id).With("DELETE")).status());
 }

@@ -48,6 +48,7 @@ class KeyRequests final : public KeyStores {
                                         const RemoteEntry* newest) override;
   absl::Status Delete(uint64_t unix_ms, const RemoteEntry& newest) override;
   absl::Status Remove(const std::string& version_id) override;
+  absl::Status Retain(const RemoteEntry& entry) override;
   absl::Status Update(const v1::ObjectInfo& version, const std::string& version_id) override;
   absl::Status UpdateAccess(const v1::ObjectInfo& version, const std::string& version_id) override;
   absl::Status AbortUpload() override { return pending_upload_.Abort(); }

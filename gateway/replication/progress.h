@@ -54,7 +54,11 @@ absl::StatusOr<v1::admin::ReplicationStatus> MeasureProgress(client::Client& cli
                                                              const BoundTargets& found,
                                                              client::Cancellation* cancel);
 
-// Of all targets; absent if nothing is replicated, which is found out without reading every bucket.
+// Sets the fields that describe this store as a copy.
+absl::Status AddCopySources(client::Client& client, v1::admin::ReplicationStatus& status,
+                            client::Cancellation* cancel);
+
+// Of all targets and sources; absent if nothing is replicated, which is found out without reading every bucket.
 absl::StatusOr<std::optional<v1::admin::ReplicationStatus>> MeasureAllProgress(
     client::Client& client, client::Cancellation* cancel);
 

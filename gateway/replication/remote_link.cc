@@ -62,6 +62,7 @@ RemoteLink::RemoteLink(const s3::Destination& destination, std::string bucket,
       limitations_(destination, bucket),
       bucket_(std::move(bucket)),
       source_id_(std::move(source_id)),
+      predecessors_(destination.predecessors),
       over_tls_(absl::StartsWith(destination.url, "https://")),
       allows_plaintext_(destination.allow_plaintext) {}
 
@@ -72,6 +73,25 @@ StoreRequest RemoteLink::Request(const std::string& key, const std::string& vers
   request.silence_max = kSilenceMax;
   if (!version_id.empty()) request.query = {{"versionId", version_id}};
   return request;
+}
+
+StoreRequest RemoteLink::RetainRequest(const std::string& key, const RemoteEntry& entry,
+                                       bool by_id) const {
+  StoreRequest request =
+      Request(key, by_id ? entry.version_id : "").With("POST", {{s3::kRetainSubresource, ""}});
+  request.headers[s3::kPeerHeader] = SenderOf(key, entry);
+  if (entry.origin.has_value()) request.headers[s3::kReplicaHeader] = entry.origin->Text();
+  return request;
+}
+
+std::string RemoteLink::SenderOf(const std::string& key, const RemoteEntry& entry) const {
+  std::string own = bucket_ == kUnbucketed ? UnbucketedId(source_id_, key) : source_id_;
+  const size_t half = own.size() / 2;
+  for (const std::string& cluster : predecessors_) {
+    std::string former = BucketIdOf(cluster, "").substr(0, half) + own.substr(half);
+    if (entry.origin.has_value() && entry.origin->CameFrom(former)) return former;
+  }
+  return own;
 }
 
 std::string RemoteLink::bucket() const {
@@ -121,6 +141,7 @@ absl::StatusOr<RemoteTraits> RemoteLink::ReadTraits() {
     traits.bucket_id = std::move(id);
     to_ballast_ = true;
     traits.takes_entries = reply->headers.contains(s3::kEntriesHeader);
+    traits.retains = reply->headers.contains(s3::kRetainsHeader);
   }
   return traits;
 }
@@ -147,7 +168,7 @@ absl::StatusOr<std::optional<RemoteEntry>> RemoteLink::Head(const RemoteTraits& 
                                                             const std::string& key,
                                                             const std::string& version_id) {
   StoreRequest request = Request(key, version_id).With("HEAD");
-  const std::string peer = bucket_ == kUnbucketed ? UnbucketedId(source_id_, key) : source_id_;
+  const std::string peer = SenderOf(key, {});
   if (traits.is_ballast()) request.headers[s3::kPeerHeader] = peer;
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::importer::HttpResponse> response,
                    store_.Send(request));
@@ -161,6 +182,7 @@ absl::StatusOr<std::optional<RemoteEntry>> RemoteLink::Head(const RemoteTraits& 
     if (!absl::SimpleAtoi(HeaderOf(headers, "content-length"), &entry.size_bytes))
       entry.size_bytes = 0;
     ReadOrigin(headers, traits, peer, key, entry);
+    if (SenderOf(key, entry) != peer) entry.is_foreign = false;
     return entry;
   }
   entry.is_marker = HeaderOf(headers, "x-amz-delete-marker") == "true";

@@ -36,6 +36,7 @@ struct RemoteTraits {
   bool versioned = false;
   bool suspended = false;
   bool takes_entries = false;  // owners and grants; a Ballast after 1.0
+  bool retains = false;        // deleted replicas; a Ballast at feature level 13
 
   bool is_ballast() const { return !bucket_id.empty(); }
 };
@@ -68,6 +69,9 @@ class RemoteLink {
                                                   const std::string& key,
                                                   const std::string& version_id);
   absl::StatusOr<std::vector<RemoteEntry>> List(const RemoteTraits& traits, const std::string& key);
+  // The request that deletes an entry and retains it. Without `by_id`, a versioned bucket adds a marker instead.
+  s3::importer::StoreRequest RetainRequest(const std::string& key, const RemoteEntry& entry,
+                                           bool by_id) const;
 
   // Whether a version that is encrypted in the source is to be sent with SSE-S3. FAILED_PRECONDITION if it would be
   // exposed without the administrator's consent. The first call tests it with an upload to `key`, which it aborts.
@@ -83,6 +87,8 @@ class RemoteLink {
  private:
   enum class Support { kUnknown, kYes, kNo };
 
+  // The id under which the source sent this entry: its own, or that of a store it was restored from.
+  std::string SenderOf(const std::string& key, const RemoteEntry& entry) const;
   absl::Status LocateUnbucketed();
   absl::StatusOr<bool> TestEncryption(const std::string& key);
   // Empty if there is none.
@@ -93,6 +99,7 @@ class RemoteLink {
   KnownLimitations limitations_;
   const std::string bucket_;
   const std::string source_id_;
+  const std::vector<std::string> predecessors_;
   const bool over_tls_;
   const bool allows_plaintext_;
   std::atomic<bool> locks_ = false;  // object lock cannot be disabled

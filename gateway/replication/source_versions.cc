@@ -165,6 +165,7 @@ KeyRules RulesOfKey(const std::string& key, const s3::ReplicationTarget& target,
                  .remote_versioned = remote.versioned,
                  .deletions = SelectionOf(target.SelectDeletion(name)),
                  .permanent_deletes = target.SendsPermanentDeletes(name)};
+  rules.retains = remote.retains && !rules.permanent_deletes && rules.deletions != Selection::kSkip;
   if (target.remote_bucket == kUnbucketed) {
     rules.source_id = UnbucketedId(source_id, key);
     rules.remote_id = UnbucketedId(remote.bucket_id, key);

@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "gateway/s3/api/copy_side.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/listed_metadata.h"
@@ -99,6 +100,9 @@ std::vector<Operation> BuiltOperations() {
       {"PutObjectAcl", "PUT", kObject, "acl", "s3:PutObjectAcl", PutObjectAcl, version + acl, kDocument},
       {"PutReplicaAccess", "PUT", kObject, kReplicaAccessSubresource, "s3:ReplicateObject", PutReplicaAccess,
        {&kAnyVersionId, &kEntries}},
+      {"RetainReplica", "POST", kObject, kRetainSubresource, "s3:ReplicateDelete", RetainReplica,
+       {&kAnyVersionId, &kPeer, &kReplica}},
+      {"ReportSource", "POST", kObject, kSourceSubresource, "s3:ReplicateObject", ReportSource, {&kSourceReport}},
       {"GetObjectTagging", "GET", kObject, "tagging", "s3:GetObjectTagging", GetObjectTagging, version},
       {"PutObjectTagging", "PUT", kObject, "tagging", "s3:PutObjectTagging", PutObjectTagging, version, kDocument},
       {"DeleteObjectTagging", "DELETE", kObject, "tagging", "s3:DeleteObjectTagging", DeleteObjectTagging, version},

@@ -201,8 +201,17 @@ MasterService::Reactor* MasterService::PurgeQuarantined(Context* context,
   });
 }
 
-MasterService::Reactor* MasterService::FreeDoomed(Context* context, const v1::FreeDoomedRequest*,
+MasterService::Reactor* MasterService::FreeDoomed(Context* context, const v1::FreeDoomedRequest* request,
                                                   v1::FreeDoomedResponse* response) {
+  if (request->has_retained_age_ms()) {
+    return AsLeader(context, ValidatePrefix(request->retained_bucket()), [this, request](UnaryAnswer answer) {
+      leader().history.EndRetained(
+          request->retained_age_ms(), request->retained_bucket(),
+          [this, answer = std::move(answer)](const absl::Status& ended) mutable {
+            answer.Finish(rpcs_.WithHint(ended));
+          });
+    });
+  }
   return AsLeader(context, absl::OkStatus(), [this, response](UnaryAnswer answer) {
     const MasterMachine::Doomed doomed = machine_.SumDoomed();
     response->set_chunks(doomed.handles);

@@ -26,7 +26,8 @@ class Exchange:
 
     def writes(self):
         """Whether it changes an object."""
-        return self.method not in ("GET", "HEAD") and bool(self.key) and not self.path.startswith("/.ballast/")
+        return self.method not in ("GET", "HEAD") and bool(self.key) and not (
+            self.path.startswith("/.ballast/") or "?ballast-source" in self.path)
 
     def reads(self, key):
         return self.method == "GET" and self.path.partition("?")[0].endswith("/" + key) and "=&" not in self.path + "&"

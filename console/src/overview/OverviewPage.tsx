@@ -9,6 +9,7 @@ import { Pending } from "../cluster/Pending";
 import { Tasks } from "../cluster/Tasks";
 import { useCluster } from "../cluster/useCluster";
 import { DiskMap } from "../disks/DiskMap";
+import { Sources } from "../replication/Sources";
 import { PageHeader, Panel } from "../ui";
 import { Capacity } from "./Capacity";
 import { Traffic } from "./Traffic";
@@ -28,6 +29,7 @@ export function OverviewPage() {
           <>
             <Verdict status={cluster.status} />
             <WarningList warnings={warningsOf(cluster.status)} />
+            <Sources status={cluster.status.replication} />
             <div className="overview-row">
               <Capacity cluster={cluster} />
               <Panel

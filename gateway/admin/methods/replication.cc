@@ -11,18 +11,21 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/object/history.h"
+#include "client/records/storage.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/types/history.h"
 #include "common/types/unbucketed.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/copies.h"
 #include "gateway/admin/methods/destination_features.h"
 #include "gateway/admin/methods/destinations.h"
 #include "gateway/admin/replication_report.h"
 #include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/limitations/records.h"
 #include "gateway/replication/progress.h"
+#include "gateway/replication/recovery/format.h"
 #include "gateway/replication/remote_bucket.h"
 #include "gateway/replication/wakeup.h"
 #include "gateway/s3/model/bucket_name.h"
@@ -39,6 +42,7 @@ namespace {
 using s3::ReplicationTarget;
 
 constexpr size_t kRulePrefixBytesMax = 1024;
+constexpr size_t kRemotePrefixBytesMax = 30;
 
 api::ReplicationTarget TargetMessage(const std::string& bucket, const ReplicationTarget& target) {
   api::ReplicationTarget message;
@@ -72,6 +76,14 @@ absl::Status CheckAddRequest(const api::AddReplicationRequest& request) {
   if (request.all() &&
       (!request.remote_bucket().empty() || !request.prefixes().empty() || request.bind_only())) {
     return absl::InvalidArgumentError("--all takes no remote bucket, --prefix or --bind-only");
+  }
+  if (const std::string& prefix = request.remote_prefix();
+      !prefix.empty() &&
+      (!request.all() || prefix.size() > kRemotePrefixBytesMax || prefix.front() == '-' ||
+       prefix.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != prefix.npos)) {
+    return absl::InvalidArgumentError(
+        "--remote-prefix needs --all, and has up to 30 lowercase letters, digits and hyphens, such "
+        "as acme-");
   }
   if (request.bind_only() && (!request.prefixes().empty() || request.only_new())) {
     return absl::InvalidArgumentError(
@@ -180,6 +192,37 @@ absl::StatusOr<bool> PrepareTarget(Call& call, s3::importer::Store& remote,
   return prepared->versioned;
 }
 
+// One without an id if the destination has none.
+s3::StoreRule StoreRuleOf(const std::vector<s3::StoreRule>& rules, const std::string& destination) {
+  const auto found =
+      absl::c_find_if(rules, [&](const auto& rule) { return rule.destination == destination; });
+  return found == rules.end() ? s3::StoreRule{destination} : *found;
+}
+
+absl::StatusOr<s3::StoreRule> PlanStoreRule(Call& call, const api::AddReplicationRequest& request,
+                                            s3::importer::Store& remote) {
+  const auto reply = remote.CallWithRetries({});
+  RETURN_IF_ERROR(BlameDestination(reply.status()));
+  ASSIGN_OR_RETURN(const std::vector<s3::StoreRule> rules, s3::LoadStoreRules(call.client));
+  s3::StoreRule rule = StoreRuleOf(rules, request.destination());
+  if (!request.remote_prefix().empty() && request.remote_prefix() != rule.remote_prefix) {
+    if (rule.id != 0) {
+      return absl::FailedPreconditionError(
+          "another --remote-prefix begins a new copy; run 'ballast replicate remove --all' first");
+    }
+    if (s3::importer::HeaderOf(reply->headers, "server") == "Ballast") {
+      return absl::InvalidArgumentError(
+          "a Ballast takes no --remote-prefix: it needs the same names to take over");
+    }
+    RETURN_IF_ERROR(client::CheckRecordLevel(call.client, recovery::kRecoveryLevel, &call.cancel));
+    rule.remote_prefix = request.remote_prefix();
+  }
+  rule.permanent_deletes = request.permanent_deletes();
+  rule.only_new = request.only_new();
+  rule.id = MakeSeed();
+  return rule;
+}
+
 // These two return whether all remote buckets are versioned.
 absl::StatusOr<bool> ReplicateOneBucket(Call& call, const api::AddReplicationRequest& request,
                                         const s3::TargetSelection& wanted,
@@ -199,7 +242,7 @@ absl::StatusOr<bool> ReplicateOneBucket(Call& call, const api::AddReplicationReq
                                    call.cancel);
   ASSIGN_OR_RETURN(const bool versioned, PrepareTarget(call, remote, destination, bucket,
                                                        wanted.remote_bucket, response));
-  if (wanted.remote_bucket == bucket.name) {
+  if (wanted.remote_bucket == StoreRuleOf(rules, destination.name).RemoteName(bucket.name)) {
     RETURN_IF_ERROR(
         s3::BucketClaims(call.client, destination.name).Grant(bucket, /*replaces=*/true).status());
   }
@@ -212,7 +255,7 @@ absl::StatusOr<bool> ReplicateAllBuckets(Call& call, const api::AddReplicationRe
                                          api::AddReplicationResponse& response) {
   s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), kDestinationRetries,
                                    call.cancel);
-  RETURN_IF_ERROR(BlameDestination(remote.CallWithRetries({}).status()));
+  ASSIGN_OR_RETURN(const s3::StoreRule added, PlanStoreRule(call, request, remote));
   ASSIGN_OR_RETURN(const auto lost, FindLostCopies(call, destination));
   RETURN_IF_ERROR(RestartCopies(call, lost, *response.mutable_warnings()));
   s3::Buckets buckets(call.client);
@@ -220,24 +263,24 @@ absl::StatusOr<bool> ReplicateAllBuckets(Call& call, const api::AddReplicationRe
   bool all_versioned = true;
   for (const s3::Bucket& bucket : all) {
     if (!bucket.view.empty()) continue;
+    const std::string name = added.RemoteName(bucket.name);
     ASSIGN_OR_RETURN(const bool versioned,
-                     PrepareTarget(call, remote, destination, bucket, bucket.name, response));
+                     PrepareTarget(call, remote, destination, bucket, name, response));
     all_versioned = all_versioned && versioned;
-    const bool created = absl::c_linear_search(response.created_buckets(), bucket.name);
+    const bool created = absl::c_linear_search(response.created_buckets(), name);
     ASSIGN_OR_RETURN(
         const bool is_new,
         s3::BucketClaims(call.client, destination.name).Grant(bucket, /*replaces=*/created));
     if (is_new && !created) {
       response.add_warnings(
-          absl::StrCat("the destination already has a bucket '", bucket.name,
+          absl::StrCat("the destination already has a bucket '", name,
                        "', which becomes the copy; to exclude it, run: ballast replicate remove ",
                        bucket.name, " ", destination.name));
     }
   }
   RETURN_IF_ERROR(s3::ChangeStoreRules(call.client, [&](std::vector<s3::StoreRule>& rules) {
     std::erase_if(rules, [&](const auto& rule) { return rule.destination == destination.name; });
-    rules.push_back(
-        {destination.name, request.permanent_deletes(), request.only_new(), MakeSeed()});
+    rules.push_back(added);
     return rules.size() <= kReplicationTargetsMax ? absl::OkStatus()
                                                   : absl::InvalidArgumentError(absl::StrCat(
                                                         "all buckets can be replicated to at most ",
@@ -253,9 +296,12 @@ absl::StatusOr<api::AddReplicationResponse> AddReplication(
   if (request.all()) RETURN_IF_ERROR(CheckMayReplicateAll(call));
   ASSIGN_OR_RETURN(const s3::Destination destination, OpenDestination(call, request.destination()));
   RETURN_IF_ERROR(client::History(call.client, &call.cancel).CheckSupported());
+  ASSIGN_OR_RETURN(const std::vector<s3::StoreRule> rules, s3::LoadStoreRules(call.client));
   const s3::TargetSelection wanted{
       request.bucket(), destination.name,
-      request.remote_bucket().empty() ? request.bucket() : request.remote_bucket()};
+      request.remote_bucket().empty() && !request.all()
+          ? StoreRuleOf(rules, destination.name).RemoteName(request.bucket())
+          : request.remote_bucket()};
   api::AddReplicationResponse response;
   ASSIGN_OR_RETURN(const bool versioned,
                    request.all()
@@ -263,11 +309,13 @@ absl::StatusOr<api::AddReplicationResponse> AddReplication(
                        : ReplicateOneBucket(call, request, wanted, destination, response));
   replication::WakeReplicators();
   if (!versioned) {
-    response.add_warnings(absl::StrCat(
-        "in a remote bucket without versioning, an overwrite replaces the copy",
-        request.permanent_deletes() ? " and a deletion removes it" : " and deletions are not sent",
-        "; enable versioning there to keep every state"));
+    response.add_warnings(
+        absl::StrCat("in a remote bucket without versioning, an overwrite replaces the copy",
+                     request.permanent_deletes() ? " and a deletion removes it"
+                                                 : " and only a Ballast learns of deletions",
+                     "; enable versioning there to keep every state"));
   }
+  ReportToCopies(call, wanted);
   ASSIGN_OR_RETURN(const s3::BoundTargets found, s3::FindTargets(call.client, wanted));
   for (const auto& [bucket, target] : found.targets) {
     if (target.from_all || !request.all())
@@ -325,6 +373,8 @@ absl::StatusOr<api::RemoveReplicationResponse> RemoveReplication(
   });
   ASSIGN_OR_RETURN(const api::ReplicationStatus status,
                    s3::MeasureProgress(call.client, found, &call.cancel));
+  ASSIGN_OR_RETURN(const s3::SourceReports last,
+                   s3::MeasureSourceReports(call.client, selection, call.cancel));
   const absl::Status missing =
       absl::NotFoundError("there is no such rule; see 'ballast replicate list'");
   s3::Buckets buckets(call.client);
@@ -336,6 +386,7 @@ absl::StatusOr<api::RemoveReplicationResponse> RemoveReplication(
       return std::erase_if(rules, is_named) > 0 ? absl::OkStatus() : missing;
     }));
     RETURN_IF_ERROR(s3::EnforceStoreRules(call.client, buckets));
+    ReportEnd(call, last, /*of_all=*/true);
   } else {
     if (found.targets.empty()) return missing;
     RETURN_IF_ERROR(s3::ChangeReplication(
@@ -343,6 +394,7 @@ absl::StatusOr<api::RemoveReplicationResponse> RemoveReplication(
           s3::FollowStoreRules(found.store_rules, bucket.name, replication);
           return UnbindTargets(selection, request.only_unused(), replication);
         }));
+    ReportEnd(call, last, /*of_all=*/false);
     RETURN_IF_ERROR(RemoveTemporaryDestinations(call, found));
   }
   api::RemoveReplicationResponse response;
@@ -368,6 +420,7 @@ absl::StatusOr<api::ListReplicationResponse> ListReplication(
     out.set_destination(rule.destination);
     out.set_permanent_deletes(rule.permanent_deletes);
     out.set_only_new(rule.only_new);
+    out.set_remote_prefix(rule.remote_prefix);
   }
   response.mutable_warnings()->Add(found.warnings.begin(), found.warnings.end());
   return response;

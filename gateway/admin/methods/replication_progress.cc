@@ -23,6 +23,7 @@
 #include "gateway/admin/methods/copies.h"
 #include "gateway/admin/methods/destination_features.h"
 #include "gateway/admin/methods/destinations.h"
+#include "gateway/admin/standby/describer.h"
 #include "gateway/admin/standby/progress.h"
 #include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/progress.h"
@@ -155,6 +156,7 @@ absl::StatusOr<api::WaitForReplicationResponse> WaitForReplication(
     response.set_unix_ms(now_unix_ms);
     replication::WakeReplicators();
   }
+  bool asks = true;
   do {
     ASSIGN_OR_RETURN(*response.mutable_status(),
                      s3::MeasureProgress(call.client, found, &call.cancel));
@@ -168,6 +170,12 @@ absl::StatusOr<api::WaitForReplicationResponse> WaitForReplication(
     response.set_complete(has_settings && (found.targets.empty() ||
                                            (status.has_complete_unix_ms() &&
                                             status.complete_unix_ms() >= response.unix_ms())));
+    if (response.complete() && !request.skip_description()) {
+      ASSIGN_OR_RETURN(const bool described,
+                       standby::AreDescribed(call.client, status, response.unix_ms(), asks));
+      response.set_complete(described);
+      asks = false;
+    }
   } while (!response.complete() && RealClock().SteadyNow() < deadline &&
            !call.cancel.WaitFor(kProgressPoll));
   if (response.complete()) ReportToCopies(call, {request.bucket(), request.destination()});

@@ -22,9 +22,14 @@
 #include "common/rpc/server_call.h"
 #include "common/types/error.h"
 #include "common/types/metadata_disks.h"
+#include "common/types/retained.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/identity_plan.h"
 #include "gateway/admin/methods/server_lookup.h"
 #include "gateway/admin/views.h"
+#include "gateway/s3/model/bucket_name.h"
+#include "gateway/s3/model/reached_level.h"
+#include "gateway/s3/model/undo_window_text.h"
 #include "protos/admin_cluster.pb.h"
 #include "protos/maintenance.pb.h"
 #include "protos/master_status.pb.h"
@@ -201,8 +206,25 @@ absl::StatusOr<api::ChangedServers> UndrainServers(Call& call,
   return SetStates(call, request.servers(), v1::SERVER_STATE_ACTIVE);
 }
 
-absl::StatusOr<v1::FreeDoomedResponse> ReclaimSpace(Call& call, const api::ReclaimSpaceRequest&) {
-  return call.client.maintenance().FreeDoomed(call.control());
+absl::StatusOr<v1::FreeDoomedResponse> ReclaimSpace(Call& call,
+                                                    const api::ReclaimSpaceRequest& request) {
+  if (!request.has_retained()) {
+    if (request.has_bucket()) return absl::InvalidArgumentError("--bucket needs --retained");
+    return call.client.maintenance().FreeDoomed(call.control());
+  }
+  if (call.reach != Reach::kStore) return StoreKeyDenied();
+  const s3::UndoWindow age_ms = s3::ParseUndoWindow(request.retained()).value_or(s3::UndoWindow());
+  if (!age_ms.has_value())
+    return absl::InvalidArgumentError("--retained needs an age of up to 366d, such as 30d, or 0");
+  if (request.has_bucket()) RETURN_IF_ERROR(s3::CheckBucketName(request.bucket()));
+  // An older master would free the other deleted objects instead.
+  RETURN_IF_ERROR(s3::CheckReachedLevel(call.client, kRetainedLevel));
+  v1::FreeDoomedRequest end;
+  end.set_retained_age_ms(*age_ms);
+  end.set_retained_bucket(request.bucket());
+  RETURN_IF_ERROR(
+      call.client.metadata().AskGroups<v1::FreeDoomedResponse>(end, call.control()).status());
+  return v1::FreeDoomedResponse();
 }
 
 absl::StatusOr<v1::AddDiskResponse> AddDisk(Call& call, const api::AddDiskRequest& request) {

@@ -19,16 +19,20 @@
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "common/types/unbucketed.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/identity_transfer.h"
+#include "gateway/admin/standby/bucket_deletions.h"
 #include "gateway/admin/standby/bucket_settings.h"
 #include "gateway/admin/standby/entries.h"
 #include "gateway/admin/standby/entry_records.h"
 #include "gateway/admin/standby/lease.h"
 #include "gateway/admin/standby/namesakes.h"
 #include "gateway/admin/standby/receive_plan.h"
+#include "gateway/admin/switchover/steps.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/copy_sources.h"
 #include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/interim_policy.h"
@@ -125,11 +129,17 @@ absl::Status Receive(Call& call, Lease& lease, const api::ReceiveSettingsRequest
         "the destination has been promoted; remove this rule, or run 'ballast replicate demote' "
         "there");
   }
+  const auto go_on = [&] { return GoOn(call, lease); };
+  if (request.has_bucket_deletion()) {
+    ASSIGN_OR_RETURN(const bool finished,
+                     standby::ApplyBucketDeletion(call.client, request.bucket_deletion(), go_on));
+    response.set_deletion_unfinished(!finished);
+    return absl::OkStatus();
+  }
   ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
   ASSIGN_OR_RETURN(const Entries entries, ReadEntries(call.client));
   ASSIGN_OR_RETURN(standby::ReceivePlan plan,
                    standby::PlanReceive(request, stored, entries, call.access_key_id));
-  const auto go_on = [&] { return GoOn(call, lease); };
   RETURN_IF_ERROR(WriteIdentities(call.client, plan.revocations, stored, go_on));
   RETURN_IF_ERROR(WriteEntries(call, lease, plan.records));
   RETURN_IF_ERROR(WriteIdentities(call.client, plan.changes, stored, go_on));
@@ -151,9 +161,10 @@ absl::Status Receive(Call& call, Lease& lease, const api::ReceiveSettingsRequest
 absl::StatusOr<api::ReceiveSettingsResponse> ReceiveSettings(
     Call& call, const api::ReceiveSettingsRequest& request) {
   api::ReceiveSettingsResponse response;
-  if (request.source().empty()) return response;
-  if (request.source() == call.cluster_id() ||
-      !client::IsOneLine(request.source(), kSourceBytesMax)) {
+  const std::string& source =
+      request.has_bucket_deletion() ? request.bucket_deletion().source() : request.source();
+  if (source.empty()) return response;
+  if (source == call.cluster_id() || !client::IsOneLine(source, kSourceBytesMax)) {
     return absl::InvalidArgumentError("'source' must be the id of another cluster");
   }
   RETURN_IF_ERROR(
@@ -418,6 +429,7 @@ absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
     response = std::move(promotion.response);
     return s3::Buckets(call.client).InvalidateReads();
   }));
+  if (!request.dry_run()) RETURN_IF_ERROR(switchover::OpenAfterPromotion(call));
   return response;
 }
 
@@ -449,6 +461,11 @@ absl::StatusOr<api::DemoteCopyResponse> DemoteCopy(Call& call,
     const Entries offered = standby::PlanDemotion(stored, entries);
     RETURN_IF_ERROR(WriteEntries(call, lease, offered));
     response.set_entries(static_cast<uint32_t>(offered.size()));
+    // The store has changed since its last source reported.
+    const auto is_outdated = [&](const s3::SourceReport& report) {
+      return report.bucket == kUnbucketed && lease.content()["promoted"] == true;
+    };
+    RETURN_IF_ERROR(s3::RemoveSourceReports(call.client, is_outdated).status());
     lease.content()["promoted"] = false;
     return absl::OkStatus();
   }));

@@ -14,6 +14,8 @@
 #include "absl/time/time.h"
 #include "client/admin/removed_users.h"
 #include "client/admin/users.h"
+#include "client/admin/write_fence.h"
+#include "client/master/writer_scope.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/buckets.h"
@@ -76,7 +78,11 @@ class Undeleter {
     if (restored.has_value() && !request_.dry_run()) {
       RETURN_IF_ERROR(s3::DeletedBuckets(call_.client, &call_.cancel).AttachEntries(*restored));
     }
-    owner_ = {s3::PeriodsOf(bucket_), target.deleted_revision()};
+    ASSIGN_OR_RETURN(
+        owner_, FindEntryOwner(call_, bucket_, target.deleted_revision(), request_.bucket_id()));
+    ASSIGN_OR_RETURN(const v1::WriteFence fence,
+                     client::ReadWriteFence(call_.client, &call_.cancel));
+    has_moved_ = fence.state() == v1::WriteFence::STATE_MOVED;
     ASSIGN_OR_RETURN(undo_, ReadUndoState(call_, bucket_, history_name_));
     restorer_.emplace(call_, bucket_);
     RETURN_IF_ERROR(RestoreKeys(generation));
@@ -147,9 +153,13 @@ class Undeleter {
          .keeps_markers = !bucket_.snapshots.empty() || !bucket_.replication.empty()});
     std::vector<s3::UndeleteStep> steps;
     const auto entry = [&](const v1::ObjectInfo& one) { planner.AddEntry(one); };
-    const auto deleted = [&](const v1::DeletedEntry& one) { planner.AddDeleted(one); };
+    const auto deleted = [&](const v1::DeletedEntry& one) {
+      has_retained_ |= one.cause() == v1::DeletedEntry::CAUSE_RETAINED;
+      planner.AddDeleted(one);
+    };
     const auto finish = [&](const std::string& key) {
       steps.push_back(planner.Finish(key));
+      if (!owner_.Covers(key)) steps.pop_back();
       return steps.size() < kListPageMax ? absl::OkStatus() : PerformAll(std::exchange(steps, {}));
     };
     RETURN_IF_ERROR(ScanKeyHistory(call_, keys_, owner_, {entry, deleted, finish}));
@@ -159,6 +169,9 @@ class Undeleter {
   absl::Status PerformAll(const std::vector<s3::UndeleteStep>& steps) {
     const auto perform = [&](size_t i) {
       examined_ += steps[i].has_deleted;
+      // A former source refuses writes, but what it retains as a copy must stay recoverable.
+      std::optional<client::WriterScope> scope;
+      if (has_moved_ && has_retained_) scope.emplace(v1::WRITER_STORE);
       return Perform(steps[i]);
     };
     const auto progress = [&] {
@@ -256,7 +269,7 @@ class Undeleter {
 
   absl::Status WarnOfLimitedReach() {
     constexpr uint64_t kClockSkewMsMax = 2000;
-    if (keys_.exact) return absl::OkStatus();
+    if (keys_.exact || has_retained_) return absl::OkStatus();
     ASSIGN_OR_RETURN(undo_, ReadUndoState(call_, bucket_, history_name_));
     if (undo_.window_ms() == 0) {
       return bucket_.versioning.empty()
@@ -303,12 +316,14 @@ class Undeleter {
   uint64_t restored_ = 0;
   uint64_t skipped_ = 0;
   uint64_t failed_ = 0;
+  bool has_moved_ = false;
+  bool has_retained_ = false;
   bool exists_ = false;  // the last key has an object
 };
 
 absl::Status Undelete(Call& call, const api::UndeleteRequest& request,
                       Stream<api::UndeleteResponse> stream) {
-  ASSIGN_OR_RETURN(KeySelection keys, SelectKeys(request.target(), request.exact()));
+  ASSIGN_OR_RETURN(KeySelection keys, SelectDeletedKeys(request.target(), request.exact()));
   std::optional<uint64_t> generation;
   if (!request.id().empty()) {
     generation = ParseVersionId(request.id());

@@ -17,6 +17,8 @@
 #include "common/types/buckets.h"
 #include "common/types/history.h"
 #include "common/types/limits.h"
+#include "common/types/unbucketed.h"
+#include "gateway/admin/methods/identity_plan.h"
 #include "gateway/admin/methods/key_history.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/stored_access.h"
@@ -25,6 +27,8 @@
 
 namespace ballast::admin {
 namespace {
+
+constexpr char kAnyBucketId[] = "any";
 
 // The bucket that has a name, and the deleted ones, without the record that it was restored from.
 struct BucketsOfName {
@@ -78,9 +82,10 @@ api::DeletedObject DeletedObjectMessage(const v1::DeletedEntry& entry) {
   message.set_size_bytes(s3::PlainSizeOf(entry.object()));
   message.set_modified_unix_ms(entry.object().modified_unix_ms());
   message.set_removed_unix_ms(entry.removed_unix_ms());
-  message.set_cause(entry.cause() == v1::DeletedEntry::CAUSE_REPLACED  ? "replaced"
-                    : entry.cause() == v1::DeletedEntry::CAUSE_EXPIRED ? "expired"
-                                                                       : "deleted");
+  message.set_cause(entry.cause() == v1::DeletedEntry::CAUSE_REPLACED   ? "replaced"
+                    : entry.cause() == v1::DeletedEntry::CAUSE_EXPIRED  ? "expired"
+                    : entry.cause() == v1::DeletedEntry::CAUSE_RETAINED ? "retained"
+                                                                        : "deleted");
   message.set_restored(entry.restored_generation() != 0);
   return message;
 }
@@ -100,7 +105,7 @@ absl::Status ContinueAfter(const std::string& token, v1::ListDeletedRequest& lis
 
 absl::StatusOr<api::ListDeletedObjectsResponse> ListDeletedObjects(
     Call& call, const api::ListDeletedObjectsRequest& request) {
-  ASSIGN_OR_RETURN(const KeySelection keys, SelectKeys(request.target(), request.exact()));
+  ASSIGN_OR_RETURN(const KeySelection keys, SelectDeletedKeys(request.target(), request.exact()));
   if (request.limit() > kListPageMax)
     return absl::InvalidArgumentError("'limit' must be at most 1000");
   v1::ListDeletedRequest list;
@@ -108,7 +113,9 @@ absl::StatusOr<api::ListDeletedObjectsResponse> ListDeletedObjects(
   list.set_limit(request.limit());
   if (!request.page_token().empty()) RETURN_IF_ERROR(ContinueAfter(request.page_token(), list));
   ASSIGN_OR_RETURN(const UndoTarget target, FindUndoTarget(call, keys.bucket, request.bucket_id()));
-  const s3::EntryOwner owner{s3::PeriodsOf(target.bucket()), target.deleted_revision()};
+  ASSIGN_OR_RETURN(
+      const s3::EntryOwner owner,
+      FindEntryOwner(call, target.bucket(), target.deleted_revision(), request.bucket_id()));
   ASSIGN_OR_RETURN(const auto page, client::History(call.client, &call.cancel).ListDeleted(list));
   api::ListDeletedObjectsResponse response;
   for (const v1::DeletedEntry& entry : page.entries()) {
@@ -176,6 +183,7 @@ api::DeletedBucket DeletedBucketMessage(const s3::DeletedBucket& deleted) {
 
 absl::StatusOr<UndoTarget> FindUndoTarget(Call& call, const std::string& name,
                                           const std::string& id) {
+  if (id == kAnyBucketId) return FindUndoTarget(call, name, "");
   ASSIGN_OR_RETURN(BucketsOfName found, FindBucketsOfName(call, name));
   UndoTarget target;
   target.current = std::move(found.current);
@@ -201,6 +209,25 @@ absl::StatusOr<UndoTarget> FindUndoTarget(Call& call, const std::string& name,
         absl::StrCat("'", name, "' is a read-only view, not a bucket"));
   }
   return target;
+}
+
+absl::StatusOr<KeySelection> SelectDeletedKeys(const std::string& target, bool exact) {
+  const size_t slash = target.find('/');
+  if (target.substr(0, slash) != kUnbucketed) return SelectKeys(target, exact);
+  return KeySelection{kUnbucketed, slash == std::string::npos ? "" : target.substr(slash + 1),
+                      exact};
+}
+
+absl::StatusOr<s3::EntryOwner> FindEntryOwner(Call& call, const s3::Bucket& bucket,
+                                              uint64_t deleted_revision, const std::string& id) {
+  s3::EntryOwner owner{s3::PeriodsOf(bucket), deleted_revision, id == kAnyBucketId};
+  if (bucket.name != kUnbucketed && !owner.any_period) return owner;
+  // The right to one bucket does not cover these objects.
+  if (call.reach != Reach::kStore) return StoreKeyDenied();
+  if (bucket.name != kUnbucketed) return owner;
+  ASSIGN_OR_RETURN(const auto names, s3::Buckets(call.client, &call.cancel).ListNames());
+  owner.other_buckets.insert(names.begin(), names.end());
+  return owner;
 }
 
 void AddUndoMethods(Handlers& handlers) {

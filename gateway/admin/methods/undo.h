@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/key_history.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/deleted_buckets.h"
 #include "protos/admin_undo.pb.h"
@@ -39,6 +40,12 @@ struct UndoTarget {
 // `id` as in ListDeletedObjectsRequest. NOT_FOUND; FAILED_PRECONDITION for a view.
 absl::StatusOr<UndoTarget> FindUndoTarget(Call& call, const std::string& name,
                                           const std::string& id);
+
+// As SelectKeys, but the bucket may be kUnbucketed, whose prefix is that of the whole key.
+absl::StatusOr<KeySelection> SelectDeletedKeys(const std::string& target, bool exact);
+// `id` as above.
+absl::StatusOr<s3::EntryOwner> FindEntryOwner(Call& call, const s3::Bucket& bucket,
+                                              uint64_t deleted_revision, const std::string& id);
 
 void AddUndeleteMethod(Handlers& handlers);
 

@@ -72,14 +72,6 @@ absl::StatusOr<std::optional<api::ReceiveSettingsResponse>> Post(
   return response;
 }
 
-bool KeepsSecrets(const s3::Destination& destination) {
-  const std::string url = absl::StrCat(absl::StripSuffix(destination.url, "/"), ":");
-  if (destination.allow_plaintext || absl::StartsWith(url, "https://")) return true;
-  if (!destination.proxy.empty()) return false;
-  return absl::StartsWith(url, "http://127.0.0.1:") || absl::StartsWith(url, "http://localhost:") ||
-         absl::StartsWith(url, "http://[::1]:");
-}
-
 absl::StatusOr<std::vector<api::BucketSettings>> ReadBuckets(client::Client& client,
                                                              const std::string& destination,
                                                              s3::importer::Store& remote,
@@ -163,6 +155,14 @@ void Shorten(std::vector<std::string>& warnings) {
 }
 
 }  // namespace
+
+bool KeepsSecrets(const s3::Destination& destination) {
+  const std::string url = absl::StrCat(absl::StripSuffix(destination.url, "/"), ":");
+  if (destination.allow_plaintext || absl::StartsWith(url, "https://")) return true;
+  if (!destination.proxy.empty()) return false;
+  return absl::StartsWith(url, "http://127.0.0.1:") || absl::StartsWith(url, "http://localhost:") ||
+         absl::StartsWith(url, "http://[::1]:");
+}
 
 absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
                                                 const std::string& destination_name,

@@ -26,6 +26,7 @@ absl::Status KeyAttempt::SendDeletion() {
   for (const v1::ObjectInfo& object : objects) {
     if (SourceEntry(object, rules).IsOriginOf(*newest)) return absl::OkStatus();
   }
+  if (rules.retains && !rules.remote_versioned) return stores.Retain(*newest);
   return stores.Delete(key.deleted_unix_ms(), *newest);
 }
 
@@ -55,9 +56,7 @@ void KeyAttempt::Skipped(const std::string& version_id) {
 absl::Status KeyAttempt::Found(const RemoteEntry& replica) {
   const SourceEntry& entry = entries.front();
   if (entry.came_from_remote) {
-    if (entry.version.access.has_value() && entry.version.access != replica.access) {
-      RETURN_IF_ERROR(stores.UpdateAccess(*entry.object, replica.version_id));
-    }
+    if (rules.promoted) RETURN_IF_ERROR(stores.Update(*entry.object, replica.version_id));
     Skipped(replica.version_id);
     return absl::OkStatus();
   }

@@ -26,7 +26,7 @@ absl::Status PausedError() { return absl::FailedPreconditionError("its rule is d
 
 // Without versioning at the destination, every DELETE destroys data.
 bool SendsDeletions(const KeyRules& rules) {
-  return rules.deletions == Selection::kSend && (rules.remote_versioned || rules.permanent_deletes);
+  return rules.deletions == Selection::kSend && (rules.remote_versioned || rules.removes_data());
 }
 
 // Fills the attempt's lists, and finishes what needs no comparison. `left` is why something stays pending.
@@ -54,8 +54,7 @@ absl::Status Classify(KeyAttempt& attempt, absl::Status& left) {
     if (rules.deletions == Selection::kPaused) return PausedError();
     const std::string id = RemoteVersionIn(removal.remote_version_id());
     if (!id.empty()) attempt.receipts[removal.generation()] = id;
-    if (removal.is_delete_marker() ? SendsDeletions(rules) || !id.empty()
-                                   : rules.permanent_deletes) {
+    if (removal.is_delete_marker() ? SendsDeletions(rules) || !id.empty() : rules.removes_data()) {
       attempt.removals.push_back(&removal);
     } else {
       attempt.acknowledgement.add_removals(removal.generation());

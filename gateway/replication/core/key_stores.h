@@ -49,6 +49,10 @@ struct KeyRules {
   std::function<SourceVersion(const v1::ObjectInfo&)> describe = nullptr;
   bool promoted =
       false;  // the source has taken over, so its ACLs also go back to where a replica came from
+  // Without permanent_deletes: deletions go through KeyStores::Retain.
+  bool retains = false;
+
+  bool removes_data() const { return permanent_deletes || retains; }
 };
 
 // A version or delete marker at the destination.
@@ -94,6 +98,11 @@ class KeyStores {
   virtual absl::Status Delete(uint64_t unix_ms, const RemoteEntry& newest) = 0;
   // These two succeed if an entry no longer exists.
   virtual absl::Status Remove(const std::string& version_id) = 0;
+  // Removes an entry so that the destination's administrator can restore it; without versioning, the current one,
+  // if it still has this origin. A locked one stays. Only for KeyRules::retains.
+  virtual absl::Status Retain(const RemoteEntry& /*entry*/) {
+    return absl::UnimplementedError("the destination retains no deleted objects");
+  }
   // Gives a replica the ACL, tags and lock that the version has now.
   virtual absl::Status Update(const v1::ObjectInfo& version, const std::string& version_id) = 0;
   // The same for only the owner and the ACL, in stores that have them.

@@ -20,6 +20,12 @@ class Replacement {
   absl::Status Run() {
     ASSIGN_OR_RETURN(remote_, attempt_.ReadNewest());
     RETURN_IF_ERROR(ChooseWanted());
+    // Writing an earlier version over it would destroy it.
+    if (attempt_.rules.retains && RemoteWasRemoved()) {
+      RETURN_IF_ERROR(attempt_.stores.Retain(*remote_));
+      ASSIGN_OR_RETURN(remote_, attempt_.ReadNewest());
+      if (RemoteWasRemoved()) return absl::AbortedError("the destination did not delete it");
+    }
     RETURN_IF_ERROR(Write());
     while (!attempt_.entries.empty()) {
       if (!arrived_ || attempt_.entries.front().generation() != wanted_->generation()) {
@@ -54,7 +60,7 @@ class Replacement {
     for (const v1::ObjectInfo& object : objects_) {
       const SourceEntry entry(object, attempt_.rules);
       const bool can_be_sent =
-          entry.receipt != nullptr && (!entry.is_marker() || attempt_.rules.permanent_deletes) &&
+          entry.receipt != nullptr && (!entry.is_marker() || attempt_.rules.removes_data()) &&
           entry.version.selection == Selection::kSend && entry.version.obstacle.empty();
       if (IsPending(entry) || entry.was_delivered() || can_be_sent) wanted_ = entry;
     }
@@ -110,7 +116,8 @@ class Replacement {
       const RemoteEntry* const newest = remote_.has_value() ? &*remote_ : nullptr;
       status = attempt_.stores.Put(*wanted_->object, wanted_->origin, newest).status();
     } else if (has_object) {
-      status = attempt_.stores.Delete(wanted_->origin.unix_ms, *remote_);
+      status = attempt_.rules.retains ? attempt_.stores.Retain(*remote_)
+                                      : attempt_.stores.Delete(wanted_->origin.unix_ms, *remote_);
     }
     arrived_ = status.ok();
     if (!absl::IsNotFound(status)) return status;

@@ -77,7 +77,10 @@ absl::Status SendRemovals(KeyAttempt& attempt, size_t count) {
   for (; count > 0; --count) {
     const v1::PendingKey::Removal& removal = *attempt.removals.front();
     ASSIGN_OR_RETURN(const std::string id, history.Take(removal));
-    if (!id.empty()) RETURN_IF_ERROR(attempt.stores.Remove(id));
+    if (!id.empty()) {
+      RETURN_IF_ERROR(attempt.rules.retains ? attempt.stores.Retain({.version_id = id})
+                                            : attempt.stores.Remove(id));
+    }
     attempt.acknowledgement.add_removals(removal.generation());
     attempt.removals.erase(attempt.removals.begin());
   }

@@ -1,35 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/api/kept_ids.h"
 
-#include <set>
-
-#include "absl/synchronization/mutex.h"
 #include "client/object/versions.h"
-#include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/types/feature_level.h"
 #include "gateway/s3/api/versions.h"
+#include "gateway/s3/model/reached_level.h"
 
 namespace ballast::s3 {
 namespace {
 
+// An older master would give the entry another id than its peers.
 constexpr FeatureLevel kKeptIdsLevel = 13;
-
-// An older master would give the entry another id than its peers. Levels only rise, so a cluster that
-// has passed is not asked again.
-absl::Status CheckKeptIdsLevel(client::Client& client) {
-  static absl::Mutex mu(absl::kConstInit);
-  static auto& passed = *new std::set<std::string>();
-  const std::string cluster = client.cluster().cluster_id();
-  {
-    const absl::MutexLock lock(&mu);
-    if (passed.contains(cluster)) return absl::OkStatus();
-  }
-  RETURN_IF_ERROR(client::CheckRecordLevel(client, kKeptIdsLevel));
-  const absl::MutexLock lock(&mu);
-  passed.insert(cluster);
-  return absl::OkStatus();
-}
 
 }  // namespace
 
@@ -67,7 +49,7 @@ absl::StatusOr<std::string> RequestedKeptId(Call& call) {
   const absl::string_view text = call.arguments.Text(param::kImportedId);
   if (!CanKeepVersionId(text) || call.version_id().has_value()) return "";
   RETURN_IF_ERROR(AuthorizeReplication(call, call.name.key, "setting the version id"));
-  RETURN_IF_ERROR(CheckKeptIdsLevel(call.client));
+  RETURN_IF_ERROR(CheckReachedLevel(call.client, kKeptIdsLevel));
   RememberVersionId(call, text);
   return EncodeKeptId(text);
 }

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
@@ -13,12 +14,15 @@
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
 #include "common/types/unbucketed.h"
+#include "gateway/s3/api/copy_side.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/replica_entries.h"
+#include "gateway/s3/model/standby_role.h"
 #include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/model/unbucketed_objects.h"
 
 namespace ballast::s3 {
 namespace {
@@ -60,6 +64,10 @@ absl::Status AddReplicaOrigin(Call& call, client::MetadataPairs& metadata) {
 }
 
 absl::StatusOr<Pin> CheckNewestEntry(Call& call) {
+  if (call.arguments.Has(param::kIfNewest) ||
+      (call.version_id().has_value() && call.received.Find(kReplicationHeader).has_value())) {
+    RETURN_IF_ERROR(CheckNotPromoted(call));
+  }
   if (!call.arguments.Has(param::kIfNewest)) return Pin{};
   RETURN_IF_ERROR(AuthorizeReplication(call, call.name.key, kIfNewestHeader));
   const absl::string_view expected = call.arguments.Text(param::kIfNewest);
@@ -83,17 +91,18 @@ absl::StatusOr<Pin> CheckNewestEntry(Call& call) {
   return pin;
 }
 
+ReplicaOrigin OriginForPeer(const Call& call, const v1::ObjectInfo& object) {
+  return ReplicaOriginOf(object).value_or(
+      ReplicaOrigin{OwnBucketId(call), object.generation(), object.modified_unix_ms()});
+}
+
 void DescribeOrigin(Call& call, const v1::ObjectInfo& object) {
   const absl::string_view peer = call.arguments.Text(param::kPeer);
   if (peer.empty()) return;
-  const std::optional<ReplicaOrigin> origin = ReplicaOriginOf(object);
-  const ReplicaOrigin own{OwnBucketId(call), object.generation(), object.modified_unix_ms()};
-  call.response.AddHeader(kReplicaHeader, origin.value_or(own).Text());
-  const bool peer_has_it = absl::c_any_of(object.receipts(), [&](const v1::Receipt& receipt) {
-    return !receipt.skipped() && ReceiptText::Parse(receipt.remote_version_id()).bucket_id == peer;
-  });
-  const bool peer_sent_it = origin.has_value() && origin->CameFrom(peer);
-  call.response.AddHeader(kForeignHeader, peer_sent_it || peer_has_it ? "false" : "true");
+  call.response.AddHeader(kReplicaHeader, OriginForPeer(call, object).Text());
+  const bool is_peers = IsSharedWith(object, peer) ||
+                        BucketIdOf(ReadSuccessor(call.client), BucketOfKey(call.key())) == peer;
+  call.response.AddHeader(kForeignHeader, is_peers ? "false" : "true");
   if (const auto access = AccessForPeer(call, call.name.key, object)) {
     call.response.AddHeader(kEntriesHeader, *access);
   }
@@ -140,11 +149,14 @@ absl::Status AdmitUnbucketed(Call& call, absl::string_view operation) {
                                                          "PutObject",
                                                          "PutObjectTagging",
                                                          "PutReplicaAccess",
+                                                         "ReportSource",
+                                                         "RetainReplica",
                                                          "UploadPart"};
   if (call.bucket.name != kUnbucketed) return absl::OkStatus();
   RETURN_IF_ERROR(AuthorizePeer(call, kUnbucketed));
   if (!absl::c_linear_search(kOfReplication, operation) ||
-      call.arguments.Has(param::kForceDelete) || IsReservedKey(call.name.key)) {
+      call.arguments.Has(param::kForceDelete) ||
+      (IsReservedKey(call.name.key) && !absl::StartsWith(call.name.key, kRecoveryFilesPrefix))) {
     return MakeError(kAccessDenied, absl::StrCat(kUnbucketed, " is only for replication"));
   }
   const std::string bucket(BucketOfKey(call.name.key));

@@ -264,6 +264,7 @@ absl::Status Buckets::Delete(const std::string& name) {
     RETURN_IF_ERROR(InvalidateReads());
     RETURN_IF_ERROR(CheckEmpty(name));
     RETURN_IF_ERROR(CheckDelivered(client_, bucket));
+    RETURN_IF_ERROR(RecordBucketDeletions(client_, bucket));
     bucket.state = Bucket::State::kDeleted;
     ASSIGN_OR_RETURN(const bool deleted, Store(bucket));
     if (!deleted) continue;

@@ -3,6 +3,7 @@
 
 #include <optional>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/string_view.h"
 #include "common/types/replica_origin.h"
 #include "gateway/s3/model/object_facts.h"
@@ -31,7 +32,12 @@ inline constexpr char kWholeHeader[] = "x-amz-ballast-whole";
 // Begins an upload that an import can find again.
 inline constexpr char kFingerprintHeader[] = "x-amz-ballast-fingerprint";
 inline constexpr char kReplicaAccessSubresource[] = "ballast-access";
-inline constexpr char kOwnerHeader[] = "x-amz-ballast-owner";  // a user's name, from an import
+inline constexpr char kRetainSubresource[] = "ballast-retain";
+inline constexpr char kSourceSubresource[] = "ballast-source";
+// In the response to GetBucketVersioning, it says that the store has these two sub-resources.
+inline constexpr char kRetainsHeader[] = "x-amz-ballast-retains";
+inline constexpr char kLockedHeader[] = "x-amz-ballast-locked";  // the version was not deleted
+inline constexpr char kOwnerHeader[] = "x-amz-ballast-owner";    // a user's name, from an import
 
 // Absent unless it is a replica. One that was restored or changed in place has a new time, and no longer is.
 inline std::optional<ReplicaOrigin> ReplicaOriginOf(const v1::ObjectInfo& object) {
@@ -40,6 +46,16 @@ inline std::optional<ReplicaOrigin> ReplicaOriginOf(const v1::ObjectInfo& object
   std::optional<ReplicaOrigin> origin = ReplicaOrigin::Parse(text);
   if (origin.has_value() && origin->unix_ms != object.modified_unix_ms()) return std::nullopt;
   return origin;
+}
+
+// Whether the bucket with the id `peer` has sent the version, or has got it from here.
+inline bool IsSharedWith(const v1::ObjectInfo& object, absl::string_view peer) {
+  const std::optional<ReplicaOrigin> origin = ReplicaOriginOf(object);
+  return (origin.has_value() && origin->CameFrom(peer)) ||
+         absl::c_any_of(object.receipts(), [&](const v1::Receipt& receipt) {
+           return !receipt.skipped() &&
+                  ReceiptText::Parse(receipt.remote_version_id()).bucket_id == peer;
+         });
 }
 
 }  // namespace ballast::s3

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/replication_store.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 
@@ -16,14 +17,20 @@
 #include "common/types/error.h"
 #include "common/types/history.h"
 #include "common/types/reserved_keys.h"
+#include "common/types/retained.h"
 #include "common/types/unbucketed.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/reached_level.h"
 
 namespace ballast::s3 {
 namespace {
 
 constexpr int kStoreRulesTriesMax = 100;
+// Clients empty a bucket and delete it at once, so CheckDelivered waits while the backlog shrinks.
+constexpr absl::Duration kDeliveryPoll = absl::Milliseconds(100);
+constexpr absl::Duration kDeliveryStallMax = absl::Seconds(5);
+constexpr absl::Duration kDeliveryWaitMax = absl::Seconds(45);
 
 std::string StoreRulesKey() { return absl::StrCat(kReservedPrefix, "s3/replicate_all"); }
 
@@ -166,14 +173,47 @@ absl::Status CheckDelivered(client::Client& client, const Bucket& bucket) {
   ASSIGN_OR_RETURN(const Replication replication, ParseReplication(bucket.replication));
   const std::vector<uint64_t> ids = replication.Ids();
   if (ids.empty()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const auto backlogs, client::History(client).Backlog(ids));
-  uint64_t keys = 0;
-  for (const auto& [id, backlog] : backlogs) keys += backlog.sum.keys();
-  if (keys == 0) return absl::OkStatus();
+  const SteadyTime deadline = RealClock().SteadyNow() + kDeliveryWaitMax;
+  SteadyTime stalled = deadline;
+  uint64_t keys = UINT64_MAX;
+  while (RealClock().SteadyNow() < std::min(deadline, stalled)) {
+    ASSIGN_OR_RETURN(const auto backlogs, client::History(client).Backlog(ids));
+    const uint64_t before = std::exchange(keys, 0);
+    for (const auto& [id, backlog] : backlogs) keys += backlog.sum.keys();
+    if (keys == 0) return absl::OkStatus();
+    if (keys < before) stalled = RealClock().SteadyNow() + kDeliveryStallMax;
+    client::Cancellation().WaitFor(kDeliveryPoll);
+  }
   return MakeError(
       kInvalidBucketState,
       absl::StrCat("changes of ", keys,
                    " key(s) have yet to be replicated; wait for them, or remove the rule"));
+}
+
+absl::Status RecordBucketDeletion(client::Client& client, const std::string& destination,
+                                  const Bucket& bucket) {
+  const nlohmann::json record = {{"owner", bucket.owner},
+                                 {"created_unix_ms", bucket.created_unix_ms},
+                                 {"unix_ms", absl::ToUnixMillis(RealClock().WallNow())}};
+  return client::Records(client, kBucketDeletionDirectory + destination)
+      .Store(bucket.name, record.dump(), std::nullopt)
+      .status();
+}
+
+absl::Status RecordBucketDeletions(client::Client& client, const Bucket& bucket) {
+  ASSIGN_OR_RETURN(const Replication replication, ParseReplication(bucket.replication));
+  for (const ReplicationTarget& target : replication.targets) {
+    if (!target.from_all || target.rules.empty()) continue;
+    absl::Status status = CheckReachedLevel(client, kRetainedLevel);
+    if (status.ok()) status = RecordBucketDeletion(client, target.destination, bucket);
+    const v1::Reason reason = ReasonOf(status);
+    if (reason == v1::REASON_NOT_SUPPORTED_YET || reason == v1::REASON_METADATA_FULL ||
+        reason == v1::REASON_NO_SPACE) {
+      break;
+    }
+    RETURN_IF_ERROR(status);
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace ballast::s3

@@ -46,4 +46,12 @@ absl::Status AddStoreTargets(client::Client& client, Bucket& fresh);
 // InvalidBucketState while changes of the bucket have yet to be delivered.
 absl::Status CheckDelivered(client::Client& client, const Bucket& bucket);
 
+// Has a directory for each destination, with a record for each bucket whose deletion it has yet to get.
+inline constexpr char kBucketDeletionDirectory[] = "s3/bucket_deletions/";
+absl::Status RecordBucketDeletion(client::Client& client, const std::string& destination,
+                                  const Bucket& bucket);
+// The same for each rule for all buckets that the bucket follows. It records nothing in a full store, or below
+// feature level 13.
+absl::Status RecordBucketDeletions(client::Client& client, const Bucket& bucket);
+
 }  // namespace ballast::s3

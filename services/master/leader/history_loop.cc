@@ -45,13 +45,32 @@ void HistoryLoop::Arm() {
 }
 
 void HistoryLoop::EndAll(absl::AnyInvocable<void(absl::Status)> done) {
+  mlog::ExpireDeleted op;
+  op.set_all(true);
+  End(std::move(op), std::move(done));
+}
+
+void HistoryLoop::EndRetained(uint64_t age_ms, const std::string& bucket,
+                              absl::AnyInvocable<void(absl::Status)> done) {
+  // The command also drops the other entries whose window is over.
+  if (!default_window_ms_.has_value())
+    return done(NotReadyError("the settings are not known yet", kHistoryTick));
+  mlog::ExpireDeleted op;
+  op.set_retained_age_ms(age_ms);
+  op.set_retained_bucket(bucket);
+  End(std::move(op), std::move(done));
+}
+
+void HistoryLoop::End(mlog::ExpireDeleted op, absl::AnyInvocable<void(absl::Status)> done) {
+  op.set_default_window_ms(default_window_ms_.value_or(0));
   std::vector<mlog::Command> commands;
   machine_.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving() || shard.deleted().stored_bytes() == 0) return;
+    const DeletedEntries& deleted = shard.deleted();
+    if (!shard.serving() || (op.all() ? deleted.stored_bytes() == 0 : deleted.states().empty()))
+      return;
     mlog::Command& command = commands.emplace_back();
     command.set_shard(shard.id().value());
-    command.mutable_expire_deleted()->set_all(true);
-    command.mutable_expire_deleted()->set_default_window_ms(default_window_ms_.value_or(0));
+    *command.mutable_expire_deleted() = op;
   });
   if (commands.empty()) return done(absl::OkStatus());
   ProposeAll(proposer_, std::move(commands),

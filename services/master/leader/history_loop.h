@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -34,8 +35,12 @@ class HistoryLoop {
   void EndAll(absl::AnyInvocable<void(absl::Status)> done);
   // Proposes what is due without waiting for the next tick.
   void RunRound();
+  // The same for the retained entries of at least this age. An empty bucket stands for all.
+  void EndRetained(uint64_t age_ms, const std::string& bucket,
+                   absl::AnyInvocable<void(absl::Status)> done);
 
  private:
+  void End(mlog::ExpireDeleted op, absl::AnyInvocable<void(absl::Status)> done);
   void Arm();
   bool NeedsSpace() const;
   void PlanFor(const Shard& shard, bool needs_space, std::vector<mlog::Command>& commands);

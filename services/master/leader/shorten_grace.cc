@@ -76,8 +76,9 @@ void ShortenGrace(const MasterMachine& machine, Proposer& proposer, uint64_t gra
   const uint64_t due_ms = proposer.NowMs() + grace_ms;
   machine.ForEachShard([&](const Shard& shard) {
     const DoomedList& doomed = shard.doomed();
-    if (shard.serving() && doomed.size() > 0 && doomed.last_due_ms() > due_ms) {
-      work->parts.push_back({shard.id(), doomed.size()});
+    const size_t count = doomed.size() - doomed.retained_count();
+    if (shard.serving() && count > 0 && doomed.last_due_ms() > due_ms) {
+      work->parts.push_back({shard.id(), count});
     }
   });
   NextRound(work);
@@ -91,7 +92,7 @@ bool EndOldestGraces(const MasterMachine& machine, Proposer& proposer, uint64_t 
   };
   std::multimap<uint64_t, Cursor> next;  // of each shard, by due time
   const auto add = [&](Cursor cursor) {
-    if (cursor.entry == cursor.shard->doomed().entries().end()) return;
+    if (cursor.entry == cursor.shard->doomed().first_retained()) return;
     next.emplace(cursor.entry->second.due_ms, cursor);
   };
   machine.ForEachShard([&](const Shard& shard) {

@@ -28,10 +28,12 @@ uint64_t SamplesFor(uint64_t part, uint64_t whole, uint64_t samples) {
 
 // All entries, or up to `count` that are spread over the due times.
 std::vector<const DoomedEntry*> SampleDoomed(const DoomedList& list, uint64_t count) {
-  const uint64_t step_ms =
-      list.size() <= count ? 0 : (list.last_due_ms() - list.first_due_ms()) / count;
+  const uint64_t step_ms = list.size() - list.retained_count() <= count
+                               ? 0
+                               : (list.last_due_ms() - list.first_due_ms()) / count;
   std::vector<const DoomedEntry*> sample;
   for (auto it = list.entries().begin(); it != list.entries().end() && sample.size() < count;) {
+    if (it->second.retained()) break;
     if (DoomedList::DiskBytes(it->second) > 0) sample.push_back(&it->second);
     const uint64_t next_ms = list.first_due_ms() + step_ms * sample.size();
     it = next_ms > it->second.due_ms ? list.entries().lower_bound({next_ms, Generation()})

@@ -16,6 +16,8 @@
 #include "common/types/history.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
+#include "common/types/unbucketed.h"
+#include "protos/history.pb.h"
 #include "services/master/metadata/object_codec.h"
 
 namespace ballast::master {
@@ -33,8 +35,9 @@ std::string AgePrefix(absl::string_view state_id) {
 
 std::string AgePosition(absl::string_view key, const mlog::DeletedRecord& record,
                         Generation generation) {
-  return absl::StrCat(AgePrefix(DeletedEntries::StateId(BucketOfKey(key), record.period())),
-                      OrderedBytes(record.removed_clock_ms()), OrderedBytes(generation.value()));
+  return absl::StrCat(
+      AgePrefix(DeletedEntries::StateId(DeletedEntries::NameOf(key), record.period())),
+      OrderedBytes(record.removed_clock_ms()), OrderedBytes(generation.value()));
 }
 
 template <typename States, typename Visit>
@@ -62,6 +65,15 @@ bool HasEndedRecords(const mlog::UndoState& state) {
   return state.records() > 0 && state.oldest_clock_ms() < state.ended_clock_ms();
 }
 
+void EndRecords(const mlog::ExpireDeleted& op, uint64_t clock_ms, mlog::UndoState& state) {
+  if (!state.retained()) {
+    if (op.all()) state.set_ended_clock_ms(clock_ms + 1);
+  } else if (op.has_retained_age_ms() && op.retained_age_ms() <= clock_ms &&
+             (op.retained_bucket().empty() || op.retained_bucket() == state.bucket())) {
+    state.set_ended_clock_ms(std::max(state.ended_clock_ms(), clock_ms - op.retained_age_ms() + 1));
+  }
+}
+
 }  // namespace
 
 UndoOwner UndoOwner::Parse(absl::string_view text) {
@@ -77,6 +89,11 @@ UndoOwner UndoOwner::Parse(absl::string_view text) {
 std::string DeletedEntries::StateId(absl::string_view bucket, uint64_t period) {
   return period == 0 ? std::string(bucket)
                      : absl::StrCat(bucket, absl::string_view("\0", 1), period);
+}
+
+absl::string_view DeletedEntries::NameOf(absl::string_view key) {
+  const absl::string_view bucket = BucketOfKey(key);
+  return bucket.empty() || bucket.size() > kBucketNameBytesMax ? kUnbucketed : bucket;
 }
 
 absl::StatusOr<ObjectRecord> DeletedEntries::EntryOf(absl::string_view key,
@@ -108,27 +125,29 @@ bool DeletedEntries::HasRecords(absl::string_view bucket) const {
 std::optional<mlog::DeletedRecord> DeletedEntries::Find(const AuxiliaryTable& table,
                                                         absl::string_view key,
                                                         Generation generation) const {
-  if (!HasRecords(BucketOfKey(key))) return std::nullopt;
+  if (!HasRecords(NameOf(key))) return std::nullopt;
   return table.Find<mlog::DeletedRecord>(RecordPosition(key, generation));
 }
 
 mlog::UndoState* DeletedEntries::StateFor(absl::string_view bucket, RemovalTime time,
-                                          std::optional<uint64_t> window_ms) {
+                                          std::optional<uint64_t> window_ms, bool retained) {
   mlog::UndoState* state = nullptr;
   uint64_t next_period = 0;
   ForEachPeriod(states_, bucket, [&](mlog::UndoState& one) {
     next_period = std::max(next_period, one.period() + 1);
+    if (one.retained() != retained) return;
     if (one.deleted_revision() == 0 && (state == nullptr || one.period() > state->period()))
       state = &one;
   });
   if (state == nullptr) {
-    if (!window_ms.has_value() && states_.size() >= kDefaultBucketsMax) {
+    if (!retained && !window_ms.has_value() && states_.size() >= kDefaultBucketsMax) {
       NoteLost(states_[""], time.unix_ms);
       return nullptr;
     }
     state = &states_[StateId(bucket, next_period)];
     state->set_bucket(std::string(bucket));
     state->set_period(next_period);
+    state->set_retained(retained);
   }
   if (state->records() == 0 || time.clock_ms < state->oldest_clock_ms()) {
     state->set_oldest_clock_ms(time.clock_ms);
@@ -138,7 +157,7 @@ mlog::UndoState* DeletedEntries::StateFor(absl::string_view bucket, RemovalTime 
 }
 
 mlog::UndoState& DeletedEntries::StateOf(absl::string_view key, const mlog::DeletedRecord& record) {
-  return states_.at(StateId(BucketOfKey(key), record.period()));
+  return states_.at(StateId(NameOf(key), record.period()));
 }
 
 void DeletedEntries::SetWindow(absl::string_view bucket, std::optional<uint64_t> window_ms) {
@@ -171,7 +190,7 @@ void DeletedEntries::Count(absl::string_view key, const mlog::DeletedRecord& rec
   const uint64_t stored = 2 * key.size() + record.object().size();
   state.set_records(state.records() + change);
   state.set_stored_bytes(state.stored_bytes() + stored * change);
-  stored_bytes_ += stored * change;
+  if (!state.retained()) stored_bytes_ += stored * change;
   if (object.is_delete_marker() || record.restored_generation() != 0) return;
   state.set_restorable(state.restorable() + change);
   state.set_bytes(state.bytes() + object.size_bytes() * change);
@@ -179,7 +198,8 @@ void DeletedEntries::Count(absl::string_view key, const mlog::DeletedRecord& rec
 
 bool DeletedEntries::Add(AuxiliaryTable& table, const ObjectRecord& entry, uint32_t cause,
                          RemovalTime time, std::optional<uint64_t> window_ms) {
-  const mlog::UndoState* const state = StateFor(BucketOfKey(entry.key()), time, window_ms);
+  const mlog::UndoState* const state =
+      StateFor(NameOf(entry.key()), time, window_ms, cause == v1::DeletedEntry::CAUSE_RETAINED);
   if (state == nullptr) return false;
   mlog::Object object;
   ExportObject(entry, object);
@@ -199,7 +219,7 @@ bool DeletedEntries::Add(AuxiliaryTable& table, const ObjectRecord& entry, uint3
 
 void DeletedEntries::AddLost(absl::string_view bucket, RemovalTime time,
                              std::optional<uint64_t> window_ms) {
-  if (mlog::UndoState* const state = StateFor(bucket, time, window_ms)) {
+  if (mlog::UndoState* const state = StateFor(bucket, time, window_ms, /*retained=*/false)) {
     NoteLost(*state, time.unix_ms);
     state->set_lost_clock_ms(std::max(state->lost_clock_ms(), time.clock_ms));
   }
@@ -234,7 +254,7 @@ uint64_t DeletedEntries::RemainingMs(const AuxiliaryTable& table, absl::string_v
                                      uint64_t default_window_ms) const {
   const std::optional<mlog::DeletedRecord> record = Find(table, key, generation);
   if (!record.has_value()) return 0;
-  const mlog::UndoState& state = states_.at(StateId(BucketOfKey(key), record->period()));
+  const mlog::UndoState& state = states_.at(StateId(NameOf(key), record->period()));
   if (record->removed_clock_ms() < state.ended_clock_ms()) return 0;
   const uint64_t end_ms = record->removed_clock_ms() + WindowOf(state, default_window_ms);
   return end_ms - std::min(end_ms, clock_ms);
@@ -244,6 +264,7 @@ bool DeletedEntries::HasDue(uint64_t clock_ms, uint64_t default_window_ms,
                             uint64_t delay_ms) const {
   return std::any_of(states_.begin(), states_.end(), [&](const auto& one) {
     const mlog::UndoState& state = one.second;
+    if (state.retained() && state.records() > 0) return HasEndedRecords(state);
     const uint64_t window_ms = WindowOf(state, default_window_ms);
     const uint64_t since_ms = state.records() > 0 ? state.oldest_clock_ms() : state.lost_clock_ms();
     const uint64_t wait_ms = state.records() > 0 ? std::min(delay_ms, window_ms / 10) : delay_ms;
@@ -258,10 +279,11 @@ void DeletedEntries::Expire(
   size_t left = kExpiredMax;
   for (auto it = states_.upper_bound(""); it != states_.end();) {
     mlog::UndoState& state = it->second;
-    if (op.all()) state.set_ended_clock_ms(clock_ms + 1);
+    EndRecords(op, clock_ms, state);
     const uint64_t window_ms = WindowOf(state, op.default_window_ms());
     const auto is_due = [&](uint64_t removed_ms) {
-      return removed_ms < state.ended_clock_ms() || removed_ms + window_ms <= clock_ms;
+      return removed_ms < state.ended_clock_ms() ||
+             (!state.retained() && removed_ms + window_ms <= clock_ms);
     };
     std::vector<std::pair<std::string, Generation>> due;
     if (left > 0 && state.records() > 0 && is_due(state.oldest_clock_ms())) {
@@ -278,7 +300,7 @@ void DeletedEntries::Expire(
     left -= due.size();
     for (const auto& [key, generation] : due) {
       Drop(table, key, generation);
-      dropped(key, generation, window_ms);
+      dropped(key, generation, state.retained() ? 0 : window_ms);
     }
     // What was lost early is remembered until it has left the window.
     if (state.records() > 0 || state.lost_clock_ms() + window_ms > clock_ms) {
@@ -321,7 +343,7 @@ bool DeletedEntries::IsValidRecord(absl::string_view position, absl::string_view
     const size_t slash = position.find('/', 1);
     const absl::string_view id = position.substr(0, slash).substr(kAgePrefix.size());
     return slash != absl::string_view::npos && position.size() == slash + 1 + kAgeSuffixBytes &&
-           ValidateKey(value).ok() && id.substr(0, id.find('\0')) == BucketOfKey(value);
+           ValidateKey(value).ok() && id.substr(0, id.find('\0')) == NameOf(value);
   }
   mlog::DeletedRecord record;
   if (!absl::ConsumePrefix(&position, kRecordPrefix) ||
@@ -342,7 +364,7 @@ bool DeletedEntries::Import(const mlog::UndoState& state) {
     return false;
   }
   states_.emplace(std::move(id), state);
-  stored_bytes_ += state.stored_bytes();
+  if (!state.retained()) stored_bytes_ += state.stored_bytes();
   return true;
 }
 

@@ -37,7 +37,7 @@ struct UndoOwner {
 // the shard's auxiliary table, which the methods take, and their chunks stay in the doomed list.
 //
 // Each record belongs to the state of one period of its bucket's name. The deletion of a bucket ends the period,
-// so that the window of a later bucket does not apply to it.
+// so that the window of a later bucket does not apply to it. Retained records have periods of their own.
 //
 // Concurrency: none.
 class DeletedEntries {
@@ -55,6 +55,8 @@ class DeletedEntries {
   static constexpr absl::string_view kAgePrefix = "/e";
   // The bucket, followed by a zero byte and the period unless that is 0.
   static std::string StateId(absl::string_view bucket, uint64_t period);
+  // The bucket whose states count a key's records; kUnbucketed if the key can be in none.
+  static absl::string_view NameOf(absl::string_view key);
   // DATA_LOSS if it is malformed.
   static absl::StatusOr<ObjectRecord> EntryOf(absl::string_view key,
                                               const mlog::DeletedRecord& record);
@@ -66,6 +68,7 @@ class DeletedEntries {
   std::vector<const mlog::UndoState*> StatesOf(UndoOwner owner) const;
   // Of any bucket that has had the name.
   bool HasRecords(absl::string_view bucket) const;
+  // Without retained records, which never give way.
   uint64_t stored_bytes() const { return stored_bytes_; }
 
   std::optional<mlog::DeletedRecord> Find(const AuxiliaryTable& table, absl::string_view key,
@@ -107,7 +110,7 @@ class DeletedEntries {
  private:
   // The newest one of the bucket that has the name. Null if there are too many.
   mlog::UndoState* StateFor(absl::string_view bucket, RemovalTime time,
-                            std::optional<uint64_t> window_ms);
+                            std::optional<uint64_t> window_ms, bool retained);
   mlog::UndoState& StateOf(absl::string_view key, const mlog::DeletedRecord& record);
   // `change` is 1 or -1.
   // `object` is that of the record.
@@ -115,7 +118,7 @@ class DeletedEntries {
              int change);
 
   States states_;
-  uint64_t stored_bytes_ = 0;  // the sum over states_
+  uint64_t stored_bytes_ = 0;  // the sum over the states that are not retained
 };
 
 }  // namespace ballast::master

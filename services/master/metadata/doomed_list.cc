@@ -22,7 +22,7 @@ void DoomedList::Add(DoomedEntry entry) {
   handle_count_ += CountOf(entry.chunks);
   Count(entry, 1);
   const auto order = std::make_pair(entry.due_ms, entry.generation);
-  if (entry.undo != mlog::Doomed::UNDO_WINDOW) grace_order_.insert(order);
+  if (entry.undo != mlog::Doomed::UNDO_WINDOW && !entry.retained()) grace_order_.insert(order);
   Keep(order);
   state_->entries.emplace(order, std::move(entry));
 }
@@ -39,6 +39,10 @@ DoomedEntry DoomedList::Take(Generation generation) {
 
 void DoomedList::Count(const DoomedEntry& entry, int change) {
   disk_bytes_ += DiskBytes(entry) * change;
+  if (entry.retained()) {
+    retained_count_ += change;
+    retained_handles_ += CountOf(entry.chunks) * change;
+  }
   if (entry.restorable()) restorable_[{entry.replica_source, entry.wanted_replicas}] += change;
 }
 
@@ -94,6 +98,7 @@ void DoomedList::DueBy(uint64_t due_ms, bool keeps_windows, uint64_t until_ms) {
       next = order == grace_order_.end() ? entries().end() : entries().find(*order);
     }
     if (next == entries().end() || (until_ms != 0 && next->second.due_ms > until_ms)) return;
+    if (next->second.retained()) return;
     const mlog::Doomed::Undo undo = next->second.undo;
     const bool ends = !keeps_windows && undo != mlog::Doomed::UNDO_UNSPECIFIED;
     Reschedule(next->second.generation, due_ms, ends ? mlog::Doomed::UNDO_ENDED : undo);
@@ -144,6 +149,7 @@ bool DoomedList::Import(const mlog::Doomed& proto, uint64_t last_generation, Chu
   entry.undo = proto.undo();
   entry.replica_source = proto.replica_source();
   if (!mlog::Doomed::Undo_IsValid(entry.undo) ||
+      (entry.retained() && (entry.due_ms != kNeverDue || entry.removing)) ||
       !mlog::ReplicaSource_IsValid(entry.replica_source)) {
     return false;
   }

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <optional>
@@ -38,6 +39,7 @@ struct DoomedEntry {
   mlog::Doomed::Undo undo = mlog::Doomed::UNDO_UNSPECIFIED;
   ReplicaSource replica_source = {};  // unspecified unless it was restorable at first
 
+  bool retained() const { return undo == mlog::Doomed::UNDO_RETAINED; }
   bool restorable() const { return !removing && undo != mlog::Doomed::UNDO_UNSPECIFIED; }
 };
 
@@ -53,17 +55,27 @@ class DoomedList {
   using Position = std::pair<uint64_t, Generation>;  // (due_ms, generation)
   using Entries = std::map<Position, DoomedEntry>;
 
+  static constexpr uint64_t kNeverDue = UINT64_MAX;  // due_ms of retained entries
+
   const Entries& entries() const { return state_->entries; }
   size_t size() const { return entries().size(); }
   uint64_t handle_count() const { return handle_count_; }
+  // The retained entries come last.
+  Entries::const_iterator first_retained() const {
+    return retained_count_ == 0 ? entries().end() : entries().lower_bound({kNeverDue, Generation()});
+  }
+  size_t retained_count() const { return retained_count_; }
+  uint64_t retained_handles() const { return retained_handles_; }
   // What removing the entries will free on disks, about; less those whose removal has begun.
   uint64_t disk_bytes() const { return disk_bytes_; }
   static uint64_t DiskBytes(const DoomedEntry& entry) {
-    return entry.removing ? 0 : entry.disk_bytes.value_or(entry.size_bytes * entry.wanted_replicas);
+    return entry.removing || entry.retained() ? 0 : entry.disk_bytes.value_or(entry.size_bytes * entry.wanted_replicas);
   }
-  // When the first and the last entry are due. Requires: size() > 0.
+  // When the first and the last entry are due, without retained ones. Requires: size() > retained_count().
   uint64_t first_due_ms() const { return entries().begin()->first.first; }
-  uint64_t last_due_ms() const { return entries().rbegin()->first.first; }
+  uint64_t last_due_ms() const {
+    return first_due_ms() == kNeverDue ? kNeverDue : std::prev(first_retained())->first.first;
+  }
 
   // When the last entry is due that no undo window holds beyond the grace period; 0: there is none.
   uint64_t last_grace_due_ms() const {
@@ -158,9 +170,11 @@ class DoomedList {
 
   std::shared_ptr<State> state_ = std::make_shared<State>();  // cuts may outlive the list
   absl::btree_map<Generation, uint64_t> due_of_;
-  absl::btree_set<Position> grace_order_;  // of those without UNDO_WINDOW
+  absl::btree_set<Position> grace_order_;  // of those without UNDO_WINDOW or UNDO_RETAINED
   uint64_t handle_count_ = 0;
   uint64_t disk_bytes_ = 0;
+  size_t retained_count_ = 0;
+  uint64_t retained_handles_ = 0;
   absl::btree_map<std::pair<ReplicaSource, uint32_t>, uint64_t>
       restorable_;  // by source and replicas
 };

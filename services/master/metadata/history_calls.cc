@@ -16,6 +16,7 @@
 #include "common/routing/shard_router.h"
 #include "common/types/buckets.h"
 #include "common/types/limits.h"
+#include "common/types/unbucketed.h"
 #include "services/master/metadata/requests.h"
 
 namespace ballast::master {
@@ -49,10 +50,10 @@ absl::StatusOr<std::map<std::string, std::string>> ReadLeast(const Readers& read
   return least;
 }
 
-// The revisions that ended the periods of one bucket's name.
+// The revisions that ended the periods, by shard and StateId.
 struct Deletions {
   uint32_t shard_count = 0;
-  std::map<std::pair<ShardId, uint64_t>, uint64_t> by_period;
+  std::map<std::pair<ShardId, std::string>, uint64_t> by_period;
 };
 
 absl::Status FillDeleted(absl::string_view position, absl::string_view value,
@@ -65,16 +66,29 @@ absl::Status FillDeleted(absl::string_view position, absl::string_view value,
   entry.set_removed_unix_ms(record.removed_unix_ms());
   entry.set_cause(static_cast<v1::DeletedEntry::Cause>(record.cause()));
   entry.set_restored_generation(record.restored_generation());
-  const auto deletion =
-      deletions.by_period.find({ShardOfKey(object.key(), deletions.shard_count), record.period()});
+  const auto deletion = deletions.by_period.find(
+      {ShardOfKey(object.key(), deletions.shard_count),
+       DeletedEntries::StateId(DeletedEntries::NameOf(object.key()), record.period())});
   if (deletion != deletions.by_period.end()) entry.set_deleted_revision(deletion->second);
   return absl::OkStatus();
+}
+
+void SumRetained(const MasterMachine& machine, v1::GetHistoryResponse& response) {
+  machine.ForEachShard([&](const Shard& shard) {
+    if (!shard.serving()) return;
+    for (const auto& [id, state] : shard.deleted().states()) {
+      if (!state.retained()) continue;
+      response.set_retained_entries(response.retained_entries() + state.restorable());
+      response.set_retained_bytes(response.retained_bytes() + state.bytes());
+    }
+  });
 }
 
 }  // namespace
 
 void ReadHistory(const MasterMachine& machine, const v1::GetHistoryRequest& request,
                  uint64_t unix_ms, uint64_t default_window_ms, v1::GetHistoryResponse& response) {
+  if (request.buckets().empty()) SumRetained(machine, response);
   for (const std::string& bucket : request.buckets()) {
     const UndoOwner owner = UndoOwner::Parse(bucket);
     v1::GetHistoryResponse::Bucket& sum = *response.add_buckets();
@@ -105,13 +119,17 @@ void ReadHistory(const MasterMachine& machine, const v1::GetHistoryRequest& requ
 absl::AnyInvocable<absl::Status()> PlanDeletedPage(const MasterMachine& machine,
                                                    const v1::ListDeletedRequest& request,
                                                    v1::ListDeletedResponse& response) {
-  const absl::string_view bucket = BucketOfKey(request.prefix());
+  const absl::string_view bucket = DeletedEntries::NameOf(request.prefix());
+  const bool any_bucket = bucket == kUnbucketed;
   Readers readers;
   Deletions deletions{machine.shard_count(), {}};
   machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving() || !shard.deleted().HasRecords(bucket)) return;
-    for (const mlog::UndoState* const state : shard.deleted().StatesOfName(bucket)) {
-      deletions.by_period[{shard.id(), state->period()}] = state->deleted_revision();
+    if (!shard.serving() || (!any_bucket && !shard.deleted().HasRecords(bucket))) return;
+    const DeletedEntries::States& states = shard.deleted().states();
+    for (auto it = any_bucket ? states.begin() : states.lower_bound(bucket);
+         it != states.end() && (any_bucket || it->second.bucket() == bucket); ++it) {
+      if (it->second.deleted_revision() == 0) continue;
+      deletions.by_period[{shard.id(), it->first}] = it->second.deleted_revision();
     }
     readers.push_back(std::make_unique<AuxiliaryTable::Reader>(
         shard.auxiliary(), absl::StrCat(DeletedEntries::kRecordPrefix, request.prefix())));

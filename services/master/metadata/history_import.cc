@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "services/master/metadata/bucket_rules.h"
+#include "services/master/metadata/object_record.h"
 #include "services/master/metadata/pending_keys.h"
 
 namespace ballast::master {
@@ -22,8 +23,11 @@ bool HistoryImport::ImportRecord(const mlog::AuxiliaryRecord& record, AuxiliaryT
   } else if (DeletedEntries::IsValidRecord(position, record.value())) {
     std::string prefix = position.substr(0, position.find('/', 1));
     if (absl::StartsWith(position, DeletedEntries::kRecordPrefix)) {
+      const absl::string_view key = KeyOfVersionPosition(
+          absl::string_view(position).substr(DeletedEntries::kRecordPrefix.size()));
       prefix = DeletedEntries::StateId(
-          prefix, AuxiliaryTable::Parse<mlog::DeletedRecord>(record.value()).period());
+          absl::StrCat(DeletedEntries::kRecordPrefix, DeletedEntries::NameOf(key)),
+          AuxiliaryTable::Parse<mlog::DeletedRecord>(record.value()).period());
     }
     ++counts_[prefix];
   } else {

@@ -186,12 +186,12 @@ MasterMachine::Doomed MasterMachine::SumDoomed() const {
   Doomed sum;
   for (const auto& [id, slot] : shards_) {
     const DoomedList& doomed = slot->shard.doomed();
-    if (!slot->shard.serving() || doomed.size() == 0) continue;
+    if (!slot->shard.serving() || doomed.size() == doomed.retained_count()) continue;
     sum.first_due_ms = sum.handles == 0 ? doomed.first_due_ms()
                                         : std::min(sum.first_due_ms, doomed.first_due_ms());
     sum.last_due_ms = std::max(sum.last_due_ms, doomed.last_due_ms());
     sum.last_grace_due_ms = std::max(sum.last_grace_due_ms, doomed.last_grace_due_ms());
-    sum.handles += doomed.handle_count();
+    sum.handles += doomed.handle_count() - doomed.retained_handles();
     sum.disk_bytes += doomed.disk_bytes();
   }
   return sum;

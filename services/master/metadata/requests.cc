@@ -248,7 +248,8 @@ absl::Status Check(const v1::ListObjectsRequest& request) {
 
 absl::Status Check(const v1::ListDeletedRequest& request) {
   RETURN_IF_ERROR(ValidatePrefix(request.prefix()));
-  RETURN_IF_ERROR(CheckWithinBucket(request.prefix(), request.start_after()));
+  if (absl::StrContains(request.start_after(), '\0') || absl::StrContains(request.prefix(), '\0'))
+    return InvalidArgument("prefix and start_after must not contain NUL");
   if (request.start_after().size() > kKeyBytesMax)
     return InvalidArgument("start_after is over 1152 bytes");
   return CheckLimit(request.limit());

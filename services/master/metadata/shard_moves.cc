@@ -262,7 +262,7 @@ mlog::Result Shard::Keep(const mlog::Command::KeepShard& op) {
 }
 
 void Shard::ShiftTimes(mlog::ImageRecord& record, int64_t offset_ms) {
-  if (record.has_doomed()) {
+  if (record.has_doomed() && record.doomed().undo() != mlog::Doomed::UNDO_RETAINED) {
     record.mutable_doomed()->set_due_ms(Shift(record.doomed().due_ms(), offset_ms));
   } else if (record.has_draft()) {
     record.mutable_draft()->set_renewed_ms(Shift(record.draft().renewed_ms(), offset_ms));

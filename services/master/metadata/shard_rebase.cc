@@ -112,6 +112,7 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
   mlog::ShardHeader& header = *head.mutable_shard_header();
 
   ImageWriter body;
+  ImageWriter retained;
   ImageWriter rules;
   std::map<uint64_t, uint64_t> kept;
   const auto keep = [&kept](const auto& runs) {
@@ -138,6 +139,8 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
         drop(VersionLabel(version.key(), version.has_version_id() ? version.generation() : 0))) {
       keep(version.chunks());
       deleted[version.generation()] = AsDeleted(version);
+    } else if (record.doomed().undo() == mlog::Doomed::UNDO_RETAINED) {
+      retained.Append(record);
     } else if (record.has_doomed()) {
       deleted[record.doomed().generation()] = record.doomed();
     } else if (record.object().chunks_size() > 0 && drop(record.object().key())) {
@@ -163,6 +166,7 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
   ImageWriter writer;
   writer.Append(head);
   writer.Append(body);
+  writer.Append(retained);
   writer.Append(rules);
   return writer.Finish();
 }

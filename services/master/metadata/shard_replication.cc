@@ -186,11 +186,14 @@ void Shard::QueueRemoval(const ObjectRecord& entry) {
     const bool undelivered = UndeliveredOf(entry, target) == Undelivered::kEntry;
     const mlog::EntryNotes notes = NotesOf(entry);
     const mlog::EntryNotes::Receipt* const receipt = FindReceipt(notes, target.target());
-    const bool was_sent = receipt != nullptr && !receipt->skipped();
+    // A replica that came from the target is there too, although it was skipped.
+    const bool records_all = command_->undo().records_removals();
+    const bool was_sent =
+        receipt != nullptr && (!receipt->skipped() || (records_all && !entry.is_delete_marker()));
     const bool unversioned = RulesOf(entry.key()) == nullptr && entry.version_id() == 0;
     // Removing a marker destroys nothing.
     const bool removes = !unversioned && (was_sent || undelivered) &&
-                         (entry.is_delete_marker() || rule.permanent_deletes()) &&
+                         (entry.is_delete_marker() || rule.permanent_deletes() || records_all) &&
                          !pending.FindRemoval(entry.key(), entry.generation());  // after a salvage
     if (!unversioned && !removes && !undelivered) return;
     if (removes) {
@@ -213,6 +216,12 @@ void Shard::ReconcileAuxiliary(uint64_t unix_ms, uint64_t now_ms) {
   auxiliary_.records_.Recount();
   stored_events_.Reconcile(auxiliary_, unix_ms);
   deleted_.Reconcile(auxiliary_, {unix_ms, now_ms + lock_clock_offset_ms_});
+  // Nothing else would ever free the chunks of a retained entry whose record is lost.
+  for (auto next = doomed_.first_retained(); next != doomed_.entries().end();) {
+    const DoomedEntry& entry = (next++)->second;
+    if (deleted_.Find(auxiliary_, entry.key, entry.generation).has_value()) continue;
+    doomed_.Reschedule(entry.generation, now_ms, mlog::Doomed::UNDO_UNSPECIFIED);
+  }
   for (auto& [id, target] : targets_) {
     if (target.removed()) continue;
     PendingKeysWriter(auxiliary_, target).Reconcile(unix_ms);

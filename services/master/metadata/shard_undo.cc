@@ -36,6 +36,11 @@ absl::Status NotKept() {
 
 void Shard::Retire(const ObjectRecord& entry, bool replaced, uint64_t grace_ms, uint64_t now_ms) {
   const absl::string_view bucket = BucketOfKey(entry.key());
+  if (command_->undo().retains() && !IsReservedKey(entry.key()) && !IsPlaceholder(entry)) {
+    deleted_.Add(auxiliary_, entry, v1::DeletedEntry::CAUSE_RETAINED,
+                 {command_unix_ms_, lock_clock_ms_}, OwnWindow(FindRules(bucket)));
+    return Doom(entry, DoomedList::kNeverDue, now_ms, mlog::Doomed::UNDO_RETAINED);
+  }
   if (!command_->has_undo() || bucket.empty() || bucket.size() > kBucketNameBytesMax ||
       IsReservedKey(entry.key())) {
     return Doom(entry, grace_ms, now_ms);

@@ -91,11 +91,11 @@ class Changes:
         self.delete("key", versions[0])
         self.wait()
         copied = self.copy.entries(self.bucket)["key"]
-        self.assertEqual(len(copied), 3)
+        self.assertEqual(len(copied), 2 if self.is_retained("key") else 3)
         self.replicate("--permanent-deletes")
         self.delete("key", versions[2])
         self.wait()
-        self.assertEqual(self.copy.entries(self.bucket)["key"], copied[:2])
+        self.assertEqual(self.copy.entries(self.bucket)["key"], copied[:-1])
 
     def test_an_unversioned_copy_loses_objects_only_with_permanent_deletes(self):
         self.create(versioned=False)
@@ -109,6 +109,8 @@ class Changes:
         self.replicate("--permanent-deletes")
         self.delete("deleted")
         self.wait()
+        if self.is_retained("kept"):
+            self.copy.run("undelete", f"{self.bucket}/kept")
         self.assertEqual(self.copy.bodies(self.bucket), {"kept": b"first", "replaced": b"second"})
 
     def test_existing_objects_are_copied_before_anything_is_complete(self):  # rustfs#1403, minio#12919, minio#16773

@@ -143,7 +143,7 @@ class AttributesTest(WholeStoreCase):
         source.wait()
         source.run("replicate", "remove", "excluded")
         source.s3.delete_bucket(Bucket="deleted")
-        copy.s3.delete_bucket(Bucket="deleted")
+        source.wait()
         for key in ("excluded/k", "deleted/k"):
             source.run("put", os.path.abspath(__file__), key)
         source.wait()

@@ -161,6 +161,9 @@ class ReplicationCase(StoresCase):
     def wait(self):
         self.source.wait(self.bucket)
 
+    def is_retained(self, key):
+        return isinstance(self.copy, Ballast) and "retained" in self.copy.run("deleted", f"{self.bucket}/{key}")
+
     def assert_equal_buckets(self):
         def contents(store):
             if "versions" in self.copy.features:

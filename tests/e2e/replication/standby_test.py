@@ -216,6 +216,7 @@ class TransferTest(WholeStoreCase):
         source.wait()
         alice.delete_object(Bucket="reused", Key="key")
         source.wait()
+        copy.run("undelete", "reused/key")  # so the copy keeps the bucket
         alice.delete_bucket(Bucket="reused")
         for bucket in ("reused", "theirs"):
             bob.create_bucket(Bucket=bucket)
@@ -244,6 +245,7 @@ class TransferTest(WholeStoreCase):
         source.wait()
         source.s3.delete_object(Bucket="reused", Key="private")
         source.wait()
+        copy.run("undelete", "reused/private")  # so the copy keeps the bucket
         source.s3.delete_bucket(Bucket="reused")
         source.s3.create_bucket(Bucket="reused", ACL="public-read")
         source.s3.put_object(Bucket="reused", Key="page", Body=b"new")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 ballast_test(replication_core_test LABEL unit
-  SOURCES check_plan_test.cc key_delivery_test.cc pacing_test.cc
+  SOURCES check_plan_test.cc key_delivery_test.cc pacing_test.cc retention_test.cc
   ALONE key_comparison_test.cc
   DEPS replication_core)
 if(BALLAST_GRPC)

@@ -29,8 +29,9 @@ class FakeRemote final : public KeyStores {
   bool is_ballast = true;
   bool versioned = true;
 
-  std::vector<RemoteEntry> entries;  // oldest first
-  std::vector<std::string> updated;  // version ids
+  std::vector<RemoteEntry> entries;   // oldest first
+  std::vector<std::string> updated;   // version ids
+  std::vector<std::string> retained;  // ETags
   int requests = 0;
 
   void AddForeign(std::string etag = "foreign") { Append({.etag = std::move(etag)}); }
@@ -87,6 +88,17 @@ class FakeRemote final : public KeyStores {
   absl::Status Remove(const std::string& version_id) override {
     return Request([&] {
       std::erase_if(entries, [&](const RemoteEntry& one) { return one.version_id == version_id; });
+      return absl::OkStatus();
+    });
+  }
+
+  absl::Status Retain(const RemoteEntry& entry) override {
+    return Request([&] {
+      const auto found = absl::c_find_if(
+          entries, [&](const RemoteEntry& one) { return one.version_id == entry.version_id; });
+      if (found == entries.end()) return absl::OkStatus();
+      retained.push_back(found->etag);
+      entries.erase(found);
       return absl::OkStatus();
     });
   }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -9,6 +10,7 @@
 #include "services/master/metadata/history_calls.h"
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/log_schema.h"
+#include "services/master/metadata/shard_rebase.h"
 #include "services/master/metadata/version_commands.h"
 #include "tests/support/hex_example.h"
 #include "tests/unit/versions/undo_fixture.h"
@@ -30,6 +32,19 @@ class UndoTest : public UndoFixture {
     command.mutable_restore_deleted()->set_generation(generation);
     command.mutable_restore_deleted()->set_modified_unix_ms(++wall_ms);
     return Log(command);
+  }
+  void Retain(const std::string& key) {
+    mlog::Command command = RemoveCommand({}, key);
+    command.mutable_undo()->set_retains(true);
+    command.mutable_undo()->set_erases(true);  // as when the metadata's disk is full
+    ASSERT_THAT(Log(command), Succeeded());
+  }
+  void FreeRetained(uint64_t age_ms, const std::string& bucket = "") {
+    mlog::Command command;
+    command.mutable_expire_deleted()->set_retained_age_ms(age_ms);
+    command.mutable_expire_deleted()->set_retained_bucket(bucket);
+    Log(command);
+    Expire();
   }
   void SetWindow(uint64_t window_ms) {
     mlog::Command command = Rules();
@@ -83,6 +98,57 @@ TEST_F(UndoTest, KeepsNothingOfReservedKeysOrOfKeysWithoutABucket) {
     EXPECT_THAT(Restore(key, generation), RefusedFor(v1::REASON_OBJECT_NOT_FOUND));
   }
   EXPECT_EQ(shard().auxiliary().records().size(), 0u);
+}
+
+TEST_F(UndoTest, NoWindowShortageOrBackupEndsARetainedEntry) {
+  SetWindow(0);
+  std::map<std::string, uint64_t> generations;
+  for (const std::string& key :
+       {std::string("b/k"), std::string("plain"), std::string(70, 'x') + "/k"}) {
+    generations[key] = KeepChunks(key);
+    Retain(key);
+  }
+  EXPECT_EQ(machine.SumDoomed().handles, 0u) << "their space is not available";
+  EXPECT_EQ(machine.SumDeletedRecordBytes(), 0u);
+  DeleteBucket();
+  mlog::Command end;
+  end.mutable_shorten_grace();
+  Log(end);
+  end.mutable_expire_deleted()->set_all(true);
+  Log(end);
+  Pass(2 * kUndoWindowMsMax);
+  Expire();
+  KeepChunks("c/ordinary");
+  Drop("c/ordinary");
+  const auto image =
+      RebaseShard(machine.TakeImage("shard-00000"), {.now = absl::FromUnixMillis(wall_ms)},
+                  [](const std::string&) { return false; });
+  ASSERT_OK(image.status());
+  ASSERT_OK(machine.RestoreImage("shard-00000", *image));
+  Expire();
+  for (const auto& [key, generation] : generations) {
+    mlog::Command restore;  // without a session, which the backup has ended
+    restore.mutable_restore_deleted()->set_key(key);
+    restore.mutable_restore_deleted()->set_generation(generation);
+    EXPECT_THAT(Log(restore), Succeeded()) << key;
+  }
+  EXPECT_EQ(shard().chunks().chunk_count(), 6u);
+}
+
+TEST_F(UndoTest, RetainedEntriesAreFreedByAgeAndBucket) {
+  for (const std::string key : {"b/old", "c/old", "b/new"}) KeepChunks(key);
+  Retain("b/old");
+  Retain("c/old");
+  Pass(10 * kGraceMs);
+  Retain("b/new");
+  FreeRetained(kUndoWindowMsMax);
+  EXPECT_EQ(Summary().deleted_entries(), 2u);
+  FreeRetained(5 * kGraceMs, "b");
+  EXPECT_EQ(Summary().deleted_entries(), 1u);
+  EXPECT_EQ(Summary("c").deleted_entries(), 1u);
+  FreeRetained(0);
+  EXPECT_EQ(shard().auxiliary().records().size(), 0u);
+  EXPECT_EQ(shard().chunks().chunk_count(), 0u);
 }
 
 TEST_F(UndoTest, AWindowOfZeroErasesWhatIsKeptAndWhatFollows) {

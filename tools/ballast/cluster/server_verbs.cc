@@ -163,7 +163,9 @@ std::string RedundancyText(const api::GetStatusResponse& status) {
         " holds ", FormatBytes(largest.held_bytes()), " in ",
         Quantity(largest.held_versions(), "noncurrent version", "noncurrent versions"), "\n");
   }
-  if (status.has_replication())
+  const std::vector<std::string> as_copy = admin::CopyLines(status.replication());
+  for (const std::string& line : as_copy) absl::StrAppend(&text, "copy      ", line, "\n");
+  if (status.has_replication() && (as_copy.empty() || !status.replication().targets().empty()))
     absl::StrAppend(&text, "remote    ", admin::ProgressText(status.replication()), "\n");
   if (!redundancy.metadata_disks().empty()) {
     absl::StrAppend(&text, "metadata  on ",
@@ -228,9 +230,10 @@ absl::Status RunServersRemove(Command& command) {
       });
 }
 
-absl::Status RunFree(Command& command) {
+absl::Status RunFree(Command& command, const api::ReclaimSpaceRequest& request) {
   ASSIGN_OR_RETURN(const v1::FreeDoomedResponse freed,
-                   command.Call<v1::FreeDoomedResponse>(api::ReclaimSpaceRequest()));
+                   command.Call<v1::FreeDoomedResponse>(request));
+  if (request.has_retained()) return PrintEither(command, freed, "retained objects of that age are being erased\n");
   return PrintEither(
       command, freed,
       freed.chunks() == 0
@@ -335,9 +338,20 @@ void AddServerVerbs(Verbs& verbs) {
           "A server is not removed while it holds the last copy of a chunk. To bring a removed "
           "server back with its data, run 'ballast undrain ID'; to bring it back empty, format its "
           "directory again.");
+  const auto reclaim = std::make_shared<api::ReclaimSpaceRequest>();
   verbs.Add("free",
             "Reclaim the space of deleted and replaced objects, which then cannot be restored",
-            RunFree);
+            [reclaim](Command& command) { return RunFree(command, *reclaim); },
+            [reclaim](const std::set<std::string>& given) {
+              if (!given.contains("--retained")) reclaim->clear_retained();
+              if (!given.contains("--bucket")) reclaim->clear_bucket();
+              return absl::OkStatus();
+            })
+      .String("--retained", reclaim->mutable_retained(),
+              "At a copy: instead erase what its source deleted at least this long ago, such as 30d")
+      .Environment("")
+      .String("--bucket", reclaim->mutable_bucket(), "With --retained: only in this bucket")
+      .Environment("");
 }
 
 void AddDrainVerbs(Verbs& verbs) { AddDrainPair(verbs, "", "chunk servers"); }

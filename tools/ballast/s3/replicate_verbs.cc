@@ -38,6 +38,7 @@ struct ReplicateFlags {
   std::string bucket;
   std::string destination;
   std::string remote_bucket;
+  std::string remote_prefix;
   std::vector<std::string> prefixes;
   absl::Duration limit = absl::ZeroDuration();
   bool all = false;
@@ -146,6 +147,7 @@ absl::Status RunReplicateAdd(client::Command& command, const ReplicateFlags& fla
   request.set_only_new(flags.only_new);
   request.set_permanent_deletes(flags.permanent_deletes);
   request.set_bind_only(flags.bind_only);
+  request.set_remote_prefix(flags.remote_prefix);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::AddReplicationResponse>(request));
   std::string text;
   for (const std::string& bucket : response.created_buckets()) {
@@ -175,9 +177,11 @@ absl::Status RunReplicateList(client::Command& command, const ReplicateFlags& fl
   ASSIGN_OR_RETURN(const auto response, command.Call<api::ListReplicationResponse>(request));
   std::string text;
   for (const api::StoreReplicationRule& rule : response.store_rules()) {
-    absl::StrAppend(&text, "all buckets -> ", rule.destination(), ": ",
-                    rule.only_new() ? "only new objects, " : "",
-                    rule.permanent_deletes() ? "" : "no ", "permanent deletes\n");
+    absl::StrAppend(
+        &text, "all buckets -> ", rule.destination(), ": ",
+        rule.remote_prefix().empty() ? "" : "remote prefix " + rule.remote_prefix() + ", ",
+        rule.only_new() ? "only new objects, " : "", rule.permanent_deletes() ? "" : "no ",
+        "permanent deletes\n");
   }
   for (const api::ReplicationTarget& target : response.targets())
     absl::StrAppend(&text, ReplicationTargetText(target));
@@ -368,6 +372,9 @@ void AddReplicateVerbs(client::Verbs& verbs) {
                   "The copy, by default of the same name; created if it is missing",
                   /*required=*/false)
       .Bool("--all", &flags->all, "Every bucket, also later ones")
+      .Environment("")
+      .String("--remote-prefix", &flags->remote_prefix,
+              "With --all: put this before the names of the remote buckets")
       .Environment("")
       .Texts("--prefix", &flags->prefixes, "Only keys with this prefix; may be repeated")
       .Environment("")

@@ -202,7 +202,7 @@ void AddUndoVerbs(client::Verbs& verbs) {
       "Only what was removed since: 2026-12-24T18:00:00Z, local '2026-12-24 19:00', or an age such "
       "as 10m";
   const char* const bucket_id_help =
-      "One of the deleted buckets that had this name (default: the latest bucket)";
+      "One of the deleted buckets that had this name, or any (default: the latest bucket)";
   verbs
       .Add(
           "bucket undo", "Show or set how long deleted and replaced objects can be restored",

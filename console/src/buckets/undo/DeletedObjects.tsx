@@ -17,7 +17,12 @@ import { openUndelete } from "./Undelete";
 import { useUndoNotice } from "./window";
 
 const PAGE_ROWS = 50;
-const CAUSES: Record<string, string> = { deleted: "Deleted", replaced: "Replaced", expired: "Expired" };
+const CAUSES: Record<string, string> = {
+  deleted: "Deleted",
+  replaced: "Replaced",
+  expired: "Expired",
+  retained: "Deleted at the source",
+};
 
 /** Returns false if the object has been restored before, and is still current. */
 async function undelete(

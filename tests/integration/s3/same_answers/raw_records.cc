@@ -14,8 +14,10 @@
 #include "common/types/reserved_keys.h"
 #include "gateway/replication/limitations/records.h"
 #include "gateway/s3/model/auto_encryption.h"
+#include "gateway/s3/model/copy_sources.h"
 #include "gateway/s3/model/named_keys.h"
 #include "gateway/s3/model/plaintext_scan.h"
+#include "gateway/s3/model/replication_store.h"
 #include "gateway/s3/oidc/provider_store.h"
 #include "node/start_record.h"
 #include "tests/integration/s3/same_answers/random_documents.h"
@@ -72,6 +74,8 @@ void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
   standalone::StartRecord step{.name = "step", .fields = {{kUnknownField, RandomText(rng, bytes)}}};
   RequireOk(standalone::WriteStartRecord(store.client(), step));
 
+  RequireOk(client::Records(store.client(), "s3/standby").Write("role", {{"revision", 1}}, 0));
+
   s3::oidc::Provider provider;
   provider.name = provider.client_id = provider.policy_claim = "withdrawn";
   provider.config_url = store.url() + "/discovery";
@@ -95,6 +99,10 @@ void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
                                     {.lacks = {replication::Limitation::kTags}}));
   RequireOk(client::Records(store.client(), "s3/checks/destinations")
                 .Write("unused", {{"requests", 7}}, 0));
+  RequireOk(s3::StoreSourceReport(store.client(), {"id", "node", "photos", "unused"}));
+  s3::Bucket deleted;
+  deleted.name = "unused";
+  RequireOk(s3::RecordBucketDeletion(store.client(), "unused", deleted));
   RequireOk(client::Records(store.client(), "job_reports")
                 .Write("a gateway", {{"problems", Json::array()}}, 0));
 }

@@ -64,7 +64,7 @@ TEST(OperationsTest, EveryRowHasAnActionOnTheRightKindOfResource) {
     // Amazon has no separate actions for the lock of a version, or for its replication.
     if (absl::c_linear_search(row.parameters, &param::kAnyVersionId) &&
         row.subresource != "retention" && row.subresource != "legal-hold" &&
-        row.action != "s3:ReplicateObject") {
+        !absl::StartsWith(row.action, "s3:Replicate")) {
       const iam::Action* const for_version = iam::FindAction(row.action, /*names_version=*/true);
       ASSERT_NE(for_version, nullptr) << row.name;
       EXPECT_TRUE(absl::StrContains(for_version->name, "Version")) << row.name;

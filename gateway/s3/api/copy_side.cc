@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/api/copy_side.h"
+
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/object/versions.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "common/types/retained.h"
+#include "gateway/s3/api/notifications.h"
+#include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/replicas.h"
+#include "gateway/s3/model/copy_sources.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/reached_level.h"
+
+namespace ballast::s3 {
+namespace {
+
+absl::Status RetainTarget(Call& call) {
+  const absl::string_view peer = call.arguments.Text(param::kPeer);
+  if (!IsBucketId(peer))
+    return MakeError(kInvalidArgument, absl::StrCat(kPeerHeader, " is invalid"));
+  client::Versions versions(call.client);
+  client::Deletion deletion{call.key(), call.version_id()};
+  deletion.new_version.emplace().set_retains(true);
+  AddEventOrigin(call, deletion.new_version);
+  const absl::StatusOr<v1::ObjectInfo> object = versions.Stat(deletion.key, deletion.version_id);
+  if (!deletion.version_id.has_value() || !client::DeleteMarkerOf(object.status()).has_value()) {
+    RETURN_IF_ERROR(object.status());
+    // A source that was restored from the copy also has the replicas of its predecessor.
+    if (!ReplicaOriginOf(*object).has_value() && !IsSharedWith(*object, peer))
+      return ConditionFailed(kPeerHeader);
+    if (call.arguments.Has(param::kReplica) &&
+        call.arguments.Text(param::kReplica) != OriginForPeer(call, *object).Text()) {
+      return ConditionFailed(kReplicaHeader);
+    }
+    Pin{object->generation(), object->modified_unix_ms()}.ApplyTo(deletion);
+  }
+  return versions.Delete(deletion, GuardOf(call)).status();
+}
+
+}  // namespace
+
+absl::Status RetainReplica(Call& call) {
+  if (!IsAllowedByIdentity(call, "s3:ReplicateDelete", {call.bucket, call.name.key})) {
+    return MakeError(kAccessDenied,
+                     "this needs s3:ReplicateDelete from a policy of the user, not of the bucket");
+  }
+  RETURN_IF_ERROR(CheckNotPromoted(call));
+  // An older master would delete the entry without retaining it.
+  RETURN_IF_ERROR(CheckReachedLevel(call.client, kRetainedLevel));
+  const absl::Status status = AgainIfReplaced(call, [&call] { return RetainTarget(call); });
+  if (ReasonOf(status) == v1::REASON_OBJECT_LOCKED) {
+    call.response.AddHeader(kLockedHeader, "true");
+  } else if (ReasonOf(status) != v1::REASON_OBJECT_NOT_FOUND) {
+    RETURN_IF_ERROR(status);
+  }
+  return call.response.Send(204);
+}
+
+absl::Status ReportSource(Call& call) {
+  RETURN_IF_ERROR(AuthorizePeer(call, kSourceSubresource));
+  RETURN_IF_ERROR(CheckNotPromoted(call));
+  absl::StatusOr<SourceReport> report =
+      DecodeSourceReport(call.arguments.Text(param::kSourceReport));
+  if (!report.ok()) return MakeError(kInvalidArgument, report.status().message());
+  report->bucket = call.bucket.name;
+  report->reported_unix_ms = call.begun_unix_ms;
+  RETURN_IF_ERROR(StoreSourceReport(call.client, *std::move(report)));
+  return call.response.Send(204);
+}
+
+absl::Status AnnounceRetention(Call& call) {
+  // Other clients must not depend on every group of masters.
+  if (!call.received.Find(kReplicationHeader).has_value()) return absl::OkStatus();
+  absl::Status status = CheckReachedLevel(call.client, kRetainedLevel);
+  if (status.ok()) call.response.AddHeader(kRetainsHeader, "true");
+  // After any other error the source must ask again, or it would skip deletions.
+  if (ReasonOf(status) == v1::REASON_NOT_SUPPORTED_YET) return absl::OkStatus();
+  return status;
+}
+
+absl::Status CheckNotPromoted(Call& call) {
+  if (!call.bucket.promoted && call.bucket.name != kUnbucketed) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool promoted, IsPromotedCopy(call.client, nullptr));
+  if (!promoted) return absl::OkStatus();
+  return MakeError(kInvalidBucketState,
+                   "the destination has been promoted; see 'ballast replicate return'");
+}
+
+}  // namespace ballast::s3
