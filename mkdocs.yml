@@ -119,6 +119,7 @@ nav:
           - internals/protocols/events.md
           - internals/protocols/history.md
           - internals/protocols/replication.md
+          - internals/protocols/switch.md
           - internals/protocols/delivery.md
           - internals/protocols/copy_check.md
           - internals/protocols/write_fence.md

@@ -51,8 +51,10 @@ ballast_protos(MESSAGES gateway_protos
     admin_replication.proto
     admin_rotation.proto
     admin_standby.proto
+    admin_switch.proto
     admin_views.proto
     admin_service.proto
-    object_service.proto)
+    object_service.proto
+    recovery_log.proto)
 target_link_libraries(gateway_protos PUBLIC ballast_protos)
 target_compile_options(gateway_protos PRIVATE -O1)

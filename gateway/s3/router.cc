@@ -17,6 +17,7 @@
 #include "common/types/error.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
+#include "gateway/s3/api/copy_side.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/replicas.h"
@@ -84,6 +85,10 @@ v1::Writer WriterOf(const Operation& operation, const Call& call) {
 
 absl::Status RunHandler(const Operation& operation, Call& call) {
   const client::WriterScope writer(WriterOf(operation, call));
+  if (client::WriterScope::Current() == v1::WRITER_STORE && operation.method != "POST" &&
+      operation.name != "AbortMultipartUpload" && !call.received.Get(kReplicationHeader).empty()) {
+    RETURN_IF_ERROR(CheckNotPromoted(call));
+  }
   RETURN_IF_ERROR(AdmitUnbucketed(call, operation.name));
   RETURN_IF_ERROR(CheckExpectedOwner(call.arguments, param::kExpectedOwner, call.bucket));
   if (operation.body == Operation::Body::kNone && operation.method != "GET" &&

@@ -21,7 +21,7 @@ if(BALLAST_GRPC)
   ballast_library(s3_admin
     SOURCES s3/access_verbs.cc s3/bucket_verbs.cc s3/encryption_verbs.cc s3/explain_access.cc s3/rewind_verb.cc
             s3/identity_change_verbs.cc s3/named_policy_verbs.cc s3/trace_verb.cc s3/user_group_verbs.cc
-            s3/openid_verbs.cc s3/standby_verbs.cc s3/webhook_verbs.cc
+            s3/openid_verbs.cc s3/standby_verbs.cc s3/switch_verbs.cc s3/webhook_verbs.cc
             s3/limit_verbs.cc s3/snapshot_verbs.cc s3/undo_verbs.cc
             s3/destination_verbs.cc s3/replicate_verbs.cc
     DEPS admin_methods cli_endpoint_objects client_admin s3_import)

@@ -43,6 +43,8 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddDestinationVerbs(verbs);
   ballast::s3::AddReplicateVerbs(verbs);
   ballast::s3::AddStandbyVerbs(verbs);
+  ballast::s3::AddRestoreCopyVerb(verbs);
+  ballast::s3::AddSwitchVerbs(verbs);
   ballast::s3::AddAccessVerbs(verbs);
   ballast::s3::AddLimitVerbs(verbs);
   ballast::s3::AddEncryptionVerbs(verbs);

@@ -86,6 +86,7 @@ absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
       add(*handlers);
     AddSnapshotMethods(*handlers);
     AddUndoMethods(*handlers);
+    AddSwitchMethods(*handlers);
     AddConfigMethods(*handlers);
     AddRotationMethods(*handlers);
     CHECK_EQ(static_cast<int>(handlers->by_request_.size()), Method::Service().method_count());

@@ -117,6 +117,7 @@ void AddNamedPolicyMethods(Handlers& handlers);
 void AddUserGroupMethods(Handlers& handlers);
 void AddIdentityTransferMethods(Handlers& handlers);
 void AddStandbyMethods(Handlers& handlers);
+void AddSwitchMethods(Handlers& handlers);
 void AddExplainAccessMethod(Handlers& handlers);
 void AddBucketMethods(Handlers& handlers);
 void AddRewindMethod(Handlers& handlers);

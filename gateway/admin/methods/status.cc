@@ -32,6 +32,7 @@
 #include "gateway/admin/methods/master_groups.h"
 #include "gateway/admin/methods/rotation.h"
 #include "gateway/admin/methods/webhooks.h"
+#include "gateway/admin/switchover/state.h"
 #include "gateway/admin/views.h"
 #include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/plaintext_scan.h"
@@ -136,6 +137,12 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   if (serves) {
     parts.push_back(StartStatusPart(call, [](Call& own, api::GetStatusResponse& part) {
       AddBucketStatus(own, absl::Seconds(10), part);
+    }));
+  }
+  if (serves) {
+    parts.push_back(StartStatusPart(call, [](Call& own, api::GetStatusResponse& part) {
+      RunBriefly(own, absl::Seconds(5),
+                 [&](Call& brief) { switchover::AddSwitchFindings(brief, part); });
     }));
   }
   if (status.controller.ok()) parts.push_back(StartStatusPart(call, AddRotationStatus));

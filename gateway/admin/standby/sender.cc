@@ -15,6 +15,7 @@
 #include "common/types/reserved_keys.h"
 #include "gateway/admin/standby/progress.h"
 #include "gateway/admin/standby/transfer.h"
+#include "gateway/admin/switchover/steps.h"
 #include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/replication_store.h"
 
@@ -29,6 +30,8 @@ constexpr absl::Duration kBackoffMax = absl::Seconds(10);
 // Unchanged settings are sent again, because the destination may have lost them or resolved a conflict.
 constexpr absl::Duration kRefreshInterval = absl::Hours(1);
 constexpr absl::Duration kRefreshIntervalWithWarnings = absl::Minutes(1);
+constexpr absl::Duration kTakeoverPoll = absl::Seconds(5);
+constexpr absl::Duration kTakeoverPollAfterRefusal = absl::Minutes(1);
 
 }  // namespace
 
@@ -64,7 +67,27 @@ JobResult Sender::Poll() {
     status.Update(
         Serve(rule, *digest, peers_.try_emplace(rule.destination, std::move(fresh)).first->second));
   }
+  status.Update(describer_.Poll(*rules));
   return s3::ResultOfRecordJob(status, pause);
+}
+
+// An unreachable destination has its own findings, so errors only delay the next question.
+void Sender::WatchForTakeover(const std::string& destination, Peer& peer) {
+  const SteadyTime now = RealClock().SteadyNow();
+  if (peer.asking.valid()) {
+    if (peer.asking.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return;
+    const absl::Status status = peer.asking.get();
+    const bool refused = !status.ok() && !absl::IsUnavailable(status) && !absl::IsAborted(status);
+    peer.next_question = now + (refused ? kTakeoverPollAfterRefusal : kTakeoverPoll);
+  }
+  if (now < peer.next_question) return;
+  try {
+    peer.asking = std::async(std::launch::async, [this, destination] {
+      return switchover::YieldIfReplaced(client_, destination, stop_);
+    });
+  } catch (const std::system_error&) {  // out of threads
+    peer.next_question = now + kTakeoverPoll;
+  }
 }
 
 absl::Status Sender::Serve(const s3::StoreRule& rule, const std::string& digest, Peer& peer) {
@@ -76,6 +99,8 @@ absl::Status Sender::Serve(const s3::StoreRule& rule, const std::string& digest,
   }
   RETURN_IF_ERROR(peer.lease.Read());
   const Transfer last = DecodeTransfer(peer.lease.content(), rule.id);
+  if (!last.unsupported && (last.read_unix_ms != 0 || !last.error.empty()))
+    WatchForTakeover(rule.destination, peer);
   const absl::Duration age = RealClock().SteadyNow() - peer.attempted;
   // An interrupted transfer leaves the lease held.
   const bool is_held = peer.lease.content()["held"] == true;

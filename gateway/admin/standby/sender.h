@@ -11,6 +11,7 @@
 #include "client/public/client.h"
 #include "common/base/steady_time.h"
 #include "common/env/periodic_job.h"
+#include "gateway/admin/standby/describer.h"
 #include "gateway/admin/standby/lease.h"
 #include "gateway/s3/model/replication_rules.h"
 
@@ -35,15 +36,20 @@ class Sender {
     bool must_send = true;
     // Each transfer has a thread, so that a slow destination delays no other. It owns the fields above.
     std::future<absl::Status> sending = {};
+    // Asks whether the destination has taken over.
+    std::future<absl::Status> asking = {};
+    SteadyTime next_question = attempted;
   };
 
   JobResult Poll();
+  void WatchForTakeover(const std::string& destination, Peer& peer);
   absl::Status Serve(const s3::StoreRule& rule, const std::string& digest, Peer& peer);
   absl::Status Send(const s3::StoreRule& rule, const std::string& digest, Peer& peer);
 
   client::Client& client_;
   client::Cancellation stop_;
   std::map<std::string, Peer> peers_;  // by destination; used only by job_
+  Describer describer_{client_, stop_};
   PeriodicJob job_;
 };
 

@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
+#include "gateway/s3/model/destinations.h"
 #include "gateway/transfer/remote_store.h"
 
 namespace ballast::admin::standby {
@@ -17,6 +18,9 @@ struct TransferResult {
   bool unsupported = false;  // the destination is not a Ballast, and got nothing
   std::vector<std::string> warnings = {};
 };
+
+// Whether secret keys may be sent there.
+bool KeepsSecrets(const s3::Destination& destination);
 
 // Sends all identities, and the settings of the buckets that follow the rule for all, to a destination. One attempt,
 // which can be repeated. An error of `go_on` stops it between two requests.

@@ -22,10 +22,12 @@ void AddLimitVerbs(client::Verbs& verbs);
 void AddOpenIdVerbs(client::Verbs& verbs);
 void AddWebhookVerbs(client::Verbs& verbs);
 void AddStandbyVerbs(client::Verbs& verbs);
+void AddSwitchVerbs(client::Verbs& verbs);
 void AddDestinationVerbs(client::Verbs& verbs);
 void AddReplicateVerbs(client::Verbs& verbs);
 void AddEncryptionVerbs(client::Verbs& verbs);
 void AddImportVerb(client::Verbs& verbs);
+void AddRestoreCopyVerb(client::Verbs& verbs);
 void AddTraceVerb(client::Verbs& verbs);
 
 }  // namespace ballast::s3

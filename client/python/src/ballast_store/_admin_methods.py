@@ -141,9 +141,12 @@ class AdminMethods(AdminCalls):
         return self._stream("RemoveServers", "EFFECT_CHANGE", m.RemoveServersRequest, m.RemoveServersResponse,
                             servers=servers, force=force)
 
-    def reclaim_space(self) -> m.FreeDoomedResponse:
-        """Ends the grace period of all deleted and replaced objects."""
-        return self._call("ReclaimSpace", "EFFECT_IDEMPOTENT", m.ReclaimSpaceRequest, m.FreeDoomedResponse)
+    def reclaim_space(self, *, retained: str | None = None, bucket: str | None = None) -> m.FreeDoomedResponse:
+        """Ends the grace period of all deleted and replaced objects. `retained`: Instead, erases what a copy has
+        retained for at least this long, such as "30d" or "0". The response is then empty. `bucket`: with `retained`:
+        only of the buckets of this name."""
+        return self._call("ReclaimSpace", "EFFECT_IDEMPOTENT", m.ReclaimSpaceRequest, m.FreeDoomedResponse,
+                          retained=retained, bucket=bucket)
 
     def check_balance(self) -> m.CheckBalanceResponse:
         """The overloaded and underloaded disks."""
@@ -537,15 +540,16 @@ class AdminMethods(AdminCalls):
             through: m.StandbyEntry | dict[str, Any] | None = None,
             identities: m.Identities | dict[str, Any] | None = None,
             buckets: Sequence[m.BucketSettings | dict[str, Any]] | None = None,
-            left_out: Sequence[m.StandbyEntry | dict[str, Any]] | None = None) -> m.ReceiveSettingsResponse:
+            left_out: Sequence[m.StandbyEntry | dict[str, Any]] | None = None,
+            bucket_deletion: m.ReceiveSettingsRequest.BucketDeletion | dict[str, Any] | None = None) -> m.ReceiveSettingsResponse:
         """Stores the identities and bucket settings of a store that replicates to this one, with rights that cannot
         change anything here. It removes nothing. FAILED_PRECONDITION after PromoteCopy. `source`: its cluster id.
         Empty: only asks whether the method may be called. `after`: absent: from the first. `through`: absent: to the
         last. `identities`: primary keys are among the keys, and only users name their groups. `left_out`: the policies,
-        groups and users that earlier ranges have left out."""
+        groups and users that earlier ranges have left out. `bucket_deletion`: instead of all the above."""
         return self._call("ReceiveSettings", "EFFECT_IDEMPOTENT", m.ReceiveSettingsRequest, m.ReceiveSettingsResponse,
                           source=source, after=after, through=through, identities=identities, buckets=buckets,
-                          left_out=left_out)
+                          left_out=left_out, bucket_deletion=bucket_deletion)
 
     def promote_copy(self, *, dry_run: bool | None = None) -> m.PromoteCopyResponse:
         """Gives received keys their rights, puts received bucket settings in force, and refuses further ones."""
@@ -556,6 +560,48 @@ class AdminMethods(AdminCalls):
         """Lets the next store that replicates to this one change its present identities, except its own unrestricted
         keys. It reverses PromoteCopy."""
         return self._call("DemoteCopy", "EFFECT_IDEMPOTENT", m.DemoteCopyRequest, m.DemoteCopyResponse)
+
+    def switch_to_copy(
+            self, *,
+            options: m.SwitchOptions | dict[str, Any] | None = None) -> Generator[m.SwitchProgress, None, None]:
+        """Moves the writes to the copy of all buckets, and reverses the replication. A repetition resumes it."""
+        return self._stream("SwitchToCopy", "EFFECT_IDEMPOTENT", m.SwitchToCopyRequest, m.SwitchProgress,
+                            options=options)
+
+    def take_over(
+            self, *, dry_run: bool | None = None,
+            allow_incomplete: bool | None = None) -> Generator[m.SwitchProgress, None, None]:
+        """Makes a copy accept the writes of its lost source. FAILED_PRECONDITION if it is incomplete.
+        `allow_incomplete`: also if the copy is not known to be complete up to any time."""
+        return self._stream("TakeOver", "EFFECT_IDEMPOTENT", m.TakeOverRequest, m.SwitchProgress, dry_run=dry_run,
+                            allow_incomplete=allow_incomplete)
+
+    def return_from_copy(
+            self, *,
+            options: m.SwitchOptions | dict[str, Any] | None = None) -> Generator[m.SwitchProgress, None, None]:
+        """Moves the writes back to this store after SwitchToCopy or TakeOver. A repetition resumes it."""
+        return self._stream("ReturnFromCopy", "EFFECT_IDEMPOTENT", m.ReturnFromCopyRequest, m.SwitchProgress,
+                            options=options)
+
+    def run_switch_step(
+            self, *, step: int | str | None = None, revision: int | None = None, command: str | None = None,
+            peer: str | None = None, destination: str | None = None, rule: m.SwitchRule | dict[str, Any] | None = None,
+            url: bytes | str | None = None, authorities: bytes | str | None = None,
+            secret_access_key: bytes | str | None = None, allow_plaintext: bool | None = None,
+            dry_run: bool | None = None) -> Generator[m.SwitchProgress, None, None]:
+        """Runs one step of a switch. Only for the other store, which has planned it. `revision`: ABORTED unless the
+        record has it. `destination`: with BEGIN and YIELD. `rule`: with REVERSE and PROMOTE. `url`: With BEGIN and
+        CONNECT: how to reach the store where the command runs. Empty: as before. `secret_access_key`: With CONNECT."""
+        return self._stream("RunSwitchStep", "EFFECT_IDEMPOTENT", m.RunSwitchStepRequest, m.SwitchProgress, step=step,
+                            revision=revision, command=command, peer=peer, destination=destination, rule=rule, url=url,
+                            authorities=authorities, secret_access_key=secret_access_key,
+                            allow_plaintext=allow_plaintext, dry_run=dry_run)
+
+    def get_switch_state(self, *, destination: str | None = None, brief: bool | None = None) -> m.SwitchState:
+        """This store's role in a switch. With a policy's right, the response is brief. `destination`: for `rule`;
+        empty: the record's. `brief`: only the first three fields."""
+        return self._call("GetSwitchState", "EFFECT_READ", m.GetSwitchStateRequest, m.SwitchState,
+                          destination=destination, brief=brief)
 
     def put_open_id_provider(
             self, *, name: str | None = None, config_url: str | None = None, issuer: str | None = None,
@@ -651,7 +697,8 @@ class AdminMethods(AdminCalls):
         """One page of the deleted and replaced objects that can be restored. NOT_FOUND. `target`: BUCKET or
         BUCKET/PREFIX. `exact`: the target is BUCKET/KEY. `since_unix_ms`: only what was removed at or after this time.
         `bucket_id`: The id of a DeletedBucket. Empty: the bucket that has the name, or else the one that had it last.
-        `limit`: 1..1000; 0: 1000. `page_token`: from the previous response."""
+        "any": the same, with the objects of all buckets that have had the name. `limit`: 1..1000; 0: 1000.
+        `page_token`: from the previous response."""
         return self._call("ListDeletedObjects", "EFFECT_READ", m.ListDeletedObjectsRequest,
                           m.ListDeletedObjectsResponse, target=target, exact=exact, since_unix_ms=since_unix_ms,
                           bucket_id=bucket_id, limit=limit, page_token=page_token)
@@ -748,11 +795,12 @@ class AdminMethods(AdminCalls):
                           settings=settings, temporary=temporary)
 
     def set_destination(
-            self, *, name: str | None = None,
-            settings: m.DestinationSettings | dict[str, Any] | None = None) -> m.DestinationResponse:
-        """Changes a destination. A new URL is tested with the buckets that are bound to it."""
+            self, *, name: str | None = None, settings: m.DestinationSettings | dict[str, Any] | None = None,
+            probe: bool | None = None) -> m.DestinationResponse:
+        """Changes a destination. A new URL is tested with the buckets that are bound to it. `probe`: tests again what
+        it lacks."""
         return self._call("SetDestination", "EFFECT_IDEMPOTENT", m.SetDestinationRequest, m.DestinationResponse,
-                          name=name, settings=settings)
+                          name=name, settings=settings, probe=probe)
 
     def list_destinations(self) -> m.ListDestinationsResponse:
         """The destinations and their buckets, without secrets."""
@@ -766,15 +814,17 @@ class AdminMethods(AdminCalls):
     def add_replication(
             self, *, bucket: str | None = None, all: bool | None = None, destination: str | None = None,
             remote_bucket: str | None = None, prefixes: Sequence[str] | None = None, only_new: bool | None = None,
-            permanent_deletes: bool | None = None, bind_only: bool | None = None) -> m.AddReplicationResponse:
+            permanent_deletes: bool | None = None, bind_only: bool | None = None,
+            remote_prefix: str | None = None) -> m.AddReplicationResponse:
         """Replicates a bucket, or all. Tests the destination, and creates missing buckets there. `bucket`: or `all`.
         `remote_bucket`: empty: the bucket's own name; not with `all`. `prefixes`: none: all keys; not with `all`.
         `only_new`: existing objects are not copied. `permanent_deletes`: deletions that destroy data at the destination
-        are sent too. `bind_only`: changes no rule: PutBucketReplication sets them; not with `all`."""
+        are sent too. `bind_only`: changes no rule: PutBucketReplication sets them; not with `all`. `remote_prefix`:
+        Only with `all`, and not for a Ballast: precedes the names of the remote buckets. Empty: as before, or none."""
         return self._call("AddReplication", "EFFECT_IDEMPOTENT", m.AddReplicationRequest, m.AddReplicationResponse,
                           bucket=bucket, all=all, destination=destination, remote_bucket=remote_bucket,
                           prefixes=prefixes, only_new=only_new, permanent_deletes=permanent_deletes,
-                          bind_only=bind_only)
+                          bind_only=bind_only, remote_prefix=remote_prefix)
 
     def remove_replication(
             self, *, bucket: str | None = None, all: bool | None = None, destination: str | None = None,
@@ -801,21 +851,37 @@ class AdminMethods(AdminCalls):
 
     def wait_for_replication(
             self, *, bucket: str | None = None, destination: str | None = None, unix_ms: int | None = None,
-            wait_ms: int | None = None) -> m.WaitForReplicationResponse:
+            wait_ms: int | None = None, skip_description: bool | None = None) -> m.WaitForReplicationResponse:
         """Waits for a while until all changes before the call have arrived. `bucket`: empty: all. `destination`: empty:
         all. `unix_ms`: from an earlier response; 0: the time of this call. `wait_ms`: at most half of the call's
-        timeout is used."""
+        timeout is used. `skip_description`: does not wait for what `ballast replicate restore` reads."""
         return self._call("WaitForReplication", "EFFECT_READ", m.WaitForReplicationRequest,
                           m.WaitForReplicationResponse, bucket=bucket, destination=destination, unix_ms=unix_ms,
-                          wait_ms=wait_ms)
+                          wait_ms=wait_ms, skip_description=skip_description)
 
     def verify_replication(
-            self, *, bucket: str | None = None, destination: str | None = None,
-            repair: bool | None = None) -> Generator[m.VerifyReplicationResponse, None, None]:
+            self, *, bucket: str | None = None, destination: str | None = None, repair: bool | None = None,
+            read_data: bool | None = None) -> Generator[m.VerifyReplicationResponse, None, None]:
         """Compares the listings of buckets and their copies, and can have what is missing sent again. `bucket`: empty:
-        all. `destination`: empty: all. `repair`: what is missing or differs is sent again; nothing is deleted."""
+        all. `destination`: empty: all. `repair`: what is missing or differs is sent again; nothing is deleted.
+        `read_data`: also compares the data of every version."""
         return self._stream("VerifyReplication", "EFFECT_IDEMPOTENT", m.VerifyReplicationRequest,
-                            m.VerifyReplicationResponse, bucket=bucket, destination=destination, repair=repair)
+                            m.VerifyReplicationResponse, bucket=bucket, destination=destination, repair=repair,
+                            read_data=read_data)
+
+    def prune_copy(
+            self, *, bucket: str | None = None, destination: str | None = None,
+            dry_run: bool | None = None) -> Generator[m.PruneCopyResponse, None, None]:
+        """Deletes at a Ballast, recoverably, the replicas of what this store no longer has. `bucket`: empty: all, and
+        also the buckets that this store has deleted. `destination`: empty: all."""
+        return self._stream("PruneCopy", "EFFECT_IDEMPOTENT", m.PruneCopyRequest, m.PruneCopyResponse, bucket=bucket,
+                            destination=destination, dry_run=dry_run)
+
+    def forget_source(self, *, source: str | None = None) -> m.ForgetSourceResponse:
+        """At a copy: removes the reports of a source, and no object. A source that still has its rule appears again.
+        `source`: its name or cluster id."""
+        return self._call("ForgetSource", "EFFECT_IDEMPOTENT", m.ForgetSourceRequest, m.ForgetSourceResponse,
+                          source=source)
 
     def get_encryption(self, *, key_file: m.KeyFile | dict[str, Any] | None = None) -> m.KeyRing:
         """The key ring of SSE-S3, and whether the master key opens it. `key_file`: to verify; absent: the sealing key

@@ -234,6 +234,12 @@ class Finding(_Message):
         CODE_EVENT_BACKLOG: int
         CODE_QUEUE_STUCK: int
         CODE_OVERLOADED: int
+        CODE_COPY_DIFFERS: int
+        CODE_COPY_LIMITED: int
+        CODE_SOURCE_SILENT: int
+        CODE_SWITCH_UNFINISHED: int
+        CODE_KEY_SERVICE_UNAVAILABLE: int
+        CODE_DIRECTORY_UNAVAILABLE: int
     class Severity(_Enum):
         SEVERITY_UNSPECIFIED: int
         SEVERITY_NOTICE: int
@@ -315,6 +321,12 @@ class Finding(_Message):
     CODE_EVENT_BACKLOG: int
     CODE_QUEUE_STUCK: int
     CODE_OVERLOADED: int
+    CODE_COPY_DIFFERS: int
+    CODE_COPY_LIMITED: int
+    CODE_SOURCE_SILENT: int
+    CODE_SWITCH_UNFINISHED: int
+    CODE_KEY_SERVICE_UNAVAILABLE: int
+    CODE_DIRECTORY_UNAVAILABLE: int
     SEVERITY_UNSPECIFIED: int
     SEVERITY_NOTICE: int
     SEVERITY_WARNING: int
@@ -640,6 +652,8 @@ class Reason(_Enum):
     REASON_OBJECT_LOCKED: int
     REASON_VERSION_IMMUTABLE: int
     REASON_EVENT_QUEUE_FULL: int
+    REASON_WRITES_PAUSED: int
+    REASON_STORE_MOVED: int
     REASON_TOO_FEW_SERVERS: int
     REASON_NO_SPACE: int
     REASON_METADATA_FULL: int
@@ -726,7 +740,8 @@ class Receipt(_Message):
     target: int
     remote_version_id: str
     skipped: bool
-    def __init__(self, *, target: int | None = ..., remote_version_id: str | None = ..., skipped: bool | None = ...) -> None: ...
+    repairs: int
+    def __init__(self, *, target: int | None = ..., remote_version_id: str | None = ..., skipped: bool | None = ..., repairs: int | None = ...) -> None: ...
 
 class RegisteredServer(_Message):
     server_id: str
@@ -939,7 +954,8 @@ class AddReplicationRequest(_Message):
     only_new: bool
     permanent_deletes: bool
     bind_only: bool
-    def __init__(self, *, bucket: str | None = ..., all: bool | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., prefixes: Sequence[str] | None = ..., only_new: bool | None = ..., permanent_deletes: bool | None = ..., bind_only: bool | None = ...) -> None: ...
+    remote_prefix: str
+    def __init__(self, *, bucket: str | None = ..., all: bool | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., prefixes: Sequence[str] | None = ..., only_new: bool | None = ..., permanent_deletes: bool | None = ..., bind_only: bool | None = ..., remote_prefix: str | None = ...) -> None: ...
 
 class AddReplicationResponse(_Message):
     targets: Sequence[ReplicationTarget]
@@ -1109,6 +1125,42 @@ class Controller(_Message):
     entries_behind: int
     def __init__(self, *, address: str | None = ..., role: str | None = ..., status: GetControllerStatusResponse | dict[str, Any] | None = ..., error: Error | dict[str, Any] | None = ..., entries_behind: int | None = ...) -> None: ...
 
+class CopyCheck(_Message):
+    class Difference(_Message):
+        key: str
+        detail: str
+        def __init__(self, *, key: str | None = ..., detail: str | None = ...) -> None: ...
+    finished_unix_ms: int
+    keys: int
+    read_bytes: int
+    running_keys: int
+    repaired_keys: int
+    lost_bucket: bool
+    differing_keys: int
+    differences: Sequence[CopyCheck.Difference]
+    expired_keys: int
+    failures: int
+    error: str
+    def __init__(self, *, finished_unix_ms: int | None = ..., keys: int | None = ..., read_bytes: int | None = ..., running_keys: int | None = ..., repaired_keys: int | None = ..., lost_bucket: bool | None = ..., differing_keys: int | None = ..., differences: Sequence[CopyCheck.Difference | dict[str, Any]] | None = ..., expired_keys: int | None = ..., failures: int | None = ..., error: str | None = ...) -> None: ...
+
+class CopyLimitation(_Message):
+    name: str
+    feature: str
+    consequence: str
+    affects_objects: bool
+    def __init__(self, *, name: str | None = ..., feature: str | None = ..., consequence: str | None = ..., affects_objects: bool | None = ...) -> None: ...
+
+class CopySource(_Message):
+    cluster_id: str
+    name: str
+    bucket: str
+    source_bucket: str
+    complete_unix_ms: int
+    reported_unix_ms: int
+    state: str
+    partial: bool
+    def __init__(self, *, cluster_id: str | None = ..., name: str | None = ..., bucket: str | None = ..., source_bucket: str | None = ..., complete_unix_ms: int | None = ..., reported_unix_ms: int | None = ..., state: str | None = ..., partial: bool | None = ...) -> None: ...
+
 class CreateBucketRequest(_Message):
     bucket: str
     object_lock: bool
@@ -1217,7 +1269,13 @@ class Destination(_Message):
     buckets: Sequence[str]
     all_buckets: bool
     temporary: bool
-    def __init__(self, *, name: str | None = ..., url: str | None = ..., region: str | None = ..., access_key_id: str | None = ..., bandwidth_bytes_per_second: int | None = ..., allow_plaintext: bool | None = ..., has_authorities: bool | None = ..., buckets: Sequence[str] | None = ..., all_buckets: bool | None = ..., temporary: bool | None = ...) -> None: ...
+    proxy: str
+    probed: bool
+    limitations: Sequence[CopyLimitation]
+    check_interval_ms: int
+    check_requests: int
+    check_bytes: int
+    def __init__(self, *, name: str | None = ..., url: str | None = ..., region: str | None = ..., access_key_id: str | None = ..., bandwidth_bytes_per_second: int | None = ..., allow_plaintext: bool | None = ..., has_authorities: bool | None = ..., buckets: Sequence[str] | None = ..., all_buckets: bool | None = ..., temporary: bool | None = ..., proxy: str | None = ..., probed: bool | None = ..., limitations: Sequence[CopyLimitation | dict[str, Any]] | None = ..., check_interval_ms: int | None = ..., check_requests: int | None = ..., check_bytes: int | None = ...) -> None: ...
 
 class DestinationResponse(_Message):
     destination: Destination
@@ -1232,7 +1290,12 @@ class DestinationSettings(_Message):
     authorities: builtins.bytes
     bandwidth_bytes_per_second: int
     allow_plaintext: bool
-    def __init__(self, *, url: builtins.bytes | None = ..., access_key_id: str | None = ..., secret_access_key: builtins.bytes | None = ..., region: str | None = ..., authorities: builtins.bytes | None = ..., bandwidth_bytes_per_second: int | None = ..., allow_plaintext: bool | None = ...) -> None: ...
+    proxy: builtins.bytes
+    proxy_credentials: builtins.bytes
+    check_interval_ms: int
+    check_requests: int
+    check_bytes: int
+    def __init__(self, *, url: builtins.bytes | None = ..., access_key_id: str | None = ..., secret_access_key: builtins.bytes | None = ..., region: str | None = ..., authorities: builtins.bytes | None = ..., bandwidth_bytes_per_second: int | None = ..., allow_plaintext: bool | None = ..., proxy: builtins.bytes | None = ..., proxy_credentials: builtins.bytes | None = ..., check_interval_ms: int | None = ..., check_requests: int | None = ..., check_bytes: int | None = ...) -> None: ...
 
 class DrainPoolServersRequest(_Message):
     pool: str
@@ -1303,6 +1366,14 @@ class FollowLogResponse(_Message):
     text: str
     cluster_id: str
     def __init__(self, *, time: str | None = ..., level: str | None = ..., text: str | None = ..., cluster_id: str | None = ...) -> None: ...
+
+class ForgetSourceRequest(_Message):
+    source: str
+    def __init__(self, *, source: str | None = ...) -> None: ...
+
+class ForgetSourceResponse(_Message):
+    removed: int
+    def __init__(self, *, removed: int | None = ...) -> None: ...
 
 class FsckRequest(_Message):
     deep: bool
@@ -1382,6 +1453,11 @@ class GetStatusResponse(_Message):
     snapshots: Sequence[BucketSnapshots]
     master_groups: MasterGroups
     def __init__(self, *, cluster_id: str | None = ..., shard_count: int | None = ..., config_version: int | None = ..., controllers: Sequence[Controller | dict[str, Any]] | None = ..., members: Sequence[Master | dict[str, Any]] | None = ..., servers: Sequence[Server | dict[str, Any]] | None = ..., maintenance: Sequence[GroupMaintenance | dict[str, Any]] | None = ..., settings: Settings | dict[str, Any] | None = ..., controller_error: Error | dict[str, Any] | None = ..., servers_error: Error | dict[str, Any] | None = ..., redundancy: Redundancy | dict[str, Any] | None = ..., findings: Sequence[Finding | dict[str, Any]] | None = ..., capacity: Capacity | dict[str, Any] | None = ..., security: Security | dict[str, Any] | None = ..., outage: Error | dict[str, Any] | None = ..., replication: ReplicationStatus | dict[str, Any] | None = ..., snapshots: Sequence[BucketSnapshots | dict[str, Any]] | None = ..., master_groups: MasterGroups | dict[str, Any] | None = ...) -> None: ...
+
+class GetSwitchStateRequest(_Message):
+    destination: str
+    brief: bool
+    def __init__(self, *, destination: str | None = ..., brief: bool | None = ...) -> None: ...
 
 class GetUserGroupRequest(_Message):
     name: str
@@ -1838,6 +1914,22 @@ class ProtectionReport(_Message):
     warnings: Sequence[str]
     def __init__(self, *, rules: Sequence[ProtectionReport.Rule | dict[str, Any]] | None = ..., state: ProtectionState | dict[str, Any] | None = ..., settings: Settings | dict[str, Any] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
+class PruneCopyRequest(_Message):
+    bucket: str
+    destination: str
+    dry_run: bool
+    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., dry_run: bool | None = ...) -> None: ...
+
+class PruneCopyResponse(_Message):
+    bucket: str
+    destination: str
+    keys: Sequence[str]
+    pruned_keys: int
+    deleted_bucket: bool
+    done: bool
+    locked_keys: int
+    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., keys: Sequence[str] | None = ..., pruned_keys: int | None = ..., deleted_bucket: bool | None = ..., done: bool | None = ..., locked_keys: int | None = ...) -> None: ...
+
 class PurgeQuarantinedRequest(_Message):
     chunk: str
     servers: Sequence[builtins.bytes]
@@ -1892,22 +1984,32 @@ class RebalanceReport(_Message):
     def __init__(self, *, groups: Sequence[RebalanceState | dict[str, Any]] | None = ...) -> None: ...
 
 class ReceiveSettingsRequest(_Message):
+    class BucketDeletion(_Message):
+        source: str
+        name: str
+        unix_ms: int
+        keeps_bucket: bool
+        def __init__(self, *, source: str | None = ..., name: str | None = ..., unix_ms: int | None = ..., keeps_bucket: bool | None = ...) -> None: ...
     source: str
     after: StandbyEntry
     through: StandbyEntry
     identities: Identities
     buckets: Sequence[BucketSettings]
     left_out: Sequence[StandbyEntry]
-    def __init__(self, *, source: str | None = ..., after: StandbyEntry | dict[str, Any] | None = ..., through: StandbyEntry | dict[str, Any] | None = ..., identities: Identities | dict[str, Any] | None = ..., buckets: Sequence[BucketSettings | dict[str, Any]] | None = ..., left_out: Sequence[StandbyEntry | dict[str, Any]] | None = ...) -> None: ...
+    bucket_deletion: ReceiveSettingsRequest.BucketDeletion
+    def __init__(self, *, source: str | None = ..., after: StandbyEntry | dict[str, Any] | None = ..., through: StandbyEntry | dict[str, Any] | None = ..., identities: Identities | dict[str, Any] | None = ..., buckets: Sequence[BucketSettings | dict[str, Any]] | None = ..., left_out: Sequence[StandbyEntry | dict[str, Any]] | None = ..., bucket_deletion: ReceiveSettingsRequest.BucketDeletion | dict[str, Any] | None = ...) -> None: ...
 
 class ReceiveSettingsResponse(_Message):
     left_out: Sequence[StandbyEntry]
     shared_keys: Sequence[str]
     missing_buckets: Sequence[str]
-    def __init__(self, *, left_out: Sequence[StandbyEntry | dict[str, Any]] | None = ..., shared_keys: Sequence[str] | None = ..., missing_buckets: Sequence[str] | None = ...) -> None: ...
+    deletion_unfinished: bool
+    def __init__(self, *, left_out: Sequence[StandbyEntry | dict[str, Any]] | None = ..., shared_keys: Sequence[str] | None = ..., missing_buckets: Sequence[str] | None = ..., deletion_unfinished: bool | None = ...) -> None: ...
 
 class ReclaimSpaceRequest(_Message):
-    def __init__(self) -> None: ...
+    retained: str
+    bucket: str
+    def __init__(self, *, retained: str | None = ..., bucket: str | None = ...) -> None: ...
 
 class Redundancy(_Message):
     summary: str
@@ -2071,7 +2173,9 @@ class ReplicationProgress(_Message):
     oldest_unix_ms: int
     failures: Sequence[ReplicationProgress.Failure]
     destination_error: str
-    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., state: str | None = ..., complete_unix_ms: int | None = ..., pending_keys: int | None = ..., pending_bytes: int | None = ..., failing_keys: int | None = ..., oldest_unix_ms: int | None = ..., failures: Sequence[ReplicationProgress.Failure | dict[str, Any]] | None = ..., destination_error: str | None = ...) -> None: ...
+    limitations: Sequence[CopyLimitation]
+    check: CopyCheck
+    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., state: str | None = ..., complete_unix_ms: int | None = ..., pending_keys: int | None = ..., pending_bytes: int | None = ..., failing_keys: int | None = ..., oldest_unix_ms: int | None = ..., failures: Sequence[ReplicationProgress.Failure | dict[str, Any]] | None = ..., destination_error: str | None = ..., limitations: Sequence[CopyLimitation | dict[str, Any]] | None = ..., check: CopyCheck | dict[str, Any] | None = ...) -> None: ...
 
 class ReplicationStatus(_Message):
     targets: Sequence[ReplicationProgress]
@@ -2082,7 +2186,11 @@ class ReplicationStatus(_Message):
     failing_keys: int
     warnings: Sequence[str]
     settings: Sequence[SettingsProgress]
-    def __init__(self, *, targets: Sequence[ReplicationProgress | dict[str, Any]] | None = ..., unix_ms: int | None = ..., complete_unix_ms: int | None = ..., pending_keys: int | None = ..., pending_bytes: int | None = ..., failing_keys: int | None = ..., warnings: Sequence[str] | None = ..., settings: Sequence[SettingsProgress | dict[str, Any]] | None = ...) -> None: ...
+    sources: Sequence[CopySource]
+    promoted: bool
+    retained_objects: int
+    retained_bytes: int
+    def __init__(self, *, targets: Sequence[ReplicationProgress | dict[str, Any]] | None = ..., unix_ms: int | None = ..., complete_unix_ms: int | None = ..., pending_keys: int | None = ..., pending_bytes: int | None = ..., failing_keys: int | None = ..., warnings: Sequence[str] | None = ..., settings: Sequence[SettingsProgress | dict[str, Any]] | None = ..., sources: Sequence[CopySource | dict[str, Any]] | None = ..., promoted: bool | None = ..., retained_objects: int | None = ..., retained_bytes: int | None = ...) -> None: ...
 
 class ReplicationTarget(_Message):
     class Rule(_Message):
@@ -2118,6 +2226,10 @@ class RestartNodesRequest(_Message):
 
 class RestartNodesResponse(_Message):
     def __init__(self) -> None: ...
+
+class ReturnFromCopyRequest(_Message):
+    options: SwitchOptions
+    def __init__(self, *, options: SwitchOptions | dict[str, Any] | None = ...) -> None: ...
 
 class RevokeCredentialsRequest(_Message):
     id: str
@@ -2175,6 +2287,47 @@ class RouteKeysResponse(_Message):
     routes: Sequence[RouteResponse]
     def __init__(self, *, routes: Sequence[RouteResponse | dict[str, Any]] | None = ...) -> None: ...
 
+class RunSwitchStepRequest(_Message):
+    class Step(_Enum):
+        STEP_UNSPECIFIED: int
+        STEP_BEGIN: int
+        STEP_CONNECT: int
+        STEP_YIELD: int
+        STEP_REJOIN: int
+        STEP_REVERSE: int
+        STEP_CATCH_UP: int
+        STEP_RELEASE: int
+        STEP_REOPEN: int
+        STEP_RETIRE: int
+        STEP_PROMOTE: int
+        STEP_STAND_BY: int
+        STEP_END: int
+    STEP_UNSPECIFIED: int
+    STEP_BEGIN: int
+    STEP_CONNECT: int
+    STEP_YIELD: int
+    STEP_REJOIN: int
+    STEP_REVERSE: int
+    STEP_CATCH_UP: int
+    STEP_RELEASE: int
+    STEP_REOPEN: int
+    STEP_RETIRE: int
+    STEP_PROMOTE: int
+    STEP_STAND_BY: int
+    STEP_END: int
+    step: int
+    revision: int
+    command: str
+    peer: str
+    destination: str
+    rule: SwitchRule
+    url: builtins.bytes
+    authorities: builtins.bytes
+    secret_access_key: builtins.bytes
+    allow_plaintext: bool
+    dry_run: bool
+    def __init__(self, *, step: int | str | None = ..., revision: int | None = ..., command: str | None = ..., peer: str | None = ..., destination: str | None = ..., rule: SwitchRule | dict[str, Any] | None = ..., url: builtins.bytes | None = ..., authorities: builtins.bytes | None = ..., secret_access_key: builtins.bytes | None = ..., allow_plaintext: bool | None = ..., dry_run: bool | None = ...) -> None: ...
+
 class SecureRequest(_Message):
     class Stop(_Enum):
         STOP_UNSPECIFIED: int
@@ -2216,7 +2369,8 @@ class SetBucketLimitsRequest(_Message):
 class SetDestinationRequest(_Message):
     name: str
     settings: DestinationSettings
-    def __init__(self, *, name: str | None = ..., settings: DestinationSettings | dict[str, Any] | None = ...) -> None: ...
+    probe: bool
+    def __init__(self, *, name: str | None = ..., settings: DestinationSettings | dict[str, Any] | None = ..., probe: bool | None = ...) -> None: ...
 
 class SetGroupWeightRequest(_Message):
     group: int
@@ -2270,7 +2424,10 @@ class SettingsProgress(_Message):
     state: str
     error: str
     warnings: Sequence[str]
-    def __init__(self, *, destination: str | None = ..., state: str | None = ..., error: str | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+    description_state: str
+    description_error: str
+    description_unix_ms: int
+    def __init__(self, *, destination: str | None = ..., state: str | None = ..., error: str | None = ..., warnings: Sequence[str] | None = ..., description_state: str | None = ..., description_error: str | None = ..., description_unix_ms: int | None = ...) -> None: ...
 
 class ShardChange(_Message):
     config_version: int
@@ -2331,7 +2488,93 @@ class StoreReplicationRule(_Message):
     destination: str
     permanent_deletes: bool
     only_new: bool
-    def __init__(self, *, destination: str | None = ..., permanent_deletes: bool | None = ..., only_new: bool | None = ...) -> None: ...
+    remote_prefix: str
+    def __init__(self, *, destination: str | None = ..., permanent_deletes: bool | None = ..., only_new: bool | None = ..., remote_prefix: str | None = ...) -> None: ...
+
+class SwitchOptions(_Message):
+    destination: str
+    access_key_id: str
+    secret_access_key: builtins.bytes
+    url: builtins.bytes
+    authorities: builtins.bytes
+    dry_run: bool
+    cancel: bool
+    steps: int
+    def __init__(self, *, destination: str | None = ..., access_key_id: str | None = ..., secret_access_key: builtins.bytes | None = ..., url: builtins.bytes | None = ..., authorities: builtins.bytes | None = ..., dry_run: bool | None = ..., cancel: bool | None = ..., steps: int | None = ...) -> None: ...
+
+class SwitchProgress(_Message):
+    class UnsentWrite(_Message):
+        key: builtins.bytes
+        id: str
+        def __init__(self, *, key: builtins.bytes | None = ..., id: str | None = ...) -> None: ...
+    steps: Sequence[str]
+    changes: Sequence[str]
+    warnings: Sequence[str]
+    unsent: Sequence[SwitchProgress.UnsentWrite]
+    unsent_writes: int
+    refused_ms: int
+    complete_unix_ms: int
+    result: str
+    def __init__(self, *, steps: Sequence[str] | None = ..., changes: Sequence[str] | None = ..., warnings: Sequence[str] | None = ..., unsent: Sequence[SwitchProgress.UnsentWrite | dict[str, Any]] | None = ..., unsent_writes: int | None = ..., refused_ms: int | None = ..., complete_unix_ms: int | None = ..., result: str | None = ...) -> None: ...
+
+class SwitchRecord(_Message):
+    class Phase(_Enum):
+        PHASE_UNSPECIFIED: int
+        PHASE_READY: int
+        PHASE_PAUSED: int
+        PHASE_RELEASED: int
+        PHASE_RETIRED: int
+        PHASE_STANDBY: int
+        PHASE_PROMOTING: int
+        PHASE_REPLACED: int
+    PHASE_UNSPECIFIED: int
+    PHASE_READY: int
+    PHASE_PAUSED: int
+    PHASE_RELEASED: int
+    PHASE_RETIRED: int
+    PHASE_STANDBY: int
+    PHASE_PROMOTING: int
+    PHASE_REPLACED: int
+    phase: int
+    revision: int
+    command: str
+    peer: str
+    destination: str
+    rule: SwitchRule
+    url: str
+    authorities: str
+    replaced: Sequence[str]
+    own_buckets: Sequence[str]
+    complete_unix_ms: int
+    unsent_writes: int
+    def __init__(self, *, phase: int | str | None = ..., revision: int | None = ..., command: str | None = ..., peer: str | None = ..., destination: str | None = ..., rule: SwitchRule | dict[str, Any] | None = ..., url: str | None = ..., authorities: str | None = ..., replaced: Sequence[str] | None = ..., own_buckets: Sequence[str] | None = ..., complete_unix_ms: int | None = ..., unsent_writes: int | None = ...) -> None: ...
+
+class SwitchRule(_Message):
+    permanent_deletes: bool
+    only_new: bool
+    excluded_buckets: Sequence[str]
+    unstarted_buckets: Sequence[str]
+    since_unix_ms: int
+    def __init__(self, *, permanent_deletes: bool | None = ..., only_new: bool | None = ..., excluded_buckets: Sequence[str] | None = ..., unstarted_buckets: Sequence[str] | None = ..., since_unix_ms: int | None = ...) -> None: ...
+
+class SwitchState(_Message):
+    cluster_id: str
+    record: SwitchRecord
+    promoted: bool
+    rule: SwitchRule
+    buckets: Sequence[str]
+    versioned_buckets: Sequence[str]
+    caller_is_owner: bool
+    def __init__(self, *, cluster_id: str | None = ..., record: SwitchRecord | dict[str, Any] | None = ..., promoted: bool | None = ..., rule: SwitchRule | dict[str, Any] | None = ..., buckets: Sequence[str] | None = ..., versioned_buckets: Sequence[str] | None = ..., caller_is_owner: bool | None = ...) -> None: ...
+
+class SwitchToCopyRequest(_Message):
+    options: SwitchOptions
+    def __init__(self, *, options: SwitchOptions | dict[str, Any] | None = ...) -> None: ...
+
+class TakeOverRequest(_Message):
+    dry_run: bool
+    allow_incomplete: bool
+    def __init__(self, *, dry_run: bool | None = ..., allow_incomplete: bool | None = ...) -> None: ...
 
 class TraceRequest(_Message):
     bucket: str
@@ -2467,7 +2710,8 @@ class VerifyReplicationRequest(_Message):
     bucket: str
     destination: str
     repair: bool
-    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., repair: bool | None = ...) -> None: ...
+    read_data: bool
+    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., repair: bool | None = ..., read_data: bool | None = ...) -> None: ...
 
 class VerifyReplicationResponse(_Message):
     class Difference(_Message):
@@ -2486,7 +2730,9 @@ class VerifyReplicationResponse(_Message):
     extra_keys: int
     repaired_keys: int
     done: bool
-    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., differences: Sequence[VerifyReplicationResponse.Difference | dict[str, Any]] | None = ..., keys: int | None = ..., pending_keys: int | None = ..., missing_keys: int | None = ..., different_keys: int | None = ..., extra_keys: int | None = ..., repaired_keys: int | None = ..., done: bool | None = ...) -> None: ...
+    read_bytes: int
+    unread_keys: int
+    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., differences: Sequence[VerifyReplicationResponse.Difference | dict[str, Any]] | None = ..., keys: int | None = ..., pending_keys: int | None = ..., missing_keys: int | None = ..., different_keys: int | None = ..., extra_keys: int | None = ..., repaired_keys: int | None = ..., done: bool | None = ..., read_bytes: int | None = ..., unread_keys: int | None = ...) -> None: ...
 
 class View(_Message):
     name: str
@@ -2502,7 +2748,8 @@ class WaitForReplicationRequest(_Message):
     destination: str
     unix_ms: int
     wait_ms: int
-    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., unix_ms: int | None = ..., wait_ms: int | None = ...) -> None: ...
+    skip_description: bool
+    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., unix_ms: int | None = ..., wait_ms: int | None = ..., skip_description: bool | None = ...) -> None: ...
 
 class WaitForReplicationResponse(_Message):
     complete: bool

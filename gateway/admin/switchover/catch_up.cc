@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/switchover/catch_up.h"
+
+#include <algorithm>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/printable.h"
+#include "common/env/clock.h"
+#include "gateway/admin/standby/progress.h"
+#include "gateway/replication/progress.h"
+
+namespace ballast::admin::switchover {
+namespace {
+
+constexpr uint32_t kChangesPollMs = 1000;
+// Keys can fail until the peer has received the settings.
+constexpr absl::Duration kObstacleTimeout = absl::Seconds(30);
+
+absl::Status IncompleteCopy(const std::string& reason, const char* command) {
+  return absl::FailedPreconditionError(
+      absl::StrCat("the copy is incomplete: ", PrintableText(reason), "; see 'ballast replicate ",
+                   command, "'"));
+}
+
+absl::StatusOr<api::ReplicationStatus> StatusWithErrors(Call& call,
+                                                        const std::string& destination) {
+  api::GetReplicationRequest request;
+  request.set_with_errors(true);
+  request.set_destination(destination);
+  ASSIGN_OR_RETURN(const s3::BoundTargets found,
+                   s3::FindTargets(call.client, {.destination = destination}));
+  // The method takes a store without replicated buckets for one without a rule.
+  if (absl::c_all_of(found.targets, [](const auto& one) { return one.target.rules.empty(); })) {
+    api::ReplicationStatus status;
+    RETURN_IF_ERROR(standby::AddProgress(call.client, destination, 0, status).status());
+    return status;
+  }
+  return CallHere<api::ReplicationStatus>(call, request);
+}
+
+// What cannot be repaired is mostly an older version that the peer had deleted. It stays in this store.
+absl::Status RepairCopy(Session& session) {
+  api::VerifyReplicationRequest request;
+  request.set_destination(session.record.destination());
+  request.set_repair(true);
+  return FollowHere<api::VerifyReplicationResponse>(
+      session.call, request, [&](const api::VerifyReplicationResponse& one) {
+        const uint64_t left = one.missing_keys() + one.different_keys() - one.repaired_keys();
+        if (!one.done() || left == 0) return session.KeepAlive();
+        return Warn(
+            session.report,
+            absl::StrCat(
+                "bucket '", one.bucket(), "': ", left,
+                " key(s) have versions that cannot be sent back; they stay in the other store"));
+      });
+}
+
+}  // namespace
+
+absl::Status CheckCopy(Call& call, const std::string& destination, Report report) {
+  ASSIGN_OR_RETURN(const api::ReplicationStatus status, StatusWithErrors(call, destination));
+  if (const std::string obstacle = ObstacleOf(status); !obstacle.empty())
+    return IncompleteCopy(obstacle, "status");
+  for (const api::SettingsProgress& settings : status.settings()) {
+    for (const std::string& warning : settings.warnings()) RETURN_IF_ERROR(Warn(report, warning));
+  }
+  if (status.targets().empty()) return absl::OkStatus();
+  if (!status.has_complete_unix_ms())
+    return IncompleteCopy("the first copy or a repair is still running", "wait");
+  api::VerifyReplicationRequest request;
+  request.set_destination(destination);
+  return FollowHere<api::VerifyReplicationResponse>(
+      call, request, [&](const api::VerifyReplicationResponse& one) {
+        for (const auto& difference : one.differences()) {
+          if (difference.kind() == "extra") continue;
+          return IncompleteCopy(
+              absl::StrCat(one.bucket(), "/", difference.key(), ": ", difference.detail()),
+              "verify --repair");
+        }
+        return report(api::SwitchProgress());
+      });
+}
+
+absl::StatusOr<bool> AwaitChanges(Session& session, absl::Duration limit) {
+  const SteadyTime begun = RealClock().SteadyNow();
+  SteadyTime unobstructed = begun;
+  api::WaitForReplicationRequest request;
+  request.set_destination(session.record.destination());
+  request.set_wait_ms(kChangesPollMs);
+  request.set_skip_description(true);
+  while (RealClock().SteadyNow() - begun < limit) {
+    ASSIGN_OR_RETURN(const auto response,
+                     CallHere<api::WaitForReplicationResponse>(session.call, request));
+    if (response.complete()) return true;
+    request.set_unix_ms(response.unix_ms());
+    RETURN_IF_ERROR(session.KeepAlive());
+    if (limit != absl::InfiniteDuration()) continue;  // the errors can take seconds
+    ASSIGN_OR_RETURN(const auto status, StatusWithErrors(session.call, request.destination()));
+    const std::string obstacle = ObstacleOf(status);
+    if (obstacle.empty()) {
+      unobstructed = RealClock().SteadyNow();
+    } else if (RealClock().SteadyNow() - unobstructed >
+               std::min(session.call.timeout, kObstacleTimeout)) {
+      return IncompleteCopy(obstacle, "status");
+    }
+  }
+  return false;
+}
+
+absl::Status CatchUp(Session& session, const StepRequest& request) {
+  RETURN_IF_ERROR(AwaitChanges(session, absl::InfiniteDuration()).status());
+  api::PruneCopyRequest prune;
+  prune.set_destination(session.record.destination());
+  RETURN_IF_ERROR(
+      RunMethod(session.call, prune, [&](const Message&) { return session.KeepAlive(); }));
+  // A switch has compared the stores before its first change.
+  if (request.command() != kReturn) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto status, StatusWithErrors(session.call, prune.destination()));
+  return status.targets().empty() ? absl::OkStatus() : RepairCopy(session);
+}
+
+}  // namespace ballast::admin::switchover

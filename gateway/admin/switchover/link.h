@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "gateway/admin/switchover/state.h"
+
+// The key, destination and rule of the reverse direction. Each function can be repeated.
+
+namespace ballast::admin::switchover {
+
+// A key named LinkName(peer) that can only replicate, and is never sent to a copy. Returns its secret.
+absl::StatusOr<std::string> IssueLinkKey(Call& call, const std::string& peer,
+                                         bool permanent_deletes);
+absl::Status RemoveLinkKey(Call& call, const std::string& peer);
+
+// Checks that this store can take part and reaches the peer, and unless it is a dry run stores the destination.
+absl::Status Connect(Call& call, const StepRequest& request, Record& record);
+// Removes a destination that Connect has added, unless a rule uses it.
+absl::Status Disconnect(Call& call, Record& record);
+
+// Neither sends a request to the peer. StopRule first saves the rule in the record.
+absl::Status StartRule(Session& session, const api::SwitchRule& rule);
+absl::Status StopRule(Session& session);
+
+}  // namespace ballast::admin::switchover

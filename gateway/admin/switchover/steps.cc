@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/switchover/steps.h"
+
+#include "absl/strings/str_cat.h"
+#include "client/admin/write_fence.h"
+#include "common/base/log.h"
+#include "common/env/clock.h"
+#include "gateway/admin/switchover/catch_up.h"
+#include "gateway/admin/switchover/link.h"
+#include "gateway/admin/switchover/peer.h"
+#include "gateway/admin/switchover/unsent_writes.h"
+
+namespace ballast::admin::switchover {
+namespace {
+
+// Writes are paused only once the copy lags by less than this.
+constexpr absl::Duration kLagBeforePauseMax = absl::Seconds(3);
+constexpr int kLagRoundsMax = 5;
+// Half of the time for which writes may be refused; the promotion gets the rest.
+constexpr absl::Duration kDrainTimeout = absl::Seconds(5);
+constexpr absl::Duration kYieldTimeout = absl::Seconds(20);
+constexpr size_t kPeerIdBytesMax = 128;
+
+absl::Status DiscardProgress(const api::SwitchProgress&) { return absl::OkStatus(); }
+
+absl::Status Fence(Session& session, v1::WriteFence::State state, const api::SwitchRule& rule) {
+  v1::WriteFence fence;
+  fence.set_state(state);
+  const auto other = s3::Destinations(session.call.client).Describe(session.record.destination());
+  if (other.ok()) fence.set_other_store(other->url);
+  *fence.mutable_open_buckets() = rule.excluded_buckets();
+  RETURN_IF_ERROR(session.lease.Renew());
+  return client::SetWriteFence(session.call.client, fence);
+}
+
+absl::Status Lift(Session& session) {
+  RETURN_IF_ERROR(session.lease.Renew());
+  return client::SetWriteFence(session.call.client, {});
+}
+
+absl::Status FenceByRule(Session& session, v1::WriteFence::State state) {
+  ASSIGN_OR_RETURN(const auto rule, ReadRule(session.call, session.record.destination()));
+  return Fence(session, state, rule.value_or(session.record.rule()));
+}
+
+absl::Status TooSlow() {
+  return absl::OutOfRangeError(
+      "the copy does not catch up within a few seconds, so writes continue where they were; "
+      "reduce the load or raise the destination's --bandwidth");
+}
+
+absl::Status AwaitShortLag(Session& session) {
+  for (int round = 0; round < kLagRoundsMax; ++round) {
+    const SteadyTime begun = RealClock().SteadyNow();
+    RETURN_IF_ERROR(AwaitChanges(session, absl::InfiniteDuration()).status());
+    if (RealClock().SteadyNow() - begun < kLagBeforePauseMax) return absl::OkStatus();
+  }
+  return TooSlow();
+}
+
+absl::Status Release(Session& session) {
+  RETURN_IF_ERROR(AwaitShortLag(session));
+  session.record.set_phase(Record::PHASE_PAUSED);
+  RETURN_IF_ERROR(session.Save());
+  const SteadyTime paused = RealClock().SteadyNow();
+  absl::Status status = [&]() -> absl::Status {
+    RETURN_IF_ERROR(FenceByRule(session, v1::WriteFence::STATE_SWITCHING));
+    ASSIGN_OR_RETURN(const bool drained, AwaitChanges(session, kDrainTimeout));
+    if (!drained) return TooSlow();
+    api::SwitchProgress progress;
+    progress.set_refused_ms(absl::ToInt64Milliseconds(RealClock().SteadyNow() - paused) + 1);
+    return session.report(progress);
+  }();
+  if (status.ok()) return status;
+  RETURN_IF_ERROR(Lift(session));
+  session.record.set_phase(Record::PHASE_READY);
+  RETURN_IF_ERROR(session.Save());
+  return status;
+}
+
+absl::Status Retire(Session& session) {
+  RETURN_IF_ERROR(StopRule(session));
+  return CallHere<api::DemoteCopyResponse>(session.call, api::DemoteCopyRequest()).status();
+}
+
+absl::Status Rejoin(Session& session) {
+  Record& record = session.record;
+  RETURN_IF_ERROR(FenceByRule(session, v1::WriteFence::STATE_MOVED));
+  RETURN_IF_ERROR(Retire(session));
+  absl::Status status = SetAsideUnsentWrites(
+      session.call, record.peer(), record.rule(), /*dry_run=*/false,
+      [&](const api::SwitchProgress& progress) -> absl::Status {
+        record.set_unsent_writes(record.unsent_writes() + progress.unsent_size());
+        for (const auto& write : progress.unsent()) {
+          LogWarning("replication.unsent_write", {{"key", write.key()}, {"id", write.id()}});
+        }
+        if (!progress.unsent().empty()) RETURN_IF_ERROR(session.report(progress));
+        return session.KeepAlive();
+      });
+  status.Update(session.Save());
+  return status;
+}
+
+// The fence keeps writes out until the rule records them.
+absl::Status Promote(Session& session, const api::SwitchRule& rule) {
+  session.record.set_phase(Record::PHASE_PROMOTING);
+  *session.record.mutable_own_buckets() = rule.excluded_buckets();
+  RETURN_IF_ERROR(session.Save());
+  RETURN_IF_ERROR(Fence(session, v1::WriteFence::STATE_SWITCHING, rule));
+  RETURN_IF_ERROR(RemoveLinkKey(session.call, session.record.peer()));
+  ASSIGN_OR_RETURN(const api::SwitchProgress progress,
+                   PromoteHere(session.call, /*dry_run=*/false));
+  RETURN_IF_ERROR(StartRule(session, rule));
+  RETURN_IF_ERROR(Lift(session));
+  session.report(progress).IgnoreError();  // the step is done, even if its caller has left
+  return absl::OkStatus();
+}
+
+bool IsStepAllowed(const StepRequest& request, const Record& record) {
+  const Record::Phase phase = record.phase();
+  const bool is_peer = record.peer() == request.peer();
+  const bool is_idle = phase == Record::PHASE_UNSPECIFIED || phase == Record::PHASE_STANDBY;
+  switch (request.step()) {
+    case StepRequest::STEP_BEGIN:
+    case StepRequest::STEP_CONNECT:
+      return is_peer || is_idle;
+    case StepRequest::STEP_YIELD:
+      return HoldsWrites(record);
+    case StepRequest::STEP_REJOIN:
+      return is_peer && phase == Record::PHASE_REPLACED;
+    case StepRequest::STEP_REVERSE:
+    case StepRequest::STEP_CATCH_UP:
+      return is_peer && phase <= Record::PHASE_READY;
+    case StepRequest::STEP_REOPEN:
+      return is_peer && HoldsWrites(record);
+    case StepRequest::STEP_RELEASE:
+      return is_peer && phase == Record::PHASE_READY;
+    case StepRequest::STEP_RETIRE:
+      return is_peer && phase == Record::PHASE_RELEASED;
+    case StepRequest::STEP_PROMOTE:
+      return is_peer && (is_idle || phase == Record::PHASE_PROMOTING);
+    case StepRequest::STEP_STAND_BY:
+      return is_peer && phase == Record::PHASE_RETIRED;
+    case StepRequest::STEP_END:
+      return is_peer;
+    default:
+      return false;
+  }
+}
+
+absl::Status PerformStep(Session& session, const StepRequest& request) {
+  Record& record = session.record;
+  switch (request.step()) {
+    case StepRequest::STEP_BEGIN:
+      record.set_destination(request.destination());
+      record.set_url(request.url());
+      record.set_authorities(request.authorities());
+      return absl::OkStatus();
+    case StepRequest::STEP_CONNECT:
+      return Connect(session.call, request, record);
+    case StepRequest::STEP_YIELD:
+      record.set_destination(request.destination());
+      RETURN_IF_ERROR(FenceByRule(session, v1::WriteFence::STATE_MOVED));
+      ApplyStep(request, record);  // without the rule, nothing would repeat this step
+      return StopRule(session);
+    case StepRequest::STEP_REJOIN:
+      return Rejoin(session);
+    case StepRequest::STEP_REVERSE:
+      return StartRule(session, request.rule());
+    case StepRequest::STEP_CATCH_UP:
+      return CatchUp(session, request);
+    case StepRequest::STEP_RELEASE:
+      return Release(session);
+    case StepRequest::STEP_REOPEN:
+      return Lift(session);
+    case StepRequest::STEP_RETIRE:
+      return Retire(session);
+    case StepRequest::STEP_PROMOTE:
+      return Promote(session, request.rule());
+    case StepRequest::STEP_STAND_BY:
+      RETURN_IF_ERROR(FenceByRule(session, v1::WriteFence::STATE_MOVED));
+      return record.command().empty() ? Disconnect(session.call, record) : absl::OkStatus();
+    default:
+      if (HoldsWrites(record)) RETURN_IF_ERROR(RemoveLinkKey(session.call, record.peer()));
+      return Disconnect(session.call, record);
+  }
+}
+
+}  // namespace
+
+absl::Status RunStep(Call& call, const StepRequest& request, Report report) {
+  if (request.peer().empty() || request.peer() == call.cluster_id() ||
+      !client::IsOneLine(request.peer(), kPeerIdBytesMax)) {
+    return absl::InvalidArgumentError("'peer' must be the id of another cluster");
+  }
+  if (request.dry_run()) {
+    ASSIGN_OR_RETURN(Record record, ReadRecord(call.client, &call.cancel));
+    return Connect(call, request, record);
+  }
+  return WithSession(call, request.revision(), report, [&](Session& session) -> absl::Status {
+    if (!IsStepAllowed(request, session.record)) {
+      return absl::FailedPreconditionError("the state of the switch does not allow this step");
+    }
+    RETURN_IF_ERROR(PerformStep(session, request));
+    ApplyStep(request, session.record);
+    return absl::OkStatus();
+  });
+}
+
+absl::StatusOr<api::SwitchProgress> PromoteHere(Call& call, bool dry_run) {
+  api::PromoteCopyRequest request;
+  request.set_dry_run(dry_run);
+  ASSIGN_OR_RETURN(const auto response, CallHere<api::PromoteCopyResponse>(call, request));
+  api::SwitchProgress progress;
+  *progress.mutable_warnings() = response.warnings();
+  for (const api::StandbyEntry& change : response.changes()) {
+    progress.add_changes(absl::StrCat(change.kind(), " ", change.name(), " ", change.detail()));
+  }
+  return progress;
+}
+
+absl::Status YieldIfReplaced(client::Client& client, const std::string& destination,
+                             client::Cancellation& cancel) {
+  // First, so that a late response cannot undo a return.
+  ASSIGN_OR_RETURN(const Record record, ReadRecord(client, &cancel));
+  if (!HoldsWrites(record)) return absl::OkStatus();
+  Call call{client, cancel, kYieldTimeout, {}};
+  ASSIGN_OR_RETURN(const s3::Destination opened, s3::Destinations(client).Open(destination));
+  ASSIGN_OR_RETURN(const api::SwitchState other, Peer(opened, cancel).State(/*brief=*/true));
+  if (!HasReplaced(other, call.cluster_id())) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto rule, ReadRule(call, destination));
+  if (!rule.has_value()) return absl::OkStatus();
+  StepRequest request;
+  request.set_step(StepRequest::STEP_YIELD);
+  request.set_revision(record.revision());
+  request.set_peer(other.cluster_id());
+  request.set_destination(destination);
+  if (record.command() == kReturn) request.set_command(kReturn);
+  RETURN_IF_ERROR(RunStep(call, request, DiscardProgress));
+  LogWarning("replication.replaced", {{"destination", destination}});
+  return absl::OkStatus();
+}
+
+absl::Status OpenAfterPromotion(Call& call) {
+  ASSIGN_OR_RETURN(const Record record, ReadRecord(call.client, &call.cancel));
+  if (record.phase() != Record::PHASE_STANDBY && record.phase() != Record::PHASE_REPLACED)
+    return absl::OkStatus();
+  return WithSession(call, record.revision(), DiscardProgress, [](Session& session) {
+    session.record.clear_phase();
+    session.record.clear_command();
+    return Lift(session);
+  });
+}
+
+}  // namespace ballast::admin::switchover
