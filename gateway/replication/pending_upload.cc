@@ -55,7 +55,14 @@ absl::StatusOr<s3::importer::Uploaded> PendingUpload::Send(s3::importer::Upload 
   if (fingerprint.empty() || fingerprint_.empty()) RETURN_IF_ERROR(Abort());
   RETURN_IF_ERROR(context_.admit(0));
   upload.abort_max = kAbortMax;
-  upload.on_upload = [&](const std::string& id) { return Replace(id, fingerprint); };
+  upload.on_upload = [&](const std::string& id) {
+    if (!id.empty() && !upload.resumed_id.empty()) {
+      LogWarning("replication.upload_restarted",
+                 {{"key", key_.key()},
+                  {"why", "it is gone, or the key lacks s3:ListMultipartUploadParts"}});
+    }
+    return Replace(id, fingerprint);
+  };
   if (!fingerprint.empty()) {
     if (fingerprint == fingerprint_) upload.resumed_id = id_;
     upload.retries_min = kPartRetries;

@@ -86,7 +86,7 @@ absl::Status Store::AwaitPause() const {
 }
 
 void Store::NoteRetryAfter(const HttpResponse& response) {
-  if (response.status() != 429 && response.status() < 500) return;
+  if (response.status() < 400) return;
   const Headers& headers = response.headers();
   const std::string value = HeaderOf(headers, "retry-after");
   // Ballast adds this to every 503, also to one that concerns a single key.

@@ -154,11 +154,11 @@ class ResumeTest(ReplicationCase):
         keys = [f"key{number}" for number in range(300)]
         for key in keys:
             self.put(key)
-        for change in range(6):  # without them, the delays would reach minutes
+        for change in range(9):  # without them, the delays would reach minutes
             self.progress(lambda seen: seen["failing_keys"] == len(keys))
             before = attempts.copy()
             self.source.run("destination", "set", self.bucket, "--bandwidth", f"{change + 1}GiB")
-            poll_until(lambda: all(attempts[key] > before[key] for key in keys), 20, "all keys are retried")
+            poll_until(lambda: all(attempts[key] > before[key] for key in keys), 5, "all keys are retried")
 
     def run_import(self, status):
         self.copy.call("ballast", "import", self.source.url, self.bucket, "--destination", self.proxy.url,
