@@ -210,6 +210,16 @@ export interface AdminMethods {
    * keys. It reverses PromoteCopy.
    */
   DemoteCopy: { request: DemoteCopyRequest; response: DemoteCopyResponse; streams: false };
+  /** Moves the writes to the copy of all buckets, and reverses the replication. A repetition resumes it. */
+  SwitchToCopy: { request: SwitchToCopyRequest; response: SwitchProgress; streams: true };
+  /** Makes a copy accept the writes of its lost source. FAILED_PRECONDITION if it is incomplete. */
+  TakeOver: { request: TakeOverRequest; response: SwitchProgress; streams: true };
+  /** Moves the writes back to this store after SwitchToCopy or TakeOver. A repetition resumes it. */
+  ReturnFromCopy: { request: ReturnFromCopyRequest; response: SwitchProgress; streams: true };
+  /** Runs one step of a switch. Only for the other store, which has planned it. */
+  RunSwitchStep: { request: RunSwitchStepRequest; response: SwitchProgress; streams: true };
+  /** This store's role in a switch. With a policy's right, the response is brief. */
+  GetSwitchState: { request: GetSwitchStateRequest; response: SwitchState; streams: false };
   /**
    * Adds or replaces an OpenID provider, whose tokens can name any policy. ALREADY_EXISTS. A provider that does not
    * respond is added with a warning.
@@ -291,6 +301,10 @@ export interface AdminMethods {
   WaitForReplication: { request: WaitForReplicationRequest; response: WaitForReplicationResponse; streams: false };
   /** Compares the listings of buckets and their copies, and can have what is missing sent again. */
   VerifyReplication: { request: VerifyReplicationRequest; response: VerifyReplicationResponse; streams: true };
+  /** Deletes at a Ballast, recoverably, the replicas of what this store no longer has. */
+  PruneCopy: { request: PruneCopyRequest; response: PruneCopyResponse; streams: true };
+  /** At a copy: removes the reports of a source, and no object. A source that still has its rule appears again. */
+  ForgetSource: { request: ForgetSourceRequest; response: ForgetSourceResponse; streams: false };
   /** The key ring of SSE-S3, and whether the master key opens it. */
   GetEncryption: { request: GetEncryptionRequest; response: KeyRing; streams: false };
   /** Adds a key for new objects and wraps the ring again. Objects are not rewritten. */
@@ -393,6 +407,8 @@ export interface AddReplicationRequest {
   permanent_deletes?: boolean;
   /** changes no rule: PutBucketReplication sets them; not with `all` */
   bind_only?: boolean;
+  /** Only with `all`, and not for a Ballast: precedes the names of the remote buckets. Empty: as before, or none. */
+  remote_prefix?: string;
 }
 
 export interface AddReplicationResponse {
@@ -719,6 +735,38 @@ export interface ControllerAddress {
   address: string;
 }
 
+/** What the background check has found at one target. */
+export interface CopyCheck {
+  /** of the last whole pass; 0: none */
+  finished_unix_ms: number;
+  /** that it compared */
+  keys: number;
+  /** likewise */
+  read_bytes: number;
+  /** compared so far; absent unless a pass is running */
+  running_keys?: number;
+  /** by the last and the running pass */
+  repaired_keys: number;
+  /** the last pass found no remote bucket, and started the copy again */
+  lost_bucket: boolean;
+  /** that were not repaired; the target then has no complete_unix_ms */
+  differing_keys: number;
+  /** up to 10 of those */
+  differences: CopyCheckDifference[];
+  /** current objects that the destination's lifecycle rules have removed */
+  expired_keys: number;
+  /** attempts in a row */
+  failures: number;
+  /** of the last one */
+  error: string;
+}
+
+export interface CopyCheckDifference {
+  /** without the bucket */
+  key: string;
+  detail: string;
+}
+
 export interface CopyInfo {
   /** 16 hexadecimal digits. */
   handle: string;
@@ -754,6 +802,39 @@ export type CopyInfoState =
   | "STATE_LOGGING"
   | "STATE_DONE"
   | "STATE_FAILED";
+
+/** Something that a destination lacks, or that was left out of a copy. */
+export interface CopyLimitation {
+  /**
+   * "versions", "locks", "tags", "acls", "encryption", "named_keys", "large_metadata", "redirects", "checksums",
+   * "unequal_parts" or "conditions"
+   */
+  name: string;
+  /** these two are for people */
+  feature: string;
+  consequence: string;
+  /** only of a target: at least one object was sent without it */
+  affects_objects: boolean;
+}
+
+/** At a copy: what a store that replicates to it has last reported. */
+export interface CopySource {
+  cluster_id: string;
+  /** the host name of one of its machines */
+  name: string;
+  /** of this store; empty: the rule is for all buckets */
+  bucket: string;
+  /** likewise */
+  source_bucket: string;
+  /** As in ReplicationProgress. Absent during the first copy and a repair. */
+  complete_unix_ms?: number;
+  /** by this store's clock */
+  reported_unix_ms: number;
+  /** "receiving", "silent" after 5 minutes without a report, or "ended" if the rule was removed */
+  state: string;
+  /** the rules leave out some buckets or objects */
+  partial: boolean;
+}
 
 export interface CreateBucketRequest {
   bucket?: string;
@@ -858,7 +939,7 @@ export interface DeletedObject {
   size_bytes: number;
   modified_unix_ms: number;
   removed_unix_ms: number;
-  /** "deleted", "replaced", or "expired" by a lifecycle rule */
+  /** "deleted", "replaced", "expired" by a lifecycle rule, or "retained" after a deletion at the source */
   cause: string;
   /** it has been restored before */
   restored: boolean;
@@ -895,6 +976,15 @@ export interface Destination {
   all_buckets: boolean;
   /** as in AddDestinationRequest; those of `mc replicate add` are */
   temporary: boolean;
+  /** without credentials; empty: none */
+  proxy: string;
+  /** if not, `limitations` may be incomplete */
+  probed: boolean;
+  limitations: CopyLimitation[];
+  /** these three as in DestinationSettings */
+  check_interval_ms: number;
+  check_requests: number;
+  check_bytes: number;
 }
 
 export interface DestinationResponse {
@@ -920,6 +1010,16 @@ export interface DestinationSettings {
    * encrypt.
    */
   allow_plaintext?: boolean;
+  /** http[s]://HOST[:PORT]; empty: none. Never logged. */
+  proxy?: string;
+  /** USER:PASSWORD; another proxy does not inherit them. Never logged. */
+  proxy_credentials?: string;
+  /** of the background check: 1 second to 365 days, or 0 for none; default: a day */
+  check_interval_ms?: number;
+  /** in each interval; at least 10; default: 2000 */
+  check_requests?: number;
+  /** of objects that it reads in each interval; default: 256 MiB */
+  check_bytes?: number;
 }
 
 export interface DrainPoolServersRequest {
@@ -1089,7 +1189,13 @@ export type FindingCode =
   | "CODE_PLAINTEXT_IN_ENCRYPTED_BUCKET"
   | "CODE_EVENT_BACKLOG"
   | "CODE_QUEUE_STUCK"
-  | "CODE_OVERLOADED";
+  | "CODE_OVERLOADED"
+  | "CODE_COPY_DIFFERS"
+  | "CODE_COPY_LIMITED"
+  | "CODE_SOURCE_SILENT"
+  | "CODE_SWITCH_UNFINISHED"
+  | "CODE_KEY_SERVICE_UNAVAILABLE"
+  | "CODE_DIRECTORY_UNAVAILABLE";
 
 export interface FindingRemedy {
   /** what to do; it leads up to the command, if there is one */
@@ -1147,6 +1253,16 @@ export interface FollowLogResponse {
   level: string;
   text: string;
   cluster_id: string;
+}
+
+export interface ForgetSourceRequest {
+  /** its name or cluster id */
+  source?: string;
+}
+
+export interface ForgetSourceResponse {
+  /** reports */
+  removed: number;
 }
 
 export interface FreeDoomedResponse {
@@ -1407,6 +1523,13 @@ export interface GetStatusResponse {
   snapshots: BucketSnapshots[];
   /** absent without registered machines, or if no controller leads */
   master_groups?: MasterGroups;
+}
+
+export interface GetSwitchStateRequest {
+  /** for `rule`; empty: the record's */
+  destination?: string;
+  /** only the first three fields */
+  brief?: boolean;
 }
 
 export interface GetUserGroupRequest {
@@ -1793,7 +1916,10 @@ export interface ListDeletedObjectsRequest {
   exact?: boolean;
   /** only what was removed at or after this time */
   since_unix_ms?: number;
-  /** The id of a DeletedBucket. Empty: the bucket that has the name, or else the one that had it last. */
+  /**
+   * The id of a DeletedBucket. Empty: the bucket that has the name, or else the one that had it last. "any": the
+   * same, with the objects of all buckets that have had the name.
+   */
   bucket_id?: string;
   /** 1..1000; 0: 1000 */
   limit?: number;
@@ -2368,6 +2494,28 @@ export interface ProtectionStateProfile {
   parity_fragments: number;
 }
 
+export interface PruneCopyRequest {
+  /** empty: all, and also the buckets that this store has deleted */
+  bucket?: string;
+  /** empty: all */
+  destination?: string;
+  dry_run?: boolean;
+}
+
+/** Counts are of one target, so far. Its last message has `done`. */
+export interface PruneCopyResponse {
+  bucket: string;
+  destination: string;
+  /** new since the previous message */
+  keys: string[];
+  pruned_keys: number;
+  /** its deletion is sent with the settings; WaitForReplication covers it */
+  deleted_bucket: boolean;
+  done: boolean;
+  /** a lock or a snapshot at the destination keeps a version */
+  locked_keys: number;
+}
+
 export interface PurgeQuarantinedRequest {
   /** 16 hexadecimal digits, or "all" */
   chunk?: string;
@@ -2531,6 +2679,8 @@ export interface Receipt {
   remote_version_id: string;
   /** it was deliberately not sent */
   skipped: boolean;
+  /** how often the background check has had it sent again */
+  repairs: number;
 }
 
 /** All that the source has in a range of entries. */
@@ -2546,6 +2696,22 @@ export interface ReceiveSettingsRequest {
   buckets?: BucketSettings[];
   /** the policies, groups and users that earlier ranges have left out */
   left_out?: StandbyEntryInput[];
+  /** instead of all the above */
+  bucket_deletion?: ReceiveSettingsRequestBucketDeletion;
+}
+
+/**
+ * The source has deleted a bucket. Its replicas become retained deleted objects, and the bucket is deleted if it is
+ * empty then.
+ */
+export interface ReceiveSettingsRequestBucketDeletion {
+  /** its cluster id */
+  source?: string;
+  name?: string;
+  /** later versions stay */
+  unix_ms?: number;
+  /** because the source has created it again */
+  keeps_bucket?: boolean;
 }
 
 export interface ReceiveSettingsResponse {
@@ -2555,9 +2721,19 @@ export interface ReceiveSettingsResponse {
   shared_keys: string[];
   /** send them again when they exist */
   missing_buckets: string[];
+  /** send bucket_deletion again */
+  deletion_unfinished: boolean;
 }
 
-export type ReclaimSpaceRequest = Record<string, never>;
+export interface ReclaimSpaceRequest {
+  /**
+   * Instead, erases what a copy has retained for at least this long, such as "30d" or "0". The response is then
+   * empty.
+   */
+  retained?: string;
+  /** with `retained`: only of the buckets of this name */
+  bucket?: string;
+}
 
 /** What the store survives now (docs/operations/status.md). */
 export interface Redundancy {
@@ -2779,7 +2955,10 @@ export interface ReplicationProgress {
   bucket: string;
   destination: string;
   remote_bucket: string;
-  /** The first that applies of "paused" (no rule is enabled), "failing", "first_copy", "pending" and "complete". */
+  /**
+   * The first that applies of "paused" (no rule is enabled), "failing", "differs", "first_copy", "pending" and
+   * "complete".
+   */
   state: string;
   /** Every change that was acknowledged up to this time has arrived. Absent during the first copy. */
   complete_unix_ms?: number;
@@ -2793,6 +2972,10 @@ export interface ReplicationProgress {
   failures: ReplicationProgressFailure[];
   /** if requested and keys are pending: why the remote bucket cannot be reached now */
   destination_error: string;
+  /** not in WaitForReplication */
+  limitations: CopyLimitation[];
+  /** absent before the first check */
+  check?: CopyCheck;
 }
 
 export interface ReplicationProgressFailure {
@@ -2826,6 +3009,13 @@ export interface ReplicationStatus {
   warnings: string[];
   /** one for each rule for all buckets, unless a bucket was selected */
   settings: SettingsProgress[];
+  /** Of this store as a copy; not in WaitForReplication. */
+  sources: CopySource[];
+  promoted: boolean;
+  /** that were deleted at a source, and can be restored here */
+  retained_objects: number;
+  /** of one copy of them */
+  retained_bytes: number;
 }
 
 /** A bucket's binding to a bucket of a destination, with its rules. */
@@ -2884,6 +3074,10 @@ export type RetentionMode =
   | "RETENTION_MODE_GOVERNANCE"
   /** can only be extended */
   | "RETENTION_MODE_COMPLIANCE";
+
+export interface ReturnFromCopyRequest {
+  options?: SwitchOptions;
+}
 
 export interface RevokeCredentialsRequest {
   id?: string;
@@ -2986,6 +3180,42 @@ export interface RouteResponse {
   servers: string[];
   pool_version: number;
 }
+
+export interface RunSwitchStepRequest {
+  step?: RunSwitchStepRequestStep;
+  /** ABORTED unless the record has it */
+  revision?: number;
+  command?: string;
+  peer?: string;
+  /** with BEGIN and YIELD */
+  destination?: string;
+  /** with REVERSE and PROMOTE */
+  rule?: SwitchRuleInput;
+  /** With BEGIN and CONNECT: how to reach the store where the command runs. Empty: as before. Never logged. */
+  url?: string;
+  /** Never logged. */
+  authorities?: string;
+  /** With CONNECT. Never logged. */
+  secret_access_key?: string;
+  allow_plaintext?: boolean;
+  dry_run?: boolean;
+}
+
+export type RunSwitchStepRequestStep =
+  | "STEP_UNSPECIFIED"
+  | "STEP_BEGIN"
+  /** the other store's part of STEP_BEGIN */
+  | "STEP_CONNECT"
+  | "STEP_YIELD"
+  | "STEP_REJOIN"
+  | "STEP_REVERSE"
+  | "STEP_CATCH_UP"
+  | "STEP_RELEASE"
+  | "STEP_REOPEN"
+  | "STEP_RETIRE"
+  | "STEP_PROMOTE"
+  | "STEP_STAND_BY"
+  | "STEP_END";
 
 export interface SecureRequest {
   stop?: SecureRequestStop;
@@ -3107,6 +3337,8 @@ export interface SetBucketLimitsRequest {
 export interface SetDestinationRequest {
   name?: string;
   settings?: DestinationSettings;
+  /** tests again what it lacks */
+  probe?: boolean;
 }
 
 export interface SetGroupWeightRequest {
@@ -3218,6 +3450,14 @@ export interface SettingsProgress {
   error: string;
   /** about entries that were left out */
   warnings: string[];
+  /**
+   * Of the sealed description, from which `ballast replicate restore` rebuilds the store. The states are the same;
+   * "unsupported" means that this store cannot write one yet.
+   */
+  description_state: string;
+  description_error: string;
+  /** a restore has every earlier change; 0: none. If unsupported: the last attempt */
+  description_unix_ms: number;
 }
 
 export interface ShardChange {
@@ -3313,6 +3553,137 @@ export interface StoreReplicationRule {
   destination: string;
   permanent_deletes: boolean;
   only_new: boolean;
+  remote_prefix: string;
+}
+
+export interface SwitchOptions {
+  /** empty: the only one with a rule for all buckets */
+  destination?: string;
+  /** An unrestricted key of the other store's own. It is not stored. Not needed to cancel a switch. */
+  access_key_id?: string;
+  /** Never logged. */
+  secret_access_key?: string;
+  /** at which the other store reaches this one; empty: as last time. Never logged. */
+  url?: string;
+  /** PEM for `url`; empty: the system's. Never logged. */
+  authorities?: string;
+  dry_run?: boolean;
+  cancel?: boolean;
+  /** stop after this many; 0: no limit */
+  steps?: number;
+}
+
+/** Each message has what is new, so merging them gives the whole report. An empty one is a keepalive. */
+export interface SwitchProgress {
+  /** that begin, or with dry_run would be run */
+  steps: string[];
+  /** of keys and buckets, by the promotion */
+  changes: string[];
+  warnings: string[];
+  unsent: SwitchProgressUnsentWrite[];
+  /** also those of interrupted calls */
+  unsent_writes: number;
+  /** for how long this call had both stores refuse writes */
+  refused_ms: number;
+  /** of TakeOver: all changes up to this time are here */
+  complete_unix_ms?: number;
+  /** in the last message: "done", "cancelled", "unfinished" or "dry_run" */
+  result: string;
+}
+
+export interface SwitchProgressUnsentWrite {
+  /** BUCKET/KEY */
+  key: string;
+  /** for Undelete; empty: it stays in place, because a lock or snapshot holds it */
+  id: string;
+}
+
+/** What a store records of its role (docs/internals/formats/standby_records.md). */
+export interface SwitchRecord {
+  phase: SwitchRecordPhase;
+  /** grows with each step */
+  revision: number;
+  /** "switch", "return" or "takeover" while one is unfinished at this store */
+  command: string;
+  /** the other store's cluster id */
+  peer: string;
+  /** its name in this store */
+  destination: string;
+  /** that this store had, and gets back */
+  rule?: SwitchRule;
+  /** at which the peer reaches this store */
+  url: string;
+  /** PEM, for that URL */
+  authorities: string;
+  /** the clusters from which this store has taken over */
+  replaced: string[];
+  /** that may not have been the source's at the promotion */
+  own_buckets: string[];
+  /** at the takeover; absent: unknown */
+  complete_unix_ms?: number;
+  /** that the current `return` has found */
+  unsent_writes: number;
+}
+
+export type SwitchRecordPhase =
+  /** it accepts writes */
+  | "PHASE_UNSPECIFIED"
+  /** it accepts writes, and its copy has caught up */
+  | "PHASE_READY"
+  /** it may refuse writes, and may accept them again */
+  | "PHASE_PAUSED"
+  /** it refuses writes, and the peer has all */
+  | "PHASE_RELEASED"
+  /** also, it has no rule and is demoted */
+  | "PHASE_RETIRED"
+  /** it is the peer's copy */
+  | "PHASE_STANDBY"
+  | "PHASE_PROMOTING"
+  /** the peer has taken over; it may have unsent writes */
+  | "PHASE_REPLACED";
+
+/** A rule for all buckets. */
+export interface SwitchRule {
+  permanent_deletes: boolean;
+  only_new: boolean;
+  excluded_buckets: string[];
+  /** covered, but never sent, as with suspended versioning */
+  unstarted_buckets: string[];
+  /** with only_new: older objects were not sent */
+  since_unix_ms: number;
+}
+
+/** A rule for all buckets. */
+export interface SwitchRuleInput {
+  permanent_deletes?: boolean;
+  only_new?: boolean;
+  excluded_buckets?: string[];
+  /** covered, but never sent, as with suspended versioning */
+  unstarted_buckets?: string[];
+  /** with only_new: older objects were not sent */
+  since_unix_ms?: number;
+}
+
+export interface SwitchState {
+  cluster_id: string;
+  record?: SwitchRecord;
+  promoted: boolean;
+  /** absent: it has none for the destination */
+  rule?: SwitchRule;
+  buckets: string[];
+  versioned_buckets: string[];
+  /** the caller's key is unrestricted, and did not come from a source */
+  caller_is_owner: boolean;
+}
+
+export interface SwitchToCopyRequest {
+  options?: SwitchOptions;
+}
+
+export interface TakeOverRequest {
+  dry_run?: boolean;
+  /** also if the copy is not known to be complete up to any time */
+  allow_incomplete?: boolean;
 }
 
 export interface TraceRequest {
@@ -3532,6 +3903,8 @@ export interface VerifyReplicationRequest {
   destination?: string;
   /** what is missing or differs is sent again; nothing is deleted */
   repair?: boolean;
+  /** also compares the data of every version */
+  read_data?: boolean;
 }
 
 /** Counts are of one target, so far. Its last message has `done`. */
@@ -3551,6 +3924,10 @@ export interface VerifyReplicationResponse {
   /** that were made pending again */
   repaired_keys: number;
   done: boolean;
+  /** from the destination */
+  read_bytes: number;
+  /** whose data a side did not provide, such as from an archive */
+  unread_keys: number;
 }
 
 export interface VerifyReplicationResponseDifference {
@@ -3583,6 +3960,8 @@ export interface WaitForReplicationRequest {
   unix_ms?: number;
   /** at most half of the call's timeout is used */
   wait_ms?: number;
+  /** does not wait for what `ballast replicate restore` reads */
+  skip_description?: boolean;
 }
 
 export interface WaitForReplicationResponse {

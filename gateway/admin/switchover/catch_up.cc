@@ -112,8 +112,13 @@ absl::Status CatchUp(Session& session, const StepRequest& request) {
   RETURN_IF_ERROR(AwaitChanges(session, absl::InfiniteDuration()).status());
   api::PruneCopyRequest prune;
   prune.set_destination(session.record.destination());
-  RETURN_IF_ERROR(
-      RunMethod(session.call, prune, [&](const Message&) { return session.KeepAlive(); }));
+  RETURN_IF_ERROR(FollowHere<api::PruneCopyResponse>(
+      session.call, prune, [&](const api::PruneCopyResponse& one) {
+        if (!one.done() || one.locked_keys() == 0) return session.KeepAlive();
+        return Warn(session.report, absl::StrCat("bucket '", one.bucket(),
+                                                 "': locks keep deleted or unsent versions of ",
+                                                 one.locked_keys(), " key(s)"));
+      }));
   // A switch has compared the stores before its first change.
   if (request.command() != kReturn) return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto status, StatusWithErrors(session.call, prune.destination()));

@@ -48,11 +48,11 @@ absl::Status CheckOnlySource(Call& call, const std::string& peer) {
   api::ReplicationStatus status;
   RETURN_IF_ERROR(s3::AddCopySources(call.client, status, &call.cancel));
   for (const auto& source : status.sources()) {
-    if (!source.bucket().empty() || source.cluster_id() == peer || source.state() != "receiving")
-      continue;
+    if (!source.bucket().empty() || source.cluster_id() == peer) continue;
     return absl::FailedPreconditionError(
         absl::StrCat("it is also the copy of ", source.cluster_id(),
-                     ", whose keys a promotion would enable; remove that store's rule first"));
+                     ", whose keys a promotion would enable; if you accept that, remove that "
+                     "store's rule, and run 'ballast replicate forget' at the copy"));
   }
   return absl::OkStatus();
 }

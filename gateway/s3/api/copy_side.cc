@@ -16,6 +16,7 @@
 #include "gateway/s3/model/copy_sources.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/reached_level.h"
+#include "gateway/s3/model/standby_role.h"
 
 namespace ballast::s3 {
 namespace {
@@ -32,7 +33,9 @@ absl::Status RetainTarget(Call& call) {
   if (!deletion.version_id.has_value() || !client::DeleteMarkerOf(object.status()).has_value()) {
     RETURN_IF_ERROR(object.status());
     // A source that was restored from the copy also has the replicas of its predecessor.
-    if (!ReplicaOriginOf(*object).has_value() && !IsSharedWith(*object, peer))
+    if (!ReplicaOriginOf(*object).has_value() && !IsPeers(call, *object, peer))
+      return ConditionFailed(kPeerHeader);
+    if (!IsSharedWith(*object, peer) && PredatesSuccessor(call.client, object->modified_unix_ms()))
       return ConditionFailed(kPeerHeader);
     if (call.arguments.Has(param::kReplica) &&
         call.arguments.Text(param::kReplica) != OriginForPeer(call, *object).Text()) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <nlohmann/json.hpp>
 #include <string>
 
@@ -14,12 +15,23 @@ namespace ballast::s3 {
 inline constexpr char kStandbyDirectory[] = "s3/standby";
 inline constexpr char kRoleRecord[] = "role";
 
-// The id of the cluster to which this store has handed its writes. Empty if there is none, or that cannot be read now.
-inline std::string ReadSuccessor(client::Client& client) {
+// Empty unless this store has handed its writes to another, and that can be read now.
+inline nlohmann::json ReadStandbyRole(client::Client& client) {
   const auto record = client::Records(client, kStandbyDirectory).Read(kRoleRecord);
   nlohmann::json role = nlohmann::json::parse(record.ok() ? record->text : "", nullptr, false);
-  if (!role.is_object() || role["phase"] != "PHASE_STANDBY" || !role["peer"].is_string()) return "";
-  return role["peer"].get<std::string>();
+  return role.is_object() && role["phase"] == "PHASE_STANDBY" ? role : nlohmann::json::object();
+}
+
+// That store's cluster id; empty if there is none.
+inline std::string ReadSuccessor(client::Client& client) {
+  nlohmann::json role = ReadStandbyRole(client);
+  return role["peer"].is_string() ? role["peer"].get<std::string>() : "";
+}
+
+// Whether --only-new may have kept such an object from that store, which then lacks it without having deleted it.
+inline bool PredatesSuccessor(client::Client& client, uint64_t modified_unix_ms) {
+  nlohmann::json role = ReadStandbyRole(client);
+  return !role["rule"].is_object() || role["rule"]["since_unix_ms"] > modified_unix_ms;
 }
 
 }  // namespace ballast::s3

@@ -259,6 +259,21 @@ class SwitchTest(WholeStoreCase):
 
 class IncompleteCopyTest(WholeStoreCase):
 
+    @full_only
+    def test_objects_that_the_rule_left_out_survive_the_return(self):
+        home, away = self.new_ballast("home"), self.new_ballast("away")
+        home.create_bucket("data", versioned=False)
+        home.s3.put_object(Bucket="data", Key="old")
+        home.add_destination("away", away.url, away.keys)
+        home.run("replicate", "add", "--all", "away", "--only-new", "--permanent-deletes")
+        home.s3.put_object(Bucket="data", Key="deleted")
+        home.wait()
+        before = self.admin(home, "ListReplication")
+        self.assertIn("left out", away.run("replicate", "takeover"))
+        away.s3.delete_object(Bucket="data", Key="deleted")
+        home.run("replicate", "return", "--key", away.keys[0], "--secret-file", "secret", "--url", home.url)
+        self.assertEqual((home.listing("data"), self.admin(home, "ListReplication")), (["old"], before))
+
     def test_a_takeover_needs_consent(self):
         copy = self.new_ballast("copy")
         self.admin(copy, "ReceiveSettings", source="lost", identities={"keys": [{"id": "app", "secret": SECRET}]})
