@@ -9,6 +9,7 @@
 
 #include "absl/algorithm/container.h"
 #include "client/admin/records.h"
+#include "client/admin/write_fence.h"
 #include "client/master/writer_scope.h"
 #include "client/object/versions.h"
 #include "common/base/log.h"
@@ -159,6 +160,9 @@ absl::StatusOr<bool> ApplyBucketDeletion(client::Client& client, const BucketDel
   const auto bucket = s3::Buckets(client).FindRecord(deletion.name(), s3::Freshness::kCurrent);
   RETURN_IF_ERROR(UnlessAbsent(bucket.status()));
   if (!bucket.ok() || !bucket->view.empty()) return true;
+  // A switch has left this bucket in use here.
+  ASSIGN_OR_RETURN(const v1::WriteFence fence, client::ReadWriteFence(client));
+  if (absl::c_linear_search(fence.open_buckets(), deletion.name())) return true;
   // A marker may hide a version that stays.
   for (const bool markers : {false, true}) {
     const absl::StatusOr<size_t> staying = RetainEntries(client, deletion, markers, go_on);

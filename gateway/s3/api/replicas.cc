@@ -96,13 +96,16 @@ ReplicaOrigin OriginForPeer(const Call& call, const v1::ObjectInfo& object) {
       ReplicaOrigin{OwnBucketId(call), object.generation(), object.modified_unix_ms()});
 }
 
+bool IsPeers(Call& call, const v1::ObjectInfo& object, absl::string_view peer) {
+  return IsSharedWith(object, peer) ||
+         BucketIdOf(ReadSuccessor(call.client), BucketOfKey(call.key())) == peer;
+}
+
 void DescribeOrigin(Call& call, const v1::ObjectInfo& object) {
   const absl::string_view peer = call.arguments.Text(param::kPeer);
   if (peer.empty()) return;
   call.response.AddHeader(kReplicaHeader, OriginForPeer(call, object).Text());
-  const bool is_peers = IsSharedWith(object, peer) ||
-                        BucketIdOf(ReadSuccessor(call.client), BucketOfKey(call.key())) == peer;
-  call.response.AddHeader(kForeignHeader, is_peers ? "false" : "true");
+  call.response.AddHeader(kForeignHeader, IsPeers(call, object, peer) ? "false" : "true");
   if (const auto access = AccessForPeer(call, call.name.key, object)) {
     call.response.AddHeader(kEntriesHeader, *access);
   }
