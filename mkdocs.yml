@@ -157,6 +157,7 @@ nav:
           - internals/formats/raft_storage.md
           - internals/formats/replication_records.md
           - internals/formats/standby_records.md
+          - internals/formats/recovery_files.md
           - internals/formats/check_records.md
           - internals/formats/security_directory.md
           - internals/formats/system_records.md

@@ -31,6 +31,8 @@ struct RecordKind {
   bool standby = false;  // a change starts a transfer of settings
   // The fields that the encoder sometimes omits, separated by spaces.
   absl::string_view optional_fields = "";
+  // `ballast replicate restore` gives it to a new store. False for the state of this one.
+  bool restored = true;
 
   std::string prefix() const;  // of its keys
 };

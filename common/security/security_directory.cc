@@ -287,6 +287,11 @@ std::string SealingKeyFileName(const std::string& key_id) {
   return absl::StrCat(kNamedKeyPrefix, key_id, kNamedKeySuffix);
 }
 
+std::string ParseSealingKey(const std::string& text) {
+  std::string key;
+  return DecodeSealingKey(text, key) ? key : "";
+}
+
 std::string EncodeSealingKey(const std::string& key) {
   if (key.empty()) return "";
   return WithChecksum(absl::StrCat(kSealingKeyTitle, absl::BytesToHexString(key), "\n"));

@@ -58,6 +58,8 @@ struct StoredSecurity {
 std::string SealingKeyFileName(const std::string& key_id);
 // The content of such a file; empty for an empty key.
 std::string EncodeSealingKey(const std::string& key);
+// The reverse; empty if the text is no such file.
+std::string ParseSealingKey(const std::string& text);
 
 // The files of a security directory, by purpose.
 enum class SecurityPart { kSealingKeys, kCredentials, kState };

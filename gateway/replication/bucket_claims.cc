@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/model/replication_rules.h"
 #include "gateway/transfer/bucket_settings.h"
 
 namespace ballast::s3 {
@@ -16,6 +17,14 @@ constexpr absl::Duration kClaimSilenceMax = absl::Seconds(10);
 
 nlohmann::json ClaimOf(const Bucket& bucket) {
   return {{"owner", bucket.owner}, {"created_unix_ms", bucket.created_unix_ms}};
+}
+
+std::string RemoteNameOf(const Bucket& bucket, const std::string& destination) {
+  const Replication replication = ParseReplication(bucket.replication).value_or(Replication());
+  for (const ReplicationTarget& target : replication.targets) {
+    if (target.from_all && target.destination == destination) return target.remote_bucket;
+  }
+  return bucket.name;
 }
 
 struct StoredClaim {
@@ -54,7 +63,7 @@ absl::Status BucketClaims::Decide(const Bucket& bucket, importer::Store& remote,
     ASSIGN_OR_RETURN(StoredClaim stored, ReadClaim(records_, bucket));
     if (!stored.Covers(bucket)) {
       importer::StoreRequest list;
-      list.bucket = bucket.name;
+      list.bucket = RemoteNameOf(bucket, destination_);
       list.query = {{"list-type", "2"}, {"max-keys", "1"}};
       list.silence_max = kClaimSilenceMax;
       const absl::Status listed = remote.Call(list).status();
@@ -67,7 +76,7 @@ absl::Status BucketClaims::Decide(const Bucket& bucket, importer::Store& remote,
       ASSIGN_OR_RETURN(stored, ReadClaim(records_, bucket));
       if (!is_free && !stored.Covers(bucket)) {
         return absl::FailedPreconditionError(absl::StrCat(
-            "the destination already has a bucket '", bucket.name,
+            "the destination already has a bucket '", list.bucket,
             stored.generation == 0 ? "', which replication did not create"
             : stored.Matches(bucket, "owner")
                 ? "', with the objects of an earlier bucket of this name"

@@ -81,7 +81,8 @@ KeySender::KeySender(const Context& context, const s3::Destination& destination,
       cancel_(cancel),
       await_reservation_(std::move(await_reservation)),
       link_(destination, binding.target.remote_bucket,
-            BucketIdOf(context.client.cluster().cluster_id(), binding.bucket.name), cancel) {
+            BucketIdOf(context.client.cluster().cluster_id(), binding.bucket.name), cancel),
+      journal_(context.client, link_.store(), destination.name, binding.target.id) {
   link_.store().set_pause(context.load.pause);
 }
 
@@ -176,6 +177,11 @@ std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& 
     RETURN_IF_ERROR(context_.load.AdmitBytes(bytes, cancel_));
     return await_reservation_();
   };
+  if (const absl::Status written = journal_.Flush(key.key(), [&] { return admit(0); });
+      !written.ok()) {
+    OnOutage(written);
+    return std::nullopt;
+  }
   const KeyRequests::Context context{context_.client, context_.ring, link_,
                                      cancel_,         admit,         context_.load.PieceBytes()};
   KeyRequests requests(context, *traits, binding.target.id, key);

@@ -17,6 +17,7 @@
 #include "client/public/client.h"
 #include "common/base/steady_time.h"
 #include "gateway/replication/destination_load.h"
+#include "gateway/replication/recovery/journal.h"
 #include "gateway/replication/remote_link.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/destinations.h"
@@ -82,6 +83,8 @@ class KeySender {
   absl::Duration Pause() const;
   // Gives the remote bucket what the source needs.
   void Prepare(const Binding& binding);
+  // Send writes what was added here before it delivers the key.
+  recovery::Journal& journal() { return journal_; }
   // Absent if the key is to stay as it is.
   std::optional<Acknowledgement> Send(const v1::PendingKey& key, const Binding& binding);
   // From now on an interrupted upload is aborted, because nobody will continue it.
@@ -98,6 +101,7 @@ class KeySender {
   client::Cancellation& cancel_;
   const std::function<absl::Status()> await_reservation_;
   RemoteLink link_;
+  recovery::Journal journal_;
   std::atomic<bool> abandons_uploads_ = false;
 
   absl::Mutex mu_;

@@ -132,6 +132,7 @@ bool Lane::Fetch(size_t limit) {
     const size_t queue = QueueOf(key);
     if (!reservation_.Add(key)) continue;
     fetched_keys_ = asked;
+    if (binding_->target.from_all) sender_.journal().Add(key);
     queues_[queue].tasks.push_back({std::move(key), binding_});
   }
   return true;

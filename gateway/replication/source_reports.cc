@@ -91,7 +91,8 @@ absl::StatusOr<bool> SendSourceReports(client::Client& client, const std::string
   ASSIGN_OR_RETURN(const Destination opened, Destinations(client).Open(destination));
   importer::RemoteStore store(StoreOptionsOf(opened), /*retries=*/0, cancel);
   bool takes_reports = false;
-  for (const SourceReport& report : reports) {
+  for (SourceReport report : reports) {
+    report.replaces = opened.predecessors;
     importer::StoreRequest request;
     request.bucket = report.bucket;
     request.silence_max = kSourceReportSilenceMax;

@@ -32,7 +32,8 @@ ballast_library(s3_documents
   ALONE model/interim_policy.cc model/setting_table.cc
   DEPS s3_http s3_policy common_types pugixml::pugixml)
 
-ballast_library(s3_replication_rules SOURCES model/replication_document.cc model/replication_rules.cc DEPS s3_documents)
+ballast_library(s3_replication_rules SOURCES model/replication_document.cc model/replication_rules.cc
+  DEPS client_record_format s3_documents)
 ballast_library(s3_minio_config SOURCES model/minio_config.cc model/minio_config_text.cc DEPS common_base)
 ballast_library(s3_event_rules SOURCES model/minio_event_rules.cc model/notification_rules.cc DEPS s3_documents)
 ballast_library(s3_traffic SOURCES observe/traffic_history.cc DEPS common_base)

@@ -9,7 +9,7 @@ DIRECTORIES = re.compile(r'\bk\w+Directory(?:\[\])? =\s*"([\w./]+)"|\bRecords\b 
 
 
 def violations(path, text, table):
-    rows = re.findall(r'\.path = "([^"]+)"', table)
+    rows = re.findall(r'\.path = "([^"]+)"', table) + ["recovery/"]  # the files of other stores are no records
     matches = NAMES.findall(text) + (DIRECTORIES.findall(text) if re.search(r"\bRecords\b", text) else [])
     names = ["".join(groups).rstrip("/") + "/" for groups in matches]
     found = [f"{path}: {name} has no row in {TABLE}" for name in names

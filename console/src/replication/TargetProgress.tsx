@@ -53,7 +53,7 @@ const SETTINGS_STATES: Record<string, string> = {
   complete: "Users, keys and bucket settings are up to date.",
   pending: "Users, keys and bucket settings are being copied.",
   failing: "Users, keys and bucket settings are not up to date.",
-  unsupported: "Users, keys and bucket settings are not copied, because the destination is not a Ballast.",
+  unsupported: "Users, keys and bucket settings are kept only for a restore, because the destination is not a Ballast.",
 };
 
 /** What a rule for all buckets copies besides objects. */
@@ -65,6 +65,7 @@ export function SettingsState({ progress }: { progress?: SettingsProgress }) {
         {SETTINGS_STATES[progress.state]}
       </Text>
       <ErrorAlert error={progress.state === "failing" && progress.error} />
+      <ErrorAlert error={progress.description_error} />
       <WarningAlerts warnings={progress.warnings} />
     </>
   );

@@ -22,6 +22,7 @@
 #include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/copy_sources.h"
+#include "gateway/s3/model/destinations.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/reached_level.h"
@@ -58,7 +59,8 @@ absl::StatusOr<std::optional<BucketDeletion>> PlanBucketDeletion(client::Client&
     if (is_in_use) return std::nullopt;
   }
   BucketDeletion deletion;
-  deletion.set_source(client.cluster().cluster_id());
+  ASSIGN_OR_RETURN(const s3::Destination remote, s3::Destinations(client).Describe(destination));
+  deletion.set_source(remote.SourceId(client.cluster().cluster_id()));
   deletion.set_name(name);
   deletion.set_unix_ms(record["unix_ms"].get<uint64_t>());
   // Such a bucket claims the remote one as soon as that is empty.

@@ -9,6 +9,7 @@
 #include "client/records/kinds.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/standby/describer.h"
 #include "gateway/admin/standby/lease.h"
 #include "gateway/s3/auth/digest.h"
 #include "gateway/s3/model/replication_rules.h"
@@ -67,6 +68,7 @@ absl::StatusOr<bool> AddProgress(client::Client& client, const std::string& dest
     const Transfer transfer = DecodeTransfer(record.content(), rule.id);
     api::SettingsProgress& progress = *status.add_settings();
     progress.set_destination(rule.destination);
+    RETURN_IF_ERROR(AddDescriptionProgress(client, rule, progress, cancel));
     if (transfer.digest == digest || (unix_ms != 0 && transfer.read_unix_ms > unix_ms)) {
       progress.set_state(transfer.unsupported ? "unsupported" : "complete");
     } else {

@@ -203,8 +203,8 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
   }
   std::vector<api::StandbyEntry> left_out;
   absl::Status missing;
-  for (api::ReceiveSettingsRequest& page :
-       PlanPages(client.cluster().cluster_id(), stored, buckets, unreadable)) {
+  for (api::ReceiveSettingsRequest& page : PlanPages(
+           destination.SourceId(client.cluster().cluster_id()), stored, buckets, unreadable)) {
     RETURN_IF_ERROR(go_on());
     page.mutable_left_out()->Add(left_out.begin(), left_out.end());
     auto posted = Post(store, page);

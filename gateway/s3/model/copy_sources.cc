@@ -40,7 +40,11 @@ client::Records ReportsOfBucket(client::Client& client, const std::string& bucke
 
 }  // namespace
 
-std::string EncodeSourceReport(const SourceReport& report) { return FieldsOfReport(report).dump(); }
+std::string EncodeSourceReport(const SourceReport& report) {
+  nlohmann::json fields = FieldsOfReport(report);
+  if (!report.replaces.empty()) fields["replaces"] = report.replaces;
+  return fields.dump();
+}
 
 absl::StatusOr<SourceReport> DecodeSourceReport(absl::string_view text) {
   const nlohmann::json json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
@@ -55,6 +59,8 @@ absl::StatusOr<SourceReport> DecodeSourceReport(absl::string_view text) {
                       .reported_unix_ms = json["reported_unix_ms"],
                       .partial = json["partial"],
                       .ended = json["ended"]};
+  if (client::HasShapeOf(json, {{"replaces", nlohmann::json::array()}}))
+    json["replaces"].get_to(report.replaces);
   for (const std::string* const name : {&report.cluster_id, &report.name, &report.source_bucket}) {
     if (name->empty() || !client::IsOneLine(*name, kReportedNameBytesMax))
       return absl::InvalidArgumentError("the report of the source has an invalid name");
@@ -70,6 +76,10 @@ absl::StatusOr<SourceReport> DecodeSourceReport(absl::string_view text) {
 absl::Status StoreSourceReport(client::Client& client, SourceReport report) {
   const client::Records records = ReportsOfBucket(client, report.bucket);
   const std::string id = BucketIdOf(report.cluster_id, report.source_bucket);
+  for (const std::string& former : std::exchange(report.replaces, {})) {
+    const absl::Status removed = records.Remove(BucketIdOf(former, report.source_bucket));
+    if (!absl::IsNotFound(removed)) RETURN_IF_ERROR(removed);
+  }
   return client::RepeatOnConflict([&]() -> absl::Status {
     const absl::StatusOr<client::Records::Record> stored = records.Read(id);
     if (absl::IsNotFound(stored.status())) {

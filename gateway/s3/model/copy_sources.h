@@ -27,6 +27,8 @@ struct SourceReport {
   uint64_t reported_unix_ms = 0;  // by the copy's clock
   bool partial = false;
   bool ended = false;
+  // Not stored: the clusters that the source was restored from, whose reports this one replaces.
+  std::vector<std::string> replaces = {};
 };
 
 std::string EncodeSourceReport(const SourceReport& report);

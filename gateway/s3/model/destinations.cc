@@ -6,6 +6,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
 #include "common/types/history.h"
 
@@ -30,6 +32,8 @@ absl::Status Destinations::Store(const Destination& destination) {
   record.fields["check_interval_ms"] = absl::StrCat(destination.check.interval_ms);
   record.fields["check_requests"] = absl::StrCat(destination.check.requests);
   record.fields["check_bytes"] = absl::StrCat(destination.check.bytes);
+  if (!destination.predecessors.empty())
+    record.fields["predecessors"] = absl::StrJoin(destination.predecessors, " ");
   if (destination.from_mc) record.fields["creator"] = "mc";
   if (!destination.proxy.empty()) {
     constexpr uint32_t kProxyLevel = 13;  // older endpoints would bypass it
@@ -63,6 +67,7 @@ absl::StatusOr<Destination> Destinations::Read(const std::string& name, bool wit
     return absl::DataLossError(absl::StrCat("destination '", name, "' has a damaged record"));
   }
   destination.proxy = fields["proxy"];
+  destination.predecessors = absl::StrSplit(fields["predecessors"], ' ', absl::SkipEmpty());
   if (const size_t end = destination.secret.find('\n'); end != std::string::npos) {
     destination.proxy_credentials = destination.secret.substr(end + 1);
     destination.secret.resize(end);

@@ -30,7 +30,13 @@ struct Destination {
   std::string proxy = "";              // http[s]://HOST[:PORT]; empty: none
   std::string proxy_credentials = "";  // USER:PASSWORD; set like `secret`
   CheckBudget check = {};
+  // The clusters that this store was restored from, oldest first. Their replicas count as its own.
+  std::vector<std::string> predecessors = {};
 
+  // The cluster id by which a Ballast knows the settings of this store.
+  std::string SourceId(const std::string& own) const {
+    return predecessors.empty() ? own : predecessors.front();
+  }
   bool operator==(const Destination&) const = default;
 };
 

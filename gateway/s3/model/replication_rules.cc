@@ -9,13 +9,18 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "client/records/envelope.h"
+#include "common/base/crc32c.h"
 #include "common/types/history.h"
+#include "common/types/unbucketed.h"
 
 namespace ballast::s3 {
 namespace {
 
 using nlohmann::json;
 using Selection = ReplicationTarget::Selection;
+
+constexpr FeatureLevel kRemotePrefixLevel = 13;
 
 // The fields of each record, for both directions.
 template <typename Visit>
@@ -196,12 +201,33 @@ absl::StatusOr<v1::ReplicationTargets> ShardTargetsOf(const Replication& replica
 
 absl::StatusOr<std::vector<StoreRule>> ParseStoreRules(absl::string_view text) {
   std::vector<StoreRule> rules;
-  if (ParseList(text, "rules", rules)) return rules;
+  bool sound = ParseList(text, "rules", rules);
+  const json stored = json::parse(text, nullptr, /*allow_exceptions=*/false);
+  for (size_t i = 0; sound && i < rules.size(); ++i) {
+    sound = FromStored(stored["rules"][i].value("remote_prefix", json("")), rules[i].remote_prefix);
+  }
+  if (sound) return rules;
   return absl::DataLossError("the record of 'ballast replicate add --all' is damaged");
 }
 
 std::string EncodeStoreRules(const std::vector<StoreRule>& rules) {
-  return EncodeList("rules", rules);
+  json stored;
+  stored["rules"] = ToStored(rules);
+  for (size_t i = 0; i < rules.size(); ++i) {
+    if (rules[i].remote_prefix.empty()) continue;
+    stored["rules"][i]["remote_prefix"] = rules[i].remote_prefix;
+    client::RequireLevel(stored, kRemotePrefixLevel);
+  }
+  return client::RecordText(stored);
+}
+
+std::string StoreRule::RemoteName(const std::string& bucket) const {
+  constexpr size_t kNameBytesMax = 63;
+  if (bucket == kUnbucketed || remote_prefix.empty()) return bucket;
+  std::string name = remote_prefix + bucket;
+  if (name.size() <= kNameBytesMax) return name;
+  const std::string checksum = absl::StrFormat("%08x", ComputeCrc32c(bucket).value);
+  return name.substr(0, kNameBytesMax - checksum.size()) + checksum;
 }
 
 void FollowStoreRules(const std::vector<StoreRule>& rules, const std::string& name,
@@ -209,15 +235,17 @@ void FollowStoreRules(const std::vector<StoreRule>& rules, const std::string& na
   std::vector<ReplicationTarget>& targets = replication.targets;
   std::erase_if(targets, [&](const ReplicationTarget& target) {
     return target.from_all && absl::c_none_of(rules, [&](const StoreRule& rule) {
-             return rule.destination == target.destination;
+             return rule.destination == target.destination &&
+                    rule.RemoteName(name) == target.remote_bucket;
            });
   });
   for (const StoreRule& rule : rules) {
     auto target = absl::c_find_if(targets, [&](const ReplicationTarget& one) {
-      return one.destination == rule.destination && one.remote_bucket == name;
+      return one.destination == rule.destination && one.remote_bucket == rule.RemoteName(name);
     });
     if (target == targets.end()) {
-      target = targets.insert(target, {.destination = rule.destination, .remote_bucket = name});
+      target = targets.insert(
+          target, {.destination = rule.destination, .remote_bucket = rule.RemoteName(name)});
     } else if (target->from_all && target->rules.empty()) {
       continue;
     }

@@ -80,13 +80,16 @@ std::string EncodeReplication(const Replication& replication);
 // Those with rules, for the shards. INVALID_ARGUMENT if they exceed the limits of common/types/history.h.
 absl::StatusOr<v1::ReplicationTargets> ShardTargetsOf(const Replication& replication);
 
-// `ballast replicate add --all`: every bucket but views gets a target with from_all and a remote bucket of its own name.
+// `ballast replicate add --all`: every bucket but views gets a target with from_all and a remote bucket of its RemoteName.
 struct StoreRule {
   std::string destination;
   bool permanent_deletes = false;
   bool only_new = false;
   uint64_t id = 0;  // random; new each time that the rule is added
+  std::string remote_prefix = "";
 
+  // With the prefix. A name that would be too long ends with a checksum.
+  std::string RemoteName(const std::string& bucket) const;
   bool operator==(const StoreRule&) const = default;
 };
 

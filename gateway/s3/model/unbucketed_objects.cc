@@ -17,6 +17,8 @@ namespace ballast::s3 {
 
 absl::StatusOr<client::ListResult> ListUnbucketed(client::Client& client,
                                                   client::ListOptions list) {
+  if (list.prefix.starts_with(kRecoveryFilesPrefix))
+    return client::Versions(client, list.cancel).List(list);
   constexpr char kLastCharacter[] = "\xf4\x8f\xbf\xbf";
   ASSIGN_OR_RETURN(const std::vector<std::string> buckets,
                    Buckets(client, list.cancel).ListNames());

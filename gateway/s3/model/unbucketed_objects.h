@@ -8,6 +8,10 @@
 
 namespace ballast::s3 {
 
+// Other stores keep their recovery files here (docs/internals/formats/recovery_files.md). Only a
+// listing below this prefix shows them.
+inline constexpr char kRecoveryFilesPrefix[] = ".ballast/recovery/";
+
 // One page, with receipts. It is empty only at the end.
 absl::StatusOr<client::ListResult> ListUnbucketed(client::Client& client, client::ListOptions list);
 

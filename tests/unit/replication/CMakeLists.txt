@@ -6,6 +6,9 @@ ballast_test(replication_core_test LABEL unit
 if(BALLAST_GRPC)
   ballast_test(resumption_test LABEL unit SOURCES resumption_test.cc DEPS s3_transfer)
 endif()
+if(BALLAST_GRPC)
+  ballast_test(recovery_test LABEL unit SOURCES recovery_test.cc DEPS replication_recovery)
+endif()
 ballast_test(reservation_test LABEL unit SOURCES fetch_cursors_test.cc reservation_test.cc
   DEPS master_leader replication_core test_support)
 if(BALLAST_GRPC)

@@ -18,6 +18,7 @@
 #include "gateway/s3/model/named_keys.h"
 #include "gateway/s3/model/plaintext_scan.h"
 #include "gateway/s3/model/replication_store.h"
+#include "gateway/s3/model/unbucketed_objects.h"
 #include "gateway/s3/oidc/provider_store.h"
 #include "node/start_record.h"
 #include "tests/integration/s3/same_answers/random_documents.h"
@@ -37,12 +38,15 @@ std::vector<v1::ObjectInfo> ListRecords(TestStore& store) {
   options.prefix = std::string(kReservedPrefix);
   const auto page = store.client().List(options);
   RequireOk(page.status());
-  for (const v1::ObjectInfo& record : page->objects) {
+  std::vector<v1::ObjectInfo> records(page->objects.begin(), page->objects.end());
+  std::erase_if(records,
+                [](const auto& one) { return one.key().starts_with(s3::kRecoveryFilesPrefix); });
+  for (const v1::ObjectInfo& record : records) {
     if (client::KindOfRecord(record.key()) == nullptr) {
       throw std::runtime_error(record.key() + " is not in the table of kinds");
     }
   }
-  return {page->objects.begin(), page->objects.end()};
+  return records;
 }
 
 void ChangeRecord(TestStore& store, const v1::ObjectInfo& object,

@@ -1,0 +1,199 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A lost store comes back from its copy (docs/internals/formats/recovery_files.md)."""
+
+import base64
+import json
+import os
+import unittest
+
+from cluster_case import TOP, full_only, poll_until
+from conda_tools import needs
+from mock_clouds import B2, R2, Amazon, Wasabi
+from mock_store import error
+from replication_case import PART, outcome, put_in_parts
+from restore_case import RestoreCase
+from s3_stores import Ballast, Minio
+
+FIXTURE = TOP / "tests/e2e/upgrade/fixtures/records/recovery_copy.json"
+
+
+def recovery_files(copy):
+    return next(bucket.keys for name, bucket in copy.buckets.items() if "ballast-recovery-" in name)
+
+
+class RoundTripTest(RestoreCase):
+
+    def round_trip(self, kind):
+        source, copy, new = self.new_ballast("source"), self.new_store(kind, "copy"), self.new_ballast("new")
+        self.addCleanup(copy.kill)
+        prefix = "" if kind is Ballast else "acme-"
+        self.fill(source, copy, *(("--remote-prefix", prefix) if prefix else ()))
+        expected = self.contents(source)
+        source.kill()
+        report = self.restore(new, copy)
+        found = self.contents(new)
+        if "versions" not in copy.features:
+            self.assertIn("no earlier versions: history/key", str(report["notes"]))
+            self.assertEqual(found.pop("history")[1]["key"], expected.pop("history")[1]["key"][1:])
+        self.assertEqual(found, expected)
+        self.assert_filled(new)
+
+        history = "versions" in copy.features and copy.entries(prefix + "history")
+        for key in ("open", "deleted"):
+            new.s3.put_object(Bucket="site", Key=key, Body=b"again")
+        new.run(*report["resume_command"].split()[1:])
+        new.s3.delete_object(Bucket="site", Key="private")
+        new.wait()
+        bodies = copy.bodies(prefix + "site")
+        self.assertEqual((bodies["open"], bodies["deleted"]), (b"again", b"again"))
+        self.assertEqual(history and copy.entries(prefix + "history"), history)
+        self.assertEqual(self.settings(new)["warnings"], [])
+        return new, copy
+
+    def test_from_a_ballast_in_standby(self):
+        _, copy = self.round_trip(Ballast)
+        self.assertNotIn("private", copy.listing("site"))
+        self.assertEqual(len(copy.query("replicate", "status")["sources"]), 1)
+        self.assertEqual([one["Name"] for one in copy.s3.list_buckets()["Buckets"]], ["history", "locked", "site"])
+
+    def test_from_r2_without_versions_tags_and_acls(self):
+        self.round_trip(R2)
+
+    @full_only
+    def test_from_the_other_clouds_twice(self):
+        for kind in (Amazon, B2, Wasabi):
+            with self.subTest(kind.__name__):
+                second, copy = self.round_trip(kind)
+                third = self.new_ballast("third")
+                self.restore(third, copy, key=self.key_of(second))
+                self.assertEqual(self.contents(third), self.contents(second))
+
+    @needs("minio")
+    def test_from_minio(self):
+        self.round_trip(Minio)
+
+    @full_only
+    def test_many_objects_large_ones_and_named_keys(self):
+        def with_master(name):
+            (self.scratch / name).write_text(f"{name}:{base64.b64encode(os.urandom(32)).decode()}\n")
+            store = self.new_store(Ballast, name, "--encryption-key-file", self.scratch / name)
+            self.addCleanup(store.kill)
+            return store
+        source, copy, new = with_master("old"), self.new_store(R2, "copy"), with_master("new")
+        for bucket in ("many", "large"):
+            source.create_bucket(bucket, versioned=False)
+        for number in range(1100):
+            source.s3.put_object(Bucket="many", Key=str(number))
+        put_in_parts(source.s3, "large", "parts", [os.urandom(PART + 1), os.urandom(PART), b"end"])
+        source.s3.put_object(Bucket="large", Key="whole", Body=os.urandom(33 << 20))
+        source.s3.put_object(Bucket="large", Key="named", Body=os.urandom(33 << 20), ServerSideEncryption="aws:kms")
+        self.replicate(source, copy)
+        self.assertIn("the source used SSE-KMS", self.restore(self.new_ballast("plain"), copy, status=1))
+        self.restore(new, copy)
+        self.assertEqual(new.listing("many"), source.listing("many"))
+        self.assertEqual(new.history("large", new.features), source.history("large", new.features))
+        self.assertIn("old", new.s3.head_object(Bucket="large", Key="named")["SSEKMSKeyId"])
+
+    def test_lost_files_are_written_again_and_a_new_key_is_followed(self):
+        source, copy, new = self.new_ballast("source"), self.new_store(R2, "copy"), self.new_ballast("new")
+        source.create_bucket("site", versioned=False)
+        source.s3.put_bucket_acl(Bucket="site", ACL="public-read")
+        for key in ("deleted", "late"):
+            source.s3.put_object(Bucket="site", Key=key, Body=b"old", ACL="private")
+        self.replicate(source, copy)
+        del copy.buckets[next(name for name in copy.buckets if name != "site" and "recovery" in name)]
+        source.s3.delete_object(Bucket="site", Key="deleted")
+        source.run("secure", "--rotate")
+        source.wait()
+        key, refused = self.key_of(source), []
+
+        def refuse(request):
+            if (request.operation, request.key) == ("PutObject", "late"):
+                refused.append(request)
+                return error(503, "SlowDown")
+        copy.before = refuse
+        source.s3.put_object(Bucket="site", Key="late", Body=b"never arrives")
+        poll_until(lambda: refused, 30, "the write is attempted")
+        source.kill()
+        self.assertIn("needs the sealing key", self.restore(new, copy, status=1))
+        report = self.restore(new, copy, "--dry-run", key=key)
+        self.assertEqual(report["versions"], 1)
+        self.assertIn("had not arrived: site/late", str(report["notes"]))
+        self.restore(new, copy, "--with-deleted", key=key)
+        self.assertEqual(new.bodies("site"), {"deleted": b"old", "late": b"old"})
+        self.assertEqual(self.anonymous(new, ["deleted", "late"]), {"deleted": 403, "late": 403})
+
+
+class StoredCopyTest(RestoreCase):
+    """The fixture is the result of `fill`. To write one for a new format, give FIXTURE a new name."""
+
+    def write_fixture(self):
+        source, copy = self.new_ballast("source"), self.new_store(R2, "written")
+        self.fill(source, copy)
+        source.kill()
+        buckets = {name: {key: [base64.b64encode(body).decode(), copy.s3.head_object(Bucket=name, Key=key)["Metadata"]]
+                          for key, body in copy.bodies(name).items()} for name in copy.buckets}
+        FIXTURE.write_text(json.dumps({"sealing_key": self.sealing_key, "buckets": buckets}) + "\n")
+        self.fail(f"wrote {FIXTURE}")
+
+    def setUp(self):
+        if not FIXTURE.exists():
+            self.write_fixture()
+        stored = json.loads(FIXTURE.read_text())
+        self.sealing_key = stored["sealing_key"]
+        self.copy, self.new = self.new_store(R2, "copy"), self.new_ballast("new")
+        for name, objects in stored["buckets"].items():
+            self.copy.create_bucket(name)
+            for key, (body, metadata) in objects.items():
+                self.copy.s3.put_object(Bucket=name, Key=key, Body=base64.b64decode(body), Metadata=metadata)
+
+    def test_refusals_change_nothing_and_a_failed_restore_resumes(self):
+        new, copy = self.new, self.copy
+        before = new.query("key", "list")
+        self.assertIn("needs the sealing key", self.restore(new, copy, key=self.key_of(new), status=1))
+        self.assertIn("sealing-key export", self.restore(new, copy, key="no key", status=2))
+        files, site = recovery_files(copy), copy.buckets["site"].keys
+        for objects, key in ((site, "open"), (files, max(name for name in files if "journal" in name))):
+            lost = objects.pop(key)
+            self.assertIn("the copy is incomplete", self.restore(new, copy, status=1))
+            objects[key] = lost
+        self.assertEqual(self.restore(new, copy, "--dry-run")["buckets"], 2)
+        self.assertEqual((new.s3.list_buckets()["Buckets"], new.query("key", "list")), ([], before))
+        new.create_bucket("mine")
+        self.assertIn("not empty: it has bucket 'mine'", self.restore(new, copy, status=1))
+        new.s3.delete_bucket(Bucket="mine")
+
+        site["tagged-later"][0].body = b"TAGGED-LATER"
+        self.assertIn("site/tagged-later: its bytes at the copy are damaged", self.restore(new, copy, status=1))
+        self.assertIn("open", new.listing("site"))
+        self.assertEqual((set(self.anonymous(new).values()), self.rights(new, "alice", "site")), ({403}, "none"))
+        self.assertEqual(outcome(new.s3.get_bucket_lifecycle_configuration, Bucket="site"),
+                         "NoSuchLifecycleConfiguration")
+        history = new.entries("history")
+        site["tagged-later"][0].body = b"tagged-later"
+        self.restore(new, copy)
+        self.assertEqual(new.entries("history"), history)
+        self.assert_filled(new)
+        self.assertEqual(self.restore(new, copy), {"already_restored": True})
+
+    def test_flags_select_deleted_objects_and_the_rest_of_an_incomplete_copy(self):
+        new, copy = self.new, self.copy
+        oldest = self.restore(new, copy, "--dry-run")["generations"][0]
+        earlier = self.restore(new, copy, "--dry-run", "--allow-incomplete", "--generation", oldest)
+        self.assertEqual((earlier["generation"], earlier["buckets"]), (oldest, 3))
+        del copy.buckets["site"].keys["open"]
+        report = self.restore(new, copy, "--with-deleted", "--allow-incomplete")
+        self.assertEqual(report["missing"], ["versions are missing or differ: site/open"])
+        self.assertEqual((new.bodies("site")["deleted"], new.bodies("dropped")), (b"deleted", {"key": b"dropped"}))
+        self.assertEqual(self.anonymous(new, ["deleted"]), {"deleted": 403})
+
+    def test_a_lost_journal_publishes_nothing(self):
+        files = recovery_files(self.copy)
+        for name in [name for name in files if "journal" in name]:
+            del files[name]
+        self.restore(self.new, self.copy, "--allow-incomplete")
+        self.assertEqual(set(self.anonymous(self.new).values()), {403})
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2, warnings="ignore")
