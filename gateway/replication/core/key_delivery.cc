@@ -54,7 +54,10 @@ absl::Status Classify(KeyAttempt& attempt, absl::Status& left) {
     if (rules.deletions == Selection::kPaused) return PausedError();
     const std::string id = RemoteVersionIn(removal.remote_version_id());
     if (!id.empty()) attempt.receipts[removal.generation()] = id;
-    if (removal.is_delete_marker() ? SendsDeletions(rules) || !id.empty() : rules.removes_data()) {
+    const bool was_left_out =
+        removal.has_remote_version_id() && removal.remote_version_id().empty();
+    if (removal.is_delete_marker() ? (SendsDeletions(rules) && !was_left_out) || !id.empty()
+                                   : rules.removes_data()) {
       attempt.removals.push_back(&removal);
     } else {
       attempt.acknowledgement.add_removals(removal.generation());

@@ -160,7 +160,7 @@ class DescriptionWriter {
   }
 
   absl::Status ContinueInventory(BucketCopy& copy) {
-    recovery_log::Inventory& next = *copy.mutable_next();
+    v1::recovery_log::Inventory& next = *copy.mutable_next();
     client::ListOptions list;
     list.prefix = KeyPrefixOf(copy.bucket());
     list.start_after = next.after_key();

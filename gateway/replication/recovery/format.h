@@ -15,10 +15,10 @@
 
 namespace ballast::recovery {
 
-using recovery_log::BucketCopy;
-using recovery_log::Catalog;
-using recovery_log::Description;
-using recovery_log::Page;
+using v1::recovery_log::BucketCopy;
+using v1::recovery_log::Catalog;
+using v1::recovery_log::Description;
+using v1::recovery_log::Page;
 
 inline constexpr FeatureLevel kRecoveryLevel = 13;
 inline constexpr char kDescriptions[] = "descriptions/";

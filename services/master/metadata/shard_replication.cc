@@ -190,9 +190,11 @@ void Shard::QueueRemoval(const ObjectRecord& entry) {
     const bool records_all = command_->undo().records_removals();
     const bool was_sent =
         receipt != nullptr && (!receipt->skipped() || (records_all && !entry.is_delete_marker()));
+    // The destination lacks such a marker, but its recovery files list it.
+    const bool was_left_out = records_all && entry.is_delete_marker() && !was_sent && !undelivered;
     const bool unversioned = RulesOf(entry.key()) == nullptr && entry.version_id() == 0;
     // Removing a marker destroys nothing.
-    const bool removes = !unversioned && (was_sent || undelivered) &&
+    const bool removes = !unversioned && (was_sent || was_left_out || undelivered) &&
                          (entry.is_delete_marker() || rule.permanent_deletes() || records_all) &&
                          !pending.FindRemoval(entry.key(), entry.generation());  // after a salvage
     if (!unversioned && !removes && !undelivered) return;
@@ -202,6 +204,7 @@ void Shard::QueueRemoval(const ObjectRecord& entry) {
       removal.set_is_delete_marker(entry.is_delete_marker());
       removal.set_modified_unix_ms(entry.modified_unix_ms());
       if (was_sent) removal.set_remote_version_id(receipt->remote_version_id());
+      if (was_left_out) removal.set_remote_version_id("");
       pending.PutRemoval(entry.key(), entry.generation(), removal);
     }
     pending.Mark(entry.key(), command_unix_ms_, [&](mlog::PendingRecord& record) {

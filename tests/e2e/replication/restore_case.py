@@ -70,6 +70,10 @@ class RestoreCase(WholeStoreCase):
             source.create_bucket("locked", locks=True)
             s3.put_object(Bucket="locked", Key="key", Body=b"locked", ObjectLockMode="COMPLIANCE",
                           ObjectLockRetainUntilDate=future_day(1), ObjectLockLegalHoldStatus="ON")
+        s3.put_object(Bucket="history", Key="undeleted", Body=b"undeleted")
+        marker = s3.delete_object(Bucket="history", Key="undeleted")["VersionId"]
+        source.wait("history")
+        s3.delete_object(Bucket="history", Key="undeleted", VersionId=marker)
         source.wait("dropped")
         s3.delete_bucket(Bucket="dropped")
         source.wait()
@@ -94,6 +98,7 @@ class RestoreCase(WholeStoreCase):
     def assert_filled(self, new):
         self.assertEqual(self.anonymous(new), ANONYMOUS)
         self.assertEqual(self.rights(new, "alice", "site"), "write")
+        self.assertEqual(new.bodies("history"), {"key": b"newest", "undeleted": b"undeleted"})
         self.assertEqual(new.s3.head_object(Bucket="site", Key="encrypted")["ServerSideEncryption"], "AES256")
         self.assertEqual(new.s3.get_bucket_lifecycle_configuration(Bucket="site")["Rules"], EXPIRY["Rules"])
         self.assertEqual(new.call("ballast", "get", "loose", "-").stdout, "without a bucket")
