@@ -142,6 +142,7 @@ absl::Status SendBucketDeletions(client::Client& client, const std::string& dest
   ASSIGN_OR_RETURN(const auto all, records.ReadAll());
   for (const auto& [name, record] : all) {
     const auto present = s3::Buckets(client).FindRecord(name, s3::Freshness::kCurrent);
+    if (client::IsUnreadableRecord(present.status())) continue;
     RETURN_IF_ERROR(UnlessAbsent(present.status()));
     // The record precedes the deletion, which may still fail.
     if (present.ok() && present->state == s3::Bucket::State::kClosing) continue;
