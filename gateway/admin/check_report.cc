@@ -47,6 +47,7 @@ std::string CheckText(const api::CopyCheck& check) {
                         FormatBytes(check.read_bytes()), " read");
   }
   for (const std::string& part : {DifferingText(check), RepairedText(check), ExpiredText(check),
+                                  KeysText(check.unread_keys(), "could not be read"),
                                   KeysText(check.running_keys(), "compared in the running pass")}) {
     if (!part.empty()) absl::StrAppend(&text, "; ", part);
   }

@@ -11,11 +11,12 @@ function summaryOf(check?: CopyCheck): string {
   return `Checked ${formatTime(check.finished_unix_ms)}: ${work}`;
 }
 
-function warningsOf({ lost_bucket, repaired_keys, expired_keys }: CopyCheck): string[] {
+function warningsOf({ lost_bucket, repaired_keys, expired_keys, unread_keys }: CopyCheck): string[] {
   return [
     lost_bucket ? "The remote bucket was gone, so the copy started again." : "",
     repaired_keys > 0 ? `${formatCount(repaired_keys, "key")} lost or damaged, and sent again.` : "",
     expired_keys > 0 ? `${formatCount(expired_keys, "key")} removed by the destination's lifecycle rules.` : "",
+    unread_keys > 0 ? `${formatCount(unread_keys, "key")} could not be read.` : "",
   ].filter(Boolean);
 }
 

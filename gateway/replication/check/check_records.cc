@@ -11,7 +11,7 @@ namespace ballast::replication {
 // The names of the members are the stored format.
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(DataRange, generation, offset, size)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PassCounts, keys, read_bytes, repaired_keys, expired_keys,
-                                   unnamed_keys, lost_bucket)
+                                   unread_keys, unnamed_keys, lost_bucket)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(KnownDifference, detail, damage, repaired, pass)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CheckState, target, pass, running, cursor, started_unix_ms,
                                    worked_unix_ms, finished_unix_ms, current, last, differences,
@@ -67,6 +67,7 @@ void AddCheck(const CheckState& state, uint64_t target, v1::admin::ReplicationPr
   check.set_finished_unix_ms(state.finished_unix_ms);
   check.set_keys(state.last.keys);
   check.set_read_bytes(state.last.read_bytes);
+  check.set_unread_keys(state.last.unread_keys);
   if (state.running) check.set_running_keys(state.current.keys);
   check.set_repaired_keys(state.last.repaired_keys + state.current.repaired_keys);
   check.set_lost_bucket(state.last.lost_bucket);

@@ -68,8 +68,11 @@ absl::Status CompareWithinBudget(CheckStep& step, uint64_t& counted) {
   const auto sample = [&](const std::string& name, const std::vector<DataRange>& versions) {
     return PlanSample(step.state, budget, step.usage, step.target_count, name, versions);
   };
-  CopyComparison comparison(
-      context, *traits, {.start_after = step.state.cursor, .background = true, .sample = sample});
+  CopyComparison comparison(context, *traits,
+                            {.start_after = step.state.cursor,
+                             .background = true,
+                             .is_retry = step.state.failures > 0,
+                             .sample = sample});
   bool may_be_promoted = traits->is_ballast();
   const SteadyTime end = RealClock().SteadyNow() + kCheckStepTime;
   do {
@@ -83,6 +86,7 @@ absl::Status CompareWithinBudget(CheckStep& step, uint64_t& counted) {
     }
     step.usage.bytes += key->read_bytes;
     RETURN_IF_ERROR(step.keep_alive());
+    step.state.DeferUnreadable(*key);
     if (key->difference.is_loss()) {
       if (std::exchange(may_be_promoted, false)) RETURN_IF_ERROR(step.check_not_promoted());
       RETURN_IF_ERROR(comparison.Repair(*key));

@@ -12,6 +12,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "common/types/key.h"
 #include "common/types/reserved_keys.h"
 #include "common/types/unbucketed.h"
 #include "gateway/replication/check/check_records.h"
@@ -30,6 +31,17 @@ bool IsUnchanged(const v1::ObjectInfo& before, const v1::ObjectInfo& after) {
   return before.SerializeAsString() == after.SerializeAsString();
 }
 
+// A name from which both listings can start without missing a key that the rules select.
+std::string StartOf(const s3::ReplicationTarget& target, const std::string& cursor) {
+  if (!cursor.empty() || target.rules.empty()) return cursor;
+  std::string start = std::ranges::min(target.rules, {}, &s3::ReplicationRule::prefix).prefix;
+  while (!start.empty()) {
+    start.pop_back();
+    if (IsValidUtf8(start)) break;
+  }
+  return start;
+}
+
 bool IsWrittenBesideTheData(const std::string& name) {
   return absl::StartsWith(name, ".ballast-probe-") || absl::StartsWith(name, kReservedPrefix);
 }
@@ -40,7 +52,7 @@ CopyComparison::CopyComparison(const Context& context, RemoteTraits traits, Opti
     : context_(context),
       traits_(std::move(traits)),
       options_(std::move(options)),
-      previous_(options_.start_after),
+      previous_(StartOf(context.target, options_.start_after)),
       source_keys_(context.client, context.bucket.name, context.cancel),
       remote_keys_(ListAfterPrevious(/*page_entries=*/1000)) {
   if (!previous_.empty()) source_keys_.StartAfter(previous_);
@@ -74,9 +86,17 @@ absl::StatusOr<std::optional<CheckedKey>> CopyComparison::Next() {
   }
   const auto selects = [&](const auto& rule) { return absl::StartsWith(key.name, rule.prefix); };
   if (absl::c_none_of(context_.target.rules, selects)) {
+    const auto is_passed = [&](const auto& rule) { return rule.prefix < key.name; };
+    if (absl::c_all_of(context_.target.rules, is_passed) && key.in_source) return std::nullopt;
     key.in_source = false;
   } else if (key.in_source || !IsWrittenBesideTheData(key.name)) {
-    RETURN_IF_ERROR(Check(source, remote, key));
+    if (const absl::Status status = Check(source, remote, key); !status.ok()) {
+      const bool skips =
+          (options_.background && absl::IsPermissionDenied(status)) ||
+          (options_.is_retry && previous_ == StartOf(context_.target, options_.start_after));
+      if (!skips) return status;
+      key = {.name = key.name, .pending = true, .unread = true, .read_bytes = key.read_bytes};
+    }
   }
   previous_ = key.name;
   return std::optional(std::move(key));
@@ -110,6 +130,7 @@ absl::Status CopyComparison::Confirm(const KeyRules& rules, bool was_listed, Che
   };
   const DataRange suspect = std::exchange(key.damage, {});
   key.difference = {};
+  key.unreadable = false;
   ASSIGN_OR_RETURN(const Entries source, list());
   ASSIGN_OR_RETURN(key.pending, HasUndelivered(source, rules));
   if (key.pending) return absl::OkStatus();
@@ -138,8 +159,7 @@ absl::Status CopyComparison::Confirm(const KeyRules& rules, bool was_listed, Che
                             SourceEntry(source.back(), rules).receipt == nullptr;
   key.pending = key.pending || !absl::c_equal(source, after, IsUnchanged);
   if (key.pending || both_deleted) {
-    key.difference = {};
-    key.damage = {};
+    key = {.name = key.name, .pending = key.pending, .read_bytes = key.read_bytes};
   }
   return absl::OkStatus();
 }
@@ -186,6 +206,7 @@ absl::Status CopyComparison::ReadData(const Entries& source, const RemoteEntries
       const bool has_gap = key.difference.has_gap;
       key.difference = DamageOf(*pair, rules, result == DataResult::kUnreadable);
       key.difference.has_gap = has_gap;
+      key.unreadable = result == DataResult::kUnreadable;
       key.damage = piece;
       return absl::OkStatus();
     }

@@ -40,6 +40,8 @@ class CopyComparison {
     // It tolerates the destination's lifecycle rules, repairs a version only a few times, and ends with the
     // source's last key.
     bool background = false;
+    // If the first key cannot be compared, it counts as unread, so that it does not block the others for ever.
+    bool is_retry = false;
     // The ranges to read of a key with these versions.
     std::function<std::vector<DataRange>(const std::string& name, const std::vector<DataRange>&)>
         sample;

@@ -9,6 +9,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/replication/source_versions.h"
+#include "gateway/s3/model/object_facts.h"
 #include "gateway/transfer/http_client.h"
 
 namespace ballast::replication {
@@ -53,7 +54,11 @@ absl::StatusOr<DataResult> CompareData(client::Client& client, s3::KeyRingStore&
     ASSIGN_OR_RETURN(const auto source,
                      OpenSourceRange(client, ring, version, range.offset, range.size, KiB(256)));
     ASSIGN_OR_RETURN(const auto replica, remote.Open(request));
-    // Some stores ignore the range, or decompress an object with a Content-Encoding.
+    // Some stores decompress an object, and some ignore the range.
+    if (absl::StrContains(s3::MetadataOf(version, "content-encoding"), "gzip") &&
+        !replica->headers().contains("content-encoding")) {
+      return DataResult::kUnknown;
+    }
     if (replica->status() != 206 &&
         s3::importer::HeaderOf(replica->headers(), "content-length") != absl::StrCat(range.size)) {
       return DataResult::kUnknown;

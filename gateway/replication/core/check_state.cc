@@ -36,6 +36,12 @@ void CheckState::Resume(uint64_t target_id, uint64_t now_unix_ms) {
   started_unix_ms = now_unix_ms;
 }
 
+void CheckState::DeferUnreadable(CheckedKey& key) const {
+  if (!key.unreadable || key.difference.has_gap || differences.contains(key.name)) return;
+  key.difference = {};
+  key.unread = true;
+}
+
 void CheckState::Add(const CheckedKey& key) {
   if (key.name.size() <= kCursorBytesMax && IsValidUtf8(key.name)) {
     cursor = std::max(cursor, key.name);
@@ -43,6 +49,7 @@ void CheckState::Add(const CheckedKey& key) {
   if (!key.in_source) return;
   if (!key.pending) ++current.keys;
   current.read_bytes += key.read_bytes;
+  if (key.unread) ++current.unread_keys;
   if (key.repaired()) ++current.repaired_keys;
   if (key.difference.kind == KeyDifference::Kind::kExpired) ++current.expired_keys;
   if (!Remember(key)) ++current.unnamed_keys;
@@ -55,9 +62,10 @@ bool CheckState::Remember(const CheckedKey& key) {
     if (key.pending || (!differs && key.unread && known->second.damage.size != 0)) return true;
     differences.erase(known);
   }
-  if (!differs || (key.repaired() && key.damage.size == 0)) return true;
+  const bool is_settled = !differs || key.repaired();
+  if (is_settled && key.damage.size == 0) return true;
   differences[key.name] = {PrintableText(key.difference.detail.substr(0, kKnownDetailBytesMax)),
-                           key.damage, key.repaired(), pass};
+                           key.damage, is_settled, pass};
   if (differences.size() <= kDifferencesMax) return true;
   const auto least = std::min_element(
       differences.rbegin(), differences.rend(),

@@ -26,7 +26,8 @@ struct CheckedKey {
   bool in_source = true;
   bool pending = false;  // so it was not compared
   KeyDifference difference = {};
-  DataRange damage = {};  // where the data differs; of size 0 if it does not
+  DataRange damage = {};    // where the data differs; of size 0 if it does not
+  bool unreadable = false;  // the damage is a failure to read, which may pass
   bool resent = false;
   bool unread = false;  // a side did not provide the data
   uint64_t read_bytes = 0;
@@ -39,6 +40,7 @@ struct PassCounts {
   uint64_t read_bytes = 0;
   uint64_t repaired_keys = 0;
   uint64_t expired_keys = 0;
+  uint64_t unread_keys = 0;
   uint64_t unnamed_keys = 0;  // that differ, and did not fit into CheckState::differences
   bool lost_bucket = false;
 };
@@ -46,7 +48,7 @@ struct PassCounts {
 struct KnownDifference {
   std::string detail;
   DataRange damage;
-  bool repaired = false;  // it is kept only to read `damage` again
+  bool repaired = false;  // or only suspected: it is kept to read `damage` again
   uint64_t pass = 0;      // that saw the key last
 };
 
@@ -55,6 +57,8 @@ struct CheckState {
 
   // Continues the running pass or begins one. What was known under another id of the target is void.
   void Resume(uint64_t target_id, uint64_t now_unix_ms);
+  // Data counts as lost only if it was unreadable in an earlier pass too. Until then, this removes the difference.
+  void DeferUnreadable(CheckedKey& key) const;
   // Counts the next key of the pass.
   void Add(const CheckedKey& key);
   void Finish(uint64_t now_unix_ms);

@@ -150,7 +150,9 @@ KeyDifference CompareVersioned(const std::vector<SourceEntry>& due,
     difference.kind = replica == nullptr ? Kind::kMissing : Kind::kDifferent;
     difference.detail = absl::StrCat(
         NameOf(*entry), replica == nullptr ? " is missing" : " has another size or ETag",
-        newest_intact == nullptr ? "" : ", and cannot be inserted before the newer ones");
+        newest_intact == nullptr ? ""
+                                 : ", and cannot be inserted before the newer ones; to give it up, "
+                                   "delete it in the source");
   }
   absl::c_reverse(difference.resend);
   if (appends && !remote.empty() && newest_intact != &remote.back() &&
@@ -260,7 +262,8 @@ KeyDifference DamageOf(const ReplicaPair& pair, const KeyRules& rules, bool unre
       Kind::kDifferent,
       NameOf(entry) + (unreadable ? " cannot be read at the destination" : " has other content")};
   if (!pair.is_newest) {
-    difference.detail += ", and cannot be replaced below the newer ones";
+    difference.detail +=
+        ", and cannot be replaced below the newer ones; to give it up, delete it in the source";
   } else if (entry.came_from_remote || !entry.was_delivered() || !entry.IsOriginOf(*pair.replica)) {
     difference.detail += ", and was not sent from here; delete it there, and verify again";
   } else {

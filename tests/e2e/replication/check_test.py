@@ -104,7 +104,7 @@ class CloudTest(CheckCase):
         self.copy.before = before
         self.check_every("1s")
         poll_until(lambda: len(written) >= 3, 60, "it is sent again")
-        progress = self.checked(differing_keys=3, expired_keys=1, repaired_keys=0)
+        progress = self.checked(differing_keys=3, expired_keys=1, unread_keys=1, repaired_keys=0)
         self.assertEqual(written, ["vanishing"] * 3)
         self.assertEqual((progress["state"], progress.get("complete_unix_ms")), ("differs", None))
         self.assertRegex(self.source.run("replicate", "wait", self.bucket, "--limit", "1ms", status=1),

@@ -97,5 +97,20 @@ TEST(CheckStateTest, DamageIsRememberedAmongManyDifferencesUntilItsRangeIsEqual)
   }
 }
 
+TEST(CheckStateTest, UnreadableDataIsADifferenceOnlyInTheSecondPass) {
+  CheckState state;
+  for (const uint64_t expected : {0, 1}) {
+    CheckedKey key{.name = "a",
+                   .difference = {KeyDifference::Kind::kDifferent},
+                   .damage = {1, 0, 5},
+                   .unreadable = true};
+    state.Resume(1, kHourMs);
+    state.DeferUnreadable(key);
+    state.Add(key);
+    state.Finish(kHourMs);
+    EXPECT_EQ(state.DifferingKeys(), expected);
+  }
+}
+
 }  // namespace
 }  // namespace ballast::replication
