@@ -168,12 +168,17 @@ absl::StatusOr<KeyDifference> CopyComparison::Compare(const Entries& source,
                                                       const RemoteEntries& remote,
                                                       const KeyRules& rules) {
   KeyDifference difference = CompareKey(source, remote, rules);
-  if (!options_.background || !difference.is_loss()) return difference;
+  if (options_.background ? !difference.is_loss() : !difference.has_gap) return difference;
   if (expiry_ == nullptr) {
     const uint64_t since_unix_ms = traits_.is_ballast() ? 0 : context_.target.since_unix_ms;
-    ASSIGN_OR_RETURN(expiry_, ReadRemoteExpiry(context_.link, since_unix_ms));
+    ASSIGN_OR_RETURN(expiry_, ReadRemoteExpiry(context_.link, since_unix_ms, options_.background));
   }
-  return CompareUnexpired(source, remote, rules, expiry_);
+  if (options_.background) return CompareUnexpired(source, remote, rules, expiry_);
+  if (!expiry_(source.front(), /*is_current=*/false)) return difference;
+  return CompareUnexpired(source, remote, rules,
+                          [this](const v1::ObjectInfo& entry, bool is_current) {
+                            return !is_current && expiry_(entry, is_current);
+                          });
 }
 
 absl::Status CopyComparison::ReadData(const Entries& source, const RemoteEntries& remote,

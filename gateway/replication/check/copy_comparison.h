@@ -37,7 +37,7 @@ class CopyComparison {
   };
   struct Options {
     std::string start_after = "";
-    // It tolerates the destination's lifecycle rules, repairs a version only a few times, and ends with the
+    // It also tolerates expired current objects, repairs a version only a few times, and ends with the
     // source's last key.
     bool background = false;
     // If the first key cannot be compared, it counts as unread, so that it does not block the others for ever.

@@ -13,16 +13,18 @@
 
 namespace ballast::replication {
 
-absl::StatusOr<MayHaveExpired> ReadRemoteExpiry(RemoteLink& link, uint64_t since_unix_ms) {
+absl::StatusOr<MayHaveExpired> ReadRemoteExpiry(RemoteLink& link, uint64_t since_unix_ms,
+                                                bool presumes) {
   const auto reply =
       link.store().CallWithRetries(link.Request("").With("GET", {{"lifecycle", ""}}));
   const absl::Status& status = reply.status();
   if (absl::IsUnavailable(status) || absl::IsCancelled(status)) return status;
   const std::string text = reply.ok() ? reply->body : "";
   // MinIO's extensions remove versions of any age.
-  const bool any_noncurrent =
-      (!reply.ok() && !absl::IsNotFound(status)) || absl::StrContains(text, "NewerNoncurrent") ||
-      absl::StrContains(text, "DelMarkerExpiration") || absl::StrContains(text, "AllVersions");
+  const bool any_noncurrent = (presumes && !reply.ok() && !absl::IsNotFound(status)) ||
+                              absl::StrContains(text, "NewerNoncurrent") ||
+                              absl::StrContains(text, "DelMarkerExpiration") ||
+                              absl::StrContains(text, "AllVersions");
   return MayHaveExpired([&link, since_unix_ms, any_noncurrent, rules = s3::ParseLifecycle(text)](
                             const v1::ObjectInfo& entry, bool is_current) {
     if (!is_current && any_noncurrent) return true;

@@ -9,8 +9,9 @@
 
 namespace ballast::replication {
 
-// Reads the lifecycle rules of the remote bucket. If it does not show them, any noncurrent version may have expired.
+// Reads the lifecycle rules of the remote bucket. With `presumes`, any noncurrent version may have expired if it hides them.
 // No replica there is older than `since_unix_ms`. `link` outlives the result. Failure: as RemoteStore's.
-absl::StatusOr<MayHaveExpired> ReadRemoteExpiry(RemoteLink& link, uint64_t since_unix_ms);
+absl::StatusOr<MayHaveExpired> ReadRemoteExpiry(RemoteLink& link, uint64_t since_unix_ms,
+                                                bool presumes = true);
 
 }  // namespace ballast::replication

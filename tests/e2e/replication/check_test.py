@@ -129,6 +129,15 @@ class CloudTest(CheckCase):
         self.assertIn("cannot be replaced", self.verify("--read-data", "--repair", status=1))
         self.assertEqual(len(self.stored["key"]), 4)
 
+    def test_an_old_version_that_the_destination_expires_is_no_difference(self):
+        self.fill("key", "key")
+        del self.stored["key"][0]
+        self.assertIn("cannot be inserted", self.verify(status=1))
+        rules = re.sub(b"<Filter>.*</Expiration>", b"<NoncurrentVersionExpiration><NewerNoncurrentVersions>0"
+                       b"</NewerNoncurrentVersions></NoncurrentVersionExpiration>", EXPIRATION)
+        self.copy.before = lambda request: request.operation == "GetBucketLifecycle" and Response(200, rules)
+        self.assertIn("0 missing", self.verify())
+
     def test_verify_counts_an_unlisted_key_as_missing(self):
         self.fill("hidden", versioned=False)
         self.copy.unlisted.add("hidden")
