@@ -12,6 +12,10 @@ namespace ballast::recovery {
 namespace {
 
 constexpr uint64_t kInventoryAgeMs = 86'400'000;
+constexpr uint64_t kIdleInventoryAgeMs =
+    30 * kInventoryAgeMs;  // nothing else replaces a damaged file
+constexpr uint64_t kRetiredMs = 7 * kInventoryAgeMs;
+constexpr int kRetiredMax = 2000;
 constexpr uint64_t kJournalFilesBase = 2000;
 constexpr uint64_t kJournalFilesPerPage = 10;
 constexpr uint64_t kJournalBytesBase = MiB(4);
@@ -68,14 +72,29 @@ bool NeedsInventory(const BucketCopy& copy, const FileSizes& files, bool expires
   const uint64_t pages = copy.inventory().pages();
   return journal.size() > kJournalFilesBase + kJournalFilesPerPage * pages ||
          bytes > kJournalBytesBase + kJournalBytesPerPage * pages ||
-         ((expires || !journal.empty()) && unix_ms > copy.inventory().round() + kInventoryAgeMs);
+         unix_ms > copy.inventory().round() +
+                       (expires || !journal.empty() ? kInventoryAgeMs : kIdleInventoryAgeMs);
+}
+
+void RetireCopies(const Catalog& previous, uint64_t unix_ms, Catalog& current) {
+  std::set<uint64_t> targets;
+  for (const BucketCopy& copy : current.copies()) targets.insert(copy.target());
+  for (const auto* copies : {&previous.retired(), &previous.copies()}) {
+    for (BucketCopy copy : *copies) {
+      if (copy.retired_unix_ms() == 0) copy.set_retired_unix_ms(unix_ms);
+      if (!targets.contains(copy.target()) && unix_ms < copy.retired_unix_ms() + kRetiredMs &&
+          current.retired_size() < kRetiredMax) {
+        *current.add_retired() = std::move(copy);
+      }
+    }
+  }
 }
 
 std::vector<std::string> UnusedFiles(const Catalog& previous, const Catalog& current,
                                      const FileSizes& files) {
   std::map<std::string, std::string> first_used;  // by TargetPrefix
-  for (const Catalog* catalog : {&previous, &current}) {
-    for (const BucketCopy& copy : catalog->copies()) {
+  for (const auto* copies : {&previous.copies(), &current.copies(), &current.retired()}) {
+    for (const BucketCopy& copy : *copies) {
       first_used.emplace(TargetPrefix(copy.target()),
                          RoundPrefix(copy.target(), copy.inventory().round()));
     }
@@ -107,7 +126,12 @@ void KeyState::Apply(const v1::PendingKey& change) {
   for (const v1::PendingKey::Removal& removal : change.removals()) {
     MoveEntry(live, live.find(removal.generation()), deleted);
   }
-  if (change.deleted_unix_ms() != 0) MoveEntry(live, FindNullVersion(live), deleted);
+  // The clock of another endpoint may have put the deletion after a later write.
+  const auto object = FindNullVersion(live);
+  if (change.deleted_unix_ms() != 0 && object != live.end() &&
+      object->second.modified_unix_ms() <= change.deleted_unix_ms()) {
+    MoveEntry(live, object, deleted);
+  }
 }
 
 }  // namespace ballast::recovery

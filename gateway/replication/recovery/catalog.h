@@ -22,6 +22,8 @@ std::vector<std::string> JournalOf(const BucketCopy& copy, const FileSizes& file
 bool HasAllFiles(const BucketCopy& copy, const FileSizes& files);
 // `expires`: lifecycle rules change the bucket, which the journal does not show.
 bool NeedsInventory(const BucketCopy& copy, const FileSizes& files, bool expires, uint64_t unix_ms);
+// Keeps the copies that `current` no longer has for a week, so that a deleted bucket can be restored.
+void RetireCopies(const Catalog& previous, uint64_t unix_ms, Catalog& current);
 // The files of targets that neither catalog needs.
 std::vector<std::string> UnusedFiles(const Catalog& previous, const Catalog& current,
                                      const FileSizes& files);

@@ -130,6 +130,7 @@ class DescriptionWriter {
         copy.clear_next();
       }
     }
+    RetireCopies(previous_, unix_ms_, catalog_);
     return absl::OkStatus();
   }
 
@@ -200,7 +201,9 @@ class DescriptionWriter {
     const std::vector<std::string> journal = JournalOf(copy, listed_);
     copy.set_journal_files(journal.size());
     copy.set_journal_last(journal.empty() ? "" : journal.back());
-    copy.set_complete_unix_ms(targets_[copy.target()].complete_unix_ms);
+    // A repair withdraws the time, but a restore finds out by itself what is missing.
+    copy.set_complete_unix_ms(
+        std::max(copy.complete_unix_ms(), targets_[copy.target()].complete_unix_ms));
   }
 
   absl::Status Describe(const std::string& sealing_key) {

@@ -106,6 +106,17 @@ TEST(RecoveryTest, KeepsTheFilesOfThePreviousDescription) {
             (Names{JournalName(7, 4, 1), JournalName(8, 9, 1)}));
 }
 
+TEST(RecoveryTest, KeepsTheFilesOfADeletedBucketForAWeek) {
+  Catalog previous;
+  *previous.add_copies() = CopyAt(5);
+  for (uint64_t day = 1; day <= 8; ++day) {
+    Catalog current;
+    RetireCopies(previous, day * 86'400'000, current);
+    EXPECT_EQ(UnusedFiles(previous, current, {{InventoryName(7, 5, 0), 1}}).empty(), day < 8);
+    previous = current;
+  }
+}
+
 TEST(RecoveryTest, ReplayingChangesThatTheInventoryHasGivesItsState) {
   KeyState state;
   state.Apply(NullVersion(2));

@@ -187,6 +187,10 @@ absl::Status WalkBucket(const RestoreJob& job, Walk walk, BucketPlan& bucket, Ta
         .status();
   });
   if (!absl::IsNotFound(found)) RETURN_IF_ERROR(found);
+  if (pass.traits.versioned &&
+      link.store().CallWithRetries(link.Request("").With("GET", {{"lifecycle", ""}})).ok()) {
+    ASSIGN_OR_RETURN(pass.may_have_expired, replication::ReadRemoteExpiry(link, 0));
+  }
   KeyMerger merger(pass, found.ok());
   ASSIGN_OR_RETURN(const bool is_whole, merger.ReadJournal());
   bucket.lost_changes |= !is_whole;

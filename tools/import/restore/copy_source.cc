@@ -21,6 +21,7 @@ absl::Status AdoptNewestCatalog(const std::string& sealing_key, CopySource& sour
   if (absl::IsUnavailable(read)) return read;
   if (!read.ok() || newest.page_key() != source.description.page_key()) return absl::OkStatus();
   std::map<uint64_t, const BucketCopy*> copies;
+  for (const BucketCopy& copy : newest.catalog().retired()) copies[copy.target()] = &copy;
   for (const BucketCopy& copy : newest.catalog().copies()) copies[copy.target()] = &copy;
   for (BucketCopy& copy : *source.description.mutable_catalog()->mutable_copies()) {
     if (copies.contains(copy.target())) copy = *copies[copy.target()];

@@ -10,6 +10,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "client/public/client.h"
+#include "gateway/replication/check/remote_expiry.h"
 #include "gateway/replication/remote_link.h"
 #include "gateway/s3/model/bucket.h"
 #include "gateway/s3/model/destinations.h"
@@ -76,6 +77,7 @@ struct BucketPass {
   replication::RemoteLink& link;
   replication::RemoteTraits traits;
   s3::importer::KmsProbe& kms;
+  replication::MayHaveExpired may_have_expired = nullptr;  // null: no lifecycle rules are known
 };
 
 }  // namespace ballast::recovery

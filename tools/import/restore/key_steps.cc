@@ -106,11 +106,15 @@ class StepFinder {
   }
 
   void ReportMissing(const SourceEntry& entry) const {
+    const bool is_older = entry.generation() != key_.state.live.rbegin()->first;
     if (!entry.version.obstacle.empty()) {
       pass_.tally.gaps.Add("SSE-C objects were not replicated", key_.key);
     } else if (!IsDue(entry)) {
       pass_.tally.notes.Add("these last writes had not arrived", key_.key);
-    } else if (!pass_.traits.versioned && entry.generation() != key_.state.live.rbegin()->first) {
+    } else if (is_older && pass_.may_have_expired != nullptr &&
+               pass_.may_have_expired(*entry.object, false)) {
+      pass_.tally.notes.Add("the copy's lifecycle rules have removed earlier versions", key_.key);
+    } else if (is_older && !pass_.traits.versioned) {
       pass_.tally.notes.Add("a copy without versioning has no earlier versions", key_.key);
     } else {
       pass_.tally.gaps.Add("versions are missing or differ", key_.key);

@@ -52,7 +52,7 @@ void PlanBucket(const s3::Bucket& bucket, const s3::StoreRule& rule,
     tally.notes.Add("empty because they were excluded from replication", bucket.name);
   } else {
     const uint64_t complete = one.copy == nullptr ? 0 : one.copy->complete_unix_ms();
-    if (complete == 0) tally.gaps.Add("the first copy or a repair had not finished", bucket.name);
+    if (complete == 0) tally.gaps.Add("the first copy had not finished", bucket.name);
     plan.complete_unix_ms = std::min(plan.complete_unix_ms, complete);
   }
   plan.buckets.push_back(std::move(one));
