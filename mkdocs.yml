@@ -40,7 +40,6 @@ nav:
       - s3/encryption.md
       - s3/kms.md
       - s3/notifications.md
-      - s3/replication.md
       - s3/websites.md
   - Operations:
       - operations/README.md
@@ -58,10 +57,7 @@ nav:
       - operations/backup.md
       - operations/file_backups.md
       - operations/replication.md
-      - operations/standby.md
-      - operations/switch_over.md
-      - operations/source_lost.md
-      - operations/switch_back.md
+      - operations/emergency.md
       - operations/upgrading.md
       - Storage:
           - operations/disks.md
@@ -89,6 +85,7 @@ nav:
           - operations/pools.md
   - Reference:
       - reference/configuration.md
+      - reference/replication.md
       - reference/limits.md
       - reference/compatibility.md
       - reference/performance.md

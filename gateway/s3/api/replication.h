@@ -5,7 +5,7 @@
 #include "gateway/s3/api/call.h"
 #include "protos/object_info.pb.h"
 
-// The operations on a bucket's replication (docs/s3/replication.md).
+// The operations on a bucket's replication (docs/reference/replication.md).
 
 namespace ballast::s3 {
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Owners, grants and objects without a bucket at a copy (docs/operations/standby.md)."""
+"""Owners, grants and objects without a bucket at a copy (docs/reference/replication.md#standby)."""
 
 import os
 import re
@@ -38,7 +38,7 @@ class AttributesTest(WholeStoreCase):
         self.source, self.copy = self.new_ballast("source"), self.new_ballast("copy")
 
     def connect_as_recommended(self, url=None):
-        from_manual = re.search(r"```json\n(.*?)```", (TOP / "docs/operations/standby.md").read_text(), re.S)[1]
+        from_manual = re.search(r"```json\n(.*?)```", (TOP / "docs/reference/replication.md").read_text(), re.S)[1]
         self.admin(self.copy, "CreateKey", id="replication", secret=SECRET, policy=from_manual)
         self.connect(self.source, self.copy, ("replication", SECRET), url)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The steps of docs/operations/switch_over.md, source_lost.md and switch_back.md, and a restored source."""
+"""Switching by hand with promote and demote, as in version 1.0, and a restored source."""
 
 import os
 import unittest

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Identities and bucket settings at the copy of a whole store (docs/operations/standby.md)."""
+"""Identities and bucket settings at the copy of a whole store (docs/reference/replication.md#standby)."""
 
 import json
 import re
@@ -27,7 +27,7 @@ class StandbyTest(WholeStoreCase):
     def setUp(self):
         if self.source:
             return
-        from_manual = re.search(r"```json\n(.*?)```", (TOP / "docs/operations/standby.md").read_text(), re.S)[1]
+        from_manual = re.search(r"```json\n(.*?)```", (TOP / "docs/reference/replication.md").read_text(), re.S)[1]
         cls = type(self)
         cls.source, cls.copy = self.new_store(Ballast, "source"), self.new_store(Ballast, "copy")
         self.admin(self.copy, "CreateKey", id="replication", secret="the-copys-secret", policy=from_manual)

@@ -23,9 +23,9 @@ void Require(bool holds, const std::string& problem) {
 
 std::string RecommendedReplicationPolicy() {
   std::string page;
-  std::getline(std::ifstream("docs/operations/standby.md"), page, '\0');
+  std::getline(std::ifstream("docs/reference/replication.md"), page, '\0');
   const size_t begin = page.find(R"({"Statement")");
-  Require(begin != std::string::npos, "no policy in standby.md; run this in the top directory");
+  Require(begin != std::string::npos, "no policy in the manual; run this in the top directory");
   return page.substr(begin, page.find("```", begin) - begin);
 }
 
