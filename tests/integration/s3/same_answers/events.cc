@@ -8,11 +8,14 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "client/admin/sealing_keys.h"
 #include "gateway/admin/message_json.h"
 #include "tests/integration/s3/same_answers/random_store.h"
 #include "tests/integration/s3/same_answers/raw_records.h"
 #include "tools/backup/restore.h"
 #include "tools/import/identity_import.h"
+#include "tools/import/restore/bucket_walk.h"
+#include "tools/import/restore/new_store.h"
 
 namespace ballast::harness {
 namespace {
@@ -20,6 +23,8 @@ namespace {
 void Require(bool holds, const std::string& problem) {
   if (!holds) throw std::runtime_error(problem);
 }
+
+void RequireSuccess(const absl::Status& status) { Require(status.ok(), status.ToString()); }
 
 std::string RecommendedReplicationPolicy() {
   std::string page;
@@ -98,6 +103,58 @@ void AwaitReplication(TestStore& source) {
     return response.at("complete").get<bool>();
   });
   if (!arrived) Require(false, source.Admin("GetReplication", {{"with_errors", true}}).dump());
+}
+
+void RunSwitch(const std::string& method, TestStore& source, TestStore& copy) {
+  const Json options = {{"access_key_id", copy.Root().key_id},
+                        {"secret_access_key", copy.Root().secret},
+                        {"url", source.url()}};
+  const Json progress = source.Admin(method, {{"options", options}});
+  Require(progress.back().at("result") == "done", progress.dump());
+}
+
+void RevokeAccess(TestStore& store, Rng& rng) {
+  const Actor root = store.Root();
+  store.Admin("UpdateUser", {{"name", "bob"}, {"disabled", true}});
+  root.Delete("/" + Pick(rng, kBuckets) + "?policy").Must();
+  for (const std::string& bucket : kBuckets) {
+    const std::string path = "/" + bucket + "/";
+    const Names keys = root.Get(path).Must().XmlAll("Key");
+    if (keys.size() < 2 || bucket == kLockedBucket) continue;
+    root.Delete(path + keys[1] + "?tagging").Must();
+    const Reply acl = root.Put(path + keys[1] + "?acl", "", {{"x-amz-acl", "private"}});
+    if (acl.code != "AccessControlListNotSupported") acl.Must();
+    root.Delete(path + keys[0]).Must();
+  }
+}
+
+void RestoreFromCopy(TestStore& source, TestStore& copy, TestStore& empty) {
+  s3::Destination destination;
+  destination.url = copy.url();
+  destination.key_id = copy.Root().key_id;
+  destination.secret = copy.Root().secret;
+  client::Cancellation cancel;
+  s3::importer::RemoteStore from(ImportOptionsOf(copy, /*is_source=*/false), /*retries=*/3, cancel);
+  s3::importer::RemoteStore to(ImportOptionsOf(empty, /*is_source=*/false), /*retries=*/3, cancel);
+  const recovery::CopySource described =
+      recovery::OpenCopySource(from, client::SealingKeys(source.client()).Fetch().value().current,
+                               "")
+          .value();
+  const recovery::RestoreOptions options{.parallel = 4};
+  const recovery::RestoreJob job{options, destination, described, empty.client(), to, cancel};
+  recovery::NewStore store(job);
+  recovery::Tally tally;
+  RequireSuccess(store.Check().status());
+  recovery::StorePlan plan =
+      recovery::PlanStore(described.description, /*with_deleted=*/false, tally).value();
+  RequireSuccess(store.Begin());
+  for (recovery::BucketPlan& bucket : plan.buckets) {
+    RequireSuccess(recovery::WalkBucket(job, recovery::Walk::kSurvey, bucket, tally));
+    RequireSuccess(store.Fill(bucket, tally));
+  }
+  RequireSuccess(store.Finish(plan, tally));
+  Require(tally.gaps.Lines().empty(), Json(tally.gaps.Lines()).dump());
+  ExpireCaches();
 }
 
 std::string Import(TestStore& source, TestStore& destination) {

@@ -14,6 +14,14 @@ namespace ballast::harness {
 void StartReplication(TestStore& source, TestStore& copy, Rng& rng);
 void AwaitReplication(TestStore& source);
 
+// Runs SwitchToCopy or ReturnFromCopy at the original source.
+void RunSwitch(const std::string& method, TestStore& source, TestStore& copy);
+// Takes rights away and deletes objects.
+void RevokeAccess(TestStore& store, Rng& rng);
+
+// Fills an empty store from what `copy` serves by S3. Of the source it takes only the sealing key.
+void RestoreFromCopy(TestStore& source, TestStore& copy, TestStore& empty);
+
 // Returns the report.
 std::string Import(TestStore& source, TestStore& destination);
 

@@ -50,13 +50,40 @@ class SameAnswersTest : public ::testing::TestWithParam<uint64_t> {
     EXPECT_EQ(UnknownFieldsOf(store), unknown);
   }
 
-  void CheckPromotion(TestStore& standby) {
+  void CheckRestoreFromCopy(TestStore& standby) {
+    TestStore empty;
+    RestoreFromCopy(store_, standby, empty);
+    ExpectSame("the restore from the copy", empty, {Topic::kLocal});
+  }
+
+  void ExpectStandby(TestStore& store) {
+    EXPECT_EQ(store.Root().Put("/team/late", "content").code, "StoreMoved");
+    for (const std::string& user : kUsers)
+      EXPECT_EQ(content_.callers().at(user).At(store).Get("/").status, 403) << user;
+  }
+
+  void CheckPlannedSwitch(TestStore& standby) {
+    RunSwitch("SwitchToCopy", store_, standby);
+    ExpectSame("the switch", standby, {Topic::kLocal});
+    AwaitReplication(standby);
+    ExpectStandby(store_);
+    RunSwitch("ReturnFromCopy", store_, standby);
+    ExpectSame("the return from the switch", store_);
+    AwaitReplication(store_);
+    ExpectStandby(standby);
+  }
+
+  void CheckLostSource(TestStore& standby) {
     store_.Stop();
-    standby.Admin("PromoteCopy");
-    ExpectSame("the promotion", standby, {Topic::kLocal});
-    if (at_limits_) Restore(standby);  // only it has some kinds of records
-    standby.Stop();
+    standby.Admin("TakeOver");
+    ExpectSame("the takeover", standby, {Topic::kLocal});
+    RevokeAccess(standby, rng_);
+    answers_ = Ask(standby, content_.callers());
     store_.Start();
+    RunSwitch("ReturnFromCopy", store_, standby);
+    ExpectSame("the return from the takeover", store_, {Topic::kLocal});
+    AwaitReplication(store_);
+    ExpectStandby(standby);
   }
 
   void CheckImport() {
@@ -119,7 +146,13 @@ TEST_P(SameAnswersTest, SurviveEveryEvent) {
   Build(standby);
   ASSERT_GT(CountAnswers("allowed"), 30u);
   ASSERT_GT(CountAnswers("AccessDenied"), 30u);
-  CheckPromotion(standby);
+  EXPECT_NO_THROW(CheckRestoreFromCopy(standby));
+  // Only the first of them meets a copy that has never been promoted.
+  const bool lost_first = GetParam() % 2 == 0;
+  if (lost_first) CheckLostSource(standby);
+  CheckPlannedSwitch(standby);
+  if (!lost_first) CheckLostSource(standby);
+  standby.Stop();
   EXPECT_NO_THROW(CheckImport());
   CheckUndelete();
   CheckRestore();
