@@ -363,7 +363,7 @@ absl::Status KeyRequests::MakePrivate(const StoreRequest& replica) {
 
 absl::Status KeyRequests::UpdateTags(const v1::ObjectInfo& version, const StoreRequest& replica) {
   const s3::Tags wanted = s3::DecodeTags(s3::MetadataOf(version, s3::kTaggingName));
-  if (context_.link.limitations().lacks().contains(Limitation::kTags))
+  if (!traits_.is_ballast() && context_.link.limitations().lacks().contains(Limitation::kTags))
     return wanted.empty() ? absl::OkStatus() : NoteOmitted({Limitation::kTags});
   ASSIGN_OR_RETURN(const s3::Tags found, s3::importer::ReadTags(context_.link.store(), replica));
   if (wanted == found) return absl::OkStatus();

@@ -47,6 +47,16 @@ absl::StatusOr<std::string> ReadRemoteSetting(importer::Store& remote, const Sto
   return status;
 }
 
+// At most providers, all accounts share the names of buckets.
+absl::Status HintAtOtherName(const absl::Status& status, const std::string& name) {
+  const std::string code = importer::ErrorCodeOf(status);
+  if (code != "BucketAlreadyExists" && code != "AccessDenied") return status;
+  const std::string text =
+      absl::StrCat(status.message(), "; if another account owns '", name,
+                   "', name another remote bucket, or use --remote-prefix with --all");
+  return importer::WithErrorCode(absl::Status(status.code(), text), code);
+}
+
 absl::Status CreateRemoteBucket(importer::Store& remote, const StoreRequest& bucket,
                                 const std::string& region, bool locks) {
   StoreRequest create = bucket.With("PUT");
@@ -131,8 +141,8 @@ absl::StatusOr<RemoteBucket> PrepareRemoteBucket(client::Client& client, importe
   const absl::Status listed =
       remote.CallWithRetries(bucket.With("GET", {{"list-type", "2"}, {"max-keys", "1"}})).status();
   result.created = absl::IsNotFound(listed);
-  RETURN_IF_ERROR(result.created ? CreateRemoteBucket(remote, bucket, region, source_locks)
-                                 : listed);
+  RETURN_IF_ERROR(HintAtOtherName(
+      result.created ? CreateRemoteBucket(remote, bucket, region, source_locks) : listed, name));
   RETURN_IF_ERROR(CheckWritableAndForeign(client, remote, bucket, source, result));
 
   for (const setting::Row& row : setting::Rows()) {

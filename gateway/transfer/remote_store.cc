@@ -43,10 +43,11 @@ absl::StatusCode CodeOfHttpStatus(int status) {
   return passes ? absl::StatusCode::kUnavailable : absl::StatusCode::kInvalidArgument;
 }
 
-// Wasabi and Amazon's KMS send these with a status below 500.
+// Wasabi and Amazon send these with a status below 500.
 bool IsTransientCode(absl::string_view code) {
   return code == "RequestTimeout" || code == "RequestRateLimitExceeded" ||
-         code == "ConnectionClosed" || code == "SlowDown" || absl::StrContains(code, "Throttl");
+         code == "ConnectionClosed" || code == "IncompleteBody" || code == "SlowDown" ||
+         absl::StrContains(code, "Throttl");
 }
 
 // Empty unless it is a request on a bucket for which replication needs a right of its own.

@@ -326,6 +326,8 @@ absl::StatusOr<std::vector<s3::BoundTarget>> FindLostCopies(Call& call,
 absl::Status RestartCopies(Call& call, const std::vector<s3::BoundTarget>& lost,
                            google::protobuf::RepeatedPtrField<std::string>& warnings) {
   for (const s3::BoundTarget& bound : lost) {
+    RETURN_IF_ERROR(replication::ForgetOmissions(call.client, bound.target.destination,
+                                                 bound.target.remote_bucket));
     RETURN_IF_ERROR(
         replication::RestartCopy(call.client, bound.bucket.name, bound.target, call.cancel));
     warnings.Add(absl::StrCat(bound.Name(), " lacks what was delivered, so the copy starts again"));

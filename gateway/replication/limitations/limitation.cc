@@ -20,7 +20,7 @@ constexpr LimitationRow kLimitationRows[] = {
     {Limitation::kNamedKeys, "named_keys", "KMS key names",
      "an object whose key is missing or denied there is sent like one with SSE-S3"},
     {Limitation::kLargeMetadata, "large_metadata", "large metadata",
-     "the largest entries are left out until the rest fits"},
+     "the largest entries are left out until the rest fits, although applications may need them"},
     {Limitation::kRedirects, "redirects", "website redirects", "objects arrive without them"},
     {Limitation::kChecksums, "checksums", "checksums", "MD5 still protects each transfer"},
     {Limitation::kUnequalParts, "unequal_parts", "unequal parts",

@@ -85,6 +85,13 @@ absl::Status ForgetLimitations(client::Client& client, const std::string& destin
   return absl::OkStatus();
 }
 
+absl::Status ForgetOmissions(client::Client& client, const std::string& destination,
+                             const std::string& bucket) {
+  const absl::Status removed =
+      client::Records(client, kLimitationsDirectory).Remove(absl::StrCat(destination, "/", bucket));
+  return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
+}
+
 void KnownLimitations::Refresh(client::Client& client, s3::importer::Store& store,
                                const std::string& bucket) {
   const absl::StatusOr<LimitationRecord> record = ReadLacks(client, destination_);

@@ -38,6 +38,9 @@ absl::Status StoreProbe(client::Client& client, const s3::Destination& destinati
                         const ProbedFeatures& found);
 // Removes all records of a destination.
 absl::Status ForgetLimitations(client::Client& client, const std::string& destination);
+// For a copy that starts again.
+absl::Status ForgetOmissions(client::Client& client, const std::string& destination,
+                             const std::string& bucket);
 
 // A sender's cache of the records for one remote bucket. Thread-safe.
 class KnownLimitations {
