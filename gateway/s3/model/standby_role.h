@@ -31,7 +31,7 @@ inline std::string ReadSuccessor(client::Client& client) {
 // Whether --only-new may have kept such an object from that store, which then lacks it without having deleted it.
 inline bool PredatesSuccessor(client::Client& client, uint64_t modified_unix_ms) {
   nlohmann::json role = ReadStandbyRole(client);
-  return !role["rule"].is_object() || role["rule"]["since_unix_ms"] > modified_unix_ms;
+  return role["rule"].is_object() && role["rule"]["since_unix_ms"] > modified_unix_ms;
 }
 
 }  // namespace ballast::s3
