@@ -56,6 +56,7 @@ class RoundTripTest(RestoreCase):
         self.assertEqual(len(copy.query("replicate", "status")["sources"]), 1)
         self.assertEqual([one["Name"] for one in copy.s3.list_buckets()["Buckets"]], ["history", "locked", "site"])
 
+    @full_only
     def test_from_r2_without_versions_tags_and_acls(self):
         self.round_trip(R2)
 
@@ -94,6 +95,7 @@ class RoundTripTest(RestoreCase):
         self.assertEqual(new.history("large", new.features), source.history("large", new.features))
         self.assertIn("old", new.s3.head_object(Bucket="large", Key="named")["SSEKMSKeyId"])
 
+    @full_only
     def test_lost_files_are_written_again_and_a_new_key_is_followed(self):
         source, copy, new = self.new_ballast("source"), self.new_store(R2, "copy"), self.new_ballast("new")
         source.create_bucket("site", versioned=False)
