@@ -17,7 +17,8 @@ if(BALLAST_GRPC)
     SOURCES connection/cluster_admin.cc connection/endpoint_admin.cc connection/endpoint_settings.cc
             machines/disk_verbs.cc machines/member_verbs.cc machines/may_stop_verb.cc machines/node_verbs.cc machines/secure.cc
             machines/rotate_keys.cc machines/security_verbs.cc released.cc machines/hold_verb.cc machines/sealing_key_verbs.cc
-    DEPS admin_methods client client_cli common_disk_arguments s3_import)
+    ALONE s3/restore_verb.cc
+    DEPS admin_methods client client_cli common_disk_arguments copy_restore s3_import)
   ballast_library(s3_admin
     SOURCES s3/access_verbs.cc s3/bucket_verbs.cc s3/encryption_verbs.cc s3/explain_access.cc s3/rewind_verb.cc
             s3/identity_change_verbs.cc s3/named_policy_verbs.cc s3/trace_verb.cc s3/user_group_verbs.cc

@@ -27,8 +27,8 @@ if(BALLAST_GRPC)
             live/check.cc live/difference.cc live/headroom.cc live/hidden_keys.cc
     DEPS live_plans admin_methods minio_disks minio_encrypted_body minio_iam_archive s3_import_core s3_local_store space_forecast)
   ballast_library(s3_import
-    ALONE import_verb.cc restore/restore_verb.cc temporary_key.cc
-    DEPS client_cli common_disk_arguments copy_restore disk_conversion)
+    ALONE import_verb.cc temporary_key.cc
+    DEPS client_cli common_disk_arguments disk_conversion)
   # `ballast replicate restore`.
   ballast_library(copy_restore
     SOURCES restore/bucket_walk.cc restore/copy_source.cc restore/job.cc restore/key_steps.cc restore/key_writer.cc

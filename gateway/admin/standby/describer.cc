@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
+#include "client/records/storage.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -18,6 +19,7 @@
 #include "common/types/reserved_keys.h"
 #include "gateway/replication/recovery/described_records.h"
 #include "gateway/replication/recovery/description_writer.h"
+#include "gateway/replication/recovery/format.h"
 
 namespace ballast::admin::standby {
 namespace {
@@ -143,14 +145,18 @@ absl::StatusOr<bool> AreDescribed(client::Client& client, const api::Replication
   bool all = true;
   for (const api::SettingsProgress& progress : status.settings()) {
     if (progress.description_unix_ms() >= unix_ms) continue;
+    absl::Status asked;
+    if (asks) asked = client::CheckRecordLevel(client, recovery::kRecoveryLevel);
+    if (asks && asked.ok()) {
+      asked = client::Records(client, kRequestedDirectory)
+                  .Store(progress.destination(), absl::StrCat(MakeSeed()), std::nullopt)
+                  .status();
+    }
+    // Servers of version 1.0 write no description, and the role client may not ask for one.
+    if (ReasonOf(asked) == v1::REASON_NOT_SUPPORTED_YET || absl::IsPermissionDenied(asked))
+      continue;
+    RETURN_IF_ERROR(asked);
     all = false;
-    if (!asks) continue;
-    const absl::Status asked =
-        client::Records(client, kRequestedDirectory)
-            .Store(progress.destination(), absl::StrCat(MakeSeed()), std::nullopt)
-            .status();
-    // Such a caller waits for the next periodic description.
-    if (!absl::IsPermissionDenied(asked)) RETURN_IF_ERROR(asked);
   }
   return all;
 }

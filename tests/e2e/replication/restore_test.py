@@ -10,11 +10,14 @@ from cluster_case import TOP, full_only, poll_until
 from conda_tools import needs
 from mock_clouds import B2, R2, Amazon, Wasabi
 from mock_store import error
+from receiver import Receiver, rule, subscribe
 from replication_case import PART, outcome, put_in_parts
 from restore_case import RestoreCase
 from s3_stores import Ballast, Minio
 
 FIXTURE = TOP / "tests/e2e/upgrade/fixtures/records/recovery_copy.json"
+JWKS = """{"keys": [{"kty": "EC", "crv": "P-256", "x": "axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY",
+                    "y": "T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"}]}"""
 
 
 def recovery_files(copy):
@@ -94,6 +97,34 @@ class RoundTripTest(RestoreCase):
         self.assertEqual(new.listing("many"), source.listing("many"))
         self.assertEqual(new.history("large", new.features), source.history("large", new.features))
         self.assertIn("old", new.s3.head_object(Bucket="large", Key="named")["SSEKMSKeyId"])
+
+    @full_only
+    def test_configuration_providers_and_notifications_beside_an_empty_source(self):
+        source, copy, new = self.new_ballast("source"), self.new_store(B2, "copy"), self.new_ballast("new")
+        receiver = self.enterContext(Receiver())
+        source.create_bucket("site")
+        source.s3.put_object(Bucket="site", Key="restored")
+        source.run("webhook", "add", "hook", receiver.url)
+        subscribe(source.s3, "site", rule("hook"))
+        self.admin(source, "ChangeConfig", set_lines="audit_webhook enable=off auth_token=a-token")
+        self.admin(source, "PutOpenIdProvider", name="sso", issuer="i", jwks=JWKS, client_id="a", client_secret="b")
+        self.replicate(source, copy, "--remote-prefix", "acme-")
+        for prefix, text in (("other-", "begins a new copy"), ("Acme", "lowercase")):
+            self.assertIn(text, source.run("replicate", "add", "--all", "offsite", "--remote-prefix", prefix,
+                                           status=None))
+        for _ in range(5):
+            source.wait()
+        kept = [name for name, versions in recovery_files(copy).items() if "descriptions" in name and versions]
+        self.assertIn(len(kept), (4, 5))  # one more across midnight
+        self.replicate(self.new_ballast("empty"), copy, "--remote-prefix", "acme-")
+        self.restore(new, copy, key=self.key_of(source))
+        new.kill()
+        new.start()
+        self.assertIn("a-token", self.admin(new, "ShowConfig", with_secrets=True)["text"])
+        self.assertEqual(self.admin(new, "ListOpenIdProviders"), self.admin(source, "ListOpenIdProviders"))
+        self.assertEqual(self.rights(new, source.keys[0], "site", source.keys[1]), "write")
+        new.s3.put_object(Bucket="site", Key="later")
+        self.assertEqual([key for _, key in receiver.summary(1)], ["later"])
 
     @full_only
     def test_lost_files_are_written_again_and_a_new_key_is_followed(self):

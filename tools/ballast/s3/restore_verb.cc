@@ -20,6 +20,7 @@
 #include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/object_facts.h"
 #include "tools/ballast/command.h"
+#include "tools/ballast/connection/admin_clients.h"
 #include "tools/ballast/output/progress_bar.h"
 #include "tools/ballast/s3/verbs.h"
 #include "tools/import/restore/bucket_walk.h"
@@ -202,8 +203,12 @@ absl::Status RunRestore(client::Command& command, RestoreArguments arguments) {
   arguments.endpoint.key_id = key.id();
   arguments.endpoint.secret = key.secret();
   s3::importer::RemoteStore endpoint(arguments.endpoint, kRestoreRetries, command.cancel);
-  absl::Status status = Restore(command, {arguments.options, arguments.copy, source,
-                                          *command.client, endpoint, command.cancel});
+  // Only an endpoint knows its master keys.
+  client::Command at_endpoint = command;
+  at_endpoint.endpoint = std::make_shared<s3::importer::StoreOptions>(arguments.endpoint);
+  at_endpoint.admin = client::MakeEndpointAdmin(at_endpoint, command.options.timeout);
+  absl::Status status = Restore(at_endpoint, {arguments.options, arguments.copy, source,
+                                              *command.client, endpoint, command.cancel});
   if (!s3::importer::RemoveTemporaryKey(command, key.id()).ok()) {
     client::Note(
         absl::StrCat("the temporary access key remains; run 'ballast key remove ", key.id(), "'"));
