@@ -131,7 +131,8 @@ class FaultsTest(Faults, ReplicationCase):
 
         def hang(exchange):
             exchange.dropped = True
-            hanging.append(exchange.path)
+            if "ReceiveSettings" in exchange.path:
+                hanging.append(exchange.path)
             released.wait()
         self.proxy.intercept = hang
         source.run("user", "create", "first")
