@@ -53,8 +53,10 @@ class BallastdMetricsTest(DiskCase):
         (self.scratch / "secret").write_text(SECRET)
         self.call("ballast", "destination", "add", "here", self.url, "--key", KEY, "--secret-file", "secret")
         self.call("ballast", "replicate", "add", "files", "here/copy")
+        self.call("ballast", "replicate", "wait", "files")
         scrape = self.until(lambda scrape: scrape.values(EXPIRY) and scrape.values("ballast_health_usable_bytes") and
                             scrape.values("ballast_replication_complete_timestamp_seconds", bucket="files") and
+                            scrape.values("ballast_copy_complete_timestamp_seconds", bucket="copy") and
                             scrape.values("ballast_bucket_quota_bytes", bucket="files") and
                             set(scrape.values("ballast_collector_success")) == {1})
         self.maxDiff = None

@@ -2,6 +2,7 @@
 """What a Ballast knows of its source, and keeps of what was deleted there."""
 
 import os
+import time
 import unittest
 
 from cluster_case import poll_until
@@ -73,6 +74,9 @@ class CopyTest(WholeStoreCase):
             "Effect": "Deny", "Principal": {"AWS": "arn:aws:iam:::user/reader"}, "Action": "s3:*",
             "Resource": ["arn:aws:s3:::gone", "arn:aws:s3:::gone/*"]}))
         self.fill()
+        source.s3.delete_object(Bucket="gone", Key="key")
+        source.wait()
+        self.proxy.intercept = lambda exchange: time.sleep(0.1 if exchange.writes() else 0)  # a distant copy
         self.delete(source)
         moment = moment_between()
         source.wait()
