@@ -124,6 +124,7 @@ class CloudsTest(StoresCase):
         self.change("--probe")
         self.assertEqual((self.lacks(), self.omitted()), (set(), {"tags"}))
 
+    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
     def test_a_destination_that_was_never_probed_is_probed_by_its_first_delivery(self):
         self.create(B2)
         self.cloud.before = lambda request: DENIED if request.query.get("uploadId") == "none" else None
@@ -135,6 +136,7 @@ class CloudsTest(StoresCase):
         self.wait()
         self.assertEqual(self.lacks(), LACKS[B2])
 
+    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
     def test_a_denial_or_a_transient_error_is_not_a_missing_feature(self):
         self.create(Wasabi)
         self.add()
@@ -146,6 +148,7 @@ class CloudsTest(StoresCase):
         self.assertIn("AccessDenied", self.failures()["key"])
         self.assertEqual((self.lacks(), self.remote.keys), (LACKS[Wasabi], {}))
 
+    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
     def test_a_key_for_the_objects_of_one_bucket_suffices_but_nothing_loses_its_lock(self):
         self.create(R2, locks=True)
         self.cloud.before = lambda request: None if request.key or "ListObject" in request.operation else DENIED
