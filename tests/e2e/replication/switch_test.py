@@ -136,6 +136,7 @@ class SwitchTest(WholeStoreCase):
         away.run("replicate", "promote")
         away.s3.put_object(Bucket="plain", Key="promoted")
 
+    @full_only
     def test_every_step_is_resumed(self):
         self.step_through(lambda: None)
 
@@ -169,7 +170,7 @@ class SwitchTest(WholeStoreCase):
         before = self.configuration()
         for keys in (home.keys, REPLICATION_KEY, (away.keys[0], "a-wrong-secret")):
             self.assertIn("refuses --key", home.run(*self.line("switch", keys=keys), status=1))
-        self.assertIn("--key", self.admin(home, "SwitchToCopy", code="INVALID_ARGUMENT"))
+        self.assertIn("--key", self.admin(home, "SwitchToCopy", code="INVALID_ARGUMENT")["error"]["text"])
         for method in ("TakeOver", "RunSwitchStep"):
             self.admin(away, method, REPLICATION_KEY, "PERMISSION_DENIED")
         self.assertIn("cannot reach", home.run(*self.line("switch", url=away.url), status=1))
@@ -276,7 +277,8 @@ class IncompleteCopyTest(WholeStoreCase):
 
     def test_a_takeover_needs_consent(self):
         copy = self.new_ballast("copy")
-        self.admin(copy, "ReceiveSettings", source="lost", identities={"keys": [{"id": "app", "secret": SECRET}]})
+        keys = [{"id": "app", "secret": SECRET, "user": "ballast"}]
+        self.assertEqual(self.admin(copy, "ReceiveSettings", source="lost", identities={"keys": keys})["left_out"], [])
         self.assertIn("--allow-incomplete", copy.run("replicate", "takeover", status=1))
         self.assertFalse(self.admin(copy, "GetSwitchState")["promoted"])
         self.assertNotIn("complete up to", copy.run("replicate", "takeover", "--allow-incomplete"))
