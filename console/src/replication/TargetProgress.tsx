@@ -4,8 +4,8 @@ import { Alert, Badge, Group, Stack, Text } from "@mantine/core";
 import type { ReplicationProgress, SettingsProgress } from "../api/admin_types";
 import { Name } from "../buckets/Name";
 import { ErrorAlert, formatBytes, formatCount, formatTime, WarningAlerts } from "../ui";
-import { Limitations } from "./Limitations";
 import { LastCheck } from "./LastCheck";
+import { Limitations } from "./Limitations";
 import { completeText, stateOf } from "./progress";
 
 export function TargetProgress({ progress }: { progress: ReplicationProgress }) {
