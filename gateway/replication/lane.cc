@@ -120,8 +120,7 @@ bool Lane::Fetch(size_t limit) {
   if (!response.ok()) return reservation_.key_count() != 0 && !reservation_.HasLapsed(now);
   if (!reservation_.Renew(*response, asked, now)) return false;
   if (limit != 0) cursors_.Filter(CountQueued(), *response);
-  if ((!response->keys().empty() ||
-       (reservation_.key_count() != 0 && asked > refreshed_ + kRefresh)) &&
+  if ((!response->keys().empty() || (fetched_keys_.has_value() && asked > refreshed_ + kRefresh)) &&
       !RefreshBinding()) {
     return false;
   }
