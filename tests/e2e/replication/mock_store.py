@@ -14,12 +14,12 @@ import os
 import re
 import socket
 import threading
-import time
 import types
 from urllib.parse import parse_qsl, quote, unquote, urlencode
 from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
+from replication_case import now_ms
 from s3_stores import Store
 
 PART_BYTES_MIN = 5 << 20
@@ -63,6 +63,11 @@ def error(status, code, message="", headers=None, **texts):
     return Response(status, element("Error", Code=code, Message=message, **texts).encode(), headers)
 
 
+def now():
+    """For the dates of versions and retentions, never for a duration."""
+    return now_ms() / 1000
+
+
 def iso_time(seconds):
     return datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"
 
@@ -83,7 +88,7 @@ class Version:
     part_sizes: tuple = ()
     is_marker: bool = False
     id: str = "null"
-    time: float = dataclasses.field(default_factory=time.time)
+    time: float = dataclasses.field(default_factory=now)
 
 
 @dataclasses.dataclass
@@ -407,7 +412,7 @@ class MockStore(Store):
         self.check_conditions(request, bucket)
         versions = bucket.keys.get(request.key, [])
         for one in [one for one in versions if one.id == request.query.get("versionId", "null")]:
-            if one.headers.get(HOLD) == "ON" or one.headers.get(UNTIL, "") > iso_time(time.time()):
+            if one.headers.get(HOLD) == "ON" or one.headers.get(UNTIL, "") > iso_time(now()):
                 raise error(403, "AccessDenied")
             versions.remove(one)
             if not versions:
