@@ -184,10 +184,13 @@ class ReplicationTest(unittest.TestCase):
         set_rule("Enabled")
         self.ballast("replicate", "wait", "owned")
         owner.delete_object(Bucket="owned", Key="a", VersionId=versions["a"])
+        self.ballast("replicate", "wait", "owned")
         self.assertIn("--bind-only --permanent-deletes", self.ballast("replicate", "list", "owned"))
         self.ballast("replicate", "add", "owned", "here/owned-copy", "--bind-only", "--permanent-deletes")
         owner.delete_object(Bucket="owned", Key="b", VersionId=versions["b"])
         self.ballast("replicate", "wait", "owned")
+        self.ballast("free")
+        self.ballast("undelete", "owned-copy")
         self.assertEqual(self.keys("owned-copy"), ["a"])
 
         for call in (other.get_bucket_replication, other.delete_bucket_replication):
@@ -219,7 +222,7 @@ class ReplicationTest(unittest.TestCase):
         self.assertIn("earlier -> stuck/earlier: by --all", self.ballast("replicate", "add", "earlier", "stuck"))
         self.ballast("replicate", "remove", "--all")
         self.assertEqual(self.query("replicate", "list"), {"targets": [], "store_rules": []})
-        self.assertNotIn("replication", self.query("status"))
+        self.assertFalse(self.query("status").get("replication", {}).get("targets"))
 
 
 if __name__ == "__main__":

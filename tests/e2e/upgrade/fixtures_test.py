@@ -13,6 +13,7 @@ from unittest import mock
 from botocore.exceptions import ClientError
 
 import bundle_records
+import copy_records
 import index_records
 import large_records
 import level3_records
@@ -260,6 +261,9 @@ class FixturesTest(unittest.TestCase):
         self.assertIn("MINIO_KMS_SECRET_KEY is not set", refused.exception.stderr)
         large_records.restore(store)
         minio_records.check(self, store, minio_records.NAMES[0])
+
+    def test_level13_switches(self) -> None:
+        copy_records.check(self, self.check("level13-switches"))
 
     def restore_bundles(self, backup: str) -> None:
         store = self.new_store()

@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 
 import bundle_records
+import copy_records
 import index_records
 import large_records
 import level3_records
@@ -258,18 +259,22 @@ def write_records(store: FixtureStore, writer: Writer) -> None:
     large_records.write(store)
 
 
-def write_queues(store: FixtureStore, writer: Writer) -> None:
-    """The events come last, so that their retries are not yet far apart. A restore makes the snapshot."""
-    start_ballastd(store, writer)
-    writer.s3_records()
-    level12_records.write_job_report(store)
-    level12_records.write_events(store, level6_records.NAMES[0])
+def snapshot_by_restore(store: FixtureStore) -> None:
     store.path("backups").mkdir()
     store.ballast("backup", store.path("backups") / "before.backup")
     large_records.restore(store)
     for replaced in store.folder.glob("disk?/metadata.before-restore-*"):
         shutil.rmtree(replaced)
     poll_until(lambda: any(store.folder.glob("disk1/master/log/snapshot/table-*")), 30, "no checkpoint")
+
+
+def write_queues(store: FixtureStore, writer: Writer) -> None:
+    """The events come last, so that their retries are not yet far apart. A restore makes the snapshot."""
+    start_ballastd(store, writer)
+    writer.s3_records()
+    level12_records.write_job_report(store)
+    level12_records.write_events(store, level6_records.NAMES[0])
+    snapshot_by_restore(store)
     level12_records.write_events(store, level6_records.NAMES[1])
 
 
@@ -311,13 +316,22 @@ def write_minio(store: FixtureStore, writer: Writer) -> None:
     minio_records.write(store, minio_records.NAMES[1])
 
 
+def write_switches(store: FixtureStore, writer: Writer) -> None:
+    start_ballastd(store, writer)
+    writer.s3_records()
+    with copy_records.peer(store):
+        copy_records.write(store, copy_records.NAMES[0])
+        snapshot_by_restore(store)
+        copy_records.write(store, copy_records.NAMES[1])
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
              "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata,
              "history": write_history, "copies": write_copies, "rotation": write_rotation,
              "survivors": write_survivors, "records": write_records, "queues": write_queues, "rules": write_rules,
-             "bundles": write_bundles, "minio": write_minio}
+             "bundles": write_bundles, "minio": write_minio, "switches": write_switches}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)
