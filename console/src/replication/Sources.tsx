@@ -13,7 +13,7 @@ function Command({ children }: { children: string }) {
 function Source({ source }: { source: CopySource }) {
   const { name, bucket, source_bucket, state } = source;
   return (
-    <li className="wrap">
+    <Stack component="li" gap={0} className="wrap">
       <Group gap="2px 8px">
         <Text fw={600}>{bucket ? `${bucket} from ${name}/${source_bucket}` : `All buckets from ${name}`}</Text>
         {state === "silent" && <Badge color="red">Silent</Badge>}
@@ -24,7 +24,7 @@ function Source({ source }: { source: CopySource }) {
         Last report {formatTime(source.reported_unix_ms)}
         {source.partial && " · Its rules leave out some objects"}
       </Text>
-    </li>
+    </Stack>
   );
 }
 

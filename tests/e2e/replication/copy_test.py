@@ -5,7 +5,7 @@ import os
 import time
 import unittest
 
-from cluster_case import poll_until
+from cluster_case import full_only, poll_until
 from faulty_proxy import FaultyProxy
 from replication_case import moment_between, outcome
 from whole_store import SECRET, WholeStoreCase, policy
@@ -102,6 +102,7 @@ class CopyTest(WholeStoreCase):
         copy.run("free", "--retained", "0")
         self.assertEqual(copy.query("replicate", "status")["retained_objects"], 0)
 
+    @full_only
     def test_prune_sends_the_deletions_that_no_rule_has_recorded(self):
         home, copy = self.source, self.copy
         self.fill()
