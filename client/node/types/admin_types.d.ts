@@ -759,6 +759,8 @@ export interface CopyCheck {
   failures: number;
   /** of the last one */
   error: string;
+  /** that the last pass could not read on one side, such as from an archive */
+  unread_keys: number;
 }
 
 export interface CopyCheckDifference {

@@ -1141,7 +1141,8 @@ class CopyCheck(_Message):
     expired_keys: int
     failures: int
     error: str
-    def __init__(self, *, finished_unix_ms: int | None = ..., keys: int | None = ..., read_bytes: int | None = ..., running_keys: int | None = ..., repaired_keys: int | None = ..., lost_bucket: bool | None = ..., differing_keys: int | None = ..., differences: Sequence[CopyCheck.Difference | dict[str, Any]] | None = ..., expired_keys: int | None = ..., failures: int | None = ..., error: str | None = ...) -> None: ...
+    unread_keys: int
+    def __init__(self, *, finished_unix_ms: int | None = ..., keys: int | None = ..., read_bytes: int | None = ..., running_keys: int | None = ..., repaired_keys: int | None = ..., lost_bucket: bool | None = ..., differing_keys: int | None = ..., differences: Sequence[CopyCheck.Difference | dict[str, Any]] | None = ..., expired_keys: int | None = ..., failures: int | None = ..., error: str | None = ..., unread_keys: int | None = ...) -> None: ...
 
 class CopyLimitation(_Message):
     name: str
