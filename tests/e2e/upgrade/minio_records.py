@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Kept version ids, SSE-KMS and a wrapped sealing key: writes them into a fixture's store, and checks them."""
+"""Kept version ids, SSE-KMS, a wrapped sealing key and a write fence: writes them into a fixture, and checks them."""
 
 import base64
 import contextlib
 
 from backdating import backdated
+from write_fence import fence_as_moved, is_fenced
 
 NAMES = ("before-the-snapshot", "after-the-snapshot")
 KMS = {"MINIO_KMS_SECRET_KEY": "main-key:" + base64.b64encode(bytes(range(32))).decode()}
@@ -20,9 +21,12 @@ def write(store, name):
     with backdated(s3, 1000):
         s3.put_object(Bucket=name, Key="k", Body=b"secret", ServerSideEncryption="aws:kms")
         s3.delete_object(Bucket=name, Key="k")
+    revision = NAMES.index(name) + 1
+    fence_as_moved(store, revision, *(f"fenced-{one}" for one in NAMES[:revision]))
 
 
 def check(case, store, name):
+    case.assertTrue(is_fenced(store, f"fenced-{name}/k"))
     with contextlib.closing(store.s3()) as s3:
         read = s3.get_object(Bucket=name, Key="k", VersionId=VERSION)
         case.assertEqual((read["ServerSideEncryption"], read["Body"].read()), ("aws:kms", b"secret"))
