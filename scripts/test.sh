@@ -37,6 +37,24 @@ run_unit_tests() {
   mv "$UNIT_TESTS_PASSED.new" "$UNIT_TESTS_PASSED"
 }
 
+has_memory_for_stores() {
+  local needed_kib=$((16 << 20))
+  [ -w /dev/shm ] && ! grep -q ' /dev/shm .*noexec' /proc/mounts &&
+    [ "$(df -k --output=avail /dev/shm | tail -n 1)" -ge "$needed_kib" ] &&
+    [ "$(awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo)" -ge "$needed_kib" ]
+}
+
+# Stores in memory need less processor time. With --full they are on a disk.
+run_other_tests() (
+  if [ -z "$BALLAST_FULL${BALLAST_SCRATCH:-}" ] && has_memory_for_stores; then
+    BALLAST_SCRATCH=$(mktemp -d /dev/shm/XXXXXX)
+    export BALLAST_SCRATCH
+    trap 'rm -rf "$BALLAST_SCRATCH"' EXIT
+    chmod 1777 "$BALLAST_SCRATCH"
+  fi
+  tests release --label-exclude unit
+)
+
 run_sanitized_unit_tests() {
   build asan-ubsan
   BALLAST_FULL="" tests asan-ubsan
@@ -88,7 +106,7 @@ run_all_tests() {
   required_stage "build" build release
   in_background static_checks
   optional_stage "unit tests" run_unit_tests
-  optional_stage "other tests" tests release --label-exclude unit
+  optional_stage "other tests" run_other_tests
   finish_background
   full_stage "fuzz" run_fuzz 15
   full_stage "tests, asan-ubsan" run_sanitized_unit_tests
