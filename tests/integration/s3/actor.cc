@@ -73,12 +73,9 @@ void Sign(const Actor& actor, const std::string& method, const std::string& targ
                                   time, credential.Scope(), HexSha256(text)));
 }
 
-std::vector<Json> JsonLines(const std::string& body) {
-  std::vector<Json> lines;
-  for (const absl::string_view line : absl::StrSplit(body, '\n', absl::SkipEmpty())) {
-    lines.push_back(Json::parse(line.begin(), line.end()));
-  }
-  return lines;
+// Strings, because this file's unoptimized JSON parser for views would replace the store's.
+std::vector<std::string> JsonLines(const std::string& body) {
+  return absl::StrSplit(body, '\n', absl::SkipEmpty());
 }
 
 bool IsStream(const Reply& reply) { return reply.Header("content-type") == "application/x-ndjson"; }
@@ -88,7 +85,8 @@ std::string ErrorCodeOf(const Reply& reply) {
   const bool failed = reply.status / 100 != 2;
   if (absl::StrContains(reply.request, admin::kHttpPrefix)) {
     if (reply.body.empty() || (!failed && !IsStream(reply))) return "";
-    return JsonLines(reply.body).back().value("error", Json::object()).value("code", "");
+    const std::string last = JsonLines(reply.body).back();
+    return Json::parse(last).value("error", Json::object()).value("code", "");
   }
   const bool has_own_body = !absl::StartsWith(reply.request, "GET ");
   return failed || (has_own_body &&
@@ -152,7 +150,8 @@ Json Reply::json() const {
   Must();
   if (!IsStream(*this)) return Json::parse(body);
   Json results = Json::array();
-  for (const Json& line : JsonLines(body)) {
+  for (const std::string& text : JsonLines(body)) {
+    const Json line = Json::parse(text);
     if (line.contains("result")) results.push_back(line["result"]);
   }
   return results;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <utility>
 
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
@@ -14,6 +15,16 @@
 
 namespace ballast::harness {
 namespace {
+
+// The local answers that RevokeAccess cannot change.
+Answers LocalSettings(Answers answers) {
+  std::erase_if(answers, [](const auto& answer) {
+    const auto& [topic, question] = answer.first;
+    return topic != Topic::kLocal ||
+           !(question.ends_with(" by root") || question.ends_with(" by the server"));
+  });
+  return answers;
+}
 
 class SameAnswersTest : public ::testing::TestWithParam<uint64_t> {
  protected:
@@ -78,10 +89,12 @@ class SameAnswersTest : public ::testing::TestWithParam<uint64_t> {
     standby.Admin("TakeOver");
     ExpectSame("the takeover", standby, {Topic::kLocal});
     RevokeAccess(standby, rng_);
-    answers_ = Ask(standby, content_.callers());
+    const Answers before = std::exchange(answers_, Ask(standby, content_.callers()));
+    EXPECT_NE(Differences(before, answers_, {Topic::kLocal}), "");
     store_.Start();
     RunSwitch("ReturnFromCopy", store_, standby);
     ExpectSame("the return from the takeover", store_, {Topic::kLocal});
+    EXPECT_EQ(Differences(LocalSettings(before), LocalSettings(answers_)), "");
     AwaitReplication(store_);
     ExpectStandby(standby);
   }
