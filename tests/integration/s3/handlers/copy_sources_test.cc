@@ -28,13 +28,14 @@ TEST_F(CopySourcesTest, ASilentSourceIsAFindingWithItsLatestReport) {
 }
 
 TEST_F(CopySourcesTest, BadRequestsChangeNothing) {
-  root_.Put(At("own"), "data").Must();
-  EXPECT_EQ(root_.Post(At("own?ballast-retain"), "").status, 400);
+  root_.Put(object_, "data").Must();
+  EXPECT_EQ(root_.Post(object_ + "?ballast-retain", "").status, 400);
   EXPECT_EQ(
-      root_.Post(At("own?ballast-retain"), "", {{"x-amz-ballast-peer", "0123456789abcdef"}}).status,
+      root_.Post(object_ + "?ballast-retain", "", {{"x-amz-ballast-peer", "0123456789abcdef"}})
+          .status,
       412);
-  EXPECT_EQ(root_.Post(At("own?ballast-source&report=7"), "").status, 400);
-  EXPECT_EQ(root_.Get(At("own")).body, "data");
+  EXPECT_EQ(root_.Post(object_ + "?ballast-source&report=7", "").status, 400);
+  EXPECT_EQ(root_.Get(object_).body, "data");
 }
 
 TEST(SourceReportsTest, TheWholeStoreIsAsCompleteAsItsLeastCompleteBucket) {
