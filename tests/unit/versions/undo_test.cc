@@ -126,12 +126,9 @@ TEST_F(UndoTest, NoWindowShortageOrBackupEndsARetainedEntry) {
   ASSERT_OK(image.status());
   ASSERT_OK(machine.RestoreImage("shard-00000", *image));
   Expire();
-  for (const auto& [key, generation] : generations) {
-    mlog::Command restore;  // without a session, which the backup has ended
-    restore.mutable_restore_deleted()->set_key(key);
-    restore.mutable_restore_deleted()->set_generation(generation);
-    EXPECT_THAT(Log(restore), Succeeded()) << key;
-  }
+  session = 0;  // the backup has ended it
+  for (const auto& [key, generation] : generations)
+    EXPECT_THAT(Restore(key, generation), Succeeded()) << key;
   EXPECT_EQ(shard().chunks().chunk_count(), 6u);
 }
 
