@@ -13,6 +13,7 @@
 #include "common/types/unbucketed.h"
 #include "gateway/replication/limitations/probe.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/setting_table.h"
 #include "gateway/s3/model/xml.h"
 
@@ -135,6 +136,7 @@ absl::StatusOr<RemoteBucket> PrepareRemoteBucket(client::Client& client, importe
   StoreRequest bucket;
   bucket.bucket = name;
   bucket.silence_max = kPreparationSilenceMax;
+  bucket.headers[kReplicationHeader] = BucketIdOf(client.cluster().cluster_id(), source.name);
   const bool source_locks = !source.object_lock.empty();
   RemoteBucket result;
   // Unlike that of HEAD, the response says why a key is refused.

@@ -71,6 +71,7 @@ StoreRequest RemoteLink::Request(const std::string& key, const std::string& vers
   request.bucket = bucket();
   request.key = key;
   request.silence_max = kSilenceMax;
+  if (!source_id_.empty()) request.headers[s3::kReplicationHeader] = source_id_;
   if (!version_id.empty()) request.query = {{"versionId", version_id}};
   return request;
 }

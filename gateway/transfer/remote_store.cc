@@ -169,7 +169,7 @@ HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& re
                                   ? "UNSIGNED-PAYLOAD"
                                   : absl::BytesToHexString(Sha256(request.document));
   http.headers["host"] = std::string(HostOfUrl(options_.url));
-  if (options_.replicates) http.headers[kReplicationHeader] = "true";
+  if (options_.replicates) http.headers.emplace(kReplicationHeader, "true");
   http.headers["x-amz-date"] = time;
   http.headers["x-amz-content-sha256"] = payload;
   if (!options_.session_token.empty())

@@ -306,6 +306,16 @@ class Promotion {
   api::BucketSettings OfAllSources(const api::BucketSettings& first, const Entry& entry) {
     api::BucketSettings settings = WithLocalUsers(first, entry.source);
     for (const auto& [source, other] : entry.other_policies) {
+      if (source == call_.cluster_id()) {
+        api::BucketSettings own = WithLocalUsers(other, entry.source);
+        own.set_lifecycle(settings.lifecycle());  // it cannot end a lock
+        settings = standby::WithOtherPolicy(settings, own);
+        response.add_warnings(absl::StrCat(
+            "bucket '", first.name(),
+            "' has locked unsent versions, so it allows only what it allowed in both stores; if "
+            "its owners or ACL settings differ, it is private and expires nothing"));
+        continue;
+      }
       settings = standby::WithOtherPolicy(settings, WithLocalUsers(other, source));
       response.add_warnings(absl::StrCat(
           "bucket '", first.name(), "' also has the source ", source,

@@ -20,6 +20,7 @@
 #include "common/types/unbucketed.h"
 #include "gateway/admin/methods/identity_plan.h"
 #include "gateway/admin/methods/key_history.h"
+#include "gateway/replication/progress.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/undo_window.h"
@@ -132,10 +133,30 @@ absl::StatusOr<api::ListDeletedObjectsResponse> ListDeletedObjects(
   return response;
 }
 
+absl::StatusOr<bool> HasRetainedObjects(Call& call, const s3::Bucket& deleted) {
+  const s3::EntryOwner owner{s3::PeriodsOf(deleted), deleted.generation};
+  v1::ListDeletedRequest list;
+  list.set_prefix(deleted.name + "/");
+  while (true) {
+    ASSIGN_OR_RETURN(const auto page, client::History(call.client, &call.cancel).ListDeleted(list));
+    for (const v1::DeletedEntry& entry : page.entries()) {
+      if (entry.cause() == v1::DeletedEntry::CAUSE_RETAINED && entry.restored_generation() == 0 &&
+          !entry.object().is_delete_marker() && owner.Owns(entry)) {
+        return true;
+      }
+      list.set_start_after(entry.object().key());
+      list.set_after_generation(entry.object().generation());
+    }
+    if (!page.more() || page.entries().empty()) return false;
+  }
+}
+
 absl::StatusOr<api::ListDeletedBucketsResponse> ListDeletedBuckets(
     Call& call, const api::ListDeletedBucketsRequest&) {
   ASSIGN_OR_RETURN(const auto names, s3::DeletedBuckets(call.client, &call.cancel).ListNames());
   api::ListDeletedBucketsResponse response;
+  api::ReplicationStatus store;
+  if (!names.empty()) RETURN_IF_ERROR(s3::AddCopySources(call.client, store, &call.cancel));
   for (const std::string& name : names) {
     const absl::StatusOr<BucketsOfName> found = FindBucketsOfName(call, name);
     // One damaged record hides no other bucket.
@@ -144,6 +165,9 @@ absl::StatusOr<api::ListDeletedBucketsResponse> ListDeletedBuckets(
     for (const s3::DeletedBucket& deleted : found->deleted) {
       api::DeletedBucket& message = *response.add_buckets() = DeletedBucketMessage(deleted);
       message.set_name_taken(found->current.has_value());
+      if (store.retained_objects() == 0) continue;
+      ASSIGN_OR_RETURN(const bool is_retained, HasRetainedObjects(call, deleted.bucket));
+      if (is_retained) message.set_expires_unix_ms(kUnixMsEnd - 1);
     }
   }
   return response;

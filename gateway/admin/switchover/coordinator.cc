@@ -234,10 +234,15 @@ class Coordinator {
         return absl::OkStatus();
       }
       const absl::Status status = Perform(*action);
-      // The store may have noticed a takeover by itself. Any other conflict is another command, perhaps --cancel.
+      // The store may have noticed a takeover by itself. A later conflict is another command, perhaps --cancel.
       const bool has_yielded =
           absl::IsAborted(status) && !stores_.outward() && HoldsWrites(stores_.here.record());
-      if ((has_yielded || absl::IsOutOfRange(status)) && ++retries <= kStepRetriesMax) continue;
+      // The first step may have waited for the last one of an interrupted call.
+      const bool was_overtaken =
+          absl::IsAborted(status) && steps == 0 && action->step != StepRequest::STEP_BEGIN;
+      if ((has_yielded || was_overtaken || absl::IsOutOfRange(status)) &&
+          ++retries <= kStepRetriesMax)
+        continue;
       RETURN_IF_ERROR(status);
       ++steps;
     }

@@ -30,7 +30,8 @@ absl::StatusOr<bool> ReadPeerLine(const Method& method, absl::string_view line, 
   }
   if (method.streams() && json.contains("done")) return true;
   const std::unique_ptr<Message> response = method.NewResponse();
-  if (!json.contains(method.streams() ? "result" : "cluster_id") ||
+  if (!json.contains(method.streams() ? "result"
+                                      : std::string(response->GetDescriptor()->field(0)->name())) ||
       !FromJson(method.streams() ? json["result"] : json, UnknownFields::kIgnore, *response).ok()) {
     return CannotSwitch();
   }
@@ -58,6 +59,10 @@ absl::Status Peer::Run(const StepRequest& request, Report report) {
   return Invoke(request, [report](const Message& response) {
     return report(static_cast<const api::SwitchProgress&>(response));
   });
+}
+
+absl::Status Peer::Send(const api::ReceiveSettingsRequest& request) {
+  return Invoke(request, [](const Message&) { return absl::OkStatus(); });
 }
 
 absl::Status Peer::Invoke(const Message& request, Emit emit) {

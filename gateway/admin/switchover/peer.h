@@ -7,6 +7,7 @@
 #include "gateway/admin/switchover/state.h"
 #include "gateway/s3/model/destinations.h"
 #include "gateway/transfer/remote_store.h"
+#include "protos/admin_standby.pb.h"
 
 namespace ballast::admin::switchover {
 
@@ -18,6 +19,7 @@ class Peer {
 
   absl::StatusOr<api::SwitchState> State(bool brief);
   absl::Status Run(const StepRequest& request, Report report);
+  absl::Status Send(const api::ReceiveSettingsRequest& request);
 
  private:
   absl::Status Invoke(const Message& request, Emit emit);

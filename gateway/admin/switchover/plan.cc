@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/status_macros.h"
+#include "common/types/write_fence.h"
 #include "gateway/admin/replication_report.h"
 
 namespace ballast::admin::switchover {
@@ -81,6 +82,21 @@ absl::Status CheckInward(const Stores& stores) {
   return absl::FailedPreconditionError("the other store has not taken over from this one");
 }
 
+// A store gets back the rule that it had. Otherwise it sends what the other did, and keeps its own buckets to itself.
+api::SwitchRule PlanRule(const api::SwitchState& sender, const api::SwitchState& receiver) {
+  if (sender.record().has_rule()) return sender.record().rule();
+  const api::SwitchRule& before = LastRuleOf(receiver);
+  const auto& own = sender.promoted() ? sender.record().own_buckets() : sender.buckets();
+  std::set<std::string> excluded(own.begin(), own.end());
+  for (const std::string& bucket : receiver.buckets()) excluded.erase(bucket);
+  excluded.insert(before.excluded_buckets().begin(), before.excluded_buckets().end());
+  excluded.insert(before.unstarted_buckets().begin(), before.unstarted_buckets().end());
+  api::SwitchRule rule;
+  rule.set_permanent_deletes(before.permanent_deletes());
+  rule.mutable_excluded_buckets()->Add(excluded.begin(), excluded.end());
+  return rule;
+}
+
 Next PlanBeforeRelease(const Stores& stores) {
   const bool from = stores.outward();
   const Record& here = stores.here.record();
@@ -96,6 +112,12 @@ Next PlanBeforeRelease(const Stores& stores) {
         "this store has taken over from the other; run 'ballast replicate return' there");
   }
   RETURN_IF_ERROR(from ? CheckOutward(stores) : CheckInward(stores));
+  // The fence would fail after the handover, when neither store accepts writes.
+  if (PlanRule(stores.to(), stores.from()).excluded_buckets_size() > kFencedBucketsMax) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("at most ", kFencedBucketsMax,
+                     " buckets may be excluded from replication or exist only at the copy"));
+  }
   if (here.command() != stores.command) return At(/*here=*/true, StepRequest::STEP_BEGIN);
   if (!from && here.phase() != Record::PHASE_STANDBY) {
     return At(/*here=*/true,
@@ -106,21 +128,6 @@ Next PlanBeforeRelease(const Stores& stores) {
   if (!stores.from().has_rule()) return At(from, StepRequest::STEP_REVERSE);
   return At(from,
             phase == Record::PHASE_READY ? StepRequest::STEP_RELEASE : StepRequest::STEP_CATCH_UP);
-}
-
-// A store gets back the rule that it had. Otherwise it sends what the other did, and keeps its own buckets to itself.
-api::SwitchRule PlanRule(const api::SwitchState& sender, const api::SwitchState& receiver) {
-  if (sender.record().has_rule()) return sender.record().rule();
-  const api::SwitchRule& before = LastRuleOf(receiver);
-  const auto& own = sender.promoted() ? sender.record().own_buckets() : sender.buckets();
-  std::set<std::string> excluded(own.begin(), own.end());
-  for (const std::string& bucket : receiver.buckets()) excluded.erase(bucket);
-  excluded.insert(before.excluded_buckets().begin(), before.excluded_buckets().end());
-  excluded.insert(before.unstarted_buckets().begin(), before.unstarted_buckets().end());
-  api::SwitchRule rule;
-  rule.set_permanent_deletes(before.permanent_deletes());
-  rule.mutable_excluded_buckets()->Add(excluded.begin(), excluded.end());
-  return rule;
 }
 
 const char* StepText(StepRequest::Step step) {

@@ -10,6 +10,7 @@
 #include "client/master/writer_scope.h"
 #include "common/base/printable.h"
 #include "common/env/clock.h"
+#include "common/types/unbucketed.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/rotation.h"
 #include "gateway/admin/standby/entries.h"
@@ -81,6 +82,14 @@ absl::StatusOr<std::optional<api::SwitchRule>> ReadRule(Call& call,
                (rule.since_unix_ms() == 0 || target.since_unix_ms < rule.since_unix_ms())) {
       rule.set_since_unix_ms(target.since_unix_ms);
     }
+  }
+  // FindTargets omits it while the store has no such objects.
+  if (absl::c_linear_search(rule.excluded_buckets(), kUnbucketed)) return rule;
+  const auto rest = s3::FindTargets(call.client, {kUnbucketed, destination}, &call.cancel);
+  if (client::IsUnreadableRecord(rest.status())) return rule;
+  RETURN_IF_ERROR(rest.status());
+  for (const auto& [bucket, target] : rest->targets) {
+    if (target.from_all && target.rules.empty()) rule.add_excluded_buckets(kUnbucketed);
   }
   return rule;
 }

@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/admin/switchover/steps.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/write_fence.h"
 #include "common/base/log.h"
 #include "common/env/clock.h"
+#include "common/types/unbucketed.h"
+#include "gateway/admin/standby/entry_records.h"
 #include "gateway/admin/switchover/catch_up.h"
 #include "gateway/admin/switchover/link.h"
 #include "gateway/admin/switchover/peer.h"
 #include "gateway/admin/switchover/unsent_writes.h"
+#include "gateway/s3/model/replication_store.h"
 
 namespace ballast::admin::switchover {
 namespace {
@@ -23,12 +27,30 @@ constexpr size_t kPeerIdBytesMax = 128;
 
 absl::Status DiscardProgress(const api::SwitchProgress&) { return absl::OkStatus(); }
 
+// A shard takes the keys of a bucket without rules for those of kUnbucketed.
+absl::Status GiveAllBucketsRules(Session& session) {
+  s3::Buckets buckets(session.call.client);
+  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> all, buckets.List());
+  for (const s3::Bucket& bucket : all) {
+    if (!bucket.view.empty() || bucket.generation == 0 ||
+        (!bucket.replication.empty() && !bucket.rules_pending))
+      continue;
+    RETURN_IF_ERROR(session.lease.Renew());
+    absl::Status status = s3::ChangeReplication(
+        buckets, bucket.name, [](const s3::Bucket&, s3::Replication&) { return absl::OkStatus(); });
+    if (!status.ok() && !absl::IsNotFound(status)) return status;
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Fence(Session& session, v1::WriteFence::State state, const api::SwitchRule& rule) {
   v1::WriteFence fence;
   fence.set_state(state);
   const auto other = s3::Destinations(session.call.client).Describe(session.record.destination());
   if (other.ok()) fence.set_other_store(other->url);
   *fence.mutable_open_buckets() = rule.excluded_buckets();
+  if (absl::c_linear_search(rule.excluded_buckets(), kUnbucketed))
+    RETURN_IF_ERROR(GiveAllBucketsRules(session));
   RETURN_IF_ERROR(session.lease.Renew());
   return client::SetWriteFence(session.call.client, fence);
 }
@@ -101,6 +123,26 @@ absl::Status Rejoin(Session& session) {
   return status;
 }
 
+// Locked unsent versions could reach the peer before the first transfer of settings, while its policy
+// still publishes the bucket. To receive any settings for a bucket takes its policy out of force.
+absl::Status WithdrawPeersPolicies(Session& session) {
+  Call& call = session.call;
+  ASSIGN_OR_RETURN(const standby::Entries entries, standby::ReadEntries(call.client));
+  for (const auto& [name, entry] : entries) {
+    if (!entry.bucket.has_value() || !entry.other_policies.contains(call.cluster_id())) continue;
+    ASSIGN_OR_RETURN(const s3::Destination peer,
+                     s3::Destinations(call.client).Open(session.record.destination()));
+    api::ReceiveSettingsRequest request;
+    request.set_source(peer.SourceId(call.cluster_id()));
+    *request.add_buckets() = *entry.bucket;
+    // The range is empty, so nothing else counts as removed.
+    *request.mutable_after() = *request.mutable_through() = standby::EntryMessage(name);
+    RETURN_IF_ERROR(session.lease.Renew());
+    RETURN_IF_ERROR(Peer(peer, call.cancel).Send(request));
+  }
+  return absl::OkStatus();
+}
+
 // The fence keeps writes out until the rule records them.
 absl::Status Promote(Session& session, const api::SwitchRule& rule) {
   session.record.set_phase(Record::PHASE_PROMOTING);
@@ -108,6 +150,7 @@ absl::Status Promote(Session& session, const api::SwitchRule& rule) {
   RETURN_IF_ERROR(session.Save());
   RETURN_IF_ERROR(Fence(session, v1::WriteFence::STATE_SWITCHING, rule));
   RETURN_IF_ERROR(RemoveLinkKey(session.call, session.record.peer()));
+  RETURN_IF_ERROR(WithdrawPeersPolicies(session));
   ASSIGN_OR_RETURN(const api::SwitchProgress progress,
                    PromoteHere(session.call, /*dry_run=*/false));
   RETURN_IF_ERROR(StartRule(session, rule));

@@ -8,6 +8,8 @@
 #include "common/types/buckets.h"
 #include "common/types/error.h"
 #include "common/types/replica_origin.h"
+#include "gateway/admin/standby/bucket_settings.h"
+#include "gateway/admin/standby/entry_records.h"
 #include "gateway/replication/source_keys.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/replicas.h"
@@ -26,22 +28,33 @@ bool PeerHas(const std::string& peer, const v1::ObjectInfo& entry) {
          });
 }
 
-absl::Status SetAside(Call& call, const s3::Bucket& bucket, const v1::ObjectInfo& entry,
-                      bool dry_run, Report report) {
+// Returns whether a version stays in place.
+absl::StatusOr<bool> SetAside(Call& call, const s3::Bucket& bucket, const v1::ObjectInfo& entry,
+                              bool dry_run, Report report) {
   client::Deletion deletion{.key = entry.key(), .if_generation_match = entry.generation()};
   if (!bucket.versioning.empty()) deletion.version_id = entry.version_id();
   deletion.new_version.emplace().set_retains(true);
   const absl::Status status =
       dry_run ? absl::OkStatus()
               : client::Versions(call.client, &call.cancel).Delete(deletion).status();
-  if (ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND) return absl::OkStatus();
+  if (ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND) return false;
   if (ReasonOf(status) != v1::REASON_OBJECT_LOCKED) RETURN_IF_ERROR(status);
-  if (entry.is_delete_marker()) return absl::OkStatus();
+  if (entry.is_delete_marker()) return false;
   api::SwitchProgress progress;
   api::SwitchProgress::UnsentWrite& write = *progress.add_unsent();
   write.set_key(entry.key());
   if (status.ok()) write.set_id(VersionIdText(entry.generation()));
-  return report(progress);
+  RETURN_IF_ERROR(report(progress));
+  return !status.ok();
+}
+
+// This store counts as a second source of the bucket, so its promotion allows only what both did.
+absl::Status RecordOwnPolicy(Call& call, const s3::Bucket& bucket) {
+  ASSIGN_OR_RETURN(standby::Entries entries, standby::ReadEntries(call.client));
+  const standby::EntryName name{standby::Kind::kBucket, bucket.name};
+  entries[name].other_policies.try_emplace(call.cluster_id(),
+                                           standby::OnlyPolicy(standby::SettingsOf(bucket)));
+  return standby::WriteEntry(call.client, name, entries[name]);
 }
 
 }  // namespace
@@ -56,15 +69,18 @@ absl::Status SetAsideUnsentWrites(Call& call, const std::string& peer, const api
       continue;
     }
     replication::SourceKeys keys(call.client, bucket.name, call.cancel);
+    bool has_locked = false;
     for (uint64_t count = 0;; ++count) {
       if (count % kKeysPerKeepAlive == 0) RETURN_IF_ERROR(report(api::SwitchProgress()));
       ASSIGN_OR_RETURN(const std::vector<v1::ObjectInfo> entries, keys.Next());
       if (entries.empty()) break;
       for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
         if (PeerHas(peer, *entry) || entry->modified_unix_ms() < rule.since_unix_ms()) break;
-        RETURN_IF_ERROR(SetAside(call, bucket, *entry, dry_run, report));
+        ASSIGN_OR_RETURN(const bool stays, SetAside(call, bucket, *entry, dry_run, report));
+        has_locked |= stays;
       }
     }
+    if (has_locked) RETURN_IF_ERROR(RecordOwnPolicy(call, bucket));
   }
   return absl::OkStatus();
 }

@@ -2,8 +2,11 @@
 #include "gateway/s3/api/copy_side.h"
 
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
@@ -44,6 +47,31 @@ absl::Status RetainTarget(Call& call) {
     Pin{object->generation(), object->modified_unix_ms()}.ApplyTo(deletion);
   }
   return versions.Delete(deletion, GuardOf(call)).status();
+}
+
+// Whether the request comes from the bucket of the same name in a source of all buckets.
+absl::StatusOr<bool> IsFromReplacedStore(Call& call) {
+  // Version 1.0 sends only the origin.
+  const auto origin = ReplicaOrigin::Parse(call.received.Get(kReplicaHeader));
+  const std::string sender = !origin.has_value()
+                                 ? std::string(call.received.Get(kReplicationHeader))
+                             : origin->sender_id.empty() ? origin->bucket_id
+                                                         : origin->sender_id;
+  const auto is_sender = [&](const std::string& cluster_id) {
+    return BucketIdOf(cluster_id, call.name.bucket) == sender;
+  };
+  const auto record = client::Records(call.client, kStandbyDirectory).Read(kRoleRecord);
+  if (!absl::IsNotFound(record.status())) RETURN_IF_ERROR(record.status());
+  const nlohmann::json role =
+      nlohmann::json::parse(record.ok() ? record->text : "", nullptr, false);
+  if (client::HasShapeOf(role, {{"replaced", nlohmann::json::array()}}) &&
+      !role["replaced"].empty())
+    return absl::c_any_of(role["replaced"].get<std::vector<std::string>>(), is_sender);
+  // `replicate promote` does not record whom it replaces.
+  ASSIGN_OR_RETURN(const auto reports, ReadSourceReports(call.client, nullptr));
+  return absl::c_any_of(reports, [&](const SourceReport& report) {
+    return report.bucket == kUnbucketed && !report.ended && is_sender(report.cluster_id);
+  });
 }
 
 }  // namespace
@@ -88,9 +116,12 @@ absl::Status AnnounceRetention(Call& call) {
 }
 
 absl::Status CheckNotPromoted(Call& call) {
-  if (!call.bucket.promoted && call.bucket.name != kUnbucketed) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const bool promoted, IsPromotedCopy(call.client, nullptr));
-  if (!promoted) return absl::OkStatus();
+  absl::StatusOr<bool> refuses = IsPromotedCopy(call.client, nullptr);
+  if (!call.bucket.promoted && call.bucket.name != kUnbucketed) {
+    if (refuses.value_or(false)) refuses = IsFromReplacedStore(call);
+    if (client::IsUnreadableRecord(refuses.status())) return absl::OkStatus();
+  }
+  if (!refuses.value_or(false)) return refuses.status();
   return MakeError(kInvalidBucketState,
                    "the destination has been promoted; see 'ballast replicate return'");
 }

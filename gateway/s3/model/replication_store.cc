@@ -5,9 +5,11 @@
 #include <cstdint>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/admin/records.h"
+#include "client/admin/write_fence.h"
 #include "client/master/retry_loop.h"
 #include "client/object/history.h"
 #include "common/base/rng.h"
@@ -163,7 +165,14 @@ absl::Status AddStoreTargets(client::Client& client, Bucket& fresh) {
   // ApplyStoreRules adds the targets once the rules can be read.
   if (client::IsUnreadableRecord(loaded.status())) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, std::move(loaded));
-  if (rules.empty()) return absl::OkStatus();
+  if (rules.empty()) {
+    // A fence that is open for kUnbucketed covers only the buckets that have rules.
+    const absl::StatusOr<v1::WriteFence> fence = client::ReadWriteFence(client);
+    if (absl::IsDataLoss(fence.status()) || client::IsUnreadableRecord(fence.status()))
+      return absl::OkStatus();
+    if (!fence.ok() || !absl::c_linear_search(fence->open_buckets(), kUnbucketed))
+      return fence.status();
+  }
   Replication replication;
   FollowStoreRules(rules, fresh.name, replication);
   return SetReplication(std::move(replication), fresh);

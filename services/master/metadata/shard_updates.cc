@@ -78,7 +78,8 @@ std::unique_ptr<mlog::Command> Shard::WaiveLostConditions(const mlog::Command& c
 
 std::optional<mlog::Result> Shard::CheckCommandConditions(const mlog::Command& command) {
   if (const mlog::BucketRules* const rules = FindRules(kWriteFenceRules)) {
-    if (absl::Status status = CheckPassesFence(rules->fence(), command); !status.ok())
+    const auto has_rules = [this](absl::string_view name) { return FindRules(name) != nullptr; };
+    if (absl::Status status = CheckPassesFence(rules->fence(), command, has_rules); !status.ok())
       return Refusal(status);
   }
   if (command.has_write_epoch() && command.write_epoch() < write_epoch_) {

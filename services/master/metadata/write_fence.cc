@@ -7,6 +7,7 @@
 #include "absl/strings/strip.h"
 #include "common/types/buckets.h"
 #include "common/types/reserved_keys.h"
+#include "common/types/unbucketed.h"
 #include "protos/versions.pb.h"
 #include "services/master/metadata/results.h"
 
@@ -57,12 +58,18 @@ bool FenceCovers(const mlog::WriteFence& fence, absl::string_view bucket) {
 
 }  // namespace
 
-absl::Status CheckPassesFence(const mlog::WriteFence& fence, const mlog::Command& command) {
+absl::Status CheckPassesFence(const mlog::WriteFence& fence, const mlog::Command& command,
+                              absl::FunctionRef<bool(absl::string_view bucket)> has_rules) {
   const auto state = static_cast<v1::WriteFence::State>(fence.state());
   const auto writer = static_cast<v1::Writer>(command.request().writer());
   const absl::string_view key = FencedKeyOf(command);
   if (state == v1::WriteFence::STATE_UNSPECIFIED || writer == v1::WRITER_STORE || key.empty() ||
       !FenceCovers(fence, FencedBucketOf(key))) {
+    return absl::OkStatus();
+  }
+  // As for replication, a key is in a bucket only if that has rules.
+  if (fence.buckets().empty() && !FenceCovers(fence, kUnbucketed) && !IsReservedKey(key) &&
+      !has_rules(BucketOfKey(key))) {
     return absl::OkStatus();
   }
   const bool moved = state == v1::WriteFence::STATE_MOVED;

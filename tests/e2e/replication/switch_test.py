@@ -14,8 +14,9 @@ from admin_case import HttpCaller
 from cluster_case import TOP, poll_until
 from faulty_proxy import FaultyProxy
 from mock_clouds import Amazon
+from raw_client import RawClient
 from replication_case import future_day, now_ms, outcome
-from whole_store import SECRET, WholeStoreCase
+from whole_store import SECRET, WholeStoreCase, policy
 
 REPLICATION_KEY = ("replication", "the-copys-secret")
 METHODS = {"switch": "SwitchToCopy", "return": "ReturnFromCopy"}
@@ -228,6 +229,66 @@ class SwitchTest(WholeStoreCase):
         for key, identifier in unsent.items():
             home.run("undelete", key, "--id", identifier, "--overwrite")
         self.assert_bodies(home, kept=b"first", changed=b"unsent", unsent=b"unsent")
+
+    @full_only
+    def test_a_replaced_source_reaches_no_bucket_before_it_notices(self):
+        home, away = self.home, self.away
+        self.proxy.intercept = lambda exchange: setattr(exchange, "dropped", "GetSwitchState" in exchange.path)
+        refused = []
+        self.proxy.fault = lambda exchange: b"has been promoted" in exchange.body and refused.append(exchange.path)
+        away.run("replicate", "takeover")
+        for key in away.listing("plain"):
+            away.s3.delete_object(Bucket="plain", Key=key)
+        away.s3.delete_bucket(Bucket="plain")
+        for store, bucket in ((away, "plain"), (home, "later")):
+            store.create_bucket(bucket, versioned=False)
+            home.s3.put_object(Bucket=bucket, Key="stale")
+            poll_until(lambda: any(path.startswith(f"/{bucket}") for path in refused), 30, "it is refused")
+        self.assertEqual(away.listing("plain"), [])
+        self.assertEqual(outcome(away.s3.list_objects_v2, Bucket="later"), "NoSuchBucket")
+        home.run("replicate", "add", "later", f"{away.directory.name}/renamed")
+        poll_until(lambda: away.listing("renamed") == ["stale"], 20, "other rules still deliver")
+
+    @full_only
+    def test_the_copys_policy_does_not_publish_locked_unsent_versions(self):
+        home, away = self.home, self.away
+        away.kill()
+        home.create_bucket("vault", locks=True)
+        home.s3.put_object(Bucket="vault", Key="held", Body=b"secret", ObjectLockLegalHoldStatus="ON")
+        home.kill()
+        away.start()
+        away.run("replicate", "takeover")
+        away.create_bucket("vault")
+        away.s3.put_object(Bucket="vault", Key="page", Body=b"public")
+        for bucket in ("vault", "plain"):
+            away.s3.put_bucket_policy(Bucket=bucket, Policy=policy({
+                "Principal": "*", "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{bucket}/*"}))
+        home.start()
+        on_arrival = set()
+        self.proxy.intercept = lambda exchange: exchange.writes() and exchange.key == "held" and on_arrival.add(
+            outcome(away.s3.get_bucket_policy, Bucket="vault"))
+        output = home.run(*self.line("return"))
+        self.assertEqual([RawClient(home.url).send("GET", path).status for path in ("/vault/held", "/plain/kept")],
+                         [403, 200])
+        self.assertIn("'vault' has locked unsent versions", output)
+        home.wait()
+        self.assertEqual(on_arrival, {"NoSuchBucketPolicy"})
+        self.assertEqual(home.bodies("vault"), {"held": b"secret", "page": b"public"})
+
+    @full_only
+    def test_excluded_objects_without_a_bucket_stay_writable(self):
+        home, away = self.home, self.away
+        home.run("replicate", "remove", ".unbucketed")
+        for command, old, new in (("switch", home, away), ("return", away, home)):
+            home.run(*self.line(command))
+            new.create_bucket(command, versioned=False)
+            new.wait()
+            for key in (f"loose-{command}", f"logs/{command}"):
+                old.run("put", os.path.abspath(__file__), key)
+            for bucket in ("plain", command):
+                self.assertEqual(outcome(old.s3.put_object, Bucket=bucket, Key="late"), "StoreMoved")
+        self.assertIn("loose-switch", home.run("ls"))
+        self.assertNotIn("loose-switch", away.run("ls"))
 
     @full_only
     def test_writes_continue_if_the_last_changes_do_not_arrive(self):

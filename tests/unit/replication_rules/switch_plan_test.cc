@@ -106,6 +106,12 @@ TEST(SwitchPlanTest, ATakeoverAfterAnyStepHasAWayBack) {
   }
 }
 
+TEST(SwitchPlanTest, RefusesMoreOwnBucketsThanAFenceCanLeaveOpen) {
+  Stores stores = SourceAndCopy();
+  for (int i = 0; i < 1000; ++i) stores.there.add_buckets("own-" + std::to_string(i));
+  EXPECT_TRUE(absl::IsFailedPrecondition(PlanNext(stores, /*cancel=*/false).status()));
+}
+
 TEST(SwitchPlanTest, RefusesAPartialCopyAndAStranger) {
   Stores stores = SourceAndCopy();
   stores.here.mutable_rule()->set_only_new(true);

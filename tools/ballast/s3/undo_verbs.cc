@@ -13,6 +13,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/types/limits.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/rewind_planner.h"
@@ -81,7 +82,9 @@ absl::Status PrintDeletedBuckets(client::Command& command, const UndoFlags& flag
     if (bucket.deleted_unix_ms() < flags.since_unix_ms) continue;
     *shown.add_buckets() = bucket;
     table.Row({bucket.name(), bucket.id(), bucket.owner(), XmlDate(bucket.deleted_unix_ms()),
-               absl::StrCat(XmlDate(bucket.expires_unix_ms()),
+               absl::StrCat(bucket.expires_unix_ms() == kUnixMsEnd - 1
+                                ? "'ballast free --retained'"
+                                : XmlDate(bucket.expires_unix_ms()),
                             bucket.name_taken() ? "  name taken" : "")});
   }
   return client::PrintEither(
