@@ -99,14 +99,18 @@ absl::Status CopyChecker::CheckAll() {
   std::set<std::string> used;
   for (const auto& [name, generation] : generations_) {
     const absl::StatusOr<s3::Destination> destination = s3::Destinations(client_).Open(name);
-    if (destination.ok() && destination->check.interval_ms == 0) continue;
+    const bool is_off = destination.ok() && destination->check.interval_ms == 0;
     std::vector<const s3::BoundTarget*> targets;
     for (const s3::BoundTarget& bound : found.targets) {
       if (bound.target.destination != name || bound.target.id == 0) continue;
-      used.insert(bound.target.uuid);
+      // Forgetting a difference would make the copy count as complete.
+      const auto known = checks.find(bound.target.uuid);
+      if (!is_off || (known != checks.end() && known->second.state.DifferingKeys() > 0)) {
+        used.insert(bound.target.uuid);
+      }
       if (!bound.target.paused()) targets.push_back(&bound);
     }
-    if (!destination.ok() && targets.empty()) continue;
+    if (is_off || (!destination.ok() && targets.empty())) continue;
     status.Update(destination.ok() ? CheckDestination(*destination, std::move(targets), checks)
                                    : IgnoreLostRace(destination.status()));
   }

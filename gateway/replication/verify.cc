@@ -86,8 +86,10 @@ absl::Status VerifyCopy(client::Client& client, const std::string& bucket,
     if (!key.has_value()) break;
     if (options.repair) RETURN_IF_ERROR(comparison.Repair(*key));
     CountKey(*key, progress);
+    // A withdrawn time returns only with a whole copy.
+    const bool still_differs = key->difference.is_loss() && known.state.DifferingKeys() > 0;
     if (noted.contains(key->name) ||
-        (key->damage.size != 0 && noted.size() < CheckState::kDifferencesMax)) {
+        ((key->damage.size != 0 || still_differs) && noted.size() < CheckState::kDifferencesMax)) {
       noted[key->name] = *key;
     }
     if (count % kKeysPerReport != 0) continue;

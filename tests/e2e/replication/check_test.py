@@ -172,6 +172,28 @@ class CloudTest(CheckCase):
         self.assertEqual(self.findings(), [])
 
     @slow
+    def test_turning_the_check_off_keeps_the_time_withdrawn_until_the_copy_is_whole(self):
+        self.fill("first", "second", versioned=False)
+        self.source.create_bucket("intact")
+        self.source.run("replicate", "add", "intact", self.bucket)
+
+        def intact_has_record():
+            return "check" in self.source.query("replicate", "status", "intact")["targets"][0]
+        self.copy.unlisted = {"first"}
+        self.check_every("1s")
+        self.checked(differing_keys=1)
+        poll_until(intact_has_record, 30, "both are checked")
+        self.check_every("0s")
+        poll_until(lambda: not intact_has_record(), 30, "the check is off")
+        self.assertEqual(self.progress()["state"], "differs")
+        self.copy.unlisted = {"second"}
+        self.verify(status=1)
+        self.assertIsNone(self.progress().get("complete_unix_ms"))
+        self.copy.unlisted = set()
+        self.verify()
+        self.wait()
+
+    @slow
     def test_data_that_cannot_be_read_is_replaced_unless_the_store_throttles(self):
         self.fill("key", versioned=False)
         old = self.stored["key"][0]
