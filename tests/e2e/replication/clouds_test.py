@@ -9,7 +9,7 @@ import ssl
 import unittest
 
 from any_destination import Changes, Faults
-from cluster_case import FULL
+from cluster_case import FULL, poll_until
 from faulty_proxy import FaultyProxy, Handler
 from mock_clouds import B2, KMS_KEY, R2, Amazon, Wasabi
 from mock_store import SSE, error
@@ -157,6 +157,32 @@ class CloudsTest(StoresCase):
         self.add()
         self.assertIn("lacks older versions", self.bind())
         self.assertEqual((list(self.failures()), list(self.remote.keys)), (["locked"], ["tagged"]))
+
+    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
+    def test_unequal_parts_resume_at_r2_after_throttling_and_a_kill(self):
+        self.create(R2)
+        self.add()
+        self.bind()
+        put_in_parts(self.s3, self.bucket, "teaches", [bytes(PART), bytes(PART + 1)])
+        self.wait()
+        stored, throttled = [], []
+
+        def throttle(request):
+            if request.operation != "UploadPart":
+                return None
+            number = int(request.query["partNumber"])
+            if len(stored) == 2 and self.source.process is doomed:
+                throttled.append(number)
+                return error(429, "TooManyRequests", headers={"Retry-After": "1"})
+            return stored.append(number)
+        doomed, self.cloud.before = self.source.process, throttle
+        put_in_parts(self.s3, self.bucket, "key", [os.urandom(size << 20) for size in (9, 13, 11)])
+        poll_until(lambda: len(throttled) > 1, 60, "the last part is retried")
+        self.source.kill()
+        self.source.start()
+        self.wait()
+        self.assertTrue(self.cloud.bodies(self.bucket) == self.source.bodies(self.bucket))
+        self.assertEqual((stored, self.remote.uploads), ([1, 2, 3], {}))
 
     def test_a_private_object_is_not_sent_to_a_public_bucket_without_object_acls(self):
         self.create(B2)
