@@ -123,6 +123,12 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
                             remedy));
   }
   for (const api::SettingsProgress& settings : status.settings()) {
+    if (settings.description_state() == "unsupported") {
+      findings.push_back(client::MakeFinding(
+          Finding::CODE_COPY_LIMITED, Finding::SEVERITY_NOTICE, {},
+          absl::StrCat("'ballast replicate restore' cannot use the copy at ",
+                       settings.destination(), ": ", settings.description_error())));
+    }
     if (settings.state() != "failing" && settings.description_state() != "failing") continue;
     findings.push_back(
         client::MakeFinding(Finding::CODE_REPLICATION_FAILING, Finding::SEVERITY_WARNING, {},

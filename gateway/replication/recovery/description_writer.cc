@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
 #include "client/admin/sealing_keys.h"
 #include "client/object/versions.h"
@@ -51,7 +52,7 @@ class DescriptionWriter {
     // In this order, the listing has the journal of every change up to the measured times.
     RETURN_IF_ERROR(MeasureTargets());
     ASSIGN_OR_RETURN(journal_, control_.Read());
-    RETURN_IF_ERROR(ListFiles());
+    RETURN_IF_ERROR(ExplainRefusal(ListFiles()));
     RETURN_IF_ERROR(PlanCatalog());
     RETURN_IF_ERROR(BeginInventories());
     deadline_ = RealClock().SteadyNow() + kWorkPerDescription;
@@ -93,6 +94,18 @@ class DescriptionWriter {
                                    !bound.bucket.lifecycle.empty()};
     }
     return absl::OkStatus();
+  }
+
+  // A key may be limited to the replicated buckets. `replicate wait` must then not wait for a description.
+  absl::Status ExplainRefusal(const absl::Status& status) const {
+    const std::string code = s3::importer::ErrorCodeOf(status);
+    if (journal_.generation != 0 || (code != "AccessDenied" && code != "TooManyBuckets"))
+      return status;
+    return MakeError(
+        v1::REASON_NOT_SUPPORTED_YET,
+        absl::StrCat(
+            "the destination's key must be able to list the buckets, and to create and write '",
+            RemoteFiles::BucketName(rule_.remote_prefix, source_), "': ", status.message()));
   }
 
   absl::Status ListFiles() {
