@@ -41,12 +41,28 @@ StoreRequest PinnedRead(const BucketJob& job, const std::string& key, const Entr
   return request;
 }
 
+// Some stores refuse the header, and a response to HEAD does not say what was refused.
+absl::StatusOr<std::unique_ptr<HttpResponse>> OpenWithChecksum(Store& source,
+                                                               const StoreRequest& request) {
+  StoreRequest asking = request;
+  asking.headers["x-amz-checksum-mode"] = "ENABLED";
+  auto response = source.Open(asking);
+  if (absl::IsInvalidArgument(response.status()) &&
+      (request.method == "HEAD" ||
+       absl::StrContains(response.status().message(), "checksum-mode"))) {
+    return source.Open(request);
+  }
+  return response;
+}
+
 absl::StatusOr<Headers> HeadSource(const BucketJob& job, const std::string& key,
                                    const Entry& entry) {
-  StoreRequest request = PinnedRead(job, key, entry);
-  request.headers["x-amz-checksum-mode"] = "ENABLED";
-  absl::StatusOr<StoreReply> reply = job.source.Call(request.With("HEAD"));
-  if (reply.ok()) return std::move(reply->headers);
+  const StoreRequest request = PinnedRead(job, key, entry);
+  const auto reply = OpenWithChecksum(job.source, request.With("HEAD"));
+  if (reply.ok()) {
+    RETURN_IF_ERROR(ReadWholeBody(**reply).status());
+    return (*reply)->headers();
+  }
   if (absl::IsInvalidArgument(reply.status())) {
     // Only the response to GET says why.
     RETURN_IF_ERROR(ExplainSourceError(job.source.Open(request).status()));
@@ -127,9 +143,7 @@ class VersionCopy {
   bool ChecksumIsComposite() const { return absl::StrContains(upload_.checksum, '-'); }
 
   absl::Status PrepareWhole() {
-    StoreRequest get = PinnedRead(job_, key_, entry_);
-    get.headers["x-amz-checksum-mode"] = "ENABLED";
-    auto response = job_.source.Open(get);
+    auto response = OpenWithChecksum(job_.source, PinnedRead(job_, key_, entry_));
     RETURN_IF_ERROR(ExplainSourceError(response.status()));
     whole_ = *std::move(response);
     RETURN_IF_ERROR(Describe(whole_->headers(), /*from_head=*/false));
