@@ -13,7 +13,7 @@ if(BALLAST_GRPC)
   ballast_library(replication_progress SOURCES check/check_records.cc
     bucket_claims.cc progress.cc progress_metrics.cc
     copy_status.cc source_reports.cc remote_bucket.cc
-    wakeup.cc
+    imported_buckets.cc wakeup.cc
             limitations/limitation.cc limitations/probe.cc limitations/records.cc limitations/reduction.cc
     DEPS gateway_protos replication_core s3_endpoint s3_transfer)
   # What is written beside the objects, so that a lost store can be restored.

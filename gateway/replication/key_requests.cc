@@ -104,8 +104,20 @@ absl::StatusOr<std::vector<RemoteEntry>> KeyRequests::ListRemote() {
 absl::StatusOr<std::optional<RemoteEntry>> KeyRequests::Head(const std::string& version_id) {
   ASSIGN_OR_RETURN(std::optional<RemoteEntry> entry,
                    context_.link.Head(traits_, name_, version_id));
-  if (entry.has_value()) RETURN_IF_ERROR(CheckVersionId(entry->version_id));
+  if (!entry.has_value()) return entry;
+  RETURN_IF_ERROR(CheckVersionId(entry->version_id));
+  if (adopted_.has_value() && adopted_->version_id == entry->version_id &&
+      adopted_->etag == entry->etag) {
+    entry->is_foreign = false;
+  }
   return entry;
+}
+
+absl::StatusOr<bool> KeyRequests::AdoptNewest(uint64_t unix_ms) {
+  ASSIGN_OR_RETURN(const std::vector<RemoteEntry> listed, ListRemote());
+  if (listed.empty() || listed.back().modified_unix_ms > unix_ms) return false;
+  adopted_ = listed.back();
+  return true;
 }
 
 Headers KeyRequests::ConditionOn(const RemoteEntry* newest) const {

@@ -54,6 +54,8 @@ class KeyRequests final : public KeyStores {
   absl::Status AbortUpload() override { return pending_upload_.Abort(); }
 
   PendingUpload& pending_upload() { return pending_upload_; }
+  // If the destination's newest version is not later than `unix_ms`, Head no longer reports it as foreign.
+  absl::StatusOr<bool> AdoptNewest(uint64_t unix_ms);
 
  private:
   s3::importer::Headers ConditionOn(const RemoteEntry* newest) const;
@@ -80,6 +82,7 @@ class KeyRequests final : public KeyStores {
   const std::string& key_;  // with its bucket
   const std::string name_;
   PendingUpload pending_upload_;
+  std::optional<RemoteEntry> adopted_;
 };
 
 // Whether every key would fail like this, until an administrator acts: wrong credentials, no bucket, no space.

@@ -11,7 +11,9 @@
 #include "common/types/replica_origin.h"
 #include "common/types/unbucketed.h"
 #include "gateway/replication/bucket_claims.h"
+#include "gateway/replication/core/key_attempt.h"
 #include "gateway/replication/core/key_delivery.h"
+#include "gateway/replication/imported_buckets.h"
 #include "gateway/replication/key_requests.h"
 #include "gateway/replication/lost_copy.h"
 #include "gateway/replication/remote_bucket.h"
@@ -29,6 +31,17 @@ constexpr uint32_t kBlamedRetryMsMax = 30'000;
 constexpr uint64_t kBlamedFailuresPerStep = 8;
 constexpr absl::Duration kBlamedWaitStep = absl::Milliseconds(50);
 constexpr absl::Duration kBlamedWaitMax = absl::Seconds(2);
+
+// Whether the foreign object that blocks a key is one that this bucket has imported.
+absl::StatusOr<bool> AdoptImported(client::Client& client, const Binding& binding,
+                                   KeyRequests& requests) {
+  if (binding.target.remote_bucket != binding.bucket.name) return false;
+  ASSIGN_OR_RETURN(const s3::Destination destination,
+                   s3::Destinations(client).Describe(binding.target.destination));
+  ASSIGN_OR_RETURN(const uint64_t unix_ms, ImportedUpTo(client, binding.bucket, destination.url));
+  if (unix_ms == 0) return false;
+  return requests.AdoptNewest(unix_ms);
+}
 
 }  // namespace
 
@@ -188,6 +201,10 @@ std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& 
   KeyRules rules = RulesOfKey(key.key(), binding.target, link_.source_id(), *traits);
   rules.promoted = binding.bucket.promoted;
   KeyOutcome outcome = DeliverKey(key, rules, requests);
+  if (outcome.error == ForeignObjectError() &&
+      AdoptImported(context_.client, binding, requests).value_or(false)) {
+    outcome = DeliverKey(key, rules, requests);
+  }
   const absl::Status& error = outcome.error;
   Acknowledgement& acknowledgement = outcome.acknowledgement;
   if (error.ok()) {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <memory>
 #include <set>
 #include <string>
@@ -14,8 +15,10 @@
 #include "common/base/status_macros.h"
 #include "common/cli/disk_arguments.h"
 #include "common/cli/text_file.h"
+#include "common/env/clock.h"
 #include "common/env/file_system.h"
 #include "common/types/unbucketed.h"
+#include "gateway/replication/imported_buckets.h"
 #include "gateway/s3/model/key_files.h"
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/model/xml.h"
@@ -210,6 +213,30 @@ BucketImporter ImporterWithProgress(const client::Command& command) {
   };
 }
 
+// Also records each complete bucket, so that it can be replicated back to `url`.
+BucketImporter RecordingImporter(const client::Command& command, const std::string& url) {
+  return [&command, &url](BucketJob job, const std::vector<std::string>& prefixes) -> absl::Status {
+    const int64_t begun_unix_ms = absl::ToUnixMillis(RealClock().WallNow());
+    const uint64_t failures = job.report.failure_count();
+    int64_t newest_unix_ms = 0;
+    job.admit = [&](const BucketJob&, const History& source, const History&,
+                    absl::FunctionRef<void()>) {
+      if (!source.empty())
+        newest_unix_ms = std::max<int64_t>(newest_unix_ms, source.back().modified_unix_ms);
+      return absl::OkStatus();
+    };
+    RETURN_IF_ERROR(ImportWithProgress(command, job, prefixes));
+    if (command.client != nullptr && !job.options.dry_run && prefixes.front().empty() &&
+        newest_unix_ms != 0 && job.report.failure_count() == failures) {
+      // The listing may have missed later writes. Without the record, replication only refuses more.
+      replication::RecordImport(*command.client, job.bucket, url,
+                                std::min(newest_unix_ms, begun_unix_ms))
+          .IgnoreError();
+    }
+    return absl::OkStatus();
+  };
+}
+
 AdminCall AdminOf(client::Command& command) {
   if (command.admin == nullptr) return nullptr;
   return [&command](const admin::Message& request, admin::Message& response) {
@@ -297,7 +324,7 @@ absl::Status ImportSelection(client::Command& command, const ImportArguments& ar
                      report,
                      command.cancel,
                      AdminOf(command),
-                     ImporterWithProgress(command)};
+                     RecordingImporter(command, arguments.source.url)};
   if (arguments.copies_identities()) ImportSourceIdentities(job, arguments.source);
   ImportBuckets(job, selection).IgnoreError();  // it is in the report
   return PrintReport(command, report);

@@ -11,7 +11,7 @@ from conda_tools import needs
 from mock_clouds import B2, R2, Amazon, Wasabi
 from mock_store import error
 from receiver import Receiver, rule, subscribe
-from replication_case import PART, outcome, put_in_parts
+from replication_case import PART, now_ms, outcome, put_in_parts
 from restore_case import RestoreCase
 from s3_stores import Ballast, Minio
 
@@ -157,6 +157,56 @@ class RoundTripTest(RestoreCase):
         self.assertEqual(self.anonymous(new, ["deleted", "late"]), {"deleted": 403, "late": 403})
 
 
+class WithoutDescriptionTest(RestoreCase):
+
+    @full_only
+    def test_a_key_that_cannot_create_the_recovery_bucket_still_replicates(self):
+        source, copy = self.new_ballast("source"), self.new_store(Amazon, "copy")
+        copy.before = lambda request: (request.operation == "CreateBucket" and request.bucket != "site" and
+                                       error(403, "AccessDenied"))
+        source.create_bucket("site")
+        self.connect(source, copy)
+        source.s3.put_object(Bucket="site", Key="key", Body=b"data")
+        source.wait()
+        self.assertEqual(copy.bodies("site"), {"key": b"data"})
+        self.assertRegex(str(source.query("status")["findings"]), "cannot use the copy.*ballast-recovery-")
+        copy.before = lambda request: None
+        source.wait()
+        self.assertEqual(self.settings(source)["description_state"], "complete")
+
+    @full_only
+    def test_an_imported_store_replaces_only_what_it_has_imported(self):  # minio#14702
+        for kind in (Ballast, R2, B2):
+            with self.subTest(kind.__name__):
+                source, copy, new = self.new_ballast("source"), self.new_store(kind, "copy"), self.new_ballast("new")
+                source.create_bucket("site", versioned=False)
+                put_in_parts(source.s3, "site", "kept", [b"old"])
+                for key in ("rewritten", "theirs"):
+                    source.s3.put_object(Bucket="site", Key=key, Body=b"old")
+                source.add_destination("offsite", copy.url, copy.keys)
+                source.run("replicate", "add", "site", "offsite")
+                source.wait()
+                source.kill()
+                copy.s3.put_object(Bucket="site", Key="meanwhile", Body=b"old")
+                later = now_ms() + 1000
+                new.call("ballast", "import", copy.url, "site", "--destination", new.url,
+                         BALLAST_SOURCE_KEY=copy.keys[0], BALLAST_SOURCE_SECRET=copy.keys[1])
+                poll_until(lambda later=later: now_ms() > later, 5, "listings show a later time")
+                copy.s3.put_object(Bucket="site", Key="theirs", Body=b"theirs")
+                new.s3.delete_object(Bucket="site", Key="meanwhile", VersionId=new.entries("site")["meanwhile"][0][0])
+                for key in ("meanwhile", "rewritten", "theirs"):
+                    new.s3.put_object(Bucket="site", Key=key, Body=b"new")
+                new.add_destination("offsite", copy.url, copy.keys)
+                new.run("replicate", "add", "site", "offsite")
+
+                def settled(new=new):
+                    status = new.query("replicate", "status", status=None)
+                    return status["pending_keys"] == status["failing_keys"] > 0
+                poll_until(settled, 30, "every key is attempted")
+                self.assertEqual(copy.bodies("site"),
+                                 {"kept": b"old", "meanwhile": b"new", "rewritten": b"new", "theirs": b"theirs"})
+
+
 class StoredCopyTest(RestoreCase):
     """The fixture is the result of `fill`. To write one for a new format, give FIXTURE a new name."""
 
@@ -219,6 +269,14 @@ class StoredCopyTest(RestoreCase):
         self.assertEqual(report["missing"], ["versions are missing or differ: site/open"])
         self.assertEqual((new.bodies("site")["deleted"], new.bodies("dropped")), (b"deleted", {"key": b"dropped"}))
         self.assertEqual(self.anonymous(new, ["deleted"]), {"deleted": 403})
+
+    @full_only
+    def test_a_copy_that_refuses_objects_without_a_bucket_like_version_1_0(self):
+        self.copy.SERVER = "Ballast"
+        self.copy.before = lambda request: request.bucket == ".unbucketed" and error(400, "InvalidBucketName")
+        report = self.restore(self.new, self.copy, "--allow-incomplete")
+        self.assertEqual(report["missing"], ["a copy of version 1.0 cannot have them: .unbucketed"])
+        self.assertEqual(self.anonymous(self.new, ["open", "private"]), {"open": 200, "private": 403})
 
     def test_a_lost_journal_publishes_nothing(self):
         files = recovery_files(self.copy)
