@@ -285,7 +285,10 @@ class TransferTest(WholeStoreCase):
         poll_until(lambda: self.settings(source)["state"] == "failing", 30, "the transfer fails")
         proxy.fault = lambda exchange: None
         source.wait()
-        self.assertEqual(self.settings(source), {"destination": name, "state": "complete", "error": "", "warnings": []})
+        settings = self.settings(source)
+        self.assertGreater(settings.pop("description_unix_ms"), 0)
+        self.assertEqual(settings, {"destination": name, "state": "complete", "error": "", "warnings": [],
+                                    "description_state": "complete", "description_error": ""})
 
 
 if __name__ == "__main__":
