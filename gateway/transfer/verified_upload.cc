@@ -320,7 +320,7 @@ class UploadSender {
     }
     StoreRequest complete = upload.With("POST");
     complete.document = ToText(document);
-    complete.headers = upload_.condition;
+    complete.headers.insert(upload_.condition.begin(), upload_.condition.end());
     complete.silence_max = HttpRequest().silence_max;
     if (upload_.checksum_kind.has_value() && (upload_.to_ballast || !ChecksumIsComposite())) {
       complete.headers[HeaderOfChecksumKind(*upload_.checksum_kind)] = upload_.checksum;

@@ -51,8 +51,14 @@ absl::Status RetainTarget(Call& call) {
 
 // Whether the request comes from the bucket of the same name in a source of all buckets.
 absl::StatusOr<bool> IsFromReplacedStore(Call& call) {
-  // Version 1.0 sends only the origin.
-  const auto origin = ReplicaOrigin::Parse(call.received.Get(kReplicaHeader));
+  auto origin = ReplicaOrigin::Parse(call.received.Get(kReplicaHeader));
+  // The deletion of a current object names no sender, but a source deletes only its own replicas.
+  if (!origin.has_value() && !IsBucketId(call.received.Get(kReplicationHeader)) &&
+      !call.name.key.empty()) {
+    const auto object = client::Versions(call.client).Stat(call.key(), std::nullopt);
+    if (ReasonOf(object.status()) != v1::REASON_OBJECT_NOT_FOUND) RETURN_IF_ERROR(object.status());
+    if (object.ok()) origin = ReplicaOriginOf(*object);
+  }
   const std::string sender = !origin.has_value()
                                  ? std::string(call.received.Get(kReplicationHeader))
                              : origin->sender_id.empty() ? origin->bucket_id

@@ -115,6 +115,7 @@ class SwitchTest(WholeStoreCase):
         away.create_bucket("own")
         home.create_bucket("scratch")
         home.run("replicate", "remove", "scratch")
+        home.wait()
         before = self.configuration()
         self.delete(home, "deleted")
         with self.load() as written:
@@ -248,6 +249,21 @@ class SwitchTest(WholeStoreCase):
         self.assertEqual(outcome(away.s3.list_objects_v2, Bucket="later"), "NoSuchBucket")
         home.run("replicate", "add", "later", f"{away.directory.name}/renamed")
         poll_until(lambda: away.listing("renamed") == ["stale"], 20, "other rules still deliver")
+
+    @full_only
+    def test_a_replaced_source_deletes_nothing_in_a_bucket_without_settings(self):
+        home, away = self.home, self.away
+        self.proxy.intercept = lambda exchange: setattr(exchange, "dropped", exchange.path.startswith("/.ballast/"))
+        home.create_bucket("later")
+        home.s3.put_object(Bucket="later", Key="key")
+        home.run("replicate", "wait", "later")
+        away.run("replicate", "takeover", "--allow-incomplete")
+        statuses = []
+        self.proxy.fault = lambda exchange: (
+            exchange.writes() and exchange.key == "key" and statuses.append(exchange.status))
+        home.s3.delete_object(Bucket="later", Key="key")
+        poll_until(lambda: statuses, 30, "the deletion is sent")
+        self.assertEqual((statuses[0], away.listing("later")), (409, ["key"]))
 
     @full_only
     def test_the_copys_policy_does_not_publish_locked_unsent_versions(self):
