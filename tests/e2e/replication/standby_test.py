@@ -233,6 +233,7 @@ class TransferTest(WholeStoreCase):
         self.assertEqual(self.admin(copy, "GetUser", name="bob")["buckets"], ["unused"])
         self.assertEqual(outcome(copy.s3.get_bucket_tagging, Bucket="theirs"), "NoSuchTagSet")
         self.assertEqual([copy.bodies(bucket) for bucket in ("reused", "theirs")], [{"key": b"alice's"}, {}])
+        copy.run("replicate", "demote")
         source.run("replicate", "add", "theirs", copy.directory.name)
         source.wait("theirs")
         self.assertEqual(copy.bodies("theirs"), {"key": b"bob's"})
