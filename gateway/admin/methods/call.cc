@@ -19,7 +19,7 @@ constexpr absl::string_view kFencedMethods[] = {
     "ImportIdentities", "PutNamedPolicy", "PutUserGroup",    "RemoveNamedPolicy",
     "RemovePolicy",     "RemoveUser",     "RemoveUserGroup", "SetBucketCompression",
     "SetBucketLimits",  "SetPolicy",      "SetQuota",        "SetUndoWindow",
-    "SetUserLimits",    "Undelete",       "UpdateUser"};
+    "SetUserLimits",    "UpdateUser"};
 
 // For the write fence. After a switch, an administrator can still revoke keys and create the store's own.
 v1::Writer WriterOfMethod(const Call& call, const Message& request) {

@@ -13,9 +13,11 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
+#include "client/admin/findings.h"
 #include "client/admin/member_status.h"
 #include "client/admin/redundancy.h"
 #include "client/admin/status_words.h"
+#include "client/admin/write_fence.h"
 #include "client/backup/save.h"
 #include "client/master/grpc_master_api.h"
 #include "client/public/cluster_status.h"
@@ -129,6 +131,15 @@ std::vector<StatusPart> StartRecordChecks(Call& call) {
   return parts;
 }
 
+void AddFenceNotice(Call& call, api::GetStatusResponse& status) {
+  const absl::StatusOr<v1::WriteFence> fence = client::ReadWriteFence(call.client, &call.cancel);
+  if (!fence.ok() || fence->state() != v1::WriteFence::STATE_MOVED) return;
+  *status.add_findings() = client::MakeFinding(
+      v1::Finding::CODE_COPY_LIMITED, v1::Finding::SEVERITY_NOTICE, {},
+      "since a switch, this store refuses writes to the replicated buckets; write to " +
+          (fence->other_store().empty() ? "the other store" : fence->other_store()));
+}
+
 // Each call waits its turn at a busy master, so independent parts run at the same time.
 absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatusRequest&) {
   ASSIGN_OR_RETURN(client::ClusterStatus status, call.client.Status(&call.cancel));
@@ -141,8 +152,10 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   }
   if (serves) {
     parts.push_back(StartStatusPart(call, [](Call& own, api::GetStatusResponse& part) {
-      RunBriefly(own, absl::Seconds(5),
-                 [&](Call& brief) { switchover::AddSwitchFindings(brief, part); });
+      RunBriefly(own, absl::Seconds(5), [&](Call& brief) {
+        switchover::AddSwitchFindings(brief, part);
+        AddFenceNotice(brief, part);
+      });
     }));
   }
   if (status.controller.ok()) parts.push_back(StartStatusPart(call, AddRotationStatus));

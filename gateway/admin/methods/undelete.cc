@@ -59,6 +59,8 @@ class Undeleter {
         quotas_(call.client) {}
 
   absl::Status Run(std::optional<uint64_t> generation) {
+    // After a switch, the fence then accepts the bucket that retained objects need.
+    const client::WriterScope scope(v1::WRITER_ADMINISTRATOR);
     ASSIGN_OR_RETURN(const UndoTarget target,
                      FindUndoTarget(call_, keys_.bucket, request_.bucket_id()));
     if (request_.all_versions() && target.bucket().versioning != s3::kVersioningEnabled) {

@@ -16,6 +16,25 @@
 #include "gateway/s3/model/replication_store.h"
 
 namespace ballast::admin::standby {
+namespace {
+
+// A description restores nothing that the copy has lost since.
+void WithdrawIfCopyDiffers(const api::ReplicationStatus& status, const s3::StoreRule& rule,
+                           api::SettingsProgress& progress) {
+  if (progress.description_state() != "complete") return;
+  for (const api::ReplicationProgress& target : status.targets()) {
+    if (target.destination() != rule.destination || target.check().differing_keys() == 0 ||
+        target.remote_bucket() != rule.RemoteName(target.bucket())) {
+      continue;
+    }
+    progress.set_description_state("pending");
+    progress.set_description_error(absl::StrCat("the copy of '", target.bucket(), "' differs"));
+    progress.clear_description_unix_ms();
+    return;
+  }
+}
+
+}  // namespace
 
 nlohmann::json EncodeTransfer(const Transfer& transfer) {
   return {{"rule", transfer.rule},
@@ -69,6 +88,7 @@ absl::StatusOr<bool> AddProgress(client::Client& client, const std::string& dest
     api::SettingsProgress& progress = *status.add_settings();
     progress.set_destination(rule.destination);
     RETURN_IF_ERROR(AddDescriptionProgress(client, rule, progress, cancel));
+    WithdrawIfCopyDiffers(status, rule, progress);
     if (transfer.digest == digest || (unix_ms != 0 && transfer.read_unix_ms > unix_ms)) {
       progress.set_state(transfer.unsupported ? "unsupported" : "complete");
     } else {

@@ -6,6 +6,15 @@
 #include "common/base/status_macros.h"
 
 namespace ballast::replication {
+namespace {
+
+// It is not foreign, although neither of the two buckets has written or sent it.
+bool IsFromPredecessor(const RemoteEntry& remote, const KeyRules& rules) {
+  return !remote.is_foreign && remote.origin.has_value() &&
+         !remote.origin->CameFrom(rules.source_id) && remote.origin->bucket_id != rules.remote_id;
+}
+
+}  // namespace
 
 absl::StatusOr<std::optional<RemoteEntry>> KeyAttempt::ReadNewest() {
   if (std::exchange(may_guess, false)) return std::nullopt;
@@ -16,7 +25,8 @@ absl::Status KeyAttempt::SendDeletion() {
   ASSIGN_OR_RETURN(const std::optional<RemoteEntry> newest, stores.Head(""));
   // A later version was sent before the source was restored. One from the future was merely postdated.
   if (!newest.has_value() || newest->is_marker || newest->is_foreign ||
-      (newest->origin.has_value() && newest->origin->bucket_id == rules.source_id &&
+      (newest->origin.has_value() &&
+       (newest->origin->bucket_id == rules.source_id || IsFromPredecessor(*newest, rules)) &&
        newest->origin->unix_ms > key.deleted_unix_ms() &&
        newest->origin->unix_ms <= rules.now_unix_ms)) {
     return absl::OkStatus();
@@ -65,6 +75,21 @@ absl::Status KeyAttempt::Found(const RemoteEntry& replica) {
   }
   Delivered(replica.version_id);
   return absl::OkStatus();
+}
+
+bool IsLaterFromPredecessor(const RemoteEntry& remote, const SourceEntry& entry,
+                            const KeyRules& rules) {
+  if (!IsFromPredecessor(remote, rules) || remote.origin->unix_ms <= entry.origin.unix_ms)
+    return false;
+  // Neither an imported time nor one in the future says when an object was written.
+  return entry.version.origin.has_value() ||
+         (!entry.version.is_imported && remote.origin->unix_ms <= rules.now_unix_ms);
+}
+
+absl::Status LaterObjectError() {
+  return absl::FailedPreconditionError(
+      "the destination has a later version that the source no longer has; it is kept until it is "
+      "deleted there, or the key is written again");
 }
 
 absl::Status ForeignObjectError() {

@@ -43,6 +43,12 @@ struct KeyAttempt {
 };
 
 absl::Status ForeignObjectError();
+absl::Status LaterObjectError();
+
+// Whether the store from whose copy the source was restored wrote `remote` after `entry`. Their
+// generations can be those of different stores, so only the times can tell.
+bool IsLaterFromPredecessor(const RemoteEntry& remote, const SourceEntry& entry,
+                            const KeyRules& rules);
 
 // Both send `entries` and `removals`. After ABORTED they can be called again.
 absl::Status AppendToVersioned(KeyAttempt& attempt);

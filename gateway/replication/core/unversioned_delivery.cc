@@ -82,9 +82,7 @@ class Replacement {
     if (wanted_->receipt != nullptr && !wanted_->is_rewritten) return absl::OkStatus();
     ASSIGN_OR_RETURN(const std::vector<v1::ObjectInfo> now, attempt_.stores.ListSource());
     if (now.empty() || now.back().generation() != wanted_->generation()) return absl::OkStatus();
-    return absl::FailedPreconditionError(
-        "the destination has a later version that the source no longer has; it is kept until it is "
-        "deleted there, or the key is written again");
+    return LaterObjectError();
   }
 
   absl::Status Write() {
@@ -107,7 +105,9 @@ class Replacement {
       // Equal bytes are written again, so that the next write finds a replica.
       if (remote_->is_foreign && !wanted_->MayTakeOver(*remote_, attempt_.rules))
         return ForeignObjectError();
-      if (!removed && remote_->origin.has_value() && wanted_->origin.Precedes(*remote_->origin)) {
+      if (!removed && remote_->origin.has_value() &&
+          (wanted_->origin.Precedes(*remote_->origin) ||
+           IsLaterFromPredecessor(*remote_, *wanted_, attempt_.rules))) {
         return KeepLaterObject();
       }
     }

@@ -51,6 +51,13 @@ absl::Status CompareAndAppend(KeyAttempt& attempt) {
   if (attempt.entries.empty()) return absl::OkStatus();
   if (history.NewestIsForeign()) return ForeignObjectError();
   const RemoteEntry* const newest = history.newest();
+  if (newest != nullptr && IsLaterFromPredecessor(*newest, attempt.entries.back(), attempt.rules)) {
+    // An attempt need not have the key's newest entry.
+    ASSIGN_OR_RETURN(const auto now, attempt.stores.ListSource());
+    if (!now.empty() &&
+        IsLaterFromPredecessor(*newest, SourceEntry(now.back(), attempt.rules), attempt.rules))
+      return LaterObjectError();
+  }
   return AppendEntries(attempt, newest == nullptr ? std::nullopt : std::optional(*newest));
 }
 

@@ -85,6 +85,32 @@ TEST_P(KeyDeliveryTest, ARestoredSourceAppendsOnlyItsNewChanges) {
   EXPECT_EQ(RemoteHistory(), "1 x 2 x 3");
 }
 
+TEST_P(KeyDeliveryTest, ALaterReplicaOfAPredecessorStaysUntilALaterWrite) {
+  rules_.permanent_deletes = true;
+  adjust_ = [](uint32_t content, SourceVersion& version) {
+    if (content == 1) version.origin = ReplicaOrigin{"cccccccccccccccc", 9, 500};
+  };
+  for (const bool versioned : {false, true}) {
+    source_ = {.versioned = false};
+    remote_.versioned = versioned;
+    remote_.entries.clear();
+    remote_.AddForeign("9");
+    remote_.entries[0].origin = ReplicaOrigin{"dddddddddddddddd", 1, now_ms_ + 10};
+    remote_.entries[0].is_foreign = false;
+    for (const uint32_t content : {1, 2}) {
+      Put(content);
+      EXPECT_THAT(Deliver().message(), HasSubstr("a later version"));
+    }
+    Delete();
+    Settle();
+    EXPECT_EQ(RemoteHistory(), "9");
+    now_ms_ += 10;
+    Put(3);
+    Settle();
+    EXPECT_EQ(RemoteHistory(), versioned ? "9 3" : "3");
+  }
+}
+
 TEST_P(KeyDeliveryTest, ARestoredSourceNeitherReplacesNorDeletesALaterObject) {
   source_.versioned = remote_.versioned = false;
   rules_.permanent_deletes = true;

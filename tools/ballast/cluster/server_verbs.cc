@@ -149,6 +149,9 @@ std::string RedundancyText(const api::GetStatusResponse& status) {
         finding.code() == v1::Finding::CODE_SEALING_KEY_NOT_COPIED) {
       absl::StrAppend(&text, "advice    ", FindingLine(finding), "\n");
     }
+    if (finding.code() == v1::Finding::CODE_COPY_LIMITED) {
+      absl::StrAppend(&text, "notice    ", FindingLine(finding), "\n");
+    }
     if (finding.code() == v1::Finding::CODE_FILES_HELD) {
       absl::StrAppend(&text, "hold      ", FindingLine(finding), "\n");
     }

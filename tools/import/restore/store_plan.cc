@@ -26,7 +26,7 @@ bool MentionsObjectTags(const std::string& text) {
 
 void PlanBucket(const s3::Bucket& bucket, const s3::StoreRule& rule,
                 const std::map<uint64_t, const BucketCopy*>& copies, StorePlan& plan,
-                Tally& tally) {
+                std::set<std::string>& other_copies, Tally& tally) {
   if (bucket.state == s3::Bucket::State::kDeleted) return;
   if (!bucket.view.empty() || !bucket.snapshots.empty())
     tally.notes.Add("snapshots and views are not restored", bucket.name);
@@ -36,9 +36,11 @@ void PlanBucket(const s3::Bucket& bucket, const s3::StoreRule& rule,
   const s3::Replication replication =
       s3::ParseReplication(bucket.replication).value_or(s3::Replication());
   for (const s3::ReplicationTarget& target : replication.targets) {
-    if (!target.from_all || target.destination != rule.destination) {
+    if (!target.from_all) {
       tally.notes.Add(absl::StrCat("add their replication to '", target.destination, "' again"),
                       bucket.name);
+    } else if (target.destination != rule.destination) {
+      other_copies.insert(target.destination);
     } else if (target.rules.empty()) {
       is_excluded = true;
     } else if (copies.contains(target.id)) {
@@ -77,6 +79,7 @@ absl::StatusOr<StorePlan> PlanStore(const Description& description, bool with_de
   std::map<uint64_t, const BucketCopy*> copies;
   for (const BucketCopy& copy : description.catalog().copies()) copies[copy.target()] = &copy;
   std::set<std::string> claimed;
+  std::set<std::string> other_copies;  // destinations of all buckets
   bool identities_use_tags = false;
   for (const Description::Record& record : description.records()) {
     bool is_readable = !record.unreadable();
@@ -84,7 +87,7 @@ absl::StatusOr<StorePlan> PlanStore(const Description& description, bool with_de
     if (absl::ConsumePrefix(&name, ".ballast/s3/buckets/")) {
       const absl::StatusOr<s3::Bucket> bucket = s3::DecodeBucket(std::string(name), record.text());
       is_readable = bucket.ok();
-      if (is_readable) PlanBucket(*bucket, rule, copies, plan, tally);
+      if (is_readable) PlanBucket(*bucket, rule, copies, plan, other_copies, tally);
     } else if (absl::ConsumePrefix(&name, ".ballast/s3/kms_keys/")) {
       plan.kms_keys.emplace_back(name);
     } else {
@@ -96,6 +99,10 @@ absl::StatusOr<StorePlan> PlanStore(const Description& description, bool with_de
     }
     if (!is_readable)
       tally.gaps.Add("the source could not read", client::RecordSubject(record.key()));
+  }
+  for (const std::string& destination : other_copies) {
+    tally.notes.Add("to continue the other copies, run this with their former flags",
+                    "ballast replicate add --all " + destination);
   }
   for (const BucketPlan& bucket : plan.buckets) claimed.erase(bucket.settings.name);
   for (const std::string& name : claimed) {
