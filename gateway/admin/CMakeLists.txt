@@ -36,6 +36,7 @@ if(BALLAST_GRPC)
   ballast_library(admin_switchover
     SOURCES methods/switchover.cc switchover/catch_up.cc switchover/coordinator.cc switchover/link.cc switchover/peer.cc
             switchover/state.cc switchover/steps.cc switchover/takeover.cc switchover/unsent_writes.cc
+            switchover/settings_diff.cc switchover/unsent_settings.cc
     DEPS admin_methods)
   target_compile_options(admin_switchover PRIVATE -O1)
   target_link_libraries(admin_methods PUBLIC admin_switchover)

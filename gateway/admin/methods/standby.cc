@@ -201,8 +201,10 @@ class Promotion {
       RETURN_IF_ERROR(status);
     }
     if (dry_run_) return absl::OkStatus();
-    return WriteEntry(call_.client, name,
-                      {.state = Entry::State::kPromoted, .generation = entry.generation});
+    Entry promoted{.state = Entry::State::kPromoted, .generation = entry.generation};
+    // A returning source finds its unsent changes by comparing with these.
+    if (entry.state == Entry::State::kReceived) promoted.bucket = entry.bucket;
+    return WriteEntry(call_.client, name, promoted);
   }
 
   // Their policies at the source may have denied anything.
@@ -448,7 +450,8 @@ absl::Status SaveEmptySettings(Call& call, Lease& lease, const Entries& entries)
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
   for (const s3::Bucket& bucket : buckets) {
     const auto entry = entries.find({standby::Kind::kBucket, bucket.name});
-    if (!bucket.view.empty() || (entry != entries.end() && entry->second.bucket.has_value())) {
+    if (!bucket.view.empty() ||
+        (entry != entries.end() && !entry->second.is_own() && entry->second.bucket.has_value())) {
       continue;
     }
     api::BucketSettings empty;

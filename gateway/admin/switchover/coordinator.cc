@@ -2,12 +2,14 @@
 #include "gateway/admin/switchover/coordinator.h"
 
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "client/admin/access_keys.h"
 #include "client/records/storage.h"
 #include "common/base/printable.h"
 #include "common/env/clock.h"
@@ -19,6 +21,7 @@
 #include "gateway/admin/switchover/link.h"
 #include "gateway/admin/switchover/peer.h"
 #include "gateway/admin/switchover/steps.h"
+#include "gateway/admin/switchover/unsent_settings.h"
 #include "gateway/admin/switchover/unsent_writes.h"
 #include "gateway/s3/model/replication_store.h"
 
@@ -55,6 +58,12 @@ absl::StatusOr<std::string> ChooseDestination(Call& call, const std::string& nam
   ASSIGN_OR_RETURN(std::vector<s3::StoreRule> rules, s3::LoadStoreRules(call.client));
   std::erase_if(rules,
                 [&](const auto& rule) { return !named.empty() && rule.destination != named; });
+  std::vector<std::string> ballasts;
+  for (const s3::StoreRule& rule : rules) {
+    ASSIGN_OR_RETURN(const standby::Transfer last, ReadLastTransfer(call, rule.destination));
+    if (last.rule != rule.id || !last.unsupported) ballasts.push_back(rule.destination);
+  }
+  if (ballasts.size() == 1) return ballasts.front();
   if (rules.size() > 1)
     return absl::InvalidArgumentError("this store has several copies; name a destination");
   if (!rules.empty()) return rules.front().destination;
@@ -64,6 +73,32 @@ absl::StatusOr<std::string> ChooseDestination(Call& call, const std::string& nam
       "replicate add --all'. "
       "To move a single bucket, stop its writers, and run 'ballast replicate wait' and 'remove' "
       "for it");
+}
+
+// In a dry run the other store has no key of this one, so it cannot tell which store responds.
+absl::Status CheckOwnUrl(Call& call, const StepRequest& connect, Report report) {
+  ASSIGN_OR_RETURN(const auto keys, client::AccessKeys(call.client).List());
+  const auto key = absl::c_find_if(keys, [](const client::AccessKey& one) {
+    return one.user.empty() && !one.disabled && one.expires_unix_ms == 0 && one.policy.empty() &&
+           one.buckets.empty() && !one.secret.empty();
+  });
+  if (key != keys.end()) {
+    const s3::Destination self{.name = "--url",
+                               .url = connect.url(),
+                               .key_id = key->id,
+                               .certificates = connect.authorities(),
+                               .secret = key->secret};
+    const auto state = Peer(self, call.cancel).State(/*brief=*/true);
+    if (state.ok() && state->cluster_id() == call.cluster_id()) return absl::OkStatus();
+    if (state.ok() || absl::IsUnauthenticated(state.status()) ||
+        absl::IsPermissionDenied(state.status())) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "--url must be this store's address, but from here another store responds at ",
+          connect.url()));
+    }
+  }
+  return Warn(report,
+              "cannot check from here that --url is this store's address; the run checks it");
 }
 
 class Coordinator {
@@ -173,9 +208,20 @@ class Coordinator {
     StepRequest connect = Request({StepRequest::STEP_CONNECT, /*here=*/false});
     connect.set_dry_run(true);
     RETURN_IF_ERROR(Blame(peer_.Run(connect, report_)));
+    if (options_.dry_run() && !connect.url().empty())
+      RETURN_IF_ERROR(CheckOwnUrl(call_, connect, report_));
     for (const std::string& warning : PlanWarnings(stores_))
       RETURN_IF_ERROR(Warn(report_, warning));
-    return stores_.outward() ? CheckCopy(call_, other_.name, report_) : absl::OkStatus();
+    return stores_.outward() ? CheckCopy(call_, other_.name, report_) : CheckSettings();
+  }
+
+  absl::Status CheckSettings() {
+    if (stores_.here.record().phase() == Record::PHASE_STANDBY) return absl::OkStatus();
+    const auto once = [this](const api::SwitchProgress& warning) {
+      return warned_.insert(warning.SerializeAsString()).second ? report_(warning)
+                                                                : absl::OkStatus();
+    };
+    return CheckUnsentSettings(call_, peer_, other_.name, OwnRule(), once);
   }
 
   absl::Status Describe(const std::vector<Action>& actions, bool is_early) {
@@ -204,6 +250,8 @@ class Coordinator {
   }
 
   absl::Status Perform(const Action& action) {
+    // This store may have accepted changes since the first check.
+    if (action.step == StepRequest::STEP_REJOIN) RETURN_IF_ERROR(CheckSettings());
     api::SwitchProgress begun;
     begun.add_steps(ActionText(action, other_.name));
     RETURN_IF_ERROR(report_(begun));
@@ -235,8 +283,9 @@ class Coordinator {
       }
       const absl::Status status = Perform(*action);
       // The store may have noticed a takeover by itself. A later conflict is another command, perhaps --cancel.
-      const bool has_yielded =
-          absl::IsAborted(status) && !stores_.outward() && HoldsWrites(stores_.here.record());
+      const bool has_yielded = absl::IsAborted(status) && !stores_.outward() &&
+                               (HoldsWrites(stores_.here.record()) ||
+                                stores_.here.record().phase() == Record::PHASE_REPLACED);
       // The first step may have waited for the last one of an interrupted call.
       const bool was_overtaken =
           absl::IsAborted(status) && steps == 0 && action->step != StepRequest::STEP_BEGIN;
@@ -255,6 +304,7 @@ class Coordinator {
   Peer peer_;
   bool asks_peer_;
   Stores stores_;
+  std::set<std::string> warned_;
   std::optional<SteadyTime> paused_;
   api::SwitchProgress result_;
 };

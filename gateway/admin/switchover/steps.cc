@@ -11,6 +11,7 @@
 #include "gateway/admin/switchover/catch_up.h"
 #include "gateway/admin/switchover/link.h"
 #include "gateway/admin/switchover/peer.h"
+#include "gateway/admin/switchover/unsent_settings.h"
 #include "gateway/admin/switchover/unsent_writes.h"
 #include "gateway/s3/model/replication_store.h"
 
@@ -237,6 +238,7 @@ absl::Status RunStep(Call& call, const StepRequest& request, Report report) {
     return absl::InvalidArgumentError("'peer' must be the id of another cluster");
   }
   if (request.dry_run()) {
+    if (request.step() == StepRequest::STEP_REVERSE) return ReportSettings(call, report);
     ASSIGN_OR_RETURN(Record record, ReadRecord(call.client, &call.cancel));
     return Connect(call, request, record);
   }

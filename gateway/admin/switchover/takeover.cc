@@ -8,6 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/write_fence.h"
+#include "common/base/printable.h"
+#include "common/env/clock.h"
 #include "gateway/admin/standby/entry_records.h"
 #include "gateway/admin/switchover/link.h"
 #include "gateway/admin/switchover/steps.h"
@@ -16,6 +18,23 @@
 
 namespace ballast::admin::switchover {
 namespace {
+
+// A running source reports every 10 seconds.
+constexpr absl::Duration kRecentReportAge = absl::Seconds(30);
+
+void WarnOfRunningSources(const api::ReplicationStatus& status, api::SwitchProgress& progress) {
+  for (const api::CopySource& source : status.sources()) {
+    const absl::Duration age =
+        RealClock().WallNow() -
+        absl::FromUnixMillis(static_cast<int64_t>(source.reported_unix_ms()));
+    if (!source.bucket().empty() || source.state() != "receiving" || age > kRecentReportAge)
+      continue;
+    progress.add_warnings(absl::StrCat(
+        "the source ", PrintableText(source.name()), " reported ",
+        std::max<int64_t>(absl::ToInt64Seconds(age), 0),
+        " s ago; if it is still running, 'ballast replicate switch' there loses no write"));
+  }
+}
 
 // The record with which the takeover begins.
 absl::StatusOr<Record> PlanTakeover(const api::SwitchState& state, const standby::Entries& entries,
@@ -117,6 +136,7 @@ absl::Status TakeOver(Call& call, const api::TakeOverRequest& request, Report re
     if (!source.bucket().empty() || !source.partial()) continue;
     progress.add_warnings("the source's rule left out some buckets or older objects");
   }
+  if (request.dry_run()) WarnOfRunningSources(status, progress);
   if (record.replaced_size() > 1) {
     progress.add_warnings(
         absl::StrCat("this store replaces all of its ", record.replaced_size(), " sources"));
