@@ -197,6 +197,8 @@ def admin_method(schema: Schema, method: Any) -> list[str]:
     lines = wrapped(f"    def {name}(", signature, f") -> {result}:", 12)
     if len(lines) > 1:
         lines = [f"    def {name}(", *wrapped(" " * 12, signature, f") -> {result}:", 12)]
+    if len(lines[-1]) > COLUMNS:
+        lines = [f"    def {name}(", *wrapped(" " * 12, signature, ",", 12), f"    ) -> {result}:"]
     notes = [f"`{field.name}`: {text.rstrip('.')}." for field in fields
              if (text := schema.comments[f"{method.input_type}.{field.name}"])]
     text = " ".join([schema.comments[f"Admin.{method.name}"], *notes]).replace("\\", "\\\\")

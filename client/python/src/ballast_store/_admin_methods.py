@@ -541,7 +541,8 @@ class AdminMethods(AdminCalls):
             identities: m.Identities | dict[str, Any] | None = None,
             buckets: Sequence[m.BucketSettings | dict[str, Any]] | None = None,
             left_out: Sequence[m.StandbyEntry | dict[str, Any]] | None = None,
-            bucket_deletion: m.ReceiveSettingsRequest.BucketDeletion | dict[str, Any] | None = None) -> m.ReceiveSettingsResponse:
+            bucket_deletion: m.ReceiveSettingsRequest.BucketDeletion | dict[str, Any] | None = None,
+    ) -> m.ReceiveSettingsResponse:
         """Stores the identities and bucket settings of a store that replicates to this one, with rights that cannot
         change anything here. It removes nothing. FAILED_PRECONDITION after PromoteCopy. `source`: its cluster id.
         Empty: only asks whether the method may be called. `after`: absent: from the first. `through`: absent: to the
