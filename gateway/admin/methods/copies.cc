@@ -136,7 +136,8 @@ void ReportToCopies(Call& call, const s3::TargetSelection& selection) {
 }
 
 void ReportEnd(Call& call, s3::SourceReports last, bool of_all) {
-  for (auto& [destination, reports] : last) {
+  s3::SourceReports ends = std::move(last);
+  for (auto& [destination, reports] : ends) {
     std::erase_if(reports, [of_all](const s3::SourceReport& one) {
       return (one.bucket == kUnbucketed) != of_all;
     });
@@ -145,7 +146,7 @@ void ReportEnd(Call& call, s3::SourceReports last, bool of_all) {
       report.measured_unix_ms = absl::ToUnixMillis(RealClock().WallNow());
     }
   }
-  s3::OfferSourceReports(call.client, last, call.cancel);
+  s3::OfferSourceReports(call.client, ends, call.cancel);
 }
 
 void AddCopyMethods(Handlers& handlers) {

@@ -317,9 +317,10 @@ absl::Status RunReplicatePrune(client::Command& command, const ReplicateFlags& f
   return command.Follow<api::PruneCopyResponse>(
       request, [&](const api::PruneCopyResponse& response) {
         std::string text;
-        for (const std::string& key : response.keys())
+        for (const std::string& key : response.keys()) {
           absl::StrAppend(&text, "prune  ", PrintableKey(absl::StrCat(response.bucket(), "/", key)),
                           "\n");
+        }
         if (response.done()) {
           absl::StrAppend(&text, response.bucket(), " -> ", response.destination(), ": ",
                           response.deleted_bucket()
