@@ -128,6 +128,8 @@ absl::Status Rejoin(Session& session) {
 // still publishes the bucket. To receive any settings for a bucket takes its policy out of force.
 absl::Status WithdrawPeersPolicies(Session& session) {
   Call& call = session.call;
+  ASSIGN_OR_RETURN(const auto rule, ReadRule(call, session.record.destination()));
+  if (rule.has_value()) return absl::OkStatus();  // an interrupted call has done this
   ASSIGN_OR_RETURN(const standby::Entries entries, standby::ReadEntries(call.client));
   for (const auto& [name, entry] : entries) {
     if (!entry.bucket.has_value() || !entry.other_policies.contains(call.cluster_id())) continue;
@@ -136,8 +138,9 @@ absl::Status WithdrawPeersPolicies(Session& session) {
     api::ReceiveSettingsRequest request;
     request.set_source(peer.SourceId(call.cluster_id()));
     *request.add_buckets() = *entry.bucket;
-    // The range is empty, so nothing else counts as removed.
-    *request.mutable_after() = *request.mutable_through() = standby::EntryMessage(name);
+    // This range disables the users' keys, also those of the bucket's owner, until that transfer.
+    *request.mutable_after() = standby::EntryMessage({standby::Kind::kKey, ""});
+    *request.mutable_through() = standby::EntryMessage({standby::Kind::kBucket, ""});
     RETURN_IF_ERROR(session.lease.Renew());
     RETURN_IF_ERROR(Peer(peer, call.cancel).Send(request));
   }

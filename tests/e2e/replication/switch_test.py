@@ -280,9 +280,15 @@ class SwitchTest(WholeStoreCase):
             away.s3.put_bucket_policy(Bucket=bucket, Policy=policy({
                 "Principal": "*", "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{bucket}/*"}))
         home.start()
-        on_arrival = set()
-        self.proxy.intercept = lambda exchange: exchange.writes() and exchange.key == "held" and on_arrival.add(
-            outcome(away.s3.get_bucket_policy, Bucket="vault"))
+        on_arrival, disabled_before_transfer = set(), []
+
+        def observe(exchange):
+            if exchange.writes() and exchange.key == "held":
+                on_arrival.add(outcome(away.s3.get_bucket_policy, Bucket="vault"))
+            if SECRET.encode() in exchange.request_body and not self.admin(away, "GetSwitchState")["promoted"]:
+                disabled_before_transfer.extend(
+                    key.get("disabled") for key in self.admin(away, "ListKeys")["keys"] if key["id"] == "app")
+        self.proxy.intercept = observe
         output = home.run(*self.line("return"))
         self.assertEqual([RawClient(home.url).send("GET", path).status for path in ("/vault/held", "/plain/kept")],
                          [403, 200])
@@ -290,6 +296,10 @@ class SwitchTest(WholeStoreCase):
         home.wait()
         self.assertEqual(on_arrival, {"NoSuchBucketPolicy"})
         self.assertEqual(home.bodies("vault"), {"held": b"secret", "page": b"public"})
+        self.assertEqual(set(disabled_before_transfer), {True})
+        home.kill()
+        away.run("replicate", "takeover")
+        poll_until(lambda: self.rights(away, "app", "plain") == "write", 10, "the key works again")
 
     @full_only
     def test_excluded_objects_without_a_bucket_stay_writable(self):
