@@ -4,6 +4,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/write_fence.h"
+#include "client/master/cache_age.h"
 #include "common/base/log.h"
 #include "common/env/clock.h"
 #include "common/types/unbucketed.h"
@@ -158,6 +159,7 @@ absl::Status Promote(Session& session, const api::SwitchRule& rule) {
   ASSIGN_OR_RETURN(const api::SwitchProgress progress,
                    PromoteHere(session.call, /*dry_run=*/false));
   RETURN_IF_ERROR(StartRule(session, rule));
+  client::CacheAge::AwaitExpiry();  // endpoints may still have the keys and settings of the standby
   RETURN_IF_ERROR(Lift(session));
   session.report(progress).IgnoreError();  // the step is done, even if its caller has left
   return absl::OkStatus();

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/write_fence.h"
+#include "client/master/cache_age.h"
 #include "common/base/printable.h"
 #include "common/env/clock.h"
 #include "gateway/admin/standby/entry_records.h"
@@ -114,6 +115,7 @@ absl::Status TakeOver(Call& call, const api::TakeOverRequest& request, Report re
   const auto promote = [&]() -> absl::Status {
     if (entries.empty()) return absl::OkStatus();
     ASSIGN_OR_RETURN(progress, PromoteHere(call, request.dry_run()));
+    if (!request.dry_run()) client::CacheAge::AwaitExpiry();
     return absl::OkStatus();
   };
   const auto take_over = [&](Session& session) -> absl::Status {
