@@ -11,7 +11,7 @@ import threading
 import unittest
 
 from admin_case import HttpCaller
-from cluster_case import TOP, poll_until
+from cluster_case import TOP, full_only, poll_until
 from faulty_proxy import FaultyProxy
 from mock_clouds import Amazon
 from raw_client import RawClient
@@ -20,7 +20,6 @@ from whole_store import SECRET, WholeStoreCase, policy
 
 REPLICATION_KEY = ("replication", "the-copys-secret")
 METHODS = {"switch": "SwitchToCopy", "return": "ReturnFromCopy"}
-full_only = unittest.skipUnless(os.environ.get("BALLAST_FULL"), "only with BALLAST_FULL")
 
 
 class SwitchTest(WholeStoreCase):
