@@ -31,7 +31,7 @@ pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-pull)  # me
 find_package(msgpack-cxx CONFIG REQUIRED NAMES msgpack-cxx msgpack msgpackc-cxx)  # MinIO's xl.meta, headers alone
 pkg_check_modules(ZIP REQUIRED IMPORTED_TARGET libzip)        # MinIO's archive of identities
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-cpp)     # provisioning files (tools/apply only)
-include(${CMAKE_CURRENT_LIST_DIR}/small_libraries.cmake)      # Argon2, cjose and HighwayHash
+include(${CMAKE_CURRENT_LIST_DIR}/small_libraries.cmake)      # Argon2, cjose, HighwayHash and rabbitmq-c
 
 # The allocator of master and ballastd. AddressSanitizer brings its own.
 add_library(ballast_allocator INTERFACE)
@@ -43,6 +43,8 @@ endif()
 if(BALLAST_GRPC)
   find_package(gRPC CONFIG REQUIRED)  # transport of every conversation
   pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)  # the HTTP client of `ballast import` and of webhooks
+  pkg_check_modules(LDAP REQUIRED IMPORTED_TARGET ldap lber)   # directories (gateway/s3/ldap only)
+  pkg_check_modules(RDKAFKA REQUIRED IMPORTED_TARGET rdkafka)  # Kafka (gateway/s3/brokers only)
 endif()
 
 if(BALLAST_TESTS)

@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-# Defines `ballast_argon2`, `ballast_cjose` and `ballast_highwayhash`: the installed libraries, or else Debian's source
-# archives of them. conda-forge has none of the three.
+# Defines `ballast_argon2`, `ballast_cjose`, `ballast_highwayhash` and `ballast_rabbitmq`: the installed libraries, or
+# else Debian's source archives of them. conda-forge has none of them.
 include(${CMAKE_CURRENT_LIST_DIR}/source_archives.cmake)
-option(BALLAST_SYSTEM_SMALL_LIBRARIES "Link the installed Argon2, cjose and HighwayHash if there are any" ON)
+option(BALLAST_SYSTEM_SMALL_LIBRARIES "Link the installed Argon2, cjose, HighwayHash and rabbitmq-c if there are any" ON)
 
 # Builds ballast_NAME from SOURCES, and sets NAME_source to the archive's top DIRECTORY.
 function(ballast_archive_library name)
   cmake_parse_arguments(arg "" "FILE;SHA1;SHA256;DIRECTORY" "SOURCES" ${ARGN})
   set(archive ${BALLAST_DOWNLOADS}/${arg_FILE})
-  string(SUBSTRING ${name} 0 1 initial)
-  ballast_debian_urls(urls ${initial}/${name}/${arg_FILE} ${arg_SHA1})
+  string(REGEX MATCH "^((lib)?.)[^_]*" package ${arg_FILE})
+  ballast_debian_urls(urls ${CMAKE_MATCH_1}/${package}/${arg_FILE} ${arg_SHA1})
   ballast_download(problems ${archive} ${arg_SHA256} ${urls})
   if(problems)
     message(FATAL_ERROR "${name} is not installed, and its source is not available:${problems}\n"
@@ -30,6 +30,7 @@ endfunction()
 if(BALLAST_SYSTEM_SMALL_LIBRARIES)
   pkg_check_modules(ARGON2 QUIET IMPORTED_TARGET GLOBAL libargon2)
   pkg_check_modules(CJOSE QUIET IMPORTED_TARGET GLOBAL cjose)
+  pkg_check_modules(RABBITMQ QUIET IMPORTED_TARGET GLOBAL librabbitmq)
   # It has no pkg-config file. Beside another library, so that a build with conda-forge's does not take the system's.
   find_library(HIGHWAYHASH_LIBRARY highwayhash PATHS ${ISAL_LIBDIR} NO_DEFAULT_PATH NO_CMAKE_FIND_ROOT_PATH)
 endif()
@@ -77,4 +78,21 @@ else()
   set_source_files_properties(${highwayhash_source}/highwayhash/hh_avx2.cc PROPERTIES COMPILE_OPTIONS -mavx2)
   set_source_files_properties(${highwayhash_source}/highwayhash/hh_sse41.cc PROPERTIES COMPILE_OPTIONS -msse4.1)
   target_include_directories(ballast_highwayhash SYSTEM PUBLIC ${highwayhash_source})
+endif()
+
+if(TARGET PkgConfig::RABBITMQ)
+  add_library(ballast_rabbitmq ALIAS PkgConfig::RABBITMQ)
+else()
+  set(parts api connection framing mem openssl openssl_bio socket table tcp_socket time url)
+  list(TRANSFORM parts REPLACE ".+" "librabbitmq/amqp_\\0.c")
+  ballast_archive_library(rabbitmq FILE librabbitmq_0.15.0.orig.tar.gz DIRECTORY rabbitmq-c-0.15.0
+    SHA1 26a1d0f61fa1198cbfd22cb246e88f667bb8299e
+    SHA256 7b652df52c0de4d19ca36c798ed81378cba7a03a0f0c5d498881ae2d79b241c2
+    SOURCES ${parts})
+  include(GenerateExportHeader)
+  generate_export_header(ballast_rabbitmq BASE_NAME AMQP EXPORT_FILE_NAME ${rabbitmq_source}/include/rabbitmq-c/export.h)
+  target_compile_definitions(ballast_rabbitmq PRIVATE _GNU_SOURCE HAVE_POLL AMQ_PLATFORM="Linux")
+  target_include_directories(ballast_rabbitmq PRIVATE ${rabbitmq_source}/librabbitmq/unix)
+  target_include_directories(ballast_rabbitmq SYSTEM PUBLIC ${rabbitmq_source}/include)
+  target_link_libraries(ballast_rabbitmq PUBLIC OpenSSL::SSL Threads::Threads)
 endif()

@@ -36,8 +36,13 @@ download_test_tools() {
   install_node_clients
   install_node_package_modules
   command -v helm >/dev/null || install_from_conda helm helm kubernetes-helm
+  install_from_conda vault vault vault
   if [ "$TOOLCHAIN" = debian ]; then # installed, these would start services
     unpack prometheus prometheus
+    unpack_server slapd slapd ldap-utils
+    unpack_server rabbitmq rabbitmq-server
+    unpack_server kcat kcat
+    [ -z "$BALLAST_FULL" ] || unpack_server samba samba-ad-dc samba-ad-provision
     [ -z "$BALLAST_FULL" ] || unpack docker-registry docker-registry
     if needs_container_engine && ! command -v dockerd >/dev/null; then unpack docker docker.io containerd runc tini; fi
   fi

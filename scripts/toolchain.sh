@@ -130,3 +130,15 @@ unpack() {
     die "$* could not be downloaded"
   mv "$directory.new" "$directory" # last: says that all is there
 }
+
+# unpack_server DIRECTORY PACKAGE...: like unpack, with the dependencies that this machine lacks.
+unpack_server() {
+  local directory="$1" packages
+  shift
+  [ -d "build/deps/$directory/usr" ] && return
+  mapfile -t packages < <({
+    printf '%s\n' "$@"
+    apt-get install --simulate --no-install-recommends "$@" | awk '$1 == "Inst" { print $2 }'
+  } | sort -u)
+  unpack "$directory" "${packages[@]}"
+}
