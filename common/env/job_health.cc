@@ -15,6 +15,7 @@ constexpr absl::Duration kJobOutageMax = absl::Minutes(2);
 constexpr uint64_t kJobFailuresMin = 3;
 constexpr uint64_t kJobDefiniteFailuresMax = 60;
 constexpr size_t kJobErrorBytesMax = 300;
+constexpr size_t kServiceErrorBytesMax = 1000;
 
 bool MayBeOutage(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
@@ -38,6 +39,7 @@ absl::Duration ApplyJobResult(const JobResult& result, SteadyTime now, absl::Tim
   ++state.runs;
   state.error = result.status;
   state.has_own_finding = result.has_own_finding;
+  state.finding = result.status.ok() ? 0 : result.finding;
   if (result.status.ok()) {
     state.last_success = wall_now;
     state.consecutive_failures = state.definite_failures = 0;
@@ -61,6 +63,11 @@ std::vector<JobProblem> AssessJobs(const std::vector<JobState>& jobs, SteadyTime
   std::set<std::string> named;
   for (const JobState& job : jobs) {
     const bool hangs = JobHangs(job, now);
+    if (job.finding != 0 && !hangs) {
+      problems.push_back({PrintableText(job.error.message().substr(0, kServiceErrorBytesMax)),
+                          job.options.remedy, job.finding});
+      continue;
+    }
     if (!IsJobFailing(job, now) || (job.has_own_finding && !hangs)) continue;
     if (!named.insert(job.options.name).second) continue;
     const std::string subject = absl::StrCat(

@@ -29,11 +29,13 @@ struct JobState {
   SteadyTime last_failure = {};
   absl::Status error = {};
   bool has_own_finding = false;
+  int finding = 0;
 };
 
 struct JobProblem {
   std::string text;
   std::string remedy;
+  int finding = 0;  // as in JobResult; 0: JOB_FAILING
 
   bool operator==(const JobProblem&) const = default;
 };

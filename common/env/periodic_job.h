@@ -31,6 +31,8 @@ struct JobResult {
   std::optional<absl::Duration> pause;  // replaces the next interval; infinite: until Wake
   bool has_own_finding = false;         // so the failure counts only in the metrics
   bool skipped = false;                 // nothing was due: neither a success nor a failure
+  // A v1::Finding::Code, for the failure of an outside service: its message is that finding at once.
+  int finding = 0;
 };
 
 // Runs a function repeatedly on a thread of its own, so that a job that hangs delays no other. From Start

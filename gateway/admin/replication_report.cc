@@ -7,11 +7,13 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/admin/findings.h"
 #include "common/base/byte_units.h"
 #include "gateway/admin/check_report.h"
+#include "gateway/s3/model/integration_rules.h"
 #include "protos/findings.pb.h"
 
 namespace ballast::admin {
@@ -123,6 +125,11 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
                             remedy));
   }
   for (const api::SettingsProgress& settings : status.settings()) {
+    for (const std::string& warning : settings.warnings()) {
+      if (!absl::StrContains(warning, s3::config::kLacksIntegrations)) continue;
+      findings.push_back(client::MakeFinding(Finding::CODE_COPY_LIMITED, Finding::SEVERITY_NOTICE,
+                                             {}, settings.destination() + ": " + warning));
+    }
     if (settings.description_state() == "unsupported") {
       findings.push_back(client::MakeFinding(
           Finding::CODE_COPY_LIMITED, Finding::SEVERITY_NOTICE, {},

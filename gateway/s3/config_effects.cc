@@ -14,9 +14,13 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/events.h"
+#include "gateway/s3/brokers/settings.h"
+#include "gateway/s3/ldap/settings.h"
+#include "gateway/s3/model/event_targets.h"
 #include "gateway/s3/notify/webhook_sender.h"
 #include "gateway/s3/oidc/provider_store.h"
 #include "gateway/s3/openid_settings.h"
+#include "gateway/s3/vault/settings.h"
 
 namespace ballast::s3::config {
 namespace {
@@ -29,13 +33,9 @@ absl::Status BadEntry(const std::string& entry, absl::string_view problem) {
   return absl::InvalidArgumentError(absl::StrCat(entry, ": ", problem));
 }
 
-Settings WithVariables(const Stored& stored) {
-  return Overlay(stored.settings, SettingsOfVariables(stored.Variables()));
-}
-
 absl::StatusOr<OpenIdSettings> ProviderOfEntry(const Stored& stored, const std::string& entry) {
   Values variables = {{kConsoleUrl, stored.Variables()[kConsoleUrl]}};
-  Settings settings = WithVariables(stored);
+  Settings settings = stored.Effective();
   for (const auto& [key, value] : settings[entry]) variables[VariableOf(entry, key)] = value;
   absl::StatusOr<OpenIdSettings> read = ReadOpenIdSettings(variables);
   if (!read.ok()) return BadEntry(entry, read.status().message());
@@ -83,11 +83,12 @@ absl::Status StoreConfiguredWebhook(Webhooks& webhooks, const Webhook& wanted) {
 absl::StatusOr<bool> HasUndeliveredEvents(client::Client& client, const std::string& webhook) {
   v1::GetEventBacklogRequest request;
   request.set_exact(true);
+  request.set_qualified(true);
   ASSIGN_OR_RETURN(const auto groups, client::AskAllShards<v1::GetEventBacklogResponse>(
                                           client.metadata(), request, client::CallControl()));
   for (const v1::GetEventBacklogResponse& group : groups) {
     for (const auto& backlog : group.backlogs()) {
-      if (backlog.target() == webhook) return true;
+      if (TargetOfQueue(backlog.target()) == webhook) return true;
     }
   }
   return false;
@@ -96,7 +97,7 @@ absl::StatusOr<bool> HasUndeliveredEvents(client::Client& client, const std::str
 absl::Status SyncWebhooks(client::Client& client, const Stored& stored,
                           const std::set<std::string>& changed,
                           std::vector<std::string>& problems) {
-  const Settings settings = WithVariables(stored);
+  const Settings settings = stored.Effective();
   Values entries;  // by target
   for (const auto& [entry, values] : settings) {
     if (IsEntryOf(entry, kEventWebhook) && IsInUse(settings, entry))
@@ -168,7 +169,7 @@ std::string ProviderNameOf(const std::string& entry) {
 absl::StatusOr<Webhook> WebhookOf(const Settings& settings, const std::string& entry,
                                   const std::string& authorities) {
   Webhook webhook{.name = TargetOf(entry),
-                  .certificates = authorities,
+                  .certificates = authorities + ValueOf(settings, entry, "tls_ca"),
                   .url = ValueOf(settings, entry, "endpoint"),
                   .token = ValueOf(settings, entry, "auth_token"),
                   .configured = true,
@@ -185,6 +186,15 @@ absl::StatusOr<Webhook> WebhookOf(const Settings& settings, const std::string& e
   return webhook;
 }
 
+absl::Status CheckService(const Settings& settings, const std::string& entry) {
+  if (!IsInUse(settings, entry)) return absl::OkStatus();
+  if (IsEntryOf(entry, kVault)) return vault::SettingsOf(settings, entry, "").status();
+  if (IsEntryOf(entry, kLdap)) return ldap::SettingsOf(settings, entry, "").status();
+  if (IsEntryOf(entry, kKafka) || IsEntryOf(entry, kAmqp))
+    return brokers::SettingsOf(settings, entry, "").status();
+  return WebhookOf(settings, entry, "").status();
+}
+
 absl::Status CheckEntry(const Stored& stored, const std::string& entry) {
   if (!stored.settings.contains(entry)) return absl::OkStatus();
   for (const char* key : {"enable", "root_access"}) {
@@ -193,10 +203,8 @@ absl::Status CheckEntry(const Stored& stored, const std::string& entry) {
       return BadEntry(entry, absl::StrCat(key, " must be on or off"));
   }
   if (IsEntryOf(entry, kOpenId)) return ProviderOfEntry(stored, entry).status();
-  if (IsEntryOf(entry, kEventWebhook) || IsEntryOf(entry, kAuditWebhook)) {
-    const Settings settings = WithVariables(stored);
-    return IsInUse(settings, entry) ? WebhookOf(settings, entry, "").status() : absl::OkStatus();
-  }
+  if (IsIntegration(entry) || IsEntryOf(entry, kAuditWebhook))
+    return CheckService(stored.Effective(), entry);
   EndpointOptions options;
   const auto problems = ApplyStartSettings({{entry, stored.settings.at(entry)}}, {}, options);
   return problems.empty() ? absl::OkStatus() : absl::InvalidArgumentError(problems.front());
@@ -227,7 +235,7 @@ std::vector<std::string> ApplyStartSettings(const Settings& settings,
 absl::Status CheckTargetFits(client::Client& client, const Stored& stored,
                              const std::string& entry) {
   const Subsystem* const row = SubsystemOf(entry);
-  const Settings settings = WithVariables(stored);
+  const Settings settings = stored.Effective();
   if (!stored.settings.contains(entry) || row == nullptr || row->address.empty() ||
       !IsInUse(settings, entry)) {
     return absl::OkStatus();

@@ -18,6 +18,8 @@ inline constexpr char kConsoleUrl[] = "MINIO_BROWSER_REDIRECT_URL";
 
 // INVALID_ARGUMENT if the entry, with the nodes' variables, cannot be applied. Pure.
 absl::Status CheckEntry(const Stored& stored, const std::string& entry);
+// The same for an integration or audit webhook, in settings that include the variables.
+absl::Status CheckService(const Settings& settings, const std::string& entry);
 // Of an event or audit webhook. INVALID_ARGUMENT. Pure.
 absl::StatusOr<Webhook> WebhookOf(const Settings& settings, const std::string& entry,
                                   const std::string& authorities);

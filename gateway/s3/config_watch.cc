@@ -13,6 +13,7 @@ namespace ballast::s3::config {
 Watcher::Watcher(client::Client& client, const Process& process)
     : client_(client), process_(process), cluster_id_(client.cluster().cluster_id()) {
   if (process.at_start.has_value()) restart_id_ = process.at_start->restart_id;
+  TellListeners(process.at_start.value_or(Stored()));
   SetAuditTargets(process.at_start.value_or(Stored()));
   job_.Start(
       {.name = "configuration", .interval = absl::Seconds(1), .first_delay = absl::Seconds(1)},
@@ -22,10 +23,16 @@ Watcher::Watcher(client::Client& client, const Process& process)
 Watcher::~Watcher() { stop_.Cancel(); }
 
 absl::Status Watcher::Refresh() {
+  const uint64_t seen = generation_;
   ASSIGN_OR_RETURN(const uint64_t generation, ReadGeneration(client_, &stop_));
+  if (generation != 0 && generation < seen) {  // the metadata was restored
+    const absl::MutexLock lock(&listeners_mu_);
+    told_.generation = generation_ = 0;
+  }
   Stored stored;
   if (generation != generation_) {
     ASSIGN_OR_RETURN(stored, Read(client_));
+    TellListeners(stored);
     SetAuditTargets(stored);
   }
   {
@@ -40,6 +47,25 @@ absl::Status Watcher::Refresh() {
   if (const absl::Status status = process_.restart(/*dry_run=*/false); !status.ok())
     LogError("config.restart_refused", {{"error", status.message()}});
   return absl::OkStatus();
+}
+
+Watcher::Subscription Watcher::Subscribe(Listener listener) {
+  const absl::MutexLock lock(&listeners_mu_);
+  listener(told_.settings, told_.authorities);
+  const auto position = listeners_.insert(listeners_.end(), std::move(listener));
+  return {this, [position](Watcher* watcher) {
+            const absl::MutexLock erasing(&watcher->listeners_mu_);
+            watcher->listeners_.erase(position);
+          }};
+}
+
+void Watcher::TellListeners(const Stored& stored) {
+  const absl::MutexLock lock(&listeners_mu_);
+  if (stored.generation != 0 && stored.generation <= told_.generation) return;
+  told_ = {.settings = Overlay(stored.settings, stored.VariableSettings(process_.variables)),
+           .authorities = stored.authorities,
+           .generation = stored.generation};
+  for (const Listener& listener : listeners_) listener(told_.settings, told_.authorities);
 }
 
 void Watcher::SetAuditTargets(const Stored& stored) {

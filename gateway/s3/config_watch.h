@@ -3,6 +3,8 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,8 +20,8 @@
 
 namespace ballast::s3::config {
 
-// Follows the stored configuration for one endpoint: sends its requests to the audit webhooks, and
-// restarts the process when that is requested. While the record is unreadable, the previous settings
+// Follows the stored configuration for one endpoint: tells its listeners, sends its requests to the audit
+// webhooks, and restarts the process when that is requested. While the record is unreadable, the previous settings
 // stay in force. Thread-safe. The arguments outlive it.
 class Watcher final : public RequestObserver {
  public:
@@ -30,12 +32,21 @@ class Watcher final : public RequestObserver {
   absl::Status Refresh();
   const Process& process() const { return process_; }
 
+  // Gets the stored settings, overridden by the nodes' variables and then by those of this process.
+  // It must not wait, or call the watcher.
+  using Listener = std::function<void(const Settings& settings, const std::string& authorities)>;
+  // Its destruction waits for a running call, and precedes that of the watcher.
+  using Subscription = std::shared_ptr<void>;
+  // Calls `listener` now, and after each change of the record. Calls never overlap.
+  [[nodiscard]] Subscription Subscribe(Listener listener);
+
   void OnRequest(const RequestRecord& record) override;
 
  private:
   using AuditTargets = std::vector<std::pair<Webhook, std::shared_ptr<PostQueue>>>;
 
   void SetAuditTargets(const Stored& stored);
+  void TellListeners(const Stored& stored);
 
   client::Client& client_;
   const Process& process_;
@@ -46,6 +57,9 @@ class Watcher final : public RequestObserver {
   std::optional<std::string> restart_id_ ABSL_GUARDED_BY(mu_);  // the last one seen
   std::atomic<uint64_t> generation_ = 0;                        // that `audit_` is from
   std::atomic<bool> audits_ = false;                            // !audit_.empty()
+  absl::Mutex listeners_mu_;
+  std::list<Listener> listeners_ ABSL_GUARDED_BY(listeners_mu_);
+  Stored told_ ABSL_GUARDED_BY(listeners_mu_);  // its settings include the variables
   PeriodicJob job_;
 };
 

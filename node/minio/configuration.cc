@@ -16,6 +16,8 @@
 #include "common/rpc/shardctl_client.h"
 #include "gateway/s3/config_effects.h"
 #include "gateway/s3/config_process.h"
+#include "gateway/s3/model/config_files.h"
+#include "gateway/s3/model/integration_rules.h"
 #include "node/root_access.h"
 
 namespace ballast::standalone {
@@ -48,8 +50,7 @@ Variables SharedVariables(const Variables& all) {
   Variables shared;
   if (all.contains(s3::config::kConsoleUrl)) shared.insert(*all.find(s3::config::kConsoleUrl));
   for (const auto& [entry, values] : s3::config::SettingsOfVariables(all)) {
-    if (!s3::config::IsEntryOf(entry, s3::config::kEventWebhook) &&
-        !s3::config::IsEntryOf(entry, s3::config::kOpenId)) {
+    if (!s3::config::IsIntegration(entry) && !s3::config::IsEntryOf(entry, s3::config::kOpenId)) {
       continue;
     }
     for (const auto& [key, value] : values) shared[s3::config::VariableOf(entry, key)] = value;
@@ -91,6 +92,15 @@ absl::StatusOr<std::vector<std::string>> LoadConfiguration(Store& store, const O
   return s3::config::SyncTargets(store.client());
 }
 
+// SyncTargets reports the webhooks.
+void NoteInvalidIntegrations(const s3::config::Settings& settings, Options& options) {
+  for (const std::string& entry : s3::config::IntegrationsInUse(settings)) {
+    if (s3::config::IsEntryOf(entry, s3::config::kEventWebhook)) continue;
+    if (const absl::Status valid = s3::config::CheckService(settings, entry); !valid.ok())
+      options.notes.push_back(absl::StrCat("NOT applied: ", valid.message()));
+  }
+}
+
 void ApplyToNode(const s3::config::Settings& settings, Options& options,
                  s3::EndpointOptions& endpoint) {
   for (const std::string& problem :
@@ -112,15 +122,18 @@ void ApplyToNode(const s3::config::Settings& settings, Options& options,
 
 }  // namespace
 
-void ResolveMinioConfiguration(const CommandLine::Outcome& parsed, MinioVariables& variables,
-                               Options& options) {
+absl::Status ResolveMinioConfiguration(const CommandLine::Outcome& parsed,
+                                       MinioVariables& variables, Options& options) {
   variables.Take(s3::config::kConsoleUrl);
   for (const char* name : {"MINIO_POLICY_PLUGIN_URL", "MINIO_POLICY_OPA_URL", "MINIO_IAM_OPA_URL"})
     options.conversion.has_policy_plugin |= !variables.Peek(name).empty();
-  for (const auto& [entry, values] : s3::config::SettingsOfVariables(variables.values())) {
-    if (s3::config::SubsystemOf(entry)->address.empty()) continue;
-    for (const auto& value : values) variables.Take(s3::config::VariableOf(entry, value.first));
+  for (const auto& variable : variables.values()) {
+    for (const auto& [entry, values] : s3::config::SettingsOfVariables({variable})) {
+      if (!s3::config::SubsystemOf(entry)->address.empty()) variables.Take(variable.first);
+    }
   }
+  for (const std::string& refusal : s3::config::RefusalsOfVariables(variables.values()))
+    options.notes.push_back("NOT applied: " + refusal);
   for (const char* name : {"MINIO_COMPRESSION_ENABLE", "MINIO_COMPRESS_ENABLE", "MINIO_COMPRESS"}) {
     const std::optional<bool> on = s3::config::ParseSwitch(variables.Peek(name));
     if (!on.has_value() || !options.store.compression.empty()) continue;
@@ -133,6 +146,18 @@ void ResolveMinioConfiguration(const CommandLine::Outcome& parsed, MinioVariable
     if (parsed.given.contains(flag) || options.minio_variables.contains(name))
       options.overriding_flags.insert(flag);
   }
+  ASSIGN_OR_RETURN(options.minio_variables, s3::config::ReadVariableFiles(options.minio_variables));
+  return absl::OkStatus();
+}
+
+absl::Status DeclareIntegrations(Store& store, const Options& options) {
+  const s3::config::Settings own = s3::config::SettingsOfVariables(options.minio_variables);
+  if (options.provision == nullptr && s3::config::IntegrationsInUse(own).empty())
+    return absl::OkStatus();
+  s3::config::Process process;
+  const absl::Status status = store.RunStartStep(
+      nullptr, [&] { return LoadConfiguration(store, options, process).status(); });
+  return absl::IsCancelled(status) ? status : absl::OkStatus();
 }
 
 absl::Status ApplyStoredConfiguration(Store& store, Options& options,
@@ -155,11 +180,12 @@ absl::Status ApplyStoredConfiguration(Store& store, Options& options,
   const bool was_read = process->at_start.has_value();
   if (absl::IsCancelled(status) || (!was_read && !absl::IsDataLoss(status))) return status;
   if (!status.ok()) {
-    options.notes.push_back(absl::StrCat(was_read ? "webhooks and providers were NOT updated: "
+    options.notes.push_back(absl::StrCat(was_read ? "integrations and providers were NOT updated: "
                                                   : "the stored configuration was NOT applied: ",
                                          status.message()));
   }
   if (was_read) {
+    NoteInvalidIntegrations(process->at_start->Effective(), options);
     ApplyToNode(process->at_start->settings, options, endpoint);
   } else if (!options.overriding_flags.contains("--cors-origin")) {
     endpoint.cors_origins.clear();  // the record may have restricted them

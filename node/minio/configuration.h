@@ -12,10 +12,14 @@
 
 namespace ballast::standalone {
 
-// Takes the variables of webhooks, providers and compression, and notes which stored settings a flag
-// or a variable overrides. Call it after the other variables were taken.
-void ResolveMinioConfiguration(const CommandLine::Outcome& parsed, MinioVariables& variables,
-                               Options& options);
+// Takes the variables of integrations, providers and compression, and notes which stored settings a flag
+// or a variable overrides. Call it after the other variables were taken. INVALID_ARGUMENT for a bad file.
+absl::Status ResolveMinioConfiguration(const CommandLine::Outcome& parsed,
+                                       MinioVariables& variables, Options& options);
+
+// Declares this node's variables early, for a conversion or provisioning that needs their services.
+// CANCELLED; ApplyStoredConfiguration reports other failures.
+absl::Status DeclareIntegrations(Store& store, const Options& options);
 
 // Declares this node's variables, and applies the stored settings to the store, `options` and
 // `endpoint`. A bad setting, an unreadable record or a full store only adds a note; it fails if the

@@ -119,8 +119,24 @@ groups:
             For s3, replace the files of --tls-certificate and --tls-key. A node certificate renews itself, so check
             that the process reaches the shard controller.
 
+      - alert: BallastKeyServiceUnavailable
+        expr: ballast_job_failing{name="key_service"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use Vault"
+          action: Run `ballast status` for the cause. Objects under its keys are unavailable once the cached keys expire.
+
+      - alert: BallastDirectoryUnavailable
+        expr: ballast_job_failing{name="ldap_sync"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the LDAP directory"
+          action: Run `ballast status` for the cause. Its users cannot log in, and removed users keep their rights.
+
       - alert: BallastJobFailing
-        expr: ballast_job_failing == 1
+        expr: ballast_job_failing{name!~"key_service|ldap_sync"} == 1
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -132,7 +148,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A webhook's backlog is approaching its limit
+          summary: The backlog of a webhook or broker is approaching its limit
           action: Run `ballast webhook list`. Repair the receiver, or replace or remove the webhook.
 
       - alert: BallastWebhookFailing
@@ -140,7 +156,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: A webhook keeps failing
+          summary: A webhook or broker keeps failing
           action: Run `ballast webhook list` for the error, and repair the receiver.
 
       - alert: BallastEventsDropped
@@ -155,7 +171,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Writes are refused, because a webhook does not accept its notifications
+          summary: Writes are refused, because a broker or webhook does not accept its notifications
           action: Run `ballast webhook list`. Repair the receiver, or replace or remove the webhook.
 
       # Every endpoint exports the same figures, so the newest of them counts.

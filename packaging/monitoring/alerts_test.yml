@@ -304,6 +304,38 @@ tests:
               action: >-
                 Run 'ballast status', and read the log of the S3 endpoint.
 
+  - name: an outage of Vault
+    interval: 1m
+    input_series:
+      - series: 'ballast_job_failing{job="ballast", instance="a", name="key_service"}'
+        values: 0 1x18 0
+    alert_rule_test:
+      - alertname: BallastKeyServiceUnavailable
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ballast, instance: a, name: key_service}
+            exp_annotations:
+              summary: a cannot use Vault
+              action: Run `ballast status` for the cause. Objects under its keys are unavailable once the cached keys expire.
+      - {alertname: BallastJobFailing, eval_time: 18m, exp_alerts: []}
+      - {alertname: BallastKeyServiceUnavailable, eval_time: 20m, exp_alerts: []}
+
+  - name: an outage of the LDAP directory
+    interval: 1m
+    input_series:
+      - series: 'ballast_job_failing{job="ballast", instance="a", name="ldap_sync"}'
+        values: 0 1x18 0
+    alert_rule_test:
+      - alertname: BallastDirectoryUnavailable
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ballast, instance: a, name: ldap_sync}
+            exp_annotations:
+              summary: a cannot use the LDAP directory
+              action: Run `ballast status` for the cause. Its users cannot log in, and removed users keep their rights.
+      - {alertname: BallastJobFailing, eval_time: 18m, exp_alerts: []}
+      - {alertname: BallastDirectoryUnavailable, eval_time: 20m, exp_alerts: []}
+
   - name: a failing job, until it recovers
     interval: 1m
     input_series:
@@ -332,7 +364,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: ballast}
             exp_annotations:
-              summary: A webhook's backlog is approaching its limit
+              summary: The backlog of a webhook or broker is approaching its limit
               action: Run `ballast webhook list`. Repair the receiver, or replace or remove the webhook.
       - {alertname: BallastEventBacklog, eval_time: 12m, exp_alerts: []}
 
@@ -348,7 +380,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: ballast}
             exp_annotations:
-              summary: A webhook keeps failing
+              summary: A webhook or broker keeps failing
               action: Run `ballast webhook list` for the error, and repair the receiver.
       - {alertname: BallastWebhookFailing, eval_time: 22m, exp_alerts: []}
 
@@ -380,7 +412,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: ballast}
             exp_annotations:
-              summary: Writes are refused, because a webhook does not accept its notifications
+              summary: Writes are refused, because a broker or webhook does not accept its notifications
               action: Run `ballast webhook list`. Repair the receiver, or replace or remove the webhook.
       - {alertname: BallastEventQueueFull, eval_time: 5m, exp_alerts: []}
 

@@ -127,7 +127,7 @@ void AddApplyVerb(client::Verbs& verbs) {
   const auto flags = std::make_shared<ApplyFlags>();
   verbs
       .Add(
-          "apply", "Create and update buckets, policies, groups, users and keys from a file",
+          "apply", "Create and update buckets, users, keys, policies and integrations from a file",
           [flags](client::Command& command) { return RunApply(command, *flags); },
           [flags](const std::set<std::string>&) {
             return flags->key_file == "" ? client::Misuse("--encryption-key-file must not be empty")

@@ -12,6 +12,7 @@
 #include "common/cli/command_line.h"
 #include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/cors.h"
+#include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/lifecycle_rules.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/setting_table.h"
@@ -226,12 +227,19 @@ void ReadAccess(const Fields& fields, WantedBucket& bucket) {
   }
 }
 
-std::string EncryptionDocument() {
-  pugi::xml_document document;
-  pugi::xml_node rule =
-      s3::AddRoot(document, "ServerSideEncryptionConfiguration").append_child("Rule");
-  AddText(rule.append_child("ApplyServerSideEncryptionByDefault"), "SSEAlgorithm", "AES256");
-  return s3::ToText(document);
+Setting ReadEncryption(const Fields& bucket) {
+  const Node* const node = bucket.Find("encryption");
+  s3::EncryptionSetting setting{.uses_kms = true};
+  if (node != nullptr && node->kind == Node::Kind::kMap) {
+    setting.key_id =
+        Fields(*node, "'encryption'", {"kms_key"}, bucket.problems()).RequiredText("kms_key");
+  } else {
+    const auto word = bucket.Keyword("encryption", {"true", "false", "kms"});
+    if (!word.has_value()) return std::nullopt;
+    if (*word == "false") return {{"", bucket.LineOf("encryption")}};
+    setting.uses_kms = *word == "kms";
+  }
+  return {{setting.Document(), bucket.LineOf("encryption")}};
 }
 
 // Adds an element for each of the fields that is present.
@@ -284,8 +292,8 @@ Setting ReadWebsite(const Fields& bucket) {
 void ReadSettings(const Fields& fields, WantedBucket& bucket) {
   ReadVersioningAndLock(fields, bucket);
   ReadAccess(fields, bucket);
-  if (const auto flag = fields.Flag("encryption"))
-    bucket.encryption = {*flag ? EncryptionDocument() : "", fields.LineOf("encryption")};
+  bucket.encryption = ReadEncryption(fields);
+  bucket.events = ReadEventRules(fields);
   bucket.DocumentOf("website") = ReadWebsite(fields);
   bucket.tags = ReadTagging(fields);
   bucket.cors = ReadRules(fields, "cors", "CORSConfiguration", AddCorsRule, s3::CheckCors);
@@ -316,6 +324,7 @@ void ReadSettings(const Fields& fields, WantedBucket& bucket) {
 WantedBucket::Setting& WantedBucket::DocumentOf(absl::string_view field) {
   if (field == "tags") return tags;
   if (field == "cors") return cors;
+  if (field == "events") return events;
   return field == "lifecycle" ? lifecycle : documents[std::string(field)];
 }
 

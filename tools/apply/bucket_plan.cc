@@ -9,6 +9,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/admin/rate_limits.h"
 #include "gateway/s3/model/bucket_name.h"
+#include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/setting_table.h"
@@ -112,8 +113,17 @@ class BucketPlanner {
   absl::Status PlanEncryption() {
     if (!wanted_.encryption.has_value()) return absl::OkStatus();
     ASSIGN_OR_RETURN(const std::string stored, Read("encryption"));
-    if (stored.empty() == wanted_.encryption->value.empty()) return absl::OkStatus();
-    AddWrite("encryption", "encryption", *wanted_.encryption);
+    AtLine<std::string> document = *wanted_.encryption;
+    const auto present = s3::EncryptionSetting::Load(stored);
+    auto wanted = s3::EncryptionSetting::Load(document.value);
+    if (wanted.uses_kms) {
+      if (present.uses_kms && present.key_id == wanted.key_id) return absl::OkStatus();
+      wanted.blocks_customer_keys = present.blocks_customer_keys;
+      document.value = wanted.Document();
+    } else if (stored.empty() == document.value.empty()) {
+      return absl::OkStatus();
+    }
+    AddWrite("encryption", "encryption", document);
     absl::Status usable = stored.empty() ? api_.CheckEncryption() : absl::OkStatus();
     if (!absl::IsFailedPrecondition(usable)) return usable;
     problems_.Check(wanted_.encryption->line, "encryption", usable);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/apply/document.h"
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -42,13 +43,23 @@ class DocumentReader {
 
   void Read(const Node& root) {
     if (root.kind == Node::Kind::kNull) return Warn(1, "the file is empty");
-    const Fields top(root, "the file", {"buckets", "policies", "groups", "users", "keys"},
+    const Fields top(root, "the file",
+                     {"buckets", "policies", "groups", "users", "keys", "integrations", "ldap"},
                      problems_);
     for (const Node* const node : Section(top, "buckets")) ReadBucket(*node);
     for (const Node* const node : Section(top, "policies")) ReadPolicy(*node);
     for (const Node* const node : Section(top, "groups")) ReadGroup(*node);
     for (const Node* const node : Section(top, "users")) ReadUser(*node);
     for (const Node* const node : Section(top, "keys")) ReadKey(*node);
+    for (const Node* const node : Section(top, "integrations")) {
+      document_.integrations.push_back({ReadIntegrationEntry(*node, problems_), node->line});
+      Register("integration", document_.integrations.back().value.entry(), node->line);
+    }
+    for (const Node* const node : Section(top, "ldap")) {
+      const auto mapping = ReadLdapEntry(*node, problems_);
+      document_.ldap_mappings.push_back({mapping, node->line});
+      Register("DN", absl::AsciiStrToLower(mapping.user() + mapping.group()), node->line);
+    }
   }
 
  private:

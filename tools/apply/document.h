@@ -11,6 +11,8 @@
 
 #include "absl/status/statusor.h"
 #include "protos/admin_identities.pb.h"
+#include "protos/admin_integrations.pb.h"
+#include "protos/admin_ldap.pb.h"
 #include "tools/apply/fields.h"
 
 // What a provisioning file asks for (docs/operations/provisioning.md).
@@ -44,6 +46,7 @@ struct WantedBucket {
   std::map<std::string, Setting> documents;  // of the settings without a member, by field
   std::optional<AtLine<v1::admin::RateLimits>> limits;
   Setting compression;  // "on", "off" or "default"
+  Setting events;       // never empty: a document without rules removes them
 
   // The document of a setting that has one field, such as "cors".
   Setting& DocumentOf(absl::string_view field);
@@ -53,6 +56,8 @@ struct Document {
   std::string path;
   std::vector<WantedBucket> buckets;
   v1::admin::Identities identities;
+  std::vector<AtLine<v1::admin::PutIntegrationRequest>> integrations;
+  std::vector<AtLine<v1::admin::AttachLdapPoliciesRequest>> ldap_mappings;
   std::map<std::pair<std::string, std::string>, int> lines;  // of the entries, by kind and name
   std::vector<std::string> warnings;                         // "FILE:LINE: text"
 };
@@ -63,6 +68,11 @@ absl::StatusOr<std::shared_ptr<const Document>> ReadDocument(const std::string& 
 
 // One entry of `buckets`.
 WantedBucket ReadBucketEntry(const Node& node, Problems& problems);
+// One entry of `integrations`, and one of `ldap`.
+v1::admin::PutIntegrationRequest ReadIntegrationEntry(const Node& node, Problems& problems);
+v1::admin::AttachLdapPoliciesRequest ReadLdapEntry(const Node& node, Problems& problems);
+// The field `events` of a bucket.
+WantedBucket::Setting ReadEventRules(const Fields& bucket);
 // The field `limits` of a bucket or a user, with both limits set.
 std::optional<v1::admin::RateLimits> ReadLimits(const Fields& fields);
 

@@ -247,18 +247,20 @@ std::optional<std::string> Fields::FileText(absl::string_view name) const {
 }
 
 // Nothing is quoted here: people also put the secret itself into `secret_env` and `secret_file`.
-std::optional<std::string> Fields::Secret() const {
-  const absl::string_view name = OneOf({"secret", "secret_env", "secret_file"});
-  std::optional<std::string> secret = name == "secret_file" ? FileText(name) : Text(name);
+std::optional<std::string> Fields::Secret(const std::string& field) const {
+  const std::string of_variable = field + "_env";
+  const std::string of_file = field + "_file";
+  const absl::string_view name = OneOf({field, of_variable, of_file});
+  std::optional<std::string> secret = name == of_file ? FileText(name) : Text(name);
   if (!secret.has_value()) return std::nullopt;
-  if (name == "secret_env") {
+  if (name == of_variable) {
     secret = std::string(absl::NullSafeStringView(std::getenv(secret->c_str())));
-  } else if (name == "secret" && absl::StartsWith(*secret, "${") && absl::EndsWith(*secret, "}")) {
-    Refuse(name, "does not expand variables; use 'secret_env: NAME'");
+  } else if (name == field && absl::StartsWith(*secret, "${") && absl::EndsWith(*secret, "}")) {
+    Refuse(name, "does not expand variables; use '" + of_variable + ": NAME'");
   }
   secret->erase(secret->find_last_not_of("\r\n") + 1);
   if (secret->empty()) {
-    Refuse(name, name == "secret_env" ? "names a variable that is not set, or empty" : "is empty");
+    Refuse(name, name == of_variable ? "names a variable that is not set, or empty" : "is empty");
   } else if (!IsValidUtf8(*secret)) {
     Refuse(name, "is not UTF-8");
   }

@@ -70,8 +70,8 @@ class Fields {
 
   // The content of the file that the field names, relative to the file that is being read.
   std::optional<std::string> FileText(absl::string_view name) const;
-  // From `secret`, `secret_env` or `secret_file`.
-  std::optional<std::string> Secret() const;
+  // From FIELD, FIELD_env or FIELD_file.
+  std::optional<std::string> Secret(const std::string& field = "secret") const;
   // JSON from `policy` or `policy_file`; empty for `policy: none`.
   std::optional<std::string> Policy() const;
 

@@ -10,14 +10,6 @@
 namespace ballast::apply {
 namespace {
 
-s3::EndpointOptions OptionsWith(const std::string& encryption_key_file,
-                                const std::string& kms_secret_key) {
-  s3::EndpointOptions options;
-  options.encryption_key_file = encryption_key_file;
-  options.kms_secret_key = kms_secret_key;
-  return options;
-}
-
 class LocalBuckets final : public BucketApi {
  public:
   LocalBuckets(client::Client& client, const s3::EndpointOptions& options)
@@ -36,6 +28,7 @@ class LocalBuckets final : public BucketApi {
   }
 
   absl::Status CheckEncryption() override {
+    if (operations_.options().accepts_unavailable_keys) return absl::OkStatus();
     ASSIGN_OR_RETURN(const auto ring, operations_.encryption().ring().Describe());
     if (ring.has_value()) return operations_.encryption().ring().CheckOpens(*ring);
     const std::string& key_file = operations_.options().encryption_key_file;
@@ -51,8 +44,13 @@ class LocalBuckets final : public BucketApi {
 
 std::unique_ptr<BucketApi> MakeLocalBuckets(client::Client& client,
                                             const std::string& encryption_key_file,
-                                            const std::string& kms_secret_key) {
-  return std::make_unique<LocalBuckets>(client, OptionsWith(encryption_key_file, kms_secret_key));
+                                            const std::string& kms_secret_key,
+                                            bool accepts_unavailable_keys) {
+  s3::EndpointOptions options;
+  options.encryption_key_file = encryption_key_file;
+  options.kms_secret_key = kms_secret_key;
+  options.accepts_unavailable_keys = accepts_unavailable_keys;
+  return std::make_unique<LocalBuckets>(client, options);
 }
 
 }  // namespace ballast::apply

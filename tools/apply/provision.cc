@@ -13,7 +13,9 @@
 #include "gateway/admin/contract.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/s3/model/stored_config.h"
 #include "tools/apply/bucket_plan.h"
+#include "tools/apply/integration_plan.h"
 
 namespace ballast::apply {
 namespace {
@@ -22,10 +24,11 @@ constexpr absl::Duration kMethodTimeout = absl::Seconds(30);
 
 class Applier {
  public:
-  Applier(const Document& document, BucketApi& api, const AdminCall& admin)
-      : document_(document), api_(api), admin_(admin), problems_(document.path) {}
+  Applier(const Document& document, BucketApi& api, const AdminCall& admin, Mode mode)
+      : document_(document), api_(api), admin_(admin), mode_(mode), problems_(document.path) {}
 
-  absl::StatusOr<Report> Run(bool dry_run) {
+  absl::StatusOr<Report> Run() {
+    RETURN_IF_ERROR(integrations_.Plan());
     for (const WantedBucket& bucket : document_.buckets) {
       absl::StatusOr<BucketPlan> plan = PlanBucket(bucket, api_, admin_, problems_);
       RETURN_IF_ERROR(At(bucket.line, absl::StrCat("bucket '", bucket.name, "'"), plan.status()));
@@ -34,18 +37,20 @@ class Applier {
     }
     ASSIGN_OR_RETURN(api::ImportIdentitiesResponse imported, Import(/*dry_run=*/true));
     RETURN_IF_ERROR(problems_.ToStatus());
-    if (dry_run) return MakeReport(imported);
+    if (mode_ == Mode::kDryRun) return MakeReport(imported);
+    RETURN_IF_ERROR(integrations_.RunServices());
     // Buckets have their protections before a new key works, and owners must exist. A policy opens
     // nothing before the users have lost the rights that the file takes from them.
-    defers_opening_ = imported.updated_size() > 0;
+    defers_opening_ = imported.updated_size() > 0 || integrations_.changes_access();
     RETURN_IF_ERROR(RunSteps(/*late=*/false));
-    if (imported.created_size() + imported.updated_size() > 0) {
+    if (imported.created_size() + imported.updated_size() > 0 || defers_opening_) {
       AwaitEndpoints();
       ASSIGN_OR_RETURN(imported, Import(/*dry_run=*/false));
       if (const absl::Status late = problems_.ToStatus(); !late.ok()) {
         return absl::AbortedError(
             absl::StrCat(late.message(), "\nthe store was changed meanwhile"));
       }
+      RETURN_IF_ERROR(integrations_.RunDirectory());
       if (defers_opening_) AwaitEndpoints();
     }
     RETURN_IF_ERROR(RunSteps(/*late=*/true));
@@ -89,7 +94,8 @@ class Applier {
     api::ImportIdentitiesResponse response;
     int first_line = 0;
     for (const auto& [entry, line] : document_.lines) {
-      if (entry.first != "bucket" && (first_line == 0 || line < first_line)) first_line = line;
+      if (entry.first == "bucket" || entry.first == "integration" || entry.first == "DN") continue;
+      if (first_line == 0 || line < first_line) first_line = line;
     }
     if (first_line == 0) return response;
     api::ImportIdentitiesRequest request;
@@ -132,9 +138,10 @@ class Applier {
   }
 
   Report MakeReport(const api::ImportIdentitiesResponse& imported) const {
-    Report report;
-    report.warnings = document_.warnings;
-    report.unchanged = imported.unchanged();
+    Report report = integrations_.report();
+    report.warnings.insert(report.warnings.end(), document_.warnings.begin(),
+                           document_.warnings.end());
+    report.unchanged += imported.unchanged();
     for (size_t i = 0; i < plans_.size(); ++i) {
       if (plans_[i].steps.empty()) {
         ++report.unchanged;
@@ -158,7 +165,9 @@ class Applier {
   const Document& document_;
   BucketApi& api_;
   const AdminCall& admin_;
+  const Mode mode_;
   Problems problems_;
+  IntegrationPlan integrations_{document_, admin_, problems_, mode_};
   bool defers_opening_ = false;
   std::vector<BucketPlan> plans_;  // of document_.buckets
 };
@@ -174,7 +183,7 @@ std::string Summary(const Report& report) {
 
 absl::StatusOr<Report> Apply(const Document& document, BucketApi& api, const AdminCall& admin,
                              bool dry_run) {
-  return Applier(document, api, admin).Run(dry_run);
+  return Applier(document, api, admin, dry_run ? Mode::kDryRun : Mode::kApply).Run();
 }
 
 absl::StatusOr<Report> Provision(const Document& document, client::Client& client,
@@ -188,10 +197,14 @@ absl::StatusOr<Report> Provision(const Document& document, client::Client& clien
       return absl::OkStatus();
     });
   };
-  return Apply(document,
-               *MakeLocalBuckets(client, endpoint.encryption_key_file, endpoint.kms_secret_key),
-               run_here,
-               /*dry_run=*/false);
+  ASSIGN_OR_RETURN(std::vector<std::string> entries, s3::config::ReadIntegrationNames(client));
+  for (const auto& one : document.integrations) entries.push_back(one.value.entry());
+  const bool has_vault = absl::c_any_of(entries, [](const std::string& entry) {
+    return s3::config::IsEntryOf(entry, s3::config::kVault);
+  });
+  const std::unique_ptr<BucketApi> buckets =
+      MakeLocalBuckets(client, endpoint.encryption_key_file, endpoint.kms_secret_key, has_vault);
+  return Applier(document, *buckets, run_here, Mode::kStart).Run();
 }
 
 }  // namespace ballast::apply

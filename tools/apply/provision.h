@@ -12,21 +12,25 @@
 #include "tools/apply/document.h"
 #include "tools/apply/store.h"
 
-// Buckets, policies, groups, users and keys from a file (docs/operations/provisioning.md).
+// Buckets, policies, groups, users, keys and integrations from a file (docs/operations/provisioning.md).
 
 namespace ballast::apply {
 
 struct Report {
   struct Change {
-    std::string kind;  // "bucket", "policy", "group", "user" or "key"
+    std::string
+        kind;  // "bucket", "policy", "group", "user", "key", "integration", "ldap_user" or "ldap_group"
     std::string name;
     bool created = false;               // otherwise updated
-    std::vector<std::string> settings;  // of a bucket: those that are written
+    std::vector<std::string> settings;  // of a bucket or integration: those that are written
   };
   std::vector<Change> changes;
   size_t unchanged = 0;
   std::vector<std::string> warnings;  // "FILE:LINE: text"
 };
+
+// At a node's start, nothing may depend on an outside service.
+enum class Mode { kApply, kDryRun, kStart };
 
 // "2 created, 1 updated, 5 unchanged".
 std::string Summary(const Report& report);

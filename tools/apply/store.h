@@ -36,6 +36,7 @@ class BucketApi {
 // Runs the handlers of the S3 endpoint in this process, as the store's own account. `client` outlives it.
 std::unique_ptr<BucketApi> MakeLocalBuckets(client::Client& client,
                                             const std::string& encryption_key_file,
-                                            const std::string& kms_secret_key = "");
+                                            const std::string& kms_secret_key = "",
+                                            bool accepts_unavailable_keys = false);
 
 }  // namespace ballast::apply

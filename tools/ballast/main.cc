@@ -39,6 +39,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddSnapshotVerbs(verbs);
   ballast::s3::AddRewindVerb(verbs);
   ballast::s3::AddUndoVerbs(verbs);
+  ballast::s3::AddIntegrationVerbs(verbs);
   ballast::s3::AddWebhookVerbs(verbs);
   ballast::s3::AddDestinationVerbs(verbs);
   ballast::s3::AddReplicateVerbs(verbs);
@@ -59,11 +60,12 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::backup::AddBackupVerbs(verbs);
   ballast::apply::AddApplyVerb(verbs);
   ballast::s3::AddOpenIdVerbs(verbs);
+  ballast::s3::AddLdapVerbs(verbs);
 
   verbs.Section("everyday use", {"status", "disk", "machine", "key", "bucket", "protection"});
   verbs.Section("objects", {"put", "get", "ls", "stat", "cp", "rm", "replicas"});
-  verbs.Section("access", {"user", "policy", "apply", "openid", "encryption", "credentials",
-                           "secure", "sealing-key"});
+  verbs.Section("access", {"user", "policy", "apply", "openid", "ldap", "encryption", "credentials",
+                           "secure", "sealing-key", "integration"});
   verbs.Section("moving and recovering data",
                 {"import", "rewind", "backup", "restore", "record", "hold", "webhook"});
   verbs.Section("earlier states of a bucket", {"deleted", "undelete", "snapshot", "view"});

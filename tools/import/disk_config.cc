@@ -11,6 +11,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/config_effects.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/config_files.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/minio_event_rules.h"
 #include "tools/import/disk_identities.h"
@@ -33,6 +34,14 @@ void NoteUnreadableConfiguration(const absl::Status& problem, DiskConfiguration&
                                     "); browsers of other origins need 'api cors_allow_origin'"));
 }
 
+void AdoptSettings(const config::Settings& settings, DiskConfiguration& found) {
+  found.settings = settings;
+  for (const auto& entry : settings) {
+    const absl::Status read = config::ReadPemFiles(found.settings, entry.first);
+    if (!read.ok()) found.lost.push_back(PrintableText(read.message()));
+  }
+}
+
 void AddEventRules(const std::string& bucket, const std::string& document,
                    DiskConfiguration& found) {
   const AdoptedEventRules adopted = AdoptEventRules(document);
@@ -48,7 +57,7 @@ absl::StatusOr<DiskConfiguration> ReadDiskConfiguration(const MinioDisks& disks)
   const absl::StatusOr<minio::ServerConfig> server = ReadServerConfig(deployment, disks);
   if (absl::IsUnavailable(server.status())) return server.status();
   if (server.ok()) {
-    found.settings = server->settings;
+    AdoptSettings(server->settings, found);
   } else {
     NoteUnreadableConfiguration(server.status(), found);
   }
@@ -106,7 +115,7 @@ absl::StatusOr<config::CarryOver> SurveyConfiguration(const MinioDisks& disks) {
 config::CarryOver SurveyConfiguration(const config::Settings& settings,
                                       const std::map<std::string, std::string>& notifications) {
   DiskConfiguration found;
-  found.settings = settings;
+  AdoptSettings(settings, found);
   for (const auto& [bucket, document] : notifications) {
     if (!document.empty()) AddEventRules(bucket, document, found);
   }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <nlohmann/json.hpp>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -11,6 +10,7 @@
 #include "common/base/printable.h"
 #include "common/base/uuid.h"
 #include "common/types/error.h"
+#include "gateway/admin/integrations/config_change.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/s3/config_effects.h"
 #include "gateway/s3/config_watch.h"
@@ -21,29 +21,8 @@
 namespace ballast::admin {
 namespace {
 
-namespace config = s3::config;
-
 constexpr absl::Duration kLogPoll = absl::Milliseconds(200);
 constexpr int kLogPollsPerKeepalive = 10;
-constexpr size_t kConfigEntriesMax = 256;
-
-// In MinIO, admin:ConfigUpdate covers all settings. Other users must not gain by it what Ballast's own
-// methods keep behind `action`.
-absl::Status CheckConfigAction(const Call& call, absl::string_view what, absl::string_view action) {
-  if (call.reach == Reach::kStore || action.empty()) return absl::OkStatus();
-  const s3::iam::Principal& principal = *call.grant.principal;
-  const s3::iam::Decision decision = s3::iam::EvaluateAdmin(principal, action, call.grant.context);
-  if (decision.allowed || (principal.minio_rules && decision.statement == nullptr))
-    return absl::OkStatus();
-  return absl::PermissionDeniedError(absl::StrCat(what, " needs policies that allow ", action));
-}
-
-absl::Status CheckEntryAction(const Call& call, const std::string& entry) {
-  const config::Subsystem* const row = config::SubsystemOf(entry);
-  // Those that the table does not describe may hold the passwords of other services.
-  return CheckConfigAction(
-      call, entry, row == nullptr || row->is_unsupported() ? "admin:ExportIAM" : row->action);
-}
 
 const config::Process& ProcessOf(const Call& call) {
   static const auto* const kNone = new config::Process;
@@ -73,8 +52,7 @@ absl::StatusOr<api::ShowConfigResponse> ShowConfig(Call& call,
                                                    const api::ShowConfigRequest& request) {
   ASSIGN_OR_RETURN(const config::Stored stored, config::Read(call.client));
   ASSIGN_OR_RETURN(const config::Settings switches, ReadStoreSwitches(call));
-  const config::Settings variables =
-      config::Overlay(config::SettingsOfVariables(stored.Variables()), ProcessOf(call).variables);
+  const config::Settings variables = VariablesOf(call, stored);
   const std::string subsystem = request.entry().substr(0, request.entry().find(':'));
   for (const auto& entry : config::Overlay(stored.settings, variables)) {
     if (subsystem.empty() || config::IsEntryOf(entry.first, subsystem))
@@ -98,31 +76,27 @@ absl::Status CheckRootAccessChange(const Call& call, bool on) {
   return absl::FailedPreconditionError("MINIO_API_ROOT_ACCESS takes precedence over root_access");
 }
 
-// Checks only the entries that change, so that one which came from MinIO blocks no other.
-absl::StatusOr<api::ChangeConfigResponse> CheckConfigChange(Call& call,
-                                                            const config::Settings& before,
-                                                            const config::Stored& stored) {
-  const config::Settings& after = stored.settings;
-  if (after.size() > kConfigEntriesMax && after.size() > before.size())
-    return InvalidArgument(absl::StrCat("there can be ", kConfigEntriesMax, " entries"));
-  api::ChangeConfigResponse response;
-  for (const auto& [entry, values] : config::Overlay(before, after)) {
-    if (before.contains(entry) && after.contains(entry) && before.at(entry) == after.at(entry))
+// An import only warns of a failed test, since it may restore a store before its services. Scripts set
+// webhooks before they start the receivers, so those are not tested.
+absl::StatusOr<api::ChangeConfigResponse> CheckLinesChange(Call& call,
+                                                           const api::ChangeConfigRequest& request,
+                                                           const config::Settings& before,
+                                                           const config::Stored& after) {
+  const config::Settings given =
+      config::SetLines({}, request.all_lines() + request.set_lines()).value_or(config::Settings());
+  ASSIGN_OR_RETURN(auto response, CheckConfigChange(call, before, after, given));
+  for (const std::string& entry : response.changed()) {
+    if (!config::IsIntegration(entry) || config::IsEntryOf(entry, config::kEventWebhook) ||
+        !after.settings.contains(entry) || !config::IsInUse(after.Effective(), entry)) {
       continue;
-    RETURN_IF_ERROR(config::CheckSupported(before, after, entry));
-    RETURN_IF_ERROR(CheckEntryAction(call, entry));
-    RETURN_IF_ERROR(config::CheckEntry(stored, entry));
-    RETURN_IF_ERROR(config::CheckTargetFits(call.client, stored, entry));
-    response.add_changed(entry);
-    // Nodes store the providers of their variables at their start.
-    if (config::IsEntryOf(entry, config::kOpenId) &&
-        config::SettingsOfVariables(stored.Variables()).contains(entry)) {
-      response.set_needs_restart(true);
     }
+    const absl::Status probed = ProbeEntry(call, after, entry).status();
+    if (probed.ok()) continue;
+    if (!request.has_all_lines()) return FailedConnectionTest(entry, probed);
+    response.add_warnings(std::string(FailedConnectionTest(entry, probed).message()));
   }
-  if (config::StartSettingsOf(before) != config::StartSettingsOf(after))
-    response.set_needs_restart(true);
-  for (const std::string& line : config::Classify(after).not_carried)
+  RETURN_IF_ERROR(CheckKeysStayReadable(call, before, after));
+  for (const std::string& line : config::Classify(after.settings).not_carried)
     response.add_warnings("without effect: " + line);
   return response;
 }
@@ -145,7 +119,7 @@ absl::StatusOr<api::ChangeConfigResponse> ChangeConfig(Call& call,
     ASSIGN_OR_RETURN(stored.settings, request.has_reset_lines()
                                           ? config::ResetLines(before, request.reset_lines())
                                           : config::SetLines(replaces ? switches : before, lines));
-    ASSIGN_OR_RETURN(response, CheckConfigChange(call, before, stored));
+    ASSIGN_OR_RETURN(response, CheckLinesChange(call, request, before, stored));
     compresses = IsSwitchedOn(stored.settings, "compression", "enable");
     root = IsSwitchedOn(stored.settings, "api", "root_access");
     // A repeated "off" completes an interrupted one, and undoes `ballast key enable`.
@@ -155,13 +129,9 @@ absl::StatusOr<api::ChangeConfigResponse> ChangeConfig(Call& call,
   };
   using enum config::IfUnreadable;
   RETURN_IF_ERROR(config::Change(call.client, replaces ? kReplace : kFail, change));
-  const std::set<std::string> changed(response.changed().begin(), response.changed().end());
-  ASSIGN_OR_RETURN(const std::vector<std::string> problems,
-                   config::SyncTargets(call.client, changed));
-  for (const std::string& problem : problems) response.add_warnings(PrintableText(problem));
+  RETURN_IF_ERROR(PublishConfigChange(call, response));
   if (compresses != IsSwitchedOn(switches, "compression", "enable"))
     RETURN_IF_ERROR(client::SetCompression(call.client, compresses));
-  if (call.configuration != nullptr) RETURN_IF_ERROR(call.configuration->Refresh());
   if (changes_root) RETURN_IF_ERROR(ProcessOf(call).set_root_access(root));
   return response;
 }

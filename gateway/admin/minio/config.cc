@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/integrations/forms.h"
 #include "gateway/admin/minio/errors.h"
 #include "gateway/admin/minio/handlers.h"
 #include "gateway/s3/model/minio_config.h"
@@ -30,7 +31,8 @@ Body ShowConfigLines(Exchange& exchange, const std::string& entry, bool with_sec
 
 Body SendConfigChange(Exchange& exchange, const api::ChangeConfigRequest& request) {
   const auto changed = exchange.Call<api::ChangeConfigResponse>(request);
-  RETURN_IF_ERROR(AsConfigError(changed.status()));
+  RETURN_IF_ERROR(
+      Recode(AsConfigError(changed.status()), absl::StatusCode::kFailedPrecondition, kBadConfig));
   if (!changed->needs_restart()) exchange.reply->AddHeader("x-minio-config-applied", "true");
   return std::string();
 }
@@ -39,6 +41,20 @@ std::string SubsystemHelp(const s3::config::Subsystem& row) {
   if (!row.applied.empty()) return "supported";
   return absl::StrCat(row.is_unsupported() ? "not supported" : "without effect",
                       row.advice.empty() ? "" : "; ", row.advice);
+}
+
+std::string KeyDescription(const s3::config::Subsystem& row, const std::string& key,
+                           const std::string& initial) {
+  for (const api::IntegrationKind& kind : IntegrationKinds()) {
+    for (const api::IntegrationField& field : kind.fields()) {
+      if (kind.kind() != row.name || field.key() != key) continue;
+      return absl::StrCat(field.label(), field.required() ? " (required)" : "",
+                          field.variable_only() ? " (only as a variable)" : "",
+                          field.help().empty() ? "" : ". ", field.help(),
+                          initial.empty() ? "" : ". Default: ", initial);
+    }
+  }
+  return initial.empty() ? "no default" : "default: " + initial;
 }
 
 Value KeyHelp(const std::string& key, const std::string& description, bool has_targets) {
@@ -83,7 +99,7 @@ Body DescribeConfigKeys(Exchange& exchange) {
   Value keys = Value::array();
   if (name.empty()) {
     for (const s3::config::Subsystem& row : s3::config::Subsystems())
-      keys.push_back(KeyHelp(std::string(row.name), SubsystemHelp(row), !row.address.empty()));
+      keys.push_back(KeyHelp(std::string(row.name), SubsystemHelp(row), row.has_targets()));
     return TextOf({{"subSys", ""}, {"keysHelp", keys}});
   }
   const s3::config::Subsystem* const row = s3::config::SubsystemOf(name);
@@ -91,12 +107,12 @@ Body DescribeConfigKeys(Exchange& exchange) {
   for (const auto& [key, initial] : s3::config::DefaultsIn(row->applied)) {
     if (!wanted.empty() && wanted != key) continue;
     keys.push_back(KeyHelp(exchange.query.Has("env") ? s3::config::VariableOf(name, key) : key,
-                           initial.empty() ? "no default" : "default: " + initial,
+                           KeyDescription(*row, key, initial),
                            /*has_targets=*/false));
   }
   return TextOf({{"subSys", std::string(row->name)},
                  {"description", SubsystemHelp(*row)},
-                 {"multipleTargets", !row->address.empty()},
+                 {"multipleTargets", row->has_targets()},
                  {"keysHelp", keys}});
 }
 

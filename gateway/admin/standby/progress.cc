@@ -14,6 +14,7 @@
 #include "gateway/s3/auth/digest.h"
 #include "gateway/s3/model/replication_rules.h"
 #include "gateway/s3/model/replication_store.h"
+#include "gateway/s3/model/stored_config.h"
 
 namespace ballast::admin::standby {
 namespace {
@@ -68,6 +69,9 @@ absl::StatusOr<std::string> DigestSettings(client::Client& client, client::Cance
                                        " ", record.key()));
     }
   }
+  // A transfer also finds out which integrations the copy lacks.
+  ASSIGN_OR_RETURN(const uint64_t configuration, s3::config::ReadGeneration(client, cancel));
+  if (configuration != 0) digest = s3::Sha256(absl::StrCat(digest, configuration));
   return absl::BytesToHexString(digest);
 }
 

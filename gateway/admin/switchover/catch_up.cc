@@ -4,11 +4,13 @@
 #include <algorithm>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/printable.h"
 #include "common/env/clock.h"
 #include "gateway/admin/standby/progress.h"
 #include "gateway/replication/progress.h"
+#include "gateway/s3/model/integration_rules.h"
 
 namespace ballast::admin::switchover {
 namespace {
@@ -63,7 +65,11 @@ absl::Status CheckCopy(Call& call, const std::string& destination, Report report
   if (const std::string obstacle = ObstacleOf(status); !obstacle.empty())
     return IncompleteCopy(obstacle, "status");
   for (const api::SettingsProgress& settings : status.settings()) {
-    for (const std::string& warning : settings.warnings()) RETURN_IF_ERROR(Warn(report, warning));
+    for (const std::string& warning : settings.warnings()) {
+      // PlanWarnings has the current state of these.
+      if (!absl::StrContains(warning, s3::config::kLacksIntegrations))
+        RETURN_IF_ERROR(Warn(report, warning));
+    }
   }
   if (status.targets().empty()) return absl::OkStatus();
   if (!status.has_complete_unix_ms())

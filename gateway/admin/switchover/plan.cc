@@ -9,6 +9,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/write_fence.h"
 #include "gateway/admin/replication_report.h"
+#include "gateway/s3/model/integration_rules.h"
 
 namespace ballast::admin::switchover {
 namespace {
@@ -317,6 +318,12 @@ std::vector<std::string> PlanWarnings(const Stores& stores) {
     warnings.push_back(
         absl::StrCat("bucket '", bucket, "' is not replicated, and stays writable where it is"));
   }
+  const auto& needed = stores.from().integrations();
+  const auto& present = stores.to().integrations();
+  const std::string lack = s3::config::LackingIntegrations(
+      stores.outward() ? "the copy" : "the original store", {needed.begin(), needed.end()},
+      {present.begin(), present.end()});
+  if (!lack.empty()) warnings.push_back(lack);
   std::set<std::string> plain(stores.here.buckets().begin(), stores.here.buckets().end());
   for (const std::string& bucket : stores.here.versioned_buckets()) plain.erase(bucket);
   for (const std::string& bucket : rule.excluded_buckets()) plain.erase(bucket);

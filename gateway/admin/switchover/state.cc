@@ -17,6 +17,7 @@
 #include "gateway/replication/progress.h"
 #include "gateway/s3/model/copy_sources.h"
 #include "gateway/s3/model/standby_role.h"
+#include "gateway/s3/model/stored_config.h"
 
 namespace ballast::admin::switchover {
 namespace {
@@ -103,6 +104,8 @@ absl::StatusOr<api::SwitchState> ReadState(Call& call, const api::GetSwitchState
   if (request.brief() || call.reach != Reach::kStore) return state;
   ASSIGN_OR_RETURN(const bool is_owner, IsOwnersCall(call));
   state.set_caller_is_owner(is_owner);
+  ASSIGN_OR_RETURN(const auto integrations, s3::config::ReadIntegrationNames(call.client));
+  state.mutable_integrations()->Assign(integrations.begin(), integrations.end());
   ASSIGN_OR_RETURN(const auto rule,
                    ReadRule(call, request.destination().empty() ? state.record().destination()
                                                                 : request.destination()));

@@ -39,6 +39,8 @@ struct EndpointOptions {
   bool public_metrics = false;                 // MinIO's metrics paths need no token
   bool bucket_metrics = false;                 // --metrics-address names buckets
   std::shared_ptr<const config::Process> process = nullptr;  // null: no audit webhooks or restarts
+  // A bucket's default encryption is stored even if its key is unavailable; writes fail until it is back.
+  bool accepts_unavailable_keys = false;
 };
 
 }  // namespace ballast::s3

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
 #include "client/records/envelope.h"
@@ -32,6 +33,14 @@ std::string JobReportName(const std::string& address) {
 bool IsCurrentJobReport(const v1::ObjectInfo& record) {
   const absl::Time written = absl::FromUnixMillis(static_cast<int64_t>(record.modified_unix_ms()));
   return absl::AbsDuration(RealClock().WallNow() - written) < kJobReportLifetime;
+}
+
+v1::Finding::Code CodeOfJobReport(const nlohmann::json& problem) {
+  if (problem.contains("overloaded")) return v1::Finding::CODE_OVERLOADED;
+  const auto code = problem.find("code");
+  const int number = code != problem.end() && code->is_number_integer() ? code->get<int>() : 0;
+  return number != 0 && v1::Finding::Code_IsValid(number) ? static_cast<v1::Finding::Code>(number)
+                                                          : v1::Finding::CODE_JOB_FAILING;
 }
 
 }  // namespace
@@ -65,10 +74,12 @@ absl::Status JobReporter::Update() {
   const std::optional<JobProblem> overload = AssessOverload(now);
   if (overload.has_value()) problems.push_back(*overload);
   if (problems.empty()) return stored_.empty() ? absl::OkStatus() : RemoveLeftovers();
-  if (problems.size() == stored_.size() && now < next_refresh_) return absl::OkStatus();
+  const auto same_code = [](const auto& a, const auto& b) { return a.finding == b.finding; };
+  if (absl::c_equal(problems, stored_, same_code) && now < next_refresh_) return absl::OkStatus();
   nlohmann::json record;
   for (const JobProblem& problem : problems) {
     record["problems"].push_back({{"text", problem.text}, {"remedy", problem.remedy}});
+    if (problem.finding != 0) record["problems"].back()["code"] = problem.finding;
   }
   if (overload.has_value()) record["problems"].back()["overloaded"] = true;
   is_clean_ = false;
@@ -112,8 +123,7 @@ client::Findings FindFailingEndpointJobs(client::Client& client, client::Cancell
     const client::Subject subject{v1::Finding::Subject::KIND_MEMBER, "s3gateway " + name};
     for (const nlohmann::json& problem : report["problems"]) {
       if (!client::HasShapeOf(problem, {{"text", ""}, {"remedy", ""}})) continue;
-      const auto code = problem.contains("overloaded") ? v1::Finding::CODE_OVERLOADED
-                                                       : v1::Finding::CODE_JOB_FAILING;
+      const v1::Finding::Code code = CodeOfJobReport(problem);
       findings.push_back(
           client::MakeFinding(code, v1::Finding::SEVERITY_WARNING, subject,
                               absl::StrCat(subject.name, ": ", problem["text"].get<std::string>()),

@@ -13,8 +13,9 @@
 namespace ballast::s3::config {
 namespace {
 
-constexpr char kUseEventWebhook[] = "send the events to a notify_webhook";
-constexpr char kUseOpenId[] = "use identity_openid, or users and access keys";
+constexpr char kUseEventWebhook[] =
+    "send the events to notify_webhook, notify_kafka or notify_amqp";
+constexpr char kUseOpenId[] = "use identity_openid, identity_ldap, or users and access keys";
 constexpr char kUsePolicies[] = "only the store's policies decide; see 'mc admin policy'";
 constexpr char kUseProxy[] = "for a client certificate or a proxy, send through a relay";
 
@@ -46,13 +47,66 @@ constexpr Subsystem kSubsystems[] = {
      .secret = "client_secret",
      .action = "admin:ConfigureOpenId"},
     {.name = kEventWebhook,
-     .applied = "enable=off endpoint auth_token",
+     .applied = "enable=off endpoint auth_token tls_ca",
      .ignored = "queue_limit=0 queue_dir",
      .unsupported = "client_cert client_key",
      .address = "endpoint",
      .secret = "auth_token",
      .action = "admin:AddWebhook",
-     .advice = kUseProxy},
+     .advice = kUseProxy,
+     .route = "endpoint tls_ca",
+     .pem = "tls_ca"},
+    {.name = kKafka,
+     .applied = "enable=off brokers topic sasl=off sasl_username sasl_password "
+                "sasl_mechanism=plain tls=off tls_ca tls_skip_verify=off client_tls_cert "
+                "client_tls_key compression_codec compression_level",
+     .ignored = "tls_client_auth=0 version batch_size=0 batch_commit_timeout=0s queue_dir "
+                "queue_limit=0",
+     .address = "brokers",
+     .secret = "sasl_password client_tls_key",
+     .action = "admin:AddWebhook",
+     .route = "brokers sasl_mechanism tls tls_ca tls_skip_verify",
+     .pem = "tls_ca client_tls_cert client_tls_key",
+     .aliases = "producer_compression_codec=compression_codec "
+                "producer_compression_level=compression_level"},
+    {.name = kAmqp,
+     .applied = "enable=off url exchange exchange_type routing_key durable=off auto_deleted=off "
+                "mandatory=off publisher_confirms=off delivery_mode=0 discard_unroutable=off "
+                "tls_ca tls_skip_verify=off client_tls_cert client_tls_key",
+     .ignored = "no_wait=off internal=off immediate=off queue_dir queue_limit=0",
+     .address = "url",
+     .secret = "url client_tls_key",
+     .action = "admin:AddWebhook",
+     .route = "url tls_ca tls_skip_verify",
+     .pem = "tls_ca client_tls_cert client_tls_key",
+     .aliases = "publishing_confirms=publisher_confirms"},
+    {.name = kVault,
+     .applied = "enable endpoint key_name extra_keys namespace mount=transit auth_type auth_mount "
+                "token token_file approle_id approle_secret approle_secret_file kubernetes_role "
+                "kubernetes_token_file capath tls_ca tls_skip_verify=off cache_ttl=5m "
+                "decrypt_only=off",
+     .ignored = "key_version",
+     .address = "endpoint",
+     .secret = "token approle_secret",
+     .action = "admin:RotateEncryption",
+     .route = "endpoint namespace mount auth_mount tls_ca tls_skip_verify",
+     .pem = "tls_ca",
+     .variable_only = "token_file approle_secret_file kubernetes_role kubernetes_token_file capath",
+     .aliases = "auth_approle_id=approle_id auth_approle_secret=approle_secret"},
+    {.name = kLdap,
+     .applied = "enable server_addr server_insecure=off server_starttls=off tls_ca "
+                "tls_skip_verify=off lookup_bind_dn lookup_bind_password user_dn_search_base_dn "
+                "user_dn_search_filter group_search_base_dn group_search_filter "
+                "srv_record_name sync_interval=5m timeout=10s",
+     .ignored = "user_dn_attributes sts_expiry",
+     .unsupported = "username_format username_search_filter username_search_base_dn "
+                    "group_name_attribute",
+     .address = "server_addr",
+     .secret = "lookup_bind_password",
+     .action = "admin:ConfigureOpenId",  // a directory, too, can let anybody in
+     .advice = "use user_dn_search_filter and group_search_filter",
+     .route = "server_addr srv_record_name server_insecure server_starttls tls_ca tls_skip_verify",
+     .pem = "tls_ca"},
     {.name = kAuditWebhook,
      .applied = "enable=off endpoint auth_token",
      .ignored = "batch_size=1 queue_size=100000 queue_dir max_retry=0 retry_interval=3s "
@@ -63,12 +117,10 @@ constexpr Subsystem kSubsystems[] = {
      .action = "admin:ServerTrace",
      .advice = kUseProxy},
 
-    {.name = "identity_ldap", .address = "server_addr", .advice = kUseOpenId},
+    {.name = "kms_kes", .address = "endpoint", .advice = "use kms_vault, or MINIO_KMS_SECRET_KEY"},
     {.name = "identity_plugin", .address = "url", .advice = kUseOpenId},
     {.name = "policy_plugin", .address = "url", .advice = kUsePolicies},
     {.name = "policy_opa", .address = "url", .advice = kUsePolicies},
-    {.name = "notify_amqp", .address = "url", .advice = kUseEventWebhook},
-    {.name = "notify_kafka", .address = "brokers", .advice = kUseEventWebhook},
     {.name = "notify_mqtt", .address = "broker", .advice = kUseEventWebhook},
     {.name = "notify_nats", .address = "address", .advice = kUseEventWebhook},
     {.name = "notify_nsq", .address = "nsqd_address", .advice = kUseEventWebhook},
@@ -118,16 +170,25 @@ Values AllDefaultsOf(absl::string_view entry) {
 std::pair<std::string, std::string> SettingOfVariable(const Subsystem& row,
                                                       absl::string_view variable) {
   std::pair<std::string, std::string> found;
-  for (const auto& known : AllDefaultsOf(row.name)) {
+  Values keys = DefaultsIn(row.aliases);  // by their name in variables
+  for (const auto& known : AllDefaultsOf(row.name)) keys[known.first] = known.first;
+  for (const auto& known : keys) {
     absl::string_view rest = variable;
     if (!absl::ConsumePrefix(&rest, VariableOf(row.name, known.first))) continue;
     if (rest.empty()) {
-      found = {std::string(row.name), known.first};
-    } else if (!row.address.empty() && absl::ConsumePrefix(&rest, "_")) {
-      found = {absl::StrCat(row.name, ":", rest), known.first};
+      found = {std::string(row.name), known.second};
+    } else if ((row.has_targets() || (row.is_integration() && rest == "_FILE")) &&
+               absl::ConsumePrefix(&rest, "_")) {
+      found = {absl::StrCat(row.name, ":", rest), known.second};
     }
   }
   return found;
+}
+
+void ResolveAliases(const Subsystem& row, Values& values) {
+  for (const auto& [alias, key] : DefaultsIn(row.aliases)) {
+    if (auto given = values.extract(alias)) values[key] = given.mapped();
+  }
 }
 
 }  // namespace
@@ -159,6 +220,19 @@ Values DefaultsIn(absl::string_view list) {
   return defaults;
 }
 
+bool IsListed(absl::string_view list, const std::string& key) {
+  return DefaultsIn(list).contains(key);
+}
+
+bool IsIntegration(absl::string_view entry) {
+  const Subsystem* const row = SubsystemOf(entry);
+  return row != nullptr && row->is_integration();
+}
+
+std::string RefusalOf(const Subsystem& row, absl::string_view what) {
+  return absl::StrCat("Ballast does not support ", what, "; ", row.advice);
+}
+
 std::string ValueOf(const Settings& settings, const std::string& entry, const std::string& key) {
   const auto found = settings.find(entry);
   if (found != settings.end() && found->second.contains(key)) return found->second.at(key);
@@ -179,12 +253,13 @@ bool IsInUse(const Settings& settings, const std::string& entry) {
 
 Settings Normalize(Settings settings) {
   for (auto& [entry, values] : settings) {
+    const Subsystem* const row = SubsystemOf(entry);
+    if (row != nullptr) ResolveAliases(*row, values);
     Values defaults = AllDefaultsOf(entry);
     std::erase_if(values, [&defaults](const auto& pair) {
       return pair.second.empty() || pair.second == defaults[pair.first] ||
              (pair.first == "csp_policy" && absl::StartsWith(pair.second, kDefaultContentPolicy));
     });
-    const Subsystem* const row = SubsystemOf(entry);
     if (row != nullptr && row->is_unsupported() && !values.contains(std::string(row->address)) &&
         !IsInUse(settings, entry)) {
       values.clear();
@@ -217,6 +292,20 @@ Settings SettingsOfVariables(const Values& variables) {
     }
   }
   return settings;
+}
+
+std::vector<std::string> RefusalsOfVariables(const Values& variables) {
+  std::vector<std::string> refusals;
+  for (const Subsystem& row : kSubsystems) {
+    for (const auto& key : DefaultsIn(row.is_unsupported() ? row.address : row.unsupported)) {
+      const std::string prefix = VariableOf(row.name, key.first);
+      const auto next = variables.lower_bound(prefix);
+      if (next == variables.end() || !next->first.starts_with(prefix)) continue;
+      refusals.push_back(
+          RefusalOf(row, absl::StrCat(row.name, row.is_unsupported() ? "" : " " + key.first)));
+    }
+  }
+  return refusals;
 }
 
 CarryOver Classify(const Settings& settings) {
@@ -259,11 +348,10 @@ absl::Status CheckSupported(const Settings& before, const Settings& after,
     return absl::InvalidArgumentError(absl::StrCat(
         "unknown subsystem '", entry, "'; 'mc admin config set ALIAS' lists the subsystems"));
   }
-  if (row->address.empty() && entry != row->name)
+  if (!row->has_targets() && entry != row->name)
     return absl::InvalidArgumentError(absl::StrCat(row->name, " has no targets"));
   const auto refuse = [row](absl::string_view what) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("Ballast does not support ", what, "; ", row->advice));
+    return absl::InvalidArgumentError(RefusalOf(*row, what));
   };
   if (row->is_unsupported() && IsInUse(after, entry)) return refuse(row->name);
   if (row->applied.empty()) return absl::OkStatus();

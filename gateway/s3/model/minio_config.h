@@ -22,6 +22,10 @@ using Settings = std::map<std::string, Values>;
 inline constexpr char kOpenId[] = "identity_openid";
 inline constexpr char kEventWebhook[] = "notify_webhook";
 inline constexpr char kAuditWebhook[] = "audit_webhook";
+inline constexpr char kVault[] = "kms_vault";
+inline constexpr char kLdap[] = "identity_ldap";
+inline constexpr char kKafka[] = "notify_kafka";
+inline constexpr char kAmqp[] = "notify_amqp";
 
 // Lists have the form "KEY KEY=DEFAULT". A subsystem without `applied` keys takes any key.
 struct Subsystem {
@@ -31,10 +35,17 @@ struct Subsystem {
   absl::string_view unsupported = "";  // refused, unless they have their default
   // The key without which an entry is unused. Only such subsystems have targets.
   absl::string_view address = "";
-  absl::string_view secret = "";  // a key
+  absl::string_view secret = "";  // keys
   absl::string_view action = "";  // that Ballast's own methods need for the same change
   absl::string_view advice = "";  // about what is not applied
+  // Keys that decide who receives the secrets. Only integrations have them.
+  absl::string_view route = "";
+  absl::string_view pem = "";            // keys that hold PEM; their variables may name a file
+  absl::string_view variable_only = "";  // keys that make a node read a file
+  absl::string_view aliases = "";        // "OTHER_NAME=KEY"
 
+  bool is_integration() const { return !route.empty(); }
+  bool has_targets() const { return !address.empty() && name != kLdap; }
   bool is_unsupported() const { return applied.empty() && !address.empty(); }
 };
 
@@ -46,6 +57,10 @@ bool IsEntryOf(absl::string_view entry, absl::string_view subsystem);
 std::string TargetOf(absl::string_view entry);
 // The keys of one of a subsystem's lists, with their defaults.
 Values DefaultsIn(absl::string_view list);
+bool IsListed(absl::string_view list, const std::string& key);
+bool IsIntegration(absl::string_view entry);
+// "Ballast does not support WHAT; ADVICE".
+std::string RefusalOf(const Subsystem& row, absl::string_view what);
 
 // The default if it is not set.
 std::string ValueOf(const Settings& settings, const std::string& entry, const std::string& key);
@@ -59,6 +74,8 @@ Settings Overlay(Settings settings, const Settings& preferred);
 std::string VariableOf(absl::string_view entry, absl::string_view key);
 // The applied keys that the variables give.
 Settings SettingsOfVariables(const Values& variables);
+// A refusal for each unsupported subsystem or key that the variables set.
+std::vector<std::string> RefusalsOfVariables(const Values& variables);
 
 // Lines for people.
 struct CarryOver {

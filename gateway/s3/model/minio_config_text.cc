@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
@@ -82,10 +83,24 @@ absl::StatusOr<Values> ParseConfigValues(const ConfigLine& line) {
 
 // The secrets among keys that the table does not list are unknown.
 bool IsPublicKey(const Subsystem* row, const std::string& key) {
-  return row != nullptr && key != row->secret &&
+  return row != nullptr && !IsListed(row->secret, key) &&
          DefaultsIn(absl::StrCat("enable comment ", row->applied, " ", row->ignored, " ",
                                  row->unsupported))
              .contains(key);
+}
+
+void CompleteLine(const Subsystem& row, Values& values) {
+  const auto address = values.find(std::string(row.address));
+  // MinIO exports some unused subsystems without `enable`.
+  if (IsListed(row.applied, "enable") && (address == values.end() || !address->second.empty()))
+    values.emplace("enable", "on");
+  for (auto& [key, value] : values) {
+    if (IsListed(row.pem, key)) absl::StrReplaceAll({{"\\n", "\n"}}, &value);
+  }
+}
+
+std::string InOneLine(const std::string& text) {
+  return PrintableText(absl::StrReplaceAll(text, {{"\n", "\\n"}}));
 }
 
 }  // namespace
@@ -95,8 +110,7 @@ absl::StatusOr<Settings> SetLines(Settings settings, absl::string_view text) {
   for (const ConfigLine& line : lines) {
     ASSIGN_OR_RETURN(Values values, ParseConfigValues(line));
     const Subsystem* const row = SubsystemOf(line.entry);
-    if (row != nullptr && !values.empty() && DefaultsIn(row->applied).contains("enable"))
-      values.emplace("enable", "on");
+    if (row != nullptr && !values.empty()) CompleteLine(*row, values);
     for (const auto& [key, value] : values) settings[line.entry][key] = value;
   }
   return Normalize(std::move(settings));
@@ -111,7 +125,7 @@ absl::StatusOr<Settings> ResetLines(Settings settings, absl::string_view text) {
     if (line.rest.empty()) settings.erase(line.entry);
     const std::vector<std::string> keys = absl::StrSplit(line.rest, ' ', absl::SkipEmpty());
     for (const std::string& key : keys) {
-      const bool is_known = IsPublicKey(row, key) || (row != nullptr && key == row->secret);
+      const bool is_known = IsPublicKey(row, key) || (row != nullptr && IsListed(row->secret, key));
       if (settings[line.entry].erase(key) == 0 && !is_known)
         return absl::InvalidArgumentError(line.entry + ": a key to reset is unknown");
     }
@@ -136,13 +150,13 @@ absl::StatusOr<std::string> FormatLines(const Settings& settings, const Settings
     if (row != nullptr) values.merge(DefaultsIn(row->applied));
     for (const auto& [key, value] : variables.contains(entry) ? variables.at(entry) : Values()) {
       if (IsPublicKey(row, key))
-        text += PrintableText(absl::StrCat("# ", VariableOf(entry, key), "=", value)) + "\n";
+        text += InOneLine(absl::StrCat("# ", VariableOf(entry, key), "=", value)) + "\n";
     }
     text += PrintableText(entry);
     for (const auto& [key, value] : values) {
       if (!with_secrets && !value.empty() && !IsPublicKey(row, key)) continue;
       const char* const quote = value.find_first_of(" \"'") == std::string::npos ? "" : "\"";
-      text += PrintableText(absl::StrCat(" ", key, "=", quote, value, quote));
+      text += InOneLine(absl::StrCat(" ", key, "=", quote, value, quote));
     }
     text += "\n";
   }

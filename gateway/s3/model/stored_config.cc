@@ -10,6 +10,7 @@
 #include "client/records/envelope.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "gateway/s3/model/integration_rules.h"
 #include "gateway/s3/model/sealed_records.h"
 
 namespace ballast::s3::config {
@@ -50,6 +51,14 @@ Values Stored::Variables() const {
   return all;
 }
 
+Settings Stored::VariableSettings(const Settings& own) const {
+  Settings all;
+  for (const auto& node : declared) all = MergeVariables(all, SettingsOfVariables(node.second));
+  return MergeVariables(all, own);
+}
+
+Settings Stored::Effective() const { return Overlay(settings, VariableSettings()); }
+
 absl::StatusOr<Stored> Read(client::Client& client) {
   SealedRecords records = ConfigRecords(client);
   absl::StatusOr<SealedRecord> record = records.Read(kConfigRecordName, /*with_secrets=*/true);
@@ -81,6 +90,12 @@ absl::StatusOr<uint64_t> ReadGeneration(client::Client& client, client::Cancella
   if (absl::IsNotFound(object.status())) return 0;
   RETURN_IF_ERROR(object.status());
   return object->generation();
+}
+
+absl::StatusOr<std::vector<std::string>> ReadIntegrationNames(client::Client& client) {
+  const absl::StatusOr<Stored> stored = Read(client);
+  if (!absl::IsDataLoss(stored.status())) RETURN_IF_ERROR(stored.status());
+  return IntegrationsInUse(stored.value_or(Stored()).Effective());
 }
 
 absl::Status Change(client::Client& client, IfUnreadable unreadable,

@@ -22,7 +22,7 @@ inline constexpr char kRecordKey[] = ".ballast/access_keys/.config/server";
 struct Stored {
   // Normalized. Root access and `compression enable` have their own records, and are dropped here.
   Settings settings = {};
-  // Each node's variables for event webhooks and providers, in the order of their last change.
+  // Each node's variables for integrations and providers, in the order of their last change.
   std::vector<std::pair<std::string, Values>> declared = {};
   std::string authorities = "";  // PEM, from the directory CAs of `authorities_node`
   std::string authorities_node = "";
@@ -32,12 +32,18 @@ struct Stored {
 
   // Those of all nodes; the latest change wins.
   Values Variables() const;
+  // The same as settings, by MergeVariables, with those of this process last.
+  Settings VariableSettings(const Settings& own = {}) const;
+  // `settings`, overridden by VariableSettings().
+  Settings Effective() const;
   bool operator==(const Stored&) const = default;
 };
 
 absl::StatusOr<Stored> Read(client::Client& client);
 // 0 if there is no record.
 absl::StatusOr<uint64_t> ReadGeneration(client::Client& client, client::Cancellation* cancel);
+// The entries of the integrations in use; none if the record is unreadable, which has its own finding.
+absl::StatusOr<std::vector<std::string>> ReadIntegrationNames(client::Client& client);
 
 enum class IfUnreadable { kFail, kReplace };
 // Writes the result of `change` if it differs. Repeats that if another writer was faster.

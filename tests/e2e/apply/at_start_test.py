@@ -36,14 +36,19 @@ class HelmValuesTest(AdminCase):
         manual = (TOP / "docs/operations/provisioning.md").read_text()
         values = yaml.safe_load(re.search(r"(?s)```yaml\n(provision:.*?)```", manual)[1])
         values["provision"]["buckets"].append({"name": "counted", "quota": 5_000_000_000, "tags": {"a": "<&>"}})
+        secret = {"secretKeyRef": {"name": "app-credentials", "key": "token"}}
+        values["provision"]["integrations"] = [
+            {"name": "notify_webhook", "enable": False, "endpoint": "http://127.0.0.1:1", "auth_token": secret}]
         for password in ("the-first-password", "the-second-password"):
-            variables = self.mount(render(**values), {"app-credentials": {"password": password}})
+            variables = self.mount(render(**values), {"app-credentials": {"password": password, "token": password}})
             self.start(BALLASTD, "disk", "--access-key", "admin", "--secret-key", "admin-secret", **variables)
             app = self.s3("app", password)
             self.assertIn("VersionId", app.put_object(Bucket="uploads", Key="a"))
             self.assertEqual(app.get_bucket_tagging(Bucket="counted")["TagSet"], [{"Key": "a", "Value": "<&>"}])
             [counted] = self.http("admin", "admin-secret").admin("GetBucket", {"bucket": "counted"}).responses
             self.assertEqual(counted["quota_bytes"], 5_000_000_000)
+            [listed] = self.http("admin", "admin-secret").admin("ListIntegrations").responses
+            self.assertIn("auth_token", listed["integrations"][0]["secrets_set"])
             self.stop()
             self.assertNotIn(password, self.log.read_text())
 

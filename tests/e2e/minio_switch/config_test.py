@@ -119,7 +119,7 @@ class ConfigTest(ConfigCase):
         for line, text in (("site region=a b", "a region has"), ("site regoin=a", "no key"), ("sight a=b", "unknown"),
                            ('site region="a', "open quote"), ("api root_access=maybe", "on or off"),
                            ("api requests_max=-1", "number"), ("notify_webhook:a endpoint=ftp://a", "URL"),
-                           ("notify_kafka:a brokers=a", "notify_webhook"), ("identity_ldap server_addr=a", "openid"),
+                           ("notify_nats:a address=a", "notify_webhook"), ("identity_plugin url=a", "openid"),
                            (f"notify_webhook:own endpoint={self.url}", "remove that first"),
                            ("identity_openid:a client_id=a", "CONFIG_URL")):
             self.assertIn(text, self.admin("ChangeConfig", "INVALID_ARGUMENT", set_lines=f"{self.lines[2]}\n{line}"))
@@ -158,7 +158,7 @@ class ConfigTest(ConfigCase):
         greeting = restart(json.dumps({"entries": "7", "secrets": base64.b64encode(content).decode()}),
                            MINIO_NOTIFY_WEBHOOK_ENDPOINT_half=self.events.url, MINIO_SITE_REGION="given")
         for text in ("NOT applied: api requests_max", "NOT applied: identity_openid", "NOT applied: notify_webhook:bad",
-                     "no effect: identity_ldap", "AWS_DEFAULT_REGION=given"):
+                     "NOT applied: identity_ldap", "no effect: later", "AWS_DEFAULT_REGION=given"):
             self.assertIn(text, greeting)
         self.assertEqual(self.webhooks(), ["half"])
         self.assertIn("mc admin config import", restart("damaged"))
@@ -264,11 +264,10 @@ class McTest(ConfigCase):
         self.follow("trace", "[200 OK] s3.ListBuckets")
         self.follow("logs", "config.webhook_removed")
         for line, advice in (("admin heal m/files", "ballast fsck"), ("ilm tier ls m", "ballast replicate"),
-                             ("idp openid ls m", "identity_openid"), ("idp ldap ls m", "OpenID"),
                              ("batch list m", "ballast import"),
                              ("--debug admin cluster bucket export m", "ballast backup"),
                              ("admin service stop m", "SIGTERM"), ("admin trace --call os m", "--call s3"),
-                             ("admin config set m notify_amqp:a url=amqp://a", "notify_webhook")):
+                             ("admin config set m notify_redis:a address=a", "notify_webhook")):
             with self.subTest(line):
                 self.assertIn(advice, self.mc(line, status=1))
 

@@ -7,6 +7,7 @@ import unittest
 from cluster_case import poll_until
 from mock_clouds import Amazon
 from raw_client import RawClient
+from receiver import Receiver
 from whole_store import WholeStoreCase, policy
 
 PUBLIC = policy({"Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::plain/*"})
@@ -52,6 +53,17 @@ class SwitchChecksTest(WholeStoreCase):
         self.away.start()
         self.away.run("replicate", "takeover")
         self.home.start()
+
+    def test_integrations_that_the_copy_lacks_are_named(self):
+        receiver = self.enterContext(Receiver())
+        add = ("integration", "add", "notify_webhook:indexer", f"endpoint={receiver.url}")
+        lack = "the copy lacks the integrations notify_webhook:indexer"
+        self.home.run(*add)
+        self.home.wait()
+        for output in (self.home.run("replicate", "status"), self.home.run("status"), self.move("switch", "--dry-run")):
+            self.assertIn(lack, output)
+        self.away.run(*add)
+        self.assertNotIn(lack, self.move("switch", "--dry-run"))
 
     def test_a_return_is_refused_until_unsent_revocations_are_repeated(self):
         self.lose_source(unsent=True)

@@ -8,13 +8,28 @@
 {{- $_ := set (unset $entry "secretKeyRef") "secret_file" (printf "secrets/%s/%s" .name .key) -}}
 {{- end -}}
 {{- end -}}
+{{- range $entry := $file.integrations -}}
+{{- range $field, $value := deepCopy $entry -}}
+{{- if kindIs "map" $value -}}
+{{- with $value.secretKeyRef -}}
+{{- $_ := set (unset $entry $field) (print $field "_file") (printf "secrets/%s/%s" .name .key) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- toPrettyJson $file -}}
 {{- end -}}
 
 {{- /* The secretKeyRefs by the path of their file, as JSON. */ -}}
 {{- define "ballast.provisionReferences" -}}
 {{- $references := dict -}}
-{{- range concat (.Values.provision.users | default list) (.Values.provision.keys | default list) -}}
+{{- $holders := concat (.Values.provision.users | default list) (.Values.provision.keys | default list) -}}
+{{- range .Values.provision.integrations -}}
+{{- range . -}}
+{{- if kindIs "map" . -}}{{- $holders = append $holders . -}}{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- range $holders -}}
 {{- with .secretKeyRef -}}
 {{- $_ := set $references (printf "secrets/%s/%s" .name .key) . -}}
 {{- end -}}

@@ -80,6 +80,17 @@ TEST_F(JobHealthTest, AMoreSpecificFindingCoversFailuresButNoHang) {
   EXPECT_THAT(Finding(), ::testing::HasSubstr("no progress for more than 10m"));
 }
 
+TEST_F(JobHealthTest, AnOutsideServiceIsReportedAtOnceAndUntilASuccess) {
+  JobResult result(absl::UnavailableError("kms_vault: sealed"));
+  result.finding = 57;
+  Repeat(1, result);
+  EXPECT_THAT(AssessJobs({job_}, now_),
+              ::testing::ElementsAre(JobProblem{"kms_vault: sealed", job_.options.remedy, 57}));
+  result.status = absl::OkStatus();
+  Repeat(1, result);
+  EXPECT_EQ(Finding(), "");
+}
+
 TEST(PeriodicJobTest, AHungJobIsReportedAndDelaysNoOther) {
   absl::Notification entered, released, repeated;
   int runs = 0;
