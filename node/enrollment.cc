@@ -18,6 +18,7 @@
 #include "common/rpc/slow_server.h"
 #include "common/security/crypto.h"
 #include "common/security/join_token.h"
+#include "common/security/wrapping_key.h"
 #include "common/types/error.h"
 #include "common/types/shard_config.h"
 
@@ -102,6 +103,10 @@ absl::StatusOr<Enrollment> Enrollment::Begin(const v1::JoinToken& token, absl::D
 absl::StatusOr<v1::EnrollResponse> Enrollment::Call(v1::EnrollRequest request,
                                                     const std::string& key) const {
   request.set_secret(secret_);
+  const bool by_secret_key = security::WrappingOrigin() == security::kSecretKeyOrigin;
+  if (by_secret_key) request.set_wrapping_key_id(security::WrappingKeyId());
+  request.set_wrapping_is_chosen(security::IsWrappingChosen() ||
+                                 (security::IsWrapping() && !by_secret_key));
   ASSIGN_OR_RETURN(*request.mutable_public_key(), security::PublicKeyOf(key));
   auto response =
       CallServer<v1::EnrollResponse>(*MakeEnrollmentChannel(controller_, authority_.authority()),

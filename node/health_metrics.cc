@@ -11,6 +11,7 @@
 #include "client/admin/findings.h"
 #include "client/admin/redundancy_rules.h"
 #include "client/admin/sealing_key_copies.h"
+#include "client/admin/wrapped_nodes.h"
 #include "gateway/admin/methods/webhooks.h"
 #include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/missing_keys.h"
@@ -87,6 +88,9 @@ JobResult HealthMetrics::Assess() {
     const client::CallControl brief{&cancel_, client::RetryLimits{.total = absl::Seconds(2)}};
     for (v1::Finding& finding : admin::FindEventBacklogs(client_, brief)) {
       redundancy.findings.push_back(std::move(finding));
+    }
+    if (const auto finding = client::FindUnwrappedSealingKey(client_, &cancel_)) {
+      redundancy.findings.push_back(*finding);
     }
     if (const auto advice = client::FindUncopiedSealingKey(client_, &cancel_)) {
       redundancy.findings.push_back(*advice);

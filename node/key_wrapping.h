@@ -5,20 +5,28 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "node/options.h"
 #include "node/store.h"
 
-// When MINIO_KMS_SECRET_KEY encrypts the sealing key (docs/operations/security.md#the-sealing-key): in a
-// store that was created or converted with it. Setting it later must not bind a store to a mistyped key.
+// Which key encrypts this node's key files (docs/operations/key_wrapping.md). Without
+// --sealing-key-wrap they stay as they are, and MINIO_KMS_SECRET_KEY applies only to a store that is
+// created or converted with it: setting it later must not bind a store to a mistyped key.
 
 namespace ballast::standalone {
 
-// Before the first use of `directories`, which are the disks and metadata directories.
-// With `several_hosts`, the store is created before the key can be tried on MinIO's data.
-void PrepareKeyWrapping(const std::string& kms_secret_key,
-                        const std::vector<std::string>& directories, bool several_hosts);
+// INVALID_ARGUMENT if the option lacks its variables. Contacts nothing.
+absl::Status ValidateKeyWrapping(const Options& options);
 
-// Records that the store's sealing keys are wrapped, or wraps this node's if the record says so: after
-// a restore, or a conversion by another node. `is_checked`: the key has opened MinIO's data.
+// Gives the process its wrapping keys, before anything reads the key files. It writes nothing: the
+// store rewrites the files that differ once it owns the disks. While Vault is unavailable it waits,
+// and passes the liveness check of `s3`. CANCELLED: a stop signal is pending.
+absl::Status PrepareKeyWrapping(FileSystem& fs, const s3::EndpointOptions& s3, Options& options);
+
+// INVALID_ARGUMENT if converting objects that Vault protects would weaken them without consent.
+absl::Status CheckWrappingForMinioVault();
+
+// Records how this node stores its keys. First it wraps them with MINIO_KMS_SECRET_KEY if the record
+// names that key, as after a restore, or if `is_checked`: the key has opened MinIO's data.
 absl::Status SettleKeyWrapping(Store& store, const std::vector<std::string>& directories,
                                bool is_checked, std::vector<std::string>& notes);
 

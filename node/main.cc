@@ -118,6 +118,7 @@ void Reload(Store& store, const Options& options) {
 
 // Adds what it did to the notes.
 absl::Status ApplyProvisionFile(Store& store, const s3::EndpointOptions& s3, Options& options) {
+  if (options.converted) RETURN_IF_ERROR(DeclareIntegrations(store, options));
   ASSIGN_OR_RETURN(const apply::Report report,
                    apply::Provision(*options.provision, store.client(), s3));
   options.notes.push_back(absl::StrCat(options.provision_file, ": ", apply::Summary(report)));
@@ -150,6 +151,7 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   const auto run = [&](absl::FunctionRef<absl::Status()> step) {
     return unless_lost(store.RunStartStep(nullptr, step));
   };
+  RETURN_IF_ERROR(DeclareIntegrations(store, options));
   RETURN_IF_ERROR(run([&] { return conversion.Run(store, s3); }));
   if (options.conversion.prepares())
     return EndPreparation(conversion.preparation_report(), std::cout);
@@ -303,8 +305,6 @@ absl::StatusOr<int> Run(Options& options) {
   for (const std::string& directory : directories) RETURN_IF_ERROR(CheckNotForeign(directory));
   ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(directories));
   if (!ownership.empty()) options.notes.push_back(ownership);
-  PrepareKeyWrapping(options.conversion.kms_secret_key, directories,
-                     !options.conversion.hosts.empty());
   const std::string host_directory = FindHostDirectory(probe);
   ASSIGN_OR_RETURN(hold::CopiedStore copy, hold::PrepareCopiedStore(directories, host_directory));
   ASSIGN_OR_RETURN(options.store.host, ConsultHost(directories, probe, options.store.degraded));
@@ -312,6 +312,7 @@ absl::StatusOr<int> Run(Options& options) {
   RETURN_IF_ERROR(metrics::StartExporter("ballastd", options.metrics_address));
   SetLogLevel(options.verbose ? LogLevel::kInfo : LogLevel::kWarning);
   ASSIGN_OR_RETURN(const s3::EndpointOptions s3, options.s3.ToOptions());
+  RETURN_IF_ERROR(PrepareKeyWrapping(responding, s3, options));
   auto starting = std::make_unique<Starting>(options, s3);
   starting->stop_guard = std::move(stop_guard);
   starting->watchdog = std::move(watchdog);

@@ -31,6 +31,7 @@
 #include "node/start_wait.h"
 #include "tools/backup/store_directory.h"
 #include "tools/import/disk_config.h"
+#include "tools/import/minio_vault.h"
 
 namespace ballast::standalone {
 namespace {
@@ -69,25 +70,6 @@ absl::Status SetAutoEncryption(client::Client& client, bool on, const s3::KeyFil
 
 }  // namespace
 
-absl::Status ConversionFlags::Validate() const {
-  for (const char* known : {"check", "prepare", "convert", "consume", "ignore", "abandon"}) {
-    if (mode == known) return absl::OkStatus();
-  }
-  return InvalidArgument(
-      "--minio-data must be check, prepare, convert, consume, ignore or abandon");
-}
-
-s3::importer::MinioDisks ConversionFlags::Source() const {
-  s3::importer::MinioDisks source;
-  source.root_user = root_user;
-  source.root_password = root_password;
-  source.kms_secret_key = kms_secret_key;
-  source.skips_locked = skip_unconvertible;
-  source.root_access = true;  // RestrictRoot disables the keys, in a way that can be undone
-  source.is_live = prepares() || mode == "check";
-  return source;
-}
-
 MinioConversion::MinioConversion(ConversionFlags flags, std::vector<std::string> directories,
                                  Show show)
     : flags_(std::move(flags)), directories_(std::move(directories)), show_(std::move(show)) {
@@ -107,6 +89,9 @@ absl::Status MinioConversion::Prepare(bool peers, bool joins) {
     return absl::OkStatus();
   for (const std::string& disk : source_.paths) RETURN_IF_ERROR(CheckMayNestStore(disk));
   if (flags_.mode == "ignore" || joins) return absl::OkStatus();
+  // On several machines, the sealing key is stored before the survey.
+  if (!flags_.hosts.empty() && flags_.vault.variables.contains("MINIO_KMS_VAULT_ENDPOINT"))
+    RETURN_IF_ERROR(CheckWrappingForMinioVault());
   if (!flags_.hosts.empty()) return TakeOverFromMinio();
   if (!peers) return Survey();
   return absl::FailedPreconditionError(
@@ -172,7 +157,7 @@ absl::Status MinioConversion::JoinMachines(Store& store) {
       store, [this](absl::string_view why) { show_(std::string(why)).IgnoreError(); }));
   if (!machines_.leads() || source_.paths.empty() || flags_.mode == "ignore" || survey_.has_value())
     return absl::OkStatus();
-  // As on one machine, a wrong key is refused before the store depends on it.
+  // As on one machine, a wrong key is refused before anything is converted.
   RETURN_IF_ERROR(LoadRecord(store.client()));
   return record_.generation == 0 ? Survey() : absl::OkStatus();
 }
@@ -314,6 +299,7 @@ absl::Status MinioConversion::Survey() {
   };
   auto survey = s3::importer::SurveyDisks(source_, cancel_, progress);
   RETURN_IF_ERROR(Explain(survey.status()));
+  if (source_.vault->has_opened_a_key()) RETURN_IF_ERROR(CheckWrappingForMinioVault());
   RETURN_IF_ERROR(s3::importer::CheckNoPolicyPlugin(source_, flags_.has_policy_plugin));
   LogEach("ballastd.conversion_note", survey->notes);
   LogEach("ballastd.not_convertible", survey->unconvertible);

@@ -20,6 +20,7 @@
 #include "node/start_record.h"
 #include "node/store.h"
 #include "tools/import/disk_conversion.h"
+#include "tools/keys/vault_wrapping.h"
 
 namespace ballast::standalone {
 
@@ -38,6 +39,7 @@ struct ConversionFlags {
   bool has_weak_secret = false;      // it admits the hosts only until the store serves
   bool protection_is_given = false;  // by --replicas or --erasure
   bool has_policy_plugin = false;    // by a variable
+  keys::VaultAccess vault = {};
 
   // INVALID_ARGUMENT with one line that names the flag.
   absl::Status Validate() const;

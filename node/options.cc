@@ -25,6 +25,7 @@
 #include "common/types/node_names.h"
 #include "common/types/shard_config.h"
 #include "node/disk_entries.h"
+#include "node/key_wrapping.h"
 #include "node/minio/configuration.h"
 #include "node/minio/defaults.h"
 #include "node/minio/host_options.h"
@@ -148,7 +149,9 @@ absl::Status Resolve(const CommandLine::Outcome& parsed, const MinioFlags& minio
   RETURN_IF_ERROR(options.service_accounts.AddProvider(
       Variable("KUBERNETES_SERVICE_HOST"), Variable("KUBERNETES_SERVICE_PORT"), options.openid));
   options.join.s3_address = options.s3.listen;
-  ResolveMinioConfiguration(parsed, variables, options);
+  RETURN_IF_ERROR(ResolveMinioConfiguration(parsed, variables, options));
+  options.conversion.vault = {options.minio_variables, options.authorities};
+  RETURN_IF_ERROR(ValidateKeyWrapping(options));
   std::vector<std::string> ignored = MinioFlags::IgnoredAmong(parsed.given);
   absl::c_copy(variables.IgnoredNames(), std::back_inserter(ignored));
   if (!ignored.empty()) {
@@ -259,6 +262,12 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
       .Secret(
           "--secret-key", &options.first_key.secret,
           "Secret key, applied at every start (default: MINIO_ROOT_PASSWORD, or generated once)")
+      .String("--sealing-key-wrap", &options.sealing_key_wrap,
+              "What encrypts the keys on this node's disks: vault or vault:KEY (with "
+              "MINIO_KMS_VAULT_ENDPOINT), secret-key (MINIO_KMS_SECRET_KEY), or none (default: as "
+              "before; initially secret-key if that is set)")
+      .Secret("--previous-kms-secret-key", &options.previous_kms_secret_key,
+              "Former MINIO_KMS_SECRET_KEY, which opens the keys on the disks after a change")
       .Texts("--buckets", &options.buckets,
              "Buckets to create if missing, separated by commas; NAME:download, NAME:upload or "
              "NAME:public allows anonymous access (default: MINIO_DEFAULT_BUCKETS)")

@@ -48,6 +48,8 @@ struct Options {
   std::map<std::string, std::string> minio_variables;  // those that have an effect
   std::set<std::string> overriding_flags;  // given, or set by a variable: stored settings yield
   std::string authorities;                 // PEM, from the directory CAs
+  std::string sealing_key_wrap;
+  std::string previous_kms_secret_key;
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -19,6 +19,7 @@
 #include "common/rpc/own_address.h"
 #include "common/rpc/patience.h"
 #include "common/security/crypto.h"
+#include "common/security/wrapping_key.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/shard_config.h"
@@ -363,7 +364,8 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
     absl::c_for_each(options.controllers, add);
   }
   if (group.members_size() == 1) RETURN_IF_ERROR(AdoptNamedSealingKey(trust_->store()));
-  EnsureSealingKey(local_only && group.members_size() == 1);
+  const bool wants_key = security::IsWrappingChosen() && security::IsWrapping();
+  EnsureSealingKey((local_only || wants_key) && group.members_size() == 1);
   trust_->Start(
       {.id = identity.cluster_id,
        .controllers = controllers_,
@@ -420,7 +422,9 @@ NodeStorage Store::DescribeStorage() {
         {.code = v1::Finding::CODE_OVERLOADED, .text = load->text, .remedy = load->remedy});
   }
   for (const JobProblem& job : AssessJobs(ListJobs(), RealClock().SteadyNow())) {
-    storage.reports.push_back({.code = v1::Finding::CODE_JOB_FAILING, .text = job.text, .remedy = job.remedy});
+    const auto code = job.finding == 0 ? v1::Finding::CODE_JOB_FAILING
+                                       : static_cast<v1::Finding::Code>(job.finding);
+    storage.reports.push_back({.code = code, .text = job.text, .remedy = job.remedy});
   }
   for (NodeDisk& disk : storage.disks) {
     if (disk.metadata == NodeDisk::Metadata::kCurrent && repair_->damaged()) {

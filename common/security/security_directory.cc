@@ -11,14 +11,13 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
-#include "common/base/crc32c.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
+#include "common/security/key_files.h"
 #include "common/security/wrapping_key.h"
 #include "common/types/error.h"
 
@@ -35,7 +34,6 @@ constexpr char kNamedKeyPrefix[] = "sealing-";
 constexpr char kNamedKeySuffix[] = ".key";
 constexpr char kStateFile[] = "state";
 constexpr char kSealingKeyTitle[] = "ballast sealing key, format 1\n";
-constexpr char kWrappedKeyTitle[] = "ballast sealing key, format 2\n";
 constexpr char kStateTitle[] = "ballast security state, format 1\n";
 constexpr uint64_t kSecurityFileBytesMax = MiB(1);
 constexpr uint32_t kModeEnforced = 3;
@@ -47,28 +45,24 @@ struct StoredCopy {
   uint64_t sequence = 0;
 };
 
-std::string WithChecksum(const std::string& body) {
-  return body + absl::StrFormat("crc32c %08x\n", ComputeCrc32c(body).value);
-}
-
-// The lines between the title and the checksum.
-std::optional<absl::string_view> VerifiedBody(absl::string_view text, absl::string_view title) {
-  absl::string_view body = text.substr(0, text.rfind("crc32c "));
-  if (WithChecksum(std::string(body)) != text || !absl::ConsumePrefix(&body, title)) {
-    return std::nullopt;
-  }
-  return body;
-}
-
 std::string EncodeStoredKey(const std::string& key) {
-  if (key.empty() || !IsWrapping()) return EncodeSealingKey(key);
-  return WithChecksum(absl::StrCat(kWrappedKeyTitle, absl::Base64Escape(WrapStoredKey(key)), "\n"));
+  return key.empty() || !IsWrapping() ? EncodeSealingKey(key) : WrappedSealingKeyText(key);
+}
+
+// With a private key, a thief could ask the running cluster for the sealing key.
+std::string EncodePrivateKey(const std::string& pem) {
+  return pem.empty() || !IsWrapping() ? pem : WrappedPrivateKeyText(pem);
+}
+
+// A file that is damaged or locked is returned as it is, and is no valid key.
+std::string DecodePrivateKey(const std::string& text) {
+  const std::optional<WrappedFile> file = ParseWrappedFile(text);
+  return file.has_value() ? UnwrapStoredKey(file->wrapped).value_or(text) : text;
 }
 
 bool DecodeSealingKey(absl::string_view text, std::string& key) {
-  if (const auto body = VerifiedBody(text, kWrappedKeyTitle)) {
-    std::string wrapped;
-    key = absl::Base64Unescape(*body, &wrapped) ? UnwrapStoredKey(wrapped).value_or("") : "";
+  if (const auto file = ParseWrappedFile(text); file.has_value() && !file->is_private_key) {
+    key = UnwrapStoredKey(file->wrapped).value_or("");
     return !key.empty();
   }
   absl::string_view hex = VerifiedBody(text, kSealingKeyTitle).value_or("");
@@ -138,7 +132,6 @@ struct SealingKeyFiles {
   std::string directory;
   std::string present;
   std::set<std::string> named;
-  std::string locked;  // an intact file that the wrapping key does not open
 
   // Copies are related if one was made from the other by rotations.
   bool IsRelatedTo(const SealingKeyFiles& other) const {
@@ -150,21 +143,38 @@ struct SealingKeyFiles {
 // Fills in the files that are intact. The error is that of sealing.key.
 absl::Status ReadSealingKeys(FileSystem& fs, const std::string& directory, SealingKeyFiles& keys) {
   keys.directory = directory;
-  const auto decode = [&](const std::string& name, absl::string_view text, std::string& key) {
-    if (DecodeSealingKey(text, key)) return true;
-    if (VerifiedBody(text, kWrappedKeyTitle).has_value()) keys.locked = JoinPath(directory, name);
-    return false;
-  };
   for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
     std::string key;
     if (absl::StartsWith(name, kNamedKeyPrefix) && absl::EndsWith(name, kNamedKeySuffix) &&
-        decode(name, ReadOptional(fs, directory, name).value_or(""), key)) {
+        DecodeSealingKey(ReadOptional(fs, directory, name).value_or(""), key)) {
       keys.named.insert(key);
     }
   }
   ASSIGN_OR_RETURN(const std::string text, ReadOptional(fs, directory, kSealingKeyFile));
-  if (text.empty() || decode(kSealingKeyFile, text, keys.present)) return absl::OkStatus();
+  if (text.empty() || DecodeSealingKey(text, keys.present)) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(JoinPath(directory, kSealingKeyFile), " is damaged"));
+}
+
+// Fails for an intact file that no wrapping key opens, unless the disk has only missed a change that
+// the operator chose, and `known` has all that the file holds.
+absl::Status CheckNotLocked(FileSystem& fs, const std::string& directory, const StoredCopy& known) {
+  for (const WrappedFile& file : ListWrappedFiles(fs, directory)) {
+    if (UnwrapStoredKey(file.wrapped).has_value()) continue;
+    const auto is_in_file = [&file](const std::string& key) {
+      return !key.empty() && SealingKeyId(key) == file.sealing_key_id;
+    };
+    const StoredSecurity& value = known.value;
+    bool is_known =
+        is_in_file(value.sealing_key) || absl::c_any_of(value.named_sealing_keys, is_in_file);
+    if (StoredCopy own; file.is_private_key) {
+      is_known = DecodeState(ReadOptional(fs, directory, kStateFile).value_or(""), own) &&
+                 own.value.cluster_id == value.cluster_id && own.sequence <= known.sequence &&
+                 (own.value.node_id == value.node_id || own.value.node_id == 0) &&
+                 !value.credentials.key.empty();
+    }
+    if (!IsWrappingChosen() || !is_known) return LockedFileError(file);
+  }
+  return absl::OkStatus();
 }
 
 // All but the sealing keys.
@@ -177,12 +187,14 @@ absl::StatusOr<StoredCopy> ReadCopy(FileSystem& fs, const std::string& directory
   ASSIGN_OR_RETURN(const std::string state, ReadOptional(fs, directory, kStateFile));
   if (!state.empty() && !DecodeState(state, copy)) return damaged(kStateFile);
   ASSIGN_OR_RETURN(credentials.key, ReadOptional(fs, directory, kKeyFile));
+  credentials.key = DecodePrivateKey(credentials.key);
   ASSIGN_OR_RETURN(credentials.authority, ReadOptional(fs, directory, kAuthorityFile));
   ASSIGN_OR_RETURN(credentials.certificate, ReadOptional(fs, directory, kCertificateFile));
   ASSIGN_OR_RETURN(copy.value.administrator, ReadOptional(fs, directory, kAdministratorFile));
   if (!credentials.key.empty() && !PublicKeyOf(credentials.key).ok()) return damaged(kKeyFile);
   std::string& next_key = copy.value.next_key;
   ASSIGN_OR_RETURN(next_key, ReadOptional(fs, directory, kNextKeyFile));
+  next_key = DecodePrivateKey(next_key);
   if (!next_key.empty() && !PublicKeyOf(next_key).ok()) return damaged(kNextKeyFile);
   if (copy.value.has_certificate()) {
     if (!CheckCredentials(credentials).ok()) {
@@ -215,13 +227,14 @@ std::vector<SecurityFile> FilesOfCopy(const StoredSecurity& value, uint64_t sequ
     add(SecurityPart::kSealingKeys, SealingKeyFileName(SealingKeyId(key)), EncodeStoredKey(key));
   }
   add(SecurityPart::kSealingKeys, kSealingKeyFile, EncodeStoredKey(value.sealing_key));
-  if (!changes_key) add(SecurityPart::kCredentials, kKeyFile, value.credentials.key);
-  add(SecurityPart::kCredentials, kNextKeyFile, value.next_key);
+  const std::string private_key = EncodePrivateKey(value.credentials.key);
+  if (!changes_key) add(SecurityPart::kCredentials, kKeyFile, private_key);
+  add(SecurityPart::kCredentials, kNextKeyFile, EncodePrivateKey(value.next_key));
   add(SecurityPart::kCredentials, kAuthorityFile, value.credentials.authority);
   add(SecurityPart::kCredentials, kAdministratorFile, value.administrator);
   add(SecurityPart::kState, kStateFile, EncodeState(value, sequence));
   add(SecurityPart::kCredentials, kCertificateFile, value.credentials.certificate);
-  if (changes_key) add(SecurityPart::kCredentials, kKeyFile, value.credentials.key);
+  if (changes_key) add(SecurityPart::kCredentials, kKeyFile, private_key);
   return files;
 }
 
@@ -230,6 +243,17 @@ std::vector<SecurityFile> FilesOfPart(const StoredSecurity& value, uint64_t sequ
   std::vector<SecurityFile> files = FilesOfCopy(value, sequence, /*changes_key=*/false);
   std::erase_if(files, [part](const SecurityFile& file) { return file.part != part; });
   return files;
+}
+
+// An operator may have put a key there under a name of their own.
+absl::Status RewrapOtherFiles(FileSystem& fs, const std::string& directory) {
+  for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+    if (!IsSealingKeyFileName(name)) continue;
+    const std::string text = ReadOptional(fs, directory, name).value_or("");
+    if (std::string key; DecodeSealingKey(text, key) && text != EncodeStoredKey(key))
+      RETURN_IF_ERROR(WriteFileAtomically(fs, JoinPath(directory, name), EncodeStoredKey(key)));
+  }
+  return absl::OkStatus();
 }
 
 // Each file is replaced atomically.
@@ -242,13 +266,14 @@ absl::Status WriteCopy(FileSystem& fs, const std::string& directory, StoredSecur
     value.named_sealing_keys.insert(found);
   }
   const std::string next_key = ReadOptional(fs, directory, kNextKeyFile).value_or("");
-  const bool changes_key = next_key == value.credentials.key;
+  const bool changes_key = DecodePrivateKey(next_key) == value.credentials.key;
   for (const auto& [part, name, text] : FilesOfCopy(value, sequence, changes_key)) {
     if (ReadOptional(fs, directory, name).value_or("") == text) continue;
     RETURN_IF_ERROR(fs.CreateDir(directory));
     RETURN_IF_ERROR(fs.SyncDir(ParentPath(directory)));
     RETURN_IF_ERROR(WriteFileAtomically(fs, JoinPath(directory, name), text));
   }
+  if (IsWrapping() || IsWrappingChosen()) RETURN_IF_ERROR(RewrapOtherFiles(fs, directory));
   if (next_key.empty() || !value.next_key.empty()) return absl::OkStatus();
   RETURN_IF_ERROR(fs.Remove(JoinPath(directory, kNextKeyFile)));
   return fs.SyncDir(directory);
@@ -331,16 +356,11 @@ absl::StatusOr<std::unique_ptr<SecurityStore>> SecurityStore::Open(
     if (newer) newest = *std::move(copy);
     SealingKeyFiles& keys = all_keys.emplace_back();
     key_damage.Update(ReadSealingKeys(fs, directory, keys));
-    if (!keys.locked.empty()) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(keys.locked, " is encrypted, and MINIO_KMS_SECRET_KEY ",
-                       WrappingKeyId().empty() ? "is not set" : "holds another key",
-                       "; set it to the value that this store last ran with"));
-    }
     if (!keys.present.empty() && (newer || newest_keys.present.empty())) newest_keys = keys;
   }
-  if (newest.value == StoredSecurity()) RETURN_IF_ERROR(copy_damage);
-  if (newest_keys.present.empty()) RETURN_IF_ERROR(key_damage);
+  absl::Status damage;
+  if (newest.value == StoredSecurity()) damage.Update(copy_damage);
+  if (newest_keys.present.empty()) damage.Update(key_damage);
   newest.value.sealing_key = newest_keys.present;
   for (const SealingKeyFiles& keys : all_keys) {
     if (!keys.IsRelatedTo(newest_keys)) {
@@ -352,6 +372,9 @@ absl::StatusOr<std::unique_ptr<SecurityStore>> SecurityStore::Open(
       newest.value.named_sealing_keys.insert(keys.present);
     }
   }
+  for (const std::string& directory : directories)
+    RETURN_IF_ERROR(CheckNotLocked(fs, directory, newest));
+  RETURN_IF_ERROR(damage);
 
   auto store = std::unique_ptr<SecurityStore>(new SecurityStore(fs, std::move(directories)));
   absl::MutexLock write_lock(&store->write_mu_);
@@ -383,9 +406,9 @@ absl::Status SecurityStore::CheckDirectoryIsFree(const std::string& directory) c
   const bool same_holder = found.credentials.key.empty() ||
                            found.credentials.key == own.credentials.key ||
                            (found.has_certificate() && holder(found) == holder(own));
-  const bool known_key =
-      keys.locked.empty() && (keys.present.empty() || keys.present == own.sealing_key ||
-                              own.named_sealing_keys.contains(keys.present));
+  const bool known_key = CheckNotLocked(fs_, directory, {own, UINT64_MAX}).ok() &&
+                         (keys.present.empty() || keys.present == own.sealing_key ||
+                          own.named_sealing_keys.contains(keys.present));
   if (!same_holder || !known_key) {
     return absl::FailedPreconditionError(
         absl::StrCat(directory, " holds the keys of another store or machine"));

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/security/wrapping_key.h"
 
-#include <atomic>
 #include <cstdlib>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/synchronization/mutex.h"
@@ -17,12 +17,6 @@ namespace {
 
 constexpr char kWrappingPurpose[] = "ballast sealing key";
 constexpr char kWrappingNoncePurpose[] = "ballast sealing key nonce";
-
-std::string ParseWrappingKey(absl::string_view text) {
-  std::string key;
-  const bool valid = absl::Base64Unescape(text.substr(text.find(':') + 1), &key);
-  return valid && key.size() == AesGcm::kKeyBytes ? key : "";
-}
 
 std::string WrappingKeyVariable() {
   if (const char* text = std::getenv("MINIO_KMS_SECRET_KEY"); text != nullptr && *text != 0)
@@ -38,8 +32,14 @@ std::string WrappingKeyVariable() {
 
 struct WrappingState {
   absl::Mutex mu;
-  std::string key ABSL_GUARDED_BY(mu) = ParseWrappingKey(WrappingKeyVariable());
-  std::atomic<bool> wraps = false;
+  WrappingKey secret ABSL_GUARDED_BY(mu) = ParseSecretKey(WrappingKeyVariable());
+  std::vector<WrappingKey> others ABSL_GUARDED_BY(mu);
+  WrappingKey writing ABSL_GUARDED_BY(mu);
+  bool is_chosen ABSL_GUARDED_BY(mu) = false;
+
+  void Offer(const WrappingKey& key) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu) {
+    if (!is_chosen && writing.key.empty()) writing = key;
+  }
 };
 
 WrappingState& Wrapping() {
@@ -47,50 +47,92 @@ WrappingState& Wrapping() {
   return *state;
 }
 
-std::string WrappingKey() {
+WrappingKey WritingKey() {
   WrappingState& state = Wrapping();
   const absl::MutexLock lock(&state.mu);
-  return state.key;
+  return state.writing;
 }
 
 }  // namespace
 
+WrappingKey ParseSecretKey(absl::string_view kms_secret_key) {
+  std::string key;
+  const bool valid =
+      absl::Base64Unescape(kms_secret_key.substr(kms_secret_key.find(':') + 1), &key);
+  if (!valid || key.size() != AesGcm::kKeyBytes) return {};
+  return {kSecretKeyOrigin, key};
+}
+
 void SetWrappingKey(absl::string_view kms_secret_key) {
   WrappingState& state = Wrapping();
   const absl::MutexLock lock(&state.mu);
-  state.key = ParseWrappingKey(kms_secret_key);
-  state.wraps = false;
+  state.secret = ParseSecretKey(kms_secret_key);
+  state.others.clear();
+  state.writing = {};
+  state.is_chosen = false;
 }
 
 std::string WrappingKeyId() {
-  const std::string key = WrappingKey();
-  return key.empty() ? "" : SealingKeyId(key);
+  WrappingState& state = Wrapping();
+  const absl::MutexLock lock(&state.mu);
+  return state.secret.key.empty() ? "" : SealingKeyId(state.secret.key);
 }
 
-void StartWrapping() { Wrapping().wraps = !WrappingKey().empty(); }
+void StartWrapping() {
+  WrappingState& state = Wrapping();
+  const absl::MutexLock lock(&state.mu);
+  state.Offer(state.secret);
+}
 
-bool IsWrapping() { return Wrapping().wraps; }
+void AddUnwrappingKey(WrappingKey key) {
+  WrappingState& state = Wrapping();
+  const absl::MutexLock lock(&state.mu);
+  state.others.push_back(std::move(key));
+}
 
-std::string WrapStoredKey(absl::string_view sealing_key) {
-  const std::string key = WrappingKey();
-  std::string wrapped = HmacSha256(HmacSha256(key, kWrappingNoncePurpose), sealing_key)
-                            .substr(0, AesGcm::kNonceBytes);
+void ChooseWrappingKey(WrappingKey key) {
+  WrappingState& state = Wrapping();
+  const absl::MutexLock lock(&state.mu);
+  state.writing = std::move(key);
+  state.is_chosen = true;
+}
+
+bool IsWrappingChosen() {
+  WrappingState& state = Wrapping();
+  const absl::MutexLock lock(&state.mu);
+  return state.is_chosen;
+}
+
+std::string WrappingOrigin() { return WritingKey().origin; }
+
+bool IsWrapping() { return !WritingKey().key.empty(); }
+
+std::string WrapStoredKey(absl::string_view plain) {
+  const std::string key = WritingKey().key;
+  std::string wrapped =
+      HmacSha256(HmacSha256(key, kWrappingNoncePurpose), plain).substr(0, AesGcm::kNonceBytes);
   AesGcm gcm(AesGcm::Direction::kEncrypt);
   gcm.SetKey(HmacSha256(key, kWrappingPurpose));
   gcm.Begin(wrapped);
-  wrapped.resize(AesGcm::kNonceBytes + sealing_key.size());
-  gcm.Update(sealing_key.data(), sealing_key.size(), wrapped.data() + AesGcm::kNonceBytes);
+  wrapped.resize(AesGcm::kNonceBytes + plain.size());
+  gcm.Update(plain.data(), plain.size(), wrapped.data() + AesGcm::kNonceBytes);
   gcm.AppendTag(wrapped);
   return wrapped;
 }
 
 std::optional<std::string> UnwrapStoredKey(absl::string_view wrapped) {
-  const std::string key = WrappingKey();
-  if (key.empty()) return std::nullopt;
-  absl::StatusOr<std::string> plain = Unseal(HmacSha256(key, kWrappingPurpose), "", wrapped);
-  if (!plain.ok()) return std::nullopt;
-  StartWrapping();
-  return *std::move(plain);
+  WrappingState& state = Wrapping();
+  const absl::MutexLock lock(&state.mu);
+  std::vector<WrappingKey> keys = state.others;
+  keys.insert(keys.end(), {state.writing, state.secret});
+  for (const WrappingKey& one : keys) {
+    if (one.key.empty()) continue;
+    absl::StatusOr<std::string> plain = Unseal(HmacSha256(one.key, kWrappingPurpose), "", wrapped);
+    if (!plain.ok()) continue;
+    state.Offer(one);
+    return *std::move(plain);
+  }
+  return std::nullopt;
 }
 
 }  // namespace ballast::security

@@ -12,6 +12,7 @@
 #include "common/rpc/process_security.h"
 #include "common/security/crypto.h"
 #include "common/security/join_token.h"
+#include "common/security/wrapping_key.h"
 #include "services/shardctl/authority_keys.h"
 #include "services/shardctl/core/group_layout.h"
 
@@ -22,6 +23,22 @@ constexpr size_t kNonceBytesMin = 16;
 constexpr size_t kNonceBytesMax = 64;
 
 uint64_t WallMs() { return static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow())); }
+
+// A check without ports only asks about a token or a key.
+absl::Status CheckWrapsKeys(const v1::EnrollRequest& request) {
+  const std::string& id = request.wrapping_key_id();
+  if (!security::IsWrapping() || (request.check_only() && request.probe_ports() == 0) ||
+      request.wrapping_is_chosen() || (!id.empty() && id == security::WrappingKeyId())) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      security::WrappingOrigin() == security::kSecretKeyOrigin
+          ? "the cluster wraps its sealing key, and MINIO_KMS_SECRET_KEY differs on this machine "
+            "or "
+            "is not in use; give all nodes the same value, or set --sealing-key-wrap"
+          : "the cluster wraps its sealing key with Vault; give this machine the same "
+            "--sealing-key-wrap and MINIO_KMS_VAULT_ variables as the other nodes");
+}
 
 }  // namespace
 
@@ -139,6 +156,7 @@ grpc::ServerUnaryReactor* ClusterService::Enroll(grpc::CallbackServerContext* co
                                  .new_principal_id = MakeUuid(),
                                  .node_id_min = FirstUnusedNodeId(),
                                  .now_ms = now_ms}));
+    RETURN_IF_ERROR(CheckWrapsKeys(*request));
     if (request->check_only()) {
       return request->probe_ports() == 0 ? absl::OkStatus()
                                          : probes_.Poll(request->address(), request->probe_ports());

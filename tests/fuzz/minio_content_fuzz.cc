@@ -14,7 +14,7 @@
 namespace ballast::s3::importer::minio {
 namespace {
 
-constexpr absl::string_view kCorpusKey = "main-key:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
+constexpr char kCorpusKey[] = "main-key:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 
 ByteStream InSmallPieces(absl::string_view bytes) {
   return [bytes]() mutable {

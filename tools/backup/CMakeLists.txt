@@ -6,5 +6,5 @@ ballast_library(backup_core
 
 if(BALLAST_GRPC)
   ballast_library(backup_cli SOURCES report_output.cc verbs.cc
-    DEPS backup_core client client_cli common_disk_arguments common_mirror)
+    DEPS backup_core client client_cli common_disk_arguments common_mirror vault_wrapping)
 endif()

@@ -14,6 +14,7 @@
 #include "common/base/status_macros.h"
 #include "common/raft/level_rules.h"
 #include "common/raft/log_import.h"
+#include "common/security/key_files.h"
 #include "common/security/security_directory.h"
 #include "common/types/node_addresses.h"
 #include "common/types/reserved_keys.h"
@@ -302,7 +303,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   for (const std::string& disk : options.disks) {
     const auto keys =
         security::SecurityStore::Open(fs, {JoinPath(disk, security::kSecurityDirectoryName)});
-    if (absl::StrContains(keys.status().message(), "MINIO_KMS_SECRET_KEY")) return keys.status();
+    if (security::IsLockedFileError(keys.status())) return keys.status();
   }
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(backup));
   ASSIGN_OR_RETURN(DiskSurvey survey,

@@ -21,6 +21,7 @@
 #include "tools/backup/report_output.h"
 #include "tools/backup/store_directory.h"
 #include "tools/ballast/command.h"
+#include "tools/keys/vault_wrapping.h"
 
 namespace ballast::backup {
 namespace {
@@ -134,6 +135,9 @@ absl::Status RunRestore(client::Command& command, RestoreOptions options) {
     options.disks.push_back(path);
   }
   security::WrappingKeyId();  // loads the key, whose file the store's owner may be unable to read
+  std::vector<std::string> key_directories = options.disks;
+  for (std::string& path : key_directories) path = JoinPath(path, "security");
+  RETURN_IF_ERROR(keys::UnlockFromEnvironment(keys::FindVaultOrigins(fs, key_directories)));
   RETURN_IF_ERROR(BecomeStoreOwner(options.disks));
   options.now = RealClock().WallNow();
   ASSIGN_OR_RETURN(const RestoreReport report, Restore(fs, *file, options));

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -30,6 +31,8 @@ namespace minio {
 class DiskFiles;
 }  // namespace minio
 
+class MinioVault;
+
 struct MinioDisks {
   // The directories that contain .minio.sys, of all sets and pools, in any order. One that is missing
   // or has no format.json counts as a lost disk. A directory `.ballast` in them is ignored.
@@ -44,6 +47,7 @@ struct MinioDisks {
   // What needs a master key that is not given is unconvertible, instead of an error.
   bool skips_locked = false;
   bool is_live = false;  // MinIO may be running
+  std::shared_ptr<MinioVault> vault = nullptr;
 };
 
 // Of each file system, which a copy beside a running MinIO leaves to it.

@@ -169,9 +169,9 @@ double ForecastWrites(const KeySpace& key, const BucketLayout& layout, SpaceFore
 class ForecastWalk {
  public:
   ForecastWalk(const StoreJob& job, const DestinationSpace& space, bool with_reserves,
-               absl::string_view kms_secret_key, Sizing sizing)
+               const minio::MasterKeys& master_keys, Sizing sizing)
       : job_(job),
-        kms_secret_key_(kms_secret_key),
+        master_keys_(master_keys),
         space_(space),
         sizing_(sizing),
         less_parity_(WithLessParity(space.LayoutOf(""), space.volumes)),
@@ -234,7 +234,7 @@ class ForecastWalk {
       RETURN_IF_ERROR(FinishKeys(bucket, stored->is_consumed ? 0 : keys_at_once_ - 1));
       if (stored->is_consumed) Free(0, MeasureFilesOfKey(*stored));
       if (stored->versions.empty() || stored->key.empty()) continue;
-      StartKey(space_.LayoutOf(bucket), sizing, HistoryOf(stored, kms_secret_key_),
+      StartKey(space_.LayoutOf(bucket), sizing, HistoryOf(stored, master_keys_),
                copy.has_value() && copy->key == stored->key ? copy->history : History());
     }
     return absl::CancelledError("interrupted");
@@ -293,7 +293,7 @@ class ForecastWalk {
   }
 
   const StoreJob& job_;
-  const absl::string_view kms_secret_key_;
+  const minio::MasterKeys& master_keys_;
   const DestinationSpace& space_;
   const Sizing sizing_;
   const size_t keys_at_once_ = std::clamp<size_t>(
@@ -312,9 +312,9 @@ class ForecastWalk {
 
 absl::StatusOr<SpaceNeeds> ForecastSpace(const StoreJob& job, const minio::Deployment& deployment,
                                          const Selection& selection, const DestinationSpace& space,
-                                         bool with_reserves, absl::string_view kms_secret_key) {
+                                         bool with_reserves, const minio::MasterKeys& master_keys) {
   const auto walk = [&](Sizing sizing) {
-    return ForecastWalk(job, space, with_reserves, kms_secret_key, sizing);
+    return ForecastWalk(job, space, with_reserves, master_keys, sizing);
   };
   ForecastWalk plain = walk(Sizing::kPlain);
   ASSIGN_OR_RETURN(SpaceNeeds needs, plain.Run(deployment, selection));

@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "tools/import/destination_space.h"
 #include "tools/import/disk_conversion.h"
+#include "tools/import/minio/data_keys.h"
 #include "tools/import/minio/deployment.h"
 
 // The space that an import from MinIO's disks needs, before and while it runs.
@@ -19,7 +20,7 @@ namespace ballast::s3::importer {
 // that MinIO compressed, or beside a live MinIO estimates its size.
 absl::StatusOr<SpaceNeeds> ForecastSpace(const StoreJob& job, const minio::Deployment& deployment,
                                          const Selection& selection, const DestinationSpace& space,
-                                         bool with_reserves, absl::string_view kms_secret_key);
+                                         bool with_reserves, const minio::MasterKeys& master_keys);
 
 // Admits only as many keys as the destination has room for with full redundancy, so that keys which
 // fit one after the other do not fail together. For one thread. Its arguments outlive it.

@@ -57,6 +57,14 @@ void KeepSafest(const minio::Record& record, ErasureProfile& safest) {
   if (std::pair(own.parity, own.data) > std::pair(safest.parity, safest.data)) safest = own;
 }
 
+// An outage must not make a version count as unconvertible, which may be skipped.
+absl::StatusOr<History> UnlessVaultFailed(History history) {
+  for (const Entry& entry : history) {
+    if (minio::IsVaultFailure(entry.obstacle)) return entry.obstacle;
+  }
+  return history;
+}
+
 }  // namespace
 
 class DiskStore::Keys final : public KeyStream {
@@ -76,7 +84,8 @@ class DiskStore::Keys final : public KeyStream {
       if (stored->versions.empty()) continue;
       if (stored->key.empty() && stored->files.empty()) return stored->versions.front().problem;
       if (stored->key.empty()) continue;  // a file xl.meta in the bucket's own directory
-      KeyHistory found{stored->key, HistoryOf(stored, store_.kms_secret_key_)};
+      ASSIGN_OR_RETURN(History history, UnlessVaultFailed(HistoryOf(stored, store_.master_keys_)));
+      KeyHistory found{stored->key, std::move(history)};
       uint64_t bytes = 0;
       for (const Entry& entry : found.history) bytes += entry.obstacle.ok() ? entry.size_bytes : 0;
       if (bytes > store_.largest_key_bytes_) store_.largest_key_bytes_ = bytes;
@@ -115,12 +124,13 @@ class DiskStore::Keys final : public KeyStream {
 };
 
 DiskStore::DiskStore(const minio::Deployment& deployment, const ImportOptions& options,
-                     Report& report, const client::Cancellation& cancel, std::string kms_secret_key)
+                     Report& report, const client::Cancellation& cancel,
+                     minio::MasterKeys master_keys)
     : Store(options.retries, cancel),
       deployment_(deployment),
       options_(options),
       report_(report),
-      kms_secret_key_(std::move(kms_secret_key)) {}
+      master_keys_(std::move(master_keys)) {}
 
 absl::StatusOr<bool> DiskStore::HasObjects(const std::string& bucket) const {
   minio::KeyWalker walker(deployment_, bucket, "");
@@ -194,7 +204,7 @@ std::unique_ptr<KeyStream> DiskStore::ListKeys(const std::string& bucket, const 
 absl::StatusOr<History> DiskStore::ListHistory(const std::string& bucket, const std::string& key,
                                                bool /*versions*/) {
   ASSIGN_OR_RETURN(const auto stored, minio::LoadKey(deployment_, bucket, key));
-  return HistoryOf(stored, kms_secret_key_);
+  return UnlessVaultFailed(HistoryOf(stored, master_keys_));
 }
 
 absl::Status DiskStore::Consume(const History& history) {

@@ -12,6 +12,7 @@
 #include "common/types/erasure_profile.h"
 #include "gateway/transfer/job.h"
 #include "gateway/transfer/store.h"
+#include "tools/import/minio/data_keys.h"
 #include "tools/import/minio/deployment.h"
 #include "tools/import/minio/system_files.h"
 #include "tools/import/selection.h"
@@ -23,7 +24,7 @@ namespace ballast::s3::importer {
 class DiskStore final : public Store {
  public:
   DiskStore(const minio::Deployment& deployment, const ImportOptions& options, Report& report,
-            const client::Cancellation& cancel, std::string kms_secret_key = "");
+            const client::Cancellation& cancel, minio::MasterKeys master_keys = "");
 
   // All buckets, also those whose settings are damaged.
   absl::StatusOr<Selection> SelectAllBuckets();
@@ -59,7 +60,7 @@ class DiskStore final : public Store {
   const minio::Deployment& deployment_;
   const ImportOptions& options_;
   Report& report_;
-  const std::string kms_secret_key_;
+  const minio::MasterKeys master_keys_;
   std::atomic<uint64_t> largest_key_bytes_ = 0;
   ErasureProfile shards_;
   std::function<void(const std::string&)> before_listing_;

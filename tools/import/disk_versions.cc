@@ -111,7 +111,7 @@ std::optional<std::string> DocumentOfRecord(const minio::Record& record, absl::s
 History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key) { return HistoryOf(key, ""); }
 
 History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key,
-                  absl::string_view kms_secret_key) {
+                  const minio::MasterKeys& master_keys) {
   const std::string path = absl::StrCat(key->bucket, "/", key->key);
   History history;
   for (const minio::Version& version : key->versions) {
@@ -121,7 +121,7 @@ History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key,
     entry.is_marker = record.is_marker;
     // The destination takes no time before 1970.
     entry.modified_unix_ms = std::max<int64_t>(record.modified_unix_ns / 1'000'000, 1000);
-    absl::StatusOr<minio::Content> content = minio::DescribeContent(record, path, kms_secret_key);
+    absl::StatusOr<minio::Content> content = minio::DescribeContent(record, path, master_keys);
     entry.size_bytes = content.ok() ? content->size_bytes : record.coding.size_bytes;
     if (content.ok()) entry.etag = BareEtag(content->etag);
     entry.is_authenticated = content.ok() && !content->key.empty();

@@ -7,6 +7,7 @@
 #include "absl/status/statusor.h"
 #include "gateway/transfer/store.h"
 #include "tools/import/minio/content.h"
+#include "tools/import/minio/data_keys.h"
 #include "tools/import/minio/stored_key.h"
 
 // Versions on MinIO's disks, as an import sees them.
@@ -21,7 +22,7 @@ struct StoredVersion {
 
 // An entry that cannot be read, or that Ballast would refuse, has an obstacle.
 History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key,
-                  absl::string_view kms_secret_key);
+                  const minio::MasterKeys& master_keys);
 // The same without a master key.
 History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key);
 

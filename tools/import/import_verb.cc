@@ -30,6 +30,7 @@
 #include "tools/import/identity_import.h"
 #include "tools/import/live/hidden_keys.h"
 #include "tools/import/master_key.h"
+#include "tools/import/minio_vault.h"
 #include "tools/import/selection.h"
 #include "tools/import/temporary_key.h"
 
@@ -289,7 +290,9 @@ absl::Status ImportFromDisks(client::Command& command, const ImportArguments& ar
   const DiskImport import = DiskImportOf(command, arguments);
   Report survey(/*dry_run=*/true);
   RETURN_IF_ERROR(import.Survey(survey).status());
-  if (!arguments.disks.kms_secret_key.empty() && !arguments.allow_key_on_disks)
+  const MinioDisks& disks = arguments.disks;
+  if ((!disks.kms_secret_key.empty() || disks.vault->has_opened_a_key()) &&
+      !arguments.allow_key_on_disks)
     RETURN_IF_ERROR(CheckDestinationKey(AdminOf(command), import.copies_identities));
   if (!command.options.quiet) {
     for (const std::string& line : survey.FailureLines()) client::Note("cannot convert " + line);
@@ -333,6 +336,7 @@ absl::Status ImportSelection(client::Command& command, const ImportArguments& ar
 absl::Status RunImport(client::Command& command, ImportArguments arguments) {
   if (arguments.from_disks) {
     ASSIGN_OR_RETURN(arguments.disks.kms_secret_key, KmsSecretKeyOfEnvironment());
+    arguments.disks.vault = std::make_shared<MinioVault>(keys::VaultAccess::OfEnvironment());
     arguments.disks.skips_locked = arguments.options.skip_damaged;
   }
   if (arguments.from_disks && arguments.options.dry_run) {

@@ -7,12 +7,16 @@
 #include "absl/strings/string_view.h"
 #include "gateway/transfer/report.h"
 #include "tools/import/disk_conversion.h"
+#include "tools/import/minio/data_keys.h"
 #include "tools/import/minio/deployment.h"
 #include "tools/import/store_import.h"
 
 // What an import does with MINIO_KMS_SECRET_KEY besides opening objects.
 
 namespace ballast::s3::importer {
+
+// What opens the objects. It must not outlive `disks`.
+minio::MasterKeys MasterKeysOf(const minio::Deployment& deployment, const MinioDisks& disks);
 
 // Decrypts the object `key` of .minio.sys. Requires: minio::IsSealedByKeyService(file). UNIMPLEMENTED
 // for a wrong or missing key; DATA_LOSS. Pure.

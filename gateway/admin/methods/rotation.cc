@@ -12,6 +12,7 @@
 #include "client/admin/findings.h"
 #include "client/admin/sealing_key_copies.h"
 #include "client/admin/survivor_findings.h"
+#include "client/admin/wrapped_nodes.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/role.h"
@@ -182,6 +183,9 @@ void AddRotationStatus(Call& call, api::GetStatusResponse& status) {
 
 void AddSealingKeyStatus(Call& call, api::GetStatusResponse& status) {
   if (const auto finding = s3::FindMissingSealingKeys(call.client, &call.cancel)) {
+    AddStatusWarning(*finding, status);
+  }
+  if (const auto finding = client::FindUnwrappedSealingKey(call.client, &call.cancel)) {
     AddStatusWarning(*finding, status);
   }
   if (const auto advice = client::FindUncopiedSealingKey(call.client, &call.cancel)) {

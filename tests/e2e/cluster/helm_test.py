@@ -276,6 +276,14 @@ class HelmTest(unittest.TestCase):
         self.assertEqual((variables["BALLASTD_SERVICE_ACCOUNTS"], variables["BALLASTD_SERVICE_ACCOUNT_AUDIENCE"]),
                          ("shop/web=a,b;ci-*/*=c", "ballast"))
 
+    def test_pods_can_log_in_to_vault_with_a_service_account_of_their_own(self):
+        self.assertNotIn("serviceAccountName", self.pod)
+        for account, name in (({"create": True}, "ballast"), ({"name": "existing"}, "existing")):
+            objects = render(serviceAccount={**account, "mountToken": True})
+            pod = objects["StatefulSet", "ballast"]["spec"]["template"]["spec"]
+            self.assertEqual((pod["serviceAccountName"], pod["automountServiceAccountToken"]), (name, True))
+            self.assertEqual(("ServiceAccount", name) in objects, "create" in account)
+
     def test_new_rules_replace_the_pods_and_an_outdated_pod_restores_no_old_ones(self):
         old, new = (render(serviceAccountAccess={"rules": [{"namespace": "a", "name": name, "policies": ["p"]}]})
                     for name in ("old", "new"))

@@ -207,12 +207,26 @@ class DistributedTest(machines_case.MachinesCase):
         self.kill(*self.hosts)
         self.launch([first])
         self.launch([last], MINIO_KMS_SECRET_KEY=f"key:B{'A' * 42}=")
-        self.wait_for("it waits or serves", lambda: "KEY differs" in first.log() or first.greeting())
-        self.assertIn("MINIO_KMS_SECRET_KEY differs between this machine and k2", first.log())
+        self.wait_for_log(last, "MINIO_KMS_SECRET_KEY differs on this machine")
+        self.assertEqual([key.read_text().splitlines()[0] for disk in self.disks for key in disk.rglob("sealing.key")],
+                         ["ballast sealing key, format 2"])
         last.kill()
         self.launch([last])
         self.assert_serves(objects)
         self.assertNotIn("lacks the store's", last.greeting())
+
+    @needs("minio")
+    def test_a_master_key_that_is_mistyped_everywhere_can_be_corrected(self):
+        first, _ = self.build("t", [1, 1], "http://t{1...2}/run/minio/disk1")
+        self.variables = {"MINIO_KMS_SECRET_KEY": f"key:{'A' * 43}="}
+        objects = self.fill_minio(SIZES[:1])
+        self.kill(*self.hosts)
+        mistyped = f"key:B{'A' * 42}="
+        self.launch(self.hosts, MINIO_KMS_SECRET_KEY=mistyped)
+        self.wait_for_log(first, "holds another key")
+        self.kill(*self.hosts)
+        self.launch(self.hosts, "--sealing-key-wrap", "secret-key", BALLASTD_PREVIOUS_KMS_SECRET_KEY=mistyped)
+        self.assert_serves(objects)
 
     @needs("minio")
     def test_compressed_objects_are_measured_across_machines(self):

@@ -9,12 +9,14 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/sealing_key_copies.h"
 #include "client/admin/sealing_keys.h"
+#include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/device_id.h"
 #include "common/env/file_system.h"
 #include "common/security/crypto.h"
 #include "common/security/security_directory.h"
 #include "tools/ballast/machines/verbs.h"
+#include "tools/keys/vault_wrapping.h"
 
 namespace ballast::client {
 namespace {
@@ -51,14 +53,10 @@ absl::Status WriteSealingKeyFile(FileSystem& fs, const std::string& path, const 
   if (absl::IsAlreadyExists(file.status())) {
     std::error_code error;
     const std::string found = std::filesystem::is_regular_file(path, error)
-                                  ? ReadFile(fs, path, 2 * text.size()).value_or("")
+                                  ? ReadFile(fs, path, KiB(64)).value_or("")
                                   : "";
-    if (found == text) return absl::OkStatus();
-    if (absl::StartsWith(found, "ballast sealing key, format 2")) {
-      return absl::FailedPreconditionError(path +
-                                           " is encrypted with MINIO_KMS_SECRET_KEY and cannot be "
-                                           "compared; keep it, and choose another name");
-    }
+    ASSIGN_OR_RETURN(const std::string key, keys::OpenSealingKey(path, found));
+    if (security::EncodeSealingKey(key) == text) return absl::OkStatus();
     return absl::FailedPreconditionError(
         path + " exists and does not hold the current sealing key; choose another name");
   }

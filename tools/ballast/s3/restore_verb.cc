@@ -26,6 +26,7 @@
 #include "tools/import/restore/bucket_walk.h"
 #include "tools/import/restore/new_store.h"
 #include "tools/import/temporary_key.h"
+#include "tools/keys/vault_wrapping.h"
 
 namespace ballast::recovery {
 namespace {
@@ -64,7 +65,8 @@ absl::Status CheckArguments(RestoreArguments& arguments) {
     return client::Misuse("give --source-key and --source-secret-file");
   std::string text;
   RETURN_IF_ERROR(ReadFlagFile("--sealing-key", arguments.sealing_key_file, text));
-  arguments.sealing_key = security::ParseSealingKey(text + "\n");
+  ASSIGN_OR_RETURN(arguments.sealing_key,
+                   keys::OpenSealingKey(arguments.sealing_key_file, text + "\n"));
   if (arguments.sealing_key.empty()) {
     return client::Misuse(
         "--sealing-key needs the file that 'ballast sealing-key export' wrote at the lost store");
@@ -86,7 +88,7 @@ absl::Status PlanKmsKeys(client::Command& command, StorePlan& plan) {
   if (present.keys().empty()) {
     return absl::FailedPreconditionError(
         "the source used SSE-KMS; start this store with a named key, which may be a new one: "
-        "MINIO_KMS_SECRET_KEY, or a line NAME:BASE64 in the --encryption-key-file");
+        "MINIO_KMS_SECRET_KEY, kms_vault, or a line NAME:BASE64 in the --encryption-key-file");
   }
   for (const auto& key : present.keys()) std::erase(plan.kms_keys, key.name());
   return absl::OkStatus();

@@ -23,6 +23,7 @@
 #include "tools/import/identity_import.h"
 #include "tools/import/live/headroom.h"
 #include "tools/import/live/split_source.h"
+#include "tools/import/master_key.h"
 #include "tools/import/minio/version_reader.h"
 
 namespace ballast::s3::importer {
@@ -91,7 +92,7 @@ class DiskChecker {
                  .skip_damaged = true,
                  .source_is_live = true,
                  .adopts_configuration = true},
-        objects_(deployment, options_, report_, cancel_, disks.kms_secret_key),
+        objects_(deployment, options_, report_, cancel_, MasterKeysOf(deployment, disks)),
         source_(objects_, options_.retries, cancel_, [this](const StoreRequest& request) {
           return minio_ == nullptr ? objects_.Open(request) : minio_->Open(request);
         }) {}
@@ -215,8 +216,9 @@ class DiskChecker {
         check_.layout = layout;
         DestinationSpace space = SpaceOfNewStore(planned_, disks, layout);
         if (with_headroom) ReserveHeadroom(space);
-        ASSIGN_OR_RETURN(needs, ForecastSpace(job, deployment_, buckets_, space,
-                                              /*with_reserves=*/true, disks_.kms_secret_key));
+        ASSIGN_OR_RETURN(needs,
+                         ForecastSpace(job, deployment_, buckets_, space,
+                                       /*with_reserves=*/true, MasterKeysOf(deployment_, disks_)));
         if (needs.missing_to_copy_bytes == 0) return absl::OkStatus();
       }
     }

@@ -19,6 +19,7 @@
 #include "tools/import/live/difference_plan.h"
 #include "tools/import/live/headroom.h"
 #include "tools/import/live/split_source.h"
+#include "tools/import/master_key.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -184,7 +185,7 @@ absl::Status CopyDifference(const DiskImport& import, Store& destination, const 
   ImportOptions options = import.options;
   options.consume = false;
   options.source_is_live = disks.is_live;
-  DiskStore all(deployment, options, report, import.cancel, disks.kms_secret_key);
+  DiskStore all(deployment, options, report, import.cancel, MasterKeysOf(deployment, disks));
   ASSIGN_OR_RETURN(const Selection buckets, all.SelectAllBuckets());
   SplitSource source(all, options.retries, import.cancel,
                      [&all](const StoreRequest& request) -> SplitSource::Response {

@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "tools/import/minio/byte_stream.h"
+#include "tools/import/minio/data_keys.h"
 #include "tools/import/minio/quorum.h"
 
 // A version as its clients saw it, before MinIO compressed and encrypted it.
@@ -25,10 +26,10 @@ struct Content {
 };
 
 // `path` is BUCKET/KEY. Reads no shards. Pure.
-//   UNIMPLEMENTED   `kms_secret_key` does not open it, or it has a customer's key or an unknown format
+//   UNIMPLEMENTED   `master_keys` do not open it, or it has a customer's key or an unknown format
 //   DATA_LOSS
 absl::StatusOr<Content> DescribeContent(const Record& record, absl::string_view path,
-                                        absl::string_view kms_secret_key);
+                                        const MasterKeys& master_keys);
 
 // A range within the content. Each part is decoded from its start, and its size is checked by the read
 // that follows its last bytes. The arguments outlive the result. Errors: as VersionReader::Read.

@@ -22,6 +22,7 @@ constexpr size_t kWrappedKeyBytes = 48;  // with its tag
 constexpr size_t kWrappingIvBytes = 16;
 constexpr size_t kSealedPrefixBytes = 5;
 constexpr size_t kShownKeyIdBytesMax = 80;
+constexpr char kVaultFailureText[] = "MinIO's objects need Vault: ";
 
 std::string QuotedInContext(absl::string_view text) {
   constexpr absl::string_view kSpecial = "\"\\\n\r\t";
@@ -65,7 +66,39 @@ std::string UnwrapDataKey(const std::string& master, std::string wrapped,
   return opened ? plain : "";
 }
 
+// Earlier releases escaped nothing.
+std::string UnescapedContextText(const KeyContext& context) {
+  std::string members;
+  for (const auto& [name, value] : context)
+    absl::StrAppend(&members, members.empty() ? "\"" : ",\"", name, "\":\"", value, "\"");
+  return absl::StrCat("{", members, "}");
+}
+
+absl::StatusOr<std::string> OpenWithVault(const MasterKeys::Vault& vault, const std::string& key_id,
+                                          const std::string& sealed, const KeyContext& context) {
+  std::string why = " are not set";
+  if (vault != nullptr) {
+    const std::string unescaped = UnescapedContextText(context);
+    absl::StatusOr<std::string> key = vault(key_id, unescaped, sealed);
+    if (absl::IsFailedPrecondition(key.status()) && ContextText(context) != unescaped)
+      key = vault(key_id, ContextText(context), sealed);
+    if (key.ok()) return key;
+    if (!absl::IsFailedPrecondition(key.status())) {
+      return absl::Status(key.status().code(),
+                          absl::StrCat(kVaultFailureText, key.status().message()));
+    }
+    why = absl::StrCat(" do not open it (", key.status().message(), ")");
+  }
+  return absl::UnimplementedError(absl::StrCat("it is encrypted with Vault's key '",
+                                               PrintableText(key_id.substr(0, kShownKeyIdBytesMax)),
+                                               "', and the variables ", kVaultVariables, why));
+}
+
 }  // namespace
+
+bool IsVaultFailure(const absl::Status& status) {
+  return absl::StartsWith(status.message(), kVaultFailureText);
+}
 
 std::string FromBase64(absl::string_view text) {
   std::string bytes;
@@ -106,8 +139,11 @@ std::string HChaCha20(absl::string_view key, absl::string_view input) {
   return derived;
 }
 
-absl::StatusOr<std::string> OpenDataKey(absl::string_view kms_secret_key, absl::string_view key_id,
+absl::StatusOr<std::string> OpenDataKey(const MasterKeys& keys, absl::string_view key_id,
                                         const std::string& sealed, const KeyContext& context) {
+  if (absl::StartsWith(sealed, "vault:v"))
+    return OpenWithVault(keys.vault, std::string(key_id), sealed, context);
+  const std::string& kms_secret_key = keys.secret_key;
   const std::string master = FromBase64(kms_secret_key.substr(kms_secret_key.find(':') + 1));
   // The name counts too, because copies under SSE-KMS are written with it.
   if (key_id.empty() || absl::StartsWith(kms_secret_key, absl::StrCat(key_id, ":"))) {
@@ -125,7 +161,7 @@ absl::StatusOr<SealedFile> OpenFileHeader(absl::string_view kms_secret_key, absl
   const auto header = nlohmann::json::parse(text.begin(), text.end(), nullptr, false);
   if (!header.is_object()) return absl::DataLossError("its encryption header is damaged");
   const auto open = [&](const std::string& path) {
-    return OpenDataKey(kms_secret_key, StringMember(header, "keyid"),
+    return OpenDataKey(std::string(kms_secret_key), StringMember(header, "keyid"),
                        FromBase64(StringMember(header, "kmskey")),
                        KeyContext{{kSystemBucket, path}});
   };

@@ -1,18 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 
-// The keys that MinIO's master key wraps (docs/internals/formats/minio_disk.md#encryption). Pure.
+// The keys that MinIO's master key wraps (docs/internals/formats/minio_disk.md#encryption).
 
 namespace ballast::s3::importer::minio {
 
 // Every error about a wrong or missing master key names it.
 inline constexpr char kMasterKeyVariable[] = "MINIO_KMS_SECRET_KEY";
+
+// The same for Vault.
+inline constexpr char kVaultVariables[] = "MINIO_KMS_VAULT_*";
+
+struct MasterKeys {
+  // Takes the key's name, the context and the ciphertext. FAILED_PRECONDITION: it does not open.
+  using Vault = std::function<absl::StatusOr<std::string>(const std::string&, const std::string&,
+                                                          const std::string&)>;
+
+  MasterKeys(std::string text) : secret_key(std::move(text)) {}
+  MasterKeys(const char* text) : secret_key(text) {}
+
+  std::string secret_key;  // NAME:BASE64, or empty
+  Vault vault;             // may be null
+};
+
+// Whether Vault could not be asked, which says nothing about the object.
+bool IsVaultFailure(const absl::Status& status);
 
 using KeyContext = std::map<std::string, std::string>;
 // The exact bytes that a data key is bound to.
@@ -21,8 +41,8 @@ std::string ContextText(const KeyContext& context);
 // Requires: a key of 32 bytes and an input of 16.
 std::string HChaCha20(absl::string_view key, absl::string_view input);
 
-// `kms_secret_key` is NAME:BASE64, or empty. UNIMPLEMENTED, naming `key_id`, unless it opens `sealed`.
-absl::StatusOr<std::string> OpenDataKey(absl::string_view kms_secret_key, absl::string_view key_id,
+// UNIMPLEMENTED, naming `key_id`, if no key opens `sealed`; or see IsVaultFailure.
+absl::StatusOr<std::string> OpenDataKey(const MasterKeys& keys, absl::string_view key_id,
                                         const std::string& sealed, const KeyContext& context);
 
 // The header of a file for which IsSealedByKeyService holds.

@@ -4,6 +4,7 @@
 {{- define "ballast.addedValues" -}}
 bootstrapAlone: true
 updateStrategy: RollingUpdate
+serviceAccount: {name: "", create: false, mountToken: false}
 serviceAccountAccess: {audience: ballast, rules: []}
 storage: {volumes: 1, existingClaim: "", subPath: "", metadata: {size: "", className: ""}}
 service: {annotations: {}}

@@ -34,7 +34,10 @@ metadata:
   annotations: {{ include "ballast.replaceFields" (list $annotations .Values.podAnnotations) }}
 spec:
   # With its token, ballastd fetches the keys that sign the tokens of other pods.
-  automountServiceAccountToken: {{ not (empty .Values.serviceAccountAccess.rules) }}
+  automountServiceAccountToken: {{ or .Values.serviceAccount.mountToken (not (empty .Values.serviceAccountAccess.rules)) }}
+  {{- if or .Values.serviceAccount.name .Values.serviceAccount.create }}
+  serviceAccountName: {{ .Values.serviceAccount.name | default $name | quote }}
+  {{- end }}
   enableServiceLinks: false
   terminationGracePeriodSeconds: {{ add .Values.shutdown.delaySeconds .Values.shutdown.timeoutSeconds 15 }}
   securityContext: {{ include "ballast.podSecurityContext" . }}

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/env/file_system.h"
+#include "common/security/wrapping_key.h"
+
+namespace ballast::s3::vault {
+class Transit;
+}  // namespace ballast::s3::vault
+
+namespace ballast::keys {
+
+inline constexpr char kVaultVariablePrefix[] = "MINIO_KMS_VAULT_";
+
+// How a process reaches Vault without the store's configuration.
+struct VaultAccess {
+  std::map<std::string, std::string> variables = {};
+  std::string authorities = {};  // PEM
+
+  static VaultAccess OfEnvironment();
+  // One for each entry; contacts none. INVALID_ARGUMENT.
+  absl::StatusOr<std::vector<std::shared_ptr<s3::vault::Transit>>> Clients() const;
+};
+
+// Those of the files in the security directories that only Vault opens, without duplicates.
+std::vector<std::string> FindVaultOrigins(FileSystem& fs,
+                                          const std::vector<std::string>& directories);
+
+// Wrapping keys that Vault's transit engine protects (docs/operations/key_wrapping.md). Fails as
+// s3::vault::Transit, and with INVALID_ARGUMENT for the settings. Not thread-safe.
+class VaultWrapping {
+ public:
+  explicit VaultWrapping(VaultAccess access);
+
+  // Gives the process each of these keys that a Vault opens. Returns a failure among the others,
+  // UNAVAILABLE if there is one.
+  absl::Status Unlock(const std::vector<std::string>& origins);
+
+  // A key under the latest version of the transit key `name`, which defaults to the entry's: one
+  // that Unlock has opened, or else a new one that Vault was seen to open.
+  absl::StatusOr<security::WrappingKey> KeyUnder(std::string name);
+
+ private:
+  struct Opened {
+    const s3::vault::Transit* by;
+    std::string key;
+  };
+
+  absl::Status Configure();
+  absl::Status Open(const std::string& origin);
+
+  const VaultAccess access_;
+  std::vector<std::shared_ptr<s3::vault::Transit>> vaults_;
+  std::map<std::string, Opened> opened_;  // by origin
+};
+
+// For a command: one attempt with the variables of its environment. Calls nothing without origins.
+absl::Status UnlockFromEnvironment(const std::vector<std::string>& origins);
+// The same for the text of a sealing key's file, in any format. Empty if it is no such file.
+absl::StatusOr<std::string> OpenSealingKey(const std::string& path, const std::string& text);
+
+}  // namespace ballast::keys
