@@ -23,6 +23,7 @@ namespace {
 
 constexpr size_t kUserNameBytesMax = 128;
 constexpr size_t kUserTextBytesMax = 256;
+constexpr size_t kLdapAccountBytes = 37;
 constexpr FeatureLevel kIncarnationLevel = 11;
 
 Records UserRecords(Client& client) { return {client, kUserDirectory}; }
@@ -170,6 +171,9 @@ absl::StatusOr<User> Users::CreateWithoutKeys(User wanted) {
   RETURN_IF_ERROR(CheckEmailFree(wanted));
   if (wanted.provider.empty() && absl::StartsWith(wanted.name, "oidc$"))
     return InvalidArgument("names that start with 'oidc$' are reserved for OpenID providers");
+  if (wanted.provider.empty() && absl::StartsWith(wanted.name, "ldap$") &&
+      wanted.name.size() == kLdapAccountBytes)
+    return InvalidArgument("this name is reserved for a user of the LDAP directory");
   if (wanted.display_name.empty()) wanted.display_name = wanted.name;
   NormalizeNames(wanted.policies);
   NormalizeNames(wanted.groups);

@@ -41,6 +41,7 @@ constexpr RecordKind kRecordKinds[] = {
      .secrets = RecordKind::Secrets::kBase64,
      .optional_fields = "secrets sealed_secrets"},
     {.path = "s3/withdrawn_openid/", .noun = "withdrawn OpenID provider", .bytes_max = KiB(256)},
+    {.path = "s3/ldap/", .noun = "LDAP table", .bytes_max = MiB(8), .standby = true},
     {.path = "s3/buckets/",
      .noun = "bucket",
      .bytes_max = KiB(1025),

@@ -375,6 +375,11 @@ absl::Status Router::ServeSts(Exchange& exchange, const Operation& operation) {
                                      exchange.detail, exchange.response);
   }
   exchange.ticket.Finish(/*succeeded=*/false);
+  if (given.ok() && given->Get("Action") == kAssumeRoleWithLdapIdentity) {
+    exchange.operation = kAssumeRoleWithLdapIdentity;
+    return AssumeRoleWithLdapIdentity(request, *given, exchange.begun, rights_, exchange.principal,
+                                      exchange.detail, exchange.response);
+  }
   return exchange.ticket.Repeat([&]() -> absl::Status {
     ASSIGN_OR_RETURN(const Caller caller,
                      authenticator_.AuthenticateSts(request, body, exchange.begun));

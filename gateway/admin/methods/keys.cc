@@ -20,6 +20,7 @@
 #include "gateway/admin/views.h"
 #include "gateway/s3/api/rights.h"
 #include "gateway/s3/http/s3_error.h"
+#include "gateway/s3/ldap/person.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/oidc/accounts.h"
 #include "gateway/s3/policy/grants.h"
@@ -41,7 +42,7 @@ absl::Status CheckMayManage(const Call& call, const std::string& user) {
   return call.reach != Reach::kStore && user.empty() ? StoreKeyDenied() : absl::OkStatus();
 }
 
-bool IsLoginKey(absl::string_view id) { return absl::StartsWith(id, s3::oidc::kLoginKeyPrefix); }
+using s3::IsLoginKey;
 
 // The latest expiry that the caller may give a key of this user; 0: any. A key that expires must not make one that
 // outlives it, and a user who has left the provider must not keep access unless an administrator has chosen so.
@@ -49,7 +50,10 @@ absl::StatusOr<uint64_t> LatestExpiry(Call& call, const std::string& name,
                                       uint64_t requested_unix_ms = 0) {
   if (name.empty()) return 0;
   ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Find(name));
-  const uint64_t by_login = user.provider.empty() ? 0 : s3::oidc::KeyExpiryOf(user);
+  // The sync job ends the keys of an LDAP user.
+  const bool synced = s3::ldap::IsDirectoryUser(user);
+  if (synced && (IsLoginKey(call.access_key_id) || s3::IsSessionId(call.access_key_id))) return 0;
+  const uint64_t by_login = user.provider.empty() || synced ? 0 : s3::oidc::KeyExpiryOf(user);
   if (by_login != 0 && requested_unix_ms > by_login) {
     if (call.reach != Reach::kOwnKeys && name != call.account) return 0;
     return absl::InvalidArgumentError(

@@ -12,6 +12,8 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/security/crypto.h"
+#include "gateway/s3/ldap/accounts.h"
+#include "gateway/s3/ldap/directory.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/tags.h"
 #include "gateway/s3/oidc/accounts.h"
@@ -31,6 +33,16 @@ bool HasPassed(uint64_t unix_ms, absl::Time now) {
 absl::Status AsKeyError(const absl::Status& status) {
   return absl::IsNotFound(status) ? MakeError(kInvalidAccessKeyId, "the access key does not exist")
                                   : status;
+}
+
+// Wrong settings count as an outage of the directory, which stops no key.
+absl::Status CheckDirectoryUser(ldap::Directory& directory, const client::User& user) {
+  if (ldap::SuspendedSince(user) != 0)
+    return MakeError(kInvalidAccessKeyId, "the user is missing or disabled in the LDAP directory");
+  const auto settings = directory.FindSettings();
+  if (settings.ok() && *settings == nullptr)
+    return MakeError(kInvalidAccessKeyId, "the user's LDAP directory is not enabled");
+  return absl::IsInvalidArgument(settings.status()) ? absl::OkStatus() : settings.status();
 }
 
 }  // namespace
@@ -92,6 +104,8 @@ absl::StatusOr<iam::Principal> Rights::Identify(absl::string_view id, absl::stri
   RETURN_IF_ERROR(CheckSessionTime(opened->session, absl::ToUnixMillis(now)));
   ASSIGN_OR_RETURN(iam::Principal principal, IdentifyParent(*opened, now));
   principal.in_session = true;
+  principal.by_password = principal.directory != nullptr &&
+                          absl::StartsWith(opened->session.parent_id, kLdapSessionKeyPrefix);
   principal.session_id = opened->session.id;
   principal.session_tags = DecodeTags(opened->session.tags);
   principal.session_policy = SessionPolicy(opened->session.policy);
@@ -146,7 +160,9 @@ absl::StatusOr<iam::Principal> Rights::IdentifyUser(absl::string_view name) {
   ASSIGN_OR_RETURN(const auto entry, known_users_.Find(name));
   if (entry == nullptr) return absl::NotFoundError(absl::StrCat("no such user: '", name, "'"));
   if (entry->user.disabled) return MakeError(kInvalidAccessKeyId, "the user is disabled");
-  if (!entry->user.provider.empty()) {
+  if (ldap::IsDirectoryUser(entry->user)) {
+    RETURN_IF_ERROR(CheckDirectoryUser(directory(), entry->user));
+  } else if (!entry->user.provider.empty()) {
     ASSIGN_OR_RETURN(const oidc::ProviderPtr provider, providers_->Find(entry->user.provider));
     if (provider == nullptr)
       return MakeError(kInvalidAccessKeyId, "the user's OpenID provider has been removed");
@@ -182,6 +198,16 @@ absl::StatusOr<SessionCredentials> Rights::StartSession(Session& session) {
   if (parent->expires_unix_ms != 0)
     session.expires_unix_ms = std::min(session.expires_unix_ms, parent->expires_unix_ms);
   return IssueSession(session, {parent->secret, parent->created_unix_ms});
+}
+
+absl::StatusOr<SessionCredentials> Rights::StartLdapSession(Session& session,
+                                                            const std::string& account) {
+  ASSIGN_OR_RETURN(const client::AccessKey key,
+                   ldap::Accounts(directory().client()).SessionKey(account));
+  RETURN_IF_ERROR(IdentifyKey(key, RealClock().WallNow()).status());
+  if (const auto known = keys_.Find(key.id); !known.ok() || *known != key) keys_.Forget();
+  session.parent_id = key.id;
+  return StartSession(session);
 }
 
 SessionCredentials Rights::StartSession(Session& session, const oidc::StoredProvider& provider) {

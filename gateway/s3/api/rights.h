@@ -49,10 +49,13 @@ class Rights {
   absl::StatusOr<absl::Time> ExpiryOf(absl::string_view access_key_id);
   // Draws the session's id, and shortens it to the lifetime of its parent key.
   absl::StatusOr<SessionCredentials> StartSession(Session& session);
+  // The same for a stored user of the directory, whose password has been verified.
+  absl::StatusOr<SessionCredentials> StartLdapSession(Session& session, const std::string& account);
   // Draws the id of a session that the provider is the parent of.
   static SessionCredentials StartSession(Session& session, const oidc::StoredProvider& provider);
 
   oidc::Providers& providers() { return *providers_; }
+  ldap::Directory& directory() { return known_users_.directory(); }
 
   // How responses name a stored owner or grantee: by name, and marked as removed if the user is gone.
   std::string ShownAccount(absl::string_view id);

@@ -10,6 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/api/ldap_login.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/request_context.h"
 #include "gateway/s3/model/errors.h"
@@ -79,6 +80,11 @@ bool IsWebIdentityParameter(absl::string_view name) {
          name == "WebIdentityAccessToken" || name == "WebIdentityRefreshToken";
 }
 
+bool IsLdapParameter(absl::string_view name) {
+  return absl::c_linear_search(kStsParameters, name) || name == "LDAPUsername" ||
+         name == "LDAPPassword";
+}
+
 absl::Status CheckStsParameters(const Query& given,
                                 absl::FunctionRef<bool(absl::string_view)> is_supported) {
   for (const QueryParameter& parameter : given.parameters()) {
@@ -95,12 +101,14 @@ absl::Status CheckStsParameters(const Query& given,
   return parsed.ok() ? parsed : MakeError(kMalformedSessionPolicy, parsed.message());
 }
 
-absl::StatusOr<uint64_t> SessionExpiry(const Query& given, uint64_t now_unix_ms) {
+absl::StatusOr<uint64_t> SessionExpiry(const Query& given, uint64_t now_unix_ms,
+                                       uint64_t seconds_max = kSessionSecondsMax) {
   uint64_t seconds = kSessionSecondsDefault;
   if (given.Has("DurationSeconds") &&
       (!absl::SimpleAtoi(given.Get("DurationSeconds"), &seconds) || seconds < kSessionSecondsMin ||
-       seconds > kSessionSecondsMax)) {
-    return MakeError(kInvalidParameter, "DurationSeconds must be 900 to 604800");
+       seconds > seconds_max)) {
+    return MakeError(kInvalidParameter,
+                     absl::StrCat("DurationSeconds must be 900 to ", seconds_max));
   }
   return (now_unix_ms / 1000 + seconds) * 1000;
 }
@@ -132,8 +140,8 @@ absl::Status AssumeRole(Call& call) {
   ASSIGN_OR_RETURN(const Tags tags, ParseSessionTags(given));
   if (given.Get("Action") != "AssumeRole") {
     return MakeError(kInvalidAction,
-                     "the supported actions are AssumeRole, AssumeRoleWithWebIdentity and "
-                     "GetCallerIdentity");
+                     "the supported actions are AssumeRole, AssumeRoleWithWebIdentity, "
+                     "AssumeRoleWithLDAPIdentity and GetCallerIdentity");
   }
   RETURN_IF_ERROR(CheckStsParameters(
       given, [&tags](absl::string_view name) { return IsStsParameter(name, tags.size()); }));
@@ -150,9 +158,13 @@ absl::Status AssumeRole(Call& call) {
 
 absl::Status AuthorizeWebIdentity(const iam::Principal& subject, const Request& request,
                                   absl::Time now) {
+  return AuthorizeLogin(kAssumeRoleWithWebIdentity, subject, request, now);
+}
+
+absl::Status AuthorizeLogin(absl::string_view action, const iam::Principal& subject,
+                            const Request& request, absl::Time now) {
   const iam::BucketAccess no_bucket;
-  iam::AccessRequest question{subject, *iam::FindAction("sts:AssumeRoleWithWebIdentity"),
-                              no_bucket};
+  iam::AccessRequest question{subject, *iam::FindAction(absl::StrCat("sts:", action)), no_bucket};
   iam::AddTimeKeys(now, question.context);
   AddConnectionKeys(request, question.context);
   const iam::Decision decision = iam::Evaluate(question);
@@ -198,6 +210,36 @@ absl::Status AssumeRoleWithWebIdentity(const Request& request, const Query& give
   AddText(result, "SubjectFromWebIdentityToken", subject.identity.subject);
   AddText(result, "Provider", oidc::TextOf(token.claims, "iss"));
   AddText(result, "Audience", provider.client_id);
+  response.AddHeader("Content-Type", "application/xml");
+  return response.Send(200, ToText(document));
+}
+
+absl::Status AssumeRoleWithLdapIdentity(const Request& request, const Query& given, absl::Time now,
+                                        Rights& rights, iam::Principal& principal,
+                                        std::string& detail, Response& response) {
+  // An unknown name is not quoted: it may be what follows "&" in a password.
+  for (const QueryParameter& parameter : given.parameters()) {
+    if (IsLdapParameter(parameter.name)) continue;
+    return MakeError(kInvalidParameter,
+                     "the supported parameters are LDAPUsername, LDAPPassword, DurationSeconds and "
+                     "Policy, with URL-encoded values");
+  }
+  RETURN_IF_ERROR(CheckStsParameters(given, IsLdapParameter));
+  Session session;
+  session.policy = std::string(given.Get("Policy"));
+  ASSIGN_OR_RETURN(session.expires_unix_ms,
+                   SessionExpiry(given, absl::ToUnixMillis(now), kLdapSessionSecondsMax));
+  ASSIGN_OR_RETURN(LdapLogin login,
+                   LogInWithLdap(rights, request, std::string(given.Get("LDAPUsername")),
+                                 std::string(given.Get("LDAPPassword")), detail));
+  principal = std::move(login.principal);
+  ASSIGN_OR_RETURN(const SessionCredentials issued,
+                   rights.StartLdapSession(session, principal.account));
+  absl::StrAppend(&detail, ", session ", session.id);
+  pugi::xml_document document;
+  AddSession(AddStsRoot(document, "AssumeRoleWithLDAPIdentityResponse")
+                 .append_child("AssumeRoleWithLDAPIdentityResult"),
+             session, issued, principal.account);
   response.AddHeader("Content-Type", "application/xml");
   return response.Send(200, ToText(document));
 }

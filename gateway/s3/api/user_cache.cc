@@ -8,6 +8,8 @@
 #include "client/admin/user_groups.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "gateway/s3/ldap/directory.h"
+#include "gateway/s3/ldap/member.h"
 #include "gateway/s3/policy/account_ids.h"
 
 namespace ballast::s3 {
@@ -26,12 +28,16 @@ UserCache::UserCache(client::Client& client)
     : client_(client),
       users_(client, client::kUserDirectory),
       groups_(client, client::kUserGroupDirectory),
-      policies_(client, client::kNamedPolicyDirectory) {}
+      policies_(client, client::kNamedPolicyDirectory),
+      directory_(std::make_unique<ldap::Directory>(client)) {}
+
+UserCache::~UserCache() = default;
 
 void UserCache::Forget() {
   users_.Forget();
   groups_.Forget();
   policies_.Forget();
+  directory_->Forget();
 }
 
 absl::StatusOr<std::shared_ptr<const UserCache::Entry>> UserCache::Find(absl::string_view name) {
@@ -40,7 +46,8 @@ absl::StatusOr<std::shared_ptr<const UserCache::Entry>> UserCache::Find(absl::st
     ASSIGN_OR_RETURN(client::User user, client::Users(client_).Find(std::string(name)));
     generation = user.generation;
     std::shared_ptr<const iam::Policy> policy = iam::LoadPolicy(user.policy);
-    return Entry{std::move(user), std::move(policy)};
+    auto member = ldap::IsDirectoryUser(user) ? std::make_shared<ldap::Member>(user) : nullptr;
+    return Entry{std::move(user), std::move(policy), std::move(member)};
   };
   return users_.Find<Entry>(name, RealClock().SteadyNow(), read);
 }
@@ -52,7 +59,11 @@ absl::StatusOr<iam::Principal> UserCache::PrincipalOf(const Entry& entry) {
   if (user.incarnation != 0) principal.account_id = iam::AccountId(user.name, user.incarnation);
   principal.creates_buckets = user.creates_buckets;
   principal.policy = entry.policy;
-  principal.claims = user.claims;
+  if (ldap::IsDirectoryUser(user)) {
+    RETURN_IF_ERROR(AttachMapped(entry, principal));
+  } else {
+    principal.claims = user.claims;
+  }
   principal.manages_keys = user.manages_keys;
   principal.minio_rules = user.minio_rules;
   principal.limits = user.limits;
@@ -74,6 +85,16 @@ absl::StatusOr<iam::Principal> UserCache::PrincipalOf(const Entry& entry) {
       RETURN_IF_ERROR(Attach(policy, name, principal));
   }
   return principal;
+}
+
+absl::Status UserCache::AttachMapped(const Entry& entry, iam::Principal& principal) {
+  const auto member =
+      entry.member != nullptr ? entry.member : std::make_shared<ldap::Member>(entry.user);
+  principal.directory = member->user();
+  ASSIGN_OR_RETURN(const auto mappings, directory_->FindMappings());
+  const auto policies = member->PoliciesUnder(mappings);
+  for (const auto& [name, group] : *policies) RETURN_IF_ERROR(Attach(name, group, principal));
+  return absl::OkStatus();
 }
 
 absl::Status UserCache::Attach(const std::string& name, const std::string& group,

@@ -12,6 +12,10 @@
 #include "gateway/s3/policy/evaluator.h"
 
 namespace ballast::s3 {
+namespace ldap {
+class Directory;
+class Member;
+}  // namespace ldap
 
 // Users, groups and named policies, each at most a second old. A principal is put together for each request, so
 // that their ages do not add up. Thread-safe; `client` outlives it.
@@ -20,9 +24,11 @@ class UserCache {
   struct Entry {
     client::User user;
     std::shared_ptr<const iam::Policy> policy;  // the user's own
+    std::shared_ptr<ldap::Member> member = nullptr;  // saves work for a user of the directory
   };
 
   explicit UserCache(client::Client& client);
+  ~UserCache();
 
   // Null if there is none.
   absl::StatusOr<std::shared_ptr<const Entry>> Find(absl::string_view name);
@@ -33,13 +39,17 @@ class UserCache {
   // Later calls see the changes that were made before this one.
   void Forget();
 
+  ldap::Directory& directory() { return *directory_; }
+
  private:
+  absl::Status AttachMapped(const Entry& entry, iam::Principal& principal);
   absl::Status Attach(const std::string& name, const std::string& group, iam::Principal& principal);
 
   client::Client& client_;
   client::RecordCache users_;
   client::RecordCache groups_;
   client::RecordCache policies_;
+  const std::unique_ptr<ldap::Directory> directory_;
   client::RecentValues<std::shared_ptr<const iam::Policy>> key_policies_;  // by their text
 };
 

@@ -27,6 +27,11 @@ absl::Status InvalidSessionToken() {
 
 }  // namespace
 
+bool IsLoginKey(absl::string_view access_key_id) {
+  return absl::StartsWith(access_key_id, kConsoleKeyPrefix) ||
+         absl::StartsWith(access_key_id, kLdapSessionKeyPrefix);
+}
+
 bool IsSessionId(absl::string_view access_key_id) {
   return absl::StartsWith(access_key_id, kSessionIdPrefix);
 }
@@ -70,7 +75,10 @@ absl::Status CheckSessionTime(const Session& session, uint64_t now_unix_ms) {
   if (now_unix_ms >= session.expires_unix_ms) {
     return MakeError(kExpiredToken, "the session has expired");
   }
-  return session.expires_unix_ms - now_unix_ms > (kSessionSecondsMax + kSkewSeconds) * 1000
+  const uint64_t seconds_max = absl::StartsWith(session.parent_id, kLdapSessionKeyPrefix)
+                                   ? kLdapSessionSecondsMax
+                                   : kSessionSecondsMax;
+  return session.expires_unix_ms - now_unix_ms > (seconds_max + kSkewSeconds) * 1000
              ? MakeError(kExpiredToken, "the session was issued in the future")
              : absl::OkStatus();
 }

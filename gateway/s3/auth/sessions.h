@@ -20,6 +20,13 @@ inline constexpr ErrorCode kInvalidToken{"InvalidToken", 400};
 inline constexpr uint64_t kSessionSecondsMax = 7 * 24 * 3600;
 // No access key's id starts with this.
 inline constexpr absl::string_view kProviderParent = "openid:";
+// The key that the sessions of an LDAP user derive from has this id, followed by a hash.
+inline constexpr absl::string_view kLdapSessionKeyPrefix = "ldap-sessions.";
+inline constexpr uint64_t kLdapSessionSecondsMax = 365 * 24 * 3600;
+inline constexpr absl::string_view kConsoleKeyPrefix = "openid-login.";
+
+// Whether the store made this key for logins, so that nobody knows its secret.
+bool IsLoginKey(absl::string_view access_key_id);
 
 struct Session {
   std::string id;         // its access key id

@@ -2,7 +2,7 @@
 
 # Logins, the older route for commands, links and headers. Pure.
 ballast_library(s3_console_rules
-  SOURCES commands.cc cookies.cc login_limiter.cc login_table.cc object_headers.cc share_link.cc
+  SOURCES commands.cc cookies.cc login_table.cc object_headers.cc share_link.cc
   DEPS admin_messages s3_http s3_policy)
 
 if(BALLAST_GRPC)

@@ -1,34 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cstddef>
-#include <map>
-#include <string>
-
-#include "absl/strings/string_view.h"
-#include "absl/time/time.h"
-#include "common/base/steady_time.h"
+#include "gateway/s3/auth/login_limiter.h"
 
 namespace ballast::s3::console {
 
-// Limits failed logins for each client address: kBurst at once, then one per kInterval. An IPv6 network
-// of /64 counts as one address. It does not limit by key, which would let anyone lock out its owner.
-// Pure.
-class LoginLimiter {
- public:
-  static constexpr int kBurst = 10;
-  static constexpr absl::Duration kInterval = absl::Seconds(30);
-  static constexpr size_t kAddressesMax = 4096;  // further ones share one limit
-
-  // Counts an attempt as failed and returns zero, or returns how long `peer` (HOST:PORT) must wait.
-  // Counting first limits concurrent attempts too.
-  absl::Duration Attempt(absl::string_view peer, SteadyTime now);
-  // Takes back one attempt that did not fail. Earlier failures still count.
-  void Refund(absl::string_view peer);
-
- private:
-  // When each address will have no failure counted.
-  std::map<std::string, SteadyTime> clear_at_;
-};
+using LoginLimiter = s3::LoginLimiter;
 
 }  // namespace ballast::s3::console

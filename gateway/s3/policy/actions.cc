@@ -91,6 +91,7 @@ constexpr Action kActions[] = {
     {"s3:ListAllMyBuckets", kService},
     {"s3:ListenNotification", kService},
     {"sts:AssumeRole", kService},
+    {"sts:AssumeRoleWithLDAPIdentity", kService},
     {"sts:AssumeRoleWithWebIdentity", kService},
     {"sts:TagSession", kService},
 };

@@ -86,7 +86,7 @@ constexpr KnownKey kKnownKeys[] = {
     {"aws:sourcearn", kOfCaller},
     {"aws:sourcevpc", kOfCaller},
     {"aws:sourcevpce", kOfCaller},
-    // Only MinIO's LDAP users have these.
+    // LDAP users have ldap:user, ldap:username and ldap:groups.
     {"ldap:"},
 };
 

@@ -14,7 +14,29 @@ namespace {
 
 using Basis = Decision::Basis;
 
-void AddPrincipalKeys(const Principal& principal, Context& context) {
+bool AnyPolicy(const Principal& principal, const BucketAccess& access, bool Policy::*trait) {
+  const auto has = [trait](const std::shared_ptr<const Policy>& policy) {
+    return policy != nullptr && (*policy).*trait;
+  };
+  return has(access.policy) || has(principal.policy) || has(principal.session_policy) ||
+         has(principal.key_policy) ||
+         absl::c_any_of(principal.attached,
+                        [&](const AttachedPolicy& one) { return has(one.policy); });
+}
+
+void AddDirectoryKeys(const Principal& principal, const BucketAccess& access, Context& context) {
+  const DirectoryUser& user = *principal.directory;
+  context["aws:userid"] = context["ldap:user"] = {user.dn};
+  if (!user.username.empty()) {
+    context["ldap:username"] = {user.username};
+    if (user.username != kStoreAccount) context["aws:username"] = {user.username};
+  }
+  // There can be hundreds.
+  if (!user.groups.empty() && AnyPolicy(principal, access, &Policy::names_groups))
+    context["aws:groups"] = context["ldap:groups"] = user.groups;
+}
+
+void AddPrincipalKeys(const Principal& principal, const BucketAccess& access, Context& context) {
   context["aws:principaltype"] = {principal.anonymous()  ? "Anonymous"
                                   : principal.in_session ? "AssumedRole"
                                   : principal.is_store() ? "Account"
@@ -26,6 +48,7 @@ void AddPrincipalKeys(const Principal& principal, Context& context) {
   context["aws:principalarn"] = {ArnOfAccount(principal.account)};
   AddTagKeys(kPrincipalTagPrefix, principal.session_tags, context);
   if (!principal.groups.empty()) context["aws:groups"] = principal.groups;
+  if (principal.directory != nullptr) AddDirectoryKeys(principal, access, context);
   for (const auto& [name, values] : principal.claims) {
     if (!values.empty()) context[absl::StrCat(kClaimPrefix, name)] = values;
   }
@@ -119,9 +142,9 @@ bool CoversAdminRequest(const Statement& statement, const AccessRequest& request
 }
 
 // MinIO ignores the Resource of a statement about STS.
-bool DeniesWebIdentity(const Statement& statement, const AccessRequest& request) {
+bool DeniesLogin(const Statement& statement, const AccessRequest& request) {
   return !statement.allows && !statement.not_action &&
-         request.action.name == "sts:AssumeRoleWithWebIdentity" &&
+         absl::StartsWith(request.action.name, "sts:AssumeRoleWith") &&
          absl::c_any_of(statement.actions, [&](const Pattern& one) {
            return one.Matches(request.action.name, {}) && !one.Matches("s3:GetObject", {});
          });
@@ -135,7 +158,7 @@ bool Applies(const Statement& statement, const AccessRequest& request, std::stri
   if (named == statement.not_principal) return false;
   if (IsAdminAction(request.action.name))
     return CoversAdminRequest(statement, request) && ConditionsHold(statement, request);
-  if (DeniesWebIdentity(statement, request)) return ConditionsHold(statement, request);
+  if (DeniesLogin(statement, request)) return ConditionsHold(statement, request);
   return CoversAction(statement, request, as_minio) &&
          CoversResource(statement, request, arn, as_minio) && ConditionsHold(statement, request);
 }
@@ -280,7 +303,7 @@ Decision JudgeAdmin(const Principal& principal, const Action& action, absl::stri
   const BucketAccess no_bucket;
   AccessRequest request{principal, action, no_bucket, bucket};
   request.context = std::move(context);
-  AddPrincipalKeys(principal, request.context);
+  AddPrincipalKeys(principal, request.access, request.context);
   const Decision identity = JudgeIdentity(request);
   if (identity.forbidden()) return identity;
   if (const auto denial = CheckNarrowingPolicies(request)) return *denial;
@@ -370,13 +393,7 @@ bool InvolvesPolicy(const Principal& principal, const BucketAccess& access) {
 }
 
 bool NeedsContext(const Principal& principal, const BucketAccess& access) {
-  const auto needs = [](const std::shared_ptr<const Policy>& policy) {
-    return policy != nullptr && policy->needs_context;
-  };
-  return needs(access.policy) || needs(principal.policy) || needs(principal.session_policy) ||
-         needs(principal.key_policy) ||
-         absl::c_any_of(principal.attached,
-                        [&](const AttachedPolicy& one) { return needs(one.policy); });
+  return AnyPolicy(principal, access, &Policy::needs_context);
 }
 
 bool DependsOnObject(const Principal& principal, const Action& action, const BucketAccess& access) {
@@ -399,7 +416,7 @@ Decision Evaluate(AccessRequest request) {
   const BucketAccess& access = request.access;
   if (const auto denial = CheckKeyLimits(principal, request.action, request.bucket)) return *denial;
   if (NeedsContext(principal, access)) {
-    AddPrincipalKeys(principal, request.context);
+    AddPrincipalKeys(principal, request.access, request.context);
     if (!access.owner.empty()) {
       request.context["s3:resourceaccount"] = {std::string(NameOfAccount(access.owner))};
       request.context["aws:resourceaccount"] = {std::string(NameOfAccount(access.owner))};

@@ -26,6 +26,13 @@ struct AttachedPolicy {
   std::shared_ptr<const Policy> policy;
 };
 
+// A user of the LDAP directory. The DNs are normalized.
+struct DirectoryUser {
+  std::string dn;
+  std::string username;  // empty: unknown
+  std::vector<std::string> groups;
+};
+
 // Who makes a request.
 struct Principal {
   std::string account;  // a user or kStoreAccount; empty: anonymous
@@ -52,6 +59,8 @@ struct Principal {
   std::shared_ptr<const Policy> key_policy = nullptr;
   std::string account_id = "";  // see account_ids.h; empty: the same as `account`
   RateLimits limits = {};       // of the user
+  std::shared_ptr<const DirectoryUser> directory = nullptr;
+  bool by_password = false;  // the session is an LDAP login, and stands for the user
 
   // What stored owners and grants call the account.
   const std::string& id() const { return account_id.empty() ? account : account_id; }
@@ -61,7 +70,8 @@ struct Principal {
   bool acts_as_in_minio() const { return minio_rules || (is_store() && key_policy != nullptr); }
   // Whether the credentials have fewer rights, or a shorter life, than their account.
   bool narrowed() const {
-    return read_only || !buckets.empty() || key_policy != nullptr || in_session;
+    return read_only || !buckets.empty() || key_policy != nullptr ||
+           (in_session && (!by_password || session_policy != nullptr));
   }
 };
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -299,7 +300,9 @@ absl::StatusOr<Policy> ParseDocument(absl::string_view text, absl::string_view b
     return Malformed("Version must be 2012-10-17 or 2008-10-17");
   Policy policy;
   policy.text = std::string(text);
-  policy.needs_context = absl::StrContains(json.dump(), "${");
+  const std::string unescaped = absl::AsciiStrToLower(json.dump());
+  policy.needs_context = absl::StrContains(unescaped, "${");
+  policy.names_groups = absl::StrContains(unescaped, ":groups");
   if (named && json.contains("Statement") && json["Statement"].empty()) return policy;
   if (!json.contains("Statement") || json["Statement"].empty())
     return Malformed("the policy has no statement");

@@ -48,6 +48,7 @@ struct Policy {
   bool is_public = false;      // some statement IsPublic(), or their networks together are
   bool needs_context = false;  // it has conditions or variables
   std::string text;
+  bool names_groups = false;  // it may use aws:groups or ldap:groups
 };
 
 // The policy of `bucket`, whose statements name principals, or without one that of a user or session.

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/ldap/entry.h"
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+
+namespace ballast::s3::ldap {
+namespace {
+
+constexpr uint32_t kAccountDisabledBit = 2;
+// Active Directory counts 100 ns from the year 1601.
+constexpr int64_t kWindowsTicksPerSecond = 10'000'000;
+constexpr int64_t kWindowsEpochSeconds = 11'644'473'600;
+
+// (ATTRIBUTE=PREFIX%sSUFFIX)
+struct NameTerm {
+  std::string attribute;
+  absl::string_view prefix, suffix;
+};
+
+NameTerm FirstNameTerm(absl::string_view filter) {
+  for (const absl::string_view term : absl::StrSplit(filter, absl::ByAnyChar("()"))) {
+    const size_t equals = term.find('=');
+    const size_t name = term.find("%s");
+    if (name == absl::string_view::npos || equals > name) continue;
+    return {absl::AsciiStrToLower(term.substr(0, term.find_first_of(":~<>="))),
+            term.substr(equals + 1, name - equals - 1), term.substr(name + 2)};
+  }
+  return {};
+}
+
+std::string EscapeFilterValue(absl::string_view value) {
+  return absl::StrReplaceAll(value, {{"\\", "\\5c"},
+                                     {"*", "\\2a"},
+                                     {"(", "\\28"},
+                                     {")", "\\29"},
+                                     {absl::string_view("\0", 1), "\\00"}});
+}
+
+std::string AttributeOf(const Entry& entry, const std::string& name) {
+  const auto found = entry.values.find(name);
+  return found == entry.values.end() ? "" : found->second;
+}
+
+}  // namespace
+
+std::string FillFilter(absl::string_view filter, absl::string_view name, absl::string_view dn) {
+  return absl::StrReplaceAll(filter,
+                             {{"%s", EscapeFilterValue(name)}, {"%d", EscapeFilterValue(dn)}});
+}
+
+std::string FilterForAnyName(absl::string_view filter) {
+  // Not every matching rule takes a wildcard, so a comparison with %s alone becomes a test for presence.
+  std::vector<std::string> parts = absl::StrSplit(filter, '(');
+  for (std::string& part : parts) {
+    const NameTerm term = FirstNameTerm(part);
+    if (term.attribute.empty()) continue;
+    if (term.prefix.empty() && term.suffix.empty())
+      part.replace(0, part.find(')'), term.attribute + "=*");
+  }
+  return absl::StrReplaceAll(absl::StrJoin(parts, "("),
+                             {{"*%s*", "*"}, {"*%s", "*"}, {"%s*", "*"}, {"%s", "*"}});
+}
+
+std::vector<std::string> UserAttributes(absl::string_view filter) {
+  std::vector<std::string> names = {"objectguid",      "entryuuid",           "nsuniqueid",
+                                    "createtimestamp", "useraccountcontrol",  "accountexpires",
+                                    "nsaccountlock",   "pwdaccountlockedtime"};
+  if (const NameTerm term = FirstNameTerm(filter); !term.attribute.empty())
+    names.push_back(term.attribute);
+  return names;
+}
+
+std::string LoginNameOf(const Entry& entry, absl::string_view filter) {
+  const NameTerm term = FirstNameTerm(filter);
+  std::string name = AttributeOf(entry, term.attribute);
+  if (absl::StartsWithIgnoreCase(name, term.prefix)) name.erase(0, term.prefix.size());
+  if (absl::EndsWithIgnoreCase(name, term.suffix)) name.resize(name.size() - term.suffix.size());
+  return name;
+}
+
+bool IsDisabled(const Entry& entry, absl::Time now) {
+  int64_t number = 0;
+  if (absl::SimpleAtoi(AttributeOf(entry, "useraccountcontrol"), &number) &&
+      (number & kAccountDisabledBit) != 0)
+    return true;
+  if (absl::SimpleAtoi(AttributeOf(entry, "accountexpires"), &number) && number > 0 &&
+      number / kWindowsTicksPerSecond - kWindowsEpochSeconds < absl::ToUnixSeconds(now))
+    return true;
+  return absl::EqualsIgnoreCase(AttributeOf(entry, "nsaccountlock"), "true") ||
+         absl::StartsWith(AttributeOf(entry, "pwdaccountlockedtime"), "00000101");
+}
+
+std::string IdOf(const Entry& entry) {
+  // 389 Directory Server adds entryUUID to existing entries in an upgrade.
+  for (const char* name : {"objectguid", "nsuniqueid", "entryuuid"}) {
+    if (entry.values.contains(name)) return absl::BytesToHexString(entry.values.at(name));
+  }
+  return "";
+}
+
+uint64_t CreatedUnixMs(const Entry& entry) {
+  absl::Time time;
+  return absl::ParseTime("%E4Y%m%d%H%M%E*S%Ez", AttributeOf(entry, "createtimestamp"), &time,
+                         nullptr)
+             ? absl::ToUnixMillis(time)
+             : 0;
+}
+
+}  // namespace ballast::s3::ldap

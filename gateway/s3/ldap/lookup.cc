@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/ldap/lookup.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "gateway/s3/ldap/connection.h"
+#include "gateway/s3/ldap/dn.h"
+#include "gateway/s3/ldap/resolver.h"
+
+namespace ballast::s3::ldap {
+namespace {
+
+// The settings of each kind of search start with these.
+constexpr char kUserSearch[] = "user_dn_search";
+constexpr char kGroupSearch[] = "group_search";
+
+absl::Status SearchFailed(const absl::Status& status, const char* kind, const std::string& base) {
+  const std::string text =
+      absl::StrCat("the search at '", base, "' failed (", status.message(), ")");
+  if (absl::IsUnavailable(status)) return absl::UnavailableError(text);
+  if (absl::IsResourceExhausted(status))
+    return absl::ResourceExhaustedError(
+        absl::StrCat(text, "; raise the limit, or narrow ", kind, "_filter"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      text, "; check ", kind,
+      absl::IsInvalidArgument(status) ? "_filter"
+                                      : "_base_dn, and the rights and limits of lookup_bind_dn"));
+}
+
+// One of several bases may have been deleted with its entries, and they may overlap.
+absl::StatusOr<std::vector<Entry>> SearchBases(Connection& connection, const char* kind,
+                                               const std::vector<std::string>& bases,
+                                               Search search) {
+  std::vector<Entry> all;
+  size_t missing = 0;
+  search.subtree = true;
+  for (const std::string& base : bases) {
+    search.base = base;
+    absl::StatusOr<std::vector<Entry>> found = connection.Find(search);
+    if (absl::IsNotFound(found.status()) && ++missing < bases.size()) continue;
+    if (!found.ok()) return SearchFailed(found.status(), kind, base);
+    absl::c_move(*found, std::back_inserter(all));
+  }
+  absl::c_sort(all, [](const Entry& a, const Entry& b) { return a.dn < b.dn; });
+  all.erase(std::unique(all.begin(), all.end(),
+                        [](const Entry& a, const Entry& b) { return a.dn == b.dn; }),
+            all.end());
+  return all;
+}
+
+bool IsBelowAny(const std::string& dn, const std::vector<std::string>& bases) {
+  return absl::c_any_of(bases, [&dn](const std::string& base) { return IsBelow(dn, base); });
+}
+
+}  // namespace
+
+Lookup::Lookup(Settings settings, std::unique_ptr<Connection> connection)
+    : settings_(std::move(settings)), connection_(std::move(connection)) {}
+
+Lookup::~Lookup() = default;
+
+absl::StatusOr<std::unique_ptr<Lookup>> Lookup::Open(const Settings& settings,
+                                                     client::Cancellation* cancel) {
+  ASSIGN_OR_RETURN(const std::vector<Server> servers, FindServers(settings, cancel));
+  std::vector<std::string> failures;
+  for (const Server& server : servers) {
+    auto connection = Connection::Open(settings, server, cancel);
+    absl::Status status = connection.status();
+    if (status.ok()) {
+      std::unique_ptr<Lookup> lookup(new Lookup(settings, *std::move(connection)));
+      status = lookup->BindLookupAccount();
+      if (status.ok()) return lookup;
+      // Further attempts could lock the account.
+      if (!absl::IsUnavailable(status)) return status;
+    }
+    failures.push_back(absl::StrCat(server.ToString(), ": ", status.message()));
+  }
+  return absl::UnavailableError(absl::StrJoin(failures, ", and "));
+}
+
+absl::Status Lookup::BindLookupAccount() {
+  const absl::Status status = connection_->Bind(settings_.bind_dn, settings_.bind_password);
+  if (status.ok()) return status;
+  const std::string text =
+      absl::StrCat("the bind of the lookup account failed (", status.message(), ")");
+  if (!absl::IsUnavailable(status))
+    return absl::FailedPreconditionError(text + "; check lookup_bind_dn and lookup_bind_password");
+  const bool plain = settings_.transport == Settings::Transport::kPlain;
+  return absl::UnavailableError(text + (plain ? "; check server_addr and server_insecure" : ""));
+}
+
+absl::StatusOr<std::vector<Entry>> Lookup::SearchUsers(const std::string& filter, int limit) {
+  return SearchBases(*connection_, kUserSearch, settings_.user_bases,
+                     {.base = "",
+                      .filter = filter,
+                      .attributes = UserAttributes(settings_.user_filter),
+                      .limit = limit});
+}
+
+absl::StatusOr<std::vector<std::string>> Lookup::GroupsOf(const Person& person) {
+  const Search search{.base = "",
+                      .filter = FillFilter(settings_.group_filter, person.username, person.dn)};
+  ASSIGN_OR_RETURN(const auto entries,
+                   SearchBases(*connection_, kGroupSearch, settings_.group_bases, search));
+  std::vector<std::string> groups;
+  groups.reserve(entries.size());
+  for (const Entry& entry : entries) groups.push_back(entry.dn);
+  return groups;
+}
+
+absl::StatusOr<std::optional<std::string>> Lookup::FindDn(const std::string& name) {
+  ASSIGN_OR_RETURN(const auto entries, SearchUsers(FillFilter(settings_.user_filter, name), 2));
+  if (entries.size() != 1 || IsDisabled(entries[0], RealClock().WallNow())) return std::nullopt;
+  return entries[0].dn;
+}
+
+absl::StatusOr<std::optional<Person>> Lookup::FindUser(const std::string& name) {
+  ASSIGN_OR_RETURN(const std::optional<std::string> dn, FindDn(name));
+  if (!dn.has_value()) return std::nullopt;
+  return FindUserByDn(*dn, name);
+}
+
+absl::StatusOr<std::optional<Person>> Lookup::FindUserByDn(const std::string& dn,
+                                                           const std::string& name) {
+  if (!IsBelowAny(dn, settings_.user_bases)) return std::nullopt;
+  const std::string& filter = settings_.user_filter;
+  // The login name may have changed.
+  const Search search{.base = dn,
+                      .filter = name.empty() ? FilterForAnyName(filter)
+                                             : absl::StrCat("(|", FillFilter(filter, name),
+                                                            FilterForAnyName(filter), ")"),
+                      .attributes = UserAttributes(filter)};
+  const absl::StatusOr<std::vector<Entry>> found = connection_->Find(search);
+  if (absl::IsNotFound(found.status())) return std::nullopt;
+  if (!found.ok()) return SearchFailed(found.status(), kUserSearch, dn);
+  if (found->empty() || IsDisabled(found->front(), RealClock().WallNow())) return std::nullopt;
+  const Entry& entry = found->front();
+  Person person{entry.dn, LoginNameOf(entry, filter), {}, IdOf(entry), CreatedUnixMs(entry)};
+  if (person.username.empty()) person.username = Fold(absl::StripAsciiWhitespace(name));
+  ASSIGN_OR_RETURN(person.groups, GroupsOf(person));
+  return person;
+}
+
+absl::StatusOr<std::optional<std::string>> Lookup::FindGroup(const std::string& dn) {
+  if (!IsBelowAny(dn, settings_.group_bases)) return std::nullopt;
+  const absl::StatusOr<std::vector<Entry>> found = connection_->Find({.base = dn});
+  if (found.ok() ? found->empty() : absl::IsNotFound(found.status())) return std::nullopt;
+  if (!found.ok()) return SearchFailed(found.status(), kGroupSearch, dn);
+  return NormalizeDn(found->front().dn).value_or(dn);
+}
+
+absl::StatusOr<bool> Lookup::CheckPassword(const std::string& dn, const std::string& password) {
+  // Servers take these for an anonymous bind, which succeeds.
+  if (dn.empty() || password.empty() || password.find('\0') != std::string::npos) return false;
+  const absl::Status status = connection_->Bind(dn, password);
+  if (absl::IsUnavailable(status)) return status;
+  RETURN_IF_ERROR(BindLookupAccount());
+  return status.ok();
+}
+
+absl::Status Lookup::CheckBases() {
+  for (const std::string& base : settings_.user_bases)
+    RETURN_IF_ERROR(
+        SearchBases(*connection_, kUserSearch, {base},
+                    {.base = "", .filter = FillFilter(settings_.user_filter, "nobody"), .limit = 1})
+            .status());
+  for (const std::string& base : settings_.group_bases)
+    RETURN_IF_ERROR(
+        SearchBases(
+            *connection_, kGroupSearch, {base},
+            {.base = "", .filter = FillFilter(settings_.group_filter, "nobody", base), .limit = 1})
+            .status());
+  return absl::OkStatus();
+}
+
+absl::Status Lookup::CheckAnyUser() {
+  ASSIGN_OR_RETURN(const auto entries, SearchUsers(FilterForAnyName(settings_.user_filter), 1));
+  if (!entries.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "no user is visible; check user_dn_search_filter, user_dn_search_base_dn, and the rights of "
+      "lookup_bind_dn");
+}
+
+}  // namespace ballast::s3::ldap

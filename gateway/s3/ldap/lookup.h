@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/client_parts.h"
+#include "gateway/s3/ldap/person.h"
+#include "gateway/s3/ldap/settings.h"
+
+namespace ballast::s3::ldap {
+
+class Connection;
+struct Entry;
+
+// Searches the directory as the lookup account, over one connection. A user counts only if the entry
+// is below a base, matches the filter, and is not disabled. For one thread at a time.
+// Failure: UNAVAILABLE, or FAILED_PRECONDITION for what the server refuses. Both name the setting.
+// RESOURCE_EXHAUSTED for a user with more groups than the server lists.
+class Lookup {
+ public:
+  // `cancel` may be null, and outlives it.
+  static absl::StatusOr<std::unique_ptr<Lookup>> Open(const Settings& settings,
+                                                      client::Cancellation* cancel);
+  ~Lookup();
+
+  // Nothing unless exactly one user has the login name.
+  absl::StatusOr<std::optional<Person>> FindUser(const std::string& name);
+  // `name` is the last known login name, if any.
+  absl::StatusOr<std::optional<Person>> FindUserByDn(const std::string& dn,
+                                                     const std::string& name = "");
+  // The normalized DN of an entry below a base of groups.
+  absl::StatusOr<std::optional<std::string>> FindGroup(const std::string& dn);
+
+  // The directory's DN of the user whom FindUser would return, without the search for groups.
+  absl::StatusOr<std::optional<std::string>> FindDn(const std::string& name);
+  // Binds as the user, and then as the lookup account again.
+  absl::StatusOr<bool> CheckPassword(const std::string& dn, const std::string& password);
+
+  // That all bases exist, and the server accepts the filter for groups.
+  absl::Status CheckBases();
+  // That the filter matches somebody.
+  absl::Status CheckAnyUser();
+
+ private:
+  Lookup(Settings settings, std::unique_ptr<Connection> connection);
+
+  absl::Status BindLookupAccount();
+  absl::StatusOr<std::vector<Entry>> SearchUsers(const std::string& filter, int limit);
+  absl::StatusOr<std::vector<std::string>> GroupsOf(const Person& person);
+
+  const Settings settings_;
+  const std::unique_ptr<Connection> connection_;
+};
+
+}  // namespace ballast::s3::ldap

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "client/admin/users.h"
+
+// A user of the directory, and the stored user that stands for it (docs/internals/formats/ldap.md).
+// Pure.
+
+namespace ballast::s3::ldap {
+
+// User::provider. No OpenID provider can have this name.
+inline constexpr char kProvider[] = "LDAP directory";
+// How long the keys of a suspended account are kept.
+inline constexpr absl::Duration kSuspensionMax = absl::Hours(30 * 24);
+
+struct Person {
+  std::string dn;                        // as the directory spells it
+  std::string username = "";             // the login name; empty: unknown
+  std::vector<std::string> groups = {};  // DNs
+  std::string id = "";                   // entryUUID or the like; empty: unknown
+  uint64_t created_unix_ms = 0;          // of the entry; 0: unknown. It is not stored.
+};
+
+// "ldap$" and a hash, the same for all spellings.
+std::string AccountOf(absl::string_view dn);
+inline bool IsDirectoryUser(const client::User& user) { return user.provider == kProvider; }
+
+// Requires: the DN is valid. User::subject is the normalized DN.
+client::User UserOf(const Person& person);
+Person PersonOf(const client::User& user);
+// Since when the directory lacks the user, whose keys then do not work. 0: it has the user.
+uint64_t SuspendedSince(const client::User& user);
+
+// False for a later entry with the same DN.
+bool IsSamePerson(const client::User& user, const Person& found);
+// What the user becomes, given what the directory has at its DN. Nothing: it is removed.
+std::optional<client::User> PlanAccount(client::User user, const std::optional<Person>& found,
+                                        absl::Time now);
+
+}  // namespace ballast::s3::ldap
