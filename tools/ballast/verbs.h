@@ -64,6 +64,8 @@ void AddSettingsVerb(Verbs& verbs);
 void AddProtectionVerb(Verbs& verbs);
 void AddPoolVerbs(Verbs& verbs);
 void AddKeyVerbs(Verbs& verbs);
+// `key create`, or `ldap create-key` with the same flags.
+void AddCreateKeyVerb(Verbs& verbs, bool for_ldap);
 // disk list, drain, undrain and remove, below the heading that AddDiskVerbs adds.
 void AddDiskStateVerbs(Verbs& verbs);
 

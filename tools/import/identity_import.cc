@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/import/identity_import.h"
 
+#include <algorithm>
+#include <functional>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -10,8 +12,10 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/ldap/entries.h"
 #include "gateway/s3/policy/policy.h"
 #include "gateway/transfer/setting_documents.h"
+#include "tools/import/source_integrations.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -24,6 +28,7 @@ constexpr size_t kIdentityBatchBytes = KiB(256);  // a request may have 1 MiB, a
 constexpr int kIdentityBatchEntries = 250;
 
 const std::string& NameOf(const Identities::Key& key) { return key.id(); }
+std::string NameOf(const Identities::Mapping& mapping) { return admin::MappingName(mapping); }
 template <typename Item>
 const std::string& NameOf(const Item& item) {
   return item.name();
@@ -48,7 +53,10 @@ class IdentityImport {
     RETURN_IF_ERROR(CompareBuiltInPolicies(all));
     RETURN_IF_ERROR(ImportKind("policy", all.policies(), &Identities::mutable_policies));
     RETURN_IF_ERROR(ImportKind("group", all.groups(), &Identities::mutable_groups));
+    auto& mappings = *all.mutable_ldap()->mutable_mappings();
+    RETURN_IF_ERROR(CheckMappings(mappings));
     RETURN_IF_ERROR(ImportKind("user", all.users(), &Identities::mutable_users));
+    RETURN_IF_ERROR(ImportKind("mapping", mappings, MappingsIn));
     return ImportKind("key", all.keys(), &Identities::mutable_keys);
   }
 
@@ -75,8 +83,26 @@ class IdentityImport {
     return absl::OkStatus();
   }
 
+  static RepeatedPtrField<Identities::Mapping>* MappingsIn(Identities& identities) {
+    return identities.mutable_ldap()->mutable_mappings();
+  }
+
+  // Finds those to leave out before any is stored, and moves those that may deny to the front.
+  absl::Status CheckMappings(RepeatedPtrField<Identities::Mapping>& mappings) {
+    std::stable_partition(mappings.begin(), mappings.end(),
+                          [](const auto& mapping) { return !mapping.only_allows(); });
+    RETURN_IF_ERROR(ImportKind("mapping", mappings, MappingsIn, /*only_checks=*/true));
+    for (const Identities::Mapping& mapping : mappings) {
+      if (mapping.only_allows() || !left_out_.contains({"mapping", NameOf(mapping)})) continue;
+      for (const Identities::Mapping& other : mappings)
+        LeaveOut("mapping", NameOf(other), admin::LacksDenyingMapping(NameOf(mapping)));
+      break;
+    }
+    return absl::OkStatus();
+  }
+
   void LeaveOut(const std::string& kind, const std::string& name, const std::string& reason) {
-    left_out_.emplace(kind, name);
+    if (!left_out_.emplace(kind, name).second) return;
     job_.report.AddNote("", absl::StrCat(kind, " ", name), reason);
   }
 
@@ -98,7 +124,11 @@ class IdentityImport {
   std::string Lacks(const Identities::Group& group) const {
     return Missing("policy", group.policies().names());
   }
+  std::string Lacks(const Identities::Mapping& mapping) const {
+    return Missing("policy", mapping.policies().names());
+  }
   std::string Lacks(const Identities::User& user) const {
+    if (user.has_ldap()) return Missing("mapping", admin::MappingNamesOf(user.ldap()));
     const std::string reason = Missing("policy", user.policies().names());
     return reason.empty() ? Missing("group", user.groups().names()) : reason;
   }
@@ -107,10 +137,13 @@ class IdentityImport {
   }
 
   template <typename Item>
+  using Field = RepeatedPtrField<Item>* (Identities::*)();
+
+  template <typename Item, typename Access = Field<Item>>
   absl::Status ImportKind(const std::string& kind, const RepeatedPtrField<Item>& items,
-                          RepeatedPtrField<Item>* (Identities::*field)()) {
+                          Access field, bool only_checks = false) {
     api::ImportIdentitiesRequest request;
-    RepeatedPtrField<Item>& batch = *(request.mutable_identities()->*field)();
+    RepeatedPtrField<Item>& batch = *std::invoke(field, *request.mutable_identities());
     size_t bytes = 0;
     for (const Item& item : items) {
       if (const std::string reason = Lacks(item); !reason.empty()) {
@@ -119,20 +152,20 @@ class IdentityImport {
       }
       if (bytes + item.ByteSizeLong() > kIdentityBatchBytes ||
           batch.size() == kIdentityBatchEntries) {
-        RETURN_IF_ERROR(ImportBatch(kind, request, batch));
+        RETURN_IF_ERROR(ImportBatch(kind, request, batch, only_checks));
         batch.Clear();
         bytes = 0;
       }
       *batch.Add() = item;
       bytes += item.ByteSizeLong();
     }
-    return ImportBatch(kind, request, batch);
+    return ImportBatch(kind, request, batch, only_checks);
   }
 
   // `batch` is in `request`.
   template <typename Item>
   absl::Status ImportBatch(const std::string& kind, api::ImportIdentitiesRequest& request,
-                           RepeatedPtrField<Item>& batch) {
+                           RepeatedPtrField<Item>& batch, bool only_checks) {
     if (batch.empty()) return absl::OkStatus();
     request.set_skip_problems(true);
     request.set_dry_run(true);
@@ -148,6 +181,7 @@ class IdentityImport {
     if (!job_.options.dry_run || kind == "policy") {
       for (const auto& entry : response.problems()) LeaveOut(kind, entry.name(), entry.problem());
     }
+    if (only_checks) return absl::OkStatus();
     for (int i = batch.size(); i-- > 0;) {
       if (left_out_.contains({kind, NameOf(batch[i])})) batch.DeleteSubrange(i, 1);
     }
@@ -221,6 +255,7 @@ void ImportIdentities(const StoreJob& job, api::Identities identities) {
 
 void ImportSourceIdentities(const StoreJob& job, const StoreOptions& source) {
   absl::StatusOr<api::Identities> identities = FetchIdentities(job, source);
+  if (identities.ok()) NoteSourceIntegrations(job, source);
   if (identities.ok()) return ImportIdentities(job, *std::move(identities));
   job.report.AddNote("", kIdentitiesSubject, std::string(identities.status().message()));
 }

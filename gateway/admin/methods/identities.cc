@@ -115,7 +115,8 @@ absl::StatusOr<api::User> UpdateUser(Call& call, const api::UpdateUserRequest& r
     if (!request.has_secret()) return absl::OkStatus();
     return user.provider.empty()
                ? CheckPrimaryKey(call, user.name, request.secret())
-               : absl::FailedPreconditionError("the user of an OpenID provider has no primary key");
+               : absl::FailedPreconditionError(
+                     "the user of an OpenID provider or a directory has no primary key");
   };
   ASSIGN_OR_RETURN(const client::User user,
                    client::Users(call.client).Change(request.name(), change));

@@ -10,6 +10,9 @@
 #include "client/admin/records.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/rate_limits.h"
+#include "gateway/s3/auth/sessions.h"
+#include "gateway/s3/ldap/dn.h"
+#include "gateway/s3/ldap/person.h"
 #include "gateway/s3/policy/account_ids.h"
 #include "gateway/s3/policy/grants.h"
 #include "gateway/s3/policy/policy.h"
@@ -43,8 +46,13 @@ const Value* FindStored(const std::map<std::string, Value>& stored, const std::s
 // Goes through the kinds in the order in which they refer to each other.
 class IdentityPlanner {
  public:
-  IdentityPlanner(const Identities& wanted, const StoredIdentities& stored, Reach reach)
-      : wanted_(wanted), stored_(stored), reach_(reach) {
+  IdentityPlanner(const Identities& wanted, const StoredIdentities& stored, Reach reach,
+                  bool refreshes_ldap)
+      : wanted_(wanted), stored_(stored), reach_(reach), refreshes_ldap_(refreshes_ldap) {
+    for (const auto& entry : wanted.ldap().mappings()) ++mentions_[{"mapping", MappingName(entry)}];
+    for (const auto& [id, key] : stored.keys) {
+      if (refreshes_ldap && !key.disabled) active_users_.insert(key.user);
+    }
     for (const auto& entry : wanted.policies()) ++mentions_[{"policy", entry.name()}];
     for (const auto& entry : wanted.groups()) ++mentions_[{"group", entry.name()}];
     for (const auto& entry : wanted.keys()) ++mentions_[{"key", entry.id()}];
@@ -63,6 +71,7 @@ class IdentityPlanner {
       Settle("group", entry.name(), PlanGroup(entry));
       for (const std::string& member : entry.members()) joins_[member].push_back(entry.name());
     }
+    PlanMappings();
     for (const auto& entry : wanted_.users()) Settle("user", entry.name(), PlanUser(entry));
     for (const auto& [name, groups] : joins_) {
       if (mentions_.contains({"user", name})) continue;
@@ -144,11 +153,55 @@ class IdentityPlanner {
     return effect;
   }
 
+  absl::Status CheckMapping(const Identities::Mapping& entry) const {
+    RETURN_IF_ERROR(s3::ldap::NormalizeDn(entry.dn()).status());
+    RETURN_IF_ERROR(CheckOnce({"mapping", MappingName(entry)}));
+    return entry.has_policies() ? CheckPolicies(entry.policies()) : Problem("it needs 'policies'");
+  }
+
+  absl::StatusOr<Effect> PlanMapping(const Identities::Mapping& entry, const std::string& lacking) {
+    RETURN_IF_ERROR(CheckMapping(entry));
+    const Identities::Mapping* const before = FindStored(stored_.mappings, MappingName(entry));
+    if (HasSamePolicies(entry, before == nullptr ? Identities::Mapping() : *before))
+      return Effect::kNone;
+    if (!lacking.empty()) return Problem(LacksDenyingMapping(lacking));
+    *plan_.changes.mutable_ldap()->add_mappings() = entry;
+    return before == nullptr ? Effect::kCreate : Effect::kUpdate;
+  }
+
+  void PlanMappings() {
+    std::string lacking;
+    for (const auto& entry : wanted_.ldap().mappings()) {
+      if (!entry.only_allows() && !CheckMapping(entry).ok()) lacking = MappingName(entry);
+    }
+    for (const auto& entry : wanted_.ldap().mappings())
+      Settle("mapping", MappingName(entry), PlanMapping(entry, lacking));
+  }
+
+  // Clears the entry's `ldap` where this store's own knowledge of the directory takes precedence.
+  absl::Status PlanProvider(Identities::User& entry, const client::User* before) const {
+    if (!entry.has_ldap())
+      return before == nullptr || before->provider.empty() ? absl::OkStatus()
+                                                           : SetByProvider(*before);
+    RETURN_IF_ERROR(CheckLdapUser(entry));
+    if (joins_.contains(entry.name())) return SetByProvider(NewUser(entry));
+    for (const std::string& name : MappingNamesOf(entry.ldap()))
+      RETURN_IF_ERROR(CheckReference({"mapping", name}, /*is_stored=*/true));
+    if (before == nullptr) return absl::OkStatus();
+    if (!s3::ldap::IsDirectoryUser(*before)) return Problem("a local user has this name");
+    if (refreshes_ldap_ && !active_users_.contains(entry.name())) return absl::OkStatus();
+    const std::string id = s3::ldap::PersonOf(*before).id;
+    if (!id.empty() && !entry.ldap().id().empty() && id != entry.ldap().id())
+      return Problem("another person has the DN '", before->subject, "' here");
+    entry.clear_ldap();
+    return absl::OkStatus();
+  }
+
   absl::StatusOr<Effect> PlanUser(Identities::User entry) {
     const std::string& name = entry.name();
     RETURN_IF_ERROR(CheckOnce({"user", name}));
     const client::User* const before = FindStored(stored_.users, name);
-    if (before != nullptr && !before->provider.empty()) return SetByProvider(*before);
+    RETURN_IF_ERROR(PlanProvider(entry, before));
     RETURN_IF_ERROR(CheckPolicies(entry.policies()));
     std::vector<std::string> groups = SortedNames(entry.groups());
     const auto* const joined = FindStored(joins_, name);
@@ -204,7 +257,8 @@ class IdentityPlanner {
       if (reach_ != Reach::kStore) return StoreKeyDenied();
     } else {
       RETURN_IF_ERROR(CheckReference({"user", after.user}, user != nullptr));
-      if (user != nullptr && !user->provider.empty()) return SetByProvider(*user);
+      if (user != nullptr && !IsTransferred(*user)) return SetByProvider(*user);
+      if (s3::IsLoginKey(id)) return Problem("this id is reserved for logins");
     }
     const client::AccessKey* before = FindStored(stored_.keys, id);
     if (before != nullptr && before->user != after.user) return KeyOfAnotherAccount(id);
@@ -226,6 +280,8 @@ class IdentityPlanner {
   const Identities& wanted_;
   const StoredIdentities& stored_;
   const Reach reach_;
+  const bool refreshes_ldap_;
+  std::set<std::string> active_users_;
   std::map<Name, int> mentions_;
   std::set<Name> left_out_;
   std::map<std::string, std::vector<std::string>> joins_;  // groups by member
@@ -246,6 +302,9 @@ void DescribeUser(const client::User& user, Identities::User& entry) {
   entry.set_policy(user.policy);
   if (user.incarnation != 0) entry.set_incarnation(user.incarnation);
   if (user.limits.any()) *entry.mutable_limits() = LimitsMessage(user.limits);
+  if (!s3::ldap::IsDirectoryUser(user)) return;
+  *entry.mutable_ldap() = DescribeLdapUser(user);
+  entry.clear_display_name();
 }
 
 // Whether a user's `secret` says all about it.
@@ -264,7 +323,21 @@ absl::Status KeyOfAnotherAccount(const std::string& id) {
   return absl::AlreadyExistsError(absl::StrCat("access key '", id, "' belongs to another account"));
 }
 
+bool IsTransferred(const client::User& user) {
+  return user.provider.empty() || s3::ldap::IsDirectoryUser(user);
+}
+
+bool IsTransferred(const client::AccessKey& key, const StoredIdentities& stored) {
+  const client::User* const user = FindStored(stored.users, key.user);
+  return key.user.empty() || (user != nullptr && IsTransferred(*user) && !s3::IsLoginKey(key.id));
+}
+
 absl::Status SetByProvider(const client::User& user) {
+  if (s3::ldap::IsDirectoryUser(user)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("user '", user.name,
+                     "' gets groups from the directory, and policies from 'ballast ldap attach'"));
+  }
   return absl::FailedPreconditionError(
       absl::StrCat("user '", user.name, "' gets policies and groups from the OpenID provider '",
                    user.provider, "'"));
@@ -275,8 +348,9 @@ absl::Status StoreKeyDenied() {
       "the keys of the store's own account need an unrestricted key of that account");
 }
 
-IdentityPlan PlanIdentities(const Identities& wanted, const StoredIdentities& stored, Reach reach) {
-  return IdentityPlanner(wanted, stored, reach).Plan();
+IdentityPlan PlanIdentities(const Identities& wanted, const StoredIdentities& stored, Reach reach,
+                            bool refreshes_ldap) {
+  return IdentityPlanner(wanted, stored, reach, refreshes_ldap).Plan();
 }
 
 void ApplyEntry(const Identities::Group& entry, client::UserGroup& group) {
@@ -285,6 +359,7 @@ void ApplyEntry(const Identities::Group& entry, client::UserGroup& group) {
 }
 
 void ApplyEntry(const Identities::User& entry, client::User& user) {
+  if (entry.has_ldap()) user.claims = UserOfLdapEntry(entry.ldap()).claims;
   if (entry.has_disabled()) user.disabled = entry.disabled();
   if (entry.has_policies()) user.policies = SortedNames(entry.policies());
   if (entry.has_groups()) user.groups = SortedNames(entry.groups());
@@ -312,6 +387,7 @@ void ApplyEntry(const Identities::Key& entry, client::AccessKey& key) {
 }
 
 client::User NewUser(const Identities::User& entry) {
+  if (entry.has_ldap()) return UserOfLdapEntry(entry.ldap());
   client::User user;
   user.name = entry.name();
   user.manages_keys = entry.minio_rules();
@@ -353,9 +429,10 @@ Identities DescribeIdentities(const StoredIdentities& stored, Reach reach) {
     entry.set_disabled(group.disabled);
     SetNames(group.policies, *entry.mutable_policies());
   }
+  for (const auto& [name, mapping] : stored.mappings) *all.mutable_ldap()->add_mappings() = mapping;
   std::map<std::string, Identities::User*> users;
   for (auto [name, user] : stored.users) {
-    if (!user.provider.empty()) continue;
+    if (!IsTransferred(user)) continue;
     std::erase_if(user.groups, [&](const std::string& group) { return !groups.contains(group); });
     std::erase_if(user.policies,
                   [&](const std::string& policy) { return !stored.policies.contains(policy); });
@@ -363,7 +440,7 @@ Identities DescribeIdentities(const StoredIdentities& stored, Reach reach) {
     for (const std::string& group : user.groups) groups[group]->add_members(name);
   }
   for (const auto& [id, key] : stored.keys) {
-    if (key.user.empty() ? reach != Reach::kStore : !users.contains(key.user)) continue;
+    if (key.user.empty() ? reach != Reach::kStore : !IsTransferred(key, stored)) continue;
     if (IsPlainPrimaryKey(key)) {
       users[key.user]->set_secret(key.secret);
     } else {

@@ -13,6 +13,7 @@
 #include "client/admin/user_groups.h"
 #include "client/admin/users.h"
 #include "gateway/admin/contract.h"
+#include "gateway/admin/ldap/entries.h"
 #include "gateway/s3/oidc/accounts.h"
 #include "protos/admin_identities.pb.h"
 
@@ -35,7 +36,13 @@ struct StoredIdentities {
   std::map<std::string, client::User> users;
   std::map<std::string, client::AccessKey> keys;
   std::map<std::string, client::RemovedUser> removed_users = {};
+  MappingEntries mappings = {};
+  bool lacks_mappings = false;  // their record, or a policy of one, cannot be read
 };
+
+// Whether exports and copies have it. They lack the users of OpenID providers, and the keys of logins.
+bool IsTransferred(const client::User& user);
+bool IsTransferred(const client::AccessKey& key, const StoredIdentities& stored);
 
 struct IdentityPlan {
   // The entries that differ from the stored ones, to be written in this order. Primary keys are among `keys`, and
@@ -44,8 +51,9 @@ struct IdentityPlan {
   api::ImportIdentitiesResponse report;
 };
 
+// With `refreshes_ldap`, a directory user without an enabled key takes the entry's groups and state.
 IdentityPlan PlanIdentities(const api::Identities& wanted, const StoredIdentities& stored,
-                            Reach reach);
+                            Reach reach, bool refreshes_ldap = false);
 
 // Each sets the fields that the entry has.
 void ApplyEntry(const api::Identities::Group& entry, client::UserGroup& group);

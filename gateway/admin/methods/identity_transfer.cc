@@ -10,8 +10,11 @@
 #include "absl/status/statusor.h"
 #include "client/admin/records.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/ldap/stored_mappings.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/identity_plan.h"
+#include "gateway/s3/ldap/person.h"
+#include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/policy/account_ids.h"
 #include "protos/admin_identities.pb.h"
 
@@ -61,6 +64,7 @@ absl::Status WriteKey(client::AccessKeys& keys, const api::Identities::Key& entr
 
 absl::StatusOr<api::ImportIdentitiesResponse> ImportIdentities(
     Call& call, const api::ImportIdentitiesRequest& request) {
+  RETURN_IF_ERROR(CheckLdapLevel(call.client, request.identities()));
   ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
   // An existing user keeps what she has, and a new one does not become a removed one.
   api::Identities wanted = request.identities();
@@ -84,6 +88,19 @@ absl::StatusOr<api::ImportIdentitiesResponse> ImportIdentities(
   return std::move(plan.report);
 }
 
+absl::Status AddStoredMappings(client::Client& client, StoredIdentities& stored) {
+  absl::StatusOr<MappingEntries> mappings = ReadMappingEntries(client);
+  stored.lacks_mappings = client::IsUnreadableRecord(mappings.status());
+  if (stored.lacks_mappings) return absl::OkStatus();
+  ASSIGN_OR_RETURN(stored.mappings, std::move(mappings));
+  const auto only_allows = [&stored](const std::string& name) {
+    return stored.policies.contains(name) && !s3::MayDeny(stored.policies.at(name).text);
+  };
+  for (auto& [name, mapping] : stored.mappings)
+    mapping.set_only_allows(absl::c_all_of(mapping.policies().names(), only_allows));
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<StoredIdentities> ReadIdentities(client::Client& client) {
@@ -92,6 +109,7 @@ absl::StatusOr<StoredIdentities> ReadIdentities(client::Client& client) {
   for (const client::NamedPolicy& policy : policies) stored.policies[policy.name] = policy;
   ASSIGN_OR_RETURN(const auto groups, client::UserGroups(client).List());
   for (const client::UserGroup& group : groups) stored.groups[group.name] = group;
+  RETURN_IF_ERROR(AddStoredMappings(client, stored));
   // Before the users, so that a key without a user is one that a removal left behind.
   ASSIGN_OR_RETURN(const auto keys, client::AccessKeys(client).List());
   for (const client::AccessKey& key : keys) stored.keys[key.id] = key;
@@ -121,7 +139,11 @@ absl::StatusOr<UnreadableIdentities> DisableUsersOfUnreadable(client::Client& cl
     return group == stored.groups.end() ? lacking.groups.contains(name)
                                         : absl::c_any_of(group->second.policies, lacks_policy);
   };
+  for (const auto& [name, mapping] : stored.mappings)
+    stored.lacks_mappings |= absl::c_any_of(mapping.policies().names(), lacks_policy);
+  if (stored.lacks_mappings) stored.mappings.clear();
   for (auto& [name, user] : stored.users) {
+    user.disabled |= stored.lacks_mappings && s3::ldap::IsDirectoryUser(user);
     user.disabled |=
         absl::c_any_of(user.policies, lacks_policy) || absl::c_any_of(user.groups, lacks_group);
   }
@@ -153,6 +175,8 @@ absl::Status WriteIdentities(client::Client& client, const api::Identities& chan
     RETURN_IF_ERROR(WriteUser(users, entry, stored.users.contains(entry.name()),
                               key_holders.contains(entry.name())));
   }
+  // After the users, because a mapping lets them log in unless they are disabled.
+  RETURN_IF_ERROR(WriteMappingEntries(client, changes.ldap()));
   client::AccessKeys keys(client);
   for (const auto& entry : changes.keys()) {
     RETURN_IF_ERROR(go_on());

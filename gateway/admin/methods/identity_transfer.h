@@ -20,7 +20,7 @@ struct UnreadableIdentities {
   std::set<std::string> groups;
 };
 // For identities that leave the store: finds the policies and groups that `stored` lacks, and disables in it the users
-// whom they may restrict.
+// whom they may restrict. If they may restrict a directory user, it also removes all mappings.
 absl::StatusOr<UnreadableIdentities> DisableUsersOfUnreadable(client::Client& client,
                                                               StoredIdentities& stored);
 

@@ -10,9 +10,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/records.h"
 #include "client/admin/user_groups.h"
 #include "client/admin/users.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/ldap/stored_mappings.h"
+#include "gateway/admin/methods/attachment.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/identity_plan.h"
 #include "gateway/s3/policy/policy.h"
@@ -44,6 +47,15 @@ absl::Status AddHolders(Call& call, const std::map<std::string, api::NamedPolicy
     for (const std::string& name : group.policies) {
       if (const auto found = by_name.find(name); found != by_name.end())
         found->second->add_groups(group.name);
+    }
+  }
+  const absl::StatusOr<MappingEntries> mappings = ReadMappingEntries(call.client);
+  if (!client::IsUnreadableRecord(mappings.status())) RETURN_IF_ERROR(mappings.status());
+  for (const auto& [key, mapping] : mappings.value_or(MappingEntries())) {
+    for (const std::string& name : mapping.policies().names()) {
+      if (const auto found = by_name.find(name); found != by_name.end())
+        *(mapping.group() ? found->second->add_groups() : found->second->add_users()) =
+            mapping.dn();
     }
   }
   return absl::OkStatus();
@@ -98,46 +110,22 @@ absl::StatusOr<api::RemoveNamedPolicyResponse> RemoveNamedPolicy(
   return api::RemoveNamedPolicyResponse();
 }
 
-api::AttachPoliciesResponse ApplyAttachment(const api::AttachPoliciesRequest& request,
-                                            std::vector<std::string>& names) {
-  api::AttachPoliciesResponse response;
-  std::erase_if(names, [&](const std::string& name) {
-    const bool goes = request.detach_others() ? !absl::c_linear_search(request.attach(), name)
-                                              : absl::c_linear_search(request.detach(), name);
-    if (goes) response.add_detached(name);
-    return goes;
-  });
-  for (const std::string& name : request.attach()) {
-    if (absl::c_linear_search(names, name)) continue;
-    names.push_back(name);
-    response.add_attached(name);
-  }
-  absl::c_sort(names);
-  response.mutable_policies()->Add(names.begin(), names.end());
-  return response;
-}
-
 absl::StatusOr<api::AttachPoliciesResponse> AttachPolicies(
     Call& call, const api::AttachPoliciesRequest& request) {
-  if (request.has_user() == request.has_group())
-    return absl::InvalidArgumentError("give either --user or --group");
+  RETURN_IF_ERROR(CheckAttachment(request));
   for (const std::string& name : request.attach()) {
-    if (absl::c_linear_search(request.detach(), name)) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("policy '", name, "' is both attached and detached"));
-    }
     RETURN_IF_ERROR(client::NamedPolicies(call.client).Find(name).status());
   }
   api::AttachPoliciesResponse response;
   if (request.has_group()) {
     const auto change = [&](client::UserGroup& group) {
-      response = ApplyAttachment(request, group.policies);
+      ApplyAttachment(request, group.policies, response);
     };
     RETURN_IF_ERROR(
         client::UserGroups(call.client).Change(request.group(), /*create=*/false, change).status());
   } else {
     const auto change = [&](client::User& user) {
-      response = ApplyAttachment(request, user.policies);
+      ApplyAttachment(request, user.policies, response);
       return user.provider.empty() || response.attached().empty() ? absl::OkStatus()
                                                                   : SetByProvider(user);
     };

@@ -20,7 +20,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/unbucketed.h"
-#include "gateway/admin/message_json.h"
+#include "gateway/admin/ldap/stored_mappings.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/identity_transfer.h"
 #include "gateway/admin/standby/bucket_deletions.h"
@@ -28,7 +28,9 @@
 #include "gateway/admin/standby/entries.h"
 #include "gateway/admin/standby/entry_records.h"
 #include "gateway/admin/standby/lease.h"
+#include "gateway/admin/standby/mappings.h"
 #include "gateway/admin/standby/namesakes.h"
+#include "gateway/admin/standby/own_settings.h"
 #include "gateway/admin/standby/receive_plan.h"
 #include "gateway/admin/switchover/steps.h"
 #include "gateway/s3/model/buckets.h"
@@ -39,6 +41,7 @@
 #include "gateway/s3/model/key_ring_store.h"
 #include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/model/stored_config.h"
 #include "gateway/s3/policy/account_ids.h"
 #include "protos/admin_standby.pb.h"
 
@@ -50,12 +53,13 @@ namespace {
 using standby::Entries;
 using standby::Entry;
 using standby::EntryName;
+using standby::kOwnSettingsDirectory;
 using standby::Lease;
 using standby::ReadEntries;
+using standby::ReturnToOwnSettings;
+using standby::SaveOwnSettings;
 using standby::WriteEntry;
 
-// By bucket: the settings to which it returns when a source next sends it.
-constexpr char kOwnSettingsDirectory[] = "s3/standby/own";
 constexpr size_t kSampledObjects = 1000;
 constexpr size_t kSourceBytesMax = 128;
 
@@ -83,27 +87,6 @@ absl::Status WithLease(Call& call, absl::FunctionRef<absl::Status(Lease&)> work)
 
 bool IsNoSuchBucket(const absl::Status& status) {
   return s3::ErrorOf(status).name == s3::kNoSuchBucket.name;
-}
-
-// An earlier record stays: the bucket has not returned to it yet.
-absl::Status SaveOwnSettings(client::Client& client, const api::BucketSettings& settings) {
-  const client::Records records(client, kOwnSettingsDirectory);
-  const absl::Status found = records.Read(settings.name()).status();
-  return absl::IsNotFound(found) ? records.Write(settings.name(), ToJson(settings), 0) : found;
-}
-
-// Takes out of force what a promotion has put in force.
-absl::Status ReturnToOwnSettings(client::Client& client, s3::Buckets& buckets,
-                                 const std::string& name, const std::string& saved) {
-  api::BucketSettings own;
-  if (!FromJson(ParseJson(saved).value_or(nullptr), UnknownFields::kIgnore, own).ok()) own.Clear();
-  const absl::Status status = buckets.Change(name, [&own](s3::Bucket& current) {
-    standby::Withdraw(own, current);
-    current.promoted = false;
-  });
-  if (!IsNoSuchBucket(status)) RETURN_IF_ERROR(status);
-  RETURN_IF_ERROR(buckets.InvalidateReads());
-  return client::Records(client, kOwnSettingsDirectory).Remove(name);
 }
 
 absl::Status ReceiveBucket(s3::Buckets& buckets, const api::BucketSettings& settings) {
@@ -163,7 +146,12 @@ absl::StatusOr<api::ReceiveSettingsResponse> ReceiveSettings(
   api::ReceiveSettingsResponse response;
   const std::string& source =
       request.has_bucket_deletion() ? request.bucket_deletion().source() : request.source();
-  if (source.empty()) return response;
+  RETURN_IF_ERROR(CheckLdapLevel(call.client, request.identities()));
+  if (source.empty()) {
+    ASSIGN_OR_RETURN(const auto names, s3::config::ReadIntegrationNames(call.client));
+    response.mutable_integrations()->Assign(names.begin(), names.end());
+    return response;
+  }
   if (source == call.cluster_id() || !client::IsOneLine(source, kSourceBytesMax)) {
     return absl::InvalidArgumentError("'source' must be the id of another cluster");
   }
@@ -184,7 +172,11 @@ class Promotion {
         buckets_(call.client) {}
 
   absl::Status Apply(const EntryName& name, const Entry& entry) {
+    if (name.kind != standby::Kind::kBucket && !std::exchange(has_mappings_, true))
+      RETURN_IF_ERROR(standby::PromoteLdap(call_.client, stored_, entries_, dry_run_, response));
     if (entry.is_own()) return absl::OkStatus();
+    // They wait for the next promotion.
+    if (name.kind == standby::Kind::kMapping && lacks_deny_) return absl::OkStatus();
     absl::Status status;
     if (entry.key.has_value()) {
       status = ApplyKey(name, *entry.key, entry.source);
@@ -202,6 +194,7 @@ class Promotion {
     }
     if (dry_run_) return absl::OkStatus();
     Entry promoted{.state = Entry::State::kPromoted, .generation = entry.generation};
+    if (standby::HasOwnMapping(stored_, entry)) promoted.state = Entry::State::kLocal;
     // A returning source finds its unsent changes by comparing with these.
     if (entry.state == Entry::State::kReceived) promoted.bucket = entry.bucket;
     return WriteEntry(call_.client, name, promoted);
@@ -240,6 +233,7 @@ class Promotion {
       if (entry == entries_.end() || !entry->second.key.has_value() || key.user.empty()) continue;
       if (!NamesakesFor(entry->second.source).users.contains(key.user)) users.insert(key.user);
     }
+    if (standby::HasReceivedLdap(stored_, entries_)) users.insert(s3::kAnyDirectoryUser);
     return {users.begin(), users.end()};
   }
 
@@ -408,6 +402,8 @@ class Promotion {
   const Entries& entries_;
   const bool dry_run_;
   bool has_new_deny_ = false;
+  const bool lacks_deny_ = !standby::FindLackingDeny(stored_, entries_).empty();
+  bool has_mappings_ = false;
   std::map<std::string, standby::Namesakes> namesakes_;  // by source
   client::AccessKeys keys_;
   s3::Buckets buckets_;

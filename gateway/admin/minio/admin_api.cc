@@ -46,6 +46,7 @@ absl::StatusOr<Admission> Admit(const s3::Request& request, absl::string_view pa
   ASSIGN_OR_RETURN(exchange.query, s3::ParseQuery(s3::SplitTarget(request.target).query));
   const Route* const route = FindRoute(request.method, path, exchange);
   if (route == nullptr) return RefuseRoute(path);
+  exchange.path = path;
   ASSIGN_OR_RETURN(const Method method, Method::Named(route->method));
   exchange.requester.grant.action = std::string(route->action);
   ASSIGN_OR_RETURN(exchange.reach, ReachOf(method, exchange.requester.grant));

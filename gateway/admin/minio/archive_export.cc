@@ -3,15 +3,18 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/ldap/entries.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/minio/iam_archive.h"
 #include "gateway/admin/minio/json_fields.h"
+#include "gateway/s3/ldap/dn.h"
 #include "gateway/s3/policy/grants.h"
 #include "gateway/s3/policy/policy.h"
 
@@ -95,14 +98,21 @@ class ArchiveWriter {
       copy.clear_members();
       omitted_groups_.insert(group.name());
     }
+    AddLdapMappings();
     for (api::Identities::User user : all_.users()) {
-      if (!Omitted("user", user.name(), AddUser(user))) continue;
+      if (!Omitted("user", user.name(), user.has_ldap() ? AddLdapUser(user) : AddUser(user)))
+        continue;
       const std::set<std::string>& groups = groups_of_[user.name()];
       user.mutable_groups()->mutable_names()->Assign(groups.begin(), groups.end());
       *native_.add_users() = std::move(user);
     }
     for (const api::Identities::Key& key : all_.keys()) {
       if (Omitted("key", key.id(), AddKey(key))) *native_.add_keys() = key;
+    }
+    // MinIO has a directory user only as the parent of a key.
+    for (const api::Identities::Key& key : native_.keys()) {
+      if (ldap_users_.contains(key.user()) && ldap_parents_.insert(key.user()).second)
+        *native_.add_users() = ldap_users_[key.user()];
     }
     for (const auto& [name, content] : files_) result_.files[name] = TextOf(content);
     if (!result_.omissions.empty()) result_.files["ballast"] = JsonText(ToJson(native_));
@@ -137,6 +147,53 @@ class ArchiveWriter {
     if (!group.policies().names().empty())
       files_["group_mappings"][group.name()] = MappingOf(group.policies());
     return absl::OkStatus();
+  }
+
+  static bool IsRestricted(const api::Identities::User& user) {
+    return user.disabled() || !user.policy().empty() ||
+           (user.has_minio_rules() && !user.minio_rules());
+  }
+
+  void AddLdapMappings() {
+    absl::Status all;
+    for (const auto& mapping : all_.ldap().mappings()) {
+      if (!mapping.only_allows() && !CheckAttached(mapping.policies()).ok())
+        all.Update(Because(LacksDenyingMapping(MappingName(mapping))));
+    }
+    for (const api::Identities::User& user : all_.users()) {
+      if (user.has_ldap() && IsRestricted(user))
+        all.Update(Because("MinIO would let '", user.ldap().dn(), "' log in without restrictions"));
+    }
+    for (const auto& mapping : all_.ldap().mappings()) {
+      absl::Status status = CheckAttached(mapping.policies());
+      status.Update(all);
+      if (Omitted("mapping", MappingName(mapping), status)) {
+        *native_.mutable_ldap()->add_mappings() = mapping;
+      } else {
+        files_[mapping.group() ? "group_mappings" : "stsuser_mappings"][mapping.dn()] =
+            MappingOf(mapping.policies());
+      }
+    }
+  }
+
+  absl::Status AddLdapUser(const api::Identities::User& user) {
+    if (user.ldap().suspended_unix_ms() != 0) return Because("the directory lacks the user");
+    if (IsRestricted(user) || user.has_limits() || (user.has_manage_keys() && !user.manage_keys()))
+      return Because("MinIO has no settings for a directory user");
+    ldap_users_[user.name()] = user;
+    return absl::OkStatus();
+  }
+
+  void SetLdapParent(const std::string& name, Value& account) {
+    const api::Identities::LdapUser& user = ldap_users_[name].ldap();
+    const std::string dn = s3::ldap::NormalizeDn(user.dn()).value_or(user.dn());
+    account["parent"] = dn;
+    account["groups"] = std::vector<std::string>(user.groups().begin(), user.groups().end());
+    account["claims"] = {{"ldapUser", dn},
+                         {"ldapActualUser", user.dn()},
+                         {"ldapUsername", user.username()},
+                         {"ballastLdapId", user.id()}};
+    ldap_parents_.insert(name);
   }
 
   absl::Status CheckUser(const api::Identities::User& user) {
@@ -186,7 +243,9 @@ class ArchiveWriter {
 
   absl::Status AddKey(const api::Identities::Key& key) {
     const bool of_store = key.user() == s3::iam::kStoreAccount;
-    if (!of_store && !files_["users"].contains(key.user())) return Because("its user is omitted");
+    const bool of_ldap = ldap_users_.contains(key.user());
+    if (!of_store && !of_ldap && !files_["users"].contains(key.user()))
+      return Because("its user is omitted");
     const std::string parent = of_store ? std::string(root_user_) : key.user();
     if (key.id() == parent) return absl::OkStatus();
     RETURN_IF_ERROR(CheckKey(key));
@@ -203,6 +262,7 @@ class ArchiveWriter {
       if (TextOf(account["sessionPolicy"]).size() > kMinioKeyPolicyBytesMax)
         return Because("its policy is too long for MinIO");
     }
+    if (of_ldap) SetLdapParent(key.user(), account);
     files_["svcaccts"][key.id()] = std::move(account);
     return absl::OkStatus();
   }
@@ -217,6 +277,8 @@ class ArchiveWriter {
   api::Identities native_;  // the omitted entries
   std::set<std::string> omitted_policies_;
   std::set<std::string> omitted_groups_;
+  std::map<std::string, api::Identities::User> ldap_users_;  // that are not omitted
+  std::set<std::string> ldap_parents_;                       // those that the archive has
   ExportedArchive result_;
 };
 

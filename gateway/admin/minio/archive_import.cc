@@ -11,9 +11,11 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/ldap/entries.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/minio/iam_archive.h"
 #include "gateway/admin/minio/json_fields.h"
+#include "gateway/s3/ldap/person.h"
 #include "gateway/s3/policy/grants.h"
 
 namespace ballast::admin::minio {
@@ -21,7 +23,7 @@ namespace {
 
 constexpr absl::string_view kMinioBuiltInPolicies[] = {"consoleAdmin", "diagnostics", "readonly",
                                                        "readwrite", "writeonly"};
-constexpr char kOfProvider[] = "it may belong to an LDAP or OpenID provider";
+constexpr char kOfProvider[] = "it may belong to an OpenID provider";
 
 absl::Status InFile(absl::string_view file, absl::string_view entry, const absl::Status& error) {
   return absl::InvalidArgumentError(absl::StrCat(
@@ -47,6 +49,13 @@ absl::StatusOr<std::string> PolicyOfClaims(const Value& account) {
   return policy;
 }
 
+bool OnlyAllows(const Value& policy) {
+  const Value statements = policy.value("Statement", Value());
+  return absl::c_all_of(statements, [](const Value& statement) {
+    return statement.contains("Effect") && statement["Effect"] == "Allow";
+  });
+}
+
 class ArchiveReader {
  public:
   ArchiveReader(const ArchiveFiles& files, absl::string_view root_user)
@@ -61,7 +70,8 @@ class ArchiveReader {
       return InFile("ballast", "", status);
     RETURN_IF_ERROR(ForEach("user_mappings", &ArchiveReader::AddUserMapping));
     RETURN_IF_ERROR(ForEach("group_mappings", &ArchiveReader::AddGroupMapping));
-    RETURN_IF_ERROR(ForEach("stsuser_mappings", &ArchiveReader::OmitMapping));
+    RETURN_IF_ERROR(ForEach("stsuser_mappings", &ArchiveReader::AddStsMapping));
+    FinishLdap();
     return std::move(result_);
   }
 
@@ -92,6 +102,7 @@ class ArchiveReader {
     if (empty && !absl::c_linear_search(kMinioBuiltInPolicies, name))
       return Omit("policy", name, "it has no statement");
     policies_.insert(name);
+    only_allows_[name] = OnlyAllows(document);
     api::Identities::Policy& policy = *result_.identities.add_policies();
     policy.set_name(name);
     policy.set_policy(empty ? R"({"Version":"2012-10-17","Statement":[]})"
@@ -148,7 +159,9 @@ class ArchiveReader {
     if (key.policy().empty()) {
       ASSIGN_OR_RETURN(*key.mutable_policy(), PolicyOfClaims(entry));
     }
-    if (!users_.contains(key.user())) {
+    if (IsDn(key.user()) && entry.value("claims", Value()).contains("ldapUser")) {
+      RETURN_IF_ERROR(AddLdapParent(entry, key));
+    } else if (!users_.contains(key.user())) {
       if (root_user_.empty() || key.user() != root_user_) {
         return Omit("key", id,
                     absl::StrCat("its parent '", key.user(),
@@ -158,6 +171,66 @@ class ArchiveReader {
     }
     *result_.identities.add_keys() = std::move(key);
     return absl::OkStatus();
+  }
+
+  absl::Status AddLdapParent(const Value& entry, api::Identities::Key& key) {
+    Fields fields(entry);
+    Fields claims(entry["claims"]);
+    const std::string account = s3::ldap::AccountOf(key.user());
+    api::Identities::LdapUser& user = ldap_users_[account].emplace_back();
+    const std::string actual = claims.Text("ldapActualUser");
+    user.set_dn(s3::ldap::AccountOf(actual) == account ? actual : key.user());
+    if (const std::string name = claims.Text("ldapUsername"); !IsDn(name)) user.set_username(name);
+    user.set_id(claims.Text("ballastLdapId"));
+    for (const std::string& dn : fields.Texts("groups")) user.add_groups(dn);
+    key.set_user(account);
+    return fields.status().ok() ? claims.status() : fields.status();
+  }
+
+  // The spellings of one DN share their policies.
+  absl::Status AddLdapMapping(const std::string& dn, bool group, const Value& entry) {
+    api::Identities::Mapping& mapping = mappings_[MappingName(dn, group)];
+    mapping.set_dn(dn);
+    mapping.set_group(group);
+    return Attach(dn, entry, *mapping.mutable_policies());
+  }
+
+  absl::Status AddStsMapping(const std::string& name, const Value& entry) {
+    return IsDn(name) ? AddLdapMapping(name, /*group=*/false, entry) : OmitMapping(name, entry);
+  }
+
+  // Some keys may have outdated groups. A group stays if all have it, or if it may deny something.
+  api::Identities::LdapUser MergeLdapParents(
+      const std::vector<api::Identities::LdapUser>& of_keys) const {
+    api::Identities::LdapUser user;
+    user.set_dn(of_keys.front().dn());
+    std::map<std::string, std::vector<std::string>> groups;  // each key's spelling, by MappingName
+    for (const api::Identities::LdapUser& one : of_keys) {
+      if (user.username().empty()) user.set_username(one.username());
+      if (user.id().empty()) user.set_id(one.id());
+      for (const std::string& dn : one.groups())
+        groups[MappingName(dn, /*group=*/true)].push_back(dn);
+    }
+    for (const auto& [name, dns] : groups) {
+      const bool may_deny = mappings_.contains(name) && !mappings_.at(name).only_allows();
+      if (may_deny || dns.size() >= of_keys.size()) user.add_groups(dns.front());
+    }
+    return user;
+  }
+
+  void FinishLdap() {
+    for (const absl::string_view name : kMinioBuiltInPolicies) only_allows_.emplace(name, true);
+    for (auto& [name, mapping] : mappings_) {
+      mapping.set_only_allows(
+          absl::c_all_of(mapping.policies().names(),
+                         [this](const std::string& one) { return only_allows_[one]; }));
+      *result_.identities.mutable_ldap()->add_mappings() = mapping;
+    }
+    for (const auto& [account, of_keys] : ldap_users_) {
+      api::Identities::User& user = *result_.identities.add_users();
+      user.set_name(account);
+      *user.mutable_ldap() = MergeLdapParents(of_keys);
+    }
   }
 
   absl::Status AddNativeEntries() {
@@ -192,6 +265,7 @@ class ArchiveReader {
   }
 
   absl::Status AddGroupMapping(const std::string& name, const Value& entry) {
+    if (IsDn(name) && !groups_.contains(name)) return AddLdapMapping(name, /*group=*/true, entry);
     if (groups_.contains(name)) return Attach(name, entry, *groups_[name]->mutable_policies());
     if (Fields(entry).Text("policy").empty()) return absl::OkStatus();
     return Omit("group", name, absl::StrCat("it has policies, but is no group; ", kOfProvider));
@@ -206,6 +280,9 @@ class ArchiveReader {
   const absl::string_view root_user_;
   ArchiveIdentities result_;
   std::set<std::string> policies_;
+  std::map<std::string, bool> only_allows_;  // by policy
+  MappingEntries mappings_;
+  std::map<std::string, std::vector<api::Identities::LdapUser>> ldap_users_;  // one for each key
   // They point into `result_`.
   std::map<std::string, api::Identities::User*> users_;
   std::map<std::string, api::Identities::Group*> groups_;

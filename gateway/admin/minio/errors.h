@@ -14,14 +14,14 @@ inline constexpr s3::ErrorCode kIdTaken{"XMinioIAMServiceAccountNotAllowed", 400
 inline constexpr s3::ErrorCode kInvalidParameter{"XMinioAdminInvalidArgument", 400};
 inline constexpr s3::ErrorCode kMalformedPolicy{"XMinioMalformedIAMPolicy", 400};
 inline constexpr s3::ErrorCode kPolicyInUse{"XMinioIAMPolicyInUse", 400};
+inline constexpr s3::ErrorCode kUnknownGroup{"XMinioAdminNoSuchGroup", 404};
+inline constexpr s3::ErrorCode kUnknownUser{"XMinioAdminNoSuchUser", 404};
 inline constexpr s3::ErrorCode kUnknownRoute{"NotImplemented", 501};
 inline constexpr s3::ErrorCode kVersionMismatch{"XMinioAdminVersionMismatch", 426};
 
-inline absl::Status NoSuchUser() {
-  return s3::MakeError({"XMinioAdminNoSuchUser", 404}, "the user does not exist");
-}
+inline absl::Status NoSuchUser() { return s3::MakeError(kUnknownUser, "the user does not exist"); }
 inline absl::Status NoSuchGroup() {
-  return s3::MakeError({"XMinioAdminNoSuchGroup", 404}, "the group does not exist");
+  return s3::MakeError(kUnknownGroup, "the group does not exist");
 }
 inline absl::Status NoSuchPolicy() {
   return s3::MakeError({"XMinioAdminNoSuchPolicy", 404}, "the policy does not exist");

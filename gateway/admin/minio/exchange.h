@@ -6,6 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "gateway/admin/contract.h"
@@ -22,11 +23,13 @@ struct Exchange {
   Requester requester;
   absl::string_view host;
   absl::Duration uptime;  // of this endpoint
+  absl::string_view path = "";  // as in Route
   s3::Query query = {};
   std::string body = "";  // decrypted
   Reach reach = Reach::kOwnKeys;
   s3::Response* reply = nullptr;  // for further headers, and for streams
 
+  bool is_ldap() const { return absl::StartsWith(path, "idp/ldap/"); }
   std::string Parameter(absl::string_view name) const { return std::string(query.Get(name)); }
   // The parameter "status".
   absl::StatusOr<bool> DisabledParameter() const;

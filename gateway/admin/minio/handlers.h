@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -43,6 +44,22 @@ Body AttachPolicies(Exchange& exchange);
 Body DetachPolicies(Exchange& exchange);
 Body ReplacePolicies(Exchange& exchange);
 Body ListPolicyEntities(Exchange& exchange);
+Body ListLdapPolicyEntities(Exchange& exchange);
+
+// ldap.cc
+Body RevokeLdapSessions(Exchange& exchange);
+absl::StatusOr<api::AttachPoliciesResponse> ChangeLdapPolicies(
+    const Exchange& exchange, const api::AttachPoliciesRequest& change);
+// Adds what the query selects. With `only_dns`, it takes no user's name for a login name.
+absl::Status AddLdapEntities(const Exchange& exchange, bool only_dns, Value& result,
+                             std::map<std::string, Value>& by_policy);
+
+// idp_config.cc
+Body AddIdp(Exchange& exchange);
+Body UpdateIdp(Exchange& exchange);
+Body RemoveIdp(Exchange& exchange);
+Body ListIdps(Exchange& exchange);
+Body DescribeIdp(Exchange& exchange);
 
 // service_accounts.cc
 Body AddServiceAccount(Exchange& exchange);
@@ -52,6 +69,7 @@ Body DescribeServiceAccount(Exchange& exchange);
 Body DescribeAccessKey(Exchange& exchange);
 Body ListServiceAccounts(Exchange& exchange);
 Body ListAccessKeys(Exchange& exchange);
+Body ListKeysOfLdapUser(Exchange& exchange);
 
 // remote_targets.cc
 Body SetRemoteTarget(Exchange& exchange);

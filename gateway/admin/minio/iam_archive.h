@@ -26,14 +26,14 @@ inline constexpr size_t kArchiveBytesMax = MiB(32);
 //   users           {"secretKey", "status": "enabled" or "disabled"}
 //   groups          {"status", "members": [...]}
 //   svcaccts        {"parent", "secretKey", "status": "on" or "off", "sessionPolicy": a document or
-//                    null, "name", "description", "expiration": RFC 3339, "claims"}
+//                    null, "name", "description", "expiration": RFC 3339, "claims", "groups"}
 //   user_mappings, group_mappings, stsuser_mappings    {"policy": names joined by commas}
 // The file "ballast" has what an export could not put into these, as the JSON of api::Identities.
 using ArchiveFiles = std::map<std::string, std::string>;
 
 // What a conversion has left out.
 struct Omission {
-  std::string kind;  // "policy", "group", "user", "key" or "file"
+  std::string kind;  // "policy", "group", "mapping", "user", "key" or "file"
   std::string name;
   std::string reason;  // has no secret
 
@@ -48,6 +48,7 @@ struct ArchiveIdentities {
 // Users get `minio_rules`, and the service accounts of `root_user`, which may be empty, belong to the user
 // "ballast". Those of other parents that are not among the users are omitted. Names and policies are validated by ImportIdentities, not
 // here. INVALID_ARGUMENT names the file and the entry that is malformed.
+// Mappings of DNs, and service accounts with the claim "ldapUser", belong to the directory.
 absl::StatusOr<ArchiveIdentities> IdentitiesOfArchive(const ArchiveFiles& files,
                                                       absl::string_view root_user);
 

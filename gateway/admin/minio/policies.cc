@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "gateway/admin/ldap/entries.h"
 #include "gateway/admin/minio/errors.h"
 #include "gateway/admin/minio/handlers.h"
 #include "gateway/admin/minio/json_fields.h"
@@ -27,13 +28,10 @@ absl::StatusOr<api::AttachPoliciesResponse> ChangePolicies(const Exchange& excha
                                                            api::AttachPoliciesRequest request) {
   if (user.empty() == group.empty())
     return s3::MakeError(kInvalidParameter, "either a user or a group is required");
-  if (group.empty()) {
-    RETURN_IF_ERROR(ReadUser(exchange, user).status());
-    request.set_user(user);
-  } else {
-    RETURN_IF_ERROR(ReadGroup(exchange, group).status());
-    request.set_group(group);
-  }
+  group.empty() ? request.set_user(user) : request.set_group(group);
+  if (exchange.is_ldap() || IsDn(user + group)) return ChangeLdapPolicies(exchange, request);
+  RETURN_IF_ERROR(group.empty() ? ReadUser(exchange, user).status()
+                                : ReadGroup(exchange, group).status());
   return exchange.Call<api::AttachPoliciesResponse>(request, NoSuchPolicy());
 }
 
@@ -60,6 +58,13 @@ std::set<std::string> ParameterValues(const Exchange& exchange, absl::string_vie
     if (parameter.name == name) values.insert(parameter.value);
   }
   return values;
+}
+
+Body WithLdapEntities(const Exchange& exchange, Value result,
+                      std::map<std::string, Value> by_policy) {
+  RETURN_IF_ERROR(AddLdapEntities(exchange, /*only_dns=*/!exchange.is_ldap(), result, by_policy));
+  for (auto& [name, mapping] : by_policy) result["policyMappings"].push_back(std::move(mapping));
+  return TextOf(result);
 }
 
 }  // namespace
@@ -159,8 +164,11 @@ Body ListPolicyEntities(Exchange& exchange) {
     if (!user.policies().empty() || mapping.contains("memberOfMappings"))
       result["userMappings"].push_back(std::move(mapping));
   }
-  for (auto& [name, mapping] : by_policy) result["policyMappings"].push_back(std::move(mapping));
-  return TextOf(result);
+  return WithLdapEntities(exchange, std::move(result), std::move(by_policy));
+}
+
+Body ListLdapPolicyEntities(Exchange& exchange) {
+  return WithLdapEntities(exchange, {{"timestamp", NowText()}}, {});
 }
 
 }  // namespace ballast::admin::minio

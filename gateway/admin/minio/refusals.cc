@@ -11,9 +11,7 @@ namespace {
 
 // By a part of the path; the first that matches.
 constexpr std::pair<absl::string_view, absl::string_view> kRouteReplacements[] = {
-    {"ldap",
-     "there is no LDAP; use an OpenID provider in front of the directory ('ballast openid add')"},
-    {"idp-config", "use 'mc admin config set ALIAS identity_openid', or 'ballast openid'"},
+    {"ldap", "use a current mc, or 'ballast ldap'"},
     {"idp/", "use 'ballast user list' and 'ballast key list'"},
     {"config-history", "keep the output of 'mc admin config export'"},
     {"healthinfo", "use 'ballast status --json'"},

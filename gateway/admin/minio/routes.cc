@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/admin/minio/routes.h"
 
+#include "absl/strings/match.h"
+
 namespace ballast::admin::minio {
 namespace {
 
@@ -44,6 +46,28 @@ constexpr Route kRoutes[] = {
     {"GET", "list-access-keys-bulk", "admin:ListServiceAccounts", "ListKeys", ListAccessKeys,
      kEncryptedResponse},
 
+    {"POST", "idp/ldap/policy/attach", "admin:UpdatePolicyAssociation", "AttachLdapPolicies",
+     AttachPolicies, kEncryptedRequest | kEncryptedResponse},
+    {"POST", "idp/ldap/policy/detach", "admin:UpdatePolicyAssociation", "AttachLdapPolicies",
+     DetachPolicies, kEncryptedRequest | kEncryptedResponse},
+    {"GET", "idp/ldap/policy-entities", "admin:ListUserPolicies", "ListLdapPolicies",
+     ListLdapPolicyEntities, kEncryptedResponse},
+    {"PUT", "idp/ldap/add-service-account", "admin:CreateServiceAccount", "CreateLdapKey",
+     AddServiceAccount, kEncryptedRequest | kEncryptedResponse},
+    {"GET", "idp/ldap/list-access-keys", "admin:ListServiceAccounts", "ListLdapKeys",
+     ListKeysOfLdapUser, kEncryptedResponse},
+    {"GET", "idp/ldap/list-access-keys-bulk", "admin:ListServiceAccounts", "ListLdapKeys",
+     ListAccessKeys, kEncryptedResponse},
+    {"POST", "revoke-tokens/ldap", "admin:RemoveServiceAccount", "EndLdapSessions",
+     RevokeLdapSessions, kNoContent},
+
+    {"GET", "idp-config/ldap", "admin:ConfigUpdate", "ShowConfig", ListIdps, kEncryptedResponse},
+    {"GET", "idp-config/openid", "admin:ConfigUpdate", "ShowConfig", ListIdps, kEncryptedResponse},
+    {"GET", "idp-config/", "admin:ConfigUpdate", "ShowConfig", DescribeIdp, kEncryptedResponse},
+    {"PUT", "idp-config/", "admin:ConfigUpdate", "ChangeConfig", AddIdp, kEncryptedRequest},
+    {"POST", "idp-config/", "admin:ConfigUpdate", "ChangeConfig", UpdateIdp, kEncryptedRequest},
+    {"DELETE", "idp-config/", "admin:ConfigUpdate", "ChangeConfig", RemoveIdp},
+
     {"PUT", "set-remote-target", "admin:SetBucketTarget", "AddReplication", SetRemoteTarget,
      kEncryptedRequest},
     {"GET", "list-remote-targets", "admin:GetBucketTarget", "ListDestinations", ListRemoteTargets},
@@ -84,7 +108,9 @@ constexpr Route kOwnSecretRoute = {"PUT",       "add-user",      "admin:CreateUs
 const Route* FindRoute(absl::string_view http_method, absl::string_view path,
                        const Exchange& exchange) {
   const auto matches = [&](const Route& route) {
-    return route.http_method == http_method && route.path == path;
+    return route.http_method == http_method &&
+           (absl::EndsWith(route.path, "/") ? absl::StartsWith(path, route.path)
+                                            : route.path == path);
   };
   const Requester& requester = exchange.requester;
   if (matches(kOwnSecretRoute) && requester.access_key_id == requester.account &&

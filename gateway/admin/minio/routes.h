@@ -16,7 +16,7 @@ enum RouteTrait {
 
 struct Route {
   absl::string_view http_method;
-  absl::string_view path;  // below /minio/admin/v3/, or absolute
+  absl::string_view path;  // below /minio/admin/v3/, or absolute; with a final slash, a prefix
   absl::string_view action;
   // Of the admin service. Whoever may not call it with `action` is refused before the body is read.
   absl::string_view method;

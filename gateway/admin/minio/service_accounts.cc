@@ -8,11 +8,15 @@
 
 #include "absl/status/status.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/ldap/entries.h"
 #include "gateway/admin/minio/errors.h"
 #include "gateway/admin/minio/handlers.h"
 #include "gateway/admin/minio/json_fields.h"
+#include "gateway/s3/auth/sessions.h"
+#include "gateway/s3/ldap/directory.h"
 #include "gateway/s3/policy/grants.h"
 #include "protos/admin_identities.pb.h"
+#include "protos/admin_ldap.pb.h"
 #include "protos/admin_s3.pb.h"
 
 namespace ballast::admin::minio {
@@ -24,13 +28,24 @@ std::string AccountOf(const api::AccessKey& key) {
   return key.has_user() ? key.user() : kStoreAccount;
 }
 
+// Absent unless the account is that of a directory user.
+std::optional<client::User> FindLdapParent(const Exchange& exchange, const std::string& account) {
+  if (!absl::StrContains(account, '$')) return std::nullopt;
+  client::Users users(exchange.service.router().rights().directory().client());
+  absl::StatusOr<client::User> user = users.Find(account);
+  if (!user.ok() || !s3::ldap::IsDirectoryUser(*user)) return std::nullopt;
+  return *std::move(user);
+}
+
 // The name that MinIO would have for the account.
 std::string ParentName(const Exchange& exchange, const std::string& account) {
+  if (const auto user = FindLdapParent(exchange, account)) return user->subject;
   return account == kStoreAccount ? exchange.RootUser() : account;
 }
 
 bool IsServiceAccount(const Exchange& exchange, const api::AccessKey& key) {
-  return key.id() != ParentName(exchange, AccountOf(key));
+  return key.id() != (key.has_user() ? key.user() : exchange.RootUser()) &&
+         !s3::IsLoginKey(key.id());
 }
 
 bool HasAllRightsOfParent(const api::AccessKey& key) {
@@ -52,9 +67,18 @@ absl::StatusOr<api::AccessKey> ReadServiceAccount(const Exchange& exchange) {
   return key;
 }
 
-// The account that MinIO's name of a parent stands for. An empty name is the caller's.
-absl::StatusOr<std::string> ResolveParent(const Exchange& exchange, const std::string& name) {
-  if (name.empty() || name == exchange.requester.access_key_id) return exchange.requester.account;
+// The account that MinIO's name of a parent stands for. An empty name is the caller's. NoSuchUser for
+// what can only be the DN or login name of a directory user.
+absl::StatusOr<std::string> ResolveLocalParent(const Exchange& exchange, const std::string& name) {
+  const std::string& own = exchange.requester.account;
+  if (name.empty() || name == exchange.requester.access_key_id) {
+    if (exchange.is_ldap() && !FindLdapParent(exchange, own).has_value())
+      return s3::MakeError(kInvalidParameter, "the caller is not a directory user; name one");
+    return own;
+  }
+  if (exchange.is_ldap() ||
+      (exchange.reach == Reach::kOwnKeys && FindLdapParent(exchange, own).has_value()))
+    return NoSuchUser();
   if (name == kStoreAccount || exchange.reach == Reach::kOwnKeys) return name;
   const absl::Status as_user = ReadUser(exchange, name).status();
   if (as_user.ok()) return name;
@@ -62,6 +86,40 @@ absl::StatusOr<std::string> ResolveParent(const Exchange& exchange, const std::s
   ASSIGN_OR_RETURN(const api::AccessKey key, ReadKey(exchange, name, as_user));
   if (key.has_user() || !HasAllRightsOfParent(key)) return as_user;
   return kStoreAccount;
+}
+
+absl::StatusOr<std::string> ResolveParent(const Exchange& exchange, const std::string& name) {
+  absl::StatusOr<std::string> local = ResolveLocalParent(exchange, name);
+  if (s3::ErrorOf(local.status()).http_status != 404) return local;
+  api::ListLdapKeysRequest request;
+  request.add_users(name);
+  ASSIGN_OR_RETURN(const auto found, exchange.Call<api::ListLdapKeysResponse>(request));
+  if (found.accounts_size() > 1)
+    return s3::MakeError(kInvalidParameter, "several users have had this login name; give a DN");
+  if (found.accounts().empty()) return local;
+  return found.accounts(0).user();
+}
+
+// Sets the request's user, if the parent has an account.
+absl::StatusOr<api::AccessKey> CreateKeyOfParent(const Exchange& exchange,
+                                                 const std::string& parent,
+                                                 api::CreateKeyRequest& request) {
+  const absl::StatusOr<std::string> account = ResolveLocalParent(exchange, parent);
+  if (account.ok()) {
+    if (*account != kStoreAccount) request.set_user(*account);
+    return exchange.Call<api::AccessKey>(request, NoSuchUser());
+  }
+  if (s3::ErrorOf(account.status()).http_status != 404) return account.status();
+  api::CreateLdapKeyRequest of_directory;
+  of_directory.set_user(parent);
+  *of_directory.mutable_key() = request;
+  absl::StatusOr<api::AccessKey> key = exchange.Call<api::AccessKey>(
+      of_directory, exchange.is_ldap() ? absl::OkStatus() : NoSuchUser());
+  if (absl::IsAlreadyExists(key.status())) {
+    ASSIGN_OR_RETURN(*request.mutable_user(), ResolveParent(exchange, parent));
+  }
+  RETURN_IF_ERROR(Recode(key.status(), absl::StatusCode::kNotFound, kUnknownUser));
+  return key;
 }
 
 // Of all accounts that the caller may see, without one.
@@ -100,6 +158,14 @@ absl::StatusOr<Value> SummariesOf(const Exchange& exchange, const std::string& a
   return summaries;
 }
 
+// A directory user has no account before the first login or key.
+absl::StatusOr<Value> SummariesOfParent(const Exchange& exchange, const std::string& name) {
+  const absl::StatusOr<std::string> account = ResolveParent(exchange, name);
+  if (IsDn(name) && s3::ErrorOf(account.status()).http_status == 404) return Value::array();
+  RETURN_IF_ERROR(account.status());
+  return SummariesOf(exchange, *account);
+}
+
 // The key of an earlier run of the same script: it has the wanted user and secret, and no right or
 // lifetime beyond the wanted ones.
 std::optional<api::AccessKey> FindRepeatedKey(const Exchange& exchange,
@@ -131,9 +197,16 @@ absl::StatusOr<Value> ListAccessKeysOfAll(const Exchange& exchange) {
   RETURN_IF_ERROR(users.status());
   ASSIGN_OR_RETURN(const api::ListKeysResponse all, ReadKeys(exchange, std::nullopt));
   Value by_parent = Value::object();
-  for (const api::User& user : users->users()) by_parent[user.name()] = Value::array();
+  for (const api::User& user : users->users()) {
+    const bool is_ldap = user.provider() == s3::ldap::kProvider;
+    if (is_ldap || !exchange.is_ldap())
+      by_parent[is_ldap ? user.subject() : user.name()] = Value::array();
+  }
   for (const api::AccessKey& key : all.keys()) {
-    Value& summaries = by_parent[ParentName(exchange, AccountOf(key))];
+    if (s3::IsLoginKey(key.id())) continue;
+    const std::string parent = ParentName(exchange, AccountOf(key));
+    if (exchange.is_ldap() && !by_parent.contains(parent)) continue;
+    Value& summaries = by_parent[parent];
     if (IsServiceAccount(exchange, key)) summaries.push_back(SummaryOf(exchange, key));
   }
   return by_parent;
@@ -142,7 +215,8 @@ absl::StatusOr<Value> ListAccessKeysOfAll(const Exchange& exchange) {
 absl::StatusOr<Value> ListAccessKeysOfSome(const Exchange& exchange) {
   std::vector<std::string> names;
   for (const s3::QueryParameter& parameter : exchange.query.parameters()) {
-    if (parameter.name == "users") names.push_back(parameter.value);
+    if (parameter.name == (exchange.is_ldap() ? "userDNs" : "users"))
+      names.push_back(parameter.value);
   }
   if (names.empty()) names.push_back(ParentName(exchange, exchange.requester.account));
   Value by_parent = Value::object();
@@ -150,7 +224,8 @@ absl::StatusOr<Value> ListAccessKeysOfSome(const Exchange& exchange) {
     const absl::StatusOr<std::string> account = ResolveParent(exchange, name);
     if (s3::ErrorOf(account.status()).http_status == 404) continue;
     RETURN_IF_ERROR(account.status());
-    ASSIGN_OR_RETURN(by_parent[name], SummariesOf(exchange, *account));
+    ASSIGN_OR_RETURN(by_parent[exchange.is_ldap() ? ParentName(exchange, *account) : name],
+                     SummariesOf(exchange, *account));
   }
   return by_parent;
 }
@@ -170,10 +245,7 @@ Body AddServiceAccount(Exchange& exchange) {
     request.set_expires_unix_ms(expiry);
   const std::string parent = fields.Text("targetUser");
   RETURN_IF_ERROR(fields.status());
-  ASSIGN_OR_RETURN(const std::string account, ResolveParent(exchange, parent));
-  if (account != kStoreAccount) request.set_user(account);
-
-  absl::StatusOr<api::AccessKey> key = exchange.Call<api::AccessKey>(request, NoSuchUser());
+  absl::StatusOr<api::AccessKey> key = CreateKeyOfParent(exchange, parent, request);
   if (absl::IsAlreadyExists(key.status())) {
     if (auto repeated = FindRepeatedKey(exchange, request)) key = *std::move(repeated);
   }
@@ -222,12 +294,22 @@ Body DescribeAccessKey(Exchange& exchange) {
   Value info = DetailsOf(exchange, key);
   info["userType"] = "Service Account";
   info["userProvider"] = "builtin";
+  if (const auto user = FindLdapParent(exchange, key.user())) {
+    info["userProvider"] = "ldap";
+    info["ldapSpecificInfo"]["username"] = s3::ldap::PersonOf(*user).username;
+  }
   return TextOf(info);
 }
 
+Body ListKeysOfLdapUser(Exchange& exchange) {
+  ASSIGN_OR_RETURN(const Value summaries,
+                   SummariesOfParent(exchange, exchange.Parameter("userDN")));
+  const bool only_sessions = exchange.query.Get("listType") == "sts-only";
+  return TextOf({{"serviceAccounts", only_sessions ? Value() : summaries}, {"stsKeys", nullptr}});
+}
+
 Body ListServiceAccounts(Exchange& exchange) {
-  ASSIGN_OR_RETURN(const std::string account, ResolveParent(exchange, exchange.Parameter("user")));
-  ASSIGN_OR_RETURN(const Value summaries, SummariesOf(exchange, account));
+  ASSIGN_OR_RETURN(const Value summaries, SummariesOfParent(exchange, exchange.Parameter("user")));
   return TextOf({{"accounts", summaries}});
 }
 

@@ -80,7 +80,7 @@ Value MachinesOf(const Exchange& exchange, const api::GetStatusResponse& status,
 // The member of MinIO's report that lists entries of this kind.
 const char* ListNameOf(absl::string_view kind) {
   if (kind == "policy") return "policies";
-  if (kind == "group") return "groups";
+  if (kind == "group" || kind == "mapping") return "groups";
   return kind == "user" ? "users" : "serviceAccounts";
 }
 
@@ -159,7 +159,9 @@ Body DescribeStore(Exchange& exchange) {
   if (!status.has_outage()) {
     const auto listed = exchange.Call<api::ListWebhooksResponse>(api::ListWebhooksRequest())
                             .value_or(api::ListWebhooksResponse());
-    for (const api::Webhook& webhook : listed.webhooks()) arns.push_back(webhook.arn());
+    for (const api::Webhook& webhook : listed.webhooks()) {
+      if (!webhook.origin().empty()) arns.push_back(webhook.arn());
+    }
   }
   return TextOf({{"mode", status.has_outage() ? "offline" : "online"},
                  {"region", exchange.service.router().region()},

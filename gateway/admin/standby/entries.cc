@@ -12,8 +12,8 @@
 namespace ballast::admin::standby {
 namespace {
 
-constexpr std::array<absl::string_view, 5> kKindTexts = {"policy", "group", "user", "key",
-                                                         "bucket"};
+constexpr std::array<absl::string_view, 6> kKindTexts = {"policy", "group", "mapping",
+                                                         "user",   "key",   "bucket"};
 constexpr std::array<absl::string_view, 5> kStateTexts = {"received", "absent", "promoted",
                                                           "shared", "local"};
 
@@ -24,7 +24,7 @@ absl::string_view KindText(Kind kind) { return kKindTexts[static_cast<size_t>(ki
 absl::StatusOr<EntryName> ParseEntryName(absl::string_view kind, absl::string_view name) {
   const auto* const found = std::find(kKindTexts.begin(), kKindTexts.end(), kind);
   if (found == kKindTexts.end()) {
-    return absl::InvalidArgumentError("a kind must be policy, group, user, key or bucket");
+    return absl::InvalidArgumentError("a kind must be policy, group, mapping, user, key or bucket");
   }
   return EntryName{static_cast<Kind>(found - kKindTexts.begin()), std::string(name)};
 }
@@ -47,6 +47,8 @@ nlohmann::json EncodeEntry(const Entry& entry) {
   for (const auto& [source, settings] : entry.other_policies)
     record["other_policies"][source] = ToJson(settings);
   if (entry.conflicts) record["conflicts"] = true;
+  if (entry.mapping.has_value()) record["mapping"] = ToJson(*entry.mapping);
+  if (entry.enables_user) record["enables_user"] = true;
   return record;
 }
 
@@ -59,6 +61,11 @@ std::optional<Entry> DecodeEntry(absl::string_view text) {
   Entry entry{.state = static_cast<Entry::State>(state - kStateTexts.begin()),
               .source = record["source"]};
   entry.conflicts = record.contains("conflicts");
+  entry.enables_user = record.contains("enables_user");
+  if (record.contains("mapping") &&
+      !FromJson(record["mapping"], UnknownFields::kReject, entry.mapping.emplace()).ok()) {
+    return std::nullopt;
+  }
   if (const auto key = record.find("key"); key != record.end()) {
     if (!client::HasShapeOf(*key, {{"read_only", false}, {"disabled", false}})) return std::nullopt;
     entry.key = Entry::KeyRights{.read_only = (*key)["read_only"], .disabled = (*key)["disabled"]};

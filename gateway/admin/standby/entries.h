@@ -18,7 +18,7 @@
 namespace ballast::admin::standby {
 
 // An entry refers only to those of earlier kinds.
-enum class Kind { kPolicy, kGroup, kUser, kKey, kBucket };
+enum class Kind { kPolicy, kGroup, kMapping, kUser, kKey, kBucket };
 
 struct EntryName {
   Kind kind = Kind::kPolicy;
@@ -54,9 +54,12 @@ struct Entry {
   std::optional<KeyRights> key = std::nullopt;
   std::optional<api::BucketSettings> bucket = std::nullopt;
   uint64_t generation = 0;  // of the record that was read
-  bool conflicts = false;   // a source has sent a different user or group of this name
+  bool conflicts = false;   // a source has sent a different user or group, or an unusable mapping
   // By source: the policies of the others that replicate to this bucket.
   std::map<std::string, api::BucketSettings> other_policies = {};
+  // What a promotion puts in force for the directory.
+  std::optional<api::Identities::Mapping> mapping = std::nullopt;
+  bool enables_user = false;
 };
 
 using Entries = std::map<EntryName, Entry>;

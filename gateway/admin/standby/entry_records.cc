@@ -19,6 +19,7 @@ constexpr char kEntryDirectory[] = "s3/standby/entries";
 
 // A bucket is closed by a promotion, unless a transfer replaces its entry first. An identity counts as the store's own.
 Entry InPlaceOfUnreadable(const EntryName& name, const std::string& source) {
+  if (name.kind == Kind::kMapping) return {.source = source, .conflicts = true};  // it may deny
   if (name.kind != Kind::kBucket) return {.state = Entry::State::kPromoted};
   api::BucketSettings closed;
   closed.set_name(name.name);

@@ -4,6 +4,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "gateway/s3/ldap/person.h"
 #include "gateway/s3/policy/account_ids.h"
 #include "gateway/s3/policy/grants.h"
 #include "gateway/s3/policy/policy.h"
@@ -40,6 +41,8 @@ Namesakes FindNamesakes(const StoredIdentities& stored, const Entries& entries,
     const std::set<State>& keys = key_states[name];
     const bool is_sent = !entry.is_own() && (entry.source.empty() || entry.source == source);
     if (is_sent || keys.contains(State::kShared)) continue;
+    // The same person can log in to both stores.
+    if (s3::ldap::IsDirectoryUser(user) && !entry.conflicts) continue;
     const bool is_equal = entry.state == State::kShared || keys.contains(State::kReceived);
     // Objects keep their grants to a user whom the source has removed.
     const auto removed = stored.removed_users.find(name);

@@ -62,14 +62,16 @@ std::vector<api::ReceiveSettingsRequest> PlanPages(const std::string& source,
     group.clear_members();
     *page_for({Kind::kGroup, group.name()}, group).mutable_identities()->add_groups() = group;
   }
-  std::set<std::string> accounts = {""};
+  for (const auto& [name, mapping] : stored.mappings) {
+    api::Identities& page = *page_for({Kind::kMapping, name}, mapping).mutable_identities();
+    *page.mutable_ldap()->add_mappings() = mapping;
+  }
   for (api::Identities::User& user : *all.mutable_users()) {
-    accounts.insert(user.name());
     user.clear_secret();
     *page_for({Kind::kUser, user.name()}, user).mutable_identities()->add_users() = user;
   }
   for (const auto& [id, stored_key] : stored.keys) {
-    if (!accounts.contains(stored_key.user)) continue;
+    if (!IsTransferred(stored_key, stored)) continue;
     api::Identities::Key key;
     DescribeKey(stored_key, key);
     *page_for({Kind::kKey, id}, key).mutable_identities()->add_keys() = key;

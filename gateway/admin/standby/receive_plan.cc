@@ -11,7 +11,9 @@
 #include "common/base/status_macros.h"
 #include "gateway/admin/rate_limits.h"
 #include "gateway/admin/standby/bucket_settings.h"
+#include "gateway/admin/standby/mappings.h"
 #include "gateway/admin/standby/namesakes.h"
+#include "gateway/s3/ldap/person.h"
 #include "gateway/s3/model/bucket_name.h"
 
 namespace ballast::admin::standby {
@@ -34,6 +36,11 @@ void Append(const Identities::Group& group, Identities& to) {
 void Append(const Identities::User& user, Identities& to) {
   Identities::User& added = *to.add_users() = user;
   added.clear_secret();
+  if (user.has_ldap()) {  // so that HasRightsWithoutMapping sees all that the user will have
+    added.set_policy(user.policy());
+    added.set_create_buckets(user.create_buckets());
+    added.set_minio_rules(user.minio_rules());
+  }
   added.set_incarnation(user.incarnation());  // also 0, which the source omits
   *added.mutable_limits() = LimitsMessage(MergeLimits(user.limits()));  // likewise
 }
@@ -52,7 +59,15 @@ std::set<EntryName> ReferencesOf(const Item& item) {
   }
   if constexpr (requires { item.groups(); }) AddNames(Kind::kGroup, item.groups().names(), names);
   if constexpr (requires { item.user(); }) names.insert({Kind::kUser, item.user()});
+  if constexpr (requires { item.ldap(); })
+    AddNames(Kind::kMapping, MappingNamesOf(item.ldap()), names);
   return names;
+}
+
+// A login would give the user these rights before the promotion.
+bool HasRightsWithoutMapping(const Identities::User& user) {
+  return user.has_ldap() && !user.disabled() &&
+         (!user.policy().empty() || user.create_buckets() || !user.minio_rules());
 }
 
 template <typename Visit>
@@ -76,6 +91,7 @@ class ReceivePlanner {
     }
     FindOwn(caller_key);
     RETURN_IF_ERROR(CompareOwn());
+    PlanMappings();
     RETURN_IF_ERROR(PlanOthers());
     for (const api::BucketSettings& settings : request_.buckets()) PlanBucket(settings);
     RETURN_IF_ERROR(PlanAbsent());
@@ -116,6 +132,7 @@ class ReceivePlanner {
       own_.insert({Kind::kGroup, name});
       AddNames(Kind::kPolicy, group.policies, is_needed ? needed : held);
     }
+    FindOwnMappings(held, needed);
     for (const auto& [name, policy] : stored_.policies) {
       const EntryName entry{Kind::kPolicy, name};
       if (!IsReceived(entry) && !policy.built_in) own_.insert(entry);
@@ -125,6 +142,60 @@ class ReceivePlanner {
       if (!IsReceived(policy)) own_.insert(policy);
     }
     own_.merge(needed);
+  }
+
+  // A mapping in force is the store's own, unless a demotion has offered it.
+  void FindOwnMappings(std::set<EntryName>& held, std::set<EntryName>& needed) {
+    std::set<EntryName> of_caller;
+    const auto caller = stored_.users.find(caller_user_);
+    if (caller != stored_.users.end() && s3::ldap::IsDirectoryUser(caller->second))
+      AddNames(Kind::kMapping, MappingNamesOf(DescribeLdapUser(caller->second)), of_caller);
+    for (const auto& [key, mapping] : stored_.mappings) {
+      const EntryName name{Kind::kMapping, key};
+      const auto entry = entries_.find(name);
+      const bool is_offered =
+          entry != entries_.end() && EncodeEntry(entry->second) == EncodeEntry({});
+      if (is_offered && !of_caller.contains(name)) {
+        offered_.insert(name);
+      } else {
+        AddNames(Kind::kPolicy, mapping.policies().names(),
+                 of_caller.contains(name) ? needed : held);
+      }
+    }
+  }
+
+  // Records even those that are left out, because a promotion must know whether they deny.
+  void PlanMappings() {
+    if (!request_.identities().has_ldap()) return;
+    Identities checked;
+    *checked.mutable_policies() = request_.identities().policies();
+    *checked.mutable_ldap() = request_.identities().ldap();
+    for (auto& mapping : *checked.mutable_ldap()->mutable_mappings()) mapping.set_only_allows(true);
+    const IdentityPlan checks = PlanIdentities(checked, stored_, Reach::kStore);
+    for (const auto& entry : checks.report.problems()) {
+      if (entry.kind() == "mapping") LeaveOut({Kind::kMapping, entry.name()}, entry.problem());
+    }
+    for (const auto& mapping : request_.identities().ldap().mappings()) PlanMapping(mapping);
+  }
+
+  void PlanMapping(const Identities::Mapping& mapping) {
+    const EntryName name{Kind::kMapping, MappingName(mapping)};
+    for (const EntryName& policy : ReferencesOf(mapping)) {
+      if (left_out_.contains(policy))
+        LeaveOut(name, absl::StrCat("its policy '", policy.name, "' is left out"));
+    }
+    const auto before = entries_.find(name);
+    if (before != entries_.end() && before->second.state == Entry::State::kReceived &&
+        !IsReceived(name)) {
+      if (!HasSamePolicies(before->second.mapping.value_or(mapping), mapping))
+        LeaveOut(name, "it has the policies of another source");
+      return;
+    }
+    Entry entry{
+        .source = request_.source(), .conflicts = left_out_.contains(name), .mapping = mapping};
+    if (!offered_.contains(name) && HasOwnMapping(stored_, entry)) LeaveOut(name, kKeptReason);
+    Revoke(name);
+    Accept(name, std::move(entry));
   }
 
   void LeaveOut(const EntryName& name, absl::string_view reason) {
@@ -210,7 +281,11 @@ class ReceivePlanner {
       key.set_read_only(true);
       key.set_disabled(true);
     }
-    IdentityPlan identities = PlanIdentities(restricted, stored_, Reach::kStore);
+    for (Identities::User& user : *restricted.mutable_users()) {
+      if (HasRightsWithoutMapping(user)) user.set_disabled(true);
+    }
+    IdentityPlan identities =
+        PlanIdentities(restricted, stored_, Reach::kStore, /*refreshes_ldap=*/true);
     for (const auto& entry : identities.report.problems()) {
       ASSIGN_OR_RETURN(const EntryName name, ParseEntryName(entry.kind(), entry.name()));
       LeaveOut(name, entry.problem());
@@ -226,6 +301,9 @@ class ReceivePlanner {
   Entry RecordOf(const Item& /*item*/) const {
     return {.source = request_.source()};
   }
+  Entry RecordOf(const Identities::User& user) const {
+    return {.source = request_.source(), .enables_user = HasRightsWithoutMapping(user)};
+  }
   Entry RecordOf(const Identities::Key& key) const {
     // With a source, a key that has yet to become read-only would count as the store's own.
     const auto before = stored_.keys.find(key.id());
@@ -237,7 +315,8 @@ class ReceivePlanner {
   void Accept(const EntryName& name, Entry entry) {
     accepted_.insert(name);
     if (const auto before = entries_.find(name); before != entries_.end()) {
-      entry.conflicts = before->second.conflicts && !before->second.is_own();
+      if (name.kind != Kind::kMapping)
+        entry.conflicts = before->second.conflicts && !before->second.is_own();
       entry.other_policies = before->second.other_policies;
       entry.other_policies.erase(request_.source());
       if (EncodeEntry(before->second) == EncodeEntry(entry)) return;
@@ -295,7 +374,10 @@ class ReceivePlanner {
   }
 
   void Revoke(const EntryName& name) {
-    if (name.kind == Kind::kGroup && stored_.groups.contains(name.name)) {
+    if (offered_.contains(name)) {
+      (*plan_.revocations.mutable_ldap()->add_mappings() = stored_.mappings.at(name.name))
+          .clear_policies();
+    } else if (name.kind == Kind::kGroup && stored_.groups.contains(name.name)) {
       Identities::Group& group = *plan_.revocations.add_groups();
       group.set_name(name.name);
       group.set_disabled(true);
@@ -316,6 +398,7 @@ class ReceivePlanner {
   const Entries& entries_;
   std::string caller_user_;
   std::set<EntryName> own_;
+  std::set<EntryName> offered_;  // mappings to take out of force
   std::set<EntryName> left_out_;
   std::set<EntryName> accepted_;
   ReceivePlan plan_;
@@ -328,8 +411,9 @@ Entries EntriesExceptKeys(const StoredIdentities& stored) {
     if (!policy.built_in) all[{Kind::kPolicy, name}];
   }
   for (const auto& [name, group] : stored.groups) all[{Kind::kGroup, name}];
+  for (const auto& [name, mapping] : stored.mappings) all[{Kind::kMapping, name}];
   for (const auto& [name, user] : stored.users) {
-    if (user.provider.empty()) all[{Kind::kUser, name}];
+    if (IsTransferred(user)) all[{Kind::kUser, name}];
   }
   return all;
 }
@@ -359,7 +443,7 @@ Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries) {
   Entries offered = EntriesExceptKeys(stored);
   for (const auto& [id, key] : stored.keys) {
     const bool is_restricted = key.read_only || !key.buckets.empty() || !key.policy.empty();
-    if (key.user.empty() ? is_restricted : offered.contains({Kind::kUser, key.user})) {
+    if (key.user.empty() ? is_restricted : IsTransferred(key, stored)) {
       offered[{Kind::kKey, id}];
     }
   }

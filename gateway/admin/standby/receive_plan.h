@@ -13,7 +13,8 @@
 
 // What a copy changes when it receives settings. Pure.
 //
-// The source is not trusted. Whatever it sends, every key that it creates or changes is disabled and read-only, and the store's own entries stay as they are.
+// The source is not trusted. Whatever it sends, every key that it creates or changes is disabled and read-only, no mapping takes effect,
+// and the store's own entries stay as they are.
 
 namespace ballast::admin::standby {
 

@@ -25,9 +25,12 @@
 #include "gateway/admin/standby/pages.h"
 #include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/remote_bucket.h"
+#include "gateway/s3/ldap/person.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/destinations.h"
+#include "gateway/s3/model/integration_rules.h"
 #include "gateway/s3/model/replication_rules.h"
+#include "gateway/s3/model/stored_config.h"
 #include "gateway/transfer/http_client.h"
 #include "gateway/transfer/remote_store.h"
 #include "gateway/transfer/store.h"
@@ -146,6 +149,35 @@ absl::Status TransferDeletions(client::Client& client, const std::string& destin
   return absl::OkStatus();
 }
 
+absl::Status CompareIntegrations(client::Client& client, const api::ReceiveSettingsResponse& copy,
+                                 std::vector<std::string>& warnings) {
+  ASSIGN_OR_RETURN(const auto needed, s3::config::ReadIntegrationNames(client));
+  const std::string lack = s3::config::LackingIntegrations(
+      "the copy", needed, {copy.integrations().begin(), copy.integrations().end()});
+  if (!lack.empty()) warnings.push_back(lack);
+  return absl::OkStatus();
+}
+
+// They must not hold up the other changes, such as a revoked key.
+absl::Status RemoveRefusedLdap(s3::importer::RemoteStore& store, StoredIdentities& stored,
+                               std::vector<std::string>& warnings) {
+  if (stored.lacks_mappings)
+    warnings.emplace_back("LDAP mappings are left out: a record that they need cannot be read");
+  const auto is_ldap = [](const auto& user) { return s3::ldap::IsDirectoryUser(user.second); };
+  if (stored.mappings.empty() && absl::c_none_of(stored.users, is_ldap)) return absl::OkStatus();
+  api::ReceiveSettingsRequest probe;
+  probe.mutable_identities()->mutable_ldap();
+  absl::Status status = Post(store, probe).status();
+  if (!absl::StrContains(status.message(), "unknown field") &&
+      !absl::StrContains(status.message(), "requires feature level")) {
+    return status;
+  }
+  stored.mappings.clear();
+  std::erase_if(stored.users, is_ldap);
+  warnings.emplace_back("LDAP users and mappings are left out: upgrade the destination");
+  return absl::OkStatus();
+}
+
 void Shorten(std::vector<std::string>& warnings) {
   if (const size_t count = warnings.size(); count > kWarningsMax) {
     warnings.resize(kWarningsMax);
@@ -183,6 +215,7 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
         "secret keys are not sent over plain HTTP; use HTTPS, or 'ballast destination set "
         "--allow-plaintext'");
   }
+  RETURN_IF_ERROR(CompareIntegrations(client, *probe, result.warnings));
   ASSIGN_OR_RETURN(StoredIdentities stored, ReadIdentities(client));
   // A promoted copy's own keys would work at the old source after the switch back.
   ASSIGN_OR_RETURN(const Entries entries, ReadEntries(client));
@@ -191,6 +224,7 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
       stored.keys.erase(name.name);
   }
   ASSIGN_OR_RETURN(const UnreadableIdentities lacking, DisableUsersOfUnreadable(client, stored));
+  RETURN_IF_ERROR(RemoveRefusedLdap(store, stored, result.warnings));
   std::set<EntryName> unreadable;
   for (const std::string& name : lacking.policies) unreadable.insert({Kind::kPolicy, name});
   for (const std::string& name : lacking.groups) unreadable.insert({Kind::kGroup, name});

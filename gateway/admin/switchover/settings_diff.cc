@@ -10,9 +10,9 @@ namespace ballast::admin::switchover {
 namespace {
 
 // Any other setting, also a future one, needs consent.
-constexpr absl::string_view kHarmlessSettings[] = {"name",  "description", "display_name",
-                                                   "email", "limits",      "tags",
-                                                   "quota", "compression", "rate limits"};
+constexpr absl::string_view kHarmlessSettings[] = {
+    "name",  "description", "display_name", "email", "limits", "tags",
+    "quota", "compression", "rate limits",  "dn",    "ldap",   "only_allows"};
 // A promotion replaces these, but never removes them.
 constexpr absl::string_view kLastingSettings[] = {"object lock", "undo window", "compression"};
 
@@ -58,7 +58,8 @@ std::vector<UndoneSetting> PlanUndoneSettings(const SourceSettings& source,
     if (other == copy.end()) {
       if (name.kind != Kind::kBucket && name.kind != Kind::kPolicy &&
           !own.values.contains("disabled"))
-        add(name, "is not at the copy, and will be disabled", /*needs_consent=*/false);
+        add(name, "is not at the copy, and will be disabled",
+            name.kind == Kind::kMapping && !own.values.contains("only_allows"));
       continue;
     }
     const std::vector<std::string> values = UndoneValues(own.values, other->second);

@@ -18,6 +18,7 @@
 #include "gateway/admin/standby/receive_plan.h"
 #include "gateway/admin/switchover/settings_diff.h"
 #include "gateway/s3/auth/digest.h"
+#include "gateway/s3/ldap/mappings.h"
 #include "gateway/s3/model/setting_table.h"
 #include "gateway/s3/model/standby_role.h"
 
@@ -64,6 +65,8 @@ absl::StatusOr<std::map<EntryName, SettingDigests>> ReadDigests(Call& call,
     for (const auto& one : sent.users()) all[{Kind::kUser, one.name()}] = IdentityDigests(one);
     for (const auto& one : sent.keys()) all[{Kind::kKey, one.id()}] = IdentityDigests(one);
   }
+  for (const auto& [name, one] : stored.mappings)
+    all[{Kind::kMapping, name}] = IdentityDigests(one);
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
   for (const s3::Bucket& bucket : buckets) {
     if (bucket.view.empty())
@@ -80,6 +83,8 @@ std::set<std::string> AttachedPolicies(const StoredIdentities& stored) {
   for (const auto& [name, group] : stored.groups) {
     if (!group.disabled) attached.insert(group.policies.begin(), group.policies.end());
   }
+  for (const auto& [name, mapping] : stored.mappings)
+    attached.insert(mapping.policies().names().begin(), mapping.policies().names().end());
   return attached;
 }
 
@@ -142,6 +147,10 @@ absl::StatusOr<SourceSettings> ReadSourceSettings(Call& call, uint64_t sent_unix
       if (record.modified_unix_ms() < sent_unix_ms) source[{kind, name}].may_be_unsent = false;
     }
   }
+  if (stored.mappings.empty()) return source;
+  ASSIGN_OR_RETURN(const v1::ObjectInfo mappings, call.client.Stat(s3::ldap::kMappingsKey));
+  for (const auto& [name, mapping] : stored.mappings)
+    source[{Kind::kMapping, name}].may_be_unsent &= mappings.modified_unix_ms() >= sent_unix_ms;
   return source;
 }
 

@@ -65,7 +65,9 @@ std::string WithBarrierFor(const std::string& policy, absl::string_view bucket,
                            const std::string& sid, const std::vector<std::string>& users) {
   json::array_t statements = StatementsOf(policy);
   json& barrier = statements.emplace_back(StatementsOf(WithBarrier("", bucket, sid)).front());
-  barrier["Condition"]["StringEquals"] = {{"aws:userid", users}};
+  const bool has_pattern = absl::c_linear_search(users, kAnyDirectoryUser);
+  barrier["Condition"].clear();
+  barrier["Condition"][has_pattern ? "StringLike" : "StringEquals"] = {{"aws:userid", users}};
   barrier.erase("NotAction");
   barrier["Action"] = "s3:*";
   return WithStatements(policy, statements);

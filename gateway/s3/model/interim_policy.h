@@ -10,6 +10,9 @@
 
 namespace ballast::s3 {
 
+// Among the users of WithBarrierFor. Only a DN has a comma.
+inline constexpr char kAnyDirectoryUser[] = "*,*";
+
 // Also true if the text is not JSON.
 bool MayDeny(const std::string& policy);
 

@@ -19,8 +19,10 @@ READ = policy(allow("GetObject", "files/*"))
 # Parameters and a body that every route understands. They name the user "victim" or the user's key.
 QUERY = {"accessKey": "victim-key", "user": "victim", "users": "victim", "listType": "all", "group": "absent",
          "name": "absent", "bucket": "absent", "status": "enabled", "userOrGroup": "absent",
+         "userDN": "victim", "userDNs": "victim", "fullRevoke": "true",
          "action": "restart", "dry-run": "true", "threshold": "invalid", "node": "absent"}  # no restart, and no stream
-WITH_SECRETS = ("export-iam", "config", "get-config-kv", "help-config-kv", "trace", "log")
+WITH_SECRETS = ("export-iam", "config", "get-config-kv", "help-config-kv", "trace", "log",
+                "idp-config/", "idp-config/ldap", "idp-config/openid")
 BODY = {"targetUser": "victim", "user": "absent", "policies": ["absent"]}
 
 
@@ -256,10 +258,10 @@ class RoutesTest(AdminCase):
                 for name, time in times.items()}
         reply = self.root.request("PUT", "import-iam-v2", archive(
             users={"timeless": {"secretKey": "timeless-secret"}}, user_mappings={"timeless": {"policy": "readonly"}},
-            svcaccts={**keys, "of-ldap": {"parent": "uid=x", "secretKey": "timeless-secret"}}))
+            svcaccts={**keys, "of-sso": {"parent": "a-subject", "secretKey": "timeless-secret"}}))
         report = json.loads(reply.body)
         self.assertEqual(set(report["added"]["serviceAccounts"]), set(times))
-        self.assertRegex(report["skipped"]["serviceAccounts"][0], "of-ldap .*LDAP")
+        self.assertRegex(report["skipped"]["serviceAccounts"][0], "of-sso .*OpenID")
         for name in times:
             status = Client(self.store.url, name, "timeless-secret").send("GET", "/files/file").status
             self.assertEqual(status, 403 if name == "past" else 200, name)

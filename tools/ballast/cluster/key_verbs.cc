@@ -10,6 +10,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "gateway/admin/request_checks.h"
+#include "protos/admin_ldap.pb.h"
 #include "protos/admin_s3.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/policy_file.h"
@@ -20,9 +21,12 @@
 namespace ballast::client {
 namespace {
 
-absl::Status RunKeyCreate(Command& command, const AccessKey& wanted, const FlagText& policy_file) {
-  api::CreateKeyRequest request;
-  if (!wanted.user.empty()) request.set_user(wanted.user);
+absl::Status RunKeyCreate(Command& command, const AccessKey& wanted, const FlagText& policy_file,
+                          bool for_ldap) {
+  api::CreateLdapKeyRequest of_directory;
+  of_directory.set_user(wanted.user);
+  api::CreateKeyRequest& request = *of_directory.mutable_key();
+  if (!wanted.user.empty() && !for_ldap) request.set_user(wanted.user);
   if (wanted.expires_unix_ms != 0) request.set_expires_unix_ms(wanted.expires_unix_ms);
   request.set_read_only(wanted.read_only);
   request.mutable_buckets()->Add(wanted.buckets.begin(), wanted.buckets.end());
@@ -33,7 +37,8 @@ absl::Status RunKeyCreate(Command& command, const AccessKey& wanted, const FlagT
   if (policy_file.has_value()) {
     ASSIGN_OR_RETURN(*request.mutable_policy(), ReadPolicyFile(*policy_file));
   }
-  ASSIGN_OR_RETURN(const auto key, command.Call<api::AccessKey>(request));
+  ASSIGN_OR_RETURN(const auto key, for_ldap ? command.Call<api::AccessKey>(of_directory)
+                                            : command.Call<api::AccessKey>(request));
   // A supplied secret is never printed.
   if (key.secret().empty())
     return PrintEither(command, key, absl::StrCat("access key  ", key.id(), "\n"));
@@ -47,16 +52,19 @@ absl::Status RunKeyCreate(Command& command, const AccessKey& wanted, const FlagT
 
 }  // namespace
 
-void AddKeyVerbs(Verbs& verbs) {
-  verbs.Add("key", "Create, list, change and remove S3 access keys");
+void AddCreateKeyVerb(Verbs& verbs, bool for_ldap) {
   const auto wanted = std::make_shared<AccessKey>();
   const auto policy = std::make_shared<FlagText>();
   const auto expires = std::make_shared<FlagText>();
   verbs
       .Add(
-          "key create", "Create an access key; a generated secret is shown once",
-          [wanted, policy](Command& command) { return RunKeyCreate(command, *wanted, *policy); },
-          [wanted, expires](const std::set<std::string>& given) -> absl::Status {
+          for_ldap ? "ldap create-key" : "key create",
+          "Create an access key; a generated secret is shown once",
+          [wanted, policy, for_ldap](Command& command) {
+            return RunKeyCreate(command, *wanted, *policy, for_ldap);
+          },
+          [wanted, expires, for_ldap](const std::set<std::string>& given) -> absl::Status {
+            if (for_ldap && !given.contains("--user")) return Misuse("--user is required");
             // An unset shell variable must not create a key with all rights.
             if (given.contains("--user") && wanted->user.empty()) {
               return Misuse("--user must not be empty");
@@ -67,7 +75,8 @@ void AddKeyVerbs(Verbs& verbs) {
             return absl::OkStatus();
           })
       .String("--user", &wanted->user,
-              "The user whose rights the key has (default: the store's own account)")
+              for_ldap ? "The directory user's DN or login name"
+                       : "The user whose rights the key has (default: the store's own account)")
       .Environment("")
       .String("--expires", expires.get(),
               "A duration such as 12h or 90d, a date, or an RFC 3339 time (default: never)")
@@ -89,7 +98,13 @@ void AddKeyVerbs(Verbs& verbs) {
       .Environment("")
       .Secret("--secret", &wanted->secret,
               "8 to 128 printable characters without spaces; never printed (default: generated)")
-      .Footer("Example: ballast key create --read-only --bucket films");
+      .Footer(for_ldap ? "Example: ballast ldap create-key --user alice --expires 90d"
+                       : "Example: ballast key create --read-only --bucket films");
+}
+
+void AddKeyVerbs(Verbs& verbs) {
+  verbs.Add("key", "Create, list, change and remove S3 access keys");
+  AddCreateKeyVerb(verbs, /*for_ldap=*/false);
   const auto id = std::make_shared<std::string>();
   verbs
       .Add("key remove", "Remove an access key; takes effect within a second",

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "client/client_parts.h"
+#include "gateway/admin/ldap/entries.h"
+
+// The record of the mappings, as entries. Failure: that of s3::ldap::ChangeMappings.
+
+namespace ballast::admin {
+
+// None has `only_allows`.
+absl::StatusOr<MappingEntries> ReadMappingEntries(client::Client& client);
+// In one step, so that no Allow precedes a Deny. An entry without policies removes its mapping.
+absl::Status WriteMappingEntries(client::Client& client, const api::Identities::Mappings& changes);
+// NOT_SUPPORTED_YET if they have a mapping or a directory user, and an upgrade is unfinished.
+absl::Status CheckLdapLevel(client::Client& client, const api::Identities& identities);
+
+}  // namespace ballast::admin
