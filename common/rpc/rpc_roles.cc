@@ -89,6 +89,7 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.Master/GetEventBacklog", kOperations},
     {"/ballast.v1.Master/FetchEvents", kOperations},
     {"/ballast.v1.Master/AcknowledgeEvents", kOperations},
+    {"/ballast.v1.Master/AddEvents", kOperations},
     {"/ballast.v1.Master/ListDeleted", kOperations},
     {"/ballast.v1.Master/RestoreDeleted", kOperations},
     {"/ballast.v1.Master/FetchPendingKeys", kOperations},

@@ -5,7 +5,9 @@
 ballast_library(admin_messages SOURCES command_json.cc contract.cc group_report.cc message_json.cc replication_report.cc request_checks.cc
   rate_limits.cc request_rights.cc
   check_report.cc event_report.cc switchover/plan.cc views.cc
-  DEPS client_group_count client_identities gateway_protos s3_policy)
+  DEPS client_group_count client_identities gateway_protos s3_minio_config s3_event_rules s3_policy)
+
+ballast_library(admin_ldap_entries SOURCES ldap/entries.cc DEPS admin_messages s3_ldap_core)
 
 if(BALLAST_GRPC)
   ballast_library(admin_methods
@@ -21,13 +23,25 @@ if(BALLAST_GRPC)
   ballast_library(admin_identity_methods
     SOURCES methods/effective_rights.cc methods/explain_access.cc methods/identities.cc methods/identity_plan.cc
             methods/identity_transfer.cc methods/keys.cc methods/named_policies.cc methods/openid.cc
-            methods/user_groups.cc methods/configuration.cc
+            methods/user_groups.cc
     DEPS admin_messages admin_methods client s3_endpoint)
+
+  ballast_library(admin_integrations
+    SOURCES integrations/config_change.cc integrations/forms.cc integrations/listing.cc integrations/methods.cc
+            methods/configuration.cc
+    DEPS admin_methods s3_brokers s3_ldap)
+  target_compile_options(admin_integrations PRIVATE -O1)
+  target_link_libraries(admin_methods PUBLIC admin_integrations)
+
+  ballast_library(admin_ldap SOURCES ldap/methods.cc ldap/stored_mappings.cc DEPS admin_ldap_entries admin_methods s3_ldap)
+  target_compile_options(admin_ldap PRIVATE -O1)
+  target_link_libraries(admin_identity_methods PUBLIC admin_ldap)
 
   ballast_library(admin_standby
     SOURCES methods/standby.cc standby/bucket_settings.cc standby/entries.cc standby/entry_records.cc
             standby/lease.cc standby/pages.cc standby/progress.cc standby/receive_plan.cc standby/sender.cc
-            standby/bucket_deletions.cc standby/describer.cc standby/namesakes.cc standby/transfer.cc
+            standby/bucket_deletions.cc standby/describer.cc standby/mappings.cc
+            standby/own_settings.cc standby/namesakes.cc standby/transfer.cc
     DEPS admin_identity_methods admin_messages client replication_progress)
   target_compile_options(admin_standby PRIVATE -O1)
   target_link_libraries(admin_standby PUBLIC replication_recovery)

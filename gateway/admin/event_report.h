@@ -19,12 +19,13 @@ struct WebhookBacklog {
   absl::Time failing_since =
       absl::InfiniteFuture();  // the time of the oldest event that has failed
   bool all_failing = true;
+  uint32_t changes_percent = 0;  // as sum.used_percent, without the queue of reads
 };
 using WebhookBacklogs = std::map<std::string, WebhookBacklog>;  // by name
 
 WebhookBacklogs SumEventBacklogs(const std::vector<v1::GetEventBacklogResponse>& groups);
 
-// EVENT_BACKLOG for each webhook that fails or is far behind, and for each that has recently lost events.
+// EVENT_BACKLOG for each target that fails or is far behind, and for each that has recently lost events.
 client::Findings EventFindings(const WebhookBacklogs& backlogs, absl::Time now);
 
 }  // namespace ballast::admin

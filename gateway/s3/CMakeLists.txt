@@ -5,7 +5,7 @@ ballast_library(s3_version_ids SOURCES model/version_ids.cc DEPS common_security
 # From a socket to an authenticated request with a verified body. No cluster and no gRPC.
 ballast_library(s3_http
   SOURCES auth/authenticator.cc auth/digest.cc auth/post_policy.cc auth/signature_v2.cc auth/signature_v4.cc
-          auth/sessions.cc
+          auth/login_limiter.cc auth/sessions.cc
           body/aws_chunks.cc body/background_hasher.cc body/checksum.cc body/crc64.cc body/form_upload.cc
           body/md5.cc body/payload.cc
           http/body_reader.cc http/chunked_reader.cc http/client_stream.cc http/connection.cc
@@ -34,8 +34,10 @@ ballast_library(s3_documents
 
 ballast_library(s3_replication_rules SOURCES model/replication_document.cc model/replication_rules.cc
   DEPS client_record_format s3_documents)
-ballast_library(s3_minio_config SOURCES model/minio_config.cc model/minio_config_text.cc DEPS common_base)
-ballast_library(s3_event_rules SOURCES model/minio_event_rules.cc model/notification_rules.cc DEPS s3_documents)
+ballast_library(s3_minio_config SOURCES model/integration_rules.cc model/minio_config.cc model/minio_config_text.cc
+  DEPS common_base)
+ballast_library(s3_config_files SOURCES model/config_files.cc DEPS common_cli s3_minio_config)
+ballast_library(s3_event_rules SOURCES model/event_targets.cc model/minio_event_rules.cc model/notification_rules.cc DEPS s3_documents)
 ballast_library(s3_traffic SOURCES observe/traffic_history.cc DEPS common_base)
 ballast_library(s3_rate_limiter SOURCES admission/rate_limiter.cc DEPS common_metrics s3_http)
 ballast_library(s3_metrics SOURCES observe/request_metrics.cc DEPS common_metrics)
@@ -62,7 +64,7 @@ if(BALLAST_GRPC)
             endpoint.cc health.cc lifecycle.cc operations.cc router.cc router_admission.cc router_cors.cc router_delegation.cc
             model/replica_entries.cc model/unbucketed_objects.cc api/copy_side.cc model/copy_sources.cc model/reached_level.cc
             api/purge.cc api/replicas.cc error_response.cc model/expiry_clock.cc model/job_reports.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
-            stop_checks.cc api/kept_ids.cc
+            stop_checks.cc api/kept_ids.cc api/ldap_login.cc
     ALONE
             api/notifications.cc model/webhooks.cc
             api/replication.cc model/destinations.cc model/replication_store.cc model/sealed_records.cc
@@ -81,15 +83,24 @@ if(BALLAST_GRPC)
          s3_request_log s3_traffic client s3_curl s3_oidc)
   # The stored configuration, and what it sends to webhooks.
   ballast_library(s3_configuration
-    SOURCES config_effects.cc config_watch.cc model/stored_config.cc notify/post_queue.cc notify/read_events.cc
-            recent_log.cc
-    DEPS s3_endpoint s3_minio_config s3_openid_settings)
+    SOURCES config_effects.cc config_watch.cc model/stored_config.cc notify/post_queue.cc
+            notify/webhook_probe.cc recent_log.cc
+    DEPS s3_broker_settings s3_config_files s3_endpoint s3_ldap_core s3_vault s3_minio_config s3_openid_settings)
   target_compile_options(s3_configuration PRIVATE -O1)
   target_link_libraries(s3_endpoint PUBLIC s3_configuration s3_event_rules)
+  # Delivery to brokers, and the events of reads.
+  ballast_library(s3_event_delivery
+    SOURCES model/broker_targets.cc notify/broker_pool.cc notify/broker_round.cc notify/broker_worker.cc
+            notify/read_events.cc notify/read_queue.cc
+    DEPS s3_endpoint s3_brokers)
+  target_link_libraries(s3_endpoint PUBLIC s3_event_delivery)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
   ballast_library(s3_openid_settings SOURCES openid_settings.cc service_account_flags.cc DEPS s3_oidc)
   ballast_binary(s3gateway SOURCES main.cc DEPS grpc_lookups gateway_rpc s3_console s3_endpoint_flags client common_metrics_exporter)
 endif()
 
+add_subdirectory(brokers)
 add_subdirectory(console)
+add_subdirectory(ldap)
 add_subdirectory(oidc)
+add_subdirectory(vault)

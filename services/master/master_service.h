@@ -117,6 +117,8 @@ class MasterService final : public v1::Master::CallbackService {
                        v1::FetchEventsResponse* response) override;
   Reactor* AcknowledgeEvents(Context* context, const v1::AcknowledgeEventsRequest* request,
                              v1::AcknowledgeEventsResponse* response) override;
+  Reactor* AddEvents(Context* context, const v1::AddEventsRequest* request,
+                     v1::AddEventsResponse* response) override;
   Reactor* ListDeleted(Context* context, const v1::ListDeletedRequest* request,
                        v1::ListDeletedResponse* response) override;
   Reactor* RestoreDeleted(Context* context, const v1::RestoreDeletedRequest* request,

@@ -17,6 +17,7 @@ grpc::ServerUnaryReactor* MasterService::GetEventBacklog(Context* context,
                                                          v1::GetEventBacklogResponse* response) {
   const auto read = [this, request, response] {
     ReadEventBacklog(machine_, *response, proposer_.event_limit_bytes(), proposer_.NowMs());
+    if (!request->qualified()) HideQualifiedTargets(*response);
     if (request->exact()) response->set_shards(ListedShards(machine_));
     return absl::OkStatus();
   };
@@ -42,7 +43,8 @@ grpc::ServerUnaryReactor* MasterService::FetchEvents(Context* context,
     answer.Finish(absl::OkStatus());
   };
   return AsLeader(context, absl::OkStatus(), [this, request, read](UnaryAnswer answer) {
-    if (!event_reservations_.Reserve(*request, clock_.SteadyNow())) {
+    if (request->releases()) event_reservations_.Release(*request);
+    if (request->releases() || !event_reservations_.Reserve(*request, clock_.SteadyNow())) {
       return answer.Finish(absl::OkStatus());
     }
     AfterPrefetch(PlanEventPrefetch(machine_, *request, proposer_.NowMs()), std::move(answer),
@@ -64,6 +66,26 @@ grpc::ServerUnaryReactor* MasterService::AcknowledgeEvents(
                    if (!result.ok()) return answer.Finish(rpcs_.WithHint(result.status()));
                  }
                  answer.Finish(absl::OkStatus());
+               });
+  });
+}
+
+grpc::ServerUnaryReactor* MasterService::AddEvents(Context* context,
+                                                   const v1::AddEventsRequest* request,
+                                                   v1::AddEventsResponse* response) {
+  return AsLeader(context, CheckAddition(*request), [this, request, response](UnaryAnswer answer) {
+    EventAddition plan = PlanAddition(machine_, *request);
+    ProposeAll(proposer_, std::move(plan.commands),
+               [this, response, indexes = std::move(plan.indexes),
+                answer = std::move(answer)](const ProposedResults& results) mutable {
+                 absl::Status failure;
+                 for (size_t i = 0; i < results.size(); ++i) {
+                   failure.Update(results[i].status());
+                   if (!results[i].ok() || results[i]->code() != 0) continue;
+                   response->mutable_added()->Add(indexes[i].begin(), indexes[i].end());
+                 }
+                 const bool fails = response->added().empty() && !failure.ok();
+                 answer.Finish(fails ? rpcs_.WithHint(failure) : absl::OkStatus());
                });
   });
 }

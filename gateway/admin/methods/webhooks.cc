@@ -22,7 +22,10 @@
 #include "common/types/ids.h"
 #include "gateway/admin/event_report.h"
 #include "gateway/admin/request_checks.h"
+#include "gateway/s3/brokers/sender.h"
+#include "gateway/s3/model/broker_targets.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/event_targets.h"
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/webhooks.h"
 #include "gateway/s3/notify/acknowledge.h"
@@ -45,6 +48,7 @@ absl::StatusOr<std::vector<v1::GetEventBacklogResponse>> ReadEventBacklogs(Call&
   client::MetadataClient& metadata = call.client.metadata();
   v1::GetEventBacklogRequest request;
   request.set_exact(true);
+  request.set_qualified(true);
   auto exact = client::AskAllShards<v1::GetEventBacklogResponse>(metadata, request, call.control());
   // A response without `shards` is taken for that of the only group, and is returned alone.
   const bool older = exact.ok() ? !exact->empty() && !exact->front().has_shards()
@@ -62,7 +66,7 @@ absl::StatusOr<std::vector<v1::GetEventBacklogResponse>> ReadEventBacklogs(Call&
   return responses;
 }
 
-// By the name of the webhook.
+// By the name of the target.
 absl::StatusOr<std::map<std::string, WebhookUse>> FindWebhookUses(Call& call) {
   std::map<std::string, WebhookUse> uses;
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
@@ -73,8 +77,8 @@ absl::StatusOr<std::map<std::string, WebhookUse>> FindWebhookUses(Call& call) {
       uses[one.target()].buckets.insert(bucket.name);
     }
   }
-  ASSIGN_OR_RETURN(const auto responses, ReadEventBacklogs(call));
-  for (const auto& [name, backlog] : SumEventBacklogs(responses)) uses[name].backlog = backlog.sum;
+  ASSIGN_OR_RETURN(const WebhookBacklogs backlogs, ReadTargetBacklogs(call));
+  for (const auto& [name, backlog] : backlogs) uses[name].backlog = backlog.sum;
   return uses;
 }
 
@@ -135,6 +139,47 @@ absl::StatusOr<api::AddWebhookResponse> AddWebhook(Call& call,
   return response;
 }
 
+api::Webhook ListedTarget(const std::string& name, const WebhookUse& use, const std::string& origin,
+                          bool aws_format) {
+  api::Webhook listed = use.backlog;
+  listed.set_name(name);
+  listed.set_arn(s3::EventTargetArn(name));
+  listed.set_origin(origin);
+  listed.set_format(aws_format ? "aws" : "minio");
+  for (const std::string& bucket : use.buckets) listed.add_buckets(bucket);
+  return listed;
+}
+
+// Those that are not configured but still have rules or events are listed without an origin.
+void ListBrokers(Call& call, std::map<std::string, WebhookUse>& uses,
+                 api::ListWebhooksResponse& response) {
+  const absl::StatusOr<s3::config::Stored> stored = s3::config::Read(call.client);
+  const s3::config::Settings entries = s3::BrokerEntriesOf(stored.value_or(s3::config::Stored()));
+  for (const auto& entry : entries) uses.try_emplace(s3::EventTargetOfEntry(entry.first));
+  for (const auto& [name, use] : uses) {
+    if (!s3::IsBrokerTarget(name)) continue;
+    if (!stored.ok())
+      response.add_warnings(absl::StrCat(name, ": ", PrintableText(stored.status().message())));
+    const std::string entry = s3::EntryOfEventTarget(name);
+    const std::string origin =
+        entries.contains(entry) ? s3::brokers::AddressOf(entries, entry) : "";
+    *response.add_webhooks() = ListedTarget(name, use, PrintableText(origin), /*aws_format=*/false);
+  }
+}
+
+// Its entry belongs to the configuration, so only the backlog is left to remove.
+absl::Status CheckBrokerRemovable(Call& call, const std::string& name, bool is_used) {
+  const absl::StatusOr<s3::config::Stored> stored = s3::config::Read(call.client);
+  if (!absl::IsDataLoss(stored.status())) RETURN_IF_ERROR(stored.status());
+  const std::string entry = s3::EntryOfEventTarget(name);
+  if (stored.ok() && s3::BrokerEntriesOf(*stored).contains(entry)) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        s3::DescribeEventTarget(name), " is configured; disable or remove ", entry, " first"));
+  }
+  return is_used ? absl::OkStatus()
+                 : absl::NotFoundError(absl::StrCat("no such broker: '", name, "'"));
+}
+
 absl::StatusOr<api::ListWebhooksResponse> ListWebhooks(Call& call,
                                                        const api::ListWebhooksRequest&) {
   s3::Webhooks webhooks(call.client);
@@ -147,15 +192,9 @@ absl::StatusOr<api::ListWebhooksResponse> ListWebhooks(Call& call,
       response.add_warnings(PrintableText(read.status().message()));
       continue;
     }
-    const WebhookUse& use = uses[name];
-    api::Webhook& webhook = *response.add_webhooks();
-    webhook = use.backlog;
-    webhook.set_name(name);
-    webhook.set_arn(s3::WebhookArn(name));
-    webhook.set_origin(read->origin);
-    webhook.set_format(read->aws_format ? "aws" : "minio");
-    for (const std::string& bucket : use.buckets) webhook.add_buckets(bucket);
+    *response.add_webhooks() = ListedTarget(name, uses[name], read->origin, read->aws_format);
   }
+  ListBrokers(call, uses, response);
   return response;
 }
 
@@ -163,19 +202,23 @@ absl::StatusOr<api::RemoveWebhookResponse> RemoveWebhook(Call& call,
                                                          const api::RemoveWebhookRequest& request) {
   const std::string& name = request.name();
   ASSIGN_OR_RETURN(auto uses, FindWebhookUses(call));
+  const bool is_broker = s3::IsBrokerTarget(name);
+  if (is_broker) RETURN_IF_ERROR(CheckBrokerRemovable(call, name, uses.contains(name)));
   const WebhookUse& use = uses[name];
   const uint64_t events = use.backlog.backlog_events();
   if (!request.force() && (!use.buckets.empty() || events > 0)) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("webhook '", name, "' has ", events, " undelivered event(s) and is used by ",
-                     use.buckets.empty() ? "no bucket" : absl::StrJoin(use.buckets, ", "),
-                     "; --force removes it and discards its events"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        s3::DescribeEventTarget(name), " has ", events, " undelivered event(s) and is used by ",
+        use.buckets.empty() ? "no bucket" : absl::StrJoin(use.buckets, ", "),
+        "; --force removes it and discards its events"));
   }
-  const absl::Status removed = s3::Webhooks(call.client).Remove(name);
+  const absl::Status removed =
+      is_broker ? absl::OkStatus() : s3::Webhooks(call.client).Remove(name);
   // With its reason, the error would be printed as that of a missing object.
   RETURN_IF_ERROR(absl::IsNotFound(removed) ? absl::NotFoundError(removed.message()) : removed);
   // An endpoint may have discarded some of them meanwhile.
   ASSIGN_OR_RETURN(const uint64_t here, DiscardEvents(call, name, events));
+  RETURN_IF_ERROR(DiscardEvents(call, s3::ReadQueueOf(name), /*expected=*/0).status());
   api::RemoveWebhookResponse response;
   response.set_removed(name);
   response.set_discarded_events(std::max(here, events));
@@ -184,12 +227,19 @@ absl::StatusOr<api::RemoveWebhookResponse> RemoveWebhook(Call& call,
 
 }  // namespace
 
+absl::StatusOr<WebhookBacklogs> ReadTargetBacklogs(Call& call) {
+  ASSIGN_OR_RETURN(const auto responses, ReadEventBacklogs(call));
+  return SumEventBacklogs(responses);
+}
+
 client::Findings FindEventBacklogs(client::Client& client, const client::CallControl& control) {
   client::MetadataClient& metadata = client.metadata();
   std::vector<v1::GetEventBacklogResponse> responses;
+  v1::GetEventBacklogRequest request;
+  request.set_qualified(true);
   for (const GroupId group : metadata.routing().Groups().value_or(std::vector<GroupId>())) {
-    auto response = metadata.Ask<v1::GetEventBacklogResponse>(
-        client::Target(group), v1::GetEventBacklogRequest(), control);
+    auto response =
+        metadata.Ask<v1::GetEventBacklogResponse>(client::Target(group), request, control);
     if (response.ok()) responses.push_back(*std::move(response));
   }
   return EventFindings(SumEventBacklogs(responses), RealClock().WallNow());

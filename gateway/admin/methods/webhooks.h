@@ -2,9 +2,13 @@
 #pragma once
 
 #include "client/admin/findings.h"
+#include "gateway/admin/event_report.h"
 #include "gateway/admin/methods/call.h"
 
 namespace ballast::admin {
+
+// By target, with the events of reads. Needs every group.
+absl::StatusOr<WebhookBacklogs> ReadTargetBacklogs(Call& call);
 
 // The EVENT_BACKLOG findings of the groups that respond.
 client::Findings FindEventBacklogs(client::Client& client, const client::CallControl& control);

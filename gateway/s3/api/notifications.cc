@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/api/notifications.h"
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -10,7 +11,9 @@
 #include "common/base/status_macros.h"
 #include "common/types/events.h"
 #include "gateway/s3/api/request_context.h"
+#include "gateway/s3/model/broker_targets.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/event_targets.h"
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/webhooks.h"
 #include "gateway/s3/model/xml.h"
@@ -19,13 +22,13 @@ namespace ballast::s3 {
 namespace {
 
 // An older master would accept the rules and ignore their notifications.
-absl::Status CheckEventsSupported(client::Client& client) {
+absl::Status CheckEventsSupported(client::Client& client, FeatureLevel level) {
   ASSIGN_OR_RETURN(const auto groups, client.metadata().AskGroups<v1::GetGroupStatusResponse>(
                                           v1::GetGroupStatusRequest(), {}));
   for (const auto& [group, status] : groups) {
-    if (status.feature_level() < kEventsLevel) {
+    if (status.feature_level() < level) {
       return MakeError(kServiceUnavailable,
-                       absl::StrCat("notifications require feature level ", kEventsLevel,
+                       absl::StrCat("notifications require feature level ", level,
                                     "; upgrade all masters of group ", group.value()));
     }
   }
@@ -35,12 +38,37 @@ absl::Status CheckEventsSupported(client::Client& client) {
 absl::Status CheckWebhooksExist(client::Client& client, const v1::Notifications& notifications) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, Webhooks(client).Names());
   for (const v1::Subscription& subscription : notifications.subscriptions()) {
-    if (!absl::c_linear_search(names, subscription.target())) {
+    if (!IsBrokerTarget(subscription.target()) &&
+        !absl::c_linear_search(names, subscription.target())) {
       return MakeError(kInvalidArgument,
                        absl::StrCat("there is no webhook '", subscription.target(),
                                     "'; the operator adds one with 'ballast webhook add' or "
                                     "'mc admin config set ALIAS notify_webhook:NAME'"));
     }
+  }
+  return absl::OkStatus();
+}
+
+// A broker that the bucket already names need not exist, so that its other rules can still be changed.
+absl::Status CheckBrokersExist(Call& call, const v1::Notifications& notifications) {
+  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindCurrent(call.name.bucket));
+  const v1::Notifications present =
+      LoadNotifications(bucket.notification, kAllEventTypes).value_or(v1::Notifications());
+  std::set<std::string> added;
+  for (const v1::Subscription& one : notifications.subscriptions()) {
+    if (IsBrokerTarget(one.target())) added.insert(one.target());
+  }
+  for (const v1::Subscription& one : present.subscriptions()) added.erase(one.target());
+  if (added.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const config::Stored stored, config::Read(call.client));
+  const config::Settings entries = BrokerEntriesOf(stored);
+  for (const std::string& target : added) {
+    const std::string entry = EntryOfEventTarget(target);
+    if (entries.contains(entry)) continue;
+    return MakeError(
+        kInvalidArgument,
+        absl::StrCat("there is no ", DescribeEventTarget(target),
+                     "; the operator adds one with 'mc admin config set ALIAS ", entry, "'"));
   }
   return absl::OkStatus();
 }
@@ -65,7 +93,10 @@ absl::Status PutBucketNotification(Call& call) {
     if (current.notification.empty()) return call.response.Send(200);
   } else {
     RETURN_IF_ERROR(CheckWebhooksExist(call.client, notifications));
-    RETURN_IF_ERROR(CheckEventsSupported(call.client));
+    const bool has_brokers = NamesBrokers(text);
+    if (has_brokers) RETURN_IF_ERROR(CheckBrokersExist(call, notifications));
+    RETURN_IF_ERROR(
+        CheckEventsSupported(call.client, has_brokers ? kLosslessEventsLevel : kEventsLevel));
   }
   RETURN_IF_ERROR(call.buckets.ChangeRules(call.name.bucket, [&text](Bucket& bucket) {
     bucket.notification = text;

@@ -68,7 +68,8 @@ std::string EncodeBucket(const Bucket& bucket) {
     client::RequireLevel(record, kKmsLevel);
   }
   // Version 1.0 could not send these rules to the shards.
-  if (NamesReadEvents(bucket.notification)) client::RequireLevel(record, kSpaceSavingLevel);
+  if (NamesReadEvents(bucket.notification) || NamesBrokers(bucket.notification))
+    client::RequireLevel(record, kSpaceSavingLevel);
   return client::RecordText(record);
 }
 

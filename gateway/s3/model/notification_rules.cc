@@ -6,14 +6,15 @@
 #include <utility>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
 #include "common/types/events.h"
 #include "common/types/key.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/event_targets.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
@@ -54,18 +55,6 @@ absl::StatusOr<uint32_t> ParseEventTypes(absl::string_view text) {
                    "s3:ObjectRemoved:*, s3:ObjectAccessed:* and s3:LifecycleExpiration:*"));
 }
 
-absl::StatusOr<std::string> ParseWebhookArn(absl::string_view arn) {
-  const std::vector<absl::string_view> parts = absl::StrSplit(arn, ':');
-  absl::string_view name;
-  if (parts.size() == 6 && parts[0] == "arn" && parts[2] == "sqs") {
-    if (parts[1] == "minio" && parts[5] == "webhook") name = parts[4];
-    if (parts[1] == "aws") name = parts[5];
-  }
-  if (IsEventTargetName(name)) return std::string(name);
-  return MakeError(kInvalidArgument,
-                   absl::StrCat("Queue must be the ARN of a webhook, ", WebhookArn("NAME")));
-}
-
 absl::Status ParseKeyFilter(pugi::xml_node filter, v1::Subscription& subscription) {
   RETURN_IF_ERROR(CheckChildren(filter, {"S3Key/"}));
   RETURN_IF_ERROR(CheckChildren(filter.child("S3Key"), {"*FilterRule/"}));
@@ -96,7 +85,8 @@ absl::StatusOr<v1::Subscription> ParseSubscription(pugi::xml_node node) {
     return MakeError(kInvalidArgument, "an Id is at most 255 bytes of UTF-8");
   }
   subscription.set_id(id);
-  ASSIGN_OR_RETURN(*subscription.mutable_target(), ParseWebhookArn(TextOf(node, "Queue")));
+  ASSIGN_OR_RETURN(*subscription.mutable_target(), ParseEventTargetArn(TextOf(node, "Queue")));
+  subscription.set_lossless(IsBrokerTarget(subscription.target()));
   for (const pugi::xml_node event : node.children("Event")) {
     ASSIGN_OR_RETURN(const uint32_t types,
                      ParseEventTypes(absl::StripAsciiWhitespace(event.child_value())));
@@ -109,7 +99,7 @@ absl::StatusOr<v1::Subscription> ParseSubscription(pugi::xml_node node) {
   return subscription;
 }
 
-// Whether some change would reach one webhook through both.
+// Whether some change would reach one target through both.
 bool SubscriptionsOverlap(const v1::Subscription& a, const v1::Subscription& b) {
   return a.target() == b.target() && (a.types() & b.types()) != 0 &&
          (absl::StartsWith(a.prefix(), b.prefix()) || absl::StartsWith(b.prefix(), a.prefix())) &&
@@ -136,9 +126,9 @@ absl::StatusOr<v1::Notifications> ParseSubscriptions(absl::string_view xml, bool
         return MakeError(kInvalidArgument, "two configurations have the same Id");
       }
       if (SubscriptionsOverlap(earlier, next)) {
-        return MakeError(kInvalidArgument,
-                         absl::StrCat("two configurations for the webhook '", next.target(),
-                                      "' overlap in their events and filters"));
+        return MakeError(kInvalidArgument, absl::StrCat("two configurations for the ",
+                                                        DescribeEventTarget(next.target()),
+                                                        " overlap in their events and filters"));
       }
     }
     *notifications.add_subscriptions() = std::move(next);
@@ -169,6 +159,14 @@ absl::StatusOr<v1::Notifications> LoadNotifications(absl::string_view xml, uint3
 
 bool NamesReadEvents(absl::string_view xml) { return absl::StrContains(xml, "s3:ObjectAccessed:"); }
 
+bool NamesBrokers(absl::string_view xml) {
+  if (xml.empty()) return false;
+  const auto rules = ParseSubscriptions(xml, /*may_overlap=*/true);
+  return rules.ok() && absl::c_any_of(rules->subscriptions(), [](const v1::Subscription& one) {
+           return IsBrokerTarget(one.target());
+         });
+}
+
 v1::EventType ReadEventOf(absl::string_view operation) {
   for (size_t i = 0; i < std::size(kReadOperations); ++i) {
     if (kReadOperations[i] == operation) return ReadEventType(i);
@@ -193,8 +191,6 @@ absl::string_view EventName(v1::EventType type) {
   return "";
 }
 
-std::string WebhookArn(absl::string_view name) {
-  return absl::StrCat("arn:minio:sqs::", name, ":webhook");
-}
+std::string WebhookArn(absl::string_view name) { return EventTargetArn(name); }
 
 }  // namespace ballast::s3

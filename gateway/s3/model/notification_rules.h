@@ -15,12 +15,14 @@ namespace ballast::s3 {
 inline constexpr uint32_t kChangeEventTypes = 0xffff;
 inline constexpr uint32_t kAllEventTypes = 0xffffffff;
 
-// Does not check that the webhooks exist. MalformedXML, InvalidArgument, NotImplemented.
+// Does not check that the targets exist. MalformedXML, InvalidArgument, NotImplemented.
 absl::StatusOr<v1::Notifications> ParseNotifications(absl::string_view xml);
 // Of a stored document, whose rules may overlap: the subscriptions, reduced to `types`.
 absl::StatusOr<v1::Notifications> LoadNotifications(absl::string_view xml, uint32_t types);
 // Whether a stored document may have a rule for reads.
 bool NamesReadEvents(absl::string_view xml);
+// Whether it has a rule for a broker.
+bool NamesBrokers(absl::string_view xml);
 // Of an S3 operation; EVENT_TYPE_UNSPECIFIED if it is no such read.
 v1::EventType ReadEventOf(absl::string_view operation);
 

@@ -28,7 +28,7 @@ constexpr size_t kTransitionMinimumBytesMax = 64;
 
 constexpr Excluded kByStandby{"the remote bucket keeps its own; a Ballast gets it through standby"};
 constexpr Excluded kNotInMinio{"MinIO does not store it"};
-constexpr Excluded kNamesWebhooks{"it names webhooks, which only this store defines"};
+constexpr Excluded kNamesWebhooks{"it names webhooks and brokers, which only this store defines"};
 constexpr Excluded kNamesDestinations{"it names destinations, which only this store defines"};
 constexpr Excluded kLocalHistory{"it refers to the history of this store"};
 constexpr Excluded kTransient{"it marks a change in progress"};
@@ -244,7 +244,7 @@ std::vector<Row> MakeRows() {
        .replication = kNamesWebhooks,
        .import = Excluded{"add the webhooks with 'ballast webhook add', then set the rules"},
        .minio = "NotificationConfigXML",
-       .apply = kNamesWebhooks},
+       .apply = FileFields{"events"}},
       {.name = "replication",
        .fields = {{"replication", &Bucket::replication}},
        .subresource = "replication",

@@ -11,6 +11,11 @@
 
 namespace ballast::s3 {
 
+// For background calls: a group that does not respond is asked again in the next round.
+inline client::CallControl EventCallControl(client::Cancellation* cancel) {
+  return {cancel, client::RetryLimits{.total = absl::Seconds(2), .tries_max = 4}};
+}
+
 // Removes fetched events from the group's queues for `target`. Makes no call if there are none.
 absl::Status AcknowledgeEvents(client::Client& client, GroupId group, const std::string& target,
                                const std::vector<const v1::Event*>& events,

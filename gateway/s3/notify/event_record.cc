@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -11,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/types/buckets.h"
+#include "common/types/events.h"
 #include "gateway/s3/http/uri_coding.h"
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/object_facts.h"
@@ -20,6 +22,8 @@
 namespace ballast::s3 {
 namespace {
 
+constexpr uint64_t kAboveUnixNanoseconds = uint64_t{1} << 62;
+
 // MinIO spells them as Go spells headers: "X-Amz-Meta-Camera".
 std::string CapitalizedHeader(std::string name) {
   for (size_t i = 0; i < name.size(); ++i) {
@@ -28,75 +32,88 @@ std::string CapitalizedHeader(std::string name) {
   return name;
 }
 
-void AddCreatedObject(const v1::Event& event, bool with_metadata, nlohmann::json& object) {
+// A JSON string. Building a document for each event would take longer than delivering it.
+std::string EventText(absl::string_view text) {
+  const auto plain = [](char c) { return absl::ascii_isprint(c) && c != '"' && c != '\\'; };
+  if (absl::c_all_of(text, plain)) return absl::StrCat("\"", text, "\"");
+  return nlohmann::json(std::string(text))
+      .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+void AddCreatedObject(const v1::Event& event, bool with_metadata, std::string& body) {
   v1::ObjectInfo version;
   version.set_generation(event.generation());
   version.set_size_bytes(event.size_bytes());
   version.set_crc32c(event.crc32c());
   *version.mutable_metadata() = event.metadata();
-  object["size"] = PlainSizeOf(version);
-  object["eTag"] = EtagOf(version);
+  absl::StrAppend(&body, R"(,"size":)", PlainSizeOf(version), R"(,"eTag":)",
+                  EventText(EtagOf(version)));
   if (!with_metadata) return;
-  const std::string type(MetadataOf(version, "content-type"));
-  object["contentType"] = type.empty() ? "binary/octet-stream" : type;
-  nlohmann::json& metadata = object["userMetadata"];
-  metadata["content-type"] = type.empty() ? "binary/octet-stream" : type;
+  const std::string stored(MetadataOf(version, "content-type"));
+  const std::string type = EventText(stored.empty() ? "binary/octet-stream" : stored);
+  absl::StrAppend(&body, R"(,"contentType":)", type, R"(,"userMetadata":{"content-type":)", type);
   for (const v1::UserMetadata& entry : event.metadata()) {
     if (absl::StartsWith(entry.name(), "x-amz-meta-")) {
-      metadata[CapitalizedHeader(entry.name())] = entry.value();
+      absl::StrAppend(&body, ",", EventText(CapitalizedHeader(entry.name())), ":",
+                      EventText(entry.value()));
     }
   }
+  body += '}';
+}
+
+void AddRequester(const v1::EventOrigin& origin, absl::string_view region, bool aws_format,
+                  std::string& body) {
+  // Amazon names itself where no client made the change, and parsers accept no other text.
+  const auto or_service = [&](const std::string& text) {
+    return EventText(text.empty() && aws_format ? "s3.amazonaws.com" : text);
+  };
+  const std::string principal = EventText(origin.principal());
+  const std::string address = or_service(origin.source_address());
+  const std::string id = EventText(origin.request_id());
+  absl::StrAppend(&body, R"(,"userIdentity":{"principalId":)",
+                  origin.request_id().empty() ? or_service(origin.principal()) : principal,
+                  R"(},"responseElements":{"x-amz-request-id":)", id, R"(,"x-amz-id-2":)", id,
+                  R"(},"requestParameters":{"sourceIPAddress":)", address);
+  if (!aws_format) {
+    absl::StrAppend(&body, R"(,"principalId":)", principal, R"(,"region":)", EventText(region),
+                    R"(},"source":{"host":)", address, R"(,"port":"","userAgent":"")");
+  }
+  body += '}';
 }
 
 std::string FormatEvent(const v1::Event& event, absl::string_view region, bool aws_format,
-                        bool with_metadata) {
+                        bool with_metadata, uint64_t sequencer_offset = 0) {
+  const absl::string_view name = EventName(event.type());
+  std::string body = "{";
+  body.reserve(1024);
+  if (!aws_format) {
+    absl::StrAppend(&body, R"("EventName":")", name, R"(","Key":)", EventText(event.key()), ",");
+  }
+  absl::StrAppend(&body, R"("Records":[{"eventVersion":")", aws_format ? "2.1" : "2.0",
+                  R"(","eventSource":")", aws_format ? "aws:s3" : "minio:s3", R"(","awsRegion":)",
+                  EventText(region), R"(,"eventTime":)", EventText(XmlDate(event.unix_ms())),
+                  R"(,"eventName":)",
+                  EventText(aws_format ? absl::StripPrefix(name, "s3:") : name));
+  AddRequester(event.origin(), region, aws_format, body);
+
   const std::pair<std::string, std::string> path =
       absl::StrSplit(event.key(), absl::MaxSplits('/', 1));
   const std::string key = UriEncode(path.second, aws_format ? Slash::kKept : Slash::kEncoded);
-  nlohmann::json object;
-  object["key"] = absl::StrReplaceAll(key, {{"%20", "+"}});
-  object["sequencer"] =
-      absl::AsciiStrToUpper(absl::StrCat(absl::Hex(event.sequence(), absl::kZeroPad16)));
-  if (event.version_id() != 0) object["versionId"] = VersionIdOf(event);
-  if (event.generation() != 0) AddCreatedObject(event, with_metadata, object);
-
-  const std::string name(EventName(event.type()));
-  nlohmann::json record;
-  record["eventVersion"] = aws_format ? "2.1" : "2.0";
-  record["eventSource"] = aws_format ? "aws:s3" : "minio:s3";
-  record["awsRegion"] = std::string(region);
-  record["eventTime"] = XmlDate(event.unix_ms());
-  record["eventName"] = aws_format ? std::string(absl::StripPrefix(name, "s3:")) : name;
-  // Amazon names itself where no client made the change, and parsers accept no other text.
-  const auto or_service = [&](const std::string& text) {
-    return text.empty() && aws_format ? "s3.amazonaws.com" : text;
-  };
-  const v1::EventOrigin& origin = event.origin();
-  record["userIdentity"]["principalId"] =
-      origin.request_id().empty() ? or_service(origin.principal()) : origin.principal();
-  record["requestParameters"]["sourceIPAddress"] = or_service(origin.source_address());
-  record["responseElements"]["x-amz-request-id"] = origin.request_id();
-  record["responseElements"]["x-amz-id-2"] = origin.request_id();
-  if (!aws_format) {
-    record["requestParameters"]["principalId"] = origin.principal();
-    record["requestParameters"]["region"] = std::string(region);
-    record["source"] = {{"host", origin.source_address()}, {"port", ""}, {"userAgent", ""}};
-  }
-  nlohmann::json& about = record["s3"];
-  about["s3SchemaVersion"] = "1.0";
-  about["configurationId"] = event.subscription_id();
-  about["bucket"]["name"] = path.first;
-  about["bucket"]["arn"] = "arn:aws:s3:::" + path.first;
-  about["bucket"]["ownerIdentity"]["principalId"] = "";
-  about["object"] = std::move(object);
-
-  nlohmann::json body;
-  body["Records"].push_back(std::move(record));
-  if (!aws_format) {
-    body["EventName"] = name;
-    body["Key"] = event.key();
-  }
-  return body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  // A read has the same sequencer whether or not it has waited in a shard.
+  const uint64_t sequencer =
+      sequencer_offset + (IsAddedEventType(event.type()) ? event.generation() : event.sequence());
+  absl::StrAppend(
+      &body, R"(,"s3":{"s3SchemaVersion":"1.0","configurationId":)",
+      EventText(event.subscription_id()), R"(,"bucket":{"name":)", EventText(path.first),
+      R"(,"arn":)", EventText("arn:aws:s3:::" + path.first),
+      R"(,"ownerIdentity":{"principalId":""}},"object":{"key":)",
+      EventText(absl::StrReplaceAll(key, {{"%20", "+"}})), R"(,"sequencer":)",
+      EventText(absl::AsciiStrToUpper(absl::StrCat(absl::Hex(sequencer, absl::kZeroPad16)))));
+  if (event.version_id() != 0)
+    absl::StrAppend(&body, R"(,"versionId":)", EventText(VersionIdOf(event)));
+  if (event.generation() != 0) AddCreatedObject(event, with_metadata, body);
+  body += "}}}]}";
+  return body;
 }
 
 }  // namespace
@@ -105,10 +122,14 @@ std::string EventBody(const v1::Event& event, absl::string_view region, bool aws
   return FormatEvent(event, region, aws_format, /*with_metadata=*/!aws_format);
 }
 
-std::string EventBodyFor(const Webhook& webhook, v1::Event event, absl::string_view region) {
-  constexpr uint64_t kAboveUnixNanoseconds = uint64_t{1} << 62;
-  if (webhook.configured) event.set_sequence(event.sequence() + kAboveUnixNanoseconds);
-  return EventBody(event, region, webhook.aws_format);
+std::string EventBodyFor(const Webhook& webhook, const v1::Event& event, absl::string_view region) {
+  return FormatEvent(event, region, webhook.aws_format, /*with_metadata=*/!webhook.aws_format,
+                     webhook.configured ? kAboveUnixNanoseconds : 0);
+}
+
+std::string BrokerEventBody(const v1::Event& event, absl::string_view region) {
+  return FormatEvent(event, region, /*aws_format=*/false, /*with_metadata=*/true,
+                     kAboveUnixNanoseconds);
 }
 
 std::string EventBodyWithoutMetadata(const v1::Event& event, absl::string_view region) {

@@ -14,7 +14,9 @@ struct Webhook;
 std::string EventBody(const v1::Event& event, absl::string_view region, bool aws_format);
 
 // The same for a webhook. The sequencers of one from MinIO's settings are above those that MinIO sent.
-std::string EventBodyFor(const Webhook& webhook, v1::Event event, absl::string_view region);
+std::string EventBodyFor(const Webhook& webhook, const v1::Event& event, absl::string_view region);
+// The same for a broker, with such sequencers.
+std::string BrokerEventBody(const v1::Event& event, absl::string_view region);
 
 // The same in MinIO's format, without what a listing would not show: content type and user metadata.
 std::string EventBodyWithoutMetadata(const v1::Event& event, absl::string_view region);

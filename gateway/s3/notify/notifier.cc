@@ -9,7 +9,10 @@
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/types/error.h"
+#include "common/types/events.h"
+#include "gateway/s3/model/event_targets.h"
 #include "gateway/s3/notify/acknowledge.h"
+#include "gateway/s3/notify/broker_worker.h"
 #include "gateway/s3/notify/delivery_round.h"
 #include "gateway/s3/notify/webhook_sender.h"
 
@@ -22,15 +25,14 @@ constexpr int kBusyPolls = 100;  // after each delivery
 // If more retries fail in one round, the receiver is taken to be down.
 constexpr size_t kIsolatedFailuresMax = 64;
 
-// A group that does not respond is asked again at the next poll.
-client::CallControl BriefControl(client::Cancellation* cancel) {
-  return {cancel, client::RetryLimits{.total = absl::Seconds(2), .tries_max = 4}};
-}
-
 }  // namespace
 
 Notifier::Notifier(client::Client& client, std::string region)
-    : client_(client), region_(std::move(region)), caller_(MakeSeed()), webhooks_(client) {
+    : client_(client),
+      region_(std::move(region)),
+      caller_(MakeSeed()),
+      webhooks_(client),
+      brokers_(client, region_) {
   job_.Start({.name = "notifications", .interval = kIdlePoll, .first_delay = kIdlePoll},
              [this] { return Poll(); });
 }
@@ -47,6 +49,7 @@ JobResult Notifier::Poll() {
     if (done) it->second.thread.join();
     it = done ? workers_.erase(it) : std::next(it);
   }
+  brokers_.CloseIdle();
   const auto groups = client_.metadata().routing().Groups();
   absl::Status status = groups.status();
   for (const GroupId group : groups.value_or(std::vector<GroupId>())) {
@@ -57,11 +60,19 @@ JobResult Notifier::Poll() {
 }
 
 absl::Status Notifier::StartWorkers(GroupId group) {
+  v1::GetEventBacklogRequest request;
+  request.set_qualified(true);
   const auto response = client_.metadata().Ask<v1::GetEventBacklogResponse>(
-      client::Target(group), v1::GetEventBacklogRequest(), BriefControl(&stop_));
+      client::Target(group), request, EventCallControl(&stop_));
   if (!response.ok()) return response.status();
   for (const auto& backlog : response->backlogs()) {
-    if (!backlog.all_failing()) {
+    if (IsBrokerTarget(TargetOfQueue(backlog.target()))) {
+      for (uint32_t slice = 0; slice < kEventSlices; ++slice) {
+        if (((backlog.fresh_slices() >> slice) & 1) == 0) continue;
+        RETURN_IF_ERROR(
+            StartWorker(group, backlog.target(), v1::FetchEventsRequest::LANE_FRESH, slice));
+      }
+    } else if (!backlog.all_failing()) {
       RETURN_IF_ERROR(StartWorker(group, backlog.target(), v1::FetchEventsRequest::LANE_FRESH));
     }
     if (backlog.retry_due()) {
@@ -71,32 +82,39 @@ absl::Status Notifier::StartWorkers(GroupId group) {
   return absl::OkStatus();
 }
 
-absl::Status Notifier::StartWorker(GroupId group, const std::string& target, Lane lane) {
-  Worker& worker = workers_[{group, target, lane}];
+absl::Status Notifier::StartWorker(GroupId group, const std::string& queue, Lane lane,
+                                   std::optional<uint32_t> slice) {
+  Worker& worker = workers_[{group, queue, lane, slice}];
   if (worker.thread.joinable()) return absl::OkStatus();
+  v1::FetchEventsRequest fetch;
+  fetch.set_target(queue);
+  fetch.set_caller(caller_);
+  fetch.set_lane(lane);
+  if (slice.has_value()) fetch.set_slice(*slice);
   try {
-    worker.thread = std::thread([this, &worker, group, target, lane] {
-      RunWorker(group, target, lane);
+    worker.thread = std::thread([this, &worker, group, fetch] {
+      const std::string target = TargetOfQueue(fetch.target());
+      // A kind of a later release is left to its endpoints.
+      if (IsEventTargetName(target)) DeliverToWebhook(group, fetch);
+      if (IsBrokerTarget(target) && DeliverToBroker(client_, brokers_, group, fetch, stop_))
+        delivered_ = true;
       worker.done = true;
     });
   } catch (const std::system_error&) {  // out of threads: the events wait for the next round
-    workers_.erase({group, target, lane});
+    workers_.erase({group, queue, lane, slice});
     return absl::ResourceExhaustedError("cannot start a thread");
   }
   return absl::OkStatus();
 }
 
-void Notifier::RunWorker(GroupId group, const std::string& target, Lane lane) {
-  v1::FetchEventsRequest fetch;
-  fetch.set_target(target);
-  fetch.set_caller(caller_);
-  fetch.set_lane(lane);
-  const bool retries = lane == v1::FetchEventsRequest::LANE_RETRIES;
+void Notifier::DeliverToWebhook(GroupId group, const v1::FetchEventsRequest& fetch) {
+  const std::string target = TargetOfQueue(fetch.target());
+  const bool retries = fetch.lane() == v1::FetchEventsRequest::LANE_RETRIES;
   WebhookSender sender;
   int failed_rounds = 0;
   for (absl::Duration pause; !stop_.WaitFor(pause);) {
     const auto fetched = client_.metadata().Ask<v1::FetchEventsResponse>(
-        client::Target(group), fetch, BriefControl(&stop_));
+        client::Target(group), fetch, EventCallControl(&stop_));
     if (!fetched.ok() || fetched->events().empty()) return;
     DeliveryRound round({fetched->events().begin(), fetched->events().end()},
                         fetched->records_failures());
@@ -113,8 +131,9 @@ void Notifier::RunWorker(GroupId group, const std::string& target, Lane lane) {
       status = absl::OkStatus();
     }
     // Not cancellable, so that a clean stop does not repeat what was delivered.
-    const absl::Status acknowledged = AcknowledgeEvents(
-        client_, group, target, finished, round.failed(), status.message(), BriefControl(nullptr));
+    const absl::Status acknowledged =
+        AcknowledgeEvents(client_, group, fetch.target(), finished, round.failed(),
+                          status.message(), EventCallControl(nullptr));
     status.Update(acknowledged);
     if (acknowledged.ok() && (!finished.empty() || (!retries && round.SetsFailuresAside()))) {
       failed_rounds = 0;

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <thread>
 #include <tuple>
@@ -13,23 +14,27 @@
 #include "client/client_parts.h"
 #include "common/env/periodic_job.h"
 #include "gateway/s3/model/webhooks.h"
+#include "gateway/s3/notify/broker_pool.h"
 #include "protos/events.pb.h"
 
 namespace ballast::s3 {
 
 // Delivers the events that the shards have queued (docs/internals/protocols/events.md). One thread polls the
-// groups, and each webhook has a thread for every group that holds events for it, and another for retries.
-// So neither a dead webhook, a dead group nor a failing event stops the others.
+// groups, and each queue has a thread for every group that holds events for it (a broker's up to four), and another
+// for retries. So neither a dead target, a dead group nor a failing event stops the others.
 //
-// Guarantees: an event is acknowledged only after a 2xx response, or if its webhook was removed.
+// Guarantees: an event is acknowledged only after a 2xx response or a broker's confirmation, or if its webhook was removed.
 // Ownership: the client outlives it.
 class Notifier {
  public:
   Notifier(client::Client& client, std::string region);
   ~Notifier();
 
+  BrokerPool& brokers() { return brokers_; }
+
  private:
   using Lane = v1::FetchEventsRequest::Lane;
+  using WorkerId = std::tuple<GroupId, std::string, Lane, std::optional<uint32_t>>;
   struct Worker {
     std::thread thread;
     std::atomic<bool> done{false};
@@ -37,17 +42,19 @@ class Notifier {
 
   JobResult Poll();
   absl::Status StartWorkers(GroupId group);
-  absl::Status StartWorker(GroupId group, const std::string& target, Lane lane);
+  absl::Status StartWorker(GroupId group, const std::string& queue, Lane lane,
+                           std::optional<uint32_t> slice = std::nullopt);
   // Returns when the group has nothing more for this endpoint to deliver.
-  void RunWorker(GroupId group, const std::string& target, Lane lane);
+  void DeliverToWebhook(GroupId group, const v1::FetchEventsRequest& fetch);
 
   client::Client& client_;
   const std::string region_;
   const uint64_t caller_;
   Webhooks webhooks_;
+  BrokerPool brokers_;
   client::Cancellation stop_;
   std::atomic<bool> delivered_{false};                                // since the last poll
-  std::map<std::tuple<GroupId, std::string, Lane>, Worker> workers_;  // of the polling thread
+  std::map<WorkerId, Worker> workers_;                                // of the polling thread
   int busy_polls_ = 0;                                                // left; of the polling thread
   PeriodicJob job_;
 };

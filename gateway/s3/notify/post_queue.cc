@@ -21,11 +21,10 @@ constexpr absl::Duration kPostFlushTimeout = absl::Seconds(2);
 
 }  // namespace
 
-PostQueue::PostQueue(std::string job, std::string webhook, Receiver receiver, Format format)
+PostQueue::PostQueue(std::string job, std::string webhook, Receiver receiver)
     : job_name_(std::move(job)),
       webhook_(std::move(webhook)),
       bytes_max_(ProcessMemoryBudget().queue_bytes / 4),
-      format_(std::move(format)),
       receiver_(std::move(receiver)) {}
 
 PostQueue::~PostQueue() {
@@ -44,11 +43,6 @@ PostQueue::~PostQueue() {
 void PostQueue::SetReceiver(Receiver receiver) {
   const absl::MutexLock lock(&mu_);
   receiver_ = std::move(receiver);
-}
-
-bool PostQueue::IsIdle() {
-  const absl::MutexLock lock(&mu_);
-  return idle_;
 }
 
 void PostQueue::Push(std::string body) {
@@ -83,10 +77,7 @@ absl::Status PostQueue::Send(const Receiver& receiver, std::vector<Message>& bat
     events[i].set_key(absl::StrCat("message ", i + 1));
   }
   DeliveryRound round(std::move(events));
-  const auto body_of = [&](const v1::Event& event) {
-    const std::string& message = batch[event.sequence()].body;
-    return format_ == nullptr ? message : format_(message, webhook);
-  };
+  const auto body_of = [&](const v1::Event& event) { return batch[event.sequence()].body; };
   absl::Status status = sender_.SendBodies(webhook, body_of, round, stop_);
   for (const v1::Event* event : round.delivered()) batch[event->sequence()].body.clear();
   std::erase_if(batch, [](const Message& message) { return message.body.empty(); });

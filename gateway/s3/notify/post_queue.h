@@ -25,17 +25,13 @@ class PostQueue {
   // Called before each round. NOT_FOUND drops the messages.
   using Receiver = std::function<absl::StatusOr<Webhook>()>;
 
-  // Turns a message into the body of its request. Null: it is the body.
-  using Format = std::function<std::string(const std::string& message, const Webhook&)>;
-
-  PostQueue(std::string job, std::string webhook, Receiver receiver, Format format = nullptr);
+  PostQueue(std::string job, std::string webhook, Receiver receiver);
   // Waits up to two seconds for a receiver that works.
   ~PostQueue();
 
   void SetReceiver(Receiver receiver);
   // Never waits for the receiver.
   void Push(std::string body);
-  bool IsIdle();
 
  private:
   struct Message {
@@ -50,7 +46,6 @@ class PostQueue {
   const std::string job_name_;
   const std::string webhook_;
   const size_t bytes_max_;
-  const Format format_;
   WebhookSender sender_;  // of the job
   client::Cancellation stop_;
   absl::Mutex mu_;

@@ -2,12 +2,23 @@
 #include "gateway/s3/notify/read_events.h"
 
 #include <set>
+#include <system_error>
+#include <utility>
+#include <vector>
 
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/env/memory_budget.h"
 #include "common/types/events.h"
 #include "gateway/s3/api/request_context.h"
+#include "gateway/s3/model/event_targets.h"
 #include "gateway/s3/model/notification_rules.h"
+#include "gateway/s3/notify/acknowledge.h"
 #include "gateway/s3/notify/event_record.h"
+#include "gateway/s3/notify/webhook_sender.h"
 
 namespace ballast::s3 {
 namespace {
@@ -18,7 +29,6 @@ v1::Event AccessEvent(const Call& call, v1::EventType type) {
   event.set_type(type);
   event.set_key(call.key());
   event.set_unix_ms(call.begun_unix_ms);
-  event.set_sequence(object.generation());
   event.set_generation(object.generation());
   event.set_version_id(object.version_id());
   event.set_size_bytes(object.size_bytes());
@@ -29,6 +39,47 @@ v1::Event AccessEvent(const Call& call, v1::EventType type) {
   origin.set_source_address(std::string(SourceAddressOf(call.received)));
   origin.set_request_id(std::string(call.response.FindHeader("x-amz-request-id")));
   return event;
+}
+
+// Sets each event's sequence to its index.
+BrokerRound::Events NumberEvents(std::vector<v1::Event>& events) {
+  BrokerRound::Events numbered;
+  for (v1::Event& event : events) {
+    event.set_sequence(numbered.size());
+    numbered.push_back(&event);
+  }
+  return numbered;
+}
+
+// Erases the numbered events that have the sequences of `done`.
+void EraseEvents(const BrokerRound::Events& done, std::vector<v1::Event>& events) {
+  std::vector<bool> erased(events.size());
+  for (const v1::Event* event : done) erased[event->sequence()] = true;
+  std::erase_if(events,
+                [&erased](const v1::Event& event) -> bool { return erased[event.sequence()]; });
+}
+
+// Each group takes those of its shards.
+absl::Status StoreReadEvents(client::Client& client, const std::string& target,
+                             std::vector<v1::Event>& events) {
+  ASSIGN_OR_RETURN(const std::vector<GroupId> groups, client.metadata().routing().Groups());
+  absl::Status status;
+  for (const GroupId group : groups) {
+    if (events.empty()) break;
+    v1::AddEventsRequest request;
+    request.set_target(ReadQueueOf(target));
+    for (const v1::Event* event : NumberEvents(events)) *request.add_events() = *event;
+    const auto response = client.metadata().Ask<v1::AddEventsResponse>(
+        client::Target(group), request, EventCallControl(nullptr));
+    status.Update(response.status());
+    if (!response.ok()) continue;
+    BrokerRound::Events added;
+    for (const uint32_t index : response->added()) {
+      if (index < events.size()) added.push_back(&events[index]);
+    }
+    EraseEvents(added, events);
+  }
+  return status;
 }
 
 }  // namespace
@@ -49,22 +100,61 @@ void ReadEvents::OnAccess(const Call& call, absl::string_view operation) {
   }
 }
 
-// The webhook's format is known only when it is opened, so the queue holds the serialized event.
+ReadQueue::Sink ReadEvents::DeliveryTo(const std::string& target, const std::string& region) {
+  if (IsBrokerTarget(target)) {
+    return [this, target](std::vector<v1::Event>& events, client::Cancellation& stop) {
+      BrokerRound round(NumberEvents(events));
+      pool_.Publish(target, round, RealClock().SteadyNow(), stop);
+      EraseEvents(round.delivered(), events);
+      return absl::Status(round.error());
+    };
+  }
+  return [this, target, region, sender = std::make_shared<WebhookSender>()](
+             std::vector<v1::Event>& events, client::Cancellation& stop) -> absl::Status {
+    const absl::StatusOr<Webhook> webhook = webhooks_.Open(target);
+    if (absl::IsNotFound(webhook.status())) events.clear();
+    RETURN_IF_ERROR(webhook.status());
+    // Under different keys, the reads of one object are posted concurrently.
+    std::vector<v1::Event> posts;
+    for (const v1::Event* event : NumberEvents(events)) {
+      posts.emplace_back().set_sequence(event->sequence());
+      posts.back().set_key(absl::StrCat("read ", event->sequence()));
+    }
+    DeliveryRound round(std::move(posts));
+    const auto body_of = [&](const v1::Event& post) {
+      return EventBodyFor(*webhook, events[post.sequence()], region);
+    };
+    absl::Status status = sender->SendBodies(*webhook, body_of, round, stop);
+    EraseEvents(round.delivered(), events);
+    return status;
+  };
+}
+
 void ReadEvents::Push(const std::string& target, const v1::Event& event,
                       const std::string& region) {
-  const absl::MutexLock lock(&mu_);
-  if (!queues_.contains(target)) {
-    if (queues_.size() >= 2 * Webhooks::kCountMax)  // some were removed
-      std::erase_if(queues_, [](const auto& queue) { return queue.second->IsIdle(); });
-    queues_[target] = std::make_unique<PostQueue>(
-        "read_events", target, [this, target] { return webhooks_.Open(target); },
-        [region](const std::string& message, const Webhook& webhook) {
-          v1::Event queued;
-          queued.ParseFromString(message);
-          return EventBodyFor(webhook, queued, region);
-        });
+  constexpr size_t kQueuesKept = 4 * Webhooks::kCountMax;  // more than there can be targets
+  std::shared_ptr<ReadQueue> queue;
+  std::map<std::string, std::shared_ptr<ReadQueue>> retired;  // they end without the lock
+  try {
+    const absl::MutexLock lock(&mu_);
+    if (!queues_.contains(target)) {
+      if (queues_.size() >= kQueuesKept) retired.swap(queues_);
+      const auto store = [this, target](std::vector<v1::Event>& events, client::Cancellation&) {
+        return StoreReadEvents(client_, target, events);
+      };
+      queues_.emplace(target,
+                      std::make_shared<ReadQueue>(target, ProcessMemoryBudget().queue_bytes / 4,
+                                                  DeliveryTo(target, region), store));
+    }
+    queue = queues_.at(target);
+  } catch (const std::system_error&) {  // out of threads
+    std::vector<v1::Event> events = {event};
+    StoreReadEvents(client_, target, events).IgnoreError();
+    if (!events.empty())
+      LogWarning("s3.read_events_dropped", {{"target", target}, {"count", events.size()}});
+    return;
   }
-  queues_[target]->Push(event.SerializeAsString());
+  queue->Push(event);
 }
 
 }  // namespace ballast::s3

@@ -52,6 +52,9 @@ class EventReservations {
     if (request.lane() != v1::FetchEventsRequest::LANE_RETRIES) lanes.push_back(request.target());
     if (request.lane() != v1::FetchEventsRequest::LANE_FRESH)
       lanes.push_back(request.target() + "/retries");
+    for (std::string& lane : lanes) {
+      if (request.has_slice()) lane += "/" + std::to_string(request.slice());
+    }
     return lanes;
   }
 

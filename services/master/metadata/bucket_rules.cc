@@ -26,8 +26,10 @@ absl::Status CheckNotifications(const mlog::Notifications& notifications) {
   constexpr uint32_t kKnownTypes =
       EventBit(mlog::EVENT_TYPE_EXPIRY_MARKER + 1) - EventBit(mlog::EVENT_TYPE_PUT);
   for (const mlog::Subscription& one : notifications.subscriptions()) {
-    if (!IsEventTargetName(one.target()) || one.id().size() > kSubscriptionIdBytesMax ||
-        one.types() == 0 || (one.types() & ~kKnownTypes) != 0) {
+    const bool named =
+        one.lossless() ? IsEventQueueName(one.target()) : IsEventTargetName(one.target());
+    if (!named || one.id().size() > kSubscriptionIdBytesMax || one.types() == 0 ||
+        (one.types() & ~kKnownTypes) != 0) {
       return InvalidArgument("rules: a subscription has an invalid id, target or type");
     }
   }

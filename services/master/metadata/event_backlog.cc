@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/byte_units.h"
+#include "common/types/events.h"
 #include "services/master/metadata/event_calls.h"
 
 // The sizes and limits of a group's event queues. Only counters are read, never the database.
@@ -34,6 +35,9 @@ void AddStoredQueue(const Shard& shard, const mlog::EventQueueState& state, uint
   const mlog::TargetState& keys = state.keys();
   AddEvents(state.events(), keys.bytes(), StoredEventQueue(shard.auxiliary(), state).OldestUnixMs(),
             keys.keys() == keys.failing_keys(), sum);
+  if (keys.keys() > keys.failing_keys()) {
+    sum.set_fresh_slices(sum.fresh_slices() | (uint32_t{1} << (shard.id().value() % kEventSlices)));
+  }
   if (keys.failing_keys() == 0) return;
   if (sum.failing_keys() == 0 || keys.oldest_failing_unix_ms() < sum.oldest_failing_unix_ms()) {
     sum.set_oldest_failing_unix_ms(keys.oldest_failing_unix_ms());
@@ -90,6 +94,15 @@ void ReadEventBacklog(const MasterMachine& machine, v1::GetEventBacklogResponse&
     *response.add_backlogs() = std::move(backlog);
   }
   for (auto& [target, loss] : losses) *response.add_losses() = std::move(loss);
+}
+
+void HideQualifiedTargets(v1::GetEventBacklogResponse& response) {
+  const auto hide = [](auto& list) {
+    const auto qualified = [](const auto& one) { return !IsEventTargetName(one.target()); };
+    list.erase(std::remove_if(list.begin(), list.end(), qualified), list.end());
+  };
+  hide(*response.mutable_backlogs());
+  hide(*response.mutable_losses());
 }
 
 mlog::EventStorage PlanEventStorage(const MasterMachine& machine, uint64_t limit_bytes) {

@@ -12,6 +12,8 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/types/events.h"
+#include "common/types/key.h"
+#include "services/master/metadata/kept_ids.h"
 
 namespace ballast::master {
 namespace {
@@ -64,6 +66,7 @@ std::vector<EventSource> PlanEventSources(const MasterMachine& machine,
                                           const v1::FetchEventsRequest& request, uint64_t now_ms) {
   std::vector<EventSource> sources;
   machine.ForEachShard([&](const Shard& shard) {
+    if (request.has_slice() && shard.id().value() % kEventSlices != request.slice()) return;
     if (shard.serving()) AddEventSources(shard, request, now_ms, sources);
   });
   std::stable_sort(sources.begin(), sources.end(), [](const EventSource& a, const EventSource& b) {
@@ -159,6 +162,28 @@ class EventLoader {
   std::unique_ptr<store::Cursor> index_cursor_;
 };
 
+void CopyAddedEvent(const v1::Event& event, mlog::QueuedEvent& queued) {
+  queued.set_type(static_cast<mlog::EventType>(event.type()));
+  queued.set_subscription_id(event.subscription_id());
+  queued.set_key(event.key());
+  queued.set_unix_ms(event.unix_ms());
+  queued.set_version_id(event.version_id());
+  queued.set_generation(event.generation());
+  queued.set_size_bytes(event.size_bytes());
+  queued.set_crc32c(event.crc32c());
+  for (const v1::UserMetadata& entry : event.metadata()) {
+    KeepEventMetadata(entry.name(), entry.value(), queued);
+    if (entry.name() != kKeptIdEntry) continue;
+    mlog::QueuedEvent::Entry& kept = *queued.add_metadata();
+    kept.set_name(entry.name());
+    kept.set_value(entry.value());
+  }
+  mlog::EventOrigin& origin = *queued.mutable_origin();
+  origin.set_principal(event.origin().principal());
+  origin.set_source_address(event.origin().source_address());
+  origin.set_request_id(event.origin().request_id());
+}
+
 }  // namespace
 
 void FillEvent(ShardId shard, const mlog::QueuedEvent& queued, v1::Event& event) {
@@ -224,7 +249,7 @@ std::vector<Prefetch> PlanEventPrefetch(const MasterMachine& machine,
 }
 
 absl::Status CheckAcknowledgement(const v1::AcknowledgeEventsRequest& request) {
-  if (!IsEventTargetName(request.target())) return InvalidArgument("target is not a valid name");
+  if (!IsEventQueueName(request.target())) return InvalidArgument("target is not a valid name");
   if (request.error().size() > kEventErrorBytesMax)
     return InvalidArgument("error is over 256 bytes");
   const size_t count = static_cast<size_t>(request.events_size()) + request.failed_size();
@@ -260,6 +285,41 @@ std::vector<mlog::Command> PlanAcknowledgement(const MasterMachine& machine,
     *command.mutable_acknowledge_events() = std::move(op);
   }
   return commands;
+}
+
+absl::Status CheckAddition(const v1::AddEventsRequest& request) {
+  if (!IsEventQueueName(request.target()) || IsEventTargetName(request.target()))
+    return InvalidArgument("target is not a qualified name");
+  if (request.events().empty() || request.ByteSizeLong() > kAddedEventsBytesMax ||
+      static_cast<size_t>(request.events_size()) > kAcknowledgedEventsMax) {
+    return InvalidArgument("events: 1 to 1024 are needed, of at most 256 KiB in all");
+  }
+  for (const v1::Event& event : request.events()) {
+    RETURN_IF_ERROR(ValidateKey(event.key()));
+    if (!IsAddedEventType(event.type())) return InvalidArgument("events: a type is not 16 to 31");
+  }
+  return absl::OkStatus();
+}
+
+EventAddition PlanAddition(const MasterMachine& machine, const v1::AddEventsRequest& request) {
+  std::map<ShardId, std::vector<uint32_t>> by_shard;
+  uint32_t next = 0;
+  for (const v1::Event& event : request.events())
+    by_shard[machine.ShardOf(event.key())].push_back(next++);
+  EventAddition plan;
+  for (auto& [id, indexes] : by_shard) {
+    const Shard* const shard = machine.FindShard(id);
+    if (shard == nullptr || !shard->serving()) continue;
+    mlog::Command& command = plan.commands.emplace_back();
+    command.set_shard(id.value());
+    for (const uint32_t index : indexes) {
+      mlog::QueuedEvent& queued = *command.mutable_add_events()->add_events();
+      queued.set_target(request.target());
+      CopyAddedEvent(request.events(static_cast<int>(index)), queued);
+    }
+    plan.indexes.push_back(std::move(indexes));
+  }
+  return plan;
 }
 
 }  // namespace ballast::master

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -14,6 +15,9 @@ namespace ballast::master {
 
 void FillEvent(ShardId shard, const mlog::QueuedEvent& queued, v1::Event& event);
 
+// Keeps what a record shows, and what its ETag and plaintext size follow from; never a wrapped key.
+void KeepEventMetadata(const std::string& name, const std::string& value, mlog::QueuedEvent& event);
+
 bool MayQueueEvents(const mlog::Command& command);
 
 // How much one target may have queued in a group whose metadata disk has this much free space.
@@ -23,6 +27,7 @@ uint64_t EventLimitBytes(uint64_t free_bytes);
 // `limit_bytes` is 0 below feature level 12, and `now_ms` the group time.
 void ReadEventBacklog(const MasterMachine& machine, v1::GetEventBacklogResponse& response,
                       uint64_t limit_bytes = 0, uint64_t now_ms = 0);
+void HideQualifiedTargets(v1::GetEventBacklogResponse& response);
 // Names the targets that have reached the limit.
 mlog::EventStorage PlanEventStorage(const MasterMachine& machine, uint64_t limit_bytes);
 
@@ -43,5 +48,12 @@ absl::Status CheckAcknowledgement(const v1::AcknowledgeEventsRequest& request);
 // One command for each shard that has events for the target, and that the request names or discards.
 std::vector<mlog::Command> PlanAcknowledgement(const MasterMachine& machine,
                                                const v1::AcknowledgeEventsRequest& request);
+
+absl::Status CheckAddition(const v1::AddEventsRequest& request);
+struct EventAddition {
+  std::vector<mlog::Command> commands;         // one for each shard
+  std::vector<std::vector<uint32_t>> indexes;  // of each command's events in the request
+};
+EventAddition PlanAddition(const MasterMachine& machine, const v1::AddEventsRequest& request);
 
 }  // namespace ballast::master

@@ -13,7 +13,7 @@ namespace ballast::master {
 inline bool Grows(const v1::master_log::Command& command) {
   return command.has_put_inline() || command.has_begin_write() || command.has_begin_upload() ||
          command.allocate_chunks().chunk_count() > 0 || command.has_receive_shard() ||
-         command.has_reserve_handles() || command.has_reserve_draft() ||
+         command.has_reserve_handles() || command.has_reserve_draft() || command.has_add_events() ||
          command.update_metadata().metadata_size() > 0;
 }
 

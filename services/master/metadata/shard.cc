@@ -169,6 +169,9 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
       events_.Acknowledge(command.acknowledge_events());
       stored_events_.Acknowledge(auxiliary_, command.acknowledge_events(), lock_clock_ms_);
       return {};
+    case mlog::Command::kAddEvents:
+      AddEvents(command);
+      return {};
     case mlog::Command::kMaintainEvents:
       MaintainEvents();
       return {};

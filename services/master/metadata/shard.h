@@ -332,6 +332,7 @@ class Shard {
   // Execute, and queues the events of the change. EVENT_QUEUE_FULL, before anything has changed.
   mlog::Result ExecuteWithEvents(const mlog::Command& command, uint64_t now_ms);
   void MaintainEvents();
+  void AddEvents(const mlog::Command& command);
   // shard_updates.cc
   // The command without its conditions, if they were about an object that a salvage has lost since.
   // Otherwise null.

@@ -65,24 +65,48 @@ std::vector<const mlog::Subscription*> SelectSubscriptions(const mlog::BucketRul
   return selected;
 }
 
-// Keeps what a record shows, and what its ETag and plaintext size follow from; never a wrapped key.
 void DescribeNewVersion(const ObjectRecord& version, mlog::QueuedEvent& event) {
   event.set_generation(version.generation().value());
   event.set_size_bytes(version.size_bytes());
   event.set_crc32c(version.crc32c().value);
   for (const auto& [name, value] : version.metadata()) {
-    if (name == "etag" || name == "parts" || name == "content-type" || name == kEncryptionEntry ||
-        name == "x-ballast-plain-size" || absl::StartsWith(name, "x-amz-meta-")) {
-      mlog::QueuedEvent::Entry& entry = *event.add_metadata();
-      entry.set_name(name);
-      entry.set_value(name == kEncryptionEntry ? "1" : value);
-    }
+    KeepEventMetadata(name, value, event);
   }
+}
+
+bool IsFullTarget(const mlog::Command& command, const std::string& target) {
+  return absl::c_linear_search(command.event_storage().full_targets(), target);
+}
+
+// The subscription for which the change is refused, or null.
+const mlog::Subscription* FindRefusing(const mlog::Command& command,
+                                       const std::vector<const mlog::Subscription*>& selected,
+                                       const EventQueues& in_memory) {
+  size_t queue_count = in_memory.queues().size();
+  for (const mlog::Subscription* one : selected) {
+    if (one->lossless() && IsFullTarget(command, one->target())) return one;
+    if (one->lossless() || command.has_event_storage()) continue;
+    const EventQueues::Queue* const queue = in_memory.Find(one->target());
+    if (queue != nullptr ? queue->full() : ++queue_count > EventQueues::kQueuesMax) return one;
+  }
+  return nullptr;
 }
 
 }  // namespace
 
-bool MayQueueEvents(const mlog::Command& command) { return ChangeOf(command).has_value(); }
+void KeepEventMetadata(const std::string& name, const std::string& value,
+                       mlog::QueuedEvent& event) {
+  if (name == "etag" || name == "parts" || name == "content-type" || name == kEncryptionEntry ||
+      name == "x-ballast-plain-size" || absl::StartsWith(name, "x-amz-meta-")) {
+    mlog::QueuedEvent::Entry& entry = *event.add_metadata();
+    entry.set_name(name);
+    entry.set_value(name == kEncryptionEntry ? "1" : value);
+  }
+}
+
+bool MayQueueEvents(const mlog::Command& command) {
+  return command.has_add_events() || ChangeOf(command).has_value();
+}
 
 mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now_ms) {
   std::optional<NotifiedChange> change = ChangeOf(command);
@@ -103,15 +127,11 @@ mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now
   }
   const std::vector<const mlog::Subscription*> selected =
       subscribed ? SelectSubscriptions(*rules, *change) : std::vector<const mlog::Subscription*>();
-  size_t queue_count = events_.queues().size();
-  for (const mlog::Subscription* subscription : selected) {
-    if (command.has_event_storage()) break;
-    const EventQueues::Queue* const queue = events_.Find(subscription->target());
-    if (queue != nullptr ? queue->full() : ++queue_count > EventQueues::kQueuesMax) {
-      return Refusal(v1::REASON_EVENT_QUEUE_FULL,
-                     absl::StrCat("too many notifications are waiting for the webhook '",
-                                  subscription->target(), "'; see 'ballast webhook list'"));
-    }
+  if (const mlog::Subscription* const full = FindRefusing(command, selected, events_)) {
+    return Refusal(v1::REASON_EVENT_QUEUE_FULL,
+                   absl::StrCat("too many notifications are waiting for the ",
+                                full->lossless() ? "target '" : "webhook '", full->target(),
+                                "'; see 'ballast webhook list'"));
   }
   const auto kept_value = [&](uint64_t id) {
     const ObjectRecord* const entry = IsKeptId(id) ? FindEntry(change->key, id) : nullptr;
@@ -147,15 +167,26 @@ mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now
   for (const mlog::Subscription* subscription : selected) {
     event.set_target(subscription->target());
     event.set_subscription_id(subscription->id());
-    if (!command.has_event_storage()) {
+    if (!command.has_event_storage() && !subscription->lossless()) {
       events_.Add(event);
-    } else if (absl::c_linear_search(command.event_storage().full_targets(), event.target())) {
+    } else if (IsFullTarget(command, event.target())) {
       stored_events_.Drop(event);
     } else {
       stored_events_.Add(auxiliary_, event);
     }
   }
   return result;
+}
+
+void Shard::AddEvents(const mlog::Command& command) {
+  for (mlog::QueuedEvent event : command.add_events().events()) {
+    event.set_sequence(++last_generation_);
+    if (IsFullTarget(command, event.target())) {
+      stored_events_.Drop(event);
+    } else {
+      stored_events_.Add(auxiliary_, event);
+    }
+  }
 }
 
 void Shard::MaintainEvents() {

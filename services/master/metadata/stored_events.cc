@@ -237,7 +237,7 @@ uint64_t StoredEventQueue::OldestUnixMs() const {
 bool StoredEvents::Import(const mlog::EventQueueState& state) {
   const mlog::TargetState& keys = state.keys();
   return keys.target() > (states_.empty() ? 0 : states_.rbegin()->first) &&
-         IsEventTargetName(state.target()) && state.error().size() <= kEventErrorBytesMax &&
+         IsEventQueueName(state.target()) && state.error().size() <= kEventErrorBytesMax &&
          (keys.removed() ||
           (Find(state.target()) == nullptr && keys.failing_keys() <= keys.keys())) &&
          states_.emplace(keys.target(), state).second;
@@ -250,7 +250,7 @@ bool StoredEvents::IsValidRecord(absl::string_view position, absl::string_view v
   const auto event = AuxiliaryTable::Parse<mlog::QueuedEvent>(value);
   return position.substr(kKindAt) == "s" + OrderedBytes(event.sequence()) && event.sequence() > 0 &&
          ValidateKey(event.key()).ok() && event.type() != mlog::EVENT_TYPE_UNSPECIFIED &&
-         mlog::EventType_IsValid(event.type());
+         (mlog::EventType_IsValid(event.type()) || IsAddedEventType(event.type()));
 }
 
 std::map<std::string, uint64_t> StoredEvents::ExpectedCounts(const mlog::EventQueueState& state) {

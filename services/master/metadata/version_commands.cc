@@ -141,6 +141,7 @@ mlog::BucketRules ToRules(const v1::SetBucketRulesRequest& request) {
     copy.set_types(one.types());
     copy.set_prefix(one.prefix());
     copy.set_suffix(one.suffix());
+    copy.set_lossless(one.lossless());
   }
   return rules;
 }

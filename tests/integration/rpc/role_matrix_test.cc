@@ -47,7 +47,7 @@ const std::string kClient = kWithoutCertificate + R"(
 const std::string kNodeAndAdministrator = kClient + R"(
   Cluster: GetRotation GetSealingKey GetTrust ListNodes SetNodeState UpdateNode
   Master: CheckRemoval Explain Fsck ListCopies PlanRebalance RaiseWriteEpoch SetBucketRules
-    SetObjectLock AcknowledgeEvents FetchEvents GetEventBacklog
+    SetObjectLock AcknowledgeEvents AddEvents FetchEvents GetEventBacklog
     ListDeleted RestoreDeleted FetchPendingKeys AcknowledgePendingKeys
   Membership: ChangeMembers GetMembers
   ShardControl: Join Leave SetServerState UpdateSettings

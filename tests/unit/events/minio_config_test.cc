@@ -21,7 +21,7 @@ TEST(MinioConfigTest, LinesAndVariablesMeanTheSame) {
                            {"MINIO_NOTIFY_WEBHOOK_ENDPOINT_a_B", "http://h?a=b"},
                            {"MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN_a_B", "Basic eA=="},
                            {"MINIO_IDENTITY_OPENID_REDIRECT_URI_DYNAMIC", "on"},
-                           {"MINIO_NOTIFY_KAFKA_BROKERS", "h"}}));
+                           {"MINIO_NOTIFY_NATS_ADDRESS", "h"}}));
 }
 
 TEST(MinioConfigTest, OnlyAnExportHasSecretsAndItCanBeImported) {
@@ -49,7 +49,7 @@ TEST(MinioConfigTest, KeepsTheEventRulesThatCanBeDeliveredAndShowsTheOthers) {
                         "</Queue><Event>s3:", event, "</Event>", more, "</QueueConfiguration>");
   };
   const AdoptedEventRules adopted = AdoptEventRules(absl::StrCat(
-      "<NotificationConfiguration>", rule("kafka", "ObjectCreated:*", ""),
+      "<NotificationConfiguration>", rule("nats", "ObjectCreated:*", ""),
       rule("webhook", "ObjectAccessed:*", ""),
       rule("webhook", "ObjectCreated:*", "<Event>s3:Replication:*</Event>"),
       rule("webhook", "ObjectCreated:Put",
@@ -57,7 +57,7 @@ TEST(MinioConfigTest, KeepsTheEventRulesThatCanBeDeliveredAndShowsTheOthers) {
            "</S3Key></Filter>"),
       "</NotificationConfiguration>"));
   EXPECT_THAT(adopted.dropped,
-              ElementsAre(HasSubstr("kafka s3:ObjectCreated:*"), HasSubstr("s3:Replication:*")));
+              ElementsAre(HasSubstr("nats s3:ObjectCreated:*"), HasSubstr("s3:Replication:*")));
   EXPECT_EQ(LoadNotifications(adopted.document, kAllEventTypes).value().subscriptions_size(), 3);
   const auto of_shards = LoadNotifications(adopted.document, kChangeEventTypes).value();
   ASSERT_EQ(of_shards.subscriptions_size(), 2);

@@ -31,6 +31,20 @@ TEST(EventReportTest, TheSeverityRisesBeforeAnythingIsDropped) {
   EXPECT_EQ(after(0).at(0).severity(), v1::Finding::SEVERITY_CRITICAL);
 }
 
+TEST(EventReportTest, ABrokerIsReportedSoonAndOnlyItsChangesRefuseWrites) {
+  v1::GetEventBacklogResponse group;
+  auto& backlog = *group.add_backlogs();
+  backlog.set_target("kafka:t");
+  backlog.set_events(1);
+  backlog.set_failing_keys(1);
+  const auto text = [&group] { return FindingsAfter(absl::Seconds(10), group).at(0).text(); };
+  EXPECT_THAT(text(), ::testing::StartsWith("broker 'kafka:t' has 1 undelivered event"));
+  backlog.set_used_percent(100);
+  EXPECT_THAT(text(), ::testing::EndsWith("writes are refused"));
+  backlog.set_target("reads:kafka:t");
+  EXPECT_THAT(text(), ::testing::MatchesRegex("broker 'kafka:t'.*events of reads are dropped"));
+}
+
 TEST(EventReportTest, ALossIsReportedForAWeek) {
   v1::GetEventBacklogResponse group;
   auto& loss = *group.add_losses();

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "common/base/byte_units.h"
 #include "common/types/events.h"
 #include "services/master/leader/event_reservations.h"
@@ -288,6 +289,83 @@ TEST_F(EventLimitTest, TheLeaderConvertsAQueueOnlyAtTheLevelAndErasesADiscardedO
   ASSERT_OK(Run(PlanAcknowledgement(machine_, DiscardAll()).at(0)).status());
   scheduler_.RunFor(absl::Seconds(2));
   EXPECT_EQ(shard.auxiliary().records().size(), 0u);
+}
+
+// "k:t" gets the puts of "c/in".
+mlog::Command QualifiedTarget(ShardId shard, bool lossless) {
+  mlog::Command command;
+  command.set_shard(shard.value());
+  mlog::BucketRules& rules = *command.mutable_set_bucket_rules();
+  rules.set_bucket("c");
+  rules.set_revision(1);
+  mlog::Subscription& one = *rules.mutable_notifications()->add_subscriptions();
+  one.set_target("k:t");
+  one.set_types(EventBit(mlog::EVENT_TYPE_PUT));
+  one.set_prefix("in");
+  one.set_lossless(lossless);
+  return command;
+}
+
+v1::AddEventsRequest ReadOf(const std::string& key, const std::string& entry, size_t bytes) {
+  v1::AddEventsRequest request;
+  request.set_target("r:k:t");
+  v1::Event& event = *request.add_events();
+  event.set_type(static_cast<v1::EventType>(16));
+  event.set_key(key);
+  event.add_metadata()->set_name(entry);
+  event.mutable_metadata(0)->set_value(std::string(bytes, 'x'));
+  return request;
+}
+
+TEST_F(EventLimitTest, AFullLosslessQueueRefusesOnlyItsChangesAndIsHiddenFromOlderEndpoints) {
+  EXPECT_NE(Run(QualifiedTarget(ShardId(0), /*lossless=*/false))->code(), 0u);
+  for (uint32_t shard = 0; shard < kShards; ++shard)
+    ASSERT_EQ(Run(QualifiedTarget(ShardId(shard), /*lossless=*/true))->code(), 0u);
+  log_.SetRoom({.growth = absl::OkStatus(), .free_bytes = MiB(16)});
+  uint64_t written = 0;
+  while (Write("c/in")) ASSERT_LT(++written, 700u);
+  EXPECT_EQ(Run(Put("c/in2", ""))->reason(), uint32_t{v1::REASON_EVENT_QUEUE_FULL});
+  EXPECT_TRUE(Write("c/out"));
+  EXPECT_TRUE(Write("b/k"));
+  v1::GetEventBacklogResponse full = Backlog();
+  EXPECT_EQ(full.backlogs(0).events(), written);
+  EXPECT_EQ(full.losses_size(), 0);
+  HideQualifiedTargets(full);
+  ASSERT_EQ(full.backlogs_size(), 1);
+  EXPECT_EQ(full.backlogs(0).target(), "t");
+  log_.SetRoom({.growth = absl::OkStatus(), .free_bytes = MiB(32)});
+  EXPECT_TRUE(Write("c/in"));
+}
+
+TEST_F(EventLimitTest, AddedEventsHaveTheirOwnLimitAndRefuseNoWrite) {
+  ASSERT_EQ(Run(QualifiedTarget(machine_.ShardOf("c/in"), /*lossless=*/true))->code(), 0u);
+  log_.SetRoom({.growth = absl::OkStatus(), .free_bytes = MiB(16)});
+  for (int i = 0; i < 700; ++i) {
+    scheduler_.RunFor(absl::Milliseconds(100));
+    ASSERT_OK(
+        Run(PlanAddition(machine_, ReadOf("c/in", "x-amz-meta-a", 7000)).commands.at(0)).status());
+  }
+  ASSERT_EQ(Backlog().losses_size(), 1);
+  EXPECT_EQ(Backlog().backlogs(0).events() + Backlog().losses(0).events(), 700u);
+  EXPECT_TRUE(Write("c/in"));
+}
+
+TEST_F(StoredEventsTest, AnAddedEventHasTheDocumentedFormAndNoWrappedKey) {
+  v1::AddEventsRequest request = ReadOf("b/k", "x-ballast-encryption", 50);
+  ASSERT_OK(CheckAddition(request));
+  ASSERT_THAT(Apply(PlanAddition(machine, request).commands.at(0)), Succeeded());
+  Reload();
+  const StoredEventQueue queue(shard().auxiliary(), *shard().stored_events().Find("r:k:t"));
+  EXPECT_EQ(absl::BytesToHexString(queue.FindEvent(1).value().SerializeAsString()),
+            "0a05723a6b3a74100118102a03622f6b"
+            "5a190a14782d62616c6c6173742d656e6372797074696f6e1201316200");
+  for (const char* target : {"t", "a:b:c:d", "a::b"}) {
+    request.set_target(target);
+    EXPECT_FALSE(CheckAddition(request).ok()) << target;
+  }
+  request.set_target("r:t");
+  request.mutable_events(0)->set_type(v1::EVENT_TYPE_PUT);
+  EXPECT_FALSE(CheckAddition(request).ok());
 }
 
 TEST(EventReservationsTest, AFetchWithoutALaneNeedsBoth) {

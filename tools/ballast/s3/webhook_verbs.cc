@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/model/event_targets.h"
 #include "gateway/s3/model/object_facts.h"
 #include "protos/admin_s3.pb.h"
 #include "tools/ballast/command.h"
@@ -63,7 +64,8 @@ absl::Status RunWebhookList(client::Command& command) {
                          : "";
   for (const api::Webhook& webhook : response.webhooks()) {
     absl::StrAppend(&text, webhook.name(), "\n  arn      ", webhook.arn(), "\n  receiver ",
-                    webhook.origin(), ", format ", webhook.format(), "\n  buckets  ",
+                    webhook.origin().empty() ? "NOT CONFIGURED" : webhook.origin(), ", format ",
+                    webhook.format(), "\n  buckets  ",
                     webhook.buckets().empty() ? "none" : absl::StrJoin(webhook.buckets(), " "),
                     "\n  backlog  ", DescribeBacklog(webhook), "\n");
     if (webhook.failing_keys() > 0) {
@@ -84,6 +86,12 @@ absl::Status RunWebhookRemove(client::Command& command, const WebhookFlags& flag
   request.set_name(flags.name);
   request.set_force(flags.force);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveWebhookResponse>(request));
+  if (IsBrokerTarget(flags.name)) {
+    return client::PrintEither(
+        command, response,
+        absl::StrCat(response.discarded_events(), " event(s) discarded; buckets with a rule for ",
+                     flags.name, " queue new ones\n"));
+  }
   return client::PrintEither(command, response,
                              absl::StrCat("removed webhook ", flags.name, "; ",
                                           response.discarded_events(), " event(s) discarded\n"));
@@ -114,12 +122,15 @@ void AddWebhookVerbs(client::Verbs& verbs) {
       .Bool("--replace", &flags->replace, "Replace a webhook of this name, and keep its backlog")
       .Environment("")
       .Footer("Example: ballast webhook add indexer http://localhost:8080/events");
-  verbs.Add("webhook list", "List the webhooks with their buckets and backlog", RunWebhookList)
+  verbs
+      .Add("webhook list", "List the webhooks and brokers with their buckets and backlog",
+           RunWebhookList)
       .Footer("Example: ballast webhook list");
   verbs
       .Add("webhook remove", "Remove a webhook that has no buckets and no backlog",
            [flags](client::Command& command) { return RunWebhookRemove(command, *flags); })
-      .Positional("NAME", &flags->name, "Its name")
+      .Positional("NAME", &flags->name,
+                  "Its name, or kafka:ID or amqp:ID for the backlog of a former broker")
       .Bool("--force", &flags->force,
             "Remove it even so, and discard its present and future events")
       .Environment("")
