@@ -14,7 +14,7 @@ absl::StatusOr<api::ListKmsKeysResponse> ReadKmsKeys(const Exchange& exchange) {
   if (!response.ok() || !response->keys().empty()) return response;
   return s3::MakeError(
       {"NotImplemented", 501},
-      "the store has no named key; see MINIO_KMS_SECRET_KEY and --encryption-key-file");
+      "the store has no named key; see MINIO_KMS_SECRET_KEY, --encryption-key-file and kms_vault");
 }
 
 std::string DefaultKmsKey(const api::ListKmsKeysResponse& response) {
@@ -62,7 +62,11 @@ Body DescribeKmsKey(Exchange& exchange) {
 Body DescribeKms(Exchange& exchange) {
   ASSIGN_OR_RETURN(const auto response, ReadKmsKeys(exchange));
   Value status = {{"name", "Ballast"}, {"default-key-id", DefaultKmsKey(response)}};
-  status["endpoints"][std::string(exchange.host)] = "online";
+  bool online = true;
+  for (const auto& key : response.keys()) {
+    if (key.is_default() && key.source() == "vault") online = key.problem().empty();
+  }
+  status["endpoints"][std::string(exchange.host)] = online ? "online" : "offline";
   return TextOf(status);
 }
 

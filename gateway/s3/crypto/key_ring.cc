@@ -20,6 +20,7 @@ constexpr absl::string_view kRingTitle = "ballast key ring, format 1\n";
 constexpr absl::string_view kRingKeyPurpose = "ring key";
 constexpr absl::string_view kSealingKeyWord = "sealing-key";
 constexpr absl::string_view kKeyFileWord = "key-file";
+constexpr absl::string_view kVaultWord = "vault";
 
 absl::Status DamagedRing() {
   return absl::DataLossError("the key ring is damaged, or from a newer release");
@@ -31,6 +32,18 @@ bool IsHex(absl::string_view text, size_t digits) {
 
 bool IsFingerprint(absl::string_view text) { return IsHex(text, 16); }
 
+bool ParseMasterLine(const std::vector<absl::string_view>& words, WrappedRing& ring) {
+  if (words.size() < 3 || words[0] != "master" || !IsFingerprint(words[2])) return false;
+  ring.master_fingerprint = std::string(words[2]);
+  if (words[1] == kVaultWord && words.size() == 5) {
+    ring.master_source = MasterKey::Source::kVault;
+    ring.in_vault = {std::string(words[3]), std::string(words[4])};
+    return IsKeyName(words[3]) && absl::StartsWith(words[4], "vault:");
+  }
+  if (words[1] == kKeyFileWord) ring.master_source = MasterKey::Source::kKeyFile;
+  return words.size() == 3 && (words[1] == kKeyFileWord || words[1] == kSealingKeyWord);
+}
+
 }  // namespace
 
 RingKey RingKey::Generate(uint64_t now_unix_ms) {
@@ -39,7 +52,7 @@ RingKey RingKey::Generate(uint64_t now_unix_ms) {
 }
 
 WrappedRing WrappedRing::Of(const KeyRing& ring, const MasterKey& master) {
-  WrappedRing wrapped{master.source, master.key.Fingerprint(), {}};
+  WrappedRing wrapped{master.source, master.key.Fingerprint(), {}, master.in_vault};
   for (const RingKey& one : ring) {
     wrapped.entries.push_back(
         {one.id, one.created_unix_ms, Wrap(master.key, kRingKeyPurpose, one.key.Reveal())});
@@ -49,8 +62,13 @@ WrappedRing WrappedRing::Of(const KeyRing& ring, const MasterKey& master) {
 
 std::string WrappedRing::Encode() const {
   const bool in_file = master_source == MasterKey::Source::kKeyFile;
-  std::string text = absl::StrCat(kRingTitle, "master ", in_file ? kKeyFileWord : kSealingKeyWord,
-                                  " ", master_fingerprint, "\n");
+  std::string text = absl::StrCat(kRingTitle, "master ");
+  if (master_source == MasterKey::Source::kVault) {
+    absl::StrAppend(&text, kVaultWord, " ", master_fingerprint, " ", in_vault.transit_key, " ",
+                    in_vault.wrapped, "\n");
+  } else {
+    absl::StrAppend(&text, in_file ? kKeyFileWord : kSealingKeyWord, " ", master_fingerprint, "\n");
+  }
   for (const Entry& entry : entries) {
     absl::StrAppend(&text, "key ", entry.id, " ", entry.created_unix_ms, " ",
                     absl::Base64Escape(entry.wrapped), "\n");
@@ -66,12 +84,7 @@ absl::StatusOr<WrappedRing> WrappedRing::Parse(absl::string_view text) {
   for (const absl::string_view line : absl::StrSplit(text, '\n')) {
     const std::vector<absl::string_view> words = absl::StrSplit(line, absl::MaxSplits(' ', 4));
     if (ring.master_fingerprint.empty()) {
-      if (words.size() != 3 || words[0] != "master" || !IsFingerprint(words[2]) ||
-          (words[1] != kKeyFileWord && words[1] != kSealingKeyWord)) {
-        return DamagedRing();
-      }
-      if (words[1] == kKeyFileWord) ring.master_source = MasterKey::Source::kKeyFile;
-      ring.master_fingerprint = std::string(words[2]);
+      if (!ParseMasterLine(words, ring)) return DamagedRing();
       continue;
     }
     Entry entry;

@@ -19,9 +19,15 @@ namespace ballast::s3::crypto {
 inline constexpr size_t kRingKeysMax = 64;
 
 struct MasterKey {
-  enum class Source { kSealingKey, kKeyFile };
+  enum class Source { kSealingKey, kKeyFile, kVault };
+  // How a random master key is stored.
+  struct InVault {
+    std::string transit_key;
+    std::string wrapped;
+  };
   Source source;
   Key key;
+  InVault in_vault = {};  // only for kVault
 };
 
 struct RingKey {
@@ -45,6 +51,7 @@ struct WrappedRing {
   MasterKey::Source master_source = MasterKey::Source::kSealingKey;
   std::string master_fingerprint;
   std::vector<Entry> entries;
+  MasterKey::InVault in_vault = {};
 
   static WrappedRing Of(const KeyRing& ring, const MasterKey& master);
   // DATA_LOSS: damaged, or written by a newer release.

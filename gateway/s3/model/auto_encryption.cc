@@ -3,12 +3,14 @@
 
 #include "client/admin/records.h"
 #include "client/master/cache_age.h"
+#include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/key_ring_store.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/vault/keys.h"
 
 namespace ballast::s3 {
 namespace {
@@ -27,9 +29,21 @@ absl::StatusOr<AutoMode> ReadAutoMode(client::Client& client) {
                                                                      : AutoMode::kS3;
 }
 
+absl::Status WriteAutoMode(client::Client& client, bool kms) {
+  const client::MetadataPairs mode = {
+      {kAutoAlgorithmEntry, kms ? kSseKmsAlgorithm : kSseS3Algorithm}};
+  return client::Records(client).Store(kAutoEncryptionKey, "", std::nullopt, mode).status();
+}
+
 // A rule that is already on stays as it is if the keys cannot be used.
 absl::Status StoreAutoMode(client::Client& client, const KeyFiles& files, bool was_on) {
   KeyRingStore ring(client, files);
+  // A start does not wait for Vault: writes fail until it responds.
+  if (const auto names = ring.vault_keys()->Names(); names.ok() && !names->empty()) {
+    const absl::Status level = client::CheckRecordLevel(client, kKmsLevel, nullptr);
+    if (ReasonOf(level) != v1::REASON_NOT_SUPPORTED_YET) RETURN_IF_ERROR(level);
+    return WriteAutoMode(client, level.ok());
+  }
   if (was_on) {  // until the ring needs a key off the disks, other nodes may have none
     ASSIGN_OR_RETURN(const auto stored, ring.Describe());
     if (!stored.has_value() || stored->master_source != crypto::MasterKey::Source::kKeyFile) {
@@ -42,9 +56,7 @@ absl::Status StoreAutoMode(client::Client& client, const KeyFiles& files, bool w
     if (!absl::IsUnimplemented(kms) && ReasonOf(kms) != v1::REASON_NOT_SUPPORTED_YET) return kms;
     RETURN_IF_ERROR(ring.CurrentKey().status());
   }
-  const client::MetadataPairs mode = {
-      {kAutoAlgorithmEntry, kms.ok() ? kSseKmsAlgorithm : kSseS3Algorithm}};
-  return client::Records(client).Store(kAutoEncryptionKey, "", std::nullopt, mode).status();
+  return WriteAutoMode(client, kms.ok());
 }
 
 // Returns whether any bucket lacked the default.

@@ -23,7 +23,7 @@ absl::Status ApplyAutoEncryption(client::Client& client, Bucket& bucket);
 
 // On return, no endpoint stores an unencrypted object. Idempotent, and finishes an interrupted call.
 // Fails as KeyRingStore, and changes nothing, if the rule is off and there is no master key.
-// The default is SSE-KMS if `files` has a named key and the cluster has kKmsLevel, and else SSE-S3.
+// The default is SSE-KMS if `files` or Vault has a named key and the cluster has kKmsLevel, and else SSE-S3.
 absl::Status EnableAutoEncryption(client::Client& client, const KeyFiles& files);
 absl::Status EnableAutoEncryption(client::Client& client, const std::string& key_file);
 // Buckets keep their defaults. Idempotent.

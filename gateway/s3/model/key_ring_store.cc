@@ -5,12 +5,16 @@
 #include "client/admin/records.h"
 #include "client/admin/sealing_keys.h"
 #include "client/master/cache_age.h"
+#include "client/records/storage.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/security/wrapping_key.h"
 #include "common/types/error.h"
+#include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/stored_config.h"
+#include "gateway/s3/vault/keys.h"
 
 namespace ballast::s3 {
 namespace {
@@ -38,6 +42,15 @@ std::vector<crypto::FileKey> WithoutNames(const std::vector<crypto::Key>& keys) 
   return unnamed;
 }
 
+std::shared_ptr<vault::Keys> VaultKeysOfStore(client::Client& client) {
+  return std::make_shared<vault::Keys>([&client]() -> vault::Keys::Entries {
+    ASSIGN_OR_RETURN(const config::Stored stored, config::Read(client));
+    vault::Keys::Entries entries = vault::AllSettingsOf(stored.Effective(), stored.authorities);
+    if (entries.ok()) return entries;
+    return absl::FailedPreconditionError(entries.status().message());
+  });
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<crypto::Key>> ReadKeyFile(const std::string& path) {
@@ -48,10 +61,12 @@ absl::StatusOr<std::vector<crypto::Key>> ReadKeyFile(const std::string& path) {
   return keys;
 }
 
-KeyRingStore::KeyRingStore(client::Client& client, KeyFiles files)
+KeyRingStore::KeyRingStore(client::Client& client, KeyFiles files,
+                           std::shared_ptr<vault::Keys> vault_keys)
     : client_(client),
       files_(std::move(files)),
-      named_keys_(client, files_, [this] { return CurrentKey().status(); }) {}
+      vault_(vault_keys != nullptr ? std::move(vault_keys) : VaultKeysOfStore(client)),
+      named_keys_(client, files_, *vault_, [this] { return CurrentKey().status(); }) {}
 
 KeyRingStore::KeyRingStore(client::Client& client, std::string file_name,
                            const std::vector<crypto::Key>& keys)
@@ -59,11 +74,26 @@ KeyRingStore::KeyRingStore(client::Client& client, std::string file_name,
 
 absl::StatusOr<crypto::Key> KeyRingStore::OpenEnvelope(const crypto::Envelope& envelope) {
   const std::string& id = envelope.ring_key_id();
-  ASSIGN_OR_RETURN(const crypto::Key outer, envelope.kms().has_value()
-                                                ? named_keys_.FindKey(envelope.kms()->name(), id)
-                                                : FindKey(id));
-  if (const std::optional<crypto::Key> key = envelope.Open(outer)) return *key;
+  const absl::StatusOr<crypto::Key> outer =
+      envelope.kms().has_value() ? named_keys_.FindKey(envelope.kms()->name(), id) : FindKey(id);
+  if (!outer.ok()) return vault::AsKeyError(outer.status());
+  if (const std::optional<crypto::Key> key = envelope.Open(*outer)) return *key;
   return absl::DataLossError("the object's data key is damaged");
+}
+
+absl::StatusOr<std::vector<vault::StoredKey>> KeyRingStore::KeysInVault(
+    client::Cancellation* cancel) {
+  ASSIGN_OR_RETURN(std::vector<vault::StoredKey> keys, named_keys_.KeysInVault(cancel));
+  ASSIGN_OR_RETURN(const Record record, Load(cancel));
+  if (const auto ring = WrappedRing::Parse(record.text);
+      ring.ok() && ring->master_source == MasterKey::Source::kVault) {
+    keys.push_back({ring->in_vault.transit_key, vault::kRingLabel, ring->in_vault.wrapped});
+  }
+  return keys;
+}
+
+bool KeyRingStore::MayKeep(const Snapshot& ring) const {
+  return ring != nullptr && vault_->MayKeep(vault::kRingLabel, ring->wrapped_by_vault);
 }
 
 absl::Status KeyRingStore::CheckKeys(client::Cancellation* cancel) {
@@ -71,6 +101,9 @@ absl::Status KeyRingStore::CheckKeys(client::Cancellation* cancel) {
   if (!ring.has_value()) return absl::OkStatus();
   RETURN_IF_ERROR(named_keys_.CheckAll(cancel));
   if (ring->master_source == MasterKey::Source::kKeyFile) return CheckOpens(*ring);
+  if (ring->master_source == MasterKey::Source::kVault) {
+    return vault_->CheckConfigured(ring->in_vault.transit_key);
+  }
   if (!files_.has_secret_key() || security::IsWrapping()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "the sealing key on the disks still opens SSE-S3; once every node has MINIO_KMS_SECRET_KEY, "
@@ -80,7 +113,7 @@ absl::Status KeyRingStore::CheckKeys(client::Cancellation* cancel) {
 absl::StatusOr<crypto::RingKey> KeyRingStore::CurrentKey() {
   {
     absl::MutexLock lock(&mu_);
-    if (ring_ != nullptr && client::CacheAge::IsValid(fresh_until_, RealClock().SteadyNow())) {
+    if (MayKeep(ring_) && client::CacheAge::IsValid(fresh_until_, RealClock().SteadyNow())) {
       return ring_->keys.back();
     }
   }
@@ -96,7 +129,8 @@ absl::StatusOr<crypto::RingKey> KeyRingStore::CurrentKey() {
       }
       return ring->keys.back();
     }
-    ASSIGN_OR_RETURN(const MasterKey master, MasterKeyForWrapping(files_.empty()));
+    ASSIGN_OR_RETURN(const MasterKey::Source source, SourceOfNewRing());
+    ASSIGN_OR_RETURN(const MasterKey master, MasterKeyForWrapping(source));
     ASSIGN_OR_RETURN(const bool created,
                      Store(WrappedRing::Of({NewRingKey()}, master).Encode(), 0));
     if (created) LogInfo("s3.key_ring_created", {{"master_key", master.key.Fingerprint()}});
@@ -114,7 +148,7 @@ absl::StatusOr<crypto::Key> KeyRingStore::FindKey(const std::string& id) {
   };
   {
     absl::MutexLock lock(&mu_);
-    if (const auto key = find(ring_)) return *key;
+    if (const auto key = find(ring_); key.has_value() && MayKeep(ring_)) return *key;
   }
   ASSIGN_OR_RETURN(const Snapshot ring, Refresh());
   if (const auto key = find(ring)) return *key;
@@ -132,19 +166,28 @@ absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Describe(client::Cancel
 absl::Status KeyRingStore::CheckOpens(const WrappedRing& ring) { return Open(ring).status(); }
 
 absl::StatusOr<WrappedRing> KeyRingStore::Rotate(bool to_sealing_key) {
+  if (to_sealing_key) return RotateTo(MasterKey::Source::kSealingKey);
+  if (!files_.empty()) return RotateTo(MasterKey::Source::kKeyFile);
+  ASSIGN_OR_RETURN(const Snapshot ring, Refresh());
+  if (ring != nullptr) return RotateTo(ring->master_source);
+  ASSIGN_OR_RETURN(const MasterKey::Source source, SourceOfNewRing());
+  return RotateTo(source);
+}
+
+absl::StatusOr<WrappedRing> KeyRingStore::RotateTo(MasterKey::Source source) {
   for (int i = 0; i < kRingWritesMax; ++i) {
     ASSIGN_OR_RETURN(const Snapshot old, Refresh());
-    ASSIGN_OR_RETURN(const auto ring, Replace(old, to_sealing_key));
+    ASSIGN_OR_RETURN(const auto ring, Replace(old, source));
     if (ring.has_value()) return *ring;
   }
   return RingContended();
 }
 
 absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Replace(const Snapshot& old,
-                                                                 bool to_sealing_key) {
+                                                                 MasterKey::Source source) {
   crypto::KeyRing keys = old == nullptr ? crypto::KeyRing() : old->keys;
   if (keys.size() < crypto::kRingKeysMax) keys.push_back(NewRingKey());
-  ASSIGN_OR_RETURN(const MasterKey master, MasterKeyForWrapping(to_sealing_key || files_.empty()));
+  ASSIGN_OR_RETURN(const MasterKey master, MasterKeyForWrapping(source));
   WrappedRing ring = WrappedRing::Of(keys, master);
   ASSIGN_OR_RETURN(const bool stored,
                    Store(ring.Encode(), old == nullptr ? 0 : old->record.generation));
@@ -183,13 +226,14 @@ absl::StatusOr<KeyRingStore::Snapshot> KeyRingStore::Refresh() {
     // Somebody deleted the record, and this may be the last copy of the keys.
     LogWarning("s3.key_ring_restored", {{"record", kKeyRingObject}});
     RETURN_IF_ERROR(Store(ring->record.text, 0).status());
-    return ring;
+    if (MayKeep(ring)) return ring;
+    return absl::UnavailableError("the record of the key ring was restored; try again");
   }
-  if (ring == nullptr || ring->record.generation != record.generation) {
+  if (!MayKeep(ring) || ring->record.generation != record.generation) {
     ASSIGN_OR_RETURN(const WrappedRing wrapped, WrappedRing::Parse(record.text));
     ASSIGN_OR_RETURN(crypto::KeyRing keys, Open(wrapped));
-    ring = std::make_shared<const OpenRing>(
-        OpenRing{std::move(record), wrapped.master_source, std::move(keys)});
+    ring = std::make_shared<const OpenRing>(OpenRing{std::move(record), wrapped.master_source,
+                                                     std::move(keys), wrapped.in_vault.wrapped});
   }
   absl::MutexLock lock(&mu_);
   if (ring_ == nullptr || fresh_until_ < until) {
@@ -200,6 +244,12 @@ absl::StatusOr<KeyRingStore::Snapshot> KeyRingStore::Refresh() {
 }
 
 absl::StatusOr<crypto::KeyRing> KeyRingStore::Open(const WrappedRing& ring) {
+  if (ring.master_source == MasterKey::Source::kVault) {
+    ASSIGN_OR_RETURN(
+        const crypto::Key master,
+        vault_->Unwrap(ring.in_vault.transit_key, vault::kRingLabel, ring.in_vault.wrapped));
+    return ring.Open(master);
+  }
   const std::string& wanted = ring.master_fingerprint;
   const absl::StatusOr<std::vector<crypto::FileKey>> in_file = files_.Keys();
   for (const crypto::FileKey& one : in_file.value_or(std::vector<crypto::FileKey>())) {
@@ -218,8 +268,26 @@ absl::StatusOr<crypto::KeyRing> KeyRingStore::Open(const WrappedRing& ring) {
   return files_.Lacks("the key ring needs the master key with fingerprint " + wanted);
 }
 
-absl::StatusOr<MasterKey> KeyRingStore::MasterKeyForWrapping(bool sealing_key) {
-  if (!sealing_key) {
+absl::StatusOr<MasterKey::Source> KeyRingStore::SourceOfNewRing() {
+  ASSIGN_OR_RETURN(const std::vector<std::string> in_vault, vault_->Names());
+  if (!in_vault.empty()) return MasterKey::Source::kVault;
+  return files_.empty() ? MasterKey::Source::kSealingKey : MasterKey::Source::kKeyFile;
+}
+
+absl::StatusOr<MasterKey> KeyRingStore::NewMasterKeyInVault() {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, vault_->Names());
+  if (names.empty()) {
+    return absl::FailedPreconditionError("this needs an entry of kms_vault without decrypt_only");
+  }
+  RETURN_IF_ERROR(client::CheckRecordLevel(client_, kKmsLevel, nullptr));
+  const crypto::Key key = crypto::Key::Random();
+  ASSIGN_OR_RETURN(const std::string wrapped, vault_->Wrap(names.front(), vault::kRingLabel, key));
+  return MasterKey{MasterKey::Source::kVault, key, {names.front(), wrapped}};
+}
+
+absl::StatusOr<MasterKey> KeyRingStore::MasterKeyForWrapping(MasterKey::Source source) {
+  if (source == MasterKey::Source::kVault) return NewMasterKeyInVault();
+  if (source == MasterKey::Source::kKeyFile) {
     ASSIGN_OR_RETURN(const std::vector<crypto::FileKey> keys, files_.Keys());
     if (keys.empty()) return files_.Lacks("SSE-S3 needs a master key");
     return MasterKey{MasterKey::Source::kKeyFile, keys.front().key};

@@ -26,15 +26,17 @@ namespace ballast::s3 {
 absl::StatusOr<std::vector<crypto::Key>> ReadKeyFile(const std::string& path);
 
 // The key ring of SSE-S3, one record that is only changed by compare-and-set, and the master keys that
-// open it: those of a key file, and the cluster's sealing key.
+// open it: those of a key file or of Vault, and the cluster's sealing key.
 //
 // Guarantees: no key ever leaves the ring, and a ring that cannot be opened is never replaced. The key
 // file is read again whenever the record has changed. Concurrency: thread-safe.
-// Failure, besides the client's: FAILED_PRECONDITION names the missing key or file; UNIMPLEMENTED if
+// Failure, besides the client's and Vault's: FAILED_PRECONDITION names the missing key or file; UNIMPLEMENTED if
 // the store has no master key at all; DATA_LOSS.
 class KeyRingStore {
  public:
-  KeyRingStore(client::Client& client, KeyFiles files);
+  // Without `vault_keys`, it reads the settings of Vault from the stored configuration on demand.
+  KeyRingStore(client::Client& client, KeyFiles files,
+               std::shared_ptr<vault::Keys> vault_keys = nullptr);
   // `key_file` is empty if there is none.
   KeyRingStore(client::Client& client, std::string key_file)
       : KeyRingStore(client, KeyFiles(std::move(key_file), "")) {}
@@ -43,6 +45,9 @@ class KeyRingStore {
 
   // Those of SSE-KMS, under the same master keys. Only an endpoint that opens the ring adds one.
   NamedKeys& named_keys() { return named_keys_; }
+  const std::shared_ptr<vault::Keys>& vault_keys() const { return vault_; }
+  // The named keys and the ring's master key, as far as Vault wraps them.
+  absl::StatusOr<std::vector<vault::StoredKey>> KeysInVault(client::Cancellation* cancel);
   // The data key of an object under SSE-S3 or SSE-KMS.
   absl::StatusOr<crypto::Key> OpenEnvelope(const crypto::Envelope& envelope);
   // Fails if a restart would leave this endpoint without a key that the store uses, or if
@@ -61,8 +66,10 @@ class KeyRingStore {
 
   // Adds a key for new objects, unless the ring is full, and wraps the whole ring anew, in one write:
   // with the first key of the key file, or with the sealing key if there is no key file or
-  // `to_sealing_key` is set.
+  // `to_sealing_key` is set. With neither, a ring stays in Vault.
   absl::StatusOr<crypto::WrappedRing> Rotate(bool to_sealing_key);
+  // The same with a master key from `source`.
+  absl::StatusOr<crypto::WrappedRing> RotateTo(crypto::MasterKey::Source source);
 
  private:
   struct Record {
@@ -73,24 +80,29 @@ class KeyRingStore {
     Record record;
     crypto::MasterKey::Source master_source;
     crypto::KeyRing keys;
+    std::string wrapped_by_vault;
   };
   using Snapshot = std::shared_ptr<const OpenRing>;
 
   // One attempt of Rotate; absent if `old` is no longer current.
   absl::StatusOr<std::optional<crypto::WrappedRing>> Replace(const Snapshot& old,
-                                                             bool to_sealing_key);
+                                                             crypto::MasterKey::Source source);
+  bool MayKeep(const Snapshot& ring) const;
   absl::StatusOr<Record> Load(client::Cancellation* cancel = nullptr);
   // False if the record's generation is another one.
   absl::StatusOr<bool> Store(const std::string& text, uint64_t generation);
   // The current ring; null if there is none.
   absl::StatusOr<Snapshot> Refresh();
   absl::StatusOr<crypto::KeyRing> Open(const crypto::WrappedRing& ring);
-  absl::StatusOr<crypto::MasterKey> MasterKeyForWrapping(bool sealing_key);
+  absl::StatusOr<crypto::MasterKey::Source> SourceOfNewRing();
+  absl::StatusOr<crypto::MasterKey> MasterKeyForWrapping(crypto::MasterKey::Source source);
+  absl::StatusOr<crypto::MasterKey> NewMasterKeyInVault();
   // The current one first; empty if the cluster has none.
   absl::StatusOr<std::vector<crypto::Key>> SealingKeys();
 
   client::Client& client_;
   const KeyFiles files_;
+  const std::shared_ptr<vault::Keys> vault_;
   NamedKeys named_keys_;
   std::atomic<bool> warned_{false};  // that the key file does not protect the ring
   absl::Mutex mu_;

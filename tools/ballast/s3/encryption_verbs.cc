@@ -32,6 +32,8 @@ namespace {
 struct EncryptionFlags {
   client::FlagText key_file;
   bool to_sealing_key = false;
+  bool to_vault = false;
+  bool from_vault = false;
 };
 
 constexpr uint64_t kMasterKeyFileBytesMax = KiB(64);
@@ -61,21 +63,30 @@ absl::Status AttachKeyFile(const client::Command& command, const EncryptionFlags
   return absl::OkStatus();
 }
 
+std::string MasterKeySource(const api::KeyRing::MasterKey& master) {
+  if (master.has_vault_key()) return "under Vault's key " + master.vault_key();
+  return master.source() == "key_file" ? "from a key file" : "the sealing key";
+}
+
+std::string KmsKeyLine(const api::ListKmsKeysResponse::Key& key) {
+  if (key.source() != "vault") return absl::StrCat("KMS key     ", key.name(), "\n");
+  return absl::StrCat("KMS key     ", key.name(), "  under Vault's key ", key.master_key(),
+                      key.problem().empty() ? "" : "; ", key.problem(), "\n");
+}
+
 absl::Status PrintKeyRing(client::Command& command, const api::KeyRing& ring,
                           const api::ListKmsKeysResponse& named = {}) {
   const api::KeyRing::MasterKey& master = ring.master_key();
   std::string text =
-      absl::StrCat("master key  ", master.fingerprint(), "  ",
-                   master.source() == "key_file" ? "from a key file" : "the sealing key",
+      absl::StrCat("master key  ", master.fingerprint(), "  ", MasterKeySource(master),
                    master.verified() ? ", verified\n" : ", not verified\n");
   for (const api::KeyRing::Key& key : ring.ring_keys()) {
     absl::StrAppend(&text, "ring key    ", key.id(), "  ", ListedDate(key.created_unix_ms()),
                     key.current() ? ", for new objects\n" : "\n");
   }
-  for (const auto& key : named.keys()) absl::StrAppend(&text, "KMS key     ", key.name(), "\n");
-  return client::PrintEither(
-      command, ring,
-      ring.has_master_key() ? text : "no key ring yet; the first use of SSE-S3 creates it\n");
+  if (!ring.has_master_key()) text = "no key ring yet; the first use of SSE-S3 creates it\n";
+  for (const auto& key : named.keys()) text += KmsKeyLine(key);
+  return client::PrintEither(command, ring, text);
 }
 
 absl::Status RunEncryptionStatus(client::Command& command, const EncryptionFlags& flags) {
@@ -92,6 +103,11 @@ absl::Status RunEncryptionRotate(client::Command& command, const EncryptionFlags
   api::RotateEncryptionRequest request;
   RETURN_IF_ERROR(AttachKeyFile(command, flags, request));
   request.set_to_sealing_key(flags.to_sealing_key);
+  request.set_to_vault(flags.to_vault);
+  request.set_from_vault(flags.from_vault);
+  if (flags.to_vault) {  // version 1.0 would ignore the field, but lacks this method
+    RETURN_IF_ERROR(command.Call<api::ListKmsKeysResponse>(api::ListKmsKeysRequest()).status());
+  }
   ASSIGN_OR_RETURN(const auto ring, command.Call<api::KeyRing>(request));
   RETURN_IF_ERROR(PrintKeyRing(command, ring));
   if (ring.master_key().source() == "key_file" && command.notes_wanted())
@@ -144,6 +160,11 @@ void AddEncryptionVerbs(client::Verbs& verbs) {
               "master key, unless that is the sealing key")
       .Bool("--to-sealing-key", &flags->to_sealing_key,
             "Wrap the ring with the sealing key instead of the file's first key")
+      .Environment("")
+      .Bool("--to-vault", &flags->to_vault,
+            "Wrap the ring and all named keys with Vault; a key file only opens them")
+      .Environment("")
+      .Bool("--from-vault", &flags->from_vault, "Move all that Vault wraps to the key file")
       .Environment("")
       .Footer("Example: ballast encryption rotate --encryption-key-file /etc/ballast/master.key");
 }

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/vault/probe.h"
+
+#include <functional>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/model/key_ring_store.h"
+#include "gateway/s3/vault/keys.h"
+#include "gateway/s3/vault/transit.h"
+
+namespace ballast::s3::vault {
+namespace {
+
+bool KeepsLocations(const std::vector<Settings>& before, const std::vector<Settings>& after,
+                    const std::string& master) {
+  return absl::c_all_of(before, [&](const Settings& old) {
+    return !old.HasKey(master) || absl::c_any_of(after, [&](const Settings& now) {
+      return now.HasKey(master) && now.endpoint == old.endpoint && now.mount == old.mount &&
+             now.vault_namespace == old.vault_namespace;
+    });
+  });
+}
+
+config::Settings VaultEntries(config::Settings settings) {
+  std::erase_if(settings,
+                [](const auto& pair) { return !config::IsEntryOf(pair.first, config::kVault); });
+  return settings;
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<std::string>> Probe(const Settings& settings,
+                                               client::Cancellation* cancel) {
+  Transit transit(settings, [cancel] { return cancel != nullptr && cancel->cancelled(); });
+  std::vector<std::string> verified = {"logged in to Vault"};
+  if (absl::StartsWith(settings.endpoint, "http://")) verified.back() += ", without TLS";
+  for (const std::string& key : settings.KeyNames()) {
+    RETURN_IF_ERROR(settings.decrypt_only
+                        ? transit.CheckKey(key)
+                        : transit.Encrypt(key, "ballast:test", crypto::RandomBytes(32)).status());
+    verified.push_back(absl::StrCat("the transit key '", key, "' ",
+                                    settings.decrypt_only ? "exists" : "encrypts and decrypts"));
+  }
+  return verified;
+}
+
+absl::Status CheckChange(client::Client& client, const config::Settings& before,
+                         const config::Settings& after, const std::string& authorities,
+                         client::Cancellation* cancel) {
+  if (VaultEntries(before) == VaultEntries(after)) return absl::OkStatus();
+  const auto old_entries = AllSettingsOf(before, authorities).value_or(std::vector<Settings>());
+  ASSIGN_OR_RETURN(const std::vector<Settings> new_entries, AllSettingsOf(after, authorities));
+  ASSIGN_OR_RETURN(const auto stored, KeyRingStore(client, "").KeysInVault(cancel));
+  Keys old_keys([&] { return old_entries; });
+  Keys new_keys([&] { return new_entries; });
+  const client::Cancellation::Hook hook(cancel, [&] {
+    old_keys.Cancel();
+    new_keys.Cancel();
+  });
+  if (stored.empty()) return absl::OkStatus();
+  new_keys.CheckServers();  // so that a server that hangs costs one timeout, not one for each key
+  for (const StoredKey& key : stored) {
+    const absl::Status next = new_keys.Unwrap(key.master, key.label, key.wrapped).status();
+    if (next.ok()) continue;
+    if (!old_keys.CheckConfigured(key.master).ok()) continue;
+    // Credentials can be corrected during an outage.
+    if (KeepsLocations(old_entries, new_entries, key.master) &&
+        !old_keys.Unwrap(key.master, key.label, key.wrapped).ok()) {
+      continue;
+    }
+    return absl::FailedPreconditionError(absl::StrCat(
+        "this change would make ", key.Noun(), " unreadable (", next.message(),
+        "); first move the keys with 'ballast encryption rotate --to-vault' or '--from-vault'"));
+  }
+  return cancel != nullptr && cancel->cancelled() ? absl::CancelledError("cancelled")
+                                                  : absl::OkStatus();
+}
+
+}  // namespace ballast::s3::vault
