@@ -34,12 +34,16 @@ nav:
       - s3/snapshots.md
       - s3/access.md
       - s3/openid.md
+      - s3/ldap.md
+      - s3/ldap_admin.md
       - s3/service_accounts.md
       - s3/minio_admin.md
       - s3/minio_config.md
       - s3/encryption.md
       - s3/kms.md
+      - s3/vault.md
       - s3/notifications.md
+      - s3/brokers.md
       - s3/websites.md
   - Operations:
       - operations/README.md
@@ -49,8 +53,10 @@ nav:
       - operations/console.md
       - operations/remote.md
       - operations/provisioning.md
+      - operations/integrations.md
       - operations/proxy.md
       - operations/security.md
+      - operations/key_wrapping.md
       - operations/host.md
       - operations/stopping.md
       - operations/undo.md
@@ -150,6 +156,7 @@ nav:
           - internals/formats/minio_disk.md
           - internals/formats/mirror.md
           - internals/formats/openid.md
+          - internals/formats/ldap.md
           - internals/formats/configuration.md
           - internals/formats/raft_storage.md
           - internals/formats/replication_records.md

@@ -140,6 +140,16 @@ bench_heartbeats() {
   run_script cluster/heartbeats.py "$@"
 }
 
+bench_integrations() {
+  unpack_wrk
+  install_minio
+  install_from_conda vault vault vault
+  unpack_server slapd slapd ldap-utils
+  unpack_server rabbitmq rabbitmq-server
+  build_unless_given ballast ballastd
+  run_script s3/integrations.py "$@"
+}
+
 bench_load() {
   [ -n "${BALLAST_MINIO_BIN:-}" ] || install_minio
   build_unless_given ballast ballastd

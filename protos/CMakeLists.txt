@@ -47,6 +47,8 @@ ballast_protos(MESSAGES gateway_protos
     admin_undo.proto
     admin_s3.proto
     admin_identities.proto
+    admin_ldap.proto
+    admin_integrations.proto
     admin_openid.proto
     admin_replication.proto
     admin_rotation.proto

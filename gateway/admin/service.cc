@@ -18,6 +18,7 @@
 #include "gateway/admin/request_rights.h"
 #include "gateway/s3/model/views.h"
 #include "protos/admin_config.pb.h"
+#include "protos/admin_integrations.pb.h"
 #include "protos/admin_machines.pb.h"
 #include "protos/admin_options.pb.h"
 #include "protos/admin_s3.pb.h"
@@ -46,6 +47,10 @@ std::string OutcomeDetail(const Message& response) {
   if (response.GetDescriptor() == api::ChangeConfigResponse::descriptor()) {
     return "changed " +
            absl::StrJoin(static_cast<const api::ChangeConfigResponse&>(response).changed(), " ");
+  }
+  if (response.GetDescriptor() == api::PutIntegrationResponse::descriptor()) {
+    const auto& put = static_cast<const api::PutIntegrationResponse&>(response);
+    return "keys: " + absl::StrJoin(put.changed_keys(), " ");
   }
   return "";
 }

@@ -17,6 +17,7 @@
 #include "common/types/inline_records.h"
 #include "gateway/s3/api/sts.h"
 #include "gateway/s3/config_watch.h"
+#include "gateway/s3/ldap/directory.h"
 #include "gateway/s3/lifecycle.h"
 #include "gateway/s3/notify/notifier.h"
 #include "gateway/s3/notify/read_events.h"
@@ -26,6 +27,7 @@
 #include "gateway/s3/observe/traffic_history.h"
 #include "gateway/s3/operations.h"
 #include "gateway/s3/router.h"
+#include "gateway/s3/vault/refresher.h"
 
 namespace ballast::s3 {
 namespace {
@@ -62,7 +64,7 @@ class KeyCheck {
   explicit KeyCheck(KeyRingStore& ring) {
     job_.Start({.name = "encryption_keys",
                 .interval = absl::Minutes(1),
-                .remedy = "give every endpoint the same key file and MINIO_KMS_SECRET_KEY"},
+                .remedy = "give every endpoint the same key file and MINIO_KMS_* variables"},
                [this, &ring]() -> JobResult {
                  JobResult result(ring.CheckKeys(&stop_));
                  // An outage of the cluster says nothing about the keys.
@@ -108,13 +110,19 @@ struct Endpoint::State {
         migration(client),
         buckets(client),
         notifier(client, options.region),
-        read_events(client),
+        read_events(client, notifier.brokers()),
         router(options, client, buckets),
         lifecycle(client, buckets, options.lifecycle_interval) {
     router.AddObserver(traffic);
     if (options.process != nullptr) {
       configuration = std::make_unique<config::Watcher>(client, *options.process);
       router.AddObserver(*configuration);
+      ldap_settings = configuration->Subscribe(
+          [this](const config::Settings& settings, const std::string& authorities) {
+            router.rights().directory().OnSettings(settings, authorities);
+          });
+      vault_settings = configuration->Subscribe(
+          [this](const auto& settings, const auto& pem) { vault_job.Configure(settings, pem); });
     }
     router.Attach(read_events, configuration.get());
     if (options.request_metrics) router.AddObserver(request_metrics.emplace(OperationNames()));
@@ -137,8 +145,11 @@ struct Endpoint::State {
   ReadEvents read_events;
   std::unique_ptr<config::Watcher> configuration;
   Router router;
+  config::Watcher::Subscription ldap_settings;
   Lifecycle lifecycle;
   KeyCheck key_check{router.encryption().ring()};
+  vault::Refresher vault_job{router.encryption().ring()};
+  config::Watcher::Subscription vault_settings;
   metrics::Source admission_metrics{[this](metrics::Samples& samples) {
     if (!options.request_metrics) return;
     router.admission().Collect(samples);
@@ -195,7 +206,10 @@ std::vector<Drainable*> Endpoint::drainables() {
   return {&state_->server->drainable(), &state_->website_server->drainable()};
 }
 
-void Endpoint::StopQueueing() { state_->router.admission().Stop(); }
+void Endpoint::StopQueueing() {
+  state_->router.admission().Stop();
+  state_->router.rights().directory().Stop();
+}
 
 void Endpoint::Stop(absl::Duration grace) {
   StopQueueing();

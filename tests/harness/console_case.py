@@ -50,8 +50,8 @@ class Page:
     def post(self, path, **fields):
         return self.send("POST", path, json.dumps(fields))
 
-    def log_in(self, key, secret):
-        reply = self.post("/api/login", access_key=key, secret_key=secret)
+    def log_in(self, key, secret, fields=("access_key", "secret_key")):
+        reply = self.post("/api/login", **dict(zip(fields, (key, secret))))
         if reply.status == 200:
             self.headers = {"Cookie": reply.headers["Set-Cookie"].split(";")[0], "X-Ballast-Csrf": reply.json["csrf"]}
         return reply

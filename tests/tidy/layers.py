@@ -22,7 +22,7 @@ ANY = r""
 # Rooms of services/master, lowest first; `leader/`, which drives them, comes after them.
 MASTER_ROOMS = ("metadata", "fleet", "maintenance")
 # Directories of gateway/s3, lowest first.
-S3_LAYERS = ("http", "policy", "crypto", "model", "auth", "body", "oidc", "admission", "api")
+S3_LAYERS = ("http", "policy", "crypto", "model", "vault", "auth", "body", "oidc", "ldap", "brokers", "admission", "api")
 S3_CORE = r"gateway/s3/(?!console/)"
 # The gateway's messages but for what waits and reads; what its clusters only remember or translate.
 GATEWAY_PURE = (r"gateway/json/(protocol/(?!dispatcher|message_queue|standard_streams)|"
@@ -45,12 +45,14 @@ ONLY_IN = [
     (r"^spdlog/", r"common/base/log\.cc"),
     (r"^isa-l", r"common/base/(crc32c?|reed_solomon)\.cc|tools/import/"),
     (r"^(boost|openssl)/",
-     r"gateway/s3/(http|crypto|auth|body|oidc)/|gateway/admin/minio/|tools/import/|common/security/|bench/|tests/"),
+     r"gateway/s3/(http|crypto|auth|body|oidc|ldap)/|gateway/admin/minio/|tools/import/|common/security/|bench/|tests/"),
     (r"^(argon2|zip)\.h$", r"gateway/admin/minio/|tests/"),
     (r"^yaml-cpp/", r"tools/apply/"),
+    (r"^(lber|ldap|openldap)\.h$", r"gateway/s3/ldap/connection\.cc|tools/ballast/libraries_on_demand"),
     (r"^cjose/", r"gateway/s3/oidc/|tests/"),
+    (r"^(librdkafka/|rabbitmq-c/|amqp\.h$)", r"gateway/s3/brokers/|tools/ballast/libraries_on_demand"),
     (r"^(highwayhash/|msgpack)", r"tools/import/|tests/"),
-    (r"^curl/", r"gateway/s3/(http/curl_handles|notify/|oidc/)|gateway/transfer/"),
+    (r"^curl/", r"gateway/s3/(http/curl_handles|brokers/|notify/|oidc/)|gateway/transfer/"),
     (r"^rocksdb/", r"common/store/rocks_"),
     (r"^pugixml", r"gateway/(s3|transfer|replication|admin/standby)/|tools/"),
     (r"^zstd\.h$", r"common/types/compressed_chunk\.cc"),
@@ -93,7 +95,7 @@ RULES = [
     (r"node/",
      [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"node/", r"gateway/s3/\w+\.h", r"gateway/s3/model/",
       r"gateway/s3/console/(waiting_)?console\.h", r"gateway/rpc/(services|graceful_stop)\.h",
-      r"tools/(apply|backup|import)/", r"gateway/admin/methods/webhooks\.h"]),
+      r"tools/(apply|backup|import|keys)/", r"gateway/admin/methods/webhooks\.h"]),
     (r"gateway/rpc/", [r"common/", r"client/", MESSAGES, r"gateway/(rpc|admin|replication|transfer)/", S3_CORE]),
     (r"gateway/admin/", [r"common/", r"client/", MESSAGES, r"gateway/(admin|replication|transfer)/", S3_CORE]),
     (r"gateway/replication/core/",
@@ -104,6 +106,8 @@ RULES = [
     (GATEWAY_PURE,
      [BASE, TYPES, ROUTING, MESSAGES, GATEWAY_PURE, r"gateway/json/(cluster_backend|cut_text)\.h"]),
     (r"gateway/s3/http/", [BASE, ENV, r"gateway/s3/http/"]),
+    (r"gateway/s3/model/(auto_encryption|key_ring_store|named_keys)\.cc",
+     [r"common/", r"client/", r"gateway/s3/(crypto/|model/|vault/keys\.h)"]),
     *[(rf"gateway/s3/{layer}/",
        [r"common/", r"client/", MESSAGES, *[rf"gateway/s3/{below}/" for below in S3_LAYERS[:index + 1]]])
       for index, layer in enumerate(S3_LAYERS)],

@@ -23,7 +23,7 @@ if(BALLAST_GRPC)
     SOURCES s3/access_verbs.cc s3/bucket_verbs.cc s3/encryption_verbs.cc s3/explain_access.cc s3/rewind_verb.cc
             s3/identity_change_verbs.cc s3/named_policy_verbs.cc s3/trace_verb.cc s3/user_group_verbs.cc
             s3/openid_verbs.cc s3/standby_verbs.cc s3/switch_verbs.cc s3/webhook_verbs.cc
-            s3/limit_verbs.cc s3/snapshot_verbs.cc s3/undo_verbs.cc
+            s3/integration_verbs.cc s3/ldap_verbs.cc s3/limit_verbs.cc s3/snapshot_verbs.cc s3/undo_verbs.cc
             s3/destination_verbs.cc s3/replicate_verbs.cc
     DEPS admin_methods cli_endpoint_objects client_admin s3_import)
   ballast_library(cli_endpoint_objects
@@ -39,7 +39,11 @@ if(BALLAST_GRPC)
   # Scripts start it once for each object. The servers keep the shared libraries, and so the system's updates of them.
   if(BALLAST_HAS_LLD AND NOT BALLAST_SANITIZE)
     set_target_properties(ballast PROPERTIES CXX_LINKER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/link_archives.sh)
-    target_sources(ballast PRIVATE curl_on_demand.cc)
+    target_sources(ballast PRIVATE libraries_on_demand.cc)
+    list(GET LDAP_LINK_LIBRARIES 0 ldap)  # distributions name it differently
+    execute_process(COMMAND ${CMAKE_READELF} --dynamic ${ldap} OUTPUT_VARIABLE section COMMAND_ERROR_IS_FATAL ANY)
+    string(REGEX MATCH "\\[(libldap[-_.0-9a-z]+)\\]" soname "${section}")
+    set_property(SOURCE libraries_on_demand.cc PROPERTY COMPILE_DEFINITIONS BALLAST_LDAP_SONAME="${CMAKE_MATCH_1}")
     target_link_libraries(ballast PRIVATE ${CMAKE_DL_LIBS})
   endif()
 endif()

@@ -38,6 +38,14 @@ export interface AdminMethods {
    * target to reset.
    */
   ChangeConfig: { request: ChangeConfigRequest; response: ChangeConfigResponse; streams: false };
+  /** The key services, the directory and the event targets, without secrets, and the fields of each kind. */
+  ListIntegrations: { request: ListIntegrationsRequest; response: ListIntegrationsResponse; streams: false };
+  /** Adds or changes an integration. FAILED_PRECONDITION, without a change, if its connection test fails. */
+  PutIntegration: { request: PutIntegrationRequest; response: PutIntegrationResponse; streams: false };
+  /** Connects to an integration's service from the machine that responds, and stores nothing. NOT_FOUND. */
+  TestIntegration: { request: TestIntegrationRequest; response: TestIntegrationResponse; streams: false };
+  /** Removes an integration. NOT_FOUND. FAILED_PRECONDITION if it is in use, or variables set it up. */
+  RemoveIntegration: { request: RemoveIntegrationRequest; response: RemoveIntegrationResponse; streams: false };
   /** Has every ballastd restart at once, and does not wait for that. FAILED_PRECONDITION at s3gateway. */
   RestartNodes: { request: RestartNodesRequest; response: RestartNodesResponse; streams: false };
   /** The disks with their state and usage. */
@@ -229,6 +237,22 @@ export interface AdminMethods {
   ListOpenIdProviders: { request: ListOpenIdProvidersRequest; response: ListOpenIdProvidersResponse; streams: false };
   /** Removes an OpenID provider with its sessions, users and their keys. NOT_FOUND. */
   RemoveOpenIdProvider: { request: RemoveOpenIdProviderRequest; response: RemoveOpenIdProviderResponse; streams: false };
+  /**
+   * Attaches and detaches the named policies of a directory user or group. NOT_FOUND for a policy, or for a DN that
+   * gains one; UNAVAILABLE if the directory is needed and cannot be reached.
+   */
+  AttachLdapPolicies: { request: AttachLdapPoliciesRequest; response: AttachLdapPoliciesResponse; streams: false };
+  /** The directory users and groups that have policies. Only a filter by user needs the directory. */
+  ListLdapPolicies: { request: ListLdapPoliciesRequest; response: ListLdapPoliciesResponse; streams: false };
+  /**
+   * CreateKey for a directory user, who need not have logged in. NOT_FOUND; FAILED_PRECONDITION if neither the user
+   * nor a group of the user has a policy.
+   */
+  CreateLdapKey: { request: CreateLdapKeyRequest; response: AccessKey; streams: false };
+  /** The stored directory users and their access keys, without secrets. It does not need the directory. */
+  ListLdapKeys: { request: ListLdapKeysRequest; response: ListLdapKeysResponse; streams: false };
+  /** Ends the STS sessions and console logins of a stored directory user. NOT_FOUND. */
+  EndLdapSessions: { request: EndLdapSessionsRequest; response: EndLdapSessionsResponse; streams: false };
   /** The statement or grant that allows or denies an S3 request. */
   ExplainAccess: { request: ExplainAccessRequest; response: ExplainAccessResponse; streams: false };
   /**
@@ -469,6 +493,32 @@ export interface AssignBucketResponse {
   bucket: string;
   owner: string;
   warnings: string[];
+}
+
+/** Names either a user or a group. The directory is asked only to resolve a login name, or if a policy is added. */
+export interface AttachLdapPoliciesRequest {
+  /** a DN or a login name */
+  user?: string;
+  /** a DN */
+  group?: string;
+  /** each must exist */
+  attach?: string[];
+  detach?: string[];
+  /** afterwards exactly `attach` is attached */
+  detach_others?: boolean;
+  /** accepts a DN without asking the directory */
+  skip_lookup?: boolean;
+  /** changes nothing; the policies need not exist */
+  dry_run?: boolean;
+}
+
+export interface AttachLdapPoliciesResponse {
+  dn: string;
+  /** now attached */
+  policies: string[];
+  /** What this call changed. */
+  attached: string[];
+  detached: string[];
 }
 
 /** Names either a user or a group. */
@@ -877,6 +927,13 @@ export interface CreateKmsKeyRequest {
 
 export type CreateKmsKeyResponse = Record<string, never>;
 
+export interface CreateLdapKeyRequest {
+  /** a DN or a login name */
+  user?: string;
+  /** without `user` */
+  key?: CreateKeyRequest;
+}
+
 export interface CreatePoolRequest {
   pool?: string;
   /** 1 to 65536; 0: 1024 */
@@ -1049,6 +1106,13 @@ export interface DrainState {
   blocked: string;
 }
 
+export interface EndLdapSessionsRequest {
+  /** a DN or a login name */
+  user?: string;
+}
+
+export type EndLdapSessionsResponse = Record<string, never>;
+
 export type ErasureMode =
   /** replicas only */
   | "ERASURE_MODE_UNSPECIFIED"
@@ -1197,7 +1261,8 @@ export type FindingCode =
   | "CODE_SOURCE_SILENT"
   | "CODE_SWITCH_UNFINISHED"
   | "CODE_KEY_SERVICE_UNAVAILABLE"
-  | "CODE_DIRECTORY_UNAVAILABLE";
+  | "CODE_DIRECTORY_UNAVAILABLE"
+  | "CODE_SEALING_KEY_UNWRAPPED";
 
 export interface FindingRemedy {
   /** what to do; it leads up to the command, if there is one */
@@ -1588,6 +1653,8 @@ export interface Identities {
    * inherit nothing from these.
    */
   removed_users?: IdentitiesNames;
+  /** absent if there are none */
+  ldap?: IdentitiesMappings;
 }
 
 export interface IdentitiesGroup {
@@ -1622,6 +1689,8 @@ export interface IdentitiesInput {
    * inherit nothing from these.
    */
   removed_users?: IdentitiesNamesInput;
+  /** absent if there are none */
+  ldap?: IdentitiesMappingsInput;
 }
 
 export interface IdentitiesKey {
@@ -1656,6 +1725,60 @@ export interface IdentitiesKeyInput {
   expires_unix_ms?: number;
   read_only?: boolean;
   buckets?: IdentitiesNamesInput;
+}
+
+/** What the directory last said. An import changes none of it for an existing user. */
+export interface IdentitiesLdapUser {
+  /** the user's name derives from it */
+  dn: string;
+  username: string;
+  /** DNs */
+  groups: string[];
+  /** of the directory's entry; empty: unknown */
+  id: string;
+  /** the keys do not work until the directory has the user; 0: they do */
+  suspended_unix_ms: number;
+}
+
+/** What the directory last said. An import changes none of it for an existing user. */
+export interface IdentitiesLdapUserInput {
+  /** the user's name derives from it */
+  dn?: string;
+  username?: string;
+  /** DNs */
+  groups?: string[];
+  /** of the directory's entry; empty: unknown */
+  id?: string;
+  /** the keys do not work until the directory has the user; 0: they do */
+  suspended_unix_ms?: number;
+}
+
+/** The policies of a directory user or group. The directory is not asked. */
+export interface IdentitiesMapping {
+  dn: string;
+  group: boolean;
+  /** replaces the attached ones */
+  policies?: IdentitiesNames;
+  /** they have no Deny; otherwise a problem with it leaves out all mappings */
+  only_allows: boolean;
+}
+
+/** The policies of a directory user or group. The directory is not asked. */
+export interface IdentitiesMappingInput {
+  dn?: string;
+  group?: boolean;
+  /** replaces the attached ones */
+  policies?: IdentitiesNamesInput;
+  /** they have no Deny; otherwise a problem with it leaves out all mappings */
+  only_allows?: boolean;
+}
+
+export interface IdentitiesMappings {
+  mappings: IdentitiesMapping[];
+}
+
+export interface IdentitiesMappingsInput {
+  mappings?: IdentitiesMappingInput[];
 }
 
 export interface IdentitiesNames {
@@ -1700,6 +1823,8 @@ export interface IdentitiesUser {
   incarnation?: number;
   /** an export omits it if there are none */
   limits?: RateLimits;
+  /** of a directory user, who has no `policies`, `groups` or `secret` */
+  ldap?: IdentitiesLdapUser;
 }
 
 export interface IdentitiesUserInput {
@@ -1726,6 +1851,8 @@ export interface IdentitiesUserInput {
   incarnation?: number;
   /** an export omits it if there are none */
   limits?: RateLimitsInput;
+  /** of a directory user, who has no `policies`, `groups` or `secret` */
+  ldap?: IdentitiesLdapUserInput;
 }
 
 export interface ImportIdentitiesRequest {
@@ -1748,11 +1875,92 @@ export interface ImportIdentitiesResponse {
 }
 
 export interface ImportIdentitiesResponseEntry {
-  /** "policy", "group", "user" or "key" */
+  /** "policy", "group", "mapping", "user" or "key" */
   kind: string;
   name: string;
   /** only in `problems` */
   problem: string;
+}
+
+export interface Integration {
+  entry: string;
+  kind: string;
+  /** for display; without credentials */
+  address: string;
+  /** without secrets; a key that is absent has its default */
+  values: IntegrationValue[];
+  /** keys */
+  secrets_set: string[];
+  /** keys; the variables override stored values */
+  from_variables: string[];
+  /** of an event target */
+  arn: string;
+  health: IntegrationHealth;
+  /** with HEALTH_FAILING and HEALTH_INVALID */
+  problem: string;
+  /** of an event target */
+  backlog_events: number;
+  /** whose rules name the event target */
+  buckets: string[];
+}
+
+export interface IntegrationField {
+  key: string;
+  label: string;
+  /** may be empty */
+  help: string;
+  type: IntegrationFieldType;
+  default_value: string;
+  /** empty: any value */
+  choices: string[];
+  required: boolean;
+  /** never returned */
+  secret: boolean;
+  /** most users leave it alone */
+  advanced: boolean;
+  /** it makes a node read a file, so no call may set it */
+  variable_only: boolean;
+  /** it decides who receives the secrets; a change needs them again */
+  binds_secrets: boolean;
+}
+
+export type IntegrationFieldType =
+  | "TYPE_UNSPECIFIED"
+  | "TYPE_TEXT"
+  /** "on" or "off" */
+  | "TYPE_SWITCH"
+  /** certificates or a private key, in several lines */
+  | "TYPE_PEM";
+
+export type IntegrationHealth =
+  /** not requested, or not known */
+  | "HEALTH_UNSPECIFIED"
+  /** no server reports a failure */
+  | "HEALTH_OK"
+  | "HEALTH_FAILING"
+  /** its settings cannot be applied */
+  | "HEALTH_INVALID"
+  | "HEALTH_DISABLED";
+
+export interface IntegrationKind {
+  /** "kms_vault", "identity_ldap", "notify_kafka", "notify_amqp" or "notify_webhook" */
+  kind: string;
+  label: string;
+  /** there can be several, as KIND:NAME */
+  has_names: boolean;
+  /** in the order of a form */
+  fields: IntegrationField[];
+  action: string;
+}
+
+export interface IntegrationValue {
+  key: string;
+  value: string;
+}
+
+export interface IntegrationValueInput {
+  key?: string;
+  value?: string;
 }
 
 export interface InviteRequest {
@@ -1813,7 +2021,7 @@ export interface KeyRing {
   /** why the verification failed */
   error?: AdminError;
   warnings: string[];
-  /** on the disks, by MINIO_KMS_SECRET_KEY; absent if not */
+  /** on the disks of every node, by Vault or MINIO_KMS_SECRET_KEY; absent if not */
   sealing_key_is_wrapped?: boolean;
 }
 
@@ -1825,10 +2033,12 @@ export interface KeyRingKey {
 }
 
 export interface KeyRingMasterKey {
-  /** "key_file" or "sealing_key" */
+  /** "key_file", "sealing_key" or "vault" */
   source: string;
   fingerprint: string;
   verified: boolean;
+  /** the transit key; absent for other sources */
+  vault_key?: string;
 }
 
 export interface KeyRotation {
@@ -1866,6 +2076,14 @@ export interface LayoutUsage {
   chunks: number;
   /** of the chunks, without their redundancy */
   bytes: number;
+}
+
+/** The named policies that are attached to one DN. */
+export interface LdapMapping {
+  dn: string;
+  /** otherwise a user */
+  group: boolean;
+  policies: string[];
 }
 
 export type LegalHold =
@@ -1944,6 +2162,19 @@ export interface ListDestinationsResponse {
   warnings: string[];
 }
 
+export interface ListIntegrationsRequest {
+  /** also omits backlogs and buckets */
+  skip_health?: boolean;
+}
+
+export interface ListIntegrationsResponse {
+  /** by entry */
+  integrations: Integration[];
+  /** those that the caller may see */
+  kinds: IntegrationKind[];
+  warnings: string[];
+}
+
 export interface ListKeysRequest {
   /** only this user's; "ballast" is the store's own account */
   user?: string;
@@ -1972,6 +2203,54 @@ export interface ListKmsKeysResponseKey {
   is_default: boolean;
   /** why the responding endpoint cannot use it; empty: it can */
   problem: string;
+  /** of its master key: "key_file" or "vault" */
+  source: string;
+  /** the name of the key that wraps it */
+  master_key: string;
+}
+
+export interface ListLdapKeysRequest {
+  /** DNs or login names; empty: all whom the caller may manage */
+  users?: string[];
+}
+
+export interface ListLdapKeysResponse {
+  /** by DN */
+  accounts: ListLdapKeysResponseAccount[];
+}
+
+/** A directory user who has logged in or was given a key. */
+export interface ListLdapKeysResponseAccount {
+  dn: string;
+  /** the login name */
+  username: string;
+  /** the name for the other methods about users and keys */
+  user: string;
+  disabled: boolean;
+  /** without those of console logins */
+  keys: AccessKey[];
+}
+
+/** Without a filter, all mappings. Otherwise those that match any filter. */
+export interface ListLdapPoliciesRequest {
+  /** DNs or login names; also selects their groups */
+  users?: string[];
+  /** DNs */
+  groups?: string[];
+  policies?: string[];
+}
+
+export interface ListLdapPoliciesResponse {
+  /** users, then groups, by DN */
+  mappings: LdapMapping[];
+  memberships: ListLdapPoliciesResponseMembership[];
+}
+
+/** One of the requested users, if the directory has that user. */
+export interface ListLdapPoliciesResponseMembership {
+  dn: string;
+  /** the DNs of those that have policies */
+  groups: string[];
 }
 
 export interface ListMembersRequest {
@@ -2241,7 +2520,7 @@ export interface NamedPolicy {
   /** 0 if built in */
   created_unix_ms: number;
   updated_unix_ms: number;
-  /** Who has it attached; only with `with_holders`. */
+  /** Who has it attached; only with `with_holders`. Those of the directory appear as DNs. */
   users: string[];
   groups: string[];
   /** only from PutNamedPolicy */
@@ -2527,6 +2806,34 @@ export interface PurgeQuarantinedRequest {
 
 export type PurgeQuarantinedResponse = Record<string, never>;
 
+export interface PutIntegrationRequest {
+  entry?: string;
+  /**
+   * An empty value restores the default, or clears a secret. Omitted keys stay. A new entry is enabled. If a key
+   * with `binds_secrets` changes, each secret that is set must be given again or cleared. Never logged.
+   */
+  values?: IntegrationValueInput[];
+  /** omitted keys, except for secrets, return to their defaults */
+  replace?: boolean;
+  /** a call that changes nothing makes no test either */
+  skip_test?: boolean;
+  dry_run?: boolean;
+  /** ALREADY_EXISTS if the entry exists */
+  create_only?: boolean;
+  /** disables it although it is in use; see RemoveIntegrationRequest */
+  force?: boolean;
+}
+
+export interface PutIntegrationResponse {
+  /** without health */
+  integration?: Integration;
+  created: boolean;
+  changed_keys: string[];
+  /** by the test */
+  verified: string[];
+  warnings: string[];
+}
+
 export interface PutNamedPolicyRequest {
   /** 1 to 128 printable ASCII characters without spaces and commas */
   name?: string;
@@ -2723,6 +3030,8 @@ export interface ReceiveSettingsResponse {
   shared_keys: string[];
   /** send them again when they exist */
   missing_buckets: string[];
+  /** those in use; only if `source` was empty */
+  integrations: string[];
   /** send bucket_deletion again */
   deletion_unfinished: boolean;
 }
@@ -2794,6 +3103,20 @@ export interface RemoveDestinationResponse {
 
 export interface RemoveGroupRequest {
   group?: number;
+}
+
+export interface RemoveIntegrationRequest {
+  entry?: string;
+  /**
+   * Although objects need the key service, or the event target has rules or undelivered events. Those objects are
+   * unreadable until it is added again; the events are discarded.
+   */
+  force?: boolean;
+}
+
+export interface RemoveIntegrationResponse {
+  removed: string;
+  warnings: string[];
 }
 
 export interface RemoveKeyRequest {
@@ -3132,11 +3455,15 @@ export interface RewindResponseTotals {
 export interface RotateEncryptionRequest {
   /**
    * Its first key wraps the ring from now on. It must also hold the present master key, unless that is the sealing
-   * key. Absent: the sealing key.
+   * key or in Vault. Absent: Vault if it wraps the ring, and else the sealing key.
    */
   key_file?: KeyFile;
   /** wrap the ring with the sealing key in any case */
   to_sealing_key?: boolean;
+  /** wrap the ring and all named keys with Vault; `key_file` only opens them */
+  to_vault?: boolean;
+  /** `key_file` also wraps the named keys that Vault wraps now */
+  from_vault?: boolean;
 }
 
 export interface RotateKeysRequest {
@@ -3530,7 +3857,7 @@ export interface Snapshot {
 
 /** Entries are ordered by kind, in the order given here, and then by name. */
 export interface StandbyEntry {
-  /** "policy", "group", "user", "key" or "bucket" */
+  /** "policy", "group", "mapping", "user", "key" or "bucket" */
   kind: string;
   name: string;
   /** only in responses */
@@ -3539,7 +3866,7 @@ export interface StandbyEntry {
 
 /** Entries are ordered by kind, in the order given here, and then by name. */
 export interface StandbyEntryInput {
-  /** "policy", "group", "user", "key" or "bucket" */
+  /** "policy", "group", "mapping", "user", "key" or "bucket" */
   kind?: string;
   name?: string;
   /** only in responses */
@@ -3676,6 +4003,8 @@ export interface SwitchState {
   versioned_buckets: string[];
   /** the caller's key is unrestricted, and did not come from a source */
   caller_is_owner: boolean;
+  /** those in use */
+  integrations: string[];
 }
 
 export interface SwitchToCopyRequest {
@@ -3686,6 +4015,24 @@ export interface TakeOverRequest {
   dry_run?: boolean;
   /** also if the copy is not known to be complete up to any time */
   allow_incomplete?: boolean;
+}
+
+export interface TestIntegrationRequest {
+  entry?: string;
+  /** changes to try, as in PutIntegrationRequest. Never logged. */
+  values?: IntegrationValueInput[];
+  replace?: boolean;
+}
+
+export interface TestIntegrationResponse {
+  ok: boolean;
+  verified: string[];
+  /** unless `ok` */
+  problem: string;
+  /** the name of the host that has connected */
+  tested_from: string;
+  /** such as failures that other machines report */
+  warnings: string[];
 }
 
 export interface TraceRequest {

@@ -10,7 +10,7 @@ import { DialogButtons } from "./forms/DialogButtons";
 import { Form } from "./forms/Form";
 import { isEdited, LimitFields, type LimitsDraft, parseLimits } from "./forms/LimitFields";
 import { NamesField } from "./forms/NamesField";
-import { useAccessChange, useGroups, useNamedPolicies, without } from "./queries";
+import { isDirectoryUser, useAccessChange, useGroups, useNamedPolicies, without } from "./queries";
 
 export function openEditUser(user: User) {
   modals.open({ title: `Edit the user ${user.name}`, size: "lg", children: <EditUser stored={user} /> });
@@ -52,7 +52,9 @@ function EditUser({ stored }: { stored: User }) {
     <Form onSubmit={save.mutate}>
       {provided && (
         <Alert color="blue">
-          This user logs in at the provider {stored.provider}. The provider sets the policies and groups at each login.
+          {isDirectoryUser(stored)
+            ? "This user is in the directory. Attach policies on the page Integrations."
+            : `This user logs in at the provider ${stored.provider}. The provider sets the policies and groups at each login.`}
         </Alert>
       )}
       <TextInput label="Display name" data-autofocus value={displayName} onChange={setDisplayName} />

@@ -9,7 +9,7 @@ import { openCreateKey } from "./CreateKey";
 import { openEditKey } from "./EditKey";
 import { Loaded } from "./forms/Loaded";
 import { Paged } from "./forms/Paged";
-import { STORE_ACCOUNT, useAccessChange, useIsStore, useKeys } from "./queries";
+import { labelOf, STORE_ACCOUNT, useAccessChange, useIsStore, useKeys, useUsers } from "./queries";
 
 /** The page of a user who is no administrator. */
 export function OwnKeysPage() {
@@ -28,6 +28,8 @@ export function Keys() {
   const { role, account, access_key: ownId, manages_keys } = useSession();
   const isStore = useIsStore();
   const keys = useKeys(role === "user" ? account : undefined);
+  const labels = new Map(useUsers().data?.map((user) => [user.name, labelOf(user)]));
+  const ownerOf = ({ user }: AccessKey) => user && (labels.get(user) ?? user);
   const creates = role === "admin" || manages_keys === true;
   const change = useAccessChange((call: () => Promise<unknown>) => call());
   const ask = (id: string, action: string) => {
@@ -75,7 +77,11 @@ export function Keys() {
           {key.id === ownId && <Badge>This session</Badge>}
         </Group>
         <Text size="xs" c="dimmed">
-          {[role !== "user" && (key.user ?? `${STORE_ACCOUNT} (the store's own account)`), key.name, key.description]
+          {[
+            role !== "user" && (ownerOf(key) ?? `${STORE_ACCOUNT} (the store's own account)`),
+            key.name,
+            key.description,
+          ]
             .filter(Boolean)
             .join(" · ")}
         </Text>
@@ -117,7 +123,7 @@ export function Keys() {
           <Paged
             items={all}
             plural="keys"
-            textsOf={(key) => [key.id, key.user ?? STORE_ACCOUNT, key.name, key.description]}
+            textsOf={(key) => [key.id, ownerOf(key) ?? STORE_ACCOUNT, key.name, key.description]}
           >
             {(shown) => (
               <Table aria-label="Access keys" style={{ overflowWrap: "anywhere" }}>

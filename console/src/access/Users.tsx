@@ -14,7 +14,7 @@ import { Loaded } from "./forms/Loaded";
 import { Paged } from "./forms/Paged";
 import { RowMenu } from "./forms/RowMenu";
 import { PolicyLinks, policyPath } from "./PolicyLinks";
-import { STORE_ACCOUNT, useAccessChange, useKeys, useUsers } from "./queries";
+import { isDirectoryUser, labelOf, STORE_ACCOUNT, useAccessChange, useKeys, useUsers } from "./queries";
 
 export function Users() {
   const { role, account } = useSession();
@@ -48,17 +48,21 @@ export function Users() {
           <div>
             <Group gap="2px 8px">
               <Text size="sm" fw={600}>
-                {user.name}
+                {labelOf(user)}
               </Text>
               {user.disabled && <Badge color="red">Disabled</Badge>}
-              {user.provider && (
+              {user.provider && !isDirectoryUser(user) && (
                 <Badge color="gray" title={`Subject: ${user.subject}`}>
                   OpenID: {user.provider}
                 </Badge>
               )}
             </Group>
             <Text size="xs" c="dimmed">
-              {[user.display_name !== user.name && user.display_name, user.email, user.limits && "Rate limited"]
+              {[
+                isDirectoryUser(user) ? user.subject : user.display_name !== user.name && user.display_name,
+                user.email,
+                user.limits && "Rate limited",
+              ]
                 .filter(Boolean)
                 .join(" · ")}
             </Text>
@@ -82,7 +86,12 @@ export function Users() {
       <Table.Td miw={64}>
         <Group gap="4px 8px">
           <PolicyLinks names={user.policies} />
-          {(user.has_policy || user.policies.length === 0) && (
+          {isDirectoryUser(user) && (
+            <Anchor component={Link} to="/integrations" size="sm">
+              Directory policies
+            </Anchor>
+          )}
+          {(user.has_policy || (user.policies.length === 0 && !isDirectoryUser(user))) && (
             <Anchor
               component={Link}
               to={policyPath("user", user.name)}

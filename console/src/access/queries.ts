@@ -2,6 +2,7 @@
 
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { callAdmin, useSession } from "../api";
+import type { User } from "../api/admin_types";
 import { listBuckets } from "../s3/buckets";
 
 /** The first element of every query key of these pages. */
@@ -14,10 +15,21 @@ export function useIsStore(): boolean {
   return useSession().account === STORE_ACCOUNT;
 }
 
+export function isDirectoryUser({ provider }: User): boolean {
+  return provider === "LDAP directory";
+}
+
+/** The name of a directory user's account is a hash. */
+export function labelOf(user: User): string {
+  return isDirectoryUser(user) ? `${user.display_name} (directory)` : user.name;
+}
+
+/** It never has data for the role `user`. */
 export function useUsers() {
   return useQuery({
     queryKey: [ACCESS, "users"],
     queryFn: async () => (await callAdmin("ListUsers", { omit_rights: true })).users,
+    enabled: useSession().role !== "user",
   });
 }
 

@@ -7,6 +7,8 @@ export interface Session {
   account: string;
   /** The user's name at an OpenID provider, after a login there. */
   openid_name?: string;
+  /** The name with which the user logged in at the directory. */
+  directory_name?: string;
   role: "admin" | "viewer" | "user";
   csrf: string;
   version: string;

@@ -22,6 +22,12 @@ const severeCodes = new Set<FindingCode>([
 ]);
 
 const replicationLink = { to: "/replication", label: "Show replication" };
+const integrationsLink = { to: "/integrations", label: "Show integrations" };
+const linksByCode: Partial<Record<FindingCode, Warning["link"]>> = {
+  CODE_KEY_SERVICE_UNAVAILABLE: integrationsLink,
+  CODE_DIRECTORY_UNAVAILABLE: integrationsLink,
+  CODE_EVENT_BACKLOG: integrationsLink,
+};
 
 function linkTo({ kind, server_id }: FindingSubject): Warning["link"] {
   if (server_id) return { to: `/disks/${encodeURIComponent(server_id)}`, label: "Show disk" };
@@ -43,7 +49,9 @@ export function warningsOf({ findings }: Status): Warning[] {
       severe: severity === "SEVERITY_CRITICAL" || severeCodes.has(code),
       text: `${problem}. ${capitalized(remedy.text)}${remedy.command ? ":" : "."}`,
       command: remedy.command,
-      link: code.startsWith("CODE_REPLICATION_") ? replicationLink : subject && linkTo(subject),
+      link: code.startsWith("CODE_REPLICATION_")
+        ? replicationLink
+        : (linksByCode[code] ?? (subject && linkTo(subject))),
     };
   });
 }

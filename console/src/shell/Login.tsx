@@ -1,18 +1,54 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Alert, Button, Center, Group, Paper, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
+import {
+  Alert,
+  Button,
+  Center,
+  Group,
+  Paper,
+  PasswordInput,
+  SegmentedControl,
+  Stack,
+  Text,
+  TextInput,
+  Title,
+} from "@mantine/core";
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { useState } from "react";
 import { apiJson, type Session } from "../api";
 import { ErrorAlert } from "../ui";
 import { OpenIdLogin } from "./OpenIdLogin";
 
+const METHODS = {
+  directory: {
+    label: "Directory account",
+    name: { name: "username", label: "User name" },
+    secret: { name: "password", label: "Password" },
+    help: "Use your name and password in your organization's directory (LDAP or Active Directory).",
+  },
+  key: {
+    label: "S3 key",
+    name: { name: "access_key", label: "Access key" },
+    secret: { name: "secret_key", label: "Secret key" },
+    help: "Use any S3 access key of this store. The console has the same permissions as the key.",
+  },
+};
+
 /** `ended` says that the user was logged in, and did not log out. */
 export function Login({ ended, onLogin }: { ended: boolean; onLogin: (session: Session) => void }) {
+  const hasDirectory = useQuery({
+    queryKey: ["login"],
+    queryFn: async () => (await apiJson<{ directory: boolean }>("api/login")).directory,
+    staleTime: Number.POSITIVE_INFINITY,
+  }).data;
+  const [chosen, choose] = useState<string>();
+  const method = hasDirectory && chosen !== "key" ? "directory" : "key";
+  const { name, secret, help } = METHODS[method];
   const login = useMutation({
     mutationFn: (form: FormData) =>
       apiJson<Session>("api/login", {
-        access_key: String(form.get("access_key")).trim(),
-        secret_key: form.get("secret_key"),
+        [name.name]: String(form.get(name.name)).trim(),
+        [secret.name]: form.get(secret.name),
       }),
     onSuccess: onLogin,
   });
@@ -32,13 +68,23 @@ export function Login({ ended, onLogin }: { ended: boolean; onLogin: (session: S
             </Group>
             {ended && login.isIdle && (
               <Alert color="orange" title="Your session has ended">
-                It timed out, the server restarted, or your access key expired or was changed or removed.
+                It timed out, the server restarted, or your account or access key expired or was changed or removed.
               </Alert>
             )}
             <OpenIdLogin />
+            {hasDirectory && (
+              <SegmentedControl
+                aria-label="Log in with"
+                data={Object.entries(METHODS).map(([value, { label }]) => ({ value, label }))}
+                value={method}
+                onChange={(next) => {
+                  choose(next);
+                  login.reset();
+                }}
+              />
+            )}
             <TextInput
-              name="access_key"
-              label="Access key"
+              {...name}
               autoComplete="username"
               autoCapitalize="none"
               spellCheck={false}
@@ -46,19 +92,13 @@ export function Login({ ended, onLogin }: { ended: boolean; onLogin: (session: S
               withAsterisk={false}
               autoFocus
             />
-            <PasswordInput
-              name="secret_key"
-              label="Secret key"
-              autoComplete="current-password"
-              required
-              withAsterisk={false}
-            />
+            <PasswordInput {...secret} autoComplete="current-password" required withAsterisk={false} />
             <ErrorAlert error={login.error} />
             <Button type="submit" loading={login.isPending}>
               Log in
             </Button>
             <Text size="xs" c="dimmed">
-              Use any S3 access key of this store. The console has the same permissions as the key.
+              {help}
             </Text>
           </Stack>
         </form>

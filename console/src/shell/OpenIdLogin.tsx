@@ -51,7 +51,7 @@ export function OpenIdLogin() {
           Continue with {provider.display_name || (provider.name === "default" ? "single sign-on" : provider.name)}
         </Button>
       ))}
-      {data.providers.length > 0 && <Divider label="or use an access key" />}
+      {data.providers.length > 0 && <Divider label="or" />}
     </>
   );
 }

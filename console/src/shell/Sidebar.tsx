@@ -10,8 +10,8 @@ const roles = { admin: "Administrator", viewer: "Read-only administrator", user:
 
 export function Sidebar({ onNavigate, onLogout }: { onNavigate: () => void; onLogout: () => void }) {
   const session = useSession();
-  const { role, access_key, openid_name, version } = session;
-  const name = openid_name || access_key;
+  const { role, access_key, openid_name, directory_name, version } = session;
+  const name = openid_name || directory_name || access_key;
   const { setColorScheme } = useMantineColorScheme({ keepTransitions: true });
   const dark = useComputedColorScheme() === "dark";
   return (

@@ -26,6 +26,7 @@ v1::Writer WriterOfMethod(const Call& call, const Message& request) {
   const std::string name = Method::Of(request).name();
   if (name == "PromoteCopy") return v1::WRITER_STORE;
   if (absl::c_linear_search(kFencedMethods, name)) return v1::WRITER_APPLICATION;
+  if (name == "AttachLdapPolicies" || name == "CreateLdapKey") return v1::WRITER_APPLICATION;
   if (name != "CreateKey" && name != "UpdateKey" && name != "RemoveKey")
     return v1::WRITER_UNSPECIFIED;
   const bool for_user =
@@ -85,9 +86,11 @@ absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
                            AddReplicationProgressMethods})
       add(*handlers);
     AddSnapshotMethods(*handlers);
+    AddLdapMethods(*handlers);
     AddUndoMethods(*handlers);
     AddSwitchMethods(*handlers);
     AddConfigMethods(*handlers);
+    AddIntegrationMethods(*handlers);
     AddRotationMethods(*handlers);
     CHECK_EQ(static_cast<int>(handlers->by_request_.size()), Method::Service().method_count());
     return handlers;

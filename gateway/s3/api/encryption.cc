@@ -291,7 +291,11 @@ absl::Status PutBucketEncryption(Call& call) {
                    ReadXml(call, document, "ServerSideEncryptionConfiguration"));
   RETURN_IF_ERROR(CheckEncryptionSetting(document.document_element()));
   // Without a key, the default would make every write to the bucket fail.
-  RETURN_IF_ERROR(DataKeyOfSetting(call, EncryptionSetting::Load(text)).status());
+  absl::Status usable = DataKeyOfSetting(call, EncryptionSetting::Load(text)).status();
+  if (!usable.ok() && (!call.options.accepts_unavailable_keys ||
+                       ErrorOf(ToS3(usable)).http_status != kServiceUnavailable.http_status)) {
+    return usable;
+  }
   RETURN_IF_ERROR(StoreSetting(call, &Bucket::encryption, text));
   RETURN_IF_ERROR(call.buckets.InvalidateReads());
   // The guard now refuses plaintext, but only after its chunks were written. After this wait, no

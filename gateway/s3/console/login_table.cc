@@ -7,7 +7,7 @@ namespace ballast::s3::console {
 namespace {
 
 const std::string& HolderOf(const Login& login) {
-  return login.openid_name.empty() ? login.access_key_id : login.last_principal.account;
+  return login.owns_key() ? login.last_principal.account : login.access_key_id;
 }
 
 }  // namespace

@@ -20,16 +20,20 @@ struct Login {
   iam::Principal last_principal = {};
   SteadyTime used_at = {};
   SteadyTime look_up_at = {};
-  // The user's name at an OpenID provider. If it is set, the key exists only for this login.
+  // The user's name at an OpenID provider or in the directory.
   std::string openid_name = "";
+  std::string directory_name = "";
+
+  // Whether the key exists only for this login.
+  bool owns_key() const { return !openid_name.empty() || !directory_name.empty(); }
 };
 
 // The sessions of the console, by the hash of their cookie. Pure.
 class LoginTable {
  public:
   static constexpr absl::Duration kLifetime = absl::Hours(12);
-  // At a limit, the oldest login ends. The first keeps one key, or one user of an OpenID provider,
-  // from displacing the logins of others.
+  // At a limit, the oldest login ends. The first keeps one key, or one user of an OpenID provider
+  // or the directory, from displacing the logins of others.
   static constexpr size_t kLoginsPerKeyMax = 64;
   static constexpr size_t kLoginsMax = 16384;
 

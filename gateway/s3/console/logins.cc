@@ -10,8 +10,11 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/security/crypto.h"
+#include "gateway/s3/api/ldap_login.h"
 #include "gateway/s3/console/cookies.h"
+#include "gateway/s3/ldap/directory.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/oidc/accounts.h"
 
 namespace ballast::s3::console {
 namespace {
@@ -35,21 +38,29 @@ bool IsLoginEnded(const absl::Status& status) {
   return ErrorOf(status).name == kLoginRequired.name;
 }
 
+// A store that cannot look up a key is not a reason to log out.
+absl::Status AsLookUpError(const absl::Status& status) {
+  const absl::Status error = ToS3(status);
+  return absl::IsNotFound(status) || ErrorOf(error).http_status < 500 ? LoginEnded() : error;
+}
+
+absl::Status AsLoginError(const absl::Status& status, bool password_verified) {
+  const S3Error error = ErrorOf(status);
+  if (error.name == kSlowDown.name) return MakeError(kTooManyAttempts, status.message());
+  if (error.name != kAccessDenied.name || password_verified) return status;
+  return MakeError(kWrongKey, "the user name or the password is wrong");
+}
+
 }  // namespace
 
 absl::StatusOr<Visitor> Logins::Verify(const Login& login) {
-  // A store that cannot look up a key is not a reason to log out.
-  const auto failure = [](const absl::Status& status) {
-    const absl::Status error = ToS3(status);
-    return absl::IsNotFound(status) || ErrorOf(error).http_status < 500 ? LoginEnded() : error;
-  };
   if (login.access_key_id.empty()) return LoginEnded();
   const absl::StatusOr<std::string> secret = rights_.SecretOf(login.access_key_id, "");
-  if (!secret.ok()) return failure(secret.status());
+  if (!secret.ok()) return AsLookUpError(secret.status());
   if (!security::SecretsEqual(security::Sha256(*secret), login.secret_hash)) return LoginEnded();
   const absl::StatusOr<iam::Principal> principal =
       rights_.Identify(login.access_key_id, "", RealClock().WallNow());
-  if (!principal.ok()) return failure(principal.status());
+  if (!principal.ok()) return AsLookUpError(principal.status());
   // A later user can have a key with the same id and secret.
   if (!login.last_principal.anonymous() && login.last_principal.id() != principal->id())
     return LoginEnded();
@@ -58,13 +69,13 @@ absl::StatusOr<Visitor> Logins::Verify(const Login& login) {
                   .csrf = login.csrf,
                   .last_principal = *principal,
                   .used_at = RealClock().SteadyNow(),
-                  .openid_name = login.openid_name},
+                  .openid_name = login.openid_name,
+                  .directory_name = login.directory_name},
                  *secret,
                  *principal};
 }
 
-absl::StatusOr<Visitor> Logins::LogIn(const std::string& access_key_id, const std::string& secret,
-                                      const Request& request, Response& response) {
+absl::Status Logins::CountAttempt(const Request& request, Response& response) {
   absl::Duration wait;
   {
     const absl::MutexLock lock(&mu_);
@@ -76,14 +87,48 @@ absl::StatusOr<Visitor> Logins::LogIn(const std::string& access_key_id, const st
     return MakeError(kTooManyAttempts,
                      absl::StrCat("too many failed logins; try again in ", seconds, " seconds"));
   }
+  return absl::OkStatus();
+}
+
+void Logins::RefundAttempt(const Request& request) {
+  const absl::MutexLock lock(&mu_);
+  limiter_.Refund(request.peer);
+}
+
+absl::StatusOr<Visitor> Logins::LogIn(const std::string& access_key_id, const std::string& secret,
+                                      const Request& request, Response& response) {
+  RETURN_IF_ERROR(CountAttempt(request, response));
   absl::StatusOr<Visitor> visitor = Verify({access_key_id, security::Sha256(secret), NewToken()});
   if (IsLoginEnded(visitor.status())) {
     return MakeError(kWrongKey, "the access key or the secret key is wrong");
   }
-  {
-    const absl::MutexLock lock(&mu_);
-    limiter_.Refund(request.peer);
-  }
+  RefundAttempt(request);
+  if (visitor.ok()) Keep(visitor->login, "", request, response);
+  return visitor;
+}
+
+absl::StatusOr<Visitor> Logins::LogInAtDirectory(const std::string& name,
+                                                 const std::string& password,
+                                                 const Request& request, std::string& detail,
+                                                 Response& response) {
+  RETURN_IF_ERROR(CountAttempt(request, response));
+  const absl::StatusOr<std::string> secret = rights_.SecretOf(name, "");
+  const bool is_key = secret.ok() && security::SecretsEqual(*secret, password);
+  // Only a guess at a key's secret counts here. The directory has a limit of its own, and its
+  // outage must not use up the attempts that access keys need.
+  if (!secret.ok() || is_key) RefundAttempt(request);
+  if (is_key) return LogIn(name, password, request, response);
+  if (!secret.ok() && !IsLoginEnded(AsLookUpError(secret.status()))) return ToS3(secret.status());
+
+  const absl::StatusOr<LdapLogin> user = LogInWithLdap(rights_, request, name, password, detail);
+  if (!user.ok()) return AsLoginError(ToS3(user.status()), !detail.empty());
+  oidc::Accounts accounts(rights_.directory().client());
+  ASSIGN_OR_RETURN(const client::AccessKey key,
+                   accounts.CreateLoginKey(user->principal.account, RealClock().WallNow(),
+                                           LoginTable::kLifetime));
+  Login login{key.id, security::Sha256(key.secret), NewToken()};
+  login.directory_name = user->display_name.empty() ? name : user->display_name;
+  absl::StatusOr<Visitor> visitor = Verify(login);
   if (visitor.ok()) Keep(visitor->login, "", request, response);
   return visitor;
 }

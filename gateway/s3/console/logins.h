@@ -37,6 +37,11 @@ class Logins {
   // Adds the cookie to `response`. Status 401 for a wrong key or secret, and 429 after too many.
   absl::StatusOr<Visitor> LogIn(const std::string& access_key_id, const std::string& secret,
                                 const Request& request, Response& response);
+  // The same for a user of the directory. An access key with its secret, as a browser may fill in,
+  // is treated as in LogIn and never reaches the directory. Sets `detail` for the audit log.
+  absl::StatusOr<Visitor> LogInAtDirectory(const std::string& name, const std::string& password,
+                                           const Request& request, std::string& detail,
+                                           Response& response);
   // The same for a key that was made for a login at an OpenID provider. `api_path` is where the browser
   // finds /api.
   absl::StatusOr<Visitor> Begin(const client::AccessKey& key, const std::string& openid_name,
@@ -50,6 +55,8 @@ class Logins {
 
  private:
   absl::StatusOr<Visitor> Verify(const Login& login);
+  absl::Status CountAttempt(const Request& request, Response& response);
+  void RefundAttempt(const Request& request);
   void Keep(const Login& login, absl::string_view api_path, const Request& request,
             Response& response);
 

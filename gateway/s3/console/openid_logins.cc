@@ -197,8 +197,7 @@ absl::StatusOr<Visitor> OpenIdLogins::Finish(const Request& request, std::string
 
 void OpenIdLogins::End(const Login& login) {
   // If this fails, the key expires. Its secret never left the store.
-  if (!login.openid_name.empty())
-    oidc::Accounts(client_).RemoveLoginKey(login.access_key_id).IgnoreError();
+  if (login.owns_key()) oidc::Accounts(client_).RemoveLoginKey(login.access_key_id).IgnoreError();
 }
 
 }  // namespace ballast::s3::console

@@ -27,6 +27,7 @@
 #include "gateway/s3/console/object_headers.h"
 #include "gateway/s3/console/pages.h"
 #include "gateway/s3/console/share_link.h"
+#include "gateway/s3/ldap/directory.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/target.h"
 #include "gateway/s3/model/xml.h"
@@ -61,6 +62,11 @@ absl::Status RefuseS3Client(absl::string_view s3_url, Response& response) {
   AddText(root, "Message", "this is the console; S3 is at " + PrintableText(s3_url));
   response.AddHeader("Content-Type", "application/xml");
   return response.Send(kInvalidRequest.http_status, ToText(document));
+}
+
+absl::Status SendLoginMethods(Rights& rights, Response& response) {
+  const auto directory = rights.directory().FindSettings();
+  return SendJson({{"directory", directory.ok() && *directory != nullptr}}, response);
 }
 
 Role RoleIn(const Request& request, const iam::Principal& principal) {
@@ -149,6 +155,8 @@ absl::Status Routes::DispatchApi(Exchange& exchange) {
   const Request& request = exchange.request;
   const std::string route = absl::StrCat(request.method, " ", exchange.target.path);
   RETURN_IF_ERROR(CheckSameOrigin(request));
+  if (route == "GET /api/login")
+    return SendLoginMethods(endpoint_.router().rights(), exchange.response);
   if (route == "POST /api/login") return HandleLogin(exchange);
   if (route == "GET /api/openid") return openid_.SendProviders(request, exchange.response);
   if (route == "POST /api/openid") return openid_.Start(request, exchange.response);
@@ -178,6 +186,14 @@ absl::Status Routes::DispatchApi(Exchange& exchange) {
 absl::Status Routes::HandleLogin(Exchange& exchange) {
   exchange.operation = "ConsoleLogin";
   ASSIGN_OR_RETURN(const nlohmann::json body, ReadJsonObject(exchange.request));
+  if (body.contains("username")) {
+    ASSIGN_OR_RETURN(const std::string name, StringField(body, "username"));
+    ASSIGN_OR_RETURN(const std::string password, StringField(body, "password"));
+    ASSIGN_OR_RETURN(exchange.visitor,
+                     logins_.LogInAtDirectory(name, password, exchange.request, exchange.detail,
+                                              exchange.response));
+    return SendSession(exchange);
+  }
   ASSIGN_OR_RETURN(const std::string id, StringField(body, "access_key"));
   ASSIGN_OR_RETURN(const std::string secret, StringField(body, "secret_key"));
   const absl::StatusOr<Visitor> visitor =
@@ -211,7 +227,8 @@ absl::Status Routes::SendSession(Exchange& exchange) const {
                    {"read_only", visitor.principal.read_only},
                    {"buckets", visitor.principal.buckets},
                    {"manages_keys", principal.manages_keys && !principal.narrowed()},
-                   {"openid_name", visitor.login.openid_name}},
+                   {"openid_name", visitor.login.openid_name},
+                   {"directory_name", visitor.login.directory_name}},
                   exchange.response);
 }
 

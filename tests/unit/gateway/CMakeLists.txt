@@ -25,6 +25,9 @@ ballast_test(s3_metrics_test LABEL unit SOURCES s3/request_metrics_test.cc DEPS 
 ballast_test(s3_rate_limiter_test LABEL unit SOURCES s3/rate_limiter_test.cc DEPS s3_rate_limiter)
 ballast_test(s3_console_test LABEL unit SOURCES s3/console_test.cc DEPS s3_console_rules s3_traffic)
 ballast_test(s3_crypto_test LABEL unit SOURCES s3/frames_test.cc s3/key_ring_test.cc DEPS s3_crypto)
+if(BALLAST_GRPC)
+  ballast_test(s3_vault_test LABEL unit SOURCES s3/vault_test.cc DEPS s3_vault)
+endif()
 ballast_test(s3_http_test LABEL unit
   SOURCES s3/authenticator_test.cc s3/checksum_test.cc s3/drain_test.cc s3/framing_test.cc s3/target_test.cc
   ALONE s3/form_upload_test.cc s3/payload_test.cc s3/server_test.cc s3/tls_test.cc

@@ -19,7 +19,9 @@ void AddNamedPolicyVerbs(client::Verbs& verbs);
 void AddUserGroupVerbs(client::Verbs& verbs);
 // Below the headings of AddBucketVerbs and AddAccessVerbs.
 void AddLimitVerbs(client::Verbs& verbs);
+void AddLdapVerbs(client::Verbs& verbs);
 void AddOpenIdVerbs(client::Verbs& verbs);
+void AddIntegrationVerbs(client::Verbs& verbs);
 void AddWebhookVerbs(client::Verbs& verbs);
 void AddStandbyVerbs(client::Verbs& verbs);
 void AddSwitchVerbs(client::Verbs& verbs);

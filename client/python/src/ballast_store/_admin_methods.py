@@ -106,6 +106,41 @@ class AdminMethods(AdminCalls):
         return self._call("ChangeConfig", "EFFECT_CHANGE", m.ChangeConfigRequest, m.ChangeConfigResponse,
                           set_lines=set_lines, reset_lines=reset_lines, all_lines=all_lines)
 
+    def list_integrations(self, *, skip_health: bool | None = None) -> m.ListIntegrationsResponse:
+        """The key services, the directory and the event targets, without secrets, and the fields of each kind.
+        `skip_health`: also omits backlogs and buckets."""
+        return self._call("ListIntegrations", "EFFECT_READ", m.ListIntegrationsRequest, m.ListIntegrationsResponse,
+                          skip_health=skip_health)
+
+    def put_integration(
+            self, *, entry: str | None = None, values: Sequence[m.IntegrationValue | dict[str, Any]] | None = None,
+            replace: bool | None = None, skip_test: bool | None = None, dry_run: bool | None = None,
+            create_only: bool | None = None, force: bool | None = None) -> m.PutIntegrationResponse:
+        """Adds or changes an integration. FAILED_PRECONDITION, without a change, if its connection test fails.
+        `values`: An empty value restores the default, or clears a secret. Omitted keys stay. A new entry is enabled. If
+        a key with `binds_secrets` changes, each secret that is set must be given again or cleared. `replace`: omitted
+        keys, except for secrets, return to their defaults. `skip_test`: a call that changes nothing makes no test
+        either. `create_only`: ALREADY_EXISTS if the entry exists. `force`: disables it although it is in use; see
+        RemoveIntegrationRequest."""
+        return self._call("PutIntegration", "EFFECT_IDEMPOTENT", m.PutIntegrationRequest, m.PutIntegrationResponse,
+                          entry=entry, values=values, replace=replace, skip_test=skip_test, dry_run=dry_run,
+                          create_only=create_only, force=force)
+
+    def test_integration(
+            self, *, entry: str | None = None, values: Sequence[m.IntegrationValue | dict[str, Any]] | None = None,
+            replace: bool | None = None) -> m.TestIntegrationResponse:
+        """Connects to an integration's service from the machine that responds, and stores nothing. NOT_FOUND. `values`:
+        changes to try, as in PutIntegrationRequest."""
+        return self._call("TestIntegration", "EFFECT_IDEMPOTENT", m.TestIntegrationRequest, m.TestIntegrationResponse,
+                          entry=entry, values=values, replace=replace)
+
+    def remove_integration(self, *, entry: str | None = None, force: bool | None = None) -> m.RemoveIntegrationResponse:
+        """Removes an integration. NOT_FOUND. FAILED_PRECONDITION if it is in use, or variables set it up. `force`:
+        Although objects need the key service, or the event target has rules or undelivered events. Those objects are
+        unreadable until it is added again; the events are discarded."""
+        return self._call("RemoveIntegration", "EFFECT_CHANGE", m.RemoveIntegrationRequest, m.RemoveIntegrationResponse,
+                          entry=entry, force=force)
+
     def restart_nodes(self, *, dry_run: bool | None = None) -> m.RestartNodesResponse:
         """Has every ballastd restart at once, and does not wait for that. FAILED_PRECONDITION at s3gateway."""
         return self._call("RestartNodes", "EFFECT_CHANGE", m.RestartNodesRequest, m.RestartNodesResponse,
@@ -638,6 +673,44 @@ class AdminMethods(AdminCalls):
         return self._call("RemoveOpenIdProvider", "EFFECT_CHANGE", m.RemoveOpenIdProviderRequest,
                           m.RemoveOpenIdProviderResponse, name=name)
 
+    def attach_ldap_policies(
+            self, *, user: str | None = None, group: str | None = None, attach: Sequence[str] | None = None,
+            detach: Sequence[str] | None = None, detach_others: bool | None = None, skip_lookup: bool | None = None,
+            dry_run: bool | None = None) -> m.AttachLdapPoliciesResponse:
+        """Attaches and detaches the named policies of a directory user or group. NOT_FOUND for a policy, or for a DN
+        that gains one; UNAVAILABLE if the directory is needed and cannot be reached. `user`: a DN or a login name.
+        `group`: a DN. `attach`: each must exist. `detach_others`: afterwards exactly `attach` is attached.
+        `skip_lookup`: accepts a DN without asking the directory. `dry_run`: changes nothing; the policies need not
+        exist."""
+        return self._call("AttachLdapPolicies", "EFFECT_IDEMPOTENT", m.AttachLdapPoliciesRequest,
+                          m.AttachLdapPoliciesResponse, user=user, group=group, attach=attach, detach=detach,
+                          detach_others=detach_others, skip_lookup=skip_lookup, dry_run=dry_run)
+
+    def list_ldap_policies(
+            self, *, users: Sequence[str] | None = None, groups: Sequence[str] | None = None,
+            policies: Sequence[str] | None = None) -> m.ListLdapPoliciesResponse:
+        """The directory users and groups that have policies. Only a filter by user needs the directory. `users`: DNs or
+        login names; also selects their groups. `groups`: DNs."""
+        return self._call("ListLdapPolicies", "EFFECT_READ", m.ListLdapPoliciesRequest, m.ListLdapPoliciesResponse,
+                          users=users, groups=groups, policies=policies)
+
+    def create_ldap_key(
+            self, *, user: str | None = None, key: m.CreateKeyRequest | dict[str, Any] | None = None) -> m.AccessKey:
+        """CreateKey for a directory user, who need not have logged in. NOT_FOUND; FAILED_PRECONDITION if neither the
+        user nor a group of the user has a policy. `user`: a DN or a login name. `key`: without `user`."""
+        return self._call("CreateLdapKey", "EFFECT_CHANGE", m.CreateLdapKeyRequest, m.AccessKey, user=user, key=key)
+
+    def list_ldap_keys(self, *, users: Sequence[str] | None = None) -> m.ListLdapKeysResponse:
+        """The stored directory users and their access keys, without secrets. It does not need the directory. `users`:
+        DNs or login names; empty: all whom the caller may manage."""
+        return self._call("ListLdapKeys", "EFFECT_READ", m.ListLdapKeysRequest, m.ListLdapKeysResponse, users=users)
+
+    def end_ldap_sessions(self, *, user: str | None = None) -> m.EndLdapSessionsResponse:
+        """Ends the STS sessions and console logins of a stored directory user. NOT_FOUND. `user`: a DN or a login
+        name."""
+        return self._call("EndLdapSessions", "EFFECT_IDEMPOTENT", m.EndLdapSessionsRequest, m.EndLdapSessionsResponse,
+                          user=user)
+
     def explain_access(
             self, *, action: str | None = None, resource: bytes | str | None = None, user: str | None = None,
             key: str | None = None, session_token: str | None = None, version_id: str | None = None,
@@ -890,13 +963,15 @@ class AdminMethods(AdminCalls):
         return self._call("GetEncryption", "EFFECT_READ", m.GetEncryptionRequest, m.KeyRing, key_file=key_file)
 
     def rotate_encryption(
-            self, *, key_file: m.KeyFile | dict[str, Any] | None = None,
-            to_sealing_key: bool | None = None) -> m.KeyRing:
+            self, *, key_file: m.KeyFile | dict[str, Any] | None = None, to_sealing_key: bool | None = None,
+            to_vault: bool | None = None, from_vault: bool | None = None) -> m.KeyRing:
         """Adds a key for new objects and wraps the ring again. Objects are not rewritten. `key_file`: Its first key
-        wraps the ring from now on. It must also hold the present master key, unless that is the sealing key. Absent:
-        the sealing key. `to_sealing_key`: wrap the ring with the sealing key in any case."""
+        wraps the ring from now on. It must also hold the present master key, unless that is the sealing key or in
+        Vault. Absent: Vault if it wraps the ring, and else the sealing key. `to_sealing_key`: wrap the ring with the
+        sealing key in any case. `to_vault`: wrap the ring and all named keys with Vault; `key_file` only opens them.
+        `from_vault`: `key_file` also wraps the named keys that Vault wraps now."""
         return self._call("RotateEncryption", "EFFECT_CHANGE", m.RotateEncryptionRequest, m.KeyRing, key_file=key_file,
-                          to_sealing_key=to_sealing_key)
+                          to_sealing_key=to_sealing_key, to_vault=to_vault, from_vault=from_vault)
 
     def list_kms_keys(self) -> m.ListKmsKeysResponse:
         """The named keys of SSE-KMS, and whether the responding endpoint can use them."""

@@ -240,6 +240,7 @@ class Finding(_Message):
         CODE_SWITCH_UNFINISHED: int
         CODE_KEY_SERVICE_UNAVAILABLE: int
         CODE_DIRECTORY_UNAVAILABLE: int
+        CODE_SEALING_KEY_UNWRAPPED: int
     class Severity(_Enum):
         SEVERITY_UNSPECIFIED: int
         SEVERITY_NOTICE: int
@@ -327,6 +328,7 @@ class Finding(_Message):
     CODE_SWITCH_UNFINISHED: int
     CODE_KEY_SERVICE_UNAVAILABLE: int
     CODE_DIRECTORY_UNAVAILABLE: int
+    CODE_SEALING_KEY_UNWRAPPED: int
     SEVERITY_UNSPECIFIED: int
     SEVERITY_NOTICE: int
     SEVERITY_WARNING: int
@@ -996,6 +998,23 @@ class AssignBucketResponse(_Message):
     warnings: Sequence[str]
     def __init__(self, *, bucket: str | None = ..., owner: str | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
+class AttachLdapPoliciesRequest(_Message):
+    user: str
+    group: str
+    attach: Sequence[str]
+    detach: Sequence[str]
+    detach_others: bool
+    skip_lookup: bool
+    dry_run: bool
+    def __init__(self, *, user: str | None = ..., group: str | None = ..., attach: Sequence[str] | None = ..., detach: Sequence[str] | None = ..., detach_others: bool | None = ..., skip_lookup: bool | None = ..., dry_run: bool | None = ...) -> None: ...
+
+class AttachLdapPoliciesResponse(_Message):
+    dn: str
+    policies: Sequence[str]
+    attached: Sequence[str]
+    detached: Sequence[str]
+    def __init__(self, *, dn: str | None = ..., policies: Sequence[str] | None = ..., attached: Sequence[str] | None = ..., detached: Sequence[str] | None = ...) -> None: ...
+
 class AttachPoliciesRequest(_Message):
     user: str
     group: str
@@ -1191,6 +1210,11 @@ class CreateKmsKeyRequest(_Message):
 class CreateKmsKeyResponse(_Message):
     def __init__(self) -> None: ...
 
+class CreateLdapKeyRequest(_Message):
+    user: str
+    key: CreateKeyRequest
+    def __init__(self, *, user: str | None = ..., key: CreateKeyRequest | dict[str, Any] | None = ...) -> None: ...
+
 class CreatePoolRequest(_Message):
     pool: str
     points_per_weight: int
@@ -1306,6 +1330,13 @@ class DrainPoolServersRequest(_Message):
 class DrainServersRequest(_Message):
     servers: Sequence[builtins.bytes]
     def __init__(self, *, servers: Sequence[builtins.bytes] | None = ...) -> None: ...
+
+class EndLdapSessionsRequest(_Message):
+    user: str
+    def __init__(self, *, user: str | None = ...) -> None: ...
+
+class EndLdapSessionsResponse(_Message):
+    def __init__(self) -> None: ...
 
 class Error(_Message):
     code: str
@@ -1501,7 +1532,24 @@ class Identities(_Message):
         policy: builtins.bytes
         incarnation: int
         limits: RateLimits
-        def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., policies: Identities.Names | dict[str, Any] | None = ..., groups: Identities.Names | dict[str, Any] | None = ..., secret: str | None = ..., minio_rules: bool | None = ..., create_buckets: bool | None = ..., manage_keys: bool | None = ..., display_name: str | None = ..., email: str | None = ..., policy: builtins.bytes | None = ..., incarnation: int | None = ..., limits: RateLimits | dict[str, Any] | None = ...) -> None: ...
+        ldap: Identities.LdapUser
+        def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., policies: Identities.Names | dict[str, Any] | None = ..., groups: Identities.Names | dict[str, Any] | None = ..., secret: str | None = ..., minio_rules: bool | None = ..., create_buckets: bool | None = ..., manage_keys: bool | None = ..., display_name: str | None = ..., email: str | None = ..., policy: builtins.bytes | None = ..., incarnation: int | None = ..., limits: RateLimits | dict[str, Any] | None = ..., ldap: Identities.LdapUser | dict[str, Any] | None = ...) -> None: ...
+    class LdapUser(_Message):
+        dn: str
+        username: str
+        groups: Sequence[str]
+        id: str
+        suspended_unix_ms: int
+        def __init__(self, *, dn: str | None = ..., username: str | None = ..., groups: Sequence[str] | None = ..., id: str | None = ..., suspended_unix_ms: int | None = ...) -> None: ...
+    class Mapping(_Message):
+        dn: str
+        group: bool
+        policies: Identities.Names
+        only_allows: bool
+        def __init__(self, *, dn: str | None = ..., group: bool | None = ..., policies: Identities.Names | dict[str, Any] | None = ..., only_allows: bool | None = ...) -> None: ...
+    class Mappings(_Message):
+        mappings: Sequence[Identities.Mapping]
+        def __init__(self, *, mappings: Sequence[Identities.Mapping | dict[str, Any]] | None = ...) -> None: ...
     class Key(_Message):
         id: str
         user: str
@@ -1519,7 +1567,8 @@ class Identities(_Message):
     users: Sequence[Identities.User]
     keys: Sequence[Identities.Key]
     removed_users: Identities.Names
-    def __init__(self, *, policies: Sequence[Identities.Policy | dict[str, Any]] | None = ..., groups: Sequence[Identities.Group | dict[str, Any]] | None = ..., users: Sequence[Identities.User | dict[str, Any]] | None = ..., keys: Sequence[Identities.Key | dict[str, Any]] | None = ..., removed_users: Identities.Names | dict[str, Any] | None = ...) -> None: ...
+    ldap: Identities.Mappings
+    def __init__(self, *, policies: Sequence[Identities.Policy | dict[str, Any]] | None = ..., groups: Sequence[Identities.Group | dict[str, Any]] | None = ..., users: Sequence[Identities.User | dict[str, Any]] | None = ..., keys: Sequence[Identities.Key | dict[str, Any]] | None = ..., removed_users: Identities.Names | dict[str, Any] | None = ..., ldap: Identities.Mappings | dict[str, Any] | None = ...) -> None: ...
 
 class ImportIdentitiesRequest(_Message):
     identities: Identities
@@ -1538,6 +1587,67 @@ class ImportIdentitiesResponse(_Message):
     unchanged: int
     problems: Sequence[ImportIdentitiesResponse.Entry]
     def __init__(self, *, created: Sequence[ImportIdentitiesResponse.Entry | dict[str, Any]] | None = ..., updated: Sequence[ImportIdentitiesResponse.Entry | dict[str, Any]] | None = ..., unchanged: int | None = ..., problems: Sequence[ImportIdentitiesResponse.Entry | dict[str, Any]] | None = ...) -> None: ...
+
+class Integration(_Message):
+    class Health(_Enum):
+        HEALTH_UNSPECIFIED: int
+        HEALTH_OK: int
+        HEALTH_FAILING: int
+        HEALTH_INVALID: int
+        HEALTH_DISABLED: int
+    HEALTH_UNSPECIFIED: int
+    HEALTH_OK: int
+    HEALTH_FAILING: int
+    HEALTH_INVALID: int
+    HEALTH_DISABLED: int
+    entry: str
+    kind: str
+    address: str
+    values: Sequence[IntegrationValue]
+    secrets_set: Sequence[str]
+    from_variables: Sequence[str]
+    arn: str
+    health: int
+    problem: str
+    backlog_events: int
+    buckets: Sequence[str]
+    def __init__(self, *, entry: str | None = ..., kind: str | None = ..., address: str | None = ..., values: Sequence[IntegrationValue | dict[str, Any]] | None = ..., secrets_set: Sequence[str] | None = ..., from_variables: Sequence[str] | None = ..., arn: str | None = ..., health: int | str | None = ..., problem: str | None = ..., backlog_events: int | None = ..., buckets: Sequence[str] | None = ...) -> None: ...
+
+class IntegrationField(_Message):
+    class Type(_Enum):
+        TYPE_UNSPECIFIED: int
+        TYPE_TEXT: int
+        TYPE_SWITCH: int
+        TYPE_PEM: int
+    TYPE_UNSPECIFIED: int
+    TYPE_TEXT: int
+    TYPE_SWITCH: int
+    TYPE_PEM: int
+    key: str
+    label: str
+    help: str
+    type: int
+    default_value: str
+    choices: Sequence[str]
+    required: bool
+    secret: bool
+    advanced: bool
+    variable_only: bool
+    binds_secrets: bool
+    def __init__(self, *, key: str | None = ..., label: str | None = ..., help: str | None = ..., type: int | str | None = ..., default_value: str | None = ..., choices: Sequence[str] | None = ..., required: bool | None = ..., secret: bool | None = ..., advanced: bool | None = ..., variable_only: bool | None = ..., binds_secrets: bool | None = ...) -> None: ...
+
+class IntegrationKind(_Message):
+    kind: str
+    label: str
+    has_names: bool
+    fields: Sequence[IntegrationField]
+    action: str
+    def __init__(self, *, kind: str | None = ..., label: str | None = ..., has_names: bool | None = ..., fields: Sequence[IntegrationField | dict[str, Any]] | None = ..., action: str | None = ...) -> None: ...
+
+class IntegrationValue(_Message):
+    key: str
+    value: str
+    def __init__(self, *, key: str | None = ..., value: str | None = ...) -> None: ...
 
 class InviteRequest(_Message):
     address: str
@@ -1580,7 +1690,8 @@ class KeyRing(_Message):
         source: str
         fingerprint: str
         verified: bool
-        def __init__(self, *, source: str | None = ..., fingerprint: str | None = ..., verified: bool | None = ...) -> None: ...
+        vault_key: str
+        def __init__(self, *, source: str | None = ..., fingerprint: str | None = ..., verified: bool | None = ..., vault_key: str | None = ...) -> None: ...
     class Key(_Message):
         id: str
         created_unix_ms: int
@@ -1609,6 +1720,12 @@ class KeyRotation(_Message):
     warnings: Sequence[str]
     removed_key_holders: Sequence[str]
     def __init__(self, *, phase: int | str | None = ..., progress: str | None = ..., waiting: Sequence[KeyRotation.Waiting | dict[str, Any]] | None = ..., sealing_key_id: str | None = ..., previous_sealing_key_id: str | None = ..., finished_unix_ms: int | None = ..., warnings: Sequence[str] | None = ..., removed_key_holders: Sequence[str] | None = ...) -> None: ...
+
+class LdapMapping(_Message):
+    dn: str
+    group: bool
+    policies: Sequence[str]
+    def __init__(self, *, dn: str | None = ..., group: bool | None = ..., policies: Sequence[str] | None = ...) -> None: ...
 
 class ListBucketsRequest(_Message):
     bucket: str
@@ -1662,6 +1779,16 @@ class ListDestinationsResponse(_Message):
     warnings: Sequence[str]
     def __init__(self, *, destinations: Sequence[Destination | dict[str, Any]] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
+class ListIntegrationsRequest(_Message):
+    skip_health: bool
+    def __init__(self, *, skip_health: bool | None = ...) -> None: ...
+
+class ListIntegrationsResponse(_Message):
+    integrations: Sequence[Integration]
+    kinds: Sequence[IntegrationKind]
+    warnings: Sequence[str]
+    def __init__(self, *, integrations: Sequence[Integration | dict[str, Any]] | None = ..., kinds: Sequence[IntegrationKind | dict[str, Any]] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+
 class ListKeysRequest(_Message):
     user: str
     omit_rights: bool
@@ -1681,9 +1808,41 @@ class ListKmsKeysResponse(_Message):
         created_unix_ms: int
         is_default: bool
         problem: str
-        def __init__(self, *, name: str | None = ..., created_unix_ms: int | None = ..., is_default: bool | None = ..., problem: str | None = ...) -> None: ...
+        source: str
+        master_key: str
+        def __init__(self, *, name: str | None = ..., created_unix_ms: int | None = ..., is_default: bool | None = ..., problem: str | None = ..., source: str | None = ..., master_key: str | None = ...) -> None: ...
     keys: Sequence[ListKmsKeysResponse.Key]
     def __init__(self, *, keys: Sequence[ListKmsKeysResponse.Key | dict[str, Any]] | None = ...) -> None: ...
+
+class ListLdapKeysRequest(_Message):
+    users: Sequence[str]
+    def __init__(self, *, users: Sequence[str] | None = ...) -> None: ...
+
+class ListLdapKeysResponse(_Message):
+    class Account(_Message):
+        dn: str
+        username: str
+        user: str
+        disabled: bool
+        keys: Sequence[AccessKey]
+        def __init__(self, *, dn: str | None = ..., username: str | None = ..., user: str | None = ..., disabled: bool | None = ..., keys: Sequence[AccessKey | dict[str, Any]] | None = ...) -> None: ...
+    accounts: Sequence[ListLdapKeysResponse.Account]
+    def __init__(self, *, accounts: Sequence[ListLdapKeysResponse.Account | dict[str, Any]] | None = ...) -> None: ...
+
+class ListLdapPoliciesRequest(_Message):
+    users: Sequence[str]
+    groups: Sequence[str]
+    policies: Sequence[str]
+    def __init__(self, *, users: Sequence[str] | None = ..., groups: Sequence[str] | None = ..., policies: Sequence[str] | None = ...) -> None: ...
+
+class ListLdapPoliciesResponse(_Message):
+    class Membership(_Message):
+        dn: str
+        groups: Sequence[str]
+        def __init__(self, *, dn: str | None = ..., groups: Sequence[str] | None = ...) -> None: ...
+    mappings: Sequence[LdapMapping]
+    memberships: Sequence[ListLdapPoliciesResponse.Membership]
+    def __init__(self, *, mappings: Sequence[LdapMapping | dict[str, Any]] | None = ..., memberships: Sequence[ListLdapPoliciesResponse.Membership | dict[str, Any]] | None = ...) -> None: ...
 
 class ListMembersRequest(_Message):
     group: int
@@ -1939,6 +2098,24 @@ class PurgeQuarantinedRequest(_Message):
 class PurgeQuarantinedResponse(_Message):
     def __init__(self) -> None: ...
 
+class PutIntegrationRequest(_Message):
+    entry: str
+    values: Sequence[IntegrationValue]
+    replace: bool
+    skip_test: bool
+    dry_run: bool
+    create_only: bool
+    force: bool
+    def __init__(self, *, entry: str | None = ..., values: Sequence[IntegrationValue | dict[str, Any]] | None = ..., replace: bool | None = ..., skip_test: bool | None = ..., dry_run: bool | None = ..., create_only: bool | None = ..., force: bool | None = ...) -> None: ...
+
+class PutIntegrationResponse(_Message):
+    integration: Integration
+    created: bool
+    changed_keys: Sequence[str]
+    verified: Sequence[str]
+    warnings: Sequence[str]
+    def __init__(self, *, integration: Integration | dict[str, Any] | None = ..., created: bool | None = ..., changed_keys: Sequence[str] | None = ..., verified: Sequence[str] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+
 class PutNamedPolicyRequest(_Message):
     name: str
     policy: builtins.bytes
@@ -2004,8 +2181,9 @@ class ReceiveSettingsResponse(_Message):
     left_out: Sequence[StandbyEntry]
     shared_keys: Sequence[str]
     missing_buckets: Sequence[str]
+    integrations: Sequence[str]
     deletion_unfinished: bool
-    def __init__(self, *, left_out: Sequence[StandbyEntry | dict[str, Any]] | None = ..., shared_keys: Sequence[str] | None = ..., missing_buckets: Sequence[str] | None = ..., deletion_unfinished: bool | None = ...) -> None: ...
+    def __init__(self, *, left_out: Sequence[StandbyEntry | dict[str, Any]] | None = ..., shared_keys: Sequence[str] | None = ..., missing_buckets: Sequence[str] | None = ..., integrations: Sequence[str] | None = ..., deletion_unfinished: bool | None = ...) -> None: ...
 
 class ReclaimSpaceRequest(_Message):
     retained: str
@@ -2042,6 +2220,16 @@ class RemoveDestinationResponse(_Message):
 class RemoveGroupRequest(_Message):
     group: int
     def __init__(self, *, group: int | None = ...) -> None: ...
+
+class RemoveIntegrationRequest(_Message):
+    entry: str
+    force: bool
+    def __init__(self, *, entry: str | None = ..., force: bool | None = ...) -> None: ...
+
+class RemoveIntegrationResponse(_Message):
+    removed: str
+    warnings: Sequence[str]
+    def __init__(self, *, removed: str | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
 class RemoveKeyRequest(_Message):
     id: str
@@ -2271,7 +2459,9 @@ class RewindResponse(_Message):
 class RotateEncryptionRequest(_Message):
     key_file: KeyFile
     to_sealing_key: bool
-    def __init__(self, *, key_file: KeyFile | dict[str, Any] | None = ..., to_sealing_key: bool | None = ...) -> None: ...
+    to_vault: bool
+    from_vault: bool
+    def __init__(self, *, key_file: KeyFile | dict[str, Any] | None = ..., to_sealing_key: bool | None = ..., to_vault: bool | None = ..., from_vault: bool | None = ...) -> None: ...
 
 class RotateKeysRequest(_Message):
     from_phase: int
@@ -2566,7 +2756,8 @@ class SwitchState(_Message):
     buckets: Sequence[str]
     versioned_buckets: Sequence[str]
     caller_is_owner: bool
-    def __init__(self, *, cluster_id: str | None = ..., record: SwitchRecord | dict[str, Any] | None = ..., promoted: bool | None = ..., rule: SwitchRule | dict[str, Any] | None = ..., buckets: Sequence[str] | None = ..., versioned_buckets: Sequence[str] | None = ..., caller_is_owner: bool | None = ...) -> None: ...
+    integrations: Sequence[str]
+    def __init__(self, *, cluster_id: str | None = ..., record: SwitchRecord | dict[str, Any] | None = ..., promoted: bool | None = ..., rule: SwitchRule | dict[str, Any] | None = ..., buckets: Sequence[str] | None = ..., versioned_buckets: Sequence[str] | None = ..., caller_is_owner: bool | None = ..., integrations: Sequence[str] | None = ...) -> None: ...
 
 class SwitchToCopyRequest(_Message):
     options: SwitchOptions
@@ -2576,6 +2767,20 @@ class TakeOverRequest(_Message):
     dry_run: bool
     allow_incomplete: bool
     def __init__(self, *, dry_run: bool | None = ..., allow_incomplete: bool | None = ...) -> None: ...
+
+class TestIntegrationRequest(_Message):
+    entry: str
+    values: Sequence[IntegrationValue]
+    replace: bool
+    def __init__(self, *, entry: str | None = ..., values: Sequence[IntegrationValue | dict[str, Any]] | None = ..., replace: bool | None = ...) -> None: ...
+
+class TestIntegrationResponse(_Message):
+    ok: bool
+    verified: Sequence[str]
+    problem: str
+    tested_from: str
+    warnings: Sequence[str]
+    def __init__(self, *, ok: bool | None = ..., verified: Sequence[str] | None = ..., problem: str | None = ..., tested_from: str | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
 class TraceRequest(_Message):
     bucket: str

@@ -12,6 +12,8 @@ import { BUCKETS } from "../queries";
 import { TagEditor } from "../TagEditor";
 import { Compression } from "./Compression";
 import { DeleteBucket } from "./DeleteBucket";
+import { Encryption } from "./Encryption";
+import { EventRules } from "./EventRules";
 import { Lifecycle } from "./Lifecycle";
 import { Limits } from "./Limits";
 import { LockDefault } from "./LockDefault";
@@ -30,6 +32,7 @@ export function Settings({ bucket }: { bucket: string }) {
           {role !== "user" && <Limits bucket={bucket} />}
           {role !== "user" && <Compression bucket={bucket} />}
           <VersioningSetting bucket={bucket} />
+          <Encryption bucket={bucket} />
           <LockDefault bucket={bucket} />
           <Panel title="Tags">
             <TagEditor resource={{ bucket }} />
@@ -39,6 +42,7 @@ export function Settings({ bucket }: { bucket: string }) {
       <Grid.Col span={{ base: 12, md: 7 }}>
         <Stack>
           <Lifecycle bucket={bucket} />
+          <EventRules bucket={bucket} />
           {role !== "user" && <Rules title="Replication" bucket={bucket} />}
           <Panel title="Bucket policy">
             <PolicyEditor

@@ -13,6 +13,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/replication/limitations/records.h"
+#include "gateway/s3/ldap/mappings.h"
 #include "gateway/s3/model/auto_encryption.h"
 #include "gateway/s3/model/copy_sources.h"
 #include "gateway/s3/model/named_keys.h"
@@ -20,6 +21,7 @@
 #include "gateway/s3/model/replication_store.h"
 #include "gateway/s3/model/unbucketed_objects.h"
 #include "gateway/s3/oidc/provider_store.h"
+#include "gateway/s3/vault/keys.h"
 #include "node/start_record.h"
 #include "tests/integration/s3/same_answers/random_documents.h"
 
@@ -80,6 +82,11 @@ void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
 
   RequireOk(client::Records(store.client(), "s3/standby").Write("role", {{"revision", 1}}, 0));
 
+  RequireOk(s3::ldap::ChangeMappings(store.client(), [](s3::ldap::Mappings& mappings) {
+    mappings.groups["cn=é,dc=org"] = {"cn=É,dc=org", {"readonly"}};
+    return absl::OkStatus();
+  }));
+
   s3::oidc::Provider provider;
   provider.name = provider.client_id = provider.policy_claim = "withdrawn";
   provider.config_url = store.url() + "/discovery";
@@ -94,7 +101,8 @@ void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
                               "node"));
 
   const s3::KeyFiles masters = s3::KeyFiles::Given("keys", {{"main", s3::crypto::Key::Random()}});
-  s3::NamedKeys named(store.client(), masters, [] { return absl::OkStatus(); });
+  const s3::vault::Keys no_vault([] { return std::vector<s3::vault::Settings>(); });
+  s3::NamedKeys named(store.client(), masters, no_vault, [] { return absl::OkStatus(); });
   if (at_limits || rng.OneIn(4)) RequireOk(s3::EnableAutoEncryption(store.client(), ""));
   RequireOk(named.CurrentKey("").status());
   RequireOk(s3::AdvancePlaintextScan(store.client(), absl::Now(), s3::kPlaintextScanKeys, nullptr)

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Autocomplete, Fieldset, NativeSelect } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { OPTIONS_SHOWN } from "../../access/forms/Choice";
+import { Form } from "../../access/forms/Form";
+import { Loaded } from "../../access/forms/Loaded";
+import { SaveButton } from "../../access/forms/SaveButton";
+import { namesOf } from "../../access/queries";
+import { useSession } from "../../api";
+import { useKmsKeys } from "../../integrations/queries";
+import { type DefaultEncryption, getEncryption, putEncryption, SSE_KMS, SSE_S3 } from "../../s3/encryption";
+import { confirm, Panel } from "../../ui";
+import { BUCKETS, useChange } from "../queries";
+
+const ALGORITHMS = [
+  { value: "", label: "No default" },
+  { value: SSE_S3, label: "With the store's key (SSE-S3)" },
+  { value: SSE_KMS, label: "With a named key (SSE-KMS)" },
+];
+
+export function Encryption({ bucket }: { bucket: string }) {
+  const stored = useQuery({ queryKey: [BUCKETS, bucket, "encryption"], queryFn: () => getEncryption(bucket) });
+  return (
+    <Panel title="Encryption">
+      <Fieldset variant="unstyled" disabled={useSession().read_only}>
+        <Loaded query={stored}>{(setting) => <EncryptionForm bucket={bucket} stored={setting} />}</Loaded>
+      </Fieldset>
+    </Panel>
+  );
+}
+
+function EncryptionForm({ bucket, stored }: { bucket: string; stored: DefaultEncryption }) {
+  const [draft, setDraft] = useState<DefaultEncryption>();
+  const { algorithm, key } = draft ?? stored;
+  const save = useChange(() => putEncryption(bucket, { algorithm, key: key.trim() }));
+  const submit = async () => {
+    const message = "New objects may be stored unencrypted, and SSE-C is allowed. Existing objects stay as they are.";
+    const question = { title: "Remove the default encryption?", message, action: "Remove" };
+    if (stored.algorithm && !algorithm && !(await confirm(question))) return;
+    save.mutate(undefined, { onSuccess: () => setDraft(undefined) });
+  };
+  return (
+    <Form onSubmit={submit}>
+      <NativeSelect
+        label="Encrypt new objects"
+        description="Existing objects stay as they are."
+        data={ALGORITHMS}
+        value={algorithm}
+        onChange={(event) => setDraft({ key, algorithm: event.target.value })}
+      />
+      {algorithm === SSE_KMS && <KeyField value={key} onChange={(next) => setDraft({ algorithm, key: next })} />}
+      <SaveButton label="Save encryption" changed={draft !== undefined} mutation={save} />
+    </Form>
+  );
+}
+
+/** It takes any name, because a bucket's owner may use keys without the right to list them. */
+function KeyField(props: { value: string; onChange: (key: string) => void }) {
+  const keys = useKmsKeys().data;
+  const standard = keys?.find((key) => key.is_default);
+  return (
+    <Autocomplete
+      label="Named key"
+      description={keys?.length === 0 && "The store has none. Add a key service on the page Integrations."}
+      placeholder={standard ? `The default key, ${standard.name}` : "The default key"}
+      autoCapitalize="none"
+      data={namesOf(keys)}
+      limit={OPTIONS_SHOWN}
+      {...props}
+    />
+  );
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import type { IntegrationKind } from "../api/admin_types";
+
+export const VAULT = "kms_vault";
+export const LDAP = "identity_ldap";
+
+const TARGET_TYPES: Record<string, string> = { kafka: "Kafka", amqp: "AMQP", webhook: "Webhook" };
+
+/** Such as "Kafka: orders". */
+export function targetName(arn: string): string {
+  const [, partition, , , id, type = ""] = arn.split(":");
+  const label = partition === "minio" && TARGET_TYPES[type];
+  if (!label) return arn;
+  return id === "_" ? label : `${label}: ${id}`;
+}
+
+export function entryName(entry: string, { kind, label }: IntegrationKind): string {
+  return label + entry.slice(kind.length).replace(":", ": ");
+}
+
+/** A message of the server, without its final advice about a flag of `ballast`. */
+export function withoutFlags(message: string): string {
+  const text = message.replace(/[;.] [^;.]*--(skip-\w+|force)\b.*$/, "");
+  return text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase());
+}
+
+/** The same, with the form's labels in place of keys. */
+export function inFormWords(message: string, { kind, fields }: IntegrationKind): string {
+  const labelled = (word: string, key?: string, value?: string) => {
+    const label = fields.find((field) => field.key === key)?.label;
+    // A key such as "topic" is also an ordinary word.
+    if (!label || !(value || key?.includes("_"))) return word;
+    return value ? `“${label}” ${value}` : `“${label}”`;
+  };
+  const text = message
+    .replace(new RegExp(`(^|: )${kind}(:[\\w-]+)?: `, "g"), "$1")
+    // Quoted text is the user's input.
+    .replace(/(?<![^\s(])(?:'[^']*'|"[^"]*"|([a-z_]+)(?:=(on|off))?\b)/g, labelled);
+  return withoutFlags(text);
+}
