@@ -346,7 +346,7 @@ Verdict JudgeBucketPolicy(const AccessRequest& request) {
   Principal renamed = request.principal;
   renamed.account = absl::StrCat(kRemovedUserPrefix, renamed.account);
   AccessRequest other = request;
-  AddPrincipalKeys(renamed, other.context);
+  AddPrincipalKeys(renamed, other.access, other.context);
   other.context.erase("aws:groups");
   const Verdict for_others = Judge(policy, other, /*as_minio=*/false);
   if (verdict.deny == nullptr) verdict.deny = for_others.deny;
