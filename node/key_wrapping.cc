@@ -2,6 +2,7 @@
 #include "node/key_wrapping.h"
 
 #include <filesystem>
+#include <optional>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -33,8 +34,7 @@ namespace {
 constexpr absl::string_view kVaultChoicePrefix = "vault:";
 constexpr char kRotateAdvice[] =
     "the sealing key is now wrapped, but free disk blocks and old copies may hold it in clear. "
-    "Once "
-    "every node wraps it, run 'ballast secure --rotate', and then replace the stored secrets, "
+    "Once every node wraps it, run 'ballast secure --rotate', and then replace the stored secrets, "
     "including the credentials for Vault";
 
 bool WantsVault(const std::string& choice) {
@@ -61,6 +61,22 @@ absl::Status CheckCredentialsAreElsewhere(const Options& options) {
       if (root.empty() || !mirror::IsWithin(resolved(path), root)) continue;
       return InvalidArgument(absl::StrCat(name, " is within ", disk,
                                           ", so whoever has that disk could open the sealing key"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Otherwise the order of the disks would decide, and one that missed a change could bring back a key
+// that is about to be retired.
+absl::Status CheckOneWrappingKey(FileSystem& fs, const std::vector<std::string>& directories) {
+  std::optional<security::WrappedFile> first;
+  for (const std::string& directory : directories) {
+    for (const security::WrappedFile& file : security::ListWrappedFiles(fs, directory)) {
+      if (!first.has_value()) first = file;
+      if (file.origin == first->origin) continue;
+      return InvalidArgument(absl::StrCat(
+          first->path, " and ", file.path,
+          " have different wrapping keys; choose the one to keep with --sealing-key-wrap"));
     }
   }
   return absl::OkStatus();
@@ -175,7 +191,9 @@ absl::Status PrepareKeyWrapping(FileSystem& fs, const s3::EndpointOptions& s3, O
   security::AddUnwrappingKey(security::ParseSecretKey(options.previous_kms_secret_key));
   if (WantsVault(choice)) {
     RETURN_IF_ERROR(CheckCredentialsAreElsewhere(options));
-  } else if (!choice.empty()) {
+  } else if (choice.empty()) {
+    RETURN_IF_ERROR(CheckOneWrappingKey(fs, directories));
+  } else {
     security::ChooseWrappingKey(security::ParseSecretKey(choice == "none" ? "" : secret_key));
   }
   if (WantsVault(choice) || !keys::FindVaultOrigins(fs, directories).empty())
@@ -216,8 +234,7 @@ absl::Status SettleKeyWrapping(Store& store, const std::vector<std::string>& dir
   if (!security::IsWrapping() && record.fields.contains(client::kWrappingWantedField)) {
     notes.emplace_back(
         "this node lacks the store's wrapping key, which therefore does NOT protect the secrets on "
-        "its disks; see "
-        "--sealing-key-wrap");
+        "its disks; see --sealing-key-wrap");
   }
   return status;
 }

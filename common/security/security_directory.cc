@@ -329,6 +329,10 @@ absl::StatusOr<Credentials> ReadCredentials(FileSystem& fs, const std::string& d
                                    {kKeyFile, &credentials.key}}) {
     ASSIGN_OR_RETURN(*text, ReadFile(fs, JoinPath(directory, name), kSecurityFileBytesMax));
   }
+  if (ParseWrappedFile(credentials.key).has_value()) {
+    return InvalidArgument(absl::StrCat(
+        directory, " holds the wrapped key of a node; use a directory from 'ballast credentials'"));
+  }
   if (const absl::Status status = CheckCredentials(credentials); !status.ok()) {
     return InvalidArgument(
         absl::StrCat("the credentials in ", directory, " are invalid: ", status.message()));

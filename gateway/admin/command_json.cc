@@ -158,8 +158,11 @@ Json LineOf(const Message& response) {
     return Without(json, {"controllers", "address_ignored"});
   if (As<api::ListCredentialsResponse>(response) != nullptr)
     return {{"credentials", json["credentials"]}};
-  if (As<api::KeyRing>(response) != nullptr)
-    return {{"master_key", json["master_key"]}, {"ring_keys", json["ring_keys"]}};
+  if (const auto* ring = As<api::KeyRing>(response)) {
+    Json shown = {{"master_key", json["master_key"]}, {"ring_keys", json["ring_keys"]}};
+    if (ring->sealing_key_is_wrapped()) shown["sealing_key_is_wrapped"] = true;
+    return shown;
+  }
   if (As<v1::ExplainResponse>(response) != nullptr) {
     for (Json& chunk : json["chunks"]) AddCopyStates(chunk);
   }

@@ -2,11 +2,14 @@
 #include "gateway/transfer/store.h"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "absl/strings/cord.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
+#include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/unbucketed.h"
@@ -52,6 +55,7 @@ absl::StatusOr<StoreReply> Store::Call(const StoreRequest& request) {
 absl::StatusOr<StoreReply> Store::CallWithRetries(const StoreRequest& request) {
   for (uint32_t attempt = 0;; ++attempt) {
     absl::StatusOr<StoreReply> reply = Call(request);
+    while (AwaitKeyService(reply.status())) reply = Call(request);
     if (!absl::IsUnavailable(reply.status()) || !AwaitRetry(attempt)) return reply;
   }
 }
@@ -73,6 +77,18 @@ bool Store::AwaitRetry(uint32_t attempt) const {
 bool Store::AwaitBackoff(uint32_t attempt) const {
   return !cancel_.WaitFor(absl::Milliseconds(250) * (1 << std::min<uint32_t>(attempt, 6))) &&
          AwaitPause().ok();
+}
+
+bool Store::AwaitKeyService(const absl::Status& failure) const {
+  if (!is_in_process() || !absl::IsUnavailable(failure) ||
+      !absl::StrContains(failure.message(), "kms_vault")) {
+    return false;
+  }
+  static std::atomic<int64_t> logged_minute = 0;
+  const int64_t minute = absl::ToUnixSeconds(RealClock().WallNow()) / 60;
+  if (logged_minute.exchange(minute) != minute)
+    LogWarning("ballastd.waits", {{"why", failure.message()}});
+  return !cancel_.WaitFor(absl::Seconds(1));
 }
 
 absl::Status Store::AwaitPause() const {

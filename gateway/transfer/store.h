@@ -85,6 +85,9 @@ class Store {
   bool AwaitRetry(uint32_t attempt) const;
   // The wait alone, which doubles from 250 ms to 16 s. False if it was interrupted.
   bool AwaitBackoff(uint32_t attempt) const;
+  // A conversion outlasts any outage of its store's Vault: after such a failure this waits briefly
+  // and returns true.
+  bool AwaitKeyService(const absl::Status& failure) const;
 
   // Waits while a Retry-After is in force. Reads and retries do so by themselves. A first write does
   // not, because its caller may have to check afterwards that it may still write. CANCELLED.

@@ -135,9 +135,12 @@ absl::Status RunRestore(client::Command& command, RestoreOptions options) {
     options.disks.push_back(path);
   }
   security::WrappingKeyId();  // loads the key, whose file the store's owner may be unable to read
-  std::vector<std::string> key_directories = options.disks;
-  for (std::string& path : key_directories) path = JoinPath(path, "security");
-  RETURN_IF_ERROR(keys::UnlockFromEnvironment(keys::FindVaultOrigins(fs, key_directories)));
+  std::vector<security::WrappedFile> wrapped;
+  for (const std::string& disk : options.disks) {
+    const auto files = security::ListWrappedFiles(fs, JoinPath(disk, "security"));
+    wrapped.insert(wrapped.end(), files.begin(), files.end());
+  }
+  RETURN_IF_ERROR(keys::UnlockFromEnvironment(wrapped));
   RETURN_IF_ERROR(BecomeStoreOwner(options.disks));
   options.now = RealClock().WallNow();
   ASSIGN_OR_RETURN(const RestoreReport report, Restore(fs, *file, options));

@@ -52,8 +52,9 @@ class KeyImport {
       const size_t reached_before = reached_;
       outcome_.status = Attempt();
       if (reached_ > reached_before) attempt = 0;
-      if (!IsWorthRetrying(outcome_.status, attempt) || !job_.source.AwaitRetry(attempt++)) break;
       work_.must_list_again = true;
+      if (job_.destination.AwaitKeyService(outcome_.status)) continue;
+      if (!IsWorthRetrying(outcome_.status, attempt) || !job_.source.AwaitRetry(attempt++)) break;
     }
     if (!outcome_.status.ok() && !job_.cancel.cancelled()) {
       Fail(active_version_, WithHeldBack(outcome_.status.message(), waiting_),

@@ -20,8 +20,7 @@ absl::Status MasterKeyError(absl::string_view what) {
   return absl::PermissionDeniedError(absl::StrCat(
       "cannot read MinIO's ", what,
       ". Set it to the value that MinIO last ran with. If MinIO uses KES (MINIO_KMS_KES_*), only "
-      "KES "
-      "opens its data, even if Vault is behind it: start MinIO again, start Ballast on empty "
+      "KES opens its data, even if Vault is behind it: start MinIO again, start Ballast on empty "
       "directories, and run 'ballast import URL' with MinIO's URL"));
 }
 
@@ -81,10 +80,8 @@ absl::Status CheckDestinationKey(const AdminCall& admin, bool with_secrets) {
     return absl::OkStatus();
   return absl::FailedPreconditionError(
       "MinIO's key is not on its disks, but the destination may protect the copies only with one "
-      "that "
-      "is. Import into a store that has --sealing-key-wrap or was created with "
-      "MINIO_KMS_SECRET_KEY, or pass "
-      "--allow-key-on-disks");
+      "that is. Import into a store that has --sealing-key-wrap or was created with "
+      "MINIO_KMS_SECRET_KEY, or pass --allow-key-on-disks");
 }
 
 }  // namespace ballast::s3::importer

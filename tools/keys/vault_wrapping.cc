@@ -12,7 +12,6 @@
 #include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
-#include "common/security/key_files.h"
 #include "common/security/security_directory.h"
 #include "gateway/s3/model/config_files.h"
 #include "gateway/s3/vault/transit.h"
@@ -116,22 +115,26 @@ absl::StatusOr<security::WrappingKey> VaultWrapping::KeyUnder(std::string name) 
   return security::WrappingKey{origin, key};
 }
 
-absl::Status UnlockFromEnvironment(const std::vector<std::string>& origins) {
-  if (origins.empty()) return absl::OkStatus();
-  const absl::Status status = VaultWrapping(VaultAccess::OfEnvironment()).Unlock(origins);
-  if (status.ok()) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("the sealing key is wrapped by Vault: ", status.message()));
+absl::Status UnlockFromEnvironment(const std::vector<security::WrappedFile>& files) {
+  VaultWrapping vault(VaultAccess::OfEnvironment());
+  for (const security::WrappedFile& file : files) {
+    if (file.origin == security::kSecretKeyOrigin) continue;
+    const absl::Status status = vault.Unlock({file.origin});
+    if (status.ok()) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat(security::LockedFileError(file).message(), ": ", status.message()));
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> OpenSealingKey(const std::string& path, const std::string& text) {
   std::optional<security::WrappedFile> file = security::ParseWrappedFile(text);
-  if (file.has_value() && file->origin != security::kSecretKeyOrigin)
-    RETURN_IF_ERROR(UnlockFromEnvironment({file->origin}));
-  std::string key = security::ParseSealingKey(text);
-  if (!key.empty() || !file.has_value() || file->is_private_key) return key;
+  if (!file.has_value() || file->is_private_key) return security::ParseSealingKey(text);
   file->path = path;
-  return security::LockedFileError(*file);
+  RETURN_IF_ERROR(UnlockFromEnvironment({*file}));
+  std::string key = security::ParseSealingKey(text);
+  if (key.empty()) return security::LockedFileError(*file);
+  return key;
 }
 
 }  // namespace ballast::keys

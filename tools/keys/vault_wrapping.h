@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/env/file_system.h"
+#include "common/security/key_files.h"
 #include "common/security/wrapping_key.h"
 
 namespace ballast::s3::vault {
@@ -60,8 +61,8 @@ class VaultWrapping {
   std::map<std::string, Opened> opened_;  // by origin
 };
 
-// For a command: one attempt with the variables of its environment. Calls nothing without origins.
-absl::Status UnlockFromEnvironment(const std::vector<std::string>& origins);
+// For a command: one attempt with the variables of its environment. The error names the file.
+absl::Status UnlockFromEnvironment(const std::vector<security::WrappedFile>& files);
 // The same for the text of a sealing key's file, in any format. Empty if it is no such file.
 absl::StatusOr<std::string> OpenSealingKey(const std::string& path, const std::string& text);
 

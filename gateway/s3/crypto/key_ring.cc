@@ -142,10 +142,11 @@ absl::StatusOr<std::vector<Key>> ParseKeyFile(absl::string_view text) {
 }
 
 absl::StatusOr<std::vector<FileKey>> ParseFileKeys(absl::string_view text) {
-  if (absl::StartsWith(text, "ballast sealing key, format 2")) {
+  if (absl::StartsWith(text, "ballast sealing key, format 2") ||
+      absl::StartsWith(text, "ballast sealing key, format 3")) {
     return absl::InvalidArgumentError(
-        "it is encrypted with MINIO_KMS_SECRET_KEY; use the file from 'ballast sealing-key "
-        "export'");
+        "it is encrypted with MINIO_KMS_SECRET_KEY or by Vault; use the file from 'ballast "
+        "sealing-key export'");
   }
   std::vector<FileKey> keys;
   int number = 0;

@@ -80,6 +80,21 @@ class MinioVaultTest(WrappingCase):
         self.assert_readable()
 
     @full_only
+    def test_a_conversion_waits_for_the_vault_of_its_copies(self):
+        self.vault.seal()
+        self.addCleanup(self.vault.unseal)
+        self.launch(BALLASTD, *self.command("", "--skip-unconvertible", "--minio-data", "consume"), **self.login,
+                    MINIO_KMS_SECRET_KEY=f"key:{'A' * 43}=", MINIO_KMS_AUTO_ENCRYPTION="on")
+        self.wait_until(lambda: re.search("waits.*destination.*kms_vault", self.output.read_text()), "it waits")
+        self.assertTrue((self.scratch / "sealed/files/encrypted/xl.meta").exists())
+        self.vault.unseal()
+        self.wait_until(lambda: "converted MinIO's data" in self.output.read_text(), "it continues")
+        self.assert_readable()
+        self.assertNotIn("NOT converted", self.output.read_text())
+        self.stop()
+        self.assertEqual(self.leaks("sealed/.ballast"), set())
+
+    @full_only
     def test_an_import_needs_vault_and_a_destination_that_is_as_safe(self):
         variables = self.move_to_vault()
         self.disks = ["new"]

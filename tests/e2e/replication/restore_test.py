@@ -14,6 +14,7 @@ from receiver import Receiver, rule, subscribe
 from replication_case import PART, now_ms, outcome, put_in_parts
 from restore_case import RestoreCase
 from s3_stores import Ballast, Minio
+from vault_server import VaultServer
 
 FIXTURE = TOP / "tests/e2e/upgrade/fixtures/records/recovery_copy.json"
 JWKS = """{"keys": [{"kty": "EC", "crv": "P-256", "x": "axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY",
@@ -58,6 +59,22 @@ class RoundTripTest(RestoreCase):
         self.assertNotIn("private", copy.listing("site"))
         self.assertEqual(len(copy.query("replicate", "status")["sources"]), 1)
         self.assertEqual([one["Name"] for one in copy.s3.list_buckets()["Buckets"]], ["history", "locked", "site"])
+
+    @full_only
+    def test_with_a_sealing_key_that_vault_wraps(self):
+        vault = VaultServer(self.scratch / "vault")
+        self.addCleanup(vault.close)
+        source, copy, new = map(self.new_ballast, ("source", "copy", "new"))
+        source.kill()
+        source.environment.update(vault.variables(), BALLASTD_SEALING_KEY_WRAP="vault")
+        source.start()
+        self.fill(source, copy)
+        source.kill()
+        wrapped = (source.directory / "disk/security/sealing.key").read_text()
+        self.assertIn("lost.key is encrypted", self.restore(new, copy, key=wrapped, status=2))
+        new.environment.update(vault.variables())
+        self.restore(new, copy, key=wrapped)
+        self.assert_filled(new)
 
     @full_only
     def test_from_r2_without_versions_tags_and_acls(self):
