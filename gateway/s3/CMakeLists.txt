@@ -23,6 +23,7 @@ ballast_library(s3_crypto
 ballast_library(s3_policy
   SOURCES policy/actions.cc policy/condition.cc policy/context.cc policy/evaluator.cc policy/grants.cc
           policy/account_ids.cc policy/pattern.cc policy/policy.cc policy/principal_names.cc policy/statement_defects.cc
+          policy/principal_keys.cc
   DEPS common_base)
 
 # The XML documents of S3. Pure.
