@@ -10,6 +10,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/config_effects.h"
+#include "gateway/s3/model/broker_targets.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/config_files.h"
 #include "gateway/s3/model/errors.h"
@@ -73,8 +74,21 @@ absl::StatusOr<DiskConfiguration> ReadDiskConfiguration(const MinioDisks& disks)
   return found;
 }
 
-config::CarryOver ClassifyConfiguration(DiskConfiguration& found) {
+// MinIO ignores such rules.
+void DropRulesWithoutBroker(config::Stored stored, const config::Values& variables,
+                            DiskConfiguration& found) {
+  stored.declared.emplace_back("", variables);
+  for (auto& [bucket, document] : found.rules) {
+    for (const std::string& rule : RemoveRulesWithoutBroker(document, stored))
+      found.lost.push_back(absl::StrCat("events of bucket ", PrintableText(bucket), ": ", rule));
+  }
+  std::erase_if(found.rules,
+                [](const auto& one) { return DescribeEventRules(one.second).empty(); });
+}
+
+config::CarryOver ClassifyConfiguration(DiskConfiguration& found, const config::Values& variables) {
   const config::Stored stored{.settings = found.settings};
+  DropRulesWithoutBroker(stored, variables, found);
   for (const auto& entry : stored.settings) {
     const absl::Status valid = config::CheckEntry(stored, entry.first);
     if (valid.ok()) continue;
@@ -109,17 +123,18 @@ absl::Status CheckNoPolicyPlugin(const MinioDisks& disks, bool has_variable) {
 
 absl::StatusOr<config::CarryOver> SurveyConfiguration(const MinioDisks& disks) {
   ASSIGN_OR_RETURN(DiskConfiguration found, ReadDiskConfiguration(disks));
-  return ClassifyConfiguration(found);
+  return ClassifyConfiguration(found, disks.variables);
 }
 
 config::CarryOver SurveyConfiguration(const config::Settings& settings,
+                                      const config::Values& variables,
                                       const std::map<std::string, std::string>& notifications) {
   DiskConfiguration found;
   AdoptSettings(settings, found);
   for (const auto& [bucket, document] : notifications) {
     if (!document.empty()) AddEventRules(bucket, document, found);
   }
-  return ClassifyConfiguration(found);
+  return ClassifyConfiguration(found, variables);
 }
 
 absl::Status AdoptConfiguration(client::Client& client, const MinioDisks& disks, bool gives_up,
@@ -137,6 +152,9 @@ absl::Status AdoptConfiguration(client::Client& client, const MinioDisks& disks,
       });
   if (!absl::IsInvalidArgument(status)) RETURN_IF_ERROR(status);
   if (!status.ok()) found.lost.emplace_back(status.message());
+  const absl::StatusOr<config::Stored> adopted = config::Read(client);
+  if (!absl::IsDataLoss(adopted.status())) RETURN_IF_ERROR(adopted.status());
+  DropRulesWithoutBroker(adopted.value_or(config::Stored()), disks.variables, found);
   Buckets buckets(client);
   for (const auto& rules : found.rules) {
     const absl::Status changed = buckets.ChangeRules(rules.first, [&rules](Bucket& bucket) {

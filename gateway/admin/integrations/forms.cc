@@ -53,6 +53,8 @@ constexpr FieldText kLdapFields[] = {
     {kAdvanced, "server_insecure", "Connect without TLS", "Passwords are then sent in plain text"},
     {kAdvanced, "srv_record_name", "DNS SRV record", "Finds the servers in DNS"},
     {kAdvanced, "sync_interval", "Sync interval", "How often users and groups are checked"},
+    {kAdvanced, "accept_new_ids", "Accept new entry IDs",
+     "After a rebuild of the directory: a new entry keeps the access keys of its DN"},
     {kAdvanced, "timeout", "Timeout", "Of each connection, bind and search"}};
 
 constexpr FieldText kKafkaFields[] = {

@@ -84,13 +84,16 @@ absl::Status CheckNothingIsLost(Call& call, const config::Settings& before,
   if (entry == config::kLdap) return was_in_use ? CheckNoDirectoryKeys(call) : absl::OkStatus();
   ASSIGN_OR_RETURN(const api::Webhook use, ReadTargetUse(call, entry));
   if (use.buckets().empty() && use.backlog_events() == 0) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat(entry, " has ", use.backlog_events(), " undelivered event(s) and is used by ",
-                   use.buckets().empty() ? "no bucket" : absl::StrJoin(use.buckets(), ", "),
-                   use.buckets().empty() || !s3::IsBrokerTarget(use.name())
-                       ? ""
-                       : ", whose rules would queue events until writes are refused",
-                   "; --force overrides this, and can discard events"));
+  const char* effect = "; --force overrides this, and can discard events";
+  if (!use.buckets().empty() && s3::IsBrokerTarget(use.name())) {
+    effect =
+        after.settings.contains(entry)
+            ? ", whose rules would queue events until writes are refused; --force overrides this"
+            : ", whose rules for it would be removed; --force does that, and discards the events";
+  }
+  return absl::FailedPreconditionError(absl::StrCat(
+      entry, " has ", use.backlog_events(), " undelivered event(s) and is used by ",
+      use.buckets().empty() ? "no bucket" : absl::StrJoin(use.buckets(), ", "), effect));
 }
 
 // Changes `stored` in memory.
@@ -192,29 +195,44 @@ absl::Status PlanRemoval(Call& call, const std::string& entry, bool force, confi
   return force ? absl::OkStatus() : CheckNothingIsLost(call, before, stored, entry);
 }
 
+// Removes the rules and events of a broker whose entry is gone. False if it had neither.
+absl::StatusOr<bool> RetireBroker(Call& call, const std::string& entry,
+                                  api::RemoveIntegrationResponse& response) {
+  ASSIGN_OR_RETURN(const api::Webhook use, ReadTargetUse(call, entry));
+  api::RemoveWebhookRequest request;
+  request.set_name(s3::EventTargetOfEntry(entry));
+  request.set_force(true);
+  const auto removed = switchover::CallHere<api::RemoveWebhookResponse>(call, request);
+  if (absl::IsNotFound(removed.status())) return false;
+  RETURN_IF_ERROR(removed.status());
+  if (!use.buckets().empty())
+    response.add_warnings("removed its rules from: " + absl::StrJoin(use.buckets(), ", "));
+  if (removed->discarded_events() > 0)
+    response.add_warnings(absl::StrCat(removed->discarded_events(), " event(s) discarded"));
+  return true;
+}
+
 absl::StatusOr<api::RemoveIntegrationResponse> RemoveIntegration(
     Call& call, const api::RemoveIntegrationRequest& request) {
   ASSIGN_OR_RETURN(const std::string entry, PermittedEntry(call, request.entry()));
-  RETURN_IF_ERROR(config::Change(
+  // The events of a webhook are discarded with its record.
+  const bool retires = request.force() && s3::IsBrokerTarget(s3::EventTargetOfEntry(entry));
+  const absl::Status erased = config::Change(
       call.client, config::IfUnreadable::kFail,
-      [&](config::Stored& stored) { return PlanRemoval(call, entry, request.force(), stored); }));
+      [&](config::Stored& stored) { return PlanRemoval(call, entry, request.force(), stored); });
+  if (!retires || !absl::IsNotFound(erased)) RETURN_IF_ERROR(erased);
   api::RemoveIntegrationResponse response;
   response.set_removed(entry);
   if (entry == config::kLdap)
     response.add_warnings("its users cannot log in or use their keys until it is added again");
-  api::RemoveWebhookRequest discard;
-  discard.set_name(s3::EventTargetOfEntry(entry));
-  discard.set_force(true);
-  // The events of a webhook are discarded with its record.
-  if (request.force() && s3::IsBrokerTarget(discard.name())) {
-    const auto status = switchover::CallHere<api::RemoveWebhookResponse>(call, discard).status();
-    if (!status.ok() && !absl::IsNotFound(status))
-      response.add_warnings("its events stay: " + PrintableText(status.message()));
-    const api::Webhook use = ReadTargetUse(call, entry).value_or(api::Webhook());
-    if (!use.buckets().empty()) {
-      response.add_warnings("remove the rules of these buckets, which still queue events: " +
-                            absl::StrJoin(use.buckets(), ", "));
+  if (retires) {
+    const absl::StatusOr<bool> was_used = RetireBroker(call, entry, response);
+    if (!was_used.ok()) {
+      return absl::Status(was_used.status().code(),
+                          absl::StrCat(entry, " is removed, but rules or events remain (",
+                                       was_used.status().message(), "); repeat the removal"));
     }
+    if (!*was_used) RETURN_IF_ERROR(erased);
   }
   return PublishEntry(call, entry, response);
 }

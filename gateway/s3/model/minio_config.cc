@@ -97,7 +97,7 @@ constexpr Subsystem kSubsystems[] = {
      .applied = "enable server_addr server_insecure=off server_starttls=off tls_ca "
                 "tls_skip_verify=off lookup_bind_dn lookup_bind_password user_dn_search_base_dn "
                 "user_dn_search_filter group_search_base_dn group_search_filter "
-                "srv_record_name sync_interval=5m timeout=10s",
+                "srv_record_name sync_interval=5m timeout=10s accept_new_ids=off",
      .ignored = "user_dn_attributes sts_expiry",
      .unsupported = "username_format username_search_filter username_search_base_dn "
                     "group_name_attribute",

@@ -8,11 +8,11 @@ import ssl
 import unittest
 
 from admin_case import HttpCaller
-from cluster_case import full_only
+from cluster_case import ClusterCase, full_only
 from conda_tools import find, needs
 from kafka_server import MockKafka
 from ldap_server import LdapServer, available
-from local_cluster import free_ports
+from local_cluster import ClusterError, free_ports
 from receiver import Receiver, rule, subscribe
 from switch_case import BALLASTD, ROOT, SwitchCase, outcome, root_variables
 from vault_server import VaultServer
@@ -134,7 +134,7 @@ class IntegrationTest(IntegrationCase):
             lines.append(" ".join([entry, *map("=".join, values.items())]))
             for refusal in (self.admin("PutIntegration", "FAILED_PRECONDITION", entry=entry, values=values),
                             self.admin("ChangeConfig", "FAILED_PRECONDITION", set_lines=lines[-1])):
-                self.assertRegex(refusal, f"the connection test failed: {entry}: .*127.0.0.1")
+                self.assertRegex(refusal, f"the connection test failed: {entry}: .*{next(iter(values))}")  # the address
             for method in ("PutIntegration", "TestIntegration", "RemoveIntegration"):
                 self.admin(method, "PERMISSION_DENIED", user, entry=entry)
         self.assertEqual(self.listed(), {})
@@ -189,6 +189,30 @@ class IntegrationTest(IntegrationCase):
         self.admin("CreateLdapKey", user=user)
         self.assertIn("1 access key", self.integration("remove", "identity_ldap", status=1))
         self.integration("remove", "identity_ldap", "--force")
+
+    @full_only
+    def test_a_gateway_gets_the_variables_of_a_node_and_reports_the_outage(self):
+        self.run_ballastd(*self.command, **{f"MINIO_{entry}_{key}".upper(): value
+                                            for entry in ("kms_vault", "identity_ldap")
+                                            for key, value in self.unreachable[entry].items()})
+        self.launch(BALLASTD.with_name("s3gateway"), "--cluster", self.environment["BALLAST_CLUSTER"],
+                    "--listen", f"127.0.0.1:{free_ports(1)[0]}", "--console-address", "off")
+        self.wait_until(lambda: {one["code"] for one in self.admin("GetStatus")["findings"]
+                                 if "s3gateway" in one["text"]} ==
+                        {"CODE_KEY_SERVICE_UNAVAILABLE", "CODE_DIRECTORY_UNAVAILABLE"}, "the gateway's findings")
+
+
+@full_only
+class OpenClusterTest(ClusterCase):
+
+    def test_without_a_sealing_key_no_password_is_stored(self):
+        kafka = MockKafka()
+        self.addCleanup(kafka.close)
+        kafka.create("events")
+        add = ("integration", "add", "notify_kafka", *map("=".join, kafka.settings("events").items()))
+        with self.assertRaisesRegex(ClusterError, "no sealing key"):
+            self.cluster.ballast(*add, "sasl=on", "sasl_username=user", f"sasl_password={SECRET}")
+        self.assertIn("not from a server", str(self.cluster.ballast(*add, "--json")))
 
 
 class FileTest(IntegrationCase):

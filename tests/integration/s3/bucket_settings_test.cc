@@ -496,12 +496,17 @@ class ApplySettingsTest : public ::testing::Test, public apply::BucketApi {
 };
 
 TEST_F(ApplySettingsTest, CarriesTheSettings) {
-  const Bucket sample = Sample(name_);
+  Bucket sample = Sample(name_);
+  sample.notification =
+      "<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::applied:webhook</Queue>"
+      "<Event>s3:ObjectCreated:Post</Event></QueueConfiguration></NotificationConfiguration>";
   store_.Root().Put("/" + name_, "", PublicRead()).Must();  // a file can only close the ACL
   const std::string file = R"(
 users: [{name: NAME-owner}]
+integrations: [{name: "notify_webhook:applied", endpoint: "http://127.0.0.1:1", skip_test: true}]
 buckets:
   - name: NAME
+    events: [{target: "notify_webhook:applied", events: ["s3:ObjectCreated:Post"]}]
     encryption: true
     object_lock: true
     retention: {mode: governance, days: 1}
@@ -518,6 +523,8 @@ buckets:
   ASSERT_EQ(Apply(file).status(), absl::OkStatus());
   ExpectCarried(sample, store_, [](const Row& row) { return row.apply.how.has_value(); });
   EXPECT_TRUE(Apply(file).value().changes.empty());
+  ASSERT_EQ(Apply("buckets: [{name: NAME, events: []}]").status(), absl::OkStatus());
+  store_.Admin("RemoveIntegration", {{"entry", "notify_webhook:applied"}});
   EXPECT_THAT(Apply("buckets: [{name: NAME, website: {error: e}}]").status().ToString(),
               HasSubstr(":1: website"));
   ASSERT_EQ(Apply("buckets: [{name: NAME, website: none}]").status(), absl::OkStatus());
