@@ -41,7 +41,6 @@ download_test_tools() {
     unpack prometheus prometheus
     unpack_server slapd slapd ldap-utils
     unpack_server rabbitmq rabbitmq-server
-    unpack_server kcat kcat
     [ -z "$BALLAST_FULL" ] || unpack_server samba samba-ad-dc samba-ad-provision
     [ -z "$BALLAST_FULL" ] || unpack docker-registry docker-registry
     if needs_container_engine && ! command -v dockerd >/dev/null; then unpack docker docker.io containerd runc tini; fi
