@@ -45,9 +45,7 @@ std::vector<crypto::FileKey> WithoutNames(const std::vector<crypto::Key>& keys) 
 std::shared_ptr<vault::Keys> VaultKeysOfStore(client::Client& client) {
   return std::make_shared<vault::Keys>([&client]() -> vault::Keys::Entries {
     ASSIGN_OR_RETURN(const config::Stored stored, config::Read(client));
-    vault::Keys::Entries entries = vault::AllSettingsOf(stored.Effective(), stored.authorities);
-    if (entries.ok()) return entries;
-    return absl::FailedPreconditionError(entries.status().message());
+    return vault::EntriesOf(stored.Effective(), stored.authorities);
   });
 }
 

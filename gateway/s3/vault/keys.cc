@@ -99,7 +99,10 @@ absl::StatusOr<std::vector<std::string>> Keys::Names() const {
   std::vector<std::string> names;
   for (const auto& server : servers) {
     const Settings& settings = server->transit.settings();
-    if (!settings.decrypt_only) absl::c_copy(settings.KeyNames(), std::back_inserter(names));
+    if (settings.decrypt_only) continue;
+    if (!settings.key_name.empty()) absl::c_copy(settings.KeyNames(), std::back_inserter(names));
+    // No other key may become the default in its place.
+    if (names.empty()) return absl::FailedPreconditionError(settings.problem);
   }
   return names;
 }

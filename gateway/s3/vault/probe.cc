@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/vault/probe.h"
 
-#include <functional>
+#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
@@ -18,6 +18,7 @@ bool KeepsLocations(const std::vector<Settings>& before, const std::vector<Setti
                     const std::string& master) {
   return absl::c_all_of(before, [&](const Settings& old) {
     return !old.HasKey(master) || absl::c_any_of(after, [&](const Settings& now) {
+      if (!old.problem.empty()) return now.HasKey(master);  // its location is unknown
       return now.HasKey(master) && now.endpoint == old.endpoint && now.mount == old.mount &&
              now.vault_namespace == old.vault_namespace;
     });
@@ -51,8 +52,8 @@ absl::Status CheckChange(client::Client& client, const config::Settings& before,
                          const config::Settings& after, const std::string& authorities,
                          client::Cancellation* cancel) {
   if (VaultEntries(before) == VaultEntries(after)) return absl::OkStatus();
-  const auto old_entries = AllSettingsOf(before, authorities).value_or(std::vector<Settings>());
-  ASSIGN_OR_RETURN(const std::vector<Settings> new_entries, AllSettingsOf(after, authorities));
+  const std::vector<Settings> old_entries = EntriesOf(before, authorities);
+  const std::vector<Settings> new_entries = EntriesOf(after, authorities);
   ASSIGN_OR_RETURN(const auto stored, KeyRingStore(client, "").KeysInVault(cancel));
   Keys old_keys([&] { return old_entries; });
   Keys new_keys([&] { return new_entries; });
@@ -62,14 +63,15 @@ absl::Status CheckChange(client::Client& client, const config::Settings& before,
   });
   if (stored.empty()) return absl::OkStatus();
   new_keys.CheckServers();  // so that a server that hangs costs one timeout, not one for each key
+  bool checked_old = false;
   for (const StoredKey& key : stored) {
     const absl::Status next = new_keys.Unwrap(key.master, key.label, key.wrapped).status();
     if (next.ok()) continue;
     if (!old_keys.CheckConfigured(key.master).ok()) continue;
     // Credentials can be corrected during an outage.
-    if (KeepsLocations(old_entries, new_entries, key.master) &&
-        !old_keys.Unwrap(key.master, key.label, key.wrapped).ok()) {
-      continue;
+    if (KeepsLocations(old_entries, new_entries, key.master)) {
+      if (!std::exchange(checked_old, true)) old_keys.CheckServers();
+      if (!old_keys.Unwrap(key.master, key.label, key.wrapped).ok()) continue;
     }
     return absl::FailedPreconditionError(absl::StrCat(
         "this change would make ", key.Noun(), " unreadable (", next.message(),

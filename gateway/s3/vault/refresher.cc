@@ -18,13 +18,9 @@ Refresher::~Refresher() {
 }
 
 void Refresher::Configure(const config::Settings& settings, const std::string& authorities) {
-  const Keys::Entries entries = AllSettingsOf(settings, authorities);
-  if (entries.ok()) ring_.vault_keys()->Configure(*entries);
-  in_use_ = !entries.ok() || !entries->empty();
-  {
-    const absl::MutexLock lock(&mu_);
-    invalid_ = entries.status();
-  }
+  const std::vector<Settings> entries = EntriesOf(settings, authorities);
+  ring_.vault_keys()->Configure(entries);
+  in_use_ = !entries.empty();
   job_.Wake();
   if (!in_use_ || std::exchange(started_, true)) return;
   job_.Start({.name = "key_service",
@@ -42,10 +38,6 @@ JobResult Refresher::Run() {
       if (!status.ok()) problems.emplace(status.message());
     }
   };
-  {
-    const absl::MutexLock lock(&mu_);
-    add({invalid_});
-  }
   add(keys.CheckServers());
   const auto stored = ring_.KeysInVault(&stop_);
   if (stored.ok()) add(keys.Refresh(*stored));

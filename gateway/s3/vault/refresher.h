@@ -4,8 +4,6 @@
 #include <atomic>
 #include <string>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "common/env/periodic_job.h"
 #include "gateway/s3/model/key_ring_store.h"
 #include "gateway/s3/model/minio_config.h"
@@ -28,8 +26,6 @@ class Refresher {
   KeyRingStore& ring_;
   bool started_ = false;
   std::atomic<bool> in_use_ = false;
-  absl::Mutex mu_;
-  absl::Status invalid_ ABSL_GUARDED_BY(mu_);  // the previous settings then stay in force
   client::Cancellation stop_;
   PeriodicJob job_;
 };

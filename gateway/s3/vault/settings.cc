@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/vault/settings.h"
 
-#include <utility>
+#include <functional>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -57,14 +57,13 @@ struct EntryReader {
 
 absl::Status ReadKeyNames(const EntryReader& in, Settings& out) {
   constexpr char kRule[] = "1 to 64 letters, digits, '-', '_' and '.'";
-  out.key_name = in.Text("key_name");
-  if (!IsTransitKeyName(out.key_name)) {
+  if (!IsTransitKeyName(in.Text("key_name"))) {
     return in.Invalid(absl::StrCat("key_name must name a transit key, in ", kRule));
   }
+  out.key_name = in.Text("key_name");
   out.extra_keys = absl::StrSplit(in.Text("extra_keys"), absl::ByAnyChar(", "), absl::SkipEmpty());
-  if (out.extra_keys.size() <= kExtraKeysMax && absl::c_all_of(out.extra_keys, IsTransitKeyName)) {
-    return absl::OkStatus();
-  }
+  const size_t invalid = std::erase_if(out.extra_keys, std::not_fn(IsTransitKeyName));
+  if (invalid == 0 && out.extra_keys.size() <= kExtraKeysMax) return absl::OkStatus();
   return in.Invalid(absl::StrCat("extra_keys must list up to 100 names, each of ", kRule));
 }
 
@@ -109,6 +108,16 @@ absl::Status ReadLogin(const EntryReader& in, Settings& out) {
   return absl::OkStatus();
 }
 
+Settings InvalidEntry(const EntryReader& in, const absl::Status& problem) {
+  Settings out;
+  out.entry = in.entry;
+  out.problem = std::string(problem.message());
+  out.decrypt_only = in.Switch("decrypt_only").value_or(false);
+  out.cache_ttl = absl::InfiniteDuration();  // it opens nothing
+  ReadKeyNames(in, out).IgnoreError();
+  return out;
+}
+
 }  // namespace
 
 bool IsTransitKeyName(absl::string_view name) {
@@ -149,13 +158,21 @@ absl::StatusOr<Settings> SettingsOf(const config::Settings& settings, const std:
   return out;
 }
 
-absl::StatusOr<std::vector<Settings>> AllSettingsOf(const config::Settings& settings,
-                                                    const std::string& authorities) {
+std::vector<Settings> EntriesOf(const config::Settings& settings, const std::string& authorities) {
   std::vector<Settings> all;
   for (const auto& [entry, values] : settings) {
     if (!config::IsEntryOf(entry, config::kVault) || !config::IsInUse(settings, entry)) continue;
-    ASSIGN_OR_RETURN(Settings one, SettingsOf(settings, entry, authorities));
-    all.push_back(std::move(one));
+    const absl::StatusOr<Settings> one = SettingsOf(settings, entry, authorities);
+    all.push_back(one.ok() ? *one : InvalidEntry({settings, entry}, one.status()));
+  }
+  return all;
+}
+
+absl::StatusOr<std::vector<Settings>> AllSettingsOf(const config::Settings& settings,
+                                                    const std::string& authorities) {
+  std::vector<Settings> all = EntriesOf(settings, authorities);
+  for (const Settings& one : all) {
+    if (!one.problem.empty()) return absl::InvalidArgumentError(one.problem);
   }
   return all;
 }

@@ -35,6 +35,9 @@ struct Settings {
   std::string ca_path;      // a file or directory with more of them
   bool tls_skip_verify = false;
 
+  // Why the entry is invalid (see EntriesOf). All calls then fail, as in an outage.
+  std::string problem;
+
   // `key_name` first.
   std::vector<std::string> KeyNames() const;
   bool HasKey(const std::string& name) const;
@@ -46,7 +49,9 @@ bool IsTransitKeyName(absl::string_view name);
 // INVALID_ARGUMENT names the key, and quotes no value.
 absl::StatusOr<Settings> SettingsOf(const config::Settings& settings, const std::string& entry,
                                     const std::string& authorities);
-// All entries that are in use, in the order of their names.
+// All entries that are in use, in the order of their names. An invalid one keeps its valid key names.
+std::vector<Settings> EntriesOf(const config::Settings& settings, const std::string& authorities);
+// The same, but fails if one is invalid.
 absl::StatusOr<std::vector<Settings>> AllSettingsOf(const config::Settings& settings,
                                                     const std::string& authorities);
 

@@ -34,7 +34,7 @@ class VaultCase(EncryptionCase):
         return self.ballast("integration", "add", entry, *(f"{key}={value}" for key, value in settings.items()), *flags,
                             status=status)
 
-    def connect(self, vault, entry="vault", *flags, **settings):
+    def connect(self, vault, entry="kms_vault", *flags, **settings):
         return self.add(entry, *flags, **{"endpoint": vault.url, "key_name": "ballast", "token": vault.token(),
                                           **settings})
 

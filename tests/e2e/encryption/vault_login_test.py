@@ -126,7 +126,7 @@ class LoginTest(VaultCase):
         self.assertEqual(set(namespaces.values()), {"a/b"})
         self.assertLessEqual({"/v1/auth/approle/login", "/v1/team/kms/decrypt/ballast"}, set(namespaces))
         dropped.append("associated_data")
-        self.assertIn("Vault 1.13", self.ballast("integration", "test", "vault", status=1))
+        self.assertIn("Vault 1.13", self.ballast("integration", "test", "kms_vault", status=1))
 
 
 if __name__ == "__main__":

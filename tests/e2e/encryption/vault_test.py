@@ -9,7 +9,6 @@ from concurrent.futures import ThreadPoolExecutor
 from cluster_case import CALL_SECONDS, full_only, poll_until
 from conda_tools import OFFLINE, find, needs
 from encryption_case import BUCKET, MODES, SSE_S3, key_of, refusal
-from store_case import BALLASTD
 from vault_case import DATA, KMS, WITH_FILE, VaultCase, kms
 
 
@@ -19,6 +18,25 @@ class VaultTest(VaultCase):
         super().setUp()
         self.vault = self.start_vault()
         self.write_key_file()
+
+    def second_store(self):
+        """Its SSE-S3 is under a key file, so it would work during an outage of Vault."""
+        store = VaultCase()
+        store.setUp()
+        self.addCleanup(store.doCleanups)
+        store.write_key_file()
+        store.serve("disk", *WITH_FILE)
+        store.ballast("encryption", "rotate", *WITH_FILE)
+        return store
+
+    def replicate_to(self, copy):
+        (self.scratch / "secret").write_text("secret-of-the-tester")
+        self.ballast("destination", "add", "copy", copy.url, "--key", "tester", "--secret-file", "secret",
+                     "--allow-plaintext")
+        self.ballast("replicate", "add", BUCKET, f"copy/{BUCKET}")
+
+    def await_replication_error(self, cause):
+        poll_until(lambda: cause in self.call("sh", "-c", "ballast --json replicate status; true"), 120, cause)
 
     def test_an_outage_affects_only_its_content_and_heals(self):
         variables = self.vault.variables(cache_ttl="1s")
@@ -78,19 +96,19 @@ class VaultTest(VaultCase):
         restart_and_read()
 
         other = self.start_vault("other")
-        self.assertIn("unreadable", self.connect(other, "vault", "--skip-test", status=1))
-        self.assertIn("unreadable", self.add("vault", enable="off", status=1))
-        self.connect(other, "vault:new")
-        self.add("vault", decrypt_only="on")
-        self.assertIn("unreadable", self.ballast("integration", "remove", "vault", status=1))
+        self.assertIn("unreadable", self.connect(other, "kms_vault", "--skip-test", status=1))
+        self.assertIn("unreadable", self.add("kms_vault", enable="off", status=1))
+        self.connect(other, "kms_vault:new")
+        self.add("kms_vault", decrypt_only="on")
+        self.assertIn("unreadable", self.ballast("integration", "remove", "kms_vault", status=1))
         self.ballast("encryption", "rotate", "--to-vault")
         self.vault.stop()
-        self.ballast("integration", "remove", "vault")
+        self.ballast("integration", "remove", "kms_vault")
         self.write_key_file()
         restart_and_read(*WITH_FILE)
 
         self.ballast("encryption", "rotate", "--from-vault", *WITH_FILE)
-        self.ballast("integration", "remove", "vault:new")
+        self.ballast("integration", "remove", "kms_vault:new")
         other.stop()
         restart_and_read(*WITH_FILE)
 
@@ -147,7 +165,7 @@ class VaultTest(VaultCase):
         self.await_refused("file", "does not open")
         poll_until(self.finding, CALL_SECONDS, "a finding")
         self.assertIn("'file' was left as it is", self.ballast("encryption", "rotate", "--to-vault"))
-        self.add("vault", extra_keys="")
+        self.add("kms_vault", extra_keys="")
         poll_until(lambda: not self.finding(), CALL_SECONDS, "no finding")
         self.assert_reads("other", DATA)
 
@@ -182,32 +200,30 @@ class VaultTest(VaultCase):
         self.ballast("restore", "backup", "--force", "disk")
         self.serve("disk")
         self.await_refused("k", "refuses the token")
-        self.assertIn("unreadable", self.ballast("integration", "remove", "vault", status=1))
+        self.assertIn("unreadable", self.ballast("integration", "remove", "kms_vault", status=1))
         self.connect(self.vault)
         self.await_readable("k")
-        self.assertIn("cache_ttl", self.call(BALLASTD, "new", status=2, **self.vault.variables(cache_ttl="soon")))
+
+    @full_only
+    def test_an_invalid_variable_leads_to_no_other_encryption(self):
+        self.serve("disk", *WITH_FILE, MINIO_KMS_AUTO_ENCRYPTION="on", **self.vault.variables(cache_ttl="soon"))
+        for mode in ({}, KMS, SSE_S3):
+            self.assert_no_write(mode)
+        poll_until(lambda: "cache_ttl" in self.finding(), CALL_SECONDS, "a finding")
 
     @full_only
     def test_replication_waits_for_either_vault(self):
-        copy = VaultCase()
-        copy.setUp()
-        self.addCleanup(copy.doCleanups)
+        copy = self.second_store()
         other = copy.start_vault()
-        copy.write_key_file()
-        copy.serve("disk", *WITH_FILE)
-        copy.ballast("encryption", "rotate", *WITH_FILE)  # so SSE-S3 would work there during the outage
         copy.connect(other, cache_ttl="1s")
         other.seal()
         poll_until(copy.finding, CALL_SECONDS, "a finding")
         self.serve("disk", **self.vault.variables(cache_ttl="1s"))
         self.put("kms", DATA, **KMS)
-        (self.scratch / "secret").write_text("secret-of-the-tester")
-        self.ballast("destination", "add", "copy", copy.url, "--key", "tester", "--secret-file", "secret",
-                     "--allow-plaintext")
-        self.ballast("replicate", "add", BUCKET, f"copy/{BUCKET}")
+        self.replicate_to(copy)
 
         def only_plain_arrives(key, cause):
-            poll_until(lambda: cause in self.call("sh", "-c", "ballast --json replicate status; true"), 120, cause)
+            self.await_replication_error(cause)
             self.put(key, b"plain")
             poll_until(lambda: copy.client.list_objects_v2(Bucket=BUCKET, Prefix=key)["KeyCount"], 120, key)
             self.assertEqual(refusal(copy.head, "kms")[0], 404)
@@ -221,6 +237,85 @@ class VaultTest(VaultCase):
         self.ballast("replicate", "wait")
         copy.assert_reads("kms", DATA)
         self.assertEqual(copy.head("kms")["SSEKMSKeyId"], "arn:aws:kms:ballast")
+
+    @full_only
+    def test_a_replica_or_import_during_an_outage_gets_neither_plaintext_nor_another_key(self):
+        copy = self.second_store()
+        other = copy.start_vault()
+        for vault in (self.vault, other):
+            vault.create_key("extra")
+        copy.connect(other, extra_keys="extra", cache_ttl="1s")
+        copy.ballast("encryption", "create-key", "created")  # unlike "extra", it is stored before the outage
+        self.serve("disk", **self.vault.variables(extra_keys="extra"))
+        self.ballast("encryption", "create-key", "created")
+        imported, names = ("imported", "with-default"), ("ballast", "extra", "created")
+
+        def fill(bucket):
+            """The first is plaintext here, and gets its key from the default of the destination's bucket."""
+            for name in names:
+                self.client.put_object(Bucket=bucket, Key=name, Body=DATA, **({} if name == "ballast" else kms(name)))
+
+        for bucket in imported:
+            self.client.create_bucket(Bucket=bucket)
+            fill(bucket)
+        copy.client.create_bucket(Bucket="imported")
+        for store, bucket in ((copy, BUCKET), (copy, "imported"), (self, "with-default")):
+            store.client.put_bucket_encryption(Bucket=bucket, ServerSideEncryptionConfiguration={"Rules": [
+                {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": "ballast"}}]})
+        self.replicate_to(copy)
+
+        def run_import(status):
+            return copy.call("ballast", "import", self.url, *imported, "--retries=0", status=status,
+                             BALLAST_DESTINATION=copy.url, BALLAST_SOURCE_KEY="tester",
+                             BALLAST_SOURCE_SECRET="secret-of-the-tester")
+
+        def assert_nothing_arrives(cause):
+            self.await_replication_error(cause)
+            self.assertIn(cause, report := run_import(status=1))
+            for bucket, name in itertools.product((BUCKET, *imported), names):
+                with self.subTest(bucket=bucket, name=name, report=report):
+                    self.assertEqual(refusal(copy.client.head_object, Bucket=bucket, Key=name)[0], 404)
+
+        for name in ("ballast", "created"):
+            copy.put(f"own-{name}", DATA, **kms(name))
+        other.allow("none")
+        for name in ("ballast", "created"):
+            copy.await_refused(f"own-{name}", "does not allow")
+            copy.client.delete_object(Bucket=BUCKET, Key=f"own-{name}")
+        fill(BUCKET)
+        assert_nothing_arrives("does not allow")
+        other.stop()
+        assert_nothing_arrives("cannot connect to Vault")
+
+        other.start()
+        other.allow("ballast", "extra")
+        self.ballast("replicate", "wait")
+        run_import(status=0)
+        for bucket, name in itertools.product((BUCKET, *imported), names):
+            response = copy.client.get_object(Bucket=bucket, Key=name)
+            self.assertEqual(response.get("SSEKMSKeyId"), name, bucket)
+            self.assertTrue(response["Body"].read() == DATA)
+        self.assertEqual(copy.files_with(DATA[:32]), [])
+
+    @full_only
+    def test_an_incomplete_entry_affects_only_its_own_keys(self):
+        self.vault.create_key("extra")
+        self.serve("disk", **self.vault.variables("_new", key_name="extra"))
+        self.connect(self.vault)
+        self.add("kms_vault:new", endpoint=self.vault.url, key_name="extra")
+        for name in ("ballast", "extra"):
+            self.put(name, DATA, **kms(name))
+        self.stop()
+        self.serve("disk")  # only a variable had the token
+        self.assert_reads("ballast", DATA)
+        self.assertEqual(self.put("k", DATA, **KMS)["SSEKMSKeyId"], "arn:aws:kms:ballast")
+        self.await_refused("extra", "a login needs")
+        self.assert_no_write(kms("extra"))
+        poll_until(lambda: "a login needs" in self.finding(), CALL_SECONDS, "a finding")
+        self.connect(self.vault)
+        self.assertIn("unreadable", self.ballast("integration", "remove", "kms_vault:new", status=1))
+        self.add("kms_vault:new", token=self.vault.token())
+        self.await_readable("extra")
 
     @needs("mc")
     def test_mc_configures_vault_and_manages_keys(self):

@@ -4,6 +4,7 @@
 #include "absl/strings/match.h"
 #include "gateway/s3/crypto/key_ring.h"
 #include "gateway/s3/vault/gate.h"
+#include "gateway/s3/vault/keys.h"
 #include "gateway/s3/vault/lease.h"
 #include "gateway/s3/vault/reply.h"
 #include "gateway/s3/vault/settings.h"
@@ -47,6 +48,18 @@ TEST(VaultSettingsTest, NamesTheInvalidKeyWithoutItsValue) {
   }
   EXPECT_FALSE(SettingsWith("approle_id", "a second login").ok());
   EXPECT_FALSE(SettingsWith("token", "").ok());
+}
+
+TEST(VaultSettingsTest, NoOtherKeyReplacesTheDefaultOfAnInvalidEntry) {
+  config::Settings all;
+  all["kms_vault:b"] = {{"endpoint", "https://vault.test"}, {"key_name", "b"}, {"token", "t"}};
+  const auto names = [&] { return Keys([&] { return EntriesOf(all, ""); }).Names(); };
+  all["kms_vault:c"]["endpoint"] = "https://vault.test";
+  EXPECT_EQ(names().value(), std::vector<std::string>{"b"});
+  all["kms_vault:a"]["endpoint"] = "https://vault.test";
+  EXPECT_TRUE(absl::IsFailedPrecondition(names().status()));
+  all["kms_vault:a"]["key_name"] = "a";
+  EXPECT_EQ(names().value(), (std::vector<std::string>{"a", "b"}));
 }
 
 TEST(VaultLeaseTest, AnOutageNeitherEndsNorExtendsIt) {
