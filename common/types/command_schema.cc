@@ -43,12 +43,12 @@ bool IsValidPayload(const FieldDescriptor& field, absl::string_view payload) {
 
 // Consumes the value after `tag` from `in`, which reads `bytes`. Sets `payload` if the value is
 // length-delimited. False if it is not what this build can write for `field`.
-bool ConsumeValue(const FieldDescriptor& field, uint32_t tag, absl::string_view bytes,
-                  CodedInputStream& in, absl::string_view& payload) {
+bool ConsumeValue(const FieldDescriptor& field, bool is_open_enum, uint32_t tag,
+                  absl::string_view bytes, CodedInputStream& in, absl::string_view& payload) {
   if (tag != WireFormat::MakeTag(&field)) {
     return false;
   }
-  if (field.type() == FieldDescriptor::TYPE_ENUM && !field.is_packed()) {
+  if (field.type() == FieldDescriptor::TYPE_ENUM && !field.is_packed() && !is_open_enum) {
     uint32_t value = 0;
     return in.ReadVarint32(&value) &&
            field.enum_type()->FindValueByNumber(static_cast<int>(value)) != nullptr;
@@ -68,7 +68,8 @@ bool ConsumeValue(const FieldDescriptor& field, uint32_t tag, absl::string_view 
 
 CommandSchema::CommandSchema(const google::protobuf::Descriptor& root,
                              const std::vector<GatedField>& gated,
-                             const std::vector<EmbeddedMessage>& embedded)
+                             const std::vector<EmbeddedMessage>& embedded,
+                             const std::vector<std::string>& open_enums)
     : prefix_(absl::StrCat(root.file()->package(), ".")), root_(Add(root)) {
   for (const EmbeddedMessage& one : embedded) {
     const auto* type = root.file()->pool()->FindMessageTypeByName(prefix_ + one.type);
@@ -77,6 +78,9 @@ CommandSchema::CommandSchema(const google::protobuf::Descriptor& root,
   }
   for (const GatedField& one : gated) {
     Find(one.name).level = one.level;
+  }
+  for (const std::string& name : open_enums) {
+    Find(name).is_open_enum = true;
   }
 }
 
@@ -125,7 +129,8 @@ absl::Status CommandSchema::Scan(const Message& message, absl::string_view bytes
     }
     const Field& field = message.fields[number];
     absl::string_view payload;
-    if (depth > kNestingMax || !ConsumeValue(*field.descriptor, tag, bytes, in, payload)) {
+    if (depth > kNestingMax ||
+        !ConsumeValue(*field.descriptor, field.is_open_enum, tag, bytes, in, payload)) {
       return InvalidArgument(absl::StrCat("invalid value of ", field.descriptor->full_name()));
     }
     level = std::max(level, field.level);

@@ -31,8 +31,10 @@ struct EmbeddedMessage {
 // Immutable and thread-safe. A name that does not exist below `root` CHECK-fails.
 class CommandSchema {
  public:
+  // `open_enums` names the fields whose value is only stored, so that any number is valid.
   CommandSchema(const google::protobuf::Descriptor& root, const std::vector<GatedField>& gated,
-                const std::vector<EmbeddedMessage>& embedded = {});
+                const std::vector<EmbeddedMessage>& embedded = {},
+                const std::vector<std::string>& open_enums = {});
   CommandSchema(const CommandSchema&) = delete;
   CommandSchema& operator=(const CommandSchema&) = delete;
 
@@ -49,6 +51,7 @@ class CommandSchema {
     const google::protobuf::FieldDescriptor* descriptor = nullptr;  // null: unknown
     const Message* content = nullptr;                               // null: not a message
     FeatureLevel level = 0;
+    bool is_open_enum = false;
   };
   struct Message {
     std::string name;

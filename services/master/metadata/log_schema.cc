@@ -87,7 +87,8 @@ std::vector<GatedField> GatedFields() {
 const CommandSchema& LogSchema() {
   static const auto* const kSchema =
       new CommandSchema(*v1::master_log::Entry::descriptor(), GatedFields(),
-                        {{"Command.ReplayCommands.Applied.command", "Command"}});
+                        {{"Command.ReplayCommands.Applied.command", "Command"}},
+                        /*open_enums=*/{"QueuedEvent.type"});
   return *kSchema;
 }
 

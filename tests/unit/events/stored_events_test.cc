@@ -353,6 +353,9 @@ TEST_F(EventLimitTest, AddedEventsHaveTheirOwnLimitAndRefuseNoWrite) {
 TEST_F(StoredEventsTest, AnAddedEventHasTheDocumentedFormAndNoWrappedKey) {
   v1::AddEventsRequest request = ReadOf("b/k", "x-ballast-encryption", 50);
   ASSERT_OK(CheckAddition(request));
+  mlog::Entry entry;
+  *entry.add_commands() = PlanAddition(machine, request).commands.at(0);
+  EXPECT_EQ(machine.RequiredLevel(entry.SerializeAsString()).value_or(0), kLosslessEventsLevel);
   ASSERT_THAT(Apply(PlanAddition(machine, request).commands.at(0)), Succeeded());
   Reload();
   const StoredEventQueue queue(shard().auxiliary(), *shard().stored_events().Find("r:k:t"));
