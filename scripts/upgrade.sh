@@ -35,6 +35,8 @@ upgrade_from() {
     "$PYTHON" -B tests/e2e/upgrade/joined_upgrade.py
   [ "$commit" != 66f5f9d6 ] || BALLAST_PREVIOUS_BIN="$previous" watched kms_upgrade 300 \
     "$PYTHON" -B tests/e2e/upgrade/kms_upgrade.py
+  [ "$commit" != 66f5f9d6 ] || BALLAST_PREVIOUS_BIN="$previous" watched integrations_upgrade 300 \
+    "$PYTHON" -B tests/e2e/upgrade/integrations_upgrade.py
   [ "$commit" != bc812f6 ] || BALLAST_PREVIOUS_BIN="$previous" watched disks_metadata 300 \
     "$PYTHON" -B tests/e2e/disks/metadata_test.py -k previous_release
 }

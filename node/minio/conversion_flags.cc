@@ -21,6 +21,7 @@ s3::importer::MinioDisks ConversionFlags::Source() const {
   source.root_user = root_user;
   source.root_password = root_password;
   source.kms_secret_key = kms_secret_key;
+  source.variables = vault.variables;  // all that the node applies
   source.skips_locked = skip_unconvertible;
   source.root_access = true;  // RestrictRoot disables the keys, in a way that can be undone
   source.is_live = prepares() || mode == "check";

@@ -20,8 +20,9 @@ absl::Status CheckNoPolicyPlugin(const MinioDisks& disks, bool has_variable);
 
 // What AdoptConfiguration would do. It only reads.
 absl::StatusOr<config::CarryOver> SurveyConfiguration(const MinioDisks& disks);
-// The same for these settings, and the notification documents of buckets.
+// The same for these settings and variables, and the notification documents of buckets.
 config::CarryOver SurveyConfiguration(const config::Settings& settings,
+                                      const config::Values& variables,
                                       const std::map<std::string, std::string>& notifications);
 
 // Replaces the store's settings and the rules of the buckets that it has. Call it after the last

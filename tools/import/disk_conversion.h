@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -48,6 +49,7 @@ struct MinioDisks {
   bool skips_locked = false;
   bool is_live = false;  // MinIO may be running
   std::shared_ptr<MinioVault> vault = nullptr;
+  std::map<std::string, std::string> variables = {};  // they override the stored configuration
 };
 
 // Of each file system, which a copy beside a running MinIO leaves to it.

@@ -25,8 +25,10 @@
 #include "gateway/admin/methods/key_history.h"
 #include "gateway/admin/methods/key_restorer.h"
 #include "gateway/admin/methods/undo.h"
+#include "gateway/s3/model/broker_targets.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/deleted_buckets.h"
+#include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/quotas.h"
@@ -103,8 +105,19 @@ class Undeleter {
  private:
   using Kind = s3::UndeleteStep::Kind;
 
+  // The removal of a broker does not reach the rules of deleted buckets.
+  absl::Status DropRulesWithoutBroker() {
+    if (!s3::NamesBrokers(bucket_.notification)) return absl::OkStatus();
+    const absl::StatusOr<s3::config::Stored> stored = s3::config::Read(call_.client);
+    if (!stored.ok()) return absl::IsDataLoss(stored.status()) ? absl::OkStatus() : stored.status();
+    for (const std::string& rule : s3::RemoveRulesWithoutBroker(bucket_.notification, *stored))
+      RETURN_IF_ERROR(Warn("this event rule is not restored: " + rule));
+    return absl::OkStatus();
+  }
+
   absl::Status RestoreBucket(const s3::DeletedBucket& deleted) {
     bucket_ = deleted.bucket;
+    RETURN_IF_ERROR(DropRulesWithoutBroker());
     // A later user of the same name must not gain the bucket.
     bool owner_gone = false;
     if (!bucket_.owner.empty()) {

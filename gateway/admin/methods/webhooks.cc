@@ -25,7 +25,9 @@
 #include "gateway/s3/brokers/sender.h"
 #include "gateway/s3/model/broker_targets.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/event_targets.h"
+#include "gateway/s3/model/minio_event_rules.h"
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/webhooks.h"
 #include "gateway/s3/notify/acknowledge.h"
@@ -167,7 +169,7 @@ void ListBrokers(Call& call, std::map<std::string, WebhookUse>& uses,
   }
 }
 
-// Its entry belongs to the configuration, so only the backlog is left to remove.
+// Its entry belongs to the configuration, so only its rules and backlog are left to remove.
 absl::Status CheckBrokerRemovable(Call& call, const std::string& name, bool is_used) {
   const absl::StatusOr<s3::config::Stored> stored = s3::config::Read(call.client);
   if (!absl::IsDataLoss(stored.status())) RETURN_IF_ERROR(stored.status());
@@ -178,6 +180,25 @@ absl::Status CheckBrokerRemovable(Call& call, const std::string& name, bool is_u
   }
   return is_used ? absl::OkStatus()
                  : absl::NotFoundError(absl::StrCat("no such broker: '", name, "'"));
+}
+
+// Tries every bucket, and returns the first failure.
+absl::Status UnsubscribeBroker(Call& call, const std::string& target, const WebhookUse& use) {
+  const auto is_gone = [&](const std::string& entry) {
+    return entry == s3::EntryOfEventTarget(target);
+  };
+  s3::Buckets buckets(call.client, &call.cancel);
+  absl::Status status;
+  for (const std::string& name : use.buckets) {
+    const absl::Status changed = buckets.ChangeRules(name, [&](s3::Bucket& bucket) {
+      s3::RemoveBrokerRules(bucket.notification, is_gone);
+      return absl::OkStatus();
+    });
+    if (changed.ok() || s3::ErrorOf(changed).name == s3::kNoSuchBucket.name) continue;
+    status.Update(absl::Status(changed.code(), absl::StrCat("cannot remove its rules from bucket '",
+                                                            name, "': ", changed.message())));
+  }
+  return status;
 }
 
 absl::StatusOr<api::ListWebhooksResponse> ListWebhooks(Call& call,
@@ -209,16 +230,19 @@ absl::StatusOr<api::RemoveWebhookResponse> RemoveWebhook(Call& call,
   if (!request.force() && (!use.buckets.empty() || events > 0)) {
     return absl::FailedPreconditionError(absl::StrCat(
         s3::DescribeEventTarget(name), " has ", events, " undelivered event(s) and is used by ",
-        use.buckets.empty() ? "no bucket" : absl::StrJoin(use.buckets, ", "),
-        "; --force removes it and discards its events"));
+        use.buckets.empty() ? "no bucket" : absl::StrJoin(use.buckets, ", "), "; --force removes ",
+        is_broker ? "its rules" : "it", " and discards its events"));
   }
   const absl::Status removed =
-      is_broker ? absl::OkStatus() : s3::Webhooks(call.client).Remove(name);
+      is_broker ? UnsubscribeBroker(call, name, use) : s3::Webhooks(call.client).Remove(name);
   // With its reason, the error would be printed as that of a missing object.
-  RETURN_IF_ERROR(absl::IsNotFound(removed) ? absl::NotFoundError(removed.message()) : removed);
+  if (absl::IsNotFound(removed)) return absl::NotFoundError(removed.message());
+  // On a full metadata disk, rules may change only after the events have freed their space.
+  if (!is_broker) RETURN_IF_ERROR(removed);
   // An endpoint may have discarded some of them meanwhile.
   ASSIGN_OR_RETURN(const uint64_t here, DiscardEvents(call, name, events));
   RETURN_IF_ERROR(DiscardEvents(call, s3::ReadQueueOf(name), /*expected=*/0).status());
+  RETURN_IF_ERROR(removed);
   api::RemoveWebhookResponse response;
   response.set_removed(name);
   response.set_discarded_events(std::max(here, events));

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
+#include "gateway/s3/model/event_targets.h"
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/xml.h"
 
@@ -64,6 +65,26 @@ AdoptedEventRules AdoptEventRules(absl::string_view xml) {
                    : absl::StrCat(DescribeEventRule(original), " (", valid.message(), ")"));
   }
   return adopted;
+}
+
+std::vector<std::string> RemoveBrokerRules(
+    std::string& xml, absl::FunctionRef<bool(const std::string& entry)> is_gone) {
+  pugi::xml_document source;
+  const auto rules = ParseRoot(source, xml, "NotificationConfiguration");
+  if (!rules.ok()) return {};
+  std::vector<std::string> removed;
+  pugi::xml_document document;
+  pugi::xml_node root = AddRoot(document, "NotificationConfiguration");
+  for (const pugi::xml_node rule : rules->children("QueueConfiguration")) {
+    const std::string target = ParseEventTargetArn(TextOf(rule, "Queue")).value_or("");
+    if (IsBrokerTarget(target) && is_gone(EntryOfEventTarget(target))) {
+      removed.push_back(DescribeEventRule(rule));
+    } else {
+      root.append_copy(rule);
+    }
+  }
+  if (!removed.empty()) xml = ToText(document);
+  return removed;
 }
 
 std::string DescribeEventRules(absl::string_view xml) {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -36,8 +37,11 @@ absl::StatusOr<BrokerPool::Connection> BrokerPool::Take(const std::string& targe
                                                         client::Cancellation& stop) {
   ASSIGN_OR_RETURN(const auto current, ReadConfiguration(stop));
   const std::string entry = EntryOfEventTarget(target);
-  if (!current->entries.contains(entry))
-    return absl::NotFoundError(entry + " is disabled or not configured");
+  if (!current->entries.contains(entry)) {
+    return absl::NotFoundError(
+        absl::StrCat(entry, " is disabled or not configured; 'ballast webhook remove ", target,
+                     " --force' removes its rules and events"));
+  }
   Connection connection{.target = target, .generation = current->generation};
   {
     const absl::MutexLock lock(&mu_);

@@ -24,6 +24,7 @@ class BrokerCase(EndpointsCase):
         self.s3, self.other = self.clients
         self.name = f"events-{next(NUMBERS)}"  # of the bucket, the entry and the topic
         self.target = f"kafka:{self.name}"
+        self.entry = f"notify_{self.target}"
         self.kafka = MockKafka()
         self.addCleanup(self.kafka.close)
         self.configure(self.name)
@@ -33,8 +34,24 @@ class BrokerCase(EndpointsCase):
 
     def configure(self, topic):
         self.kafka.create(topic)
-        self.cluster.ballast("integration", "add", self.target, "--skip-test",
+        self.cluster.ballast("integration", "add", self.entry, "--skip-test", "enable=on",
                              *map("=".join, self.kafka.settings(topic).items()))
+
+    def disable(self):
+        self.cluster.ballast("integration", "add", self.entry, "enable=off", "--force")
+
+    def remove(self, command, *flags, check=True):
+        name = self.entry if command == "integration" else self.target
+        done = self.cluster.ballast(command, "remove", name, *flags, check=check)
+        return done.stderr + done.stdout
+
+    def rules(self, bucket):
+        return self.other.get_bucket_notification_configuration(Bucket=bucket).get("QueueConfigurations", [])
+
+    def assert_is_retired(self):
+        self.change("z")
+        self.assertNotIn(self.target, self.cluster.ballast("webhook", "list").stdout.split())
+        self.assertEqual(self.rules(self.name), [])
 
     def rule(self, kind, events=ALL_EVENTS):
         return {"QueueArn": f"arn:minio:sqs:eu:{self.name}:{kind}", "Events": events}
@@ -84,13 +101,34 @@ class BrokerQueueTest(BrokerCase):
         self.await_backlog(0)
         self.assertGreaterEqual(self.kafka.count(self.name), count)
 
-    def test_a_removed_entry_keeps_its_backlog_for_its_successor_unless_that_is_discarded(self):
-        self.assertIn("is configured", self.cluster.ballast("webhook", "remove", self.target, "--force",
-                                                            check=False).stderr)
-        self.cluster.ballast("integration", "remove", self.target, "--force")
+    def test_a_forced_removal_takes_the_brokers_rules_out_of_its_buckets(self):
+        second, deleted = f"{self.name}-second", f"{self.name}-deleted"
+        self.cluster.ballast("webhook", "add", self.name, self.enterContext(Receiver()).url)
+        kept = {**rule(self.name, prefix="a&b "), "Id": "kept"}
+        for bucket in (second, deleted):
+            self.s3.create_bucket(Bucket=bucket)
+            subscribe(self.s3, bucket, self.rule("kafka"), kept, self.rule("kafka", READS))
+        self.s3.delete_bucket(Bucket=deleted)
+        self.kafka.stop()
+        self.change("xy")
+        self.assertIn("rules for it would be removed", self.remove("integration", check=False))
+        self.assertIn("is configured", self.remove("webhook", "--force", check=False))
+        self.assertEqual(len(self.rules(second)), 3)
+        self.assertRegex(self.remove("integration", "--force"), f"rules from: {self.name}, {second}\n.*2 event")
+        self.assertRegex(self.cluster.ballast("undelete", deleted).stderr, f"not restored: .*{self.name}:kafka")
+        self.assertEqual([self.rules(second), self.rules(deleted)], [[kept], [kept]])
+        self.assert_is_retired()
+        self.assertIn("there is no integration", self.remove("integration", "--force", check=False))
+
+    def test_the_rules_of_a_disabled_broker_are_removed_only_by_force(self):
+        self.disable()
         self.change("x")
-        self.assertIn("1 undelivered", self.cluster.ballast("webhook", "remove", self.target, check=False).stderr)
-        self.assertIn("1 event(s) discarded", self.cluster.ballast("webhook", "remove", self.target, "--force").stdout)
+        self.assertIn("1 undelivered", self.remove("webhook", check=False))
+        self.assertRegex(self.remove("webhook", "--force"), f"rules from: {self.name}\n.*1 event")
+        self.assert_is_retired()
+
+    def test_a_disabled_entry_keeps_its_backlog_for_its_successor(self):
+        self.disable()
         self.change("abc" * 70)
         poll_until(lambda: "not configured" in self.listed()["error"], 10, "the error is not shown", 0.2)
         self.configure("successor")

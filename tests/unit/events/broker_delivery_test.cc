@@ -97,18 +97,50 @@ TEST(EventTargetsTest, ConvertedRulesKeepEachKindOfOneIdApart) {
   EXPECT_THAT(entries, ::testing::ElementsAre("notify_webhook", "notify_kafka", "notify_amqp"));
 }
 
-TEST(BrokerEventBodyTest, TextStaysText) {
-  const std::string text = "\",\\\n\x01é";
+TEST(EventTargetsTest, RemovingABrokersRulesKeepsAllOthers) {
+  std::string xml = "<NotificationConfiguration>";
+  for (const char* target : {"a:kafka", "a:webhook", "a:amqp", "b:kafka", "a:kafka"}) {
+    absl::StrAppend(&xml, "<QueueConfiguration><Queue>arn:minio:sqs:eu:", target,
+                    "</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration>");
+  }
+  xml += "</NotificationConfiguration>";
+  EXPECT_THAT(RemoveBrokerRules(xml, [](const auto& entry) { return entry == "notify_kafka:a"; }),
+              ::testing::SizeIs(2));
+  EXPECT_THAT(RemoveBrokerRules(xml, [](const auto&) { return true; }), ::testing::SizeIs(2));
+  EXPECT_EQ(DescribeEventRules(xml), "arn:minio:sqs:eu:a:webhook s3:ObjectCreated:*");
+}
+
+v1::Event EventWithText(const std::string& text) {
   v1::Event event;
-  event.set_key("b/" + text);
+  event.set_key(absl::StrCat(text, "/", text));
   event.set_subscription_id(text);
   event.set_generation(1);
-  event.add_metadata()->set_name("x-amz-meta-a");
-  event.mutable_metadata(0)->set_value(text);
+  for (const std::string& name :
+       std::set<std::string>{"content-type", "etag", "x-amz-meta-a" + text}) {
+    v1::UserMetadata& entry = *event.add_metadata();
+    entry.set_name(name);
+    entry.set_value(text);
+  }
   event.mutable_origin()->set_principal(text);
+  event.mutable_origin()->set_source_address(text);
+  event.mutable_origin()->set_request_id(text);
+  return event;
+}
+
+TEST(BrokerEventBodyTest, TextStaysText) {
+  const std::string text = "\",\\\n\x01é";
+  const v1::Event event = EventWithText(text);
   nlohmann::json body = nlohmann::json::parse(BrokerEventBody(event, text));
   EXPECT_TRUE(body["Key"] == event.key());
-  EXPECT_TRUE(body["Records"][0]["s3"]["object"]["userMetadata"]["X-Amz-Meta-A"] == text);
+  EXPECT_TRUE(body["Records"][0]["s3"]["object"]["userMetadata"]["X-Amz-Meta-A" + text] == text);
+}
+
+TEST(BrokerEventBodyTest, EveryByteInEveryFieldGivesValidJson) {
+  for (int byte = 0; byte < 256; ++byte) {
+    const std::string text(1, static_cast<char>(byte));
+    for (const bool aws_format : {false, true})
+      EXPECT_TRUE(nlohmann::json::accept(EventBody(EventWithText(text), text, aws_format))) << byte;
+  }
 }
 
 absl::Status HangUntilStopped(std::vector<v1::Event>&, client::Cancellation& stop) {

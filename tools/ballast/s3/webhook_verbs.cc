@@ -81,20 +81,28 @@ absl::Status RunWebhookList(client::Command& command) {
   return client::PrintEither(command, response, text);
 }
 
+// A caller may have the right to remove a target but not to list it.
+std::string BucketsOfTarget(client::Command& command, const std::string& name) {
+  const auto listed = command.Call<api::ListWebhooksResponse>(api::ListWebhooksRequest());
+  if (!listed.ok()) return "all buckets";
+  for (const api::Webhook& target : listed->webhooks()) {
+    if (target.name() == name) return absl::StrJoin(target.buckets(), ", ");
+  }
+  return "";
+}
+
 absl::Status RunWebhookRemove(client::Command& command, const WebhookFlags& flags) {
   api::RemoveWebhookRequest request;
   request.set_name(flags.name);
   request.set_force(flags.force);
+  const bool is_broker = IsBrokerTarget(flags.name);
+  const std::string buckets = is_broker && flags.force ? BucketsOfTarget(command, flags.name) : "";
   ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveWebhookResponse>(request));
-  if (IsBrokerTarget(flags.name)) {
-    return client::PrintEither(
-        command, response,
-        absl::StrCat(response.discarded_events(), " event(s) discarded; buckets with a rule for ",
-                     flags.name, " queue new ones\n"));
-  }
-  return client::PrintEither(command, response,
-                             absl::StrCat("removed webhook ", flags.name, "; ",
-                                          response.discarded_events(), " event(s) discarded\n"));
+  if (!buckets.empty()) client::Note("removed its rules from: " + buckets);
+  return client::PrintEither(
+      command, response,
+      absl::StrCat(is_broker ? "removed broker " : "removed webhook ", flags.name, "; ",
+                   response.discarded_events(), " event(s) discarded\n"));
 }
 
 }  // namespace
@@ -130,7 +138,7 @@ void AddWebhookVerbs(client::Verbs& verbs) {
       .Add("webhook remove", "Remove a webhook that has no buckets and no backlog",
            [flags](client::Command& command) { return RunWebhookRemove(command, *flags); })
       .Positional("NAME", &flags->name,
-                  "Its name, or kafka:ID or amqp:ID for the backlog of a former broker")
+                  "Its name, or kafka:ID or amqp:ID for the rules and backlog of a former broker")
       .Bool("--force", &flags->force,
             "Remove it even so, and discard its present and future events")
       .Environment("")

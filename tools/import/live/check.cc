@@ -177,7 +177,7 @@ class DiskChecker {
     ASSIGN_OR_RETURN(const Selection buckets, objects_.SelectAllBuckets());
     RETURN_IF_ERROR(ImportBuckets(job, buckets));
     check_.survey.shards = objects_.shards();
-    check_.settings = SurveyConfiguration(settings, events_);
+    check_.settings = SurveyConfiguration(settings, disks_.variables, events_);
     return absl::OkStatus();
   }
 
