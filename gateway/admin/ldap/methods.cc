@@ -21,6 +21,7 @@
 #include "gateway/s3/ldap/directory.h"
 #include "gateway/s3/ldap/dn.h"
 #include "gateway/s3/ldap/lookup.h"
+#include "gateway/s3/ldap/sync.h"
 #include "protos/admin_ldap.pb.h"
 
 // The methods for the policies, keys and sessions of directory users.
@@ -55,6 +56,12 @@ class DirectorySearch {
     return absl::NotFoundError(
         absl::StrCat("the directory has no enabled user ", QuotedDn(name),
                      " below user_dn_search_base_dn that matches user_dn_search_filter"));
+  }
+
+  absl::StatusOr<ldap::Person> FindUserToStore(const std::string& name) {
+    ASSIGN_OR_RETURN(ldap::Person person, FindUser(name));
+    RETURN_IF_ERROR(ldap::CheckReplacement(call_.client, *lookup_, person));
+    return person;
   }
 
   absl::StatusOr<std::string> FindDn(const std::string& name, bool group) {
@@ -222,7 +229,7 @@ absl::StatusOr<std::string> PrepareAccount(Call& call, const std::string& name) 
     RETURN_IF_ERROR(FindAccounts(call, {name}).status());
     return call.account;
   }
-  ASSIGN_OR_RETURN(const ldap::Person person, DirectorySearch(call).FindUser(name));
+  ASSIGN_OR_RETURN(const ldap::Person person, DirectorySearch(call).FindUserToStore(name));
   ASSIGN_OR_RETURN(const MappingEntries mappings, ReadMappingEntries(call.client));
   if (absl::c_none_of(MappingNamesOf(DescribeLdapUser(ldap::UserOf(person))),
                       [&](const std::string& mapping) { return mappings.contains(mapping); })) {

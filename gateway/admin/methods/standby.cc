@@ -124,8 +124,11 @@ absl::Status Receive(Call& call, Lease& lease, const api::ReceiveSettingsRequest
   ASSIGN_OR_RETURN(standby::ReceivePlan plan,
                    standby::PlanReceive(request, stored, entries, call.access_key_id));
   RETURN_IF_ERROR(WriteIdentities(call.client, plan.revocations, stored, go_on));
-  RETURN_IF_ERROR(WriteEntries(call, lease, plan.records));
+  for (const Entries& records : standby::OrderByDenies(plan.records, entries, stored))
+    RETURN_IF_ERROR(WriteEntries(call, lease, records));
   RETURN_IF_ERROR(WriteIdentities(call.client, plan.changes, stored, go_on));
+  if (!request.has_through())
+    RETURN_IF_ERROR(standby::WithdrawMappings(call.client, plan.withdrawn, entries, go_on));
   response = std::move(plan.response);
   s3::Buckets buckets(call.client);
   ASSIGN_OR_RETURN(const auto saved, client::Records(call.client, kOwnSettingsDirectory).ReadAll());

@@ -103,6 +103,16 @@ Body RevokeLdapSessions(Exchange& exchange) {
   api::EndLdapSessionsRequest request;
   request.set_user(exchange.Parameter("user"));
   if (request.user().empty()) request.set_user(exchange.requester.account);
+  // mc uses this route for directory users, too. A plain name could mean a local user.
+  if (exchange.path == "revoke-tokens/builtin" && !IsDn(request.user()) &&
+      !request.user().starts_with("ldap$")) {
+    request.clear_user();  // matches nobody, so that only the caller's right is checked
+    const absl::Status checked = exchange.Call<api::EndLdapSessionsResponse>(request).status();
+    if (!absl::IsNotFound(checked)) RETURN_IF_ERROR(checked);
+    return s3::MakeError(kInvalidParameter,
+                         "name a directory user by DN; for any other, disable the key or the user, "
+                         "which ends their sessions");
+  }
   RETURN_IF_ERROR(Recode(exchange.Call<api::EndLdapSessionsResponse>(request).status(),
                          absl::StatusCode::kNotFound, kUnknownUser));
   return "";

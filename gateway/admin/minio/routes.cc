@@ -58,6 +58,8 @@ constexpr Route kRoutes[] = {
      ListKeysOfLdapUser, kEncryptedResponse},
     {"GET", "idp/ldap/list-access-keys-bulk", "admin:ListServiceAccounts", "ListLdapKeys",
      ListAccessKeys, kEncryptedResponse},
+    {"POST", "revoke-tokens/builtin", "admin:RemoveServiceAccount", "EndLdapSessions",
+     RevokeLdapSessions, kNoContent},
     {"POST", "revoke-tokens/ldap", "admin:RemoveServiceAccount", "EndLdapSessions",
      RevokeLdapSessions, kNoContent},
 

@@ -17,6 +17,16 @@ constexpr std::array<absl::string_view, 6> kKindTexts = {"policy", "group", "map
 constexpr std::array<absl::string_view, 5> kStateTexts = {"received", "absent", "promoted",
                                                           "shared", "local"};
 
+template <typename Item>
+bool DecodeBySource(const nlohmann::json& record, const char* field,
+                    std::map<std::string, Item>& items) {
+  const nlohmann::json others = record.value(field, nlohmann::json::object());
+  for (const auto& other : others.items()) {
+    if (!FromJson(other.value(), UnknownFields::kReject, items[other.key()]).ok()) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 absl::string_view KindText(Kind kind) { return kKindTexts[static_cast<size_t>(kind)]; }
@@ -49,6 +59,9 @@ nlohmann::json EncodeEntry(const Entry& entry) {
   if (entry.conflicts) record["conflicts"] = true;
   if (entry.mapping.has_value()) record["mapping"] = ToJson(*entry.mapping);
   if (entry.enables_user) record["enables_user"] = true;
+  if (entry.offered) record["offered"] = true;
+  for (const auto& [source, mapping] : entry.other_denies)
+    record["other_denies"][source] = ToJson(mapping);
   return record;
 }
 
@@ -62,6 +75,7 @@ std::optional<Entry> DecodeEntry(absl::string_view text) {
               .source = record["source"]};
   entry.conflicts = record.contains("conflicts");
   entry.enables_user = record.contains("enables_user");
+  entry.offered = record.contains("offered");
   if (record.contains("mapping") &&
       !FromJson(record["mapping"], UnknownFields::kReject, entry.mapping.emplace()).ok()) {
     return std::nullopt;
@@ -70,10 +84,9 @@ std::optional<Entry> DecodeEntry(absl::string_view text) {
     if (!client::HasShapeOf(*key, {{"read_only", false}, {"disabled", false}})) return std::nullopt;
     entry.key = Entry::KeyRights{.read_only = (*key)["read_only"], .disabled = (*key)["disabled"]};
   }
-  const nlohmann::json others = record.value("other_policies", nlohmann::json::object());
-  for (const auto& other : others.items()) {
-    if (!FromJson(other.value(), UnknownFields::kReject, entry.other_policies[other.key()]).ok())
-      return std::nullopt;
+  if (!DecodeBySource(record, "other_policies", entry.other_policies) ||
+      !DecodeBySource(record, "other_denies", entry.other_denies)) {
+    return std::nullopt;
   }
   if (record.contains("bucket") &&
       !FromJson(record["bucket"], UnknownFields::kReject, entry.bucket.emplace()).ok()) {

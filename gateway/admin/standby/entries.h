@@ -60,6 +60,9 @@ struct Entry {
   // What a promotion puts in force for the directory.
   std::optional<api::Identities::Mapping> mapping = std::nullopt;
   bool enables_user = false;
+  bool offered = false;  // by a demotion: the mapping in force is not the store's own
+  // By source: the others' mappings of this DN that may deny. One with a left-out policy has none.
+  std::map<std::string, api::Identities::Mapping> other_denies = {};
 };
 
 using Entries = std::map<EntryName, Entry>;

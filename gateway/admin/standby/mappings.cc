@@ -2,13 +2,16 @@
 #include "gateway/admin/standby/mappings.h"
 
 #include <string>
+#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/master/cache_age.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/ldap/stored_mappings.h"
 #include "gateway/admin/methods/identity_transfer.h"
+#include "gateway/admin/standby/entry_records.h"
 #include "gateway/s3/ldap/directory.h"
 
 namespace ballast::admin::standby {
@@ -24,10 +27,86 @@ std::string MappingObstacle(const StoredIdentities& stored, const Entry& entry) 
   return has_policies && !entry.conflicts ? "" : "this store lacks the source's policy";
 }
 
+// Whether the DN is going to have all policies of another source's mapping.
+bool CoversMapping(const StoredIdentities& stored, const Entry& entry,
+                   const api::Identities::Mapping& other) {
+  api::Identities::Mapping future;
+  if (!entry.offered && stored.mappings.contains(MappingName(other))) {
+    future = stored.mappings.at(MappingName(other));
+  } else if (entry.state == Entry::State::kReceived && MappingObstacle(stored, entry).empty()) {
+    future = entry.mapping.value_or(future);
+  }
+  return other.has_policies() &&
+         absl::c_all_of(other.policies().names(), [&future](const std::string& policy) {
+           return absl::c_linear_search(future.policies().names(), policy);
+         });
+}
+
+void WarnOfOtherDenies(const StoredIdentities& stored, const Entry& entry,
+                       api::PromoteCopyResponse& response) {
+  for (const auto& [source, other] : entry.other_denies) {
+    if (CoversMapping(stored, entry, other)) continue;
+    response.add_warnings(
+        absl::StrCat("mapping '", MappingName(other), "' lacks a Deny of the source ", source, ": ",
+                     other.has_policies() ? absl::StrJoin(other.policies().names(), ", ")
+                                          : "its policy is left out"));
+  }
+}
+
+bool HasDenyingMapping(const Entry& entry) {
+  return !entry.other_denies.empty() ||
+         (entry.state == Entry::State::kReceived && entry.mapping.has_value() &&
+          !entry.mapping->only_allows());
+}
+
+// What an interrupted transfer has yet to withdraw, of the mappings that the source lacks.
+api::Identities PlanAbsentMappings(const StoredIdentities& stored, const Entries& entries) {
+  api::Identities changes;
+  for (const auto& [name, entry] : entries) {
+    if (entry.offered && entry.state == Entry::State::kAbsent &&
+        stored.mappings.contains(name.name))
+      (*changes.mutable_ldap()->add_mappings() = stored.mappings.at(name.name)).clear_policies();
+  }
+  return changes;
+}
+
 }  // namespace
+
+std::array<Entries, 3> OrderByDenies(const Entries& records, const Entries& before,
+                                     const StoredIdentities& stored) {
+  std::array<Entries, 3> steps;
+  for (const auto& [name, entry] : records) {
+    const auto old = before.find(name);
+    const auto in_force = stored.mappings.find(name.name);
+    const bool denied = (old != before.end() && HasDenyingMapping(old->second)) ||
+                        (in_force != stored.mappings.end() && !in_force->second.only_allows());
+    const size_t step = denied || name.kind > Kind::kMapping ? 2 : 1;
+    steps[HasDenyingMapping(entry) ? 0 : step][name] = entry;
+  }
+  return steps;
+}
+
+absl::Status WithdrawMappings(client::Client& client, const api::Identities::Mappings& withdrawn,
+                              const Entries& before, absl::FunctionRef<absl::Status()> go_on) {
+  if (absl::c_none_of(before, [](const auto& one) { return one.second.offered; }))
+    return absl::OkStatus();
+  client::CacheAge::AwaitExpiry();
+  RETURN_IF_ERROR(go_on());
+  RETURN_IF_ERROR(WriteMappingEntries(client, withdrawn));
+  ASSIGN_OR_RETURN(Entries entries, ReadEntries(client));
+  for (auto& [name, entry] : entries) {
+    if (!std::exchange(entry.offered, false)) continue;
+    RETURN_IF_ERROR(go_on());
+    RETURN_IF_ERROR(WriteEntry(client, name, entry));
+  }
+  return absl::OkStatus();
+}
 
 std::string FindLackingDeny(const StoredIdentities& stored, const Entries& entries) {
   for (const auto& [name, entry] : entries) {
+    for (const auto& [source, other] : entry.other_denies) {
+      if (!CoversMapping(stored, entry, other)) return name.name;
+    }
     if (name.kind != Kind::kMapping || entry.state != Entry::State::kReceived) continue;
     const bool only_allows = entry.mapping.has_value() && entry.mapping->only_allows();
     if (!only_allows && !MappingObstacle(stored, entry).empty()) return name.name;
@@ -45,7 +124,7 @@ bool HasReceivedLdap(const StoredIdentities& stored, const Entries& entries) {
 }
 
 bool HasOwnMapping(const StoredIdentities& stored, const Entry& entry) {
-  if (!entry.mapping.has_value()) return false;
+  if (!entry.mapping.has_value() || entry.offered) return false;
   const auto own = stored.mappings.find(MappingName(*entry.mapping));
   return own != stored.mappings.end() && !HasSamePolicies(own->second, *entry.mapping);
 }
@@ -54,7 +133,9 @@ api::Identities PlanLdapPromotion(const StoredIdentities& stored, const Entries&
                                   api::PromoteCopyResponse& response) {
   api::Identities changes;
   const std::string lacking = FindLackingDeny(stored, entries);
+  if (lacking.empty()) changes = PlanAbsentMappings(stored, entries);
   for (const auto& [name, entry] : entries) {
+    WarnOfOtherDenies(stored, entry, response);
     if (entry.state != Entry::State::kReceived) continue;
     if (entry.enables_user && stored.users.contains(name.name)) {
       api::Identities::User& user = *changes.add_users();
@@ -64,7 +145,7 @@ api::Identities PlanLdapPromotion(const StoredIdentities& stored, const Entries&
     }
     if (!entry.mapping.has_value()) continue;
     std::string obstacle = MappingObstacle(stored, entry);
-    if (obstacle.empty() && stored.mappings.contains(name.name)) continue;
+    if (obstacle.empty() && !entry.offered && stored.mappings.contains(name.name)) continue;
     if (obstacle.empty() && !lacking.empty()) obstacle = LacksDenyingMapping(lacking);
     const std::string policies = absl::StrJoin(entry.mapping->policies().names(), ", ");
     if (obstacle.empty()) {

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <array>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "client/client_parts.h"
 #include "gateway/admin/methods/identity_plan.h"
@@ -13,6 +15,15 @@
 // until it is promoted.
 
 namespace ballast::admin::standby {
+
+// Splits the records of a transfer so that a Deny is written first and removed last. Pure.
+std::array<Entries, 3> OrderByDenies(const Entries& records, const Entries& before,
+                                     const StoredIdentities& stored);
+
+// Ends a transfer that began with the entries `before`. The mappings go in one step, and after the
+// keys are disabled, so that no Allow outlasts a Deny. A repetition completes it.
+absl::Status WithdrawMappings(client::Client& client, const api::Identities::Mappings& withdrawn,
+                              const Entries& before, absl::FunctionRef<absl::Status()> go_on);
 
 // What a promotion puts in force. Adds the changes and warnings to `response`. Pure.
 api::Identities PlanLdapPromotion(const StoredIdentities& stored, const Entries& entries,

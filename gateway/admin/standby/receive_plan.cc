@@ -153,10 +153,9 @@ class ReceivePlanner {
     for (const auto& [key, mapping] : stored_.mappings) {
       const EntryName name{Kind::kMapping, key};
       const auto entry = entries_.find(name);
-      const bool is_offered =
-          entry != entries_.end() && EncodeEntry(entry->second) == EncodeEntry({});
-      if (is_offered && !of_caller.contains(name)) {
+      if (entry != entries_.end() && entry->second.offered && !of_caller.contains(name)) {
         offered_.insert(name);
+        (*plan_.withdrawn.add_mappings() = mapping).clear_policies();
       } else {
         AddNames(Kind::kPolicy, mapping.policies().names(),
                  of_caller.contains(name) ? needed : held);
@@ -187,15 +186,36 @@ class ReceivePlanner {
     const auto before = entries_.find(name);
     if (before != entries_.end() && before->second.state == Entry::State::kReceived &&
         !IsReceived(name)) {
-      if (!HasSamePolicies(before->second.mapping.value_or(mapping), mapping))
-        LeaveOut(name, "it has the policies of another source");
-      return;
+      return PlanSecondMapping(name, before->second, mapping);
     }
     Entry entry{
         .source = request_.source(), .conflicts = left_out_.contains(name), .mapping = mapping};
-    if (!offered_.contains(name) && HasOwnMapping(stored_, entry)) LeaveOut(name, kKeptReason);
-    Revoke(name);
+    entry.offered = offered_.contains(name);
+    if (before != entries_.end()) entry.other_denies = DeniesOfOthers(before->second);
+    if (HasOwnMapping(stored_, entry)) LeaveOut(name, kKeptReason);
     Accept(name, std::move(entry));
+  }
+
+  // Even an equal Deny is recorded, because the first source may detach its own.
+  void PlanSecondMapping(const EntryName& name, const Entry& first,
+                         const Identities::Mapping& mapping) {
+    Entry entry = first;
+    entry.other_denies = DeniesOfOthers(first);
+    if (!mapping.only_allows()) {
+      Identities::Mapping& kept = entry.other_denies[request_.source()] = mapping;
+      if (left_out_.contains(name)) kept.clear_policies();
+    }
+    Accept(name, std::move(entry));
+    if (!HasSamePolicies(first.mapping.value_or(mapping), mapping))
+      LeaveOut(name, "it has the policies of another source");
+  }
+
+  // The first transfer after a demotion replaces what all earlier sources have sent.
+  std::map<std::string, Identities::Mapping> DeniesOfOthers(const Entry& entry) const {
+    if (entry.source.empty()) return {};
+    auto denies = entry.other_denies;
+    denies.erase(request_.source());
+    return denies;
   }
 
   void LeaveOut(const EntryName& name, absl::string_view reason) {
@@ -361,12 +381,14 @@ class ReceivePlanner {
     }
     for (; next != entries_.end() && (!through.has_value() || next->first <= *through); ++next) {
       const auto& [name, entry] = *next;
-      if (entry.state != Entry::State::kReceived || !MayChange(entry) || accepted_.contains(name) ||
-          own_.contains(name)) {
-        continue;
-      }
+      if (accepted_.contains(name) || own_.contains(name)) continue;
+      const auto denies = DeniesOfOthers(entry);
+      if (denies.size() != entry.other_denies.size())
+        (plan_.records[name] = entry).other_denies = denies;
+      if (entry.state != Entry::State::kReceived || !MayChange(entry)) continue;
       Revoke(name);
       Entry& absent = plan_.records[name] = entry;
+      absent.other_denies = denies;
       absent.state = Entry::State::kAbsent;
       if (absent.key.has_value()) absent.key->disabled = true;
     }
@@ -374,10 +396,7 @@ class ReceivePlanner {
   }
 
   void Revoke(const EntryName& name) {
-    if (offered_.contains(name)) {
-      (*plan_.revocations.mutable_ldap()->add_mappings() = stored_.mappings.at(name.name))
-          .clear_policies();
-    } else if (name.kind == Kind::kGroup && stored_.groups.contains(name.name)) {
+    if (name.kind == Kind::kGroup && stored_.groups.contains(name.name)) {
       Identities::Group& group = *plan_.revocations.add_groups();
       group.set_name(name.name);
       group.set_disabled(true);
@@ -456,6 +475,10 @@ Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries) {
     Entry& record = offered[name] = entry.is_own() ? Entry() : entry;
     record.source.clear();
     record.generation = entry.generation;
+  }
+  for (auto& [name, entry] : offered) {
+    entry.offered = name.kind == Kind::kMapping && stored.mappings.contains(name.name) &&
+                    !HasOwnMapping(stored, entry);
   }
   return offered;
 }

@@ -25,6 +25,8 @@ struct ReceivePlan {
   api::Identities changes;      // as in IdentityPlan
   std::vector<api::BucketSettings> buckets;
   api::ReceiveSettingsResponse response;
+  // Offered mappings, to take out of force when the transfer is complete.
+  api::Identities::Mappings withdrawn = {};
 };
 
 // `caller_key` may be empty. It, its user, and their groups and policies are never changed. INVALID_ARGUMENT.

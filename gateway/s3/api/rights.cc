@@ -35,14 +35,17 @@ absl::Status AsKeyError(const absl::Status& status) {
                                   : status;
 }
 
-// Wrong settings count as an outage of the directory, which stops no key.
+// Invalid settings count as an outage, which stops no key of a user whom a directory has identified.
 absl::Status CheckDirectoryUser(ldap::Directory& directory, const client::User& user) {
   if (ldap::SuspendedSince(user) != 0)
     return MakeError(kInvalidAccessKeyId, "the user is missing or disabled in the LDAP directory");
   const auto settings = directory.FindSettings();
   if (settings.ok() && *settings == nullptr)
     return MakeError(kInvalidAccessKeyId, "the user's LDAP directory is not enabled");
-  return absl::IsInvalidArgument(settings.status()) ? absl::OkStatus() : settings.status();
+  if (!absl::IsInvalidArgument(settings.status())) return settings.status();
+  if (!ldap::PersonOf(user).id.empty()) return absl::OkStatus();
+  return MakeError(kInvalidAccessKeyId,
+                   "the LDAP settings are invalid, and no directory has confirmed the user");
 }
 
 }  // namespace

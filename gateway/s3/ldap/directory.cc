@@ -90,7 +90,8 @@ absl::StatusOr<std::shared_ptr<const Mappings>> LoadMappings(client::Client& cli
   return std::make_shared<const Mappings>(std::move(mappings));
 }
 
-absl::StatusOr<std::optional<Person>> VerifyLogin(const Settings& settings, const std::string& name,
+absl::StatusOr<std::optional<Person>> VerifyLogin(client::Client& client, const Settings& settings,
+                                                  const std::string& name,
                                                   const std::string& password,
                                                   client::Cancellation& cancel) {
   ASSIGN_OR_RETURN(const auto lookup, Lookup::Open(settings, &cancel));
@@ -103,7 +104,9 @@ absl::StatusOr<std::optional<Person>> VerifyLogin(const Settings& settings, cons
   }
   ASSIGN_OR_RETURN(const bool verified, lookup->CheckPassword(*dn, password));
   if (!verified) return std::nullopt;
-  return lookup->FindUserByDn(*dn, name);
+  ASSIGN_OR_RETURN(std::optional<Person> person, lookup->FindUserByDn(*dn, name));
+  if (person.has_value()) RETURN_IF_ERROR(CheckReplacement(client, *lookup, *person));
+  return person;
 }
 
 absl::Status WrongLogin() { return MakeError(kAccessDenied, "the user name or password is wrong"); }
@@ -216,7 +219,7 @@ absl::StatusOr<Person> Directory::Authenticate(const std::string& name, const st
     return WrongLogin();
   RETURN_IF_ERROR(state_->gate.Enter(
       peer, name, state_->unreachable ? absl::ZeroDuration() : settings.timeout));
-  const auto person = VerifyLogin(settings, name, password, state_->stop);
+  const auto person = VerifyLogin(state_->client, settings, name, password, state_->stop);
   state_->gate.Leave(peer, name, /*refused=*/person.ok() && !person->has_value());
   state_->unreachable = absl::IsUnavailable(person.status());
   if (person.ok()) return person->has_value() ? absl::StatusOr<Person>(**person) : WrongLogin();

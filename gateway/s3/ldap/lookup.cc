@@ -144,6 +144,7 @@ absl::StatusOr<std::optional<Person>> Lookup::FindUserByDn(const std::string& dn
   if (found->empty() || IsDisabled(found->front(), RealClock().WallNow())) return std::nullopt;
   const Entry& entry = found->front();
   Person person{entry.dn, LoginNameOf(entry, filter), {}, IdOf(entry), CreatedUnixMs(entry)};
+  person.inherits = settings_.accept_new_ids;
   if (person.username.empty()) person.username = Fold(absl::StripAsciiWhitespace(name));
   ASSIGN_OR_RETURN(person.groups, GroupsOf(person));
   return person;

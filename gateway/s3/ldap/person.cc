@@ -58,6 +58,7 @@ uint64_t SuspendedSince(const client::User& user) {
 }
 
 bool IsSamePerson(const client::User& user, const Person& found) {
+  if (found.inherits) return true;
   const std::string id = ClaimOf(user, "id");
   if (!id.empty() && !found.id.empty()) return id == found.id;
   // Without ids, an entry that returns must be older than its absence. Its time is in whole seconds.

@@ -26,6 +26,7 @@ struct Person {
   std::vector<std::string> groups = {};  // DNs
   std::string id = "";                   // entryUUID or the like; empty: unknown
   uint64_t created_unix_ms = 0;          // of the entry; 0: unknown. It is not stored.
+  bool inherits = false;                 // counts as whoever had the DN before. Not stored.
 };
 
 // "ldap$" and a hash, the same for all spellings.

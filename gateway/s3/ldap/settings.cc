@@ -128,6 +128,7 @@ absl::StatusOr<Settings> SettingsOf(const config::Settings& settings, const std:
   }
   ASSIGN_OR_RETURN(read.sync_interval, reader.Duration("sync_interval", absl::Hours(24)));
   ASSIGN_OR_RETURN(read.timeout, reader.Duration("timeout", absl::Minutes(2)));
+  ASSIGN_OR_RETURN(read.accept_new_ids, reader.Switch("accept_new_ids"));
   return read;
 }
 

@@ -37,6 +37,7 @@ struct Settings {
   std::string group_filter;
   absl::Duration sync_interval;
   absl::Duration timeout;  // of each step: connecting, a bind, a search
+  bool accept_new_ids = false;
 
   bool operator==(const Settings&) const = default;
 };

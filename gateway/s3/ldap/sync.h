@@ -4,6 +4,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "client/client_parts.h"
+#include "gateway/s3/ldap/lookup.h"
+#include "gateway/s3/ldap/person.h"
 #include "gateway/s3/ldap/settings.h"
 
 namespace ballast::s3::ldap {
@@ -19,5 +21,9 @@ struct SyncResult {
 // of endpoints may do this at once.
 SyncResult SyncAccounts(client::Client& client, const Settings& settings,
                         client::Cancellation& cancel, absl::FunctionRef<void()> note_progress);
+
+// Precedes Accounts::Update. FAILED_PRECONDITION if that would remove an earlier namesake while the
+// directory seems to have been rebuilt.
+absl::Status CheckReplacement(client::Client& client, Lookup& lookup, const Person& found);
 
 }  // namespace ballast::s3::ldap

@@ -94,6 +94,22 @@ class SyncTest(DirectoryCase):
             self.assertEqual(key.put(), 200)
 
 
+class RebuildTest(DirectoryCase):
+    def test_new_ids_for_everybody_delete_no_key_and_can_be_accepted(self):
+        dns = {name: self.add_user(name) for name in ("rita", "rolf")}
+        keys = [self.own_key(self.session(name)) for name in dns]
+        for name, dn in dns.items():
+            self.ldap.delete(dn)
+            self.ldap.add_user(name)
+        self.assertEqual(self.sts("rita")[0], 503)
+        self.assertIn("accept_new_ids", self.root.admin("CreateLdapKey", {"user": "rolf"}).text)
+        eventually(lambda: "accept_new_ids" in self.finding() and {key.put() for key in keys} == {403})
+        self.store.call("ballast", "integration", "add", ENTRY, "accept_new_ids=on")
+        eventually(lambda: not self.finding() and {key.put() for key in keys} == {200})
+        self.configure()
+        self.assertEqual({caller.put() for caller in (*map(self.session, dns), *keys)}, {200})
+
+
 @full_only
 class VariablesTest(DirectoryCase):
     def setUp(self):

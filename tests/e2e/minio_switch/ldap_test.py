@@ -74,6 +74,17 @@ class FixtureTest(LdapCase):
         self.wait_until(lambda: self.rights() == {**RIGHTS, "alice": []}, "the deleted user's key ends")
         self.assertEqual(assume_role(self.url, "emile")[0], 200)
 
+    def test_invalid_settings_stop_the_keys_that_no_directory_has_confirmed(self):
+        invalid = self.ldap.variables(user_dn_search_filter="")
+        self.run_ballastd(*self.command, **invalid)
+        self.assertEqual(self.rights(), {"alice": [], "emile": []})
+        self.stop()
+        self.run_ballastd(*self.command, **self.ldap.variables())
+        self.assertEqual([assume_role(self.url, name)[0] for name in RIGHTS], [200, 200])
+        self.stop()
+        self.run_ballastd(*self.command, **invalid)
+        self.assertEqual((assume_role(self.url, "alice")[0], self.rights()), (503, RIGHTS))
+
     def test_an_import_gives_no_mapping_without_the_denies_and_no_access_without_a_directory(self):
         self.run_ballastd(*self.server("other"))
         self.environment["BALLAST_DESTINATION"] = self.url
@@ -189,7 +200,11 @@ class McTest(LdapCase):
         self.assertRegex(self.mc("idp ldap accesskey info m of-alice --json"), f'{self.alice}.*"username":"alice"')
         self.assertRegex(self.mc("idp ldap accesskey ls m --all --json"), f"{self.alice}.*of-alice")
         self.assertIn(self.staff, self.mc(f"admin policy entities m --user {self.alice}"))
-        self.mc("idp ldap accesskey sts-revoke m alice --all")
+        self.assertIn("by DN", self.mc("idp ldap accesskey sts-revoke m alice --all", status=1))
+        self.assertEqual(assume_role(self.url, "alice")[0], 200)
+        self.assertIn("ldap-sessions", self.call("ballast", "key", "list"))
+        self.mc(f"idp ldap accesskey sts-revoke m {self.alice} --all")
+        self.assertNotIn("ldap-sessions", self.call("ballast", "key", "list"))
         self.mc("idp ldap update m sync_interval=7m")
         shown = self.mc("idp ldap info m")
         self.assertEqual(("7m" in shown, LOOKUP_PASSWORD in shown), (True, False))

@@ -74,6 +74,56 @@ class LdapTest(WholeStoreCase):
                          {self.staff: ["readwrite"], self.bob: ["barred"], self.alice: ["readonly"]})
         self.await_rights(self.away, alice="write", bob="none")
 
+    def send(self, store, source, mappings, denied="s3:*", **page):
+        """One page of a transfer, in which the policy "barred" has a Deny."""
+        self.admin(store, "ReceiveSettings", source=source, **page, identities={
+            "policies": [{"name": "barred", "policy": policy({"Effect": "Deny", "Action": denied})}],
+            "ldap": {"mappings": [{"dn": dn, "group": dn == self.staff, "policies": {"names": [name]},
+                                   "only_allows": name != "barred"} for dn, name in mappings.items()]}})
+
+    def test_the_deny_of_a_second_source_is_not_lost(self):
+        def warnings(dry_run=True):
+            return str(self.admin(self.away, "PromoteCopy", dry_run=dry_run)["warnings"])
+
+        staff = {self.staff: "readwrite"}
+        for of_staff in "unknown", "readwrite":  # a mapping that was left out recovers
+            self.send(self.away, "first", {self.staff: of_staff, self.bob: "barred"})
+        for source, of_bob, denied, lacks in (
+                ("second", "barred", "s3:PutObject", True), ("second", "barred", "s3:*", False),
+                ("first", None, "s3:*", True), ("first", "readonly", "s3:*", True), ("second", None, "s3:*", False),
+                ("second", "writeonly", "s3:*", False), ("second", "barred", "s3:*", True)):
+            self.send(self.away, source, {**staff, self.bob: of_bob} if of_bob else staff, denied)
+            self.assertEqual("may deny" in warnings(), lacks, (source, of_bob, denied))
+        entry = json.loads(self.away.run("get", f".ballast/s3/standby/entries/mapping/user {self.bob}", "-"))
+        self.assertEqual(entry["other_denies"], {"second": {
+            "dn": self.bob, "group": False, "only_allows": False, "policies": {"names": ["barred"]}}})
+        self.assertIn("a Deny of the source second: barred", warnings(dry_run=False))
+        self.assertEqual(self.mappings(self.away), {})
+        self.attach(self.away, "barred", user=self.bob, skip_lookup=True)
+        self.admin(self.away, "PromoteCopy")
+        self.assertEqual(self.mappings(self.away), {self.staff: ["readwrite"], self.bob: ["barred"]})
+
+    @full_only
+    def test_a_demoted_store_keeps_its_denies_until_a_transfer_is_complete(self):
+        self.admin(self.home, "PutNamedPolicy", name="barred", policy=policy({"Effect": "Deny", "Action": "s3:*"}))
+        for dn, name in (self.alice, "diagnostics"), (self.bob, "barred"), (self.carol, "barred"):
+            self.attach(self.home, name, user=dn)
+        before, sent = self.mappings(self.home), {self.staff: "readonly", self.bob: "barred"}
+        self.admin(self.home, "DemoteCopy")
+        self.assertEqual(json.loads(self.home.run("get", f".ballast/s3/standby/entries/mapping/user {self.bob}", "-")),
+                         {"offered": True, "source": "", "state": "received"})
+        self.send(self.home, "next", sent, through={"kind": "mapping", "name": f"user {self.bob}"})
+        self.assertEqual(self.mappings(self.home), before)
+        self.admin(self.home, "PromoteCopy")
+        self.assertEqual(self.mappings(self.home),
+                         {self.staff: ["readonly"], self.bob: ["barred"], self.carol: ["barred"]})
+        self.admin(self.home, "DemoteCopy")
+        self.send(self.home, "next", sent)
+        self.assertEqual(self.mappings(self.home), {})
+        self.attach(self.home, "diagnostics", group=self.staff)
+        self.send(self.home, "next", sent)
+        self.assertEqual(self.mappings(self.home), {self.staff: ["diagnostics"]})
+
     @full_only
     def test_a_bucket_whose_policy_has_not_arrived_is_closed_to_directory_users(self):
         self.configure(self.away)
