@@ -38,7 +38,6 @@ test("a directory is added, and its user logs in and creates a key", async ({
   const settings = await ldap<Settings>("settings", "tls");
   const store = await startStore({ disks: ["disk"] });
   await open("/integrations", { store });
-  //SHOT empty
   await press(page, "Add LDAP or Active Directory");
   await fill(page, {
     "Server address": settings.server_addr,
@@ -52,7 +51,6 @@ test("a directory is added, and its user logs in and creates a key", async ({
   await press(page, "Add");
   const alert = page.getByRole("dialog").getByRole("alert");
   await expect(alert).toContainText("certificate");
-  //SHOT ldapform
   await fill(page, { "CA certificates": await readFile(await ldap("authority"), "utf8") });
   await press(page, "Test");
   await expect(alert).toContainText("“Lookup password”");
@@ -66,11 +64,9 @@ test("a directory is added, and its user logs in and creates a key", async ({
   await field(page, "Policies").blur();
   await submit(page, "Attach");
   await expect(rowOf(page, group)).toContainText("readwrite");
-  //SHOT ldap
 
   await press(page, "Log out");
   await fill(page, { "User name": "alice", Password: "her password" });
-  //SHOT login
   await press(page, "Log in");
   await expect(page.getByRole("navigation")).toContainText("alice");
   await page.getByRole("link", { name: "My keys" }).click();
@@ -79,7 +75,6 @@ test("a directory is added, and its user logs in and creates a key", async ({
   const id = await field(page, "Access key").inputValue();
   await submit(page, "Done");
   await expect(rowOf(page, id)).toContainText("Never");
-  //SHOT mykeys
 
   await ldap("stop");
   await press(page, "Log out");
@@ -88,7 +83,6 @@ test("a directory is added, and its user logs in and creates a key", async ({
   await press(page, "Log in");
   await page.getByRole("link", { name: "Access", exact: true }).click();
   await expect(rowOf(page, "alice (directory)")).toContainText("uid=alice,");
-  //SHOT users
   await page.getByRole("link", { name: "Directory policies" }).click();
   await act(page, group, "Detach all");
   await submit(page, "Detach");
@@ -114,7 +108,6 @@ test("Vault encrypts a bucket, and is then not removed by accident @full", async
   await fill(page, { Name: "payroll" });
   await submit(page, "Create");
   await expect(page.getByRole("list", { name: "Named keys" })).toContainText("payroll");
-  //SHOT vault
 
   await act(page, "Vault or OpenBao", "Edit");
   await expect(field(page, "Token")).toHaveValue("");
@@ -122,12 +115,10 @@ test("Vault encrypts a bucket, and is then not removed by accident @full", async
   await press(page, "More settings");
   await fill(page, { Namespace: "other" });
   await expect(field(page, "Token")).toHaveAttribute("required");
-  //SHOT vaultform
   await fill(page, { Namespace: "", "Cache time": "1m" });
   await submit(page, "Save");
   await act(page, "Vault or OpenBao", "Test");
   await expect(page.getByRole("dialog")).toContainText("passed");
-  //SHOT tested
 
   const blocked = "<BlockedEncryptionTypes><EncryptionType>SSE-C</EncryptionType></BlockedEncryptionTypes>";
   const standard =
@@ -144,7 +135,6 @@ test("Vault encrypts a bucket, and is then not removed by accident @full", async
   await page.getByRole("option", { name: "payroll" }).click();
   await press(page, "Save encryption");
   await expect(panel).toContainText("Saved");
-  //SHOT encryption
   const put = await api.s3("PUT", "/sealed/object", "content");
   expect(put.headers()["x-amz-server-side-encryption-aws-kms-key-id"]).toContain("payroll");
   expect(await (await api.s3("GET", "/sealed?encryption")).text()).toContain(blocked);
@@ -158,12 +148,10 @@ test("Vault encrypts a bucket, and is then not removed by accident @full", async
   await act(page, "Vault or OpenBao", "Remove");
   await press(page, "Remove");
   await expect(page.getByRole("dialog")).toContainText("It is in use");
-  //SHOT remove
   await press(page, "Remove");
   await submit(page, "Cancel");
   await vault("seal");
   await expect(rowOf(page, "Vault or OpenBao")).toContainText(/Failing.*sealed/, { timeout: 90_000 });
-  //SHOT sealed
 });
 
 const BROKERS = [
@@ -191,22 +179,20 @@ for (const { server, label, type, fields } of BROKERS) {
     await press(page, `Add ${label}`);
     await fill(page, { Name: "main", ...fields(await broker("settings", "uploads")) });
     await press(page, "Add");
-    await expect(page.getByRole("alert")).toContainText("The connection test failed");
-    //SHOT ${server}form
+    await expect(page.getByRole("alert")).toContainText(/The connection test failed.*check “/);
+    await expect(page.getByRole("button", { name: "Save untested" })).toBeInViewport();
     await submit(page, "Save untested");
 
     await open(`/buckets/${server}/settings`);
     await press(page, "Add event rule");
     await page.getByLabel("Target").selectOption(`${type}: main`);
     await fill(page, { Suffix: ".jpg" });
-    //SHOT rule
     await submit(page, "Save rule");
     for (const key of ["a.jpg", "b.txt"]) await api.s3("PUT", `/${server}/${key}`, "content");
     await page.getByRole("link", { name: "Integrations" }).click();
     const row = rowOf(page, `${label}: main`);
     await expect(row).toContainText(/Failing.*1 waiting/);
     await expect(row).not.toContainText("password");
-    //SHOT ${server}
     await broker("start");
     await expect(row).toContainText(/No errors.*0 waiting/, { timeout: 60_000 });
     expect(await broker("count", "uploads")).toBe(1);
@@ -232,7 +218,6 @@ test("editing an event rule keeps what the form does not offer", async ({ page, 
   await press(page, "Edit Webhook: indexer");
   await page.getByRole("checkbox", { name: "Deleted" }).check();
   await submit(page, "Save rule");
-  //SHOT rules
   expect(await (await api.s3("GET", "/evented?notification")).text()).toContain(`${stored}<Event>s3:ObjectRemoved:*`);
   await press(page, "Remove Webhook: indexer");
   await submit(page, "Remove");

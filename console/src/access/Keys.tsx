@@ -71,8 +71,8 @@ export function Keys() {
     <Table.Tr key={key.id}>
       <Table.Td>
         <Group gap="2px 8px">
-          <Text size="sm" ff="monospace">
-            {key.id}
+          <Text size="sm" ff="monospace" title={key.id}>
+            {key.id.startsWith("openid-login.") ? `…${key.id.slice(-8)}` : key.id}
           </Text>
           {key.id === ownId && <Badge>This session</Badge>}
         </Group>

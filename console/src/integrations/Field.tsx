@@ -48,7 +48,7 @@ export function Field({ field, stored, draft, redirected, onChange }: Props) {
       Clear
     </Button>
   );
-  const keptText = redirected ? "Enter it again for the changed connection" : "Unchanged";
+  const keptText = redirected ? "Enter it again" : "Unchanged";
   const text = {
     ...common,
     value,

@@ -5,7 +5,7 @@ import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
 import { IconChevronDown, IconChevronRight } from "@tabler/icons-react";
 import { useMutation } from "@tanstack/react-query";
-import { useState } from "react";
+import { useEffect, useRef, useState } from "react";
 import { Form } from "../access/forms/Form";
 import { callAdmin } from "../api";
 import type { Integration, IntegrationField, IntegrationKind } from "../api/admin_types";
@@ -27,7 +27,7 @@ export function openIntegration(kind: IntegrationKind, stored?: Integration) {
 function IntegrationForm({ kind, stored }: { kind: IntegrationKind; stored?: Integration }) {
   const [name, setName] = useInputState("");
   const [drafts, setDrafts] = useState<Record<string, string | undefined>>({});
-  const [unfolded, setUnfolded] = useState(false);
+  const [unfolded, setUnfolded] = useState(stored?.health === "HEALTH_DISABLED");
   const changed = kind.fields.filter(({ key }) => drafts[key] !== undefined);
   const request = {
     entry: stored?.entry ?? (name ? `${kind.kind}:${name}` : kind.kind),
@@ -65,13 +65,17 @@ function IntegrationForm({ kind, stored }: { kind: IntegrationKind; stored?: Int
   );
   const error = (save.error ?? test.error)?.message ?? "";
   const inUse = save.isError && error.includes("--force");
+  const buttons = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    if (error || test.data) buttons.current?.scrollIntoView();
+  }, [error, test.data]);
   const Chevron = unfolded ? IconChevronDown : IconChevronRight;
   return (
     <Form onSubmit={() => save.mutate({})}>
       {!stored && kind.has_names && (
         <TextInput
           label="Name"
-          description="Needed only if there are several. Letters, digits, - and _."
+          description="Needed only if there are several. Letters, digits, hyphens and underscores."
           pattern="[\w\-]*"
           data-autofocus
           autoCapitalize="none"
@@ -104,7 +108,7 @@ function IntegrationForm({ kind, stored }: { kind: IntegrationKind; stored?: Int
         title={inUse ? (RISKS[kind.kind] ?? "This can discard events") : ""}
         error={inFormWords(error, kind)}
       />
-      <Group justify="flex-end" gap="xs" mt="xs">
+      <Group ref={buttons} justify="flex-end" gap="xs" mt="xs">
         <Button
           variant="default"
           mr="auto"

@@ -13,8 +13,8 @@ import { entryName, inFormWords, LDAP, targetName, VAULT, withoutFlags } from ".
 import { openRemove } from "./RemoveDialog";
 import { TestResult } from "./TestResult";
 
-const HEALTH: Record<string, { color: string; children: string }> = {
-  HEALTH_OK: { color: "green", children: "No errors" },
+const HEALTH: Record<string, { color?: string; children: string }> = {
+  HEALTH_OK: { children: "No errors" },
   HEALTH_FAILING: { color: "red", children: "Failing" },
   HEALTH_INVALID: { color: "red", children: "Invalid" },
   HEALTH_DISABLED: { color: "gray", children: "Disabled" },

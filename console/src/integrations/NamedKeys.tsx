@@ -8,6 +8,7 @@ import { Form } from "../access/forms/Form";
 import { Paged } from "../access/forms/Paged";
 import { callAdmin } from "../api";
 import { ErrorAlert } from "../ui";
+import { VAULT } from "./kinds";
 import { useIntegrationChange, useKmsKeys } from "./queries";
 import { Subheading } from "./Subheading";
 
@@ -27,7 +28,8 @@ export function NamedKeys() {
                 <Text size="sm">{name}</Text>
                 {is_default && <Badge color="gray">Default</Badge>}
                 <Text size="xs" c={problem ? "var(--bad)" : "dimmed"}>
-                  {problem || `protected by ${master_key} in ${source === "vault" ? "Vault" : "the nodes' key file"}`}
+                  {problem.replace(`${VAULT}: `, "") ||
+                    `protected by ${master_key} in ${source === "vault" ? "Vault" : "the nodes' key file"}`}
                 </Text>
               </Group>
             ))}

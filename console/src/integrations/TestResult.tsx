@@ -11,7 +11,7 @@ export function TestResult({ kind, result }: { kind: IntegrationKind; result: Te
   return (
     <div>
       {ok ? (
-        <Alert color="green" icon={<IconCheck />} title={`The test from ${tested_from} passed`} className="wrap">
+        <Alert icon={<IconCheck />} title={`The test from ${tested_from} passed`} className="wrap">
           <List size="sm">
             {verified.map((line) => (
               <List.Item key={line}>{inFormWords(line, kind)}</List.Item>

@@ -27,15 +27,16 @@ export function withoutFlags(message: string): string {
 
 /** The same, with the form's labels in place of keys. */
 export function inFormWords(message: string, { kind, fields }: IntegrationKind): string {
-  const labelled = (word: string, key?: string, value?: string) => {
+  const labelled = (word: string, verb = "", key?: string, value?: string) => {
     const label = fields.find((field) => field.key === key)?.label;
     // A key such as "topic" is also an ordinary word.
-    if (!label || !(value || key?.includes("_"))) return word;
-    return value ? `“${label}” ${value}` : `“${label}”`;
+    if (!label || !(verb || value || key?.includes("_"))) return word;
+    return `${verb}“${label}”${value ? ` ${value}` : ""}`;
   };
   const text = message
     .replace(new RegExp(`(^|: )${kind}(:[\\w-]+)?: `, "g"), "$1")
+    .replace(`entry of ${VAULT} (MINIO_KMS_VAULT_*)`, "key service")
     // Quoted text is the user's input.
-    .replace(/(?<![^\s(])(?:'[^']*'|"[^"]*"|([a-z_]+)(?:=(on|off))?\b)/g, labelled);
+    .replace(/(?<![^\s(])(?:'[^']*'|"[^"]*"|(check |set )?([a-z_]+)(?:=(on|off))?\b)/g, labelled);
   return withoutFlags(text);
 }

@@ -7,7 +7,7 @@ import { useLiveCall } from "../cluster/queries";
 const INTEGRATIONS = "integrations";
 
 export function useIntegrations() {
-  return useLiveCall("ListIntegrations");
+  return useLiveCall("ListIntegrations", {}, { slowdown: () => 2 });
 }
 
 /** The queues of all event targets, including those of `ballast webhook add`, which are no integrations. */

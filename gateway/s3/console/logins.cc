@@ -114,14 +114,20 @@ absl::StatusOr<Visitor> Logins::LogInAtDirectory(const std::string& name,
   RETURN_IF_ERROR(CountAttempt(request, response));
   const absl::StatusOr<std::string> secret = rights_.SecretOf(name, "");
   const bool is_key = secret.ok() && security::SecretsEqual(*secret, password);
-  // Only a guess at a key's secret counts here. The directory has a limit of its own, and its
-  // outage must not use up the attempts that access keys need.
+  // An outage of the directory must not use up the attempts that access keys need, so only a guess
+  // at a key's secret stays counted meanwhile.
   if (!secret.ok() || is_key) RefundAttempt(request);
   if (is_key) return LogIn(name, password, request, response);
   if (!secret.ok() && !IsLoginEnded(AsLookUpError(secret.status()))) return ToS3(secret.status());
 
   const absl::StatusOr<LdapLogin> user = LogInWithLdap(rights_, request, name, password, detail);
-  if (!user.ok()) return AsLoginError(ToS3(user.status()), !detail.empty());
+  if (!user.ok()) {
+    absl::Status error = AsLoginError(user.status(), !detail.empty());
+    if (!secret.ok() && ErrorOf(error).name == kWrongKey.name)
+      RETURN_IF_ERROR(CountAttempt(request, response));
+    return error;
+  }
+  if (secret.ok()) RefundAttempt(request);
   oidc::Accounts accounts(rights_.directory().client());
   ASSIGN_OR_RETURN(const client::AccessKey key,
                    accounts.CreateLoginKey(user->principal.account, RealClock().WallNow(),

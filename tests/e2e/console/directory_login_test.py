@@ -68,8 +68,9 @@ class DirectoryLoginTest(StoreCase):
         self.admin(self.root, "UpdateKey", id="alice", disabled=True)
         self.assertEqual(self.log_in("alice", SECRET)[1].status, 401)
         self.assertNotIn(bind, self.directory.log.read_text())
-        page, reply = self.log_in("alice")
-        self.assertEqual(reply.json["directory_name"], "alice")
+        for _ in range(BURST + 1):
+            page, reply = self.log_in("alice")
+            self.assertEqual(reply.json.get("directory_name"), "alice", reply.body)
         self.assertIn(bind, self.directory.log.read_text())
 
         self.admin(self.root, "UpdateKey", id="alice", disabled=False)

@@ -32,6 +32,7 @@ export function Encryption({ bucket }: { bucket: string }) {
 }
 
 function EncryptionForm({ bucket, stored }: { bucket: string; stored: DefaultEncryption }) {
+  const { read_only } = useSession();
   const [draft, setDraft] = useState<DefaultEncryption>();
   const { algorithm, key } = draft ?? stored;
   const save = useChange(() => putEncryption(bucket, { algorithm, key: key.trim() }));
@@ -51,7 +52,7 @@ function EncryptionForm({ bucket, stored }: { bucket: string; stored: DefaultEnc
         onChange={(event) => setDraft({ key, algorithm: event.target.value })}
       />
       {algorithm === SSE_KMS && <KeyField value={key} onChange={(next) => setDraft({ algorithm, key: next })} />}
-      <SaveButton label="Save encryption" changed={draft !== undefined} mutation={save} />
+      {!read_only && <SaveButton label="Save encryption" changed={draft !== undefined} mutation={save} />}
     </Form>
   );
 }

@@ -114,7 +114,7 @@ function EventRuleForm({ bucket, original }: { bucket: string; original?: EventR
       )}
       <Checkbox.Group
         label="When an object is"
-        description="Events of changes are stored until they are delivered. Those of reads can be lost."
+        description="Events of changes are stored until they are delivered. A crash can lose those of reads."
         value={rule.events}
         onChange={(next) => setRule({ ...rule, events: next })}
       >

@@ -32,7 +32,6 @@ export function Settings({ bucket }: { bucket: string }) {
           {role !== "user" && <Limits bucket={bucket} />}
           {role !== "user" && <Compression bucket={bucket} />}
           <VersioningSetting bucket={bucket} />
-          <Encryption bucket={bucket} />
           <LockDefault bucket={bucket} />
           <Panel title="Tags">
             <TagEditor resource={{ bucket }} />
@@ -41,6 +40,7 @@ export function Settings({ bucket }: { bucket: string }) {
       </Grid.Col>
       <Grid.Col span={{ base: 12, md: 7 }}>
         <Stack>
+          <Encryption bucket={bucket} />
           <Lifecycle bucket={bucket} />
           <EventRules bucket={bucket} />
           {role !== "user" && <Rules title="Replication" bucket={bucket} />}
