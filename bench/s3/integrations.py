@@ -126,7 +126,7 @@ def ldap(arguments: argparse.Namespace, report: Report) -> None:
         paths = [f"/bench/{key}" for key in range(arguments.keys)]
         store.put([store.sign("PUT", path) for path in paths], os.urandom(1024))
         sessions = [assume_role(machine.url, name, source="")[1] for name in names]
-        keys = [machine.query("ldap", "create-key", name) for name in names]
+        keys = [machine.query("ldap", "create-key", "--user", name) for name in names]
 
         def sign(path: str, key: str, secret: str, token: str) -> str:
             query = {"X-Amz-Security-Token": token} if token else {}
