@@ -2227,8 +2227,10 @@ export interface ListLdapKeysResponseAccount {
   /** the name for the other methods about users and keys */
   user: string;
   disabled: boolean;
-  /** without those of console logins */
+  /** without those of sessions and console logins */
   keys: AccessKey[];
+  /** the directory lacks the user, so the keys do not work */
+  suspended: boolean;
 }
 
 /** Without a filter, all mappings. Otherwise those that match any filter. */
@@ -3455,14 +3457,14 @@ export interface RewindResponseTotals {
 export interface RotateEncryptionRequest {
   /**
    * Its first key wraps the ring from now on. It must also hold the present master key, unless that is the sealing
-   * key or in Vault. Absent: Vault if it wraps the ring, and else the sealing key.
+   * key. Absent: the sealing key. A ring leaves Vault only by one of the flags below.
    */
   key_file?: KeyFile;
   /** wrap the ring with the sealing key in any case */
   to_sealing_key?: boolean;
   /** wrap the ring and all named keys with Vault; `key_file` only opens them */
   to_vault?: boolean;
-  /** `key_file` also wraps the named keys that Vault wraps now */
+  /** `key_file` wraps all that Vault wraps now */
   from_vault?: boolean;
 }
 
@@ -4364,9 +4366,10 @@ export interface WatchNodeRemovalRequest {
 export type WatchProtectionRequest = Record<string, never>;
 
 export interface Webhook {
+  /** "kafka:ID" or "amqp:ID" for a broker */
   name: string;
   arn: string;
-  /** of its URL */
+  /** of its URL; empty for a broker that is not configured */
   origin: string;
   format: string;
   buckets: string[];

@@ -966,10 +966,10 @@ class AdminMethods(AdminCalls):
             self, *, key_file: m.KeyFile | dict[str, Any] | None = None, to_sealing_key: bool | None = None,
             to_vault: bool | None = None, from_vault: bool | None = None) -> m.KeyRing:
         """Adds a key for new objects and wraps the ring again. Objects are not rewritten. `key_file`: Its first key
-        wraps the ring from now on. It must also hold the present master key, unless that is the sealing key or in
-        Vault. Absent: Vault if it wraps the ring, and else the sealing key. `to_sealing_key`: wrap the ring with the
+        wraps the ring from now on. It must also hold the present master key, unless that is the sealing key. Absent:
+        the sealing key. A ring leaves Vault only by one of the flags below. `to_sealing_key`: wrap the ring with the
         sealing key in any case. `to_vault`: wrap the ring and all named keys with Vault; `key_file` only opens them.
-        `from_vault`: `key_file` also wraps the named keys that Vault wraps now."""
+        `from_vault`: `key_file` wraps all that Vault wraps now."""
         return self._call("RotateEncryption", "EFFECT_CHANGE", m.RotateEncryptionRequest, m.KeyRing, key_file=key_file,
                           to_sealing_key=to_sealing_key, to_vault=to_vault, from_vault=from_vault)
 

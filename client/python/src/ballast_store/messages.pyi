@@ -1825,7 +1825,8 @@ class ListLdapKeysResponse(_Message):
         user: str
         disabled: bool
         keys: Sequence[AccessKey]
-        def __init__(self, *, dn: str | None = ..., username: str | None = ..., user: str | None = ..., disabled: bool | None = ..., keys: Sequence[AccessKey | dict[str, Any]] | None = ...) -> None: ...
+        suspended: bool
+        def __init__(self, *, dn: str | None = ..., username: str | None = ..., user: str | None = ..., disabled: bool | None = ..., keys: Sequence[AccessKey | dict[str, Any]] | None = ..., suspended: bool | None = ...) -> None: ...
     accounts: Sequence[ListLdapKeysResponse.Account]
     def __init__(self, *, accounts: Sequence[ListLdapKeysResponse.Account | dict[str, Any]] | None = ...) -> None: ...
 
