@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/key_wrapping.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <optional>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/mirror/mount_table.h"
+#include "common/security/crypto.h"
 #include "common/security/key_files.h"
 #include "common/security/security_directory.h"
 #include "common/security/wrapping_key.h"
@@ -26,6 +28,7 @@
 #include "node/metadata_directories.h"
 #include "node/start_record.h"
 #include "node/start_wait.h"
+#include "protos/findings.pb.h"
 #include "tools/keys/vault_wrapping.h"
 
 namespace ballast::standalone {
@@ -152,6 +155,27 @@ absl::Status RecordOwnWrapping(Store& store, bool is_checked, StartRecord& recor
   return record.fields == before ? absl::OkStatus() : WriteStartRecord(store.client(), record);
 }
 
+keys::VaultCheck::Needs VaultNeedsOfStart(const Options& options) {
+  keys::VaultCheck::Needs needs{options.conversion.vault, security::WrappingOrigin()};
+  if (needs.origin == security::kSecretKeyOrigin) needs.origin.clear();
+  if (WantsVault(options.sealing_key_wrap))
+    needs.new_key = ChosenVaultKey(options.sealing_key_wrap);
+  return needs;
+}
+
+absl::Duration WrappingCheckInterval(const keys::VaultAccess& access) {
+  absl::Duration interval = absl::Minutes(5);
+  for (const auto& entry :
+       s3::vault::EntriesOf(s3::config::SettingsOfVariables(access.variables), ""))
+    interval = std::min(interval, entry.cache_ttl);
+  return interval;
+}
+
+bool IsCurrentSecretKey(const std::string& text) {
+  const std::string key = security::ParseSecretKey(text).key;
+  return !key.empty() && security::SealingKeyId(key) == security::WrappingKeyId();
+}
+
 }  // namespace
 
 absl::Status ValidateKeyWrapping(const Options& options) {
@@ -237,6 +261,37 @@ absl::Status SettleKeyWrapping(Store& store, const std::vector<std::string>& dir
         "its disks; see --sealing-key-wrap");
   }
   return status;
+}
+
+KeyWrappingWatch::KeyWrappingWatch(const Options& options) {
+  const keys::VaultCheck::Needs needs = VaultNeedsOfStart(options);
+  if (needs.origin.empty()) return;
+  const absl::Duration interval = WrappingCheckInterval(needs.access);
+  job_.Start({.name = "key_wrapping",
+              .interval = interval,
+              .first_delay = interval,
+              .remedy = "keep the node running until Vault opens its key files again"},
+             [this, needs] {
+               JobResult result(periodic_.Run(needs));
+               if (result.status.ok()) return result;
+               result.status = absl::UnavailableError(absl::StrCat(
+                   "the node would not start again, because its key files need Vault: ",
+                   result.status.message()));
+               result.finding = v1::Finding::CODE_KEY_SERVICE_UNAVAILABLE;
+               return result;
+             });
+}
+
+absl::Status KeyWrappingWatch::CheckStartWith(const Options& next) {
+  if (security::WrappingOrigin() == security::kSecretKeyOrigin &&
+      !IsCurrentSecretKey(next.conversion.kms_secret_key) &&
+      !IsCurrentSecretKey(next.previous_kms_secret_key)) {
+    return InvalidArgument("its key files need the MINIO_KMS_SECRET_KEY that it runs with");
+  }
+  if (WantsVault(next.sealing_key_wrap)) RETURN_IF_ERROR(CheckCredentialsAreElsewhere(next));
+  absl::Status status = on_request_.Run(VaultNeedsOfStart(next));
+  if (status.ok()) return status;
+  return {status.code(), absl::StrCat("its key files need Vault: ", status.message())};
 }
 
 }  // namespace ballast::standalone

@@ -5,8 +5,10 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/env/periodic_job.h"
 #include "node/options.h"
 #include "node/store.h"
+#include "tools/keys/vault_check.h"
 
 // Which key encrypts this node's key files (docs/operations/key_wrapping.md). Without
 // --sealing-key-wrap they stay as they are, and MINIO_KMS_SECRET_KEY applies only to a store that is
@@ -29,5 +31,22 @@ absl::Status CheckWrappingForMinioVault();
 // names that key, as after a restore, or if `is_checked`: the key has opened MinIO's data.
 absl::Status SettleKeyWrapping(Store& store, const std::vector<std::string>& directories,
                                bool is_checked, std::vector<std::string>& notes);
+
+// Whether the next start of this running node could open its key files. If Vault wraps them, a job
+// reports that as a finding. It does not read them: the store keeps them under the process's key.
+// Thread-safe.
+class KeyWrappingWatch {
+ public:
+  explicit KeyWrappingWatch(const Options& options);
+  ~KeyWrappingWatch() { periodic_.Cancel(); }
+
+  absl::Status CheckStartWith(const Options& next);
+
+ private:
+  keys::VaultCheck on_request_{absl::ZeroDuration(), absl::ZeroDuration()};
+  // Pauses long enough for Vault to forget the refusals, to which the job key_service adds its own.
+  keys::VaultCheck periodic_{absl::Hours(24), absl::Hours(1)};
+  PeriodicJob job_;
+};
 
 }  // namespace ballast::standalone

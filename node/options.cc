@@ -325,7 +325,7 @@ bool MetadataTookTheDisks(const std::vector<std::string>& arguments) {
 
 }  // namespace
 
-absl::Status CheckArgumentsAgain(const std::vector<std::string>& arguments) {
+absl::StatusOr<Options> ReadOptionsAgain(const std::vector<std::string>& arguments) {
   Options now;
   now.arguments = arguments;
   MinioFlags minio;
@@ -335,7 +335,8 @@ absl::Status CheckArgumentsAgain(const std::vector<std::string>& arguments) {
   RETURN_IF_ERROR(ValidateStoreOptions(now.store));
   if (!now.provision_file.empty())
     RETURN_IF_ERROR(apply::ReadDocument(now.provision_file).status());
-  return now.s3.ToOptions().status();
+  RETURN_IF_ERROR(now.s3.ToOptions().status());
+  return now;
 }
 
 absl::StatusOr<std::vector<std::string>> ReadDisksAgain(const Options& options) {

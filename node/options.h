@@ -55,8 +55,8 @@ struct Options {
 // Prints and exits where the command line asks for it or is wrong (exit code 2).
 Options ParseOptionsOrExit(int argc, char** argv);
 
-// Whether a start by this user would accept the arguments, with the files as they are now.
-absl::Status CheckArgumentsAgain(const std::vector<std::string>& arguments);
+// What a start by this user would make of the arguments, with the files as they are now.
+absl::StatusOr<Options> ReadOptionsAgain(const std::vector<std::string>& arguments);
 
 // The disks that the same arguments name now, with the config file as it is now.
 absl::StatusOr<std::vector<std::string>> ReadDisksAgain(const Options& options);

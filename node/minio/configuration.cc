@@ -18,6 +18,7 @@
 #include "gateway/s3/config_process.h"
 #include "gateway/s3/model/config_files.h"
 #include "gateway/s3/model/integration_rules.h"
+#include "node/key_wrapping.h"
 #include "node/root_access.h"
 
 namespace ballast::standalone {
@@ -34,8 +35,11 @@ constexpr std::pair<const char*, const char*> kOverridingVariables[] = {
 std::atomic<bool> restart_requested = false;
 
 // With exit code 0, requests in flight get their time as at any stop.
-absl::Status RequestRestart(const std::vector<std::string>& arguments, bool dry_run) {
-  if (const absl::Status valid = CheckArgumentsAgain(arguments); !valid.ok()) {
+absl::Status RequestRestart(const std::vector<std::string>& arguments, KeyWrappingWatch& wrapping,
+                            bool dry_run) {
+  const absl::StatusOr<Options> next = ReadOptionsAgain(arguments);
+  if (const absl::Status valid = next.ok() ? wrapping.CheckStartWith(*next) : next.status();
+      !valid.ok()) {
     return absl::FailedPreconditionError(
         absl::StrCat("this node would not start again: ", valid.message()));
   }
@@ -165,8 +169,9 @@ absl::Status ApplyStoredConfiguration(Store& store, Options& options,
   const auto process = std::make_shared<s3::config::Process>();
   endpoint.process = process;
   process->variables = s3::config::SettingsOfVariables(options.minio_variables);
-  process->restart = [arguments = options.arguments](bool dry_run) {
-    return RequestRestart(arguments, dry_run);
+  process->restart = [arguments = options.arguments,
+                      wrapping = std::make_shared<KeyWrappingWatch>(options)](bool dry_run) {
+    return RequestRestart(arguments, *wrapping, dry_run);
   };
   process->set_root_access = [&store, user = options.conversion.root_user,
                               own = options.first_key.id](bool on) {

@@ -6,20 +6,17 @@
 #include <set>
 #include <utility>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
-#include "common/security/crypto.h"
 #include "common/security/security_directory.h"
 #include "gateway/s3/model/config_files.h"
 #include "gateway/s3/vault/transit.h"
+#include "tools/keys/vault_origin.h"
 
 namespace ballast::keys {
 namespace {
-
-constexpr char kWrappingLabel[] = "ballast wrapping key";
 
 void KeepTransient(const absl::Status& status, absl::Status& failure) {
   if (failure.ok() || absl::IsUnavailable(status)) failure = status;
@@ -65,27 +62,15 @@ VaultWrapping::VaultWrapping(VaultAccess access) : access_(std::move(access)) {}
 absl::Status VaultWrapping::Configure() {
   if (!vaults_.empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(vaults_, access_.Clients());
-  if (!vaults_.empty()) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      "set MINIO_KMS_VAULT_ENDPOINT, MINIO_KMS_VAULT_KEY_NAME and the variables of a login");
+  return absl::OkStatus();
 }
 
 absl::Status VaultWrapping::Open(const std::string& origin) {
-  const std::vector<std::string> words = absl::StrSplit(origin, ' ');
-  if (words.size() != 3 || words[0] != "vault")
-    return absl::FailedPreconditionError("this release does not know the key service of a file");
   RETURN_IF_ERROR(Configure());
-  absl::Status failure;
-  for (const auto& vault : vaults_) {
-    const absl::StatusOr<std::string> key = vault->Decrypt(words[1], kWrappingLabel, words[2]);
-    if (key.ok()) {
-      opened_[origin] = {vault.get(), *key};
-      security::AddUnwrappingKey({origin, *key});
-      return absl::OkStatus();
-    }
-    KeepTransient(key.status(), failure);
-  }
-  return failure;
+  ASSIGN_OR_RETURN(const VaultKey opened, OpenVaultOrigin(vaults_, origin));
+  opened_[origin] = {opened.by, opened.key.key};
+  security::AddUnwrappingKey(opened.key);
+  return absl::OkStatus();
 }
 
 absl::Status VaultWrapping::Unlock(const std::vector<std::string>& origins) {
@@ -98,21 +83,15 @@ absl::Status VaultWrapping::Unlock(const std::vector<std::string>& origins) {
 
 absl::StatusOr<security::WrappingKey> VaultWrapping::KeyUnder(std::string name) {
   RETURN_IF_ERROR(Configure());
-  const auto vault =
-      absl::c_find_if(vaults_, [](const auto& one) { return !one->settings().decrypt_only; });
-  if (vault == vaults_.end())
-    return absl::InvalidArgumentError("every Vault has MINIO_KMS_VAULT_DECRYPT_ONLY");
-  if (name.empty()) name = (*vault)->settings().key_name;
-  const std::string key = security::RandomBytes(security::kSealingKeyBytes);
-  ASSIGN_OR_RETURN(const std::string sealed, (*vault)->Encrypt(name, kWrappingLabel, key));
-  const std::string origin = absl::StrCat("vault ", name, " ", sealed);
+  ASSIGN_OR_RETURN(const VaultKey fresh, NewVaultKey(vaults_, std::move(name)));
+  const std::string& origin = fresh.key.origin;
   // Up to the version.
   const std::string prefix = origin.substr(0, origin.rfind(':') + 1);
   for (const auto& [known, opened] : opened_) {
-    if (opened.by == vault->get() && absl::StartsWith(known, prefix))
+    if (opened.by == fresh.by && absl::StartsWith(known, prefix))
       return security::WrappingKey{known, opened.key};
   }
-  return security::WrappingKey{origin, key};
+  return fresh.key;
 }
 
 absl::Status UnlockFromEnvironment(const std::vector<security::WrappedFile>& files) {

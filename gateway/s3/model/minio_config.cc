@@ -191,6 +191,28 @@ void ResolveAliases(const Subsystem& row, Values& values) {
   }
 }
 
+// The method of Vault's login to which the key belongs, or else empty.
+std::string VaultLoginOf(const std::string& key, const std::string& value) {
+  if (key == "auth_type" || value.empty()) return value;
+  const std::string prefix = key.substr(0, key.find('_'));
+  return IsListed("token approle kubernetes", prefix) ? prefix : "";
+}
+
+// Keys of the same method still combine, such as a stored approle_id and a variable's secret.
+void DropReplacedVaultLogin(const Values& preferred, Values& values) {
+  std::string method;
+  for (const char* key : {"auth_type", "token", "token_file", "approle_id", "kubernetes_role"}) {
+    if (method.empty() && preferred.contains(key)) method = VaultLoginOf(key, preferred.at(key));
+  }
+  if (method.empty()) return;
+  const bool was_chosen = values.contains("auth_type") && values.at("auth_type") == method;
+  const size_t dropped = std::erase_if(values, [&method](const auto& one) {
+    const std::string own = VaultLoginOf(one.first, one.second);
+    return !own.empty() && own != method;
+  });
+  if (dropped > 0 && !was_chosen) values.erase("auth_mount");
+}
+
 }  // namespace
 
 absl::Span<const Subsystem> Subsystems() { return kSubsystems; }
@@ -271,6 +293,8 @@ Settings Normalize(Settings settings) {
 
 Settings Overlay(Settings settings, const Settings& preferred) {
   for (const auto& [entry, values] : preferred) {
+    if (IsEntryOf(entry, kVault) && settings.contains(entry))
+      DropReplacedVaultLogin(values, settings[entry]);
     for (const auto& [key, value] : values) settings[entry][key] = value;
   }
   return settings;

@@ -24,7 +24,7 @@ class NodeTest(WrappingCase):
         self.vault.seal()
         self.addCleanup(self.vault.unseal)
         self.call("ballast", "disk", "add", "--force", self.scratch / "d3")
-        self.call("ballast", "secure", "--rotate")
+        self.assertIn("Vault, LDAP and brokers", self.call("ballast", "secure", "--rotate"))
         self.call("ballast", "backup", "d1/saved")
         second = self.sealing_key()
         self.assertIn("wrapped key of a node", self.call("ballast", "--credentials", "d1/security", "ls", status=1))

@@ -40,7 +40,8 @@ std::string FinishedText(const api::KeyRotation& rotation) {
       file(rotation.sealing_key_id()), "\nkeep the old one as long as you keep earlier backups: ",
       file(rotation.previous_sealing_key_id()),
       "\nan old disk still reveals the secrets that it held: replace those of access keys, "
-      "webhooks, destinations and OpenID providers, and any --cluster-secret\n"
+      "webhooks, destinations and OpenID providers, the credentials for Vault, LDAP and brokers, "
+      "and any --cluster-secret\n"
       "check 'ballast credentials list' and 'ballast key list' for entries that you do not know\n"
       "renew clients' credentials once more, so that they stop trusting the old authority\n");
   if (!rotation.removed_key_holders().empty()) {
