@@ -95,7 +95,7 @@ absl::StatusOr<api::ChangeConfigResponse> CheckConfigChange(Call& call,
 }
 
 absl::StatusOr<std::vector<std::string>> ProbeEntry(Call& call, const config::Stored& stored,
-                                                    const std::string& entry) {
+                                                    const std::string& entry, bool dry_run) {
   const config::Settings all = config::Overlay(stored.settings, VariablesOf(call, stored));
   if (config::IsEntryOf(entry, config::kVault)) {
     ASSIGN_OR_RETURN(const auto vault, s3::vault::SettingsOf(all, entry, stored.authorities));
@@ -110,7 +110,7 @@ absl::StatusOr<std::vector<std::string>> ProbeEntry(Call& call, const config::St
     return s3::ProbeWebhook(webhook, call.cancel);
   }
   ASSIGN_OR_RETURN(const auto broker, s3::brokers::SettingsOf(all, entry, stored.authorities));
-  return s3::brokers::Probe(broker, &call.cancel);
+  return s3::brokers::Probe(broker, &call.cancel, dry_run);
 }
 
 absl::Status CheckKeysStayReadable(Call& call, const config::Settings& before,

@@ -30,9 +30,9 @@ absl::StatusOr<api::ChangeConfigResponse> CheckConfigChange(Call& call,
                                                             const config::Settings& given);
 
 // The next two contact services. Requires: CheckConfigChange has passed.
-// Returns what was verified. The error names what is wrong.
+// Returns what was verified. The error names what is wrong. A dry run creates no AMQP exchange.
 absl::StatusOr<std::vector<std::string>> ProbeEntry(Call& call, const config::Stored& stored,
-                                                    const std::string& entry);
+                                                    const std::string& entry, bool dry_run);
 // FAILED_PRECONDITION if encrypted objects would become unreadable.
 absl::Status CheckKeysStayReadable(Call& call, const config::Settings& before,
                                    const config::Stored& after);

@@ -109,14 +109,15 @@ absl::StatusOr<api::PutIntegrationResponse> PlanPut(Call& call, const std::strin
   *response.mutable_warnings() = change.warnings();
   *response.mutable_integration() = DescribeIntegration(call, stored, entry);
   if (change.changed().empty()) return response;
-  config::Settings both = config::Overlay(before, stored.settings);
+  config::Settings both = stored.settings;
+  if (before.contains(entry)) both[entry].insert(before.at(entry).begin(), before.at(entry).end());
   for (const auto& [key, value] : both[entry]) {
     if (config::ValueOf(before, entry, key) != config::ValueOf(stored.settings, entry, key))
       response.add_changed_keys(key);
   }
   if (!request.skip_test() &&
       response.integration().health() != api::Integration::HEALTH_DISABLED) {
-    const auto verified = ProbeEntry(call, stored, entry);
+    const auto verified = ProbeEntry(call, stored, entry, request.dry_run());
     if (!verified.ok()) return FailedConnectionTest(entry, verified.status());
     for (const std::string& line : *verified) response.add_verified(PrintableText(line));
     if (call.tracer == nullptr) response.add_warnings(kTestedByClient);
@@ -168,7 +169,7 @@ absl::StatusOr<api::TestIntegrationResponse> TestIntegration(
   if (request.values().empty() && !HasIntegration(call, stored, entry))
     return NoSuchIntegration(entry);
   ASSIGN_OR_RETURN(const auto change, TakeValues(call, entry, request, stored));
-  const auto verified = ProbeEntry(call, stored, entry);
+  const auto verified = ProbeEntry(call, stored, entry, /*dry_run=*/true);
   api::TestIntegrationResponse response;
   *response.mutable_warnings() = change.warnings();
   response.set_ok(verified.ok());

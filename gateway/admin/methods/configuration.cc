@@ -90,7 +90,7 @@ absl::StatusOr<api::ChangeConfigResponse> CheckLinesChange(Call& call,
         !after.settings.contains(entry) || !config::IsInUse(after.Effective(), entry)) {
       continue;
     }
-    const absl::Status probed = ProbeEntry(call, after, entry).status();
+    const absl::Status probed = ProbeEntry(call, after, entry, /*dry_run=*/false).status();
     if (probed.ok()) continue;
     if (!request.has_all_lines()) return FailedConnectionTest(entry, probed);
     response.add_warnings(std::string(FailedConnectionTest(entry, probed).message()));

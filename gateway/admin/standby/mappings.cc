@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/admin/standby/mappings.h"
 
+#include <set>
 #include <string>
 #include <utility>
 
@@ -70,6 +71,15 @@ api::Identities PlanAbsentMappings(const StoredIdentities& stored, const Entries
   return changes;
 }
 
+api::Identities::Mapping WithDenies(api::Identities::Mapping mapping,
+                                    const api::Identities::Mapping& denies) {
+  std::set<std::string> names(denies.policies().names().begin(), denies.policies().names().end());
+  names.insert(mapping.policies().names().begin(), mapping.policies().names().end());
+  mapping.mutable_policies()->mutable_names()->Assign(names.begin(), names.end());
+  mapping.set_only_allows(false);
+  return mapping;
+}
+
 }  // namespace
 
 std::array<Entries, 3> OrderByDenies(const Entries& records, const Entries& before,
@@ -100,6 +110,29 @@ absl::Status WithdrawMappings(client::Client& client, const api::Identities::Map
     RETURN_IF_ERROR(WriteEntry(client, name, entry));
   }
   return absl::OkStatus();
+}
+
+Entry AddDenies(Entry entry, const api::Identities::Mapping& denies, const std::string& source,
+                const StoredIdentities& stored, const std::set<EntryName>& left_out) {
+  const bool lacks_policy = absl::c_any_of(denies.policies().names(), [&](const std::string& name) {
+    return left_out.contains({Kind::kPolicy, name});
+  });
+  if (entry.source.empty()) entry.other_denies.clear();  // those from before a demotion
+  if (entry.state != Entry::State::kReceived)
+    entry = Entry{.offered = entry.offered, .other_denies = entry.other_denies};
+  if (!entry.source.empty() && entry.source != source) {
+    auto& kept = entry.other_denies.try_emplace(source, denies).first->second;
+    if (lacks_policy) kept.clear_policies();
+    if (kept.has_policies()) kept = WithDenies(kept, denies);
+    return entry;
+  }
+  const auto in_force = stored.mappings.find(MappingName(denies));
+  entry.source = source;
+  entry.offered &= in_force != stored.mappings.end();
+  entry.conflicts |= lacks_policy;
+  entry.mapping =
+      WithDenies(entry.mapping.value_or(entry.offered ? in_force->second : denies), denies);
+  return entry;
 }
 
 std::string FindLackingDeny(const StoredIdentities& stored, const Entries& entries) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <set>
 #include <string>
 
 #include "absl/functional/function_ref.h"
@@ -19,6 +20,11 @@ namespace ballast::admin::standby {
 // Splits the records of a transfer so that a Deny is written first and removed last. Pure.
 std::array<Entries, 3> OrderByDenies(const Entries& records, const Entries& before,
                                      const StoredIdentities& stored);
+
+// The entry with the policies that a page with an empty range sends ahead. A later page brings the
+// whole mapping, and reports its problems. Pure.
+Entry AddDenies(Entry entry, const api::Identities::Mapping& denies, const std::string& source,
+                const StoredIdentities& stored, const std::set<EntryName>& left_out);
 
 // Ends a transfer that began with the entries `before`. The mappings go in one step, and after the
 // keys are disabled, so that no Allow outlasts a Deny. A repetition completes it.

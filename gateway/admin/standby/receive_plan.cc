@@ -166,6 +166,15 @@ class ReceivePlanner {
   // Records even those that are left out, because a promotion must know whether they deny.
   void PlanMappings() {
     if (!request_.identities().has_ldap()) return;
+    if (request_.after().kind() == "mapping" && request_.through().kind() == "mapping" &&
+        request_.after().name() == request_.through().name()) {
+      for (const auto& denies : request_.identities().ldap().mappings()) {
+        const EntryName name{Kind::kMapping, MappingName(denies)};
+        const Entry before = entries_.contains(name) ? entries_.at(name) : Entry();
+        Accept(name, AddDenies(before, denies, request_.source(), stored_, left_out_));
+      }
+      return;
+    }
     Identities checked;
     *checked.mutable_policies() = request_.identities().policies();
     *checked.mutable_ldap() = request_.identities().ldap();

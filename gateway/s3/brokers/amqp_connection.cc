@@ -9,10 +9,10 @@
 
 namespace ballast::s3::brokers {
 
-AmqpConnection::AmqpConnection(const Amqp& settings)
+AmqpConnection::AmqpConnection(const Amqp& settings, bool dry_run)
     : address_(settings.address),
       uses_tls_(settings.tls.enabled),
-      session_(settings),
+      session_(settings, dry_run),
       request_(connections_, (uses_tls_ ? "https://" : "http://") + address_, /*use_proxy=*/false) {
   request_.Enable(CURLOPT_CONNECT_ONLY);
   request_.Enable(CURLOPT_QUICK_EXIT);  // does not wait for a name lookup that hangs

@@ -18,7 +18,7 @@ namespace ballast::s3::brokers {
 // Concurrency: none.
 class AmqpConnection {
  public:
-  explicit AmqpConnection(const Amqp& settings);
+  explicit AmqpConnection(const Amqp& settings, bool dry_run = false);
   ~AmqpConnection();
 
   absl::Status Open(const Deadline& deadline);
@@ -28,7 +28,7 @@ class AmqpConnection {
   std::vector<absl::Status> Publish(absl::Span<const BrokerMessage> messages,
                                     const Deadline& deadline);
 
-  bool created_exchange() const { return session_.created_exchange(); }
+  bool exchange_was_missing() const { return session_.exchange_was_missing(); }
 
  private:
   absl::Status Connect(const Deadline& deadline);

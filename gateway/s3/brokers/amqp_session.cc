@@ -69,8 +69,9 @@ absl::Status ConnectionClosed(const amqp_connection_close_t& close) {
 
 }  // namespace
 
-AmqpSession::AmqpSession(Amqp settings)
+AmqpSession::AmqpSession(Amqp settings, bool dry_run)
     : settings_(std::move(settings)),
+      dry_run_(dry_run),
       decoder_(amqp_new_connection()),
       scratch_(kFrameBytesMax, '\0'),
       output_{'A', 'M', 'Q', 'P', 0, 0, 9, 1},
@@ -146,7 +147,7 @@ absl::Status AmqpSession::OnMethod(const amqp_method_t& method) {
       WriteMethod(kChannel, AMQP_CONFIRM_SELECT_METHOD, amqp_confirm_select_t{});
       break;
     case AMQP_CONFIRM_SELECT_OK_METHOD:
-      open_ = settings_.exchange.empty();
+      open_ = settings_.exchange.empty() || (dry_run_ && exchange_was_missing_);
       if (!open_) DeclareExchange();
       break;
     case AMQP_EXCHANGE_DECLARE_OK_METHOD:
@@ -216,14 +217,14 @@ void AmqpSession::DeclareExchange() {
   amqp_exchange_declare_t declare{};
   declare.exchange = AmqpBytes(settings_.exchange);
   declare.type = AmqpBytes(settings_.exchange_type);
-  declare.passive = !creates_exchange_;
+  declare.passive = !exchange_was_missing_;
   declare.durable = settings_.durable;
   declare.auto_delete = settings_.auto_deleted;
   WriteMethod(kChannel, AMQP_EXCHANGE_DECLARE_METHOD, declare);
 }
 
 absl::Status AmqpSession::OnChannelClosed(int code, absl::string_view text) {
-  if (code == AMQP_NOT_FOUND && !open_ && !std::exchange(creates_exchange_, true)) {
+  if (code == AMQP_NOT_FOUND && !open_ && !std::exchange(exchange_was_missing_, true)) {
     WriteMethod(kChannel, AMQP_CHANNEL_CLOSE_OK_METHOD, amqp_channel_close_ok_t{});
     WriteMethod(kChannel, AMQP_CHANNEL_OPEN_METHOD, amqp_channel_open_t{});
     return absl::OkStatus();

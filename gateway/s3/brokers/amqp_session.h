@@ -24,7 +24,8 @@ namespace ballast::s3::brokers {
 // decodes, because its own sockets block without a deadline.
 class AmqpSession {
  public:
-  explicit AmqpSession(Amqp settings);
+  // In a dry run, a missing exchange stays missing.
+  explicit AmqpSession(Amqp settings, bool dry_run = false);
   ~AmqpSession();
   AmqpSession(const AmqpSession&) = delete;
   AmqpSession& operator=(const AmqpSession&) = delete;
@@ -42,7 +43,7 @@ class AmqpSession {
   // The handshake is complete, and no confirm is outstanding.
   bool ready() const { return open_ && outstanding_ == 0; }
   bool greeted() const { return greeted_; }
-  bool created_exchange() const { return creates_exchange_; }
+  bool exchange_was_missing() const { return exchange_was_missing_; }
   // Why the broker has stopped reading; empty if it has not.
   const std::string& blocked() const { return blocked_; }
 
@@ -67,12 +68,13 @@ class AmqpSession {
   void WriteFrame(uint8_t type, uint16_t channel, absl::string_view payload);
 
   const Amqp settings_;
+  const bool dry_run_;
   amqp_connection_state_t_* const decoder_;
   std::string scratch_;
   std::string output_;
   uint32_t frame_bytes_max_ = 0;
   bool greeted_ = false;
-  bool creates_exchange_ = false;
+  bool exchange_was_missing_ = false;
   bool open_ = false;
   std::string blocked_;
   std::vector<Publication> publications_;  // tag = first_tag_ + index

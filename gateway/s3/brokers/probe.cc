@@ -30,14 +30,19 @@ absl::StatusOr<std::vector<std::string>> Verify(const Kafka& kafka, const Deadli
   return verified;
 }
 
-absl::StatusOr<std::vector<std::string>> Verify(const Amqp& amqp, const Deadline& deadline) {
-  AmqpConnection connection(amqp);
+absl::StatusOr<std::vector<std::string>> Verify(const Amqp& amqp, const Deadline& deadline,
+                                                bool dry_run) {
+  AmqpConnection connection(amqp, dry_run);
   RETURN_IF_ERROR(connection.Open(deadline));
   std::vector<std::string> verified = {
       ConnectedTo(amqp.address, amqp.tls),
       absl::StrCat("logged in to the virtual host '", PrintableText(amqp.virtual_host), "'")};
-  if (!amqp.exchange.empty()) {
-    verified.push_back(absl::StrCat(connection.created_exchange() ? "created" : "found",
+  if (dry_run && connection.exchange_was_missing()) {
+    verified.push_back(absl::StrCat(
+        "the exchange '", PrintableText(amqp.exchange),
+        "' does not exist yet; exchange_type and the right to create it were not tested"));
+  } else if (!amqp.exchange.empty()) {
+    verified.push_back(absl::StrCat(connection.exchange_was_missing() ? "created" : "found",
                                     " the exchange '", PrintableText(amqp.exchange), "'"));
   }
   return verified;
@@ -45,10 +50,11 @@ absl::StatusOr<std::vector<std::string>> Verify(const Amqp& amqp, const Deadline
 
 }  // namespace
 
-absl::StatusOr<std::vector<std::string>> Probe(const Broker& broker, client::Cancellation* cancel) {
+absl::StatusOr<std::vector<std::string>> Probe(const Broker& broker, client::Cancellation* cancel,
+                                               bool dry_run) {
   const Deadline deadline(kProbeTimeout, cancel);
-  return std::visit([&deadline](const auto& settings) { return Verify(settings, deadline); },
-                    broker);
+  if (const auto* const amqp = std::get_if<Amqp>(&broker)) return Verify(*amqp, deadline, dry_run);
+  return Verify(std::get<Kafka>(broker), deadline);
 }
 
 }  // namespace ballast::s3::brokers

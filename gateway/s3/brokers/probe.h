@@ -12,7 +12,8 @@ namespace ballast::s3::brokers {
 
 // Connects and logs in as a sender does, looks up the topic or declares the exchange, and returns
 // what was verified. It publishes nothing. The error names the cause and the key to change, but no
-// secret. `cancel` may be null.
-absl::StatusOr<std::vector<std::string>> Probe(const Broker& broker, client::Cancellation* cancel);
+// secret. `cancel` may be null. A dry run only looks up the exchange.
+absl::StatusOr<std::vector<std::string>> Probe(const Broker& broker, client::Cancellation* cancel,
+                                               bool dry_run);
 
 }  // namespace ballast::s3::brokers

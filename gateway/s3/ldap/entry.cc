@@ -5,6 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -47,7 +48,46 @@ std::string AttributeOf(const Entry& entry, const std::string& name) {
   return found == entry.values.end() ? "" : found->second;
 }
 
+constexpr char kAnyEntry[] = "(objectClass=*)";
+
+// Keeps the ANDs and ORs, and takes each negation for true. A term includes its parentheses.
+std::string RewriteTerms(absl::string_view filter, std::string (*rewrite)(absl::string_view)) {
+  std::string result;
+  while (!filter.empty()) {
+    size_t size = 1;
+    const absl::string_view inner = absl::StripLeadingAsciiWhitespace(filter.substr(1));
+    if (filter[0] != '(' || inner.find_first_of("&|") == 0) {
+      result += filter[0];
+    } else {
+      for (int depth = 1; depth > 0 && size < filter.size(); ++size) {
+        if (filter[size] == '(') ++depth;
+        if (filter[size] == ')') --depth;
+      }
+      result += absl::StartsWith(inner, "!") ? kAnyEntry : rewrite(filter.substr(0, size));
+    }
+    filter.remove_prefix(size);
+  }
+  return result;
+}
+
 }  // namespace
+
+std::string FilterForAnyMember(absl::string_view filter) {
+  return RewriteTerms(filter, [](absl::string_view term) -> std::string {
+    if (!absl::StrContains(term, "%s") && !absl::StrContains(term, "%d")) return std::string(term);
+    if (absl::StartsWith(term, "(:") || absl::StrContains(absl::AsciiStrToLower(term), ":dn:"))
+      return kAnyEntry;
+    return absl::StrCat(term.substr(0, term.find_first_of(":~<>=")), "=*)");
+  });
+}
+
+std::string FilterIfDefined(absl::string_view filter) {
+  // The negation of an undefined term is undefined too (RFC 4511, 4.5.1.7). That of an extensible
+  // match could make Active Directory walk all groups.
+  return RewriteTerms(filter, [](absl::string_view term) -> std::string {
+    return absl::StrContains(term, ":=") ? kAnyEntry : absl::StrCat("(|", term, "(!", term, "))");
+  });
+}
 
 std::string FillFilter(absl::string_view filter, absl::string_view name, absl::string_view dn) {
   return absl::StrReplaceAll(filter,

@@ -22,6 +22,10 @@ struct Entry {
 // Replaces %s and %d with escaped values.
 std::string FillFilter(absl::string_view filter, absl::string_view name, absl::string_view dn = "");
 std::string FilterForAnyName(absl::string_view filter);
+// Matches at least what the filter for groups matches for any user.
+std::string FilterForAnyMember(absl::string_view filter);
+// Matches every entry, unless terms that are undefined for the server keep `filter` from matching.
+std::string FilterIfDefined(absl::string_view filter);
 
 // Those that the following functions read, in lower case.
 std::vector<std::string> UserAttributes(absl::string_view filter);

@@ -110,6 +110,8 @@ absl::StatusOr<std::vector<std::string>> Lookup::GroupsOf(const Person& person) 
                       .filter = FillFilter(settings_.group_filter, person.username, person.dn)};
   ASSIGN_OR_RETURN(const auto entries,
                    SearchBases(*connection_, kGroupSearch, settings_.group_bases, search));
+  // A misspelled attribute must not lift the Denies of groups.
+  if (entries.empty()) RETURN_IF_ERROR(CheckGroupFilterDefined());
   std::vector<std::string> groups;
   groups.reserve(entries.size());
   for (const Entry& entry : entries) groups.push_back(entry.dn);
@@ -180,6 +182,46 @@ absl::Status Lookup::CheckBases() {
             {.base = "", .filter = FillFilter(settings_.group_filter, "nobody", base), .limit = 1})
             .status());
   return absl::OkStatus();
+}
+
+absl::StatusOr<std::optional<bool>> Lookup::MatchesInGroupBases(const std::string& filter) {
+  const auto found = SearchBases(*connection_, kGroupSearch, settings_.group_bases,
+                                 {.base = "", .filter = filter, .limit = 1});
+  if (absl::IsUnavailable(found.status())) return found.status();
+  return found.ok() ? std::optional<bool>(!found->empty()) : std::optional<bool>();
+}
+
+absl::Status Lookup::CheckGroupFilterDefined() {
+  if (group_filter_checked_ || settings_.group_bases.empty()) return absl::OkStatus();
+  // This name is valid as text and as a number.
+  const std::string filter = FillFilter(settings_.group_filter, "0", settings_.user_bases[0]);
+  ASSIGN_OR_RETURN(const auto defined, MatchesInGroupBases(FilterIfDefined(filter)));
+  if (!defined.value_or(true)) {
+    // The server may show no entry at all, or lack negations.
+    ASSIGN_OR_RETURN(const auto control, MatchesInGroupBases(FilterIfDefined("(cn=0)")));
+    if (control.value_or(false)) {
+      return absl::FailedPreconditionError(
+          "the server cannot evaluate group_search_filter; check its attributes and classes, its "
+          "use of %d and %s, and the rights of lookup_bind_dn");
+    }
+  }
+  group_filter_checked_ = true;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> Lookup::CheckGroupFilter() {
+  RETURN_IF_ERROR(CheckGroupFilterDefined());
+  ASSIGN_OR_RETURN(const auto matches,
+                   MatchesInGroupBases(FilterForAnyMember(settings_.group_filter)));
+  if (matches.value_or(false)) return "the filter for groups matches groups";
+  ASSIGN_OR_RETURN(const auto any,
+                   MatchesInGroupBases("(|(member=*)(uniqueMember=*)(memberUid=*))"));
+  if (!matches.has_value() || !any.has_value())
+    return "the filter for groups is not verified: the server refuses to list groups";
+  if (!*any) return "the filter for groups is not verified: no group has members yet";
+  return absl::FailedPreconditionError(
+      "group_search_filter matches no group for any user, although group_search_base_dn has groups "
+      "with members");
 }
 
 absl::Status Lookup::CheckAnyUser() {

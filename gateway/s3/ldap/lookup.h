@@ -44,6 +44,8 @@ class Lookup {
   absl::Status CheckBases();
   // That the filter matches somebody.
   absl::Status CheckAnyUser();
+  // Fails only if the filter for groups provably finds none for anybody. Returns what was verified.
+  absl::StatusOr<std::string> CheckGroupFilter();
 
  private:
   Lookup(Settings settings, std::unique_ptr<Connection> connection);
@@ -51,9 +53,13 @@ class Lookup {
   absl::Status BindLookupAccount();
   absl::StatusOr<std::vector<Entry>> SearchUsers(const std::string& filter, int limit);
   absl::StatusOr<std::vector<std::string>> GroupsOf(const Person& person);
+  // Whether it matches anything below a base of groups. Nothing if the server refuses the search.
+  absl::StatusOr<std::optional<bool>> MatchesInGroupBases(const std::string& filter);
+  absl::Status CheckGroupFilterDefined();
 
   const Settings settings_;
   const std::unique_ptr<Connection> connection_;
+  bool group_filter_checked_ = false;
 };
 
 }  // namespace ballast::s3::ldap

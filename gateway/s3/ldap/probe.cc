@@ -17,7 +17,10 @@ absl::StatusOr<std::vector<std::string>> Probe(const Settings& settings,
                              : "connected with TLS",
       settings.bind_password.empty() ? "bound anonymously" : "bound as " + settings.bind_dn,
       "the filter matches users"};
-  if (!settings.group_bases.empty()) verified.emplace_back("groups can be searched");
+  if (!settings.group_bases.empty()) {
+    ASSIGN_OR_RETURN(const std::string groups, lookup->CheckGroupFilter());
+    verified.push_back(groups);
+  }
   return verified;
 }
 

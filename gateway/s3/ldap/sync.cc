@@ -86,6 +86,7 @@ SyncResult SyncAccounts(client::Client& client, const Settings& settings,
     // Nothing is removed while the settings are in doubt.
     if (result.directory.ok() || SuspendedSince(*user) == 0) follow(*user, std::nullopt);
   }
+  if (result.directory.ok()) result.directory = lookup.CheckGroupFilter().status();
   return result;
 }
 

@@ -3,7 +3,8 @@
 
 import unittest
 
-from broker_case import PUT, SECRET, BrokerCase, BrokerTests
+from admin_case import HttpCaller
+from broker_case import PUT, SECRET, BrokerCase, BrokerTests, pairs
 from cluster_case import CALL_SECONDS, full_only, poll_until
 from local_cluster import free_ports
 from rabbitmq_server import RabbitMq
@@ -26,6 +27,9 @@ class RabbitMqTest(BrokerCase, BrokerTests):
     def test_the_exchange_is_declared_and_unroutable_events_wait_for_a_queue(self):
         self.name += "-new"
         self.run_store()
+        for method, more in ("TestIntegration", {}), ("PutIntegration", {"dry_run": True}):
+            response = self.admin(method, entry=self.entry, values=pairs(self.settings()), **more)
+            self.assertIn("does not exist yet", response["verified"][-1])
         self.assertIn("created the exchange", self.configure(self.settings(exchange_type="topic", mandatory="off")))
         self.broker.declare_exchange(self.name, "topic")
         self.put("é b+")
@@ -47,10 +51,12 @@ class RabbitMqTest(BrokerCase, BrokerTests):
         for settings, text in ((self.with_url(SECRET, f"{SECRET}2"), "refused the credentials"),
                                (self.with_url(port, f"{port}/other"), "virtual host"),
                                (self.with_url(port, f":{free_ports(1)[0]}"), "cannot connect"),
-                               (self.with_url("amqp:", "amqps:"), "scheme and port"),
-                               (self.with_url("store:", "writer:", exchange="missing"), "cannot declare"),
-                               (self.settings(exchange="missing", exchange_type="other"), "exchange_type")):
+                               (self.with_url("amqp:", "amqps:"), "scheme and port")):
             self.assertIn(text, self.problem(settings))
+        caller = HttpCaller(self.url, "tester", "secret-of-the-tester")
+        for settings, text in ((self.with_url("store:", "writer:", exchange="missing"), "cannot declare"),
+                               (self.settings(exchange="missing", exchange_type="other"), "exchange_type")):
+            self.assertIn(text, caller.admin("PutIntegration", {"entry": self.entry, "values": pairs(settings)}).text)
         self.configure(self.with_url("store:", "reader:"))
         self.put("a")
         self.await_failure("user's rights", events=1)

@@ -111,6 +111,36 @@ class RebuildTest(DirectoryCase):
 
 
 @full_only
+class GroupFilterTest(DirectoryCase):
+    def add(self, text, status=0):
+        return self.store.call("ballast", "integration", "add", ENTRY, f"group_search_filter={text}", status=status)
+
+    def test_a_filter_that_finds_no_groups_is_refused_or_a_finding(self):
+        for text in "(memberr=%d)", "(member=%s)", "(&(objectClass=misspelled)(member=%d))":
+            self.assertIn("cannot evaluate group_search_filter", self.add(text, status=1))
+        self.assertIn("no group has members yet", self.add("(member=%d)"))
+        self.attach(policy("secret", Effect="Deny"), group=self.ldap.add_group("banned", [self.add_user("gina")]))
+        for text in "(uniqueMember=%d)", "(&(objectClass=posixGroup)(member=%d))":
+            self.assertIn("group_search_filter matches no", self.add(text, status=1))
+        for text in ("(member:1.2.840.113556.1.4.1941:=%d)", "(|(memberr=%d)(memberUid=%s)(member=%d))",
+                     "(&(!(|(cn=%s)(cn=old*)))(member=uid=%s,ou=people,dc=example,dc=org))", "(member=%d)"):
+            self.assertIn("matches groups", self.add(text))
+        credentials = self.own_key(self.session("gina")).credentials
+
+        def restart(text):
+            self.store.stop()
+            self.store.environment.update(self.ldap.variables(group_search_filter=text))
+            self.start_store()
+
+        restart("(memberr=%d)")
+        eventually(lambda: "cannot evaluate group_search_filter" in self.finding())
+        key = Caller(self.store.url, *credentials)
+        self.assertEqual((self.sts("gina")[0], key.put(), key.put("secret")), (503, 200, 403))
+        restart("(uniqueMember=%d)")
+        eventually(lambda: "group_search_filter matches no" in self.finding())
+
+
+@full_only
 class VariablesTest(DirectoryCase):
     def setUp(self):
         self.source = "127.0.0.1"

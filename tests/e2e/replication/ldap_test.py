@@ -5,6 +5,7 @@ import json
 import unittest
 
 from cluster_case import CALL_SECONDS, full_only, poll_until
+from faulty_proxy import FaultyProxy
 from ldap_server import LdapServer, assume_role
 from whole_store import SECRET, WholeStoreCase, policy
 
@@ -102,6 +103,34 @@ class LdapTest(WholeStoreCase):
         self.attach(self.away, "barred", user=self.bob, skip_lookup=True)
         self.admin(self.away, "PromoteCopy")
         self.assertEqual(self.mappings(self.away), {self.staff: ["readwrite"], self.bob: ["barred"]})
+
+    @full_only
+    def test_an_interrupted_transfer_of_several_pages_gives_no_allow_without_the_denies(self):
+        self.attach(self.home, "readonly", user=self.bob)
+        proxy, refused = FaultyProxy(self, self.away.url), []
+        self.connect(self.home, self.away, url=proxy.url)
+        self.home.wait()
+
+        def interrupt(exchange):
+            if b"cn=g999" in exchange.request_body:
+                exchange.status = 503
+                refused.append(exchange)
+
+        proxy.intercept = interrupt
+        mappings = [{"dn": f"cn=g{n:03}", "group": True, "policies": {"names": ["readwrite"]}} for n in range(1000)]
+        mappings += [{"dn": dn, "policies": {"names": ["barred", "writeonly"]}} for dn in (self.bob, self.carol)]
+        self.admin(self.home, "ImportIdentities", identities={
+            "policies": [{"name": "barred", "policy": policy({"Effect": "Deny", "Action": "s3:*"})}],
+            "ldap": {"mappings": mappings}})
+        poll_until(lambda: refused, CALL_SECONDS, "the second page of mappings")
+        self.admin(self.away, "PromoteCopy")
+        self.assertEqual(list(map(self.mappings(self.away).get, ("cn=g000", self.bob, self.carol))),
+                         [["readwrite"], ["barred", "readonly"], ["barred"]])
+        self.admin(self.away, "DemoteCopy")
+        proxy.intercept = lambda exchange: None
+        poll_until(lambda: self.settings(self.home)["state"] == "complete", CALL_SECONDS, "a complete transfer")
+        self.admin(self.away, "PromoteCopy")
+        self.assertEqual(self.mappings(self.away), self.mappings(self.home))
 
     @full_only
     def test_a_demoted_store_keeps_its_denies_until_a_transfer_is_complete(self):
