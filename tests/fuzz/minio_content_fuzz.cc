@@ -28,7 +28,8 @@ void Decode(absl::string_view bytes) {
   if (std::string block; DecodeS2Block(bytes, block)) CHECK(block.size() <= MiB(4));
   CHECK(ReadStream(Decompressed(StreamOf(bytes)), MiB(8)) ==
         ReadStream(Decompressed(InSmallPieces(bytes)), MiB(8)));
-  const std::string key = FromBase64(kCorpusKey.substr(kCorpusKey.find(':') + 1));
+  const absl::string_view named = kCorpusKey;
+  const std::string key = FromBase64(named.substr(named.find(':') + 1));
   const auto plain = ReadStream(Decrypted(key, InSmallPieces(bytes)), bytes.size());
   if (plain.ok()) CHECK(DecryptedSize(bytes.size()) == plain->size());
   OpenDataKey(kCorpusKey, "main-key", std::string(bytes), KeyContext{{"b", "b/k"}}).IgnoreError();

@@ -30,6 +30,7 @@
 #include "gateway/admin/standby/lease.h"
 #include "gateway/admin/standby/mappings.h"
 #include "gateway/admin/standby/namesakes.h"
+#include "gateway/admin/standby/open_transfers.h"
 #include "gateway/admin/standby/own_settings.h"
 #include "gateway/admin/standby/receive_plan.h"
 #include "gateway/admin/switchover/steps.h"
@@ -123,12 +124,14 @@ absl::Status Receive(Call& call, Lease& lease, const api::ReceiveSettingsRequest
   ASSIGN_OR_RETURN(const Entries entries, ReadEntries(call.client));
   ASSIGN_OR_RETURN(standby::ReceivePlan plan,
                    standby::PlanReceive(request, stored, entries, call.access_key_id));
+  if (!request.has_after()) RETURN_IF_ERROR(standby::BeginTransfer(lease, request.source()));
   RETURN_IF_ERROR(WriteIdentities(call.client, plan.revocations, stored, go_on));
   for (const Entries& records : standby::OrderByDenies(plan.records, entries, stored))
     RETURN_IF_ERROR(WriteEntries(call, lease, records));
   RETURN_IF_ERROR(WriteIdentities(call.client, plan.changes, stored, go_on));
   if (!request.has_through())
     RETURN_IF_ERROR(standby::WithdrawMappings(call.client, plan.withdrawn, entries, go_on));
+  if (!request.has_through()) standby::EndTransfer(lease, request.source());
   response = std::move(plan.response);
   s3::Buckets buckets(call.client);
   ASSIGN_OR_RETURN(const auto saved, client::Records(call.client, kOwnSettingsDirectory).ReadAll());
@@ -425,6 +428,7 @@ absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
     }
     ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
     Promotion promotion(call, stored, entries, request.dry_run());
+    standby::WarnOfOpenTransfers(lease, promotion.response);
     if (lease.content()["promoted"] != true)
       RETURN_IF_ERROR(promotion.CloseBucketsWithoutSettings(lease));
     if (!request.dry_run() && lease.content()["promoted"] != true) {

@@ -123,13 +123,13 @@ class LdapTest(WholeStoreCase):
             "policies": [{"name": "barred", "policy": policy({"Effect": "Deny", "Action": "s3:*"})}],
             "ldap": {"mappings": mappings}})
         poll_until(lambda: refused, CALL_SECONDS, "the second page of mappings")
-        self.admin(self.away, "PromoteCopy")
+        self.assertIn("was interrupted", str(self.admin(self.away, "PromoteCopy")["warnings"]))
         self.assertEqual(list(map(self.mappings(self.away).get, ("cn=g000", self.bob, self.carol))),
                          [["readwrite"], ["barred", "readonly"], ["barred"]])
         self.admin(self.away, "DemoteCopy")
         proxy.intercept = lambda exchange: None
         poll_until(lambda: self.settings(self.home)["state"] == "complete", CALL_SECONDS, "a complete transfer")
-        self.admin(self.away, "PromoteCopy")
+        self.assertNotIn("was interrupted", str(self.admin(self.away, "PromoteCopy")))
         self.assertEqual(self.mappings(self.away), self.mappings(self.home))
 
     @full_only
