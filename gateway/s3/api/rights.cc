@@ -12,6 +12,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/security/crypto.h"
+#include "gateway/s3/auth/digest.h"
 #include "gateway/s3/ldap/accounts.h"
 #include "gateway/s3/ldap/directory.h"
 #include "gateway/s3/model/errors.h"
@@ -33,6 +34,32 @@ bool HasPassed(uint64_t unix_ms, absl::Time now) {
 absl::Status AsKeyError(const absl::Status& status) {
   return absl::IsNotFound(status) ? MakeError(kInvalidAccessKeyId, "the access key does not exist")
                                   : status;
+}
+
+// As VerifySessionToken, whose three HMACs are a noticeable part of a small request. The result
+// depends only on the token and the parent, so a process needs one table.
+absl::StatusOr<std::string> VerifyRecentToken(absl::string_view token, const Session& claimed,
+                                              const SessionParent& parent) {
+  struct Verified {
+    SessionCredentials credentials;
+    std::string parent_secret;
+    uint64_t parent_created_unix_ms;
+  };
+  constexpr size_t kTokenBytesMax = 512;
+  static auto* const kVerified = new client::RecentValues<std::shared_ptr<const Verified>>();
+  const SteadyTime now = RealClock().SteadyNow();
+  const auto known = kVerified->Find(claimed.id, now).value_or(nullptr);
+  if (known != nullptr && known->parent_created_unix_ms == parent.created_unix_ms &&
+      EqualSecrets(known->parent_secret, parent.secret) &&
+      EqualSecrets(known->credentials.token, token)) {
+    return known->credentials.secret;
+  }
+  ASSIGN_OR_RETURN(std::string secret, VerifySessionToken(token, claimed, parent));
+  if (token.size() > kTokenBytesMax) return secret;
+  Verified verified{
+      {secret, std::string(token)}, std::string(parent.secret), parent.created_unix_ms};
+  kVerified->Keep(claimed.id, now, std::make_shared<const Verified>(std::move(verified)));
+  return secret;
 }
 
 // Invalid settings count as an outage, which stops no key of a user whom a directory has identified.
@@ -75,13 +102,13 @@ absl::StatusOr<Rights::OpenedSession> Rights::OpenSession(absl::string_view id,
     ASSIGN_OR_RETURN(const oidc::ProviderPtr provider, providers_->Find(opened.provider));
     if (provider == nullptr) return absl::NotFoundError("no such OpenID provider");
     ASSIGN_OR_RETURN(opened.secret,
-                     VerifySessionToken(token, opened.session, {provider->session_secret}));
+                     VerifyRecentToken(token, opened.session, {provider->session_secret}));
     return opened;
   }
   ASSIGN_OR_RETURN(opened.parent, keys_.Find(opened.session.parent_id));
   ASSIGN_OR_RETURN(opened.secret,
-                   VerifySessionToken(token, opened.session,
-                                      {opened.parent.secret, opened.parent.created_unix_ms}));
+                   VerifyRecentToken(token, opened.session,
+                                     {opened.parent.secret, opened.parent.created_unix_ms}));
   return opened;
 }
 
@@ -225,7 +252,8 @@ std::string Rights::ShownAccount(absl::string_view id) {
   if (id == iam::kStoreAccount || !client::CanBeUser(name) || absl::StartsWith(name, "oidc$"))
     return std::string(id);
   const auto found = known_users_.Find(name);
-  const bool removed = found.ok() && (*found == nullptr || (*found)->user.incarnation != iam::IncarnationOfAccount(id));
+  const bool removed = found.ok() && (*found == nullptr ||
+                                      (*found)->user.incarnation != iam::IncarnationOfAccount(id));
   return absl::StrCat(removed ? iam::kRemovedUserPrefix : "", name);
 }
 
