@@ -22,7 +22,7 @@ struct Exchange {
   Service& service;
   Requester requester;
   absl::string_view host;
-  absl::Duration uptime;  // of this endpoint
+  absl::Duration uptime;        // of this endpoint
   absl::string_view path = "";  // as in Route
   s3::Query query = {};
   std::string body = "";  // decrypted

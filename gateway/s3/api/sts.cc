@@ -104,9 +104,8 @@ absl::Status CheckStsParameters(const Query& given,
 absl::StatusOr<uint64_t> SessionExpiry(const Query& given, uint64_t now_unix_ms,
                                        uint64_t seconds_max = kSessionSecondsMax) {
   uint64_t seconds = kSessionSecondsDefault;
-  if (given.Has("DurationSeconds") &&
-      (!absl::SimpleAtoi(given.Get("DurationSeconds"), &seconds) || seconds < kSessionSecondsMin ||
-       seconds > seconds_max)) {
+  if (given.Has("DurationSeconds") && (!absl::SimpleAtoi(given.Get("DurationSeconds"), &seconds) ||
+                                       seconds < kSessionSecondsMin || seconds > seconds_max)) {
     return MakeError(kInvalidParameter,
                      absl::StrCat("DurationSeconds must be 900 to ", seconds_max));
   }

@@ -23,7 +23,7 @@ class UserCache {
  public:
   struct Entry {
     client::User user;
-    std::shared_ptr<const iam::Policy> policy;  // the user's own
+    std::shared_ptr<const iam::Policy> policy;       // the user's own
     std::shared_ptr<ldap::Member> member = nullptr;  // saves work for a user of the directory
   };
 

@@ -53,9 +53,9 @@ class Notifier {
   Webhooks webhooks_;
   BrokerPool brokers_;
   client::Cancellation stop_;
-  std::atomic<bool> delivered_{false};                                // since the last poll
-  std::map<WorkerId, Worker> workers_;                                // of the polling thread
-  int busy_polls_ = 0;                                                // left; of the polling thread
+  std::atomic<bool> delivered_{false};  // since the last poll
+  std::map<WorkerId, Worker> workers_;  // of the polling thread
+  int busy_polls_ = 0;                  // left; of the polling thread
   PeriodicJob job_;
 };
 
