@@ -22,7 +22,7 @@ import subprocess
 import sys
 import time
 from pathlib import Path
-from typing import Any, Iterator, TypeVar
+from typing import Any, Callable, Iterator, TypeVar
 
 import features
 from kafka_server import MockKafka
@@ -264,7 +264,8 @@ def start(arguments: argparse.Namespace, report: Report) -> None:
             erase(machine)
 
 
-PARTS = {"kms": kms, "ldap": ldap, "events": events, "outage": outage, "start": start}
+PARTS: dict[str, Callable[[argparse.Namespace, Report], None]] = {
+    "kms": kms, "ldap": ldap, "events": events, "outage": outage, "start": start}
 
 
 def main() -> int:

@@ -65,6 +65,7 @@ def mypy(files: list[Path]) -> str:
     config = BUILD / "lint/mypy.ini"
     config.parent.mkdir(parents=True, exist_ok=True)
     untyped = sorted({Path(name).stem for name in EXEMPT if name.endswith(".py")})
+    untyped += [f"{service}_server" for service in ("kafka", "ldap", "rabbitmq", "vault")]  # of tests/harness
     untyped += [f"{library}.*" for library in ("boto3", "botocore", "crc32c", "google", "grpc", "matplotlib", "xxhash")]
     config.write_text("[mypy]\nmypy_path = tests/harness:bench/common:client/python/src\n"
                       f"[mypy-{','.join(untyped)}]\n"
