@@ -73,10 +73,15 @@ TEST(OperationsTest, EveryRowHasAnActionOnTheRightKindOfResource) {
 }
 
 TEST(OperationsTest, EveryActionBelongsToARowOrIsAnAdditionalCheck) {
-  std::set<absl::string_view> used = {
-      "s3:BypassGovernanceRetention",  "s3:DeleteBucketCors", "s3:GetObjectAttributes",
-      "s3:GetObjectVersionAttributes", "s3:HeadBucket",       "s3:ReplicateDelete",
-      "sts:AssumeRoleWithWebIdentity", "sts:TagSession"};
+  std::set<absl::string_view> used = {"s3:BypassGovernanceRetention",
+                                      "s3:DeleteBucketCors",
+                                      "s3:GetObjectAttributes",
+                                      "s3:GetObjectVersionAttributes",
+                                      "s3:HeadBucket",
+                                      "s3:ReplicateDelete",
+                                      "sts:AssumeRoleWithLDAPIdentity",
+                                      "sts:AssumeRoleWithWebIdentity",
+                                      "sts:TagSession"};
   for (const Operation& row : Operations())
     used.insert({row.action, iam::FindAction(row.action, /*names_version=*/true)->name});
   for (const iam::Action& action : iam::Actions())
