@@ -231,6 +231,7 @@ nav:
           - internals/decisions/0056-may-stop.md
           - internals/decisions/0058-distributed-conversion.md
           - internals/decisions/0059-prepared-conversion.md
+          - internals/decisions/0060-integrations.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md
