@@ -183,9 +183,10 @@ absl::Status ValidateKeyWrapping(const Options& options) {
   const std::string& previous = options.previous_kms_secret_key;
   if (!previous.empty() && security::ParseSecretKey(previous).key.empty())
     return InvalidArgument("--previous-kms-secret-key must be NAME:BASE64, with 32 bytes");
-  if (!previous.empty() && choice.empty())
+  if (!previous.empty() && choice.empty()) {
     return InvalidArgument(
         "--previous-kms-secret-key needs --sealing-key-wrap, such as secret-key");
+  }
   if (choice.empty() || choice == "none") return absl::OkStatus();
   if (choice == security::kSecretKeyOrigin) {
     if (!security::ParseSecretKey(options.conversion.kms_secret_key).key.empty())

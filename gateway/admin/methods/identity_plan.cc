@@ -180,9 +180,10 @@ class IdentityPlanner {
 
   // Clears the entry's `ldap` where this store's own knowledge of the directory takes precedence.
   absl::Status PlanProvider(Identities::User& entry, const client::User* before) const {
-    if (!entry.has_ldap())
+    if (!entry.has_ldap()) {
       return before == nullptr || before->provider.empty() ? absl::OkStatus()
                                                            : SetByProvider(*before);
+    }
     RETURN_IF_ERROR(CheckLdapUser(entry));
     if (joins_.contains(entry.name())) return SetByProvider(NewUser(entry));
     for (const std::string& name : MappingNamesOf(entry.ldap()))

@@ -53,9 +53,10 @@ absl::Status AddHolders(Call& call, const std::map<std::string, api::NamedPolicy
   if (!client::IsUnreadableRecord(mappings.status())) RETURN_IF_ERROR(mappings.status());
   for (const auto& [key, mapping] : mappings.value_or(MappingEntries())) {
     for (const std::string& name : mapping.policies().names()) {
-      if (const auto found = by_name.find(name); found != by_name.end())
+      if (const auto found = by_name.find(name); found != by_name.end()) {
         *(mapping.group() ? found->second->add_groups() : found->second->add_users()) =
             mapping.dn();
+      }
     }
   }
   return absl::OkStatus();

@@ -34,9 +34,10 @@ struct IdpEntries {
 absl::StatusOr<IdpEntries> ReadIdpEntries(const Exchange& exchange) {
   const std::vector<std::string> path = absl::StrSplit(exchange.path, absl::MaxSplits('/', 2));
   const std::string name = path.size() > 2 ? path[2] : "_";
-  if (path[1] != "ldap" && path[1] != "openid")
+  if (path[1] != "ldap" && path[1] != "openid") {
     return s3::MakeError({"XMinioAdminConfigInvalidIDPType", 400},
                          "the type must be ldap or openid");
+  }
   if (path[1] == "ldap" && name != "_") {
     return s3::MakeError({"XMinioAdminConfigLDAPNonDefaultConfigName", 400},
                          "there is one LDAP configuration, and it has no name");

@@ -26,9 +26,10 @@ absl::Status SearchFailed(const absl::Status& status, const char* kind, const st
   const std::string text =
       absl::StrCat("the search at '", base, "' failed (", status.message(), ")");
   if (absl::IsUnavailable(status)) return absl::UnavailableError(text);
-  if (absl::IsResourceExhausted(status))
+  if (absl::IsResourceExhausted(status)) {
     return absl::ResourceExhaustedError(
         absl::StrCat(text, "; raise the limit, or narrow ", kind, "_filter"));
+  }
   return absl::FailedPreconditionError(absl::StrCat(
       text, "; check ", kind,
       absl::IsInvalidArgument(status) ? "_filter"
@@ -170,17 +171,19 @@ absl::StatusOr<bool> Lookup::CheckPassword(const std::string& dn, const std::str
 }
 
 absl::Status Lookup::CheckBases() {
-  for (const std::string& base : settings_.user_bases)
+  for (const std::string& base : settings_.user_bases) {
     RETURN_IF_ERROR(
         SearchBases(*connection_, kUserSearch, {base},
                     {.base = "", .filter = FillFilter(settings_.user_filter, "nobody"), .limit = 1})
             .status());
-  for (const std::string& base : settings_.group_bases)
+  }
+  for (const std::string& base : settings_.group_bases) {
     RETURN_IF_ERROR(
         SearchBases(
             *connection_, kGroupSearch, {base},
             {.base = "", .filter = FillFilter(settings_.group_filter, "nobody", base), .limit = 1})
             .status());
+  }
   return absl::OkStatus();
 }
 

@@ -75,9 +75,10 @@ absl::StatusOr<std::string> IntegrationNamed(absl::string_view text) {
         "the kind of an integration is kms_vault, identity_ldap, notify_kafka, notify_amqp or "
         "notify_webhook");
   }
-  if (!row->has_targets() && entry != row->name)
+  if (!row->has_targets() && entry != row->name) {
     return absl::InvalidArgumentError(
         absl::StrCat("a store has one ", row->name, "; omit the name"));
+  }
   if (IsEventTargetName(TargetOf(entry))) return entry;
   return absl::InvalidArgumentError("a name has 1 to 64 letters, digits, hyphens and underscores");
 }
