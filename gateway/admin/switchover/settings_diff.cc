@@ -57,9 +57,10 @@ std::vector<UndoneSetting> PlanUndoneSettings(const SourceSettings& source,
     const auto other = copy.find(name);
     if (other == copy.end()) {
       if (name.kind != Kind::kBucket && name.kind != Kind::kPolicy &&
-          !own.values.contains("disabled"))
+          !own.values.contains("disabled")) {
         add(name, "is not at the copy, and will be disabled",
             name.kind == Kind::kMapping && !own.values.contains("only_allows"));
+      }
       continue;
     }
     const std::vector<std::string> values = UndoneValues(own.values, other->second);
