@@ -24,13 +24,13 @@
 #include "common/types/error.h"
 #include "common/types/node_names.h"
 #include "common/types/shard_config.h"
-#include "node/disk_entries.h"
-#include "node/key_wrapping.h"
+#include "node/disks/disk_entries.h"
 #include "node/minio/configuration.h"
 #include "node/minio/defaults.h"
 #include "node/minio/host_options.h"
-#include "node/minio_settings.h"
-#include "node/provisioning.h"
+#include "node/minio/settings.h"
+#include "node/start/key_wrapping.h"
+#include "node/start/provisioning.h"
 #include "node/systemd/journal.h"
 
 namespace ballast::standalone {

@@ -9,12 +9,12 @@
 
 #include "absl/status/statusor.h"
 #include "client/admin/access_keys.h"
-#include "gateway/s3/console/console.h"
+#include "gateway/console/console.h"
 #include "gateway/s3/endpoint_flags.h"
 #include "gateway/s3/openid_settings.h"
 #include "gateway/s3/service_account_flags.h"
-#include "node/join.h"
-#include "node/minio_conversion.h"
+#include "node/membership/join.h"
+#include "node/minio/conversion.h"
 #include "node/store.h"
 #include "tools/apply/provision.h"
 
@@ -44,7 +44,7 @@ struct Options {
   uint64_t memory_bytes = 0;         // for AdoptMemoryBudget
   s3::ServiceAccountFlags service_accounts;
   bool check_config = false;
-  bool directory_buckets = false;  // see CreateDirectoryBuckets
+  bool directory_buckets = false;                      // see CreateDirectoryBuckets
   std::map<std::string, std::string> minio_variables;  // those that have an effect
   std::set<std::string> overriding_flags;  // given, or set by a variable: stored settings yield
   std::string authorities;                 // PEM, from the directory CAs

@@ -17,15 +17,15 @@
 #include "client/client_parts.h"
 #include "common/env/file_system.h"
 #include "common/types/erasure_profile.h"
-#include "node/backup_keeper.h"
-#include "node/disk_keeper.h"
-#include "node/disk_service.h"
-#include "node/master_host.h"
-#include "node/metadata_repair.h"
-#include "node/node_keeper.h"
-#include "node/peer_monitor.h"
-#include "node/second_cluster.h"
-#include "node/start_wait.h"
+#include "node/cluster/master_host.h"
+#include "node/cluster/node_keeper.h"
+#include "node/cluster/peer_monitor.h"
+#include "node/disks/disk_keeper.h"
+#include "node/disks/disk_service.h"
+#include "node/membership/second_cluster.h"
+#include "node/metadata/backup_keeper.h"
+#include "node/metadata/metadata_repair.h"
+#include "node/start/start_wait.h"
 #include "services/chunkserver/server.h"
 #include "services/master/server.h"
 #include "services/shardctl/server.h"
@@ -45,9 +45,9 @@ struct StoreOptions {
   bool degraded = false;  // start without disks that were there before
   HostView host = {};     // from ConsultHost
 
-  std::string name;     // of the node; empty: the host name
-  std::string zone;     // empty: as it was; in a secured cluster at first the node's name
-  std::string recover;  // the cluster id, to confirm RecoverNode; empty: a normal start
+  std::string name;          // of the node; empty: the host name
+  std::string zone;          // empty: as it was; in a secured cluster at first the node's name
+  std::string recover;       // the cluster id, to confirm RecoverNode; empty: a normal start
   uint64_t cache_bytes = 0;  // as in master::Options
   absl::Duration election_timeout = kElectionTimeoutDefault;
   BackupOptions backups;
@@ -59,10 +59,10 @@ struct StoreOptions {
   std::vector<std::string> moved_aside = {};  // directories with the metadata from before the join
   uint64_t pack_bytes = chunkserver::kPackBytesDefault;  // as in chunkserver::Options
   std::vector<grpc::Service*> services =
-      {};  // also served on the controller's port; they outlive the store
-  std::string compression = "";  // on or off. Empty: as it was; at first on.
+      {};                         // also served on the controller's port; they outlive the store
+  std::string compression = "";   // on or off. Empty: as it was; at first on.
   std::string recover_once = "";  // see CheckRecoveryCode
-  std::function<bool()> admits_peers = nullptr;  // as in NodeKeeper::Self
+  std::function<bool()> admits_peers = nullptr;   // as in NodeKeeper::Self
   std::function<bool()> refuses_peers = nullptr;  // likewise
 };
 
@@ -127,7 +127,7 @@ class Store {
   // For the directories that the next start is given: adds those that are new or were replaced, in the
   // background, and logs what fails.
   void ReloadDisks(const std::vector<std::string>& directories);
-  uint32_t replicas() const { return replicas_; }  // of objects that name no number
+  uint32_t replicas() const { return replicas_; }                 // of objects that name no number
   void set_replicas(uint32_t replicas) { replicas_ = replicas; }  // after changing the setting
   // Of large new objects; 1+0 if they are replicated, or if that is not known.
   ErasureProfile Profile() const;

@@ -32,7 +32,7 @@ struct EndpointFlags {
   AdmissionOptions admission = {};
   absl::Duration shutdown_delay = DrainTimes().delay;
   absl::Duration shutdown_timeout = DrainTimes().timeout;
-  std::string kms_secret_key = "";  // from MINIO_KMS_SECRET_KEY; it has no flag
+  std::string kms_secret_key = "";             // from MINIO_KMS_SECRET_KEY; it has no flag
   std::vector<std::string> cors_origins = {};  // lists with commas, or "none"
   bool public_metrics = false;
   bool bucket_metrics = false;

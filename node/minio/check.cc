@@ -16,7 +16,7 @@
 #include "common/cli/text_file.h"
 #include "common/types/node_addresses.h"
 #include "common/types/profile_choice.h"
-#include "node/disk_entries.h"
+#include "node/disks/disk_entries.h"
 #include "node/minio/preparation.h"
 #include "node/minio/safety.h"
 #include "node/minio/verdicts.h"

@@ -18,8 +18,8 @@
 #include "gateway/s3/config_process.h"
 #include "gateway/s3/model/config_files.h"
 #include "gateway/s3/model/integration_rules.h"
-#include "node/key_wrapping.h"
-#include "node/root_access.h"
+#include "node/minio/root_access.h"
+#include "node/start/key_wrapping.h"
 
 namespace ballast::standalone {
 namespace {

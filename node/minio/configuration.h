@@ -4,7 +4,7 @@
 #include "absl/status/status.h"
 #include "common/cli/command_line.h"
 #include "gateway/s3/endpoint.h"
-#include "node/minio_variables.h"
+#include "node/minio/variables.h"
 #include "node/options.h"
 #include "node/store.h"
 

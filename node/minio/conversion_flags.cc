@@ -2,8 +2,8 @@
 #include <memory>
 
 #include "common/types/error.h"
-#include "node/minio_conversion.h"
-#include "node/start_wait.h"
+#include "node/minio/conversion.h"
+#include "node/start/start_wait.h"
 #include "tools/import/minio_vault.h"
 
 namespace ballast::standalone {

@@ -15,9 +15,9 @@
 #include "common/env/file_system.h"
 #include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/buckets.h"
-#include "node/disk_entries.h"
-#include "node/metadata_directories.h"
-#include "node/provisioning.h"
+#include "node/disks/disk_entries.h"
+#include "node/metadata/metadata_directories.h"
+#include "node/start/provisioning.h"
 
 namespace ballast::standalone {
 namespace {

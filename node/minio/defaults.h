@@ -4,7 +4,7 @@
 #include "absl/status/status.h"
 #include "client/client_parts.h"
 #include "common/cli/command_line.h"
-#include "node/minio_variables.h"
+#include "node/minio/variables.h"
 #include "node/options.h"
 
 // What MinIO does without being configured, and ballastd only after "server".

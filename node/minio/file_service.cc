@@ -13,7 +13,7 @@
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/status_bridge.h"
 #include "common/security/wrapping_key.h"
-#include "node/minio_activity.h"
+#include "node/minio/activity.h"
 #include "tools/import/minio/disk_files.h"
 
 namespace ballast::standalone {

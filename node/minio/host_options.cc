@@ -6,7 +6,7 @@
 #include "common/base/status_macros.h"
 #include "common/rpc/own_address.h"
 #include "common/types/error.h"
-#include "node/disk_entries.h"
+#include "node/disks/disk_entries.h"
 #include "node/minio/hosts.h"
 
 namespace ballast::standalone {

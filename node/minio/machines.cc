@@ -9,12 +9,12 @@
 #include "common/base/status_macros.h"
 #include "common/security/wrapping_key.h"
 #include "gateway/s3/model/buckets.h"
+#include "node/minio/activity.h"
+#include "node/minio/conversion.h"
 #include "node/minio/file_service.h"
 #include "node/minio/remote_disks.h"
 #include "node/minio/safety.h"
-#include "node/minio_activity.h"
-#include "node/minio_conversion.h"
-#include "node/start_record.h"
+#include "node/start/start_record.h"
 
 namespace ballast::standalone {
 namespace {

@@ -15,7 +15,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "gateway/s3/model/undo_window.h"
-#include "node/disk_entries.h"
+#include "node/disks/disk_entries.h"
 #include "tools/import/live/downtime.h"
 
 namespace ballast::standalone {

@@ -6,7 +6,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "node/minio_conversion.h"
+#include "node/minio/conversion.h"
 
 // Fits MinIO's data into the store.
 

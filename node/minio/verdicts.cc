@@ -11,7 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/env/file_system.h"
-#include "node/disk_access.h"
+#include "node/disks/disk_access.h"
 #include "tools/backup/store_directory.h"
 
 namespace ballast::standalone {

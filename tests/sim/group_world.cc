@@ -10,7 +10,7 @@
 #include "common/types/master_groups.h"
 #include "common/types/node_addresses.h"
 #include "gtest/gtest.h"
-#include "node/cluster_plan.h"
+#include "node/cluster/cluster_plan.h"
 
 namespace ballast::standalone {
 namespace {

@@ -23,7 +23,7 @@ ANY = r""
 MASTER_ROOMS = ("metadata", "fleet", "maintenance")
 # Directories of gateway/s3, lowest first.
 S3_LAYERS = ("http", "policy", "crypto", "model", "vault", "auth", "body", "oidc", "ldap", "brokers", "admission", "api")
-S3_CORE = r"gateway/s3/(?!console/)"
+S3_CORE = r"gateway/s3/"
 # The gateway's messages but for what waits and reads; what its clusters only remember or translate.
 GATEWAY_PURE = (r"gateway/json/(protocol/(?!dispatcher|message_queue|standard_streams)|"
                 r"embedded/(adopted_chunks|config_history|reported_usage|shard_owners)|"
@@ -91,10 +91,10 @@ RULES = [
     *[(rf"services/{s}/", [r"common/", MESSAGES, STUBS, rf"services/({s}/|server_main)"]) for s in SERVICES],
     (r"services/server_main", [r"common/", r"services/server_main"]),
     (r"tools/backup/", [r"common/", r"client/", r"services/", r"tools/", MESSAGES]),
-    (r"tools/", [r"common/", r"client/", r"gateway/(admin|replication|transfer|s3)/", r"tools/", MESSAGES]),
+    (r"tools/", [r"common/", r"client/", r"gateway/(admin|console|replication|transfer|s3)/", r"tools/", MESSAGES]),
     (r"node/",
      [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"node/", r"gateway/s3/\w+\.h", r"gateway/s3/model/",
-      r"gateway/s3/console/(waiting_)?console\.h", r"gateway/rpc/(services|graceful_stop)\.h",
+      r"gateway/console/(waiting_)?console\.h", r"gateway/rpc/(services|graceful_stop)\.h",
       r"tools/(apply|backup|import|keys)/", r"gateway/admin/methods/webhooks\.h"]),
     (r"gateway/rpc/", [r"common/", r"client/", MESSAGES, r"gateway/(rpc|admin|replication|transfer)/", S3_CORE]),
     (r"gateway/admin/", [r"common/", r"client/", MESSAGES, r"gateway/(admin|replication|transfer)/", S3_CORE]),
@@ -102,7 +102,7 @@ RULES = [
      [BASE, TYPES, MESSAGES, r"gateway/replication/core/", r"gateway/s3/model/(check_budget|version_ids)\.h"]),
     (r"gateway/replication/", [r"common/", r"client/", MESSAGES, r"gateway/(replication|transfer)/", S3_CORE]),
     (r"gateway/transfer/", [r"common/", r"client/", MESSAGES, r"gateway/transfer/", S3_CORE]),
-    (r"gateway/s3/(console/|main\.cc)", [r"common/", r"client/", MESSAGES, r"gateway/(s3|admin|rpc)/"]),
+    (r"gateway/(console|s3gateway)/", [r"common/", r"client/", MESSAGES, r"gateway/(s3|admin|rpc|console)/"]),
     (GATEWAY_PURE,
      [BASE, TYPES, ROUTING, MESSAGES, GATEWAY_PURE, r"gateway/json/(cluster_backend|cut_text)\.h"]),
     (r"gateway/s3/http/", [BASE, ENV, r"gateway/s3/http/"]),

@@ -7,7 +7,7 @@
 #include "absl/status/statusor.h"
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
-#include "gateway/s3/console/json_messages.h"
+#include "gateway/console/json_messages.h"
 
 // Release 0.3's two ways to run a subcommand of `ballast`. Both block, and ignore this process's environment.
 

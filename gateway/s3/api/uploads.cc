@@ -18,7 +18,8 @@
 
 namespace ballast::s3 {
 
-// Digits alone would be a number to minio-js, which then asks for another upload (findings/).
+// Digits alone would be a number to minio-js, which then asks for another upload
+// (tests/upstream/).
 std::string UploadIdText(uint64_t id) { return absl::StrFormat("u%016x", id); }
 
 absl::StatusOr<uint64_t> ParseUploadId(absl::string_view text) {

@@ -8,11 +8,13 @@
 #include "client/object/history.h"
 #include "client/object/uploads.h"
 #include "client/object/versions.h"
+#include "client/records/storage.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
+#include "common/types/unbucketed.h"
 #include "gateway/s3/model/auto_encryption.h"
 #include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/bucket_record.h"
@@ -29,8 +31,6 @@
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/undo_window.h"
 #include "gateway/s3/model/view_name.h"
-#include "common/types/unbucketed.h"
-#include "client/records/storage.h"
 
 namespace ballast::s3 {
 namespace {
@@ -72,7 +72,9 @@ absl::StatusOr<Bucket> UnlessView(absl::StatusOr<Bucket> record) {
 absl::Status CheckUnbucketed(client::Client& client, Bucket record) {
   record.replication.clear();
   record.rules_pending = false;
-  return EncodeBucket(record) == EncodeBucket(Bucket()) ? client::CheckRecordLevel(client, kUnbucketedLevel) : CheckBucketName(record.name);
+  return EncodeBucket(record) == EncodeBucket(Bucket())
+             ? client::CheckRecordLevel(client, kUnbucketedLevel)
+             : CheckBucketName(record.name);
 }
 
 absl::Status Contended() {
@@ -113,7 +115,8 @@ void Buckets::ParseSettings(Bucket& bucket) {
 }
 
 absl::StatusOr<bool> Buckets::Store(Bucket& bucket) {
-  RETURN_IF_ERROR(bucket.name == kUnbucketed ? CheckUnbucketed(client_, bucket) : ApplyAutoEncryption(client_, bucket));
+  RETURN_IF_ERROR(bucket.name == kUnbucketed ? CheckUnbucketed(client_, bucket)
+                                             : ApplyAutoEncryption(client_, bucket));
   std::string text = EncodeBucket(bucket);
   if (bucket.generation == 0 && bucket.periods_unix_ms.size() > 1) {
     ASSIGN_OR_RETURN(text, DeletedBuckets(client_).EncodeRestored(bucket));
@@ -280,8 +283,7 @@ absl::Status Buckets::Delete(const std::string& name) {
 }
 
 absl::Status Buckets::RemoveView(const Bucket& record) {
-  const absl::Status status =
-      BucketRecords(client_).RemoveIf(record.name, record.generation);
+  const absl::Status status = BucketRecords(client_).RemoveIf(record.name, record.generation);
   known_.Forget(record.name);
   if (ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND) return NoSuchBucket(record.name);
   return ReasonOf(status) == v1::REASON_GENERATION_MISMATCH ? Contended() : status;
@@ -327,8 +329,7 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
         ReasonOf(removed) == v1::REASON_NO_SPACE || ReasonOf(removed) == v1::REASON_METADATA_FULL;
     if (needs_removal || !is_full) RETURN_IF_ERROR(removed);
   }
-  const absl::Status status =
-      BucketRecords(client_).RemoveIf(deleted.name, deleted.generation);
+  const absl::Status status = BucketRecords(client_).RemoveIf(deleted.name, deleted.generation);
   const v1::Reason reason = ReasonOf(status);
   return reason == v1::REASON_OBJECT_NOT_FOUND || reason == v1::REASON_GENERATION_MISMATCH
              ? absl::OkStatus()

@@ -177,7 +177,8 @@ void DescribeObject(const v1::ObjectInfo& object, bool checksums,
     }
   }
   // Clients do not download an archived object unless it is restored.
-  if (const absl::string_view name = StorageClassOf(object); name == "GLACIER" || name == "DEEP_ARCHIVE") {
+  if (const absl::string_view name = StorageClassOf(object);
+      name == "GLACIER" || name == "DEEP_ARCHIVE") {
     response.AddHeader("x-amz-restore", "ongoing-request=\"false\"");
   }
   if (const absl::string_view type = ChecksumTypeOf(object); checksums && !type.empty()) {

@@ -21,7 +21,7 @@
 #include "common/cli/descriptors.h"
 #include "gateway/admin/http_api.h"
 #include "gateway/rpc/services.h"
-#include "node/provisioning.h"
+#include "node/start/provisioning.h"
 #include "node/store.h"
 #include "tests/integration/s3/reply_sink.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/cluster_plan.h"
+#include "node/cluster/cluster_plan.h"
 
 #include <algorithm>
 #include <map>

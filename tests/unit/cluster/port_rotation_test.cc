@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/port_rotation.h"
+#include "node/cluster/port_rotation.h"
 
 #include <gtest/gtest.h>
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/start_wait.h"
+#include "node/start/start_wait.h"
 
 #include "common/env/tcp_socket.h"
 #include "common/rpc/slow_server.h"
 #include "common/types/error.h"
 #include "gtest/gtest.h"
-#include "node/enrollment.h"
+#include "node/membership/enrollment.h"
 
 namespace ballast::standalone {
 namespace {

@@ -24,9 +24,9 @@
 #include "gateway/s3/model/version_ids.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/objects/folder_transfer.h"
+#include "tools/ballast/objects/object_path.h"
 #include "tools/ballast/objects/s3_names.h"
 #include "tools/ballast/objects/version_list.h"
-#include "tools/ballast/objects/object_path.h"
 #include "tools/ballast/output/json_output.h"
 #include "tools/ballast/output/progress_bar.h"
 #include "tools/ballast/output/text_output.h"
@@ -287,7 +287,9 @@ absl::Status CheckShared(const Texts& raw, CliOptions* options) {
     return Misuse(absl::StrCat(
         kKeyRingObject, " holds the keys of all SSE-S3 objects and cannot be replaced or removed"));
   }
-  const auto is_kms_key = [](const std::string& key) { return key.starts_with(".ballast/s3/kms_keys/"); };
+  const auto is_kms_key = [](const std::string& key) {
+    return key.starts_with(".ballast/s3/kms_keys/");
+  };
   if (is_kms_key(options->verb == "put" ? options->key : options->target_key) ||
       std::any_of(options->keys.begin(), options->keys.end(), is_kms_key)) {
     return Misuse("the record of a KMS key cannot be replaced or removed");

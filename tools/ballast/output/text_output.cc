@@ -275,7 +275,8 @@ std::string StatusText(const ClusterStatus& status) {
     absl::StrAppend(&text, "; ", FormatBytes(capacity.used_bytes()), " of ",
                     FormatBytes(capacity.total_bytes()), " used");
     if (capacity.reclaimable_bytes() > 0) {
-      absl::StrAppend(&text, ", of which ", FormatBytes(capacity.reclaimable_bytes()), " reclaimable");
+      absl::StrAppend(&text, ", of which ", FormatBytes(capacity.reclaimable_bytes()),
+                      " reclaimable");
     }
   }
   if (!status.servers.ok()) {

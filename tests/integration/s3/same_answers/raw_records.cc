@@ -22,7 +22,7 @@
 #include "gateway/s3/model/unbucketed_objects.h"
 #include "gateway/s3/oidc/provider_store.h"
 #include "gateway/s3/vault/keys.h"
-#include "node/start_record.h"
+#include "node/start/start_record.h"
 #include "tests/integration/s3/same_answers/random_documents.h"
 
 namespace ballast::harness {

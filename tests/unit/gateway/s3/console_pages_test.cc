@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <string>
 
-#include "gateway/s3/console/pages.h"
+#include "gateway/console/pages.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

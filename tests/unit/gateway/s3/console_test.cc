@@ -3,10 +3,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/s3/console/commands.h"
-#include "gateway/s3/console/login_limiter.h"
-#include "gateway/s3/console/login_table.h"
-#include "gateway/s3/console/share_link.h"
+#include "gateway/console/commands.h"
+#include "gateway/console/login_limiter.h"
+#include "gateway/console/login_table.h"
+#include "gateway/console/share_link.h"
 #include "gateway/s3/http/s3_error.h"
 #include "gateway/s3/observe/traffic_history.h"
 #include "gmock/gmock.h"

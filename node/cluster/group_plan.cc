@@ -1,0 +1,354 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/cluster/group_plan.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <set>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/functional/function_ref.h"
+#include "client/admin/cluster_nodes.h"
+#include "client/admin/group_count.h"
+#include "common/base/status_macros.h"
+#include "common/types/master_groups.h"
+
+namespace ballast::standalone {
+namespace {
+
+using client::kNodeGroup;
+
+// Each step returns a request or nothing; the first request wins.
+class GroupPlanner {
+ public:
+  using Step = std::optional<GroupStep>;
+
+  GroupPlanner(const GroupsView& view, const std::set<uint32_t>& unfit)
+      : view_(view),
+        layout_(view.cluster.layout()),
+        count_(client::CountGroups(view.cluster, view.shards, view.fixed)),
+        seats_(view, count_.seats_per_zone, unfit) {
+    for (const Group& group : layout_.groups()) {
+      if (group.state() != Layout::STATE_SERVING) forming_ = &group;
+    }
+  }
+
+  Step Plan() const {
+    if (layout_.groups().empty()) return RecordSeats();
+    for (const auto step :
+         {&GroupPlanner::FollowConfiguration, &GroupPlanner::FollowZones,
+          &GroupPlanner::ReplaceFailed, &GroupPlanner::Abandon, &GroupPlanner::Confirm,
+          &GroupPlanner::Leave, &GroupPlanner::Rearrange, &GroupPlanner::Join, &GroupPlanner::Found,
+          &GroupPlanner::ForgetSeats}) {
+      if (Step next = (this->*step)(); next.has_value()) return next;
+    }
+    return std::nullopt;
+  }
+
+ private:
+  using Layout = v1::GroupLayout;
+  using Group = Layout::Group;
+  using Kind = GroupStep::Kind;
+
+  const v1::GetMembersResponse* LeaderOf(uint32_t group_id) const {
+    const auto leader = view_.leaders.find(group_id);
+    return leader == view_.leaders.end() ? nullptr : &leader->second;
+  }
+
+  bool IsActive(uint32_t node_id) const {
+    const v1::Node* const node = client::FindNode(view_.cluster, node_id);
+    return node != nullptr && node->state() == v1::NODE_STATE_ACTIVE;
+  }
+
+  // No shard migrates, and every group that has joined can take part in a migration.
+  bool IsCalm() const {
+    return view_.shards.moving().empty() && view_.shards.leaving_groups().empty() &&
+           absl::c_all_of(view_.shards.configuration().groups(), [&](const v1::GroupInfo& group) {
+             return LeaderOf(group.group_id()) != nullptr;
+           });
+  }
+
+  bool HasFullSetOfVoters(uint32_t group_id) const {
+    const v1::GetMembersResponse* const leader = LeaderOf(group_id);
+    if (leader == nullptr || leader->change_in_flight()) return false;
+    size_t voters = 0;
+    for (const v1::GroupMember& member : leader->members()) {
+      if (!member.voter()) continue;
+      if (!member.responds() || !IsActive(member.node_id())) return false;
+      ++voters;
+    }
+    return voters == kSeatsPerGroup;
+  }
+
+  // The number of groups counts registered machines. Only the start of a step waits for live ones.
+  bool MayGrow() const {
+    if (count_.wanted <= count_.present || !IsCalm()) return false;
+    client::ZoneCounts live;
+    for (const v1::Node& node : view_.cluster.nodes()) {
+      if (view_.alive.contains(node.node_id())) ++live[node.zone()];
+    }
+    return client::GroupsFit(live, count_.present + 1, count_.seats_per_zone_best);
+  }
+
+  GroupStep Amend(Kind kind, SeatChange subject, absl::FunctionRef<void(Layout&)> change) const {
+    v1::SetGroupLayoutRequest request;
+    Layout& layout = *request.mutable_layout();
+    layout = layout_;
+    layout.set_version(layout.version() + 1);
+    change(layout);
+    return {kind, subject, std::move(request)};
+  }
+
+  GroupStep AmendGroup(Kind kind, SeatChange subject,
+                       absl::FunctionRef<void(Group&)> change) const {
+    return Amend(kind, subject, [&](Layout& layout) {
+      for (Group& group : *layout.mutable_groups()) {
+        if (group.group_id() == subject.group) change(group);
+      }
+    });
+  }
+
+  GroupStep SetState(Kind kind, uint32_t group_id, Layout::State state) const {
+    return AmendGroup(kind, {.group = group_id}, [&](Group& group) { group.set_state(state); });
+  }
+
+  GroupStep Drop(Kind kind, uint32_t group_id) const {
+    return Amend(kind, {.group = group_id}, [&](Layout& layout) {
+      auto& groups = *layout.mutable_groups();
+      groups.erase(absl::c_find_if(
+          groups, [&](const Group& group) { return group.group_id() == group_id; }));
+    });
+  }
+
+  Step Assign(const std::optional<SeatChange>& change) const {
+    if (!change.has_value()) return std::nullopt;
+    return AmendGroup(Kind::kSeat, *change, [&](Group& group) {
+      auto& seats = *group.mutable_seats();
+      if (change->replaces != 0) seats.erase(absl::c_find(seats, change->replaces));
+      if (change->node != 0) seats.Add(change->node);
+    });
+  }
+
+  // A configuration lists 1, 3 or 5 masters of a group. The leader is among them.
+  GroupStep Publish(Kind kind, const v1::GetMembersResponse& leader) const {
+    v1::JoinRequest request;
+    request.set_expected_version(view_.shards.configuration().version());
+    v1::GroupInfo& group = *request.mutable_group();
+    group.set_group_id(leader.group_id());
+    const auto voters = absl::c_count_if(leader.members(), [](auto& one) { return one.voter(); });
+    bool omits_one = voters % 2 == 0;
+    for (const v1::GroupMember& member : leader.members()) {
+      if (!member.voter()) continue;
+      if (member.node_id() != leader.node_id() && std::exchange(omits_one, false)) continue;
+      v1::MasterAddress& master = *group.add_masters();
+      master.set_node_id(member.node_id());
+      master.set_address(member.address());
+    }
+    return {kind, {.group = leader.group_id()}, std::move(request)};
+  }
+
+  Step RecordSeats() const {
+    if (!MayGrow() || !HasFullSetOfVoters(kNodeGroup)) return std::nullopt;
+    return Amend(Kind::kRecordSeats, {.group = kNodeGroup}, [&](Layout& layout) {
+      layout.set_last_group_id(std::max(layout.last_group_id(), kNodeGroup));
+      layout.set_seats_per_zone(static_cast<uint32_t>(count_.seats_per_zone_best));
+      Group& group = *layout.add_groups();
+      group.set_group_id(kNodeGroup);
+      group.set_state(Layout::STATE_SERVING);
+      for (const v1::GroupMember& member : LeaderOf(kNodeGroup)->members()) {
+        if (member.voter()) group.add_seats(member.node_id());
+      }
+    });
+  }
+
+  Step FollowConfiguration() const {
+    for (const Group& group : layout_.groups()) {
+      const uint32_t id = group.group_id();
+      const v1::GroupInfo* const info = client::FindGroup(view_.shards, id);
+      const v1::GetMembersResponse* const leader = LeaderOf(id);
+      if (group.state() != Layout::STATE_SERVING) {
+        if (info != nullptr) return SetState(Kind::kServe, id, Layout::STATE_SERVING);
+      } else if (info == nullptr) {
+        if (id != kNodeGroup) return Drop(Kind::kDissolve, id);
+        // An operator has had it leave.
+        if (leader != nullptr && IsCalm()) return Publish(Kind::kJoin, *leader);
+      } else if (leader != nullptr && client::IsLeaving(view_.shards, id)) {
+        // Its leader publishes no changes, and the others fetch its shards at the listed addresses.
+        const v1::GroupMember* const own = client::FindMember(*leader, leader->node_id());
+        const auto is_own = [&](const auto& master) { return master.address() == own->address(); };
+        if (own != nullptr && absl::c_none_of(info->masters(), is_own)) {
+          return Publish(Kind::kRepublish, *leader);
+        }
+      }
+    }
+    return std::nullopt;
+  }
+
+  Step FollowZones() const {
+    if (layout_.seats_per_zone() == count_.seats_per_zone) return std::nullopt;
+    return Amend(Kind::kSetSeatsPerZone, {}, [&](Layout& layout) {
+      layout.set_seats_per_zone(static_cast<uint32_t>(count_.seats_per_zone));
+    });
+  }
+
+  Step ReplaceFailed() const { return Assign(seats_.ReplaceFailed()); }
+
+  // A serving group that needs a machine comes before one that is forming.
+  Step Abandon() const {
+    if (forming_ == nullptr) return std::nullopt;
+    const bool leaderless = LeaderOf(forming_->group_id()) == nullptr &&
+                            view_.leaderless_ms >= kAbandonLeaderlessAfterMs;
+    const bool in_the_way = seats_.AwaitsSpare();
+    if (!leaderless && !in_the_way && count_.wanted >= count_.present) return std::nullopt;
+    return Drop(Kind::kAbandon, forming_->group_id());
+  }
+
+  // From here on its founder never creates it again, not even after it has lost its directory.
+  Step Confirm() const {
+    if (forming_ == nullptr || forming_->state() != Layout::STATE_FOUNDING ||
+        LeaderOf(forming_->group_id()) == nullptr) {
+      return std::nullopt;
+    }
+    return SetState(Kind::kConfirm, forming_->group_id(), Layout::STATE_FORMING);
+  }
+
+  // The group that would need the most new machines; of equals, the newest.
+  Step Leave() const {
+    if (count_.wanted >= count_.present || !IsCalm()) return std::nullopt;
+    std::optional<std::pair<int64_t, uint32_t>> chosen;
+    for (const Group& group : layout_.groups()) {
+      const std::pair<int64_t, uint32_t> rank = {
+          -absl::c_count_if(group.seats(), [&](uint32_t node_id) { return IsActive(node_id); }),
+          group.group_id()};
+      if (group.group_id() != kNodeGroup && (!chosen.has_value() || rank > *chosen)) chosen = rank;
+    }
+    if (!chosen.has_value()) return std::nullopt;
+    v1::LeaveRequest request;
+    request.set_group_id(chosen->second);
+    request.set_expected_version(view_.shards.configuration().version());
+    return GroupStep{Kind::kLeave, {.group = chosen->second}, std::move(request)};
+  }
+
+  Step Rearrange() const {
+    return count_.wanted < count_.present ? std::nullopt : Assign(seats_.Rearrange());
+  }
+
+  Step Join() const {
+    if (forming_ == nullptr || !IsCalm() || !seats_.IsSteady(*forming_) ||
+        std::cmp_less(forming_->seats_size(), kSeatsPerGroup) ||
+        !HasFullSetOfVoters(forming_->group_id()) ||
+        client::SeatsPerZoneOf(seats_.ZonesOf(*forming_)) > count_.seats_per_zone) {
+      return std::nullopt;
+    }
+    return Publish(Kind::kJoin, *LeaderOf(forming_->group_id()));
+  }
+
+  Step Found() const {
+    if (forming_ != nullptr || !MayGrow() || seats_.AwaitsSpare()) return std::nullopt;
+    const uint32_t id = layout_.last_group_id() + 1;
+    const uint32_t founder = seats_.ChooseFounder(id);
+    if (founder == 0) return std::nullopt;
+    return Amend(Kind::kFound, {.group = id, .node = founder}, [&](Layout& layout) {
+      layout.set_last_group_id(id);
+      Group& group = *layout.add_groups();
+      group.set_group_id(id);
+      group.set_state(Layout::STATE_FOUNDING);
+      group.add_seats(founder);
+    });
+  }
+
+  // By now the staying machines have taken the seats of the leaving ones.
+  Step ForgetSeats() const {
+    if (layout_.groups_size() > 1 || count_.wanted > 1 || !seats_.IsSteady(layout_.groups(0))) {
+      return std::nullopt;
+    }
+    return Amend(Kind::kForgetSeats, {.group = kNodeGroup}, [](Layout& layout) {
+      layout.clear_groups();
+      layout.clear_seats_per_zone();
+    });
+  }
+
+  const GroupsView& view_;
+  const Layout& layout_;
+  const client::GroupCount count_;
+  const SeatPlanner seats_;
+  const Group* forming_ = nullptr;  // or founding; there is at most one
+};
+
+}  // namespace
+
+// Only the nodes that matter are checked, since a check may wait for a timeout.
+absl::StatusOr<std::optional<GroupStep>> PlanGroupStep(const GroupsView& view,
+                                                       ReleaseCheck check_release) {
+  using Kind = GroupStep::Kind;
+  std::set<uint32_t> unfit;
+  std::optional<GroupStep> step = GroupPlanner(view, unfit).Plan();
+  while (step.has_value() && step->kind == Kind::kSeat && step->subject.node != 0 &&
+         !check_release(*client::FindNode(view.cluster, step->subject.node)).ok()) {
+    unfit.insert(step->subject.node);
+    step = GroupPlanner(view, unfit).Plan();
+  }
+  if (step.has_value() && (step->kind == Kind::kRecordSeats || step->kind == Kind::kFound)) {
+    for (const v1::Node& node : view.cluster.nodes()) {
+      if (view.alive.contains(node.node_id())) RETURN_IF_ERROR(check_release(node));
+    }
+  }
+  return step;
+}
+
+bool HoldsMetadata(const GroupsView& view, uint32_t node_id) {
+  const v1::GroupLayout& layout = view.cluster.layout();
+  if (client::FindSeat(layout, node_id) != nullptr) return true;
+  return absl::c_any_of(client::NodeGroups(layout), [&](uint32_t group_id) {
+    if (const auto leader = view.leaders.find(group_id); leader != view.leaders.end()) {
+      return leader->second.change_in_flight() ||
+             client::FindMember(leader->second, node_id) != nullptr;
+    }
+    return client::FindGroup(view.shards, group_id) != nullptr;
+  });
+}
+
+std::vector<v1::GroupMember> ControllerSuccessors(const GroupsView& view,
+                                                  const v1::GetMembersResponse& controllers) {
+  const auto leads_masters = [&](uint32_t node_id) {
+    return absl::c_any_of(view.leaders,
+                          [&](const auto& group) { return group.second.node_id() == node_id; });
+  };
+  if (view.leaders.size() < 2 || !leads_masters(controllers.node_id())) return {};
+  std::vector<v1::GroupMember> successors;
+  for (const v1::GroupMember& member : controllers.members()) {
+    if (member.voter() && member.responds() && member.caught_up() &&
+        view.alive.contains(member.node_id()) && !leads_masters(member.node_id())) {
+      successors.push_back(member);
+    }
+  }
+  return successors;
+}
+
+MasterRole RoleOfNode(const v1::GroupLayout& layout, uint32_t node_id) {
+  const v1::GroupLayout::Group* const group = client::FindSeat(layout, node_id);
+  if (group == nullptr) return {};
+  return {group->group_id(), group->state() == v1::GroupLayout::STATE_FOUNDING};
+}
+
+bool IsReleased(const v1::GetMembersResponse& own, const v1::GetMembersResponse* leader) {
+  if (own.version() == 0) return true;
+  // A leader with an older membership has been deposed, and may not know that this node was added.
+  return leader != nullptr && leader->is_leader() && leader->group_id() == own.group_id() &&
+         !leader->change_in_flight() && leader->version() >= own.version() &&
+         client::FindMember(*leader, own.node_id()) == nullptr;
+}
+
+bool IsDissolved(const v1::GetGroupStatusResponse& own, const v1::GroupLayout& layout,
+                 const v1::QueryResponse& current, const v1::QueryResponse& applied) {
+  const uint32_t id = own.group_id();
+  if (id == kNodeGroup || id > layout.last_group_id() || client::FindGroup(layout, id) != nullptr ||
+      client::FindGroup(current, id) != nullptr) {
+    return false;
+  }
+  // A controller that was recovered from an old copy may have forgotten that the group joined.
+  return client::FindGroup(applied, id) != nullptr ||
+         (own.shard_count() == 0 && own.object_count() == 0);
+}
+
+}  // namespace ballast::standalone

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "client/admin/access_keys.h"
+#include "client/client_parts.h"
+#include "common/env/periodic_job.h"
+#include "common/rpc/trust_agent.h"
+#include "node/cluster/supervisor.h"
+#include "node/disks/disk_keeper.h"
+#include "services/shardctl/server.h"
+
+namespace ballast::standalone {
+
+// This ballastd's part in its cluster, as periodic jobs. In a secured cluster it announces the
+// node and follows changes of its address and zone. While the local controller leads, it also runs
+// the supervisor and encrypts access keys that older clients have stored. If another machine has taken
+// the node's entry, it restarts the process, whose start decides between the two (clone_check.h).
+//
+// Everything passed in outlives it.
+class NodeKeeper {
+ public:
+  struct Self {
+    uint32_t node_id = 0;
+    std::string name;
+    std::string address;
+    std::string zone;  // empty: as the cluster has it
+    bool adapts_replicas = true;
+    std::string standing_secret;  // of --cluster-secret, stretched; empty: none
+    // Until it returns true, a new cluster stays closed to its peers. Thread-safe; may be null.
+    std::function<bool()> admits_peers = nullptr;
+    // Once it returns true, no secret admits peers any more. Thread-safe; may be null.
+    std::function<bool()> refuses_peers = nullptr;
+  };
+
+  NodeKeeper(Self self, TrustAgent& trust, const shardctl::Server& controller,
+             client::Client& client, DiskKeeper& disks);
+  ~NodeKeeper();
+
+ private:
+  JobResult Tick();
+  JobResult SealKeys();
+  // Returns whether the next step should follow soon.
+  absl::StatusOr<bool> Step();
+  absl::StatusOr<bool> OpenToPeers();
+  absl::Status SetStandingSecret(const std::string& secret);
+  absl::Status Announce();
+  absl::Status Follow(const v1::Node& node);
+  absl::Status FinishRecovery();
+
+  Self self_;
+  TrustAgent& trust_;
+  const shardctl::Server& controller_;
+  client::Client& client_;
+  DiskKeeper& disks_;
+  Supervisor supervisor_;
+  client::AccessKeys keys_;
+
+  bool announced_ = false;
+  std::set<std::string> announced_servers_;
+  bool open_to_peers_ = false;
+  bool closed_to_peers_ = false;  // since this node last began to lead
+  uint64_t followed_version_ = 0;
+  std::string reported_;  // the last error that was logged
+
+  PeriodicJob job_;
+  PeriodicJob sealing_job_;
+};
+
+}  // namespace ballast::standalone

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/membership/founding.h"
+
+#include <netdb.h>
+
+#include "absl/algorithm/container.h"
+#include "common/rpc/health_check.h"
+#include "common/rpc/server_call.h"
+#include "common/rpc/shardctl_client.h"
+#include "common/types/node_addresses.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr absl::Duration kPeerProbeTimeout = absl::Seconds(1);
+
+// True if a node without a cluster is waiting at `address`; see Joiner::HoldPort.
+bool IsWaiting(const std::string& address) {
+  return !AskHealth(address, "", kPeerProbeTimeout).value_or(true) &&
+         absl::IsUnimplemented(CallServer<v1::GetClusterResponse>(*MakeChannel(address), "",
+                                                                  v1::GetClusterRequest(),
+                                                                  kPeerProbeTimeout)
+                                   .status());
+}
+
+bool HasNoSuchHost(const std::string& address) {
+  if (address.starts_with('[')) return false;
+  const std::string host(HostOfAddress(address));
+  addrinfo wanted{};
+  wanted.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  const int error = getaddrinfo(host.c_str(), nullptr, &wanted, &found);
+  if (error == 0) freeaddrinfo(found);
+  return error == EAI_NONAME || error == EAI_NODATA;
+}
+
+}  // namespace
+
+bool MayFoundCluster(const std::vector<std::string>& others, bool alone) {
+  return absl::c_all_of(others, [alone](const std::string& address) {
+    return (alone && HasNoSuchHost(address)) || IsWaiting(address);
+  });
+}
+
+std::string FindAbsentPeer(const std::vector<std::string>& others) {
+  for (const std::string& address : others) {
+    if (!AskHealth(address, "", kPeerProbeTimeout).ok()) return address;
+  }
+  return "";
+}
+
+}  // namespace ballast::standalone

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/minio/activity.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "absl/time/time.h"
+#include "common/cli/disk_arguments.h"
+#include "common/env/file_system.h"
+#include "node/minio/variables.h"
+#include "tools/backup/store_directory.h"
+
+namespace ballast::standalone {
+namespace {
+
+std::vector<std::string> ReadProcessList(const std::string& path) {
+  std::ifstream file(path);
+  std::vector<std::string> entries;
+  for (std::string entry; std::getline(file, entry, '\0');) entries.push_back(entry);
+  return entries;
+}
+
+// A path of another process, as this one reaches it.
+std::string ThroughProcess(const std::string& process, const std::string& path) {
+  return absl::StrCat(process, absl::StartsWith(path, "/") ? "/root" : "/cwd/", path);
+}
+
+// Empty unless the process is a MinIO server. Otherwise all words that may name its disks.
+std::vector<std::string> MinioArguments(const std::string& process) {
+  std::vector<std::string> words = ReadProcessList(process + "/cmdline");
+  if (words.empty() || !absl::c_linear_search(words, "server") ||
+      !absl::StartsWith(std::filesystem::path(words.front()).filename().string(), "minio")) {
+    return {};
+  }
+  // Ballast may be installed under MinIO's name.
+  std::error_code error;
+  if (std::filesystem::equivalent(process + "/exe", "/proc/self/exe", error)) return {};
+  std::string volumes;
+  std::string config_file;
+  for (const std::string& entry : ReadProcessList(process + "/environ")) {
+    absl::string_view value = entry;
+    if (absl::ConsumePrefix(&value, "MINIO_VOLUMES=")) volumes = std::string(value);
+    if (absl::ConsumePrefix(&value, "MINIO_CONFIG_ENV_FILE=")) config_file = std::string(value);
+  }
+  const std::string path = ThroughProcess(process, config_file);
+  MinioVariables variables(
+      {{"MINIO_VOLUMES", volumes},
+       {"MINIO_CONFIG_ENV_FILE", std::filesystem::is_regular_file(path, error) ? path : ""}});
+  variables.ReadConfigFile().IgnoreError();
+  volumes = variables.Peek("MINIO_VOLUMES");
+  if (!volumes.empty()) words = absl::StrSplit(volumes, ' ', absl::SkipEmpty());
+  for (std::string& word : words) {
+    if (const size_t scheme = word.find("://"); scheme != std::string::npos) {
+      word.erase(0, word.find('/', scheme + 3));
+    }
+  }
+  return words;
+}
+
+bool NamesDisk(const std::string& process, const std::string& word, const std::string& disk) {
+  const auto paths = ExpandDisks({word}, [](const std::string&) { return false; });
+  return !word.empty() && paths.ok() && absl::c_any_of(*paths, [&](const std::string& path) {
+    std::error_code error;
+    // The root of another user's process cannot be followed.
+    return std::filesystem::equivalent(ThroughProcess(process, path), disk, error) ||
+           (access((process + "/root").c_str(), F_OK) != 0 && absl::StartsWith(path, "/") &&
+            std::filesystem::equivalent(path, disk, error));
+  });
+}
+
+}  // namespace
+
+absl::Status CheckNoMinioRuns(const std::vector<std::string>& disks) {
+  for (const std::string& id :
+       PosixFileSystem().List("/proc").value_or(std::vector<std::string>())) {
+    if (id.find_first_not_of("0123456789") != std::string::npos) continue;
+    const std::string process = "/proc/" + id;
+    for (const std::string& word : MinioArguments(process)) {
+      for (const std::string& disk : disks) {
+        if (!NamesDisk(process, word, disk)) continue;
+        return absl::FailedPreconditionError(absl::StrCat("MinIO (process ", id,
+                                                          ") is still running on ", disk,
+                                                          "; stop it before the conversion"));
+      }
+    }
+  }
+  return absl::OkStatus();
+}
+
+// MinIO writes every file in this directory first, and then renames it.
+int64_t LastMinioWrite(const std::vector<std::string>& disks) {
+  int64_t last = 0;
+  for (const std::string& disk : disks) {
+    struct stat info = {};
+    if (stat(JoinPath(JoinPath(disk, backup::kMinioSystemName), "tmp").c_str(), &info) != 0)
+      continue;
+    last = std::max(last, absl::ToUnixNanos(absl::TimeFromTimespec(info.st_mtim)));
+  }
+  return last;
+}
+
+}  // namespace ballast::standalone

@@ -1,0 +1,311 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/minio/root_key.h"
+
+#include <sys/stat.h>
+
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "client/admin/records.h"
+#include "client/admin/sealing_keys.h"
+#include "common/base/status_macros.h"
+#include "common/env/file_system.h"
+#include "common/security/crypto.h"
+#include "common/types/error.h"
+#include "node/membership/enrollment.h"
+#include "node/start/start_record.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr char kRootKeyRecord[] = "root_key";
+constexpr char kRootId[] = "id";
+constexpr char kRootFingerprint[] = "fingerprint";
+// Followed by the name of a field with a fingerprint.
+constexpr char kSealingKeyOf[] = "sealing key of ";
+// These three exist only during a change.
+constexpr char kRootChanging[] = "changing";
+constexpr char kRootsToRemove[] = "remove";
+constexpr char kRootToDisable[] = "disable";
+
+constexpr int kRootKeyAttemptsMax = 32;
+// From formatting the disks to creating the first key.
+constexpr absl::Duration kFirstStartMax = absl::Seconds(30);
+constexpr size_t kGeneratedIdLength = 20;
+
+bool IsConflict(const absl::Status& status) {
+  return ReasonOf(status) == v1::REASON_GENERATION_MISMATCH;
+}
+
+bool IsUnrestricted(const client::AccessKey& key) {
+  return key.user.empty() && !key.read_only && key.buckets.empty() && key.policy.empty() &&
+         key.expires_unix_ms == 0;
+}
+
+bool LooksGenerated(const std::string& id) {
+  return id.size() == kGeneratedIdLength && absl::c_all_of(id, [](char c) {
+           return absl::ascii_isupper(c) || (c >= '2' && c <= '7');
+         });
+}
+
+// The key that the store's first start created; null if it was removed, or if that is not known.
+const client::AccessKey* FindFirstKey(const std::vector<client::AccessKey>& keys,
+                                      const std::vector<std::string>& disks) {
+  const auto oldest = absl::c_min_element(keys, [](const auto& one, const auto& other) {
+    return one.created_unix_ms < other.created_unix_ms;
+  });
+  if (oldest == keys.end() || !IsUnrestricted(*oldest)) return nullptr;
+  const absl::Time created = absl::FromUnixMillis(static_cast<int64_t>(oldest->created_unix_ms));
+  const auto was_formatted_then = [created](const std::string& disk) {
+    struct stat info = {};
+    return stat(JoinPath(disk, "chunkserver/identity").c_str(), &info) == 0 &&
+           absl::AbsDuration(created - absl::TimeFromTimespec(info.st_mtim)) <= kFirstStartMax;
+  };
+  return absl::c_any_of(disks, was_formatted_then) ? &*oldest : nullptr;
+}
+
+ProvisionedKey RootNotApplied(absl::string_view why) {
+  return {.id = "",
+          .generated_secret = "",
+          .note = absl::StrCat("MINIO_ROOT_USER was NOT applied: ", why)};
+}
+
+// One attempt, which fails with GENERATION_MISMATCH if another node changes the record meanwhile.
+class RootKeyAttempt {
+ public:
+  RootKeyAttempt(client::Client& client, const client::AccessKey& root, const std::string& node)
+      : client_(client), keys_(client), root_(root), node_field_("node " + node) {}
+
+  absl::StatusOr<ProvisionedKey> Run(const std::vector<std::string>& disks) {
+    ASSIGN_OR_RETURN(const client::SealingKeys::Keys sealing, client::SealingKeys(client_).Fetch());
+    fingerprint_ = FingerprintWith(sealing.current);
+    sealing_key_id_ = security::SealingKeyId(sealing.current);
+    ASSIGN_OR_RETURN(record_, ReadStartRecord(client_, kRootKeyRecord));
+    RETURN_IF_ERROR(UpdateFingerprints(sealing));
+    const absl::StatusOr<client::AccessKey> existing = keys_.Get(root_.id);
+    if (!absl::IsNotFound(existing.status())) RETURN_IF_ERROR(existing.status());
+    if (existing.ok() && !existing->user.empty()) {
+      return RootNotApplied(absl::StrCat("that is a key of the user '", existing->user, "'"));
+    }
+    if (record_.generation == 0) return existing.ok() ? Recognize() : Infer(disks);
+
+    const std::string before = record_.Field(node_field_);
+    const bool is_current = record_.Field(kRootFingerprint) == fingerprint_;
+    const bool has_changed = !before.empty() && before != fingerprint_;
+    if (record_.Field(kRootId).empty() || (has_changed && !is_current)) return Change();
+    if (before != fingerprint_) {
+      SetFingerprint(node_field_);
+      RETURN_IF_ERROR(WriteStartRecord(client_, record_));
+    }
+    if (!is_current) {
+      return RootNotApplied(
+          "another node has set a different root user or password; give all nodes the same");
+    }
+    return record_.Field(kRootChanging).empty() ? Keep() : Finish();
+  }
+
+ private:
+  // Keyed, so that a backup does not help to guess the password.
+  std::string FingerprintWith(const std::string& sealing_key) const {
+    return absl::BytesToHexString(security::HmacSha256(
+        sealing_key, absl::StrCat("root key\n", root_.id, "\n", root_.secret)));
+  }
+
+  void SetFingerprint(const std::string& field) {
+    record_.fields[field] = fingerprint_;
+    record_.fields[kSealingKeyOf + field] = sealing_key_id_;
+  }
+
+  // A rotation of the sealing key must not look like a change of the variables.
+  absl::Status UpdateFingerprints(const client::SealingKeys::Keys& keys) {
+    const StartRecord before = record_;
+    std::set<std::string> fingerprints = {fingerprint_};
+    std::set<std::string> key_ids = {"", sealing_key_id_};  // earlier releases stored none
+    for (const std::string& key : keys.others) {
+      fingerprints.insert(FingerprintWith(key));
+      key_ids.insert(security::SealingKeyId(key));
+    }
+    for (const auto& [field, value] : before.fields) {
+      if (fingerprints.contains(value)) SetFingerprint(field);
+    }
+    // After a restore without the key of a fingerprint, only a new user name is a recognizable change.
+    const auto lacks_key = [&](const std::string& field) {
+      return !key_ids.contains(before.Field(kSealingKeyOf + field));
+    };
+    const std::string own = before.Field(node_field_);
+    const bool was_root = own.empty() || own == before.Field(kRootFingerprint);
+    if (!was_root || before.Field(kRootId) == root_.id) {
+      if (lacks_key(node_field_)) SetFingerprint(node_field_);
+      if (was_root && lacks_key(kRootFingerprint)) SetFingerprint(kRootFingerprint);
+    }
+    const bool changed = record_.fields != before.fields;
+    // A store that is full must still start.
+    absl::Status written = changed ? WriteStartRecord(client_, record_) : absl::OkStatus();
+    return IsConflict(written) ? written : absl::OkStatus();
+  }
+
+  void NameRoot() {
+    record_.fields[kRootId] = root_.id;
+    SetFingerprint(kRootFingerprint);
+    SetFingerprint(node_field_);
+  }
+
+  // An earlier release has created the key.
+  absl::StatusOr<ProvisionedKey> Recognize() {
+    NameRoot();
+    // A store that is full must still start.
+    if (absl::Status written = WriteStartRecord(client_, record_); IsConflict(written))
+      return written;
+    return Keep();
+  }
+
+  // Earlier releases did not record where a key came from. If their first key is gone, it may have
+  // been this one, which then stays removed. One that was probably the root key is only disabled.
+  absl::StatusOr<ProvisionedKey> Infer(const std::vector<std::string>& disks) {
+    ASSIGN_OR_RETURN(const std::vector<client::AccessKey> stored, keys_.List());
+    const auto renamed = absl::c_find_if(stored, [this](const client::AccessKey& key) {
+      return IsUnrestricted(key) && key.secret == root_.secret;
+    });
+    const client::AccessKey* const first = FindFirstKey(stored, disks);
+    if (first != nullptr && (!LooksGenerated(first->id) || first->secret == root_.secret)) {
+      record_.fields[kRootToDisable] = first->id;
+    } else if (first == nullptr && renamed != stored.end()) {
+      record_.fields[kRootToDisable] = renamed->id;
+    } else if (first == nullptr && !stored.empty()) {
+      return Keep();
+    }
+    return Change();
+  }
+
+  absl::StatusOr<ProvisionedKey> Keep() {
+    ASSIGN_OR_RETURN(ProvisionedKey key, ProvisionKey(client_, root_));
+    if (!key.id.empty()) return key;
+    return RootNotApplied(
+        absl::StrCat("the key '", root_.id,
+                     "' was removed or never created; to add it, run 'ballast key create --id ",
+                     root_.id, " --secret SECRET'"));
+  }
+
+  std::set<std::string> IdsToRemove() const {
+    return absl::StrSplit(record_.Field(kRootsToRemove), ' ', absl::SkipEmpty());
+  }
+
+  // The record goes first, so that no root key ever exists that it does not name.
+  absl::StatusOr<ProvisionedKey> Change() {
+    std::set<std::string> previous = IdsToRemove();
+    previous.insert(record_.Field(kRootId));
+    previous.erase("");
+    previous.erase(root_.id);
+    record_.fields[kRootsToRemove] = absl::StrJoin(previous, " ");
+    if (record_.Field(kRootToDisable) == root_.id) record_.fields.erase(kRootToDisable);
+    record_.fields[kRootChanging] = "true";
+    NameRoot();
+    RETURN_IF_ERROR(WriteStartRecord(client_, record_));
+    CrashIfTested("root_recorded");
+    return Finish();
+  }
+
+  absl::StatusOr<ProvisionedKey> Finish() {
+    std::vector<std::string> notes;
+    RETURN_IF_ERROR(StoreKey(notes));
+    CrashIfTested("root_created");
+    RETURN_IF_ERROR(RetireKeys(notes));
+    for (const char* field : {kRootChanging, kRootsToRemove, kRootToDisable})
+      record_.fields.erase(field);
+    const absl::Status written = WriteStartRecord(client_, record_);
+    if (IsConflict(written)) RETURN_IF_ERROR(RemoveIfSuperseded());
+    RETURN_IF_ERROR(written);
+    return ProvisionedKey{
+        .id = root_.id, .generated_secret = "", .note = absl::StrJoin(notes, "; ")};
+  }
+
+  absl::Status StoreKey(std::vector<std::string>& notes) {
+    absl::Status created = keys_.Adopt(root_).status();
+    if (!absl::IsAlreadyExists(created)) return created;
+    bool replaced = false;
+    const auto update = [&](client::AccessKey& key) {
+      replaced = std::exchange(key.secret, root_.secret) != root_.secret;
+      key.disabled = root_.disabled;
+      return absl::OkStatus();
+    };
+    RETURN_IF_ERROR(keys_.Change(root_.id, update).status());
+    if (replaced) notes.emplace_back("the secret was changed; the previous one no longer works");
+    return absl::OkStatus();
+  }
+
+  absl::Status RetireKeys(std::vector<std::string>& notes) {
+    for (const std::string& id : IdsToRemove()) {
+      const absl::StatusOr<client::AccessKey> key = keys_.Get(id);
+      // After its removal, the id may have been given to a user.
+      if (key.ok() && !key->user.empty()) continue;
+      absl::Status removed = key.ok() ? keys_.Remove(id) : key.status();
+      if (absl::IsNotFound(removed)) continue;
+      RETURN_IF_ERROR(removed);
+      notes.push_back(absl::StrCat("the previous root key '", id, "' was removed"));
+    }
+    const std::string id = record_.Field(kRootToDisable);
+    if (id.empty()) return absl::OkStatus();
+    const auto disable = [](client::AccessKey& key) {
+      key.disabled = true;
+      return absl::OkStatus();
+    };
+    absl::Status disabled = keys_.Change(id, disable).status();
+    if (!disabled.ok()) return absl::IsNotFound(disabled) ? absl::OkStatus() : disabled;
+    notes.push_back(absl::StrCat(
+        "the key '", id, "' was taken for the previous root key and disabled; 'ballast key enable ",
+        id, "' undoes that"));
+    return absl::OkStatus();
+  }
+
+  // A node with other variables may have removed this key before it was created.
+  absl::Status RemoveIfSuperseded() {
+    ASSIGN_OR_RETURN(const StartRecord now, ReadStartRecord(client_, kRootKeyRecord));
+    if (now.Field(kRootId) == root_.id) return absl::OkStatus();
+    const absl::Status removed = keys_.Remove(root_.id);
+    return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
+  }
+
+  client::Client& client_;
+  client::AccessKeys keys_;
+  const client::AccessKey& root_;
+  const std::string node_field_;
+  std::string fingerprint_;
+  std::string sealing_key_id_;
+  StartRecord record_;
+};
+
+}  // namespace
+
+absl::StatusOr<ProvisionedKey> ProvisionRootKey(client::Client& client,
+                                                const client::AccessKey& root,
+                                                const std::string& node,
+                                                const std::vector<std::string>& disks) {
+  for (int attempt = 1;; ++attempt) {
+    absl::StatusOr<ProvisionedKey> key = RootKeyAttempt(client, root, node).Run(disks);
+    if (client::IsUnreadableRecord(key.status()))
+      return RootNotApplied(std::string(key.status().message()));
+    if (!IsConflict(key.status()) || attempt == kRootKeyAttemptsMax) return key;
+  }
+}
+
+absl::StatusOr<std::string> RecordedRootKeyId(client::Client& client) {
+  ASSIGN_OR_RETURN(const StartRecord record, ReadStartRecord(client, kRootKeyRecord));
+  return record.Field(kRootId);
+}
+
+absl::Status BeginRootKeyRecord(client::Client& client) {
+  StartRecord record = {.name = kRootKeyRecord, .fields = {}};
+  const absl::Status written = WriteStartRecord(client, record);
+  return IsConflict(written) ? absl::OkStatus() : written;
+}
+
+}  // namespace ballast::standalone

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "client/public/cancellation.h"
+#include "common/env/periodic_job.h"
+#include "common/types/node_storage.h"
+#include "node/start/start_record.h"
+#include "tools/import/disk_conversion.h"
+
+// What the conversion has left on MinIO's disks (docs/start/from_minio.md#skipped-data), as a start
+// record. An item leaves it only when the store is seen to have it, whichever tool has imported it.
+
+namespace ballast::standalone {
+
+enum class SkipOrigin {
+  kConversion,
+  kInterrupted,  // the conversion was given up, so anything may be missing
+  kSurvey,       // of MinIO's metadata, after a conversion by version 1.0
+  kAbandoned,    // the operator has given the rest up
+};
+
+// Replaces the record. Durable on return.
+absl::Status RecordSkippedData(client::Client& client, SkipOrigin origin,
+                               const s3::importer::SkippedData& skipped = {});
+
+// Keeps the record and the finding of a converted store current, on its own thread, until nothing is
+// missing. Without a record, it first surveys `disks`. Failures are retried. Thread-safe.
+class SkippedDataWatch {
+ public:
+  using Publish = std::function<void(std::optional<NodeReport>)>;
+
+  // `client` outlives it.
+  SkippedDataWatch(client::Client& client, s3::importer::MinioDisks disks, Publish publish);
+  ~SkippedDataWatch();
+
+  // Why MinIO's files must be kept; empty if they need not be. Waits briefly for the first result.
+  std::string Caution() const;
+
+ private:
+  JobResult Run();
+  // Returns whether anything is still missing.
+  absl::StatusOr<bool> Update();
+  absl::Status Survey();
+  absl::Status DropImported(StartRecord& record);
+  void Show(std::optional<NodeReport> report, std::string caution = "");
+
+  client::Client& client_;
+  const s3::importer::MinioDisks disks_;
+  const Publish publish_;
+  // Only for the thread:
+  std::optional<absl::StatusOr<s3::importer::DiskSurvey>> survey_;
+  std::string checked_until_;  // a field of the record
+
+  client::Cancellation stop_;
+  client::Cancellation shown_;
+  mutable absl::Mutex mu_;
+  std::string caution_ ABSL_GUARDED_BY(mu_) =
+      "keep MinIO's files: it is not known yet whether all data was converted";
+  PeriodicJob job_;
+};
+
+}  // namespace ballast::standalone

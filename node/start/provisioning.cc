@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/start/provisioning.h"
+
+#include <optional>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "client/admin/records.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/types/error.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/missing_keys.h"
+#include "gateway/s3/model/stored_access.h"
+#include "node/minio/root_key.h"
+#include "node/start/start_wait.h"
+
+namespace ballast::standalone {
+namespace {
+
+// The stored key that the options refer to, or null.
+const client::AccessKey* SelectKey(const std::vector<client::AccessKey>& stored,
+                                   const client::AccessKey& wanted, bool first) {
+  for (const client::AccessKey& key : stored) {
+    if (wanted.id.empty() ? !key.secret.empty() && key.secret == wanted.secret
+                          : key.id == wanted.id) {
+      return &key;
+    }
+  }
+  const bool only_key = !first && wanted.id.empty() && wanted.secret.empty() &&
+                        stored.size() == 1 && !stored[0].read_only && stored[0].buckets.empty();
+  return only_key ? stored.data() : nullptr;
+}
+
+std::string UndecryptableNote(client::Client& client, const std::string& id) {
+  const std::optional<v1::Finding> finding = s3::FindMissingSealingKeys(client, nullptr);
+  return absl::StrCat("the secret of the key '", id, "' cannot be decrypted; ",
+                      finding.has_value() ? finding->remedy().text() + ". " : "",
+                      "--access-key and --secret-key set a new secret");
+}
+
+// A write that timed out may have happened, and no later start could show its secret.
+absl::StatusOr<client::AccessKey> CreateFirstKey(client::AccessKeys& keys,
+                                                 const client::AccessKey& wanted) {
+  const client::AccessKey key = client::AccessKeys::GenerateMissing(wanted);
+  RETURN_IF_ERROR(RetryTimeouts(nullptr, [&]() -> absl::Status {
+    absl::Status status = keys.Adopt(key).status();
+    if (!absl::IsAlreadyExists(status)) return status;
+    ASSIGN_OR_RETURN(const client::AccessKey stored, keys.Get(key.id));
+    return stored.secret == key.secret ? absl::OkStatus() : status;
+  }));
+  return key;
+}
+
+struct BucketEntry {
+  std::string name;
+  bool downloads = false;  // anonymous callers may list and read
+  bool uploads = false;    // they may write and delete
+};
+
+absl::StatusOr<BucketEntry> ParseBucketEntry(const std::string& entry) {
+  const std::pair<std::string, std::string> parts = absl::StrSplit(entry, absl::MaxSplits(':', 1));
+  const auto& [name, access] = parts;
+  const BucketEntry parsed = {.name = name,
+                              .downloads = access == "download" || access == "public",
+                              .uploads = access == "upload" || access == "public"};
+  if (parsed.downloads || parsed.uploads || access.empty() || access == "none" ||
+      access == "private") {
+    return parsed;
+  }
+  return InvalidArgument(absl::StrCat("--buckets: '", entry,
+                                      "': the access must be none, download, upload or public"));
+}
+
+// What `mc anonymous set` stores, so that `mc anonymous get` recognizes it. The name is valid.
+std::string AnonymousPolicy(const BucketEntry& entry) {
+  const auto statement = [&entry](absl::string_view actions, absl::string_view objects) {
+    return absl::StrCat(R"({"Effect":"Allow","Principal":{"AWS":["*"]},"Action":[)", actions,
+                        R"(],"Resource":["arn:aws:s3:::)", entry.name, objects, "\"]}");
+  };
+  std::string of_bucket = R"("s3:GetBucketLocation")";
+  std::vector<std::string> of_objects;
+  if (entry.downloads) {
+    of_bucket += R"(,"s3:ListBucket")";
+    of_objects.emplace_back(R"("s3:GetObject")");
+  }
+  if (entry.uploads) {
+    of_bucket += R"(,"s3:ListBucketMultipartUploads")";
+    of_objects.emplace_back(
+        R"("s3:AbortMultipartUpload","s3:DeleteObject","s3:ListMultipartUploadParts","s3:PutObject")");
+  }
+  return absl::StrCat(R"({"Version":"2012-10-17","Statement":[)", statement(of_bucket, ""), ",",
+                      statement(absl::StrJoin(of_objects, ","), "/*"), "]}");
+}
+
+}  // namespace
+
+absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client, const client::AccessKey& wanted,
+                                            bool first) {
+  client::AccessKeys keys(client);
+  ASSIGN_OR_RETURN(const std::vector<client::AccessKey> stored, keys.List());
+  ProvisionedKey result;
+  if (const client::AccessKey* const key = SelectKey(stored, wanted, first)) {
+    result.id = key->id;
+    if (!wanted.secret.empty() && wanted.secret != key->secret) {
+      const auto set_secret = [&wanted](client::AccessKey& changed) {
+        changed.secret = wanted.secret;
+        return absl::OkStatus();
+      };
+      RETURN_IF_ERROR(keys.Change(key->id, set_secret).status());
+      result.note = "the secret was changed; the previous one no longer works";
+    } else if (key->secret.empty()) {
+      result.note = UndecryptableNote(client, key->id);
+    }
+  } else if (const absl::Status found = keys.Get(wanted.id).status();
+             client::IsUnreadableRecord(found)) {
+    result.note = absl::StrCat(found.message(), "; see 'ballast status'");
+  } else if (stored.empty() || first) {
+    RETURN_IF_ERROR(BeginRootKeyRecord(client));
+    ASSIGN_OR_RETURN(const client::AccessKey created, CreateFirstKey(keys, wanted));
+    result.id = created.id;
+    result.generated_secret = wanted.secret.empty() ? created.secret : "";
+  } else if (!wanted.id.empty()) {
+    result.note =
+        absl::StrCat("--access-key was NOT applied: the store has other keys, and '", wanted.id,
+                     "' was removed or never created; to add it, run 'ballast key create --id ",
+                     wanted.id, " --secret SECRET'");
+  } else if (!wanted.secret.empty()) {
+    result.note = "--secret-key was NOT applied: add --access-key to say which key it is for";
+  } else {
+    const auto lost = absl::c_find_if(
+        stored, [](const client::AccessKey& other) { return other.secret.empty(); });
+    if (lost != stored.end()) result.note = UndecryptableNote(client, lost->id);
+  }
+  return result;
+}
+
+absl::Status ValidateBucketAccess(const std::vector<std::string>& entries) {
+  for (const std::string& entry : entries) RETURN_IF_ERROR(ParseBucketEntry(entry).status());
+  return absl::OkStatus();
+}
+
+absl::Status ProvisionBuckets(client::Client& client, const std::vector<std::string>& entries) {
+  s3::Buckets buckets(client);
+  std::vector<BucketEntry> missing;
+  for (const std::string& text : entries) {
+    ASSIGN_OR_RETURN(const BucketEntry entry, ParseBucketEntry(text));
+    const std::string& name = entry.name;
+    const absl::Status found = buckets.Find(name).status();
+    if (found.ok() || client::IsUnreadableRecord(found)) {
+      continue;
+    }
+    if (s3::ErrorOf(found).name == s3::kInvalidBucketName.name) {
+      return InvalidArgument(absl::StrCat("--buckets: '", name, "': ", found.message()));
+    }
+    missing.push_back(entry);  // Create leaves an existing bucket as it is
+  }
+  for (const BucketEntry& entry : missing) {
+    s3::Bucket bucket;
+    bucket.name = entry.name;
+    if (entry.downloads || entry.uploads)
+      RETURN_IF_ERROR(s3::SetPolicy(bucket, AnonymousPolicy(entry)));
+    bucket.created_unix_ms = absl::ToUnixMillis(RealClock().WallNow());
+    // The record of a deleted predecessor may be unreadable, which status reports.
+    const absl::Status created = buckets.Create(bucket);
+    if (!client::IsUnreadableRecord(created)) RETURN_IF_ERROR(created);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ballast::standalone
