@@ -111,10 +111,15 @@ class FullMasterTest(FullMetadataCase):
         self.assertEqual(len(why.strip().splitlines()), 1, why)
         for word in ("disk", "free", "master 1", "delete"):
             self.assertIn(word, why)
-        self.assertIn("disk is full", self.cluster.ballast("status").stdout)
-        self.assertIn("disk is full", self.run_ballast(
-            "health", self.cluster.address("master1")).stdout)
-        self.assertTrue(self.master()["trouble"])
+        # A compaction that fills the disk frees its output when it fails, and writes resume.
+        for prefix in "bcdefghi":
+            reports = (self.cluster.ballast("status").stdout, self.master()["trouble"],
+                       self.run_ballast("health", self.cluster.address("master1")).stdout)
+            if all("disk is full" in report for report in reports):
+                break
+            keys += self.put_until_refused(prefix, 1600)[0]
+        else:
+            self.fail(f"the full disk is not reported: {reports}")
         # It starts on the full disk, has everything, and deletes.
         for kill in (True, False):
             self.cluster.restart_process("master1", kill=kill)
@@ -125,7 +130,7 @@ class FullMasterTest(FullMetadataCase):
         self.remove(keys[::2])
         poll_until(lambda: self.put_value("again") is None, 60, "values are not taken again")
         self.assert_same(self.get(keys[1]), self.value(keys[1]))
-        self.assertEqual(self.master()["trouble"], "")
+        poll_until(lambda: self.master()["trouble"] == "", 60, "the disk is still reported as full")
         self.assert_runs("master1", pid)
 
 
