@@ -15,6 +15,7 @@ Layouts:
 Rows:
   64MiB, 4MiB, 256KiB          PUT, GET and disk use, on 4, 8 and 32 connections. six-disks has no 256KiB.
   64MiB-single, 256KiB-single  One connection, on six-disks and on hard-disks respectively.
+  ranges    six-disks and cluster: GET of 4 KiB and of 1 MiB at random offsets of the 64 MiB objects, on 4 connections.
   degraded  six-disks: GET with two disks hidden under an empty read-only file system.
   rebuild   six-disks: the rate at which a replaced disk fills, from 5 % to 95 % of its former contents.
   start     hard-disks: from a start with empty caches, after kill -9, to the first GET. It is measured with --objects
@@ -24,10 +25,12 @@ Rows:
 
 The store "limit" is reference_server, which does only the unavoidable work: HTTP without signatures, MD5, 4+2 coding,
 CRC32C, appending to one file on each disk, syncing, and TLS between machines. It keeps its metadata in memory, so it
-has no figures for cold starts, the GETs after them, and disk use. Its client never uses TLS."""
+has no figures for cold starts, the GETs after them, and disk use. It serves no ranges, and its client never
+uses TLS."""
 
 import argparse
 import os
+import re
 import signal
 import sys
 import traceback
@@ -65,6 +68,8 @@ def parse_arguments() -> argparse.Namespace:
         parser.error("--rounds, --seconds and --objects must be positive")
     if {"degraded", "rebuild"} & set(arguments.rows) and not {"64MiB", "4MiB"} & set(arguments.rows):
         parser.error("the rows degraded and rebuild need the objects of the row 64MiB or 4MiB")
+    if "ranges" in arguments.rows and "64MiB" not in arguments.rows:
+        parser.error("the row ranges needs the objects of the row 64MiB")
     if "hard-disks" in arguments.only and os.geteuid() != 0:
         parser.error("hard-disks needs root; choose other layouts with --only")
     arguments.directory = arguments.directory.resolve()
@@ -90,7 +95,7 @@ def print_summary(title: str, reports: list[Report]) -> None:
     """The ratios to MinIO without TLS, with a column for each layout."""
     rows = dict.fromkeys(row for report in reports for row in report.rows if report.ratio("minio", row))
     print_markdown([title, *(report.part for report in reports)],
-                   [[row.removesuffix(", MiB/s").removesuffix(", s"), *(one.ratio("minio", row) for one in reports)]
+                   [[re.sub(r", (\w+/)?s$", "", row), *(one.ratio("minio", row) for one in reports)]
                     for row in sorted(rows, key=lambda row: (not row.endswith("/s"), not row.startswith("PUT")))])
 
 

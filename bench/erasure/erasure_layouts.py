@@ -35,6 +35,7 @@ LOADS = {"64MiB": Load("64 MiB", 64 * MIB, 16, 4),
          "256KiB": Load("256 KiB", MIB // 4, 4096, 32),
          "64MiB-single": Load("64 MiB on one connection", 64 * MIB, 8, 1),
          "256KiB-single": Load("256 KiB on one connection", MIB // 4, 4096, 1)}
+RANGES = {"4 KiB": 4096, "1 MiB": MIB}
 WARM_UP_OBJECTS = 8
 GROWTH = 100
 REBUILT_OBJECTS = 5000
@@ -87,6 +88,10 @@ def put_and_get(store: Store, rows: list[str], report: Report) -> Stored:
             stored[load] = objects
             if not isinstance(store, Reference):
                 report.add(store.name, f"disk bytes per byte, {load.title}", used / (objects.count * load.size))
+    if "ranges" in rows and not isinstance(store, Reference):
+        for title, length in RANGES.items():
+            report.add(store.name, f"GET a range of {title}, requests/s",
+                       stored[LOADS["64MiB"]].ranges_per_second(length, store.arguments.seconds / 2))
     return stored
 
 
@@ -226,8 +231,8 @@ class Layout:
 
 LAYOUTS = {
     "six-disks": Layout(six_disks, ["ballast", "minio", "limit"],
-                        ["64MiB", "4MiB", "64MiB-single", "degraded", "rebuild"]),
-    "cluster": Layout(cluster, ["ballast", "minio", "minio-tls", "limit"], ["64MiB", "4MiB", "256KiB"]),
+                        ["64MiB", "4MiB", "64MiB-single", "ranges", "degraded", "rebuild"]),
+    "cluster": Layout(cluster, ["ballast", "minio", "minio-tls", "limit"], ["64MiB", "4MiB", "256KiB", "ranges"]),
     "hard-disks": Layout(hard_disks, ["ballast", "minio", "limit"],
                          ["64MiB", "4MiB", "256KiB", "256KiB-single", "start", "rebuild-small"]),
 }

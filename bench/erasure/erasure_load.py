@@ -23,6 +23,7 @@ from stores import BUCKET, KEYS, Store
 TAG_BYTES = 16
 RECEIVE_BYTES = 256 << 10
 KEYS_PER_PREFIX = 1000
+DISTINCT_RANGES = 16384
 PROCESSES = multiprocessing.get_context("fork")
 SERIES = itertools.count()
 Request = Callable[[socket.socket, int, memoryview], None]
@@ -69,6 +70,20 @@ class LargeObjects:
             receive(connection, buffer, start, self.size)
 
         return self._run(get, self.count if once else float("inf"), seconds)[1]
+
+    def ranges_per_second(self, length: int, seconds: float) -> float:
+        """Reads ranges at random offsets of random objects, and checks the first bytes of each."""
+        heads = [self._head("GET", number, 0).removesuffix(b"\r\n") for number in range(self.count)]
+        requests = [(random.choice(heads) + b"Range: bytes=%d-%d\r\n\r\n" % (first, first + length - 1),
+                     self._content[first - TAG_BYTES:first])
+                    for first in random.choices(range(TAG_BYTES, self.size - length + 1), k=DISTINCT_RANGES)]
+
+        def get(connection: socket.socket, turn: int, buffer: memoryview) -> None:
+            head, start = requests[turn % DISTINCT_RANGES]
+            connection.sendall(head)
+            receive(connection, buffer, start, length, status=206)
+
+        return self._run(get, float("inf"), seconds)[1] * MIB / self.size
 
     def _head(self, method: str, number: int, length: int) -> bytes:
         address = self.store.address
@@ -142,11 +157,11 @@ def collect(pipes: list[Connection], progress: Callable[[], int]) -> list[tuple[
     return list(results.values())
 
 
-def receive(connection: socket.socket, buffer: memoryview, start: bytes, length: int) -> bytes:
+def receive(connection: socket.socket, buffer: memoryview, start: bytes, length: int, status: int = 200) -> bytes:
     """Reads a successful response whose body has this start and length. Returns its header."""
     data = b""
     while (end := data.find(b"\r\n\r\n")) < 0 or len(data) < end + 4 + len(start):
-        if not (more := connection.recv(4096)) or not (data := data + more).startswith(b"HTTP/1.1 200"):
+        if not (more := connection.recv(4096)) or not (data := data + more).startswith(b"HTTP/1.1 %d" % status):
             raise RuntimeError(f"unexpected response: {data[:1000]!r}")
     header, body = data[:end], data[end + 4:]
     if not re.search(rb"(?im)^content-length: *%d\b" % length, header) or not body.startswith(start):
