@@ -48,6 +48,7 @@ nav:
   - Operations:
       - operations/README.md
       - operations/cluster.md
+      - operations/high_availability.md
       - operations/kubernetes.md
       - operations/maintenance.md
       - operations/console.md
@@ -56,6 +57,7 @@ nav:
       - operations/integrations.md
       - operations/proxy.md
       - operations/security.md
+      - operations/sealing_key.md
       - operations/key_wrapping.md
       - operations/host.md
       - operations/stopping.md
@@ -85,7 +87,7 @@ nav:
           - operations/logging.md
       - The separate programs:
           - operations/separate_programs.md
-          - operations/high_availability.md
+          - operations/members.md
           - operations/groups.md
           - operations/containers.md
           - operations/pools.md

@@ -16,6 +16,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.dont_write_bytecode = True
 
 import layers  # noqa: E402
+import manual  # noqa: E402
 import record_rules  # noqa: E402
 import removals  # noqa: E402
 import rules  # noqa: E402
@@ -129,6 +130,12 @@ class TidyTest(unittest.TestCase):
         self.check(lambda path, text: rules.links(path, text, exists, read),
                    [f for f in FILES if f.endswith(".md")])
 
+    def test_task_pages_begin_with_commands(self):
+        self.check(manual.begins_with_commands, [f for f in FILES if f.endswith(".md")])
+
+    def test_manual_describes_only_the_current_version(self):
+        self.check(manual.names_no_versions, [f for f in FILES if f.endswith(".md")])
+
     def test_documents_that_are_named_exist(self):
         self.check(lambda path, text: rules.mentioned_documents(path, text, exists),
                    [f for f in FILES if is_text(f) and not f.startswith(SELF)])
@@ -213,6 +220,14 @@ class PlantedViolationsTest(unittest.TestCase):
         self.finds(rules.unfinished, "a.md", "TO" + "DO later\n", "all done\n")
         self.finds(rules.foreign_places, "a.md", "see /wo" + "rk/main\n", "see /srv/wo" + "rk/main\n")
         self.finds(rules.foreign_places, "a.sh", "http://de" + "b.debian.org/\n", "apt-get\n")
+
+    def test_manual_rules(self):
+        page, commands = "docs/operations/a.md", "```sh\nballast status\n```\n"
+        for bad in ("# A\n", "word\n" * 61 + commands, "```json\n{}\n```\n"):
+            self.finds(manual.begins_with_commands, page, bad, "# A\n\n" + commands)
+        for bad in ("Version 1.0 did", "an endpoint of\n0.3.", "[feature\nlevel](a.md) 9", "Yes. 1.0 refuses"):
+            self.finds(manual.names_no_versions, page, bad, "after 0.3 to 0.6 s, in 1.0 s, XML 1.0, of 1.05, | 1.0 |")
+            self.assertEqual(manual.names_no_versions("docs/operations/upgrading.md", bad), [])
 
     def test_banned_calls(self):
         for bad in ("std::this_thread::sleep_for(x);", "absl::SleepFor(x);", "sleep(1);", "usleep(1);",
