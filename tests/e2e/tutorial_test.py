@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the commands that the tutorial, the README and the page on the separate programs print.
+"""Runs the commands that the tutorial, the README and the pages on backups and the separate programs print.
 
 A page marks a block for a test with a word after the language, as in ```sh tutorial. The tests start the servers
 themselves, on free ports, where the pages use ./dev.
@@ -8,11 +8,12 @@ themselves, on free ports, where the pages use ./dev.
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import unittest
 
-from cluster_case import BINARIES, CALL_SECONDS, TOP, ClusterCase, poll_until
+from cluster_case import BINARIES, CALL_SECONDS, TOP, ClusterCase, full_only, poll_until
 from store_case import BALLASTD, StoreCase
 
 
@@ -43,10 +44,39 @@ class BallastdPagesTest(StoreCase):
         self.assertIn("any 2 directories", output.splitlines()[0])
         self.assertIn("\nfirst draft\n", output)
         self.assertIn("erasure-coded as 2+2", output)
-        poll_until(lambda: re.match(r"DEGRADED.*disk2", self.call("ballast", "status")), 10, "the loss of the disk")
+        poll_until(lambda: re.match(r"(?s)DEGRADED.*disk2", self.call("ballast", "status")), 10, "the disk's loss")
 
         run_script(f"cd ~/ballast-tutorial; {return_disk}", environment)
-        poll_until(lambda: "4 alive" in self.call("ballast", "status"), 10, "the return of the disk")
+        poll_until(lambda: "4 alive" in self.call("ballast", "status", "-v"), 10, "the return of the disk")
+
+    def test_the_first_commands_of_the_backup_page_restore_a_store_without_metadata_and_keys(self):
+        def run(script):
+            script = script.replace("EXPORTED_FILE", "usb/*").replace("FILE", "ballast.backup")
+            self.call("bash", "-euxc", re.sub("/srv/|/mnt/|/var/backups/", "", script))
+
+        running, stopped, restarted = re.split(r"(?m)^systemctl .*", commands("docs/operations/backup.md", "backup"))
+        self.start(BALLASTD, "disk1", "disk2", "--buckets", "photos", "--backup-interval", "1s", "--backup-keep", "999")
+        key, content = (self.exported["ACCESS_KEY_ID"], self.exported["SECRET_ACCESS_KEY"]), os.urandom(100_000)
+        self.s3().put_object(Bucket="photos", Key="a", Body=content)
+        poll_until(lambda: any(self.scratch.glob("disk*/metadata-backups/*.backup")), CALL_SECONDS, "a backup")
+        run("mkdir usb\n" + running)
+        self.stop()
+
+        run("rm -r disk?/{master,shardctl,mirror,security}")
+        run(commands("docs/operations/sealing_key.md", "restore") + stopped)
+        self.start(BALLASTD, "disk1", "disk2")
+        run("until ballast status --check; do :; done" + restarted)  # the disks may not have reported yet
+        self.assertEqual(self.s3(*key).get_object(Bucket="photos", Key="a")["Body"].read(), content)
+
+    @full_only
+    @unittest.skipUnless(shutil.which("aws"), "awscli is not installed")
+    def test_the_readmes_first_commands_store_an_object(self):
+        self.start(BALLASTD, "disk")
+        environment = {**self.environment, **{f"AWS_{name}": value for name, value in self.exported.items()},
+                       "PATH": os.environ["PATH"], "AWS_EC2_METADATA_DISABLED": "true"}
+        run_script(commands("README.md", "s3").replace("build/release/bin", shlex.quote(str(BINARIES))), environment)
+        stored = self.s3().get_object(Bucket="photos", Key="README.md")["Body"].read()
+        self.assertEqual(stored, (TOP / "README.md").read_bytes())
 
     def test_the_gateway_prints_what_the_readme_shows(self):
         shown = re.search(r"^```sh gateway\n.*?^```json\n(.*?)^```$", (TOP / "README.md").read_text(), re.M | re.S)
