@@ -41,6 +41,7 @@ Store::~Store() {
     monitor.swap(monitor_);
     std::erase_if(reporters_, [](const auto& entry) { return entry.first != kStopReporter; });
   }
+  meter_.reset();
   backups_.reset();
   monitor.reset();
   node_keeper_.reset();

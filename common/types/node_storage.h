@@ -24,6 +24,7 @@ struct NodeDisk {
   Metadata metadata = Metadata::kNone;
   std::string problem;  // why the disk is failed or missing, for people; empty: healthy
   std::vector<std::string> lacks = {};  // what a survivor needs besides the metadata, for people
+  uint64_t metadata_bytes = 0;          // of the store's files other than chunks; 0: unknown
 };
 
 // A finding of `ballast status` about something that only the node knows.

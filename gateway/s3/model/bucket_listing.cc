@@ -39,6 +39,25 @@ absl::StatusOr<std::vector<Bucket>> Buckets::SelectRecords(bool with_plain, Filt
   return buckets;
 }
 
+absl::StatusOr<uint64_t> Buckets::Count() {
+  uint64_t count = 0;
+  const auto reads = [&count](const v1::ObjectInfo& object) {
+    const bool plain = MetadataOf(object, kPlainBucketEntry) == "1";
+    if (plain) ++count;
+    return !plain;
+  };
+  const auto add = [&count](const std::string& name, client::Records::Record&& record) {
+    if (!CheckBucketName(name).ok()) return true;
+    const absl::StatusOr<Bucket> bucket = DecodeBucket(name, record.text);
+    if (!bucket.ok() || (bucket->view.empty() && bucket->state != Bucket::State::kDeleted)) ++count;
+    return true;
+  };
+  client::ListOptions all;
+  all.cancel = cancel_;
+  RETURN_IF_ERROR(client::Records(client_, client::kBucketDirectory).Scan(all, reads, add));
+  return count;
+}
+
 absl::Status Buckets::ScanRecords(const client::ListOptions& range, Visitor visit) {
   const auto all = [](const Bucket&) { return true; };
   return Scan(range, /*with_plain=*/true, all, visit);

@@ -267,6 +267,8 @@ v1::Heartbeat Heartbeater::MakeHeartbeat() {
   heartbeat.set_config_version(config_version_);
   heartbeat.set_capacity_bytes(usage.capacity_bytes);
   heartbeat.set_used_bytes(usage.used_bytes);
+  heartbeat.set_chunk_bytes(usage.chunk_bytes);
+  heartbeat.set_garbage_bytes(store_.garbage_bytes());
   heartbeat.set_incoming_bytes(usage.incoming_bytes);
   heartbeat.set_device_id(options_.device_id);
   heartbeat.set_supports_stripes(true);

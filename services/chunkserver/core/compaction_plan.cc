@@ -78,6 +78,12 @@ uint64_t PlanContainerBytes(uint64_t capacity_bytes, uint64_t container_bytes, b
       container_bytes * (large ? kLargeContainerBytesMax / kContainerBytesMax : 1));
 }
 
+uint64_t SumGarbageBytes(absl::Span<const ContainerUsage> containers) {
+  uint64_t bytes = 0;
+  for (const ContainerUsage& container : containers) bytes += GarbageBytes(container);
+  return bytes;
+}
+
 uint64_t LiveBytes(uint64_t length_bytes) {
   return NextRecordOffset(RecordBytes(length_bytes), length_bytes) + kIndexEntryBytes;
 }

@@ -25,6 +25,9 @@ struct ContainerUsage {
 // What a chunk takes in a sealed container: its record with padding, and its index entry.
 uint64_t LiveBytes(uint64_t length_bytes);
 
+// What compacting all of them would free.
+uint64_t SumGarbageBytes(absl::Span<const ContainerUsage> containers);
+
 // The size at which a new container is sealed. `container_bytes`: as in PackingOptions.
 uint64_t PlanContainerBytes(uint64_t capacity_bytes, uint64_t container_bytes, bool large);
 

@@ -268,6 +268,8 @@ class ChunkStore {
   ChunkPlace PlaceOf(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_);
   // What compaction is about to free because space is short. Does not block.
   uint64_t compacting_bytes() const { return compacting_bytes_.load(); }
+  // What deleted records took in containers when compaction last looked. Does not block.
+  uint64_t garbage_bytes() const { return garbage_bytes_.load(); }
   StoreCounters counters() ABSL_LOCKS_EXCLUDED(mu_) {
     absl::MutexLock lock(&mu_);
     return counters_;
@@ -448,6 +450,7 @@ class ChunkStore {
   std::atomic<uint64_t> deletes_{0};  // how many files of chunks were removed
   std::atomic<uint32_t> verification_clock_s_{0};
   std::atomic<uint64_t> compacting_bytes_{0};
+  std::atomic<uint64_t> garbage_bytes_{0};
 
   const std::unique_ptr<ChangeMarkers> markers_;
   const std::unique_ptr<ContainerSet> containers_;

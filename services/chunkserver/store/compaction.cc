@@ -47,6 +47,7 @@ absl::StatusOr<uint64_t> Compaction::Work(SteadyTime now) {
 absl::Status Compaction::ChooseContainer(SteadyTime now) {
   const ChunkStoreOptions& options = store_.options_;
   std::vector<ContainerUsage> containers = store_.containers_->Usage();
+  store_.garbage_bytes_.store(SumGarbageBytes(containers));
   if (containers.empty() && !reserve_.has_value()) return absl::OkStatus();
   RETURN_IF_ERROR(store_.CheckChunksFolder());  // else the reserve would go to an empty mount point
   if (!reserve_.has_value()) {

@@ -43,6 +43,8 @@ struct ServerReport {
   bool supports_stripes = false;
   uint64_t compacting_bytes = 0;
   bool supports_views = false;
+  std::optional<uint64_t> chunk_bytes = std::nullopt;
+  uint64_t garbage_bytes = 0;
   friend bool operator==(const ServerReport&, const ServerReport&) = default;
 };
 

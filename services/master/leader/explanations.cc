@@ -103,6 +103,8 @@ std::vector<v1::ServerStatus> MaintenanceReport::Servers() {
       if (report->available_bytes.has_value()) status.set_available_bytes(*report->available_bytes);
       status.set_deleted_bytes(leader_.headroom.DeletedBytes(index));
       status.set_compacting_bytes(report->compacting_bytes);
+      if (report->chunk_bytes.has_value()) status.set_chunk_bytes(*report->chunk_bytes);
+      status.set_garbage_bytes(report->garbage_bytes);
       status.set_loading(report->health == v1::SERVER_HEALTH_LOADING);
     }
   }

@@ -70,6 +70,10 @@ ServerReport ReportOf(const v1::Heartbeat& heartbeat, const std::string& address
   report.supports_stripes = heartbeat.supports_stripes();
   report.supports_views = heartbeat.supports_views();
   report.compacting_bytes = std::min(heartbeat.compacting_bytes(), report.used_bytes);
+  if (heartbeat.has_chunk_bytes()) {
+    report.chunk_bytes = std::min(heartbeat.chunk_bytes(), report.used_bytes);
+    report.garbage_bytes = std::min(heartbeat.garbage_bytes(), *report.chunk_bytes);
+  }
   if (heartbeat.has_available_bytes()) report.available_bytes = heartbeat.available_bytes();
   return report;
 }

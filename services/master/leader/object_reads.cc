@@ -214,6 +214,7 @@ void ReadUsage(const MasterMachine& machine, const v1::GetUsageRequest& request,
                v1::GetUsageResponse& response) {
   for (const std::string& bucket : request.buckets())
     *response.add_usage() = UsageOf(machine, bucket);
+  if (request.with_totals()) *response.mutable_totals() = TotalUsage(machine);
   response.set_shards(ListedShards(machine));
 }
 

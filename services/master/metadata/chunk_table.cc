@@ -174,9 +174,11 @@ void ChunkTable::SetStripe(uint64_t sequence, const StripeLayout& stripe) {
   absl::InlinedVector<ChunkRecord, kFragmentsMax> fragments;
   for (uint64_t fragment = stripe.first; fragment < stripe.end(); ++fragment) {
     CountLayout(fragments.emplace_back(state_->pages.Take(fragment)), -1);
+    stripe_extra_bytes_ += fragments.back().length_bytes();
   }
   state_->stripes.Insert(sequence, record, fragments);
   length_sum_ -= record.length_bytes();
+  stripe_extra_bytes_ -= record.length_bytes();
   fragment_count_ += stripe.profile.fragments();
   ++coded_count_;
 }
@@ -190,10 +192,13 @@ void ChunkTable::ClearStripe(uint64_t sequence) {
   record.SetStripe(std::nullopt);
   CountLayout(state_->pages.Insert(sequence, record), 1);
   for (uint64_t fragment = stripe.first; fragment < stripe.end(); ++fragment) {
-    CountLayout(state_->pages.Insert(fragment, *Get(fragment)), 1);
+    const ChunkRecord& piece = state_->pages.Insert(fragment, *Get(fragment));
+    CountLayout(piece, 1);
+    stripe_extra_bytes_ -= piece.length_bytes();
   }
   state_->stripes.Erase({sequence, stripe});
   length_sum_ += record.length_bytes();
+  stripe_extra_bytes_ += record.length_bytes();
   fragment_count_ -= stripe.profile.fragments();
   --coded_count_;
 }
@@ -204,6 +209,12 @@ std::optional<ChunkContent> ChunkTable::ContentOf(uint64_t sequence) const {
 
 ChunkContent ChunkTable::ContentOf(uint64_t sequence, const ChunkRecord& record) const {
   return ContentOf(sequence).value_or(ChunkContent{record.length_bytes(), record.crc32c()});
+}
+
+uint64_t ChunkTable::content_bytes() const {
+  const BundleTable::Counts& counts = state_->bundles.counts_;
+  return length_sum_ - stripe_extra_bytes_ - counts.parity_bytes - counts.dead_bytes +
+         compression_saved_bytes_;
 }
 
 void ChunkTable::SetContent(uint64_t sequence, ChunkContent content) {

@@ -59,6 +59,8 @@ class ChunkTable {
   size_t chunk_count() const;  // without fragments, and without the parity and dead members of bundles
   // Of all that servers store, each counted once.
   uint64_t length_sum() const { return length_sum_; }
+  // Of the chunks that chunk_count counts, before compression.
+  uint64_t content_bytes() const;
 
   std::optional<const ChunkRecord> Get(uint64_t sequence) const;
   std::optional<const ChunkRecord> GetChunk(uint64_t sequence) const;
@@ -198,6 +200,7 @@ class ChunkTable {
   std::shared_ptr<State> state_;  // cuts may outlive the table
   size_t size_ = 0;
   uint64_t length_sum_ = 0;
+  uint64_t stripe_extra_bytes_ = 0;  // by which fragments are longer than their chunks
   size_t coded_count_ = 0;
   size_t fragment_count_ = 0;
   uint64_t compression_saved_bytes_ = 0;

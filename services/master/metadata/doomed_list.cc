@@ -39,6 +39,7 @@ DoomedEntry DoomedList::Take(Generation generation) {
 
 void DoomedList::Count(const DoomedEntry& entry, int change) {
   disk_bytes_ += DiskBytes(entry) * change;
+  if (!entry.removing && !entry.restorable()) expiring_bytes_ += entry.size_bytes * change;
   if (entry.retained()) {
     retained_count_ += change;
     retained_handles_ += CountOf(entry.chunks) * change;

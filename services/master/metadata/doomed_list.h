@@ -66,6 +66,8 @@ class DoomedList {
   }
   size_t retained_count() const { return retained_count_; }
   uint64_t retained_handles() const { return retained_handles_; }
+  // The sizes of the entries that cannot be restored, less those whose removal has begun.
+  uint64_t expiring_bytes() const { return expiring_bytes_; }
   // What removing the entries will free on disks, about; less those whose removal has begun.
   uint64_t disk_bytes() const { return disk_bytes_; }
   static uint64_t DiskBytes(const DoomedEntry& entry) {
@@ -80,6 +82,10 @@ class DoomedList {
   // When the last entry is due that no undo window holds beyond the grace period; 0: there is none.
   uint64_t last_grace_due_ms() const {
     return grace_order_.empty() ? 0 : grace_order_.rbegin()->first;
+  }
+  // Likewise the first.
+  uint64_t first_grace_due_ms() const {
+    return grace_order_.empty() ? 0 : grace_order_.begin()->first;
   }
 
   // Requires: a generation not in the list; at least one chunk.
@@ -173,6 +179,7 @@ class DoomedList {
   absl::btree_set<Position> grace_order_;  // of those without UNDO_WINDOW or UNDO_RETAINED
   uint64_t handle_count_ = 0;
   uint64_t disk_bytes_ = 0;
+  uint64_t expiring_bytes_ = 0;
   size_t retained_count_ = 0;
   uint64_t retained_handles_ = 0;
   absl::btree_map<std::pair<ReplicaSource, uint32_t>, uint64_t>

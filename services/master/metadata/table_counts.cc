@@ -11,9 +11,11 @@ void TableCounts::Add(const ObjectRecord& record, int change) {
   const absl::string_view bucket = BucketOfKey(record.key());
   if (!bucket.empty() && bucket.size() <= kBucketNameBytesMax) {
     const auto sum = usage.try_emplace(bucket).first;
-    sum->second.records += change;
-    sum->second.markers += record.is_delete_marker() ? change : 0;
-    sum->second.bytes += record.size_bytes() * change;
+    for (TableUsage* const counted : {&sum->second, &bucketed}) {
+      counted->records += change;
+      counted->markers += record.is_delete_marker() ? change : 0;
+      counted->bytes += record.size_bytes() * change;
+    }
     if (sum->second.records == 0) usage.erase(sum);
   }
   if (record.is_inline()) return;
@@ -46,6 +48,9 @@ TableCounts TableCounts::Read(VarintReader& in) {
     sum.records = in.Number();
     sum.markers = in.Number();
     sum.bytes = in.Number();
+    counts.bucketed.records += sum.records;
+    counts.bucketed.markers += sum.markers;
+    counts.bucketed.bytes += sum.bytes;
   }
   return counts;
 }

@@ -31,6 +31,7 @@ struct TableCounts {
   // Objects that are not inline, by source and wanted replicas; no count is 0.
   std::map<std::pair<ReplicaSource, uint32_t>, uint64_t> chunked;
   absl::flat_hash_map<std::string, TableUsage> usage;  // by bucket; none is empty
+  TableUsage bucketed;                                 // the sum of `usage`
 };
 
 }  // namespace ballast::master

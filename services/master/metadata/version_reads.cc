@@ -9,6 +9,8 @@
 
 #include "absl/strings/match.h"
 #include "common/base/status_macros.h"
+#include "common/types/buckets.h"
+#include "common/types/reserved_keys.h"
 #include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/stored_listing.h"
 
@@ -54,6 +56,50 @@ void Prepend(const ObjectRecord& object, size_t limit, ListPage& page) {
     page.entries.pop_back();
     page.more = true;
   }
+}
+
+void AddRecordTotals(const Shard& shard, v1::UsageTotals& totals) {
+  const absl::string_view reserved = BucketOfKey(kReservedPrefix);
+  const TableCounts& objects = shard.objects().counts();
+  const TableUsage own = shard.objects().UsageOf(reserved);
+  const TableUsage versions = shard.versions().records().counts().bucketed;
+  v1::BucketUsage& sum = *totals.mutable_usage();
+  sum.set_objects(sum.objects() + objects.records - own.records);
+  sum.set_object_bytes(sum.object_bytes() + objects.bucketed.bytes - own.bytes);
+  sum.set_noncurrent_versions(sum.noncurrent_versions() + versions.records - versions.markers);
+  sum.set_noncurrent_bytes(sum.noncurrent_bytes() + versions.bytes);
+  sum.set_delete_markers(sum.delete_markers() + versions.markers);
+  totals.set_unsized_objects(totals.unsized_objects() + objects.records - objects.bucketed.records);
+  totals.set_record_bytes(totals.record_bytes() + own.bytes);
+  for (const auto& [id, state] : shard.deleted().states()) {
+    if (state.bucket() == reserved) {
+      totals.set_record_bytes(totals.record_bytes() + state.bytes());
+    } else {
+      totals.set_undo_objects(totals.undo_objects() + state.restorable());
+      totals.set_undo_bytes(totals.undo_bytes() + state.bytes());
+    }
+  }
+}
+
+void AddChunkTotals(const Shard& shard, v1::UsageTotals& totals) {
+  v1::BucketUsage& sum = *totals.mutable_usage();
+  const DraftTable& drafts = shard.drafts();
+  drafts.ForEachUpload("", DraftId(), [&sum](const Draft& upload) {
+    sum.set_uploads(sum.uploads() + 1);
+    sum.set_upload_bytes(sum.upload_bytes() + upload.part_bytes());
+    return true;
+  });
+  // The writes in flight. Finished parts, which can be many, are never due.
+  for (const DraftId id : drafts.Due(UINT64_MAX - 1, SIZE_MAX)) {
+    const Draft* const draft = drafts.Find(id);
+    if (draft != nullptr) sum.set_upload_bytes(sum.upload_bytes() + draft->prefix_bytes());
+  }
+  const ChunkTable& chunks = shard.chunks();
+  totals.set_expiring_bytes(totals.expiring_bytes() + shard.doomed().expiring_bytes());
+  totals.set_chunk_content_bytes(totals.chunk_content_bytes() + chunks.content_bytes());
+  totals.set_compression_saved_bytes(totals.compression_saved_bytes() +
+                                     chunks.compression_saved_bytes());
+  totals.set_dead_member_bytes(totals.dead_member_bytes() + chunks.bundles().counts().dead_bytes);
 }
 
 }  // namespace
@@ -115,6 +161,17 @@ v1::BucketUsage UsageOf(const MasterMachine& machine, const std::string& bucket)
     });
   });
   return sum;
+}
+
+v1::UsageTotals TotalUsage(const MasterMachine& machine) {
+  v1::UsageTotals totals;
+  machine.ForEachShard([&totals](const Shard& shard) {
+    if (!shard.serving()) return;
+    totals.set_shards(totals.shards() + 1);
+    AddRecordTotals(shard, totals);
+    AddChunkTotals(shard, totals);
+  });
+  return totals;
 }
 
 }  // namespace ballast::master

@@ -27,5 +27,7 @@ using PageReader =
 PageReader PlanVersionPages(const MasterMachine& machine, const v1::ListVersionsRequest& request);
 
 v1::BucketUsage UsageOf(const MasterMachine& machine, const std::string& bucket);
+// From counters and drafts; it reads no object.
+v1::UsageTotals TotalUsage(const MasterMachine& machine);
 
 }  // namespace ballast::master
