@@ -47,11 +47,20 @@ def start_cluster(machines: list[Machine]) -> None:
 
 
 def store_objects(s3: Any, rng: random.Random) -> None:
-    for bucket in ("backups", "photos"):
+    for bucket in ("backups", "documents", "photos", "videos"):
         s3.create_bucket(Bucket=bucket)
     s3.put_bucket_versioning(Bucket="photos", VersioningConfiguration={"Status": "Enabled"})
     for key in PHOTOS + [f"2026/lisbon/{directory}/index.txt" for directory in ("edited", "raw")]:
         s3.put_object(Bucket="photos", Key=key, Body=rng.randbytes(rng.randrange(2 << 20, 7 << 20)))
+    for key in PHOTOS[-20:]:
+        s3.put_object(Bucket="photos", Key=key, Body=rng.randbytes(4 << 20))
+    for number in range(40):
+        s3.put_object(Bucket="documents", Key=f"report-{number}.csv", Body=rng.randbytes(700_000).hex())
+    for number in range(6):
+        s3.put_object(Bucket="videos", Key=f"clip-{number}.mp4", Body=rng.randbytes(30 << 20))
+    s3.delete_object(Bucket="videos", Key="clip-0.mp4")
+    upload = s3.create_multipart_upload(Bucket="videos", Key="film.mp4")["UploadId"]
+    s3.upload_part(Bucket="videos", Key="film.mp4", UploadId=upload, PartNumber=1, Body=rng.randbytes(24 << 20))
 
 
 def make_requests(s3: Any, rng: random.Random, stop: threading.Event) -> None:

@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import { randomBytes } from "node:crypto";
+import type { FindingSeverity } from "../src/api/admin_types";
 import { editResponses } from "./support/admin";
+import { Api } from "./support/api";
 import { expect, test } from "./support/fixtures";
+import { rootKey } from "./support/store";
 
 test.afterEach(({ page }) => page.unrouteAll({ behavior: "ignoreErrors" }));
 
@@ -9,10 +13,10 @@ test("the overview shows redundancy, capacity and traffic", async ({ page, store
   await api.s3("PUT", "/overview");
   await api.s3("PUT", "/overview/file", Buffer.alloc(100_000));
   await open("/");
-  await expect(page.getByRole("region", { name: "Redundancy" })).toContainText("only of any 2 directories");
+  await expect(page.getByRole("region", { name: "Redundancy" })).toContainText("any 2 directories may fail");
   await expect(page.getByRole("region", { name: "Needs attention" })).toContainText("Put each directory on a disk");
 
-  await expect(page.getByRole("region", { name: "Capacity" })).toContainText(/Usable[\d.]+ .iB for new objects/);
+  await expect(page.getByRole("region", { name: "Totals" })).toContainText(/Left for new objects[\d.]+ .iB/);
 
   const compression = page.getByRole("switch", { name: "Compress new objects" });
   await compression.click();
@@ -22,8 +26,8 @@ test("the overview shows redundancy, capacity and traffic", async ({ page, store
 
   // The three directories are on one device, whose space counts once.
   const [servers] = await store.ballast<{ capacity_bytes: number }[]>("servers");
-  const capacity = page.getByRole("region", { name: "Capacity" });
-  const [, number, unit = ""] = (await capacity.innerText()).match(/of ([\d.]+) (.)iB used/) ?? [];
+  const capacity = page.getByRole("region", { name: "Space" });
+  const [, number, unit = ""] = (await capacity.innerText()).match(/All disks\s+([\d.]+) (.)iB/) ?? [];
   const shownBytes = Number(number) * 1024 ** " KMGTP".indexOf(unit);
   expect(shownBytes / (servers?.[0]?.capacity_bytes ?? 0)).toBeCloseTo(1, 0);
 
@@ -31,6 +35,58 @@ test("the overview shows redundancy, capacity and traffic", async ({ page, store
     await fetch(`${store.s3Url}/overview/file`);
     await expect(page.getByRole("region", { name: "Latency" })).toContainText(/Median[\d.,]+ ms/, { timeout: 250 });
   }).toPass({ intervals: [0] });
+});
+
+test("the overview says what is stored, and where the space went", async ({ page, request, startStore, open }) => {
+  const store = await startStore({ disks: ["a"] });
+  const api = await Api.login(request, store, rootKey);
+  for (const bucket of ["few", "many"]) await api.s3("PUT", `/${bucket}`);
+  await api.s3("PUT", "/few/file", randomBytes(1 << 20));
+  await api.s3("PUT", "/many/file", Buffer.alloc(3 << 20));
+  await api.s3("PUT", "/many/file", Buffer.alloc(2 << 20));
+  await open("/", { store });
+  await expect(page.getByRole("region", { name: "Totals" })).toContainText("Buckets2Objects2Stored3.0 MiB");
+  await expect(page.getByRole("list", { name: "Used by Ballast" })).toContainText(
+    /Current data3.0 MiBOld versions0 BKept for undo3.0 MiB.*Saved by compression−5.0 MiB/,
+  );
+  await expect(page.getByRole("list", { name: "All disks" })).toContainText("Other files");
+  const largest = page.getByRole("region", { name: "Largest buckets" });
+  await expect(largest.getByRole("listitem")).toHaveText(["many1 object5.0 MiB", "few1 object1.0 MiB"]);
+  await largest.getByRole("link", { name: "few" }).click();
+  await expect(page).toHaveURL(/buckets\/few$/);
+});
+
+test("a failing store looks like one on every page @full", async ({ page, open }) => {
+  let severity: FindingSeverity = "SEVERITY_CRITICAL";
+  await editResponses(page, "GetStatus", (status) => {
+    status.findings = [{ code: "CODE_METADATA_DAMAGED", severity, text: "<b>it</b> is damaged" }];
+  });
+  await open("/overview");
+  const banner = page.getByRole("region", { name: "Redundancy" });
+  await expect(banner).toContainText("Failing");
+  await expect(banner).toHaveCSS("background-image", /rgb\(163, 35, 31\)/);
+  const strip = page.getByRole("region", { name: "Store health" });
+  for (const link of (await page.getByRole("navigation", { name: "Main" }).getByRole("link").all()).slice(1)) {
+    await link.click();
+    await expect(strip).toContainText("Failing: <b>it</b> is damaged");
+  }
+  severity = "SEVERITY_DEGRADED";
+  await expect(strip).toContainText("Degraded");
+  severity = "SEVERITY_NOTICE";
+  await expect(strip).toBeHidden();
+  await page.route("**/api/admin/GetStatus", (route) => route.abort());
+  await strip.getByRole("link", { name: "Details" }).click();
+  await expect(banner).toContainText("No response");
+});
+
+test("a phone shows whole badges, and policies under headings @full", async ({ page, api, open }) => {
+  await api.s3("PUT", "/headings");
+  await page.setViewportSize({ width: 375, height: 740 });
+  await open("/access/keys");
+  const hidden = await page.getByText("This session").evaluate((label) => label.scrollWidth - label.clientWidth);
+  expect(hidden).toBe(0);
+  await open("/access/policies");
+  await expect(page.getByRole("heading", { level: 3 })).toContainText(["Named policies", "Bucket policies"]);
 });
 
 test("a draining disk is not free space, and work that cannot go on says so @full", async ({ page, open }) => {
@@ -48,12 +104,13 @@ test("a draining disk is not free space, and work that cannot go on says so @ful
     });
   });
   await open("/overview");
-  await expect(page.getByRole("region", { name: "Capacity" })).toContainText("6.0 MiB on 2 disks");
   const disks = page.getByRole("region", { name: "Disks" });
   await expect(disks).toContainText("Repair of 2 chunks is blocked1.0 KiB to write · waiting");
 
   repair = { ...repair, chunks_one_left: 0, blocked: [] };
   await expect(disks).toContainText("no more data can move");
+  await open("/disks");
+  await expect(page.getByRole("main")).toContainText("6.0 MiB of 8.0 MiB available");
 });
 
 test("without a leader, the store is unavailable and the disks keep their last values @full", async ({
@@ -61,24 +118,23 @@ test("without a leader, the store is unavailable and the disks keep their last v
   open,
 }) => {
   await open("/overview");
-  const capacity = page.getByRole("region", { name: "Capacity" });
-  await expect(capacity).toContainText("on 3 disks");
+  const disks = page.getByRole("region", { name: "Disks" }).locator(".tank");
+  await expect(disks).toHaveCount(3);
   let respond = () => {};
   const responded = new Promise<void>((resolve) => {
     respond = resolve;
   });
   await editResponses(page, "GetStatus", (status) => {
     for (const member of status.members) Object.assign(member.status ?? {}, { is_leader: false });
-    Object.assign(status, { servers: [], maintenance: [], controller_error: { text: "no leader" } });
+    Object.assign(status, { servers: [], space: undefined, maintenance: [], controller_error: { text: "no leader" } });
     return responded;
   });
   await expect(page.getByRole("alert", { name: "This page may be out of date" })).toBeVisible();
   respond();
   await expect(page.getByRole("region", { name: "Redundancy" })).toContainText("Unavailable");
   await expect(page.getByRole("alert", { name: "The disks do not report" })).toBeVisible();
-  await expect(capacity).toContainText("on 3 disks");
-  await page.reload();
-  await expect(capacity).toContainText("Not known");
+  await expect(disks).toHaveCount(3);
+  await expect(page.getByRole("region", { name: "Space" })).toContainText("Not known");
 });
 
 test("every page says that the cluster waits for a majority, until it has one @full", async ({ page, open }) => {
@@ -118,7 +174,7 @@ test("a finding shows its remedy and links to its subject", async ({ page, open 
 test("a hidden page stops polling @full", async ({ page, open }) => {
   await page.clock.install();
   await open("/overview");
-  await expect(page.getByRole("region", { name: "Capacity" })).toBeVisible();
+  await expect(page.getByRole("region", { name: "Space" })).toBeVisible();
   const show = (state: string) =>
     page.evaluate((value) => {
       Object.defineProperty(document, "visibilityState", { value, configurable: true });

@@ -20,7 +20,7 @@ test("a wrong secret is refused, and the right one opens the requested page", as
 
   await page.getByLabel("Secret key").fill(rootKey.secret_key);
   await page.keyboard.press("Enter");
-  await expect(page.getByRole("heading", { name: "Groups and shards" })).toBeVisible();
+  await expect(page.getByRole("heading", { name: "Metadata" })).toBeVisible();
 
   await page.reload();
   await page.getByRole("button", { name: "Log out" }).click();
@@ -73,7 +73,7 @@ test("the keyboard reaches pages, disks and their details @full", async ({ page,
   await navigation(page).filter({ hasText: "Disks" }).focus();
   await page.keyboard.press("Tab");
   await page.keyboard.press("Enter");
-  await expect(page).toHaveTitle("Groups · Ballast");
+  await expect(page).toHaveTitle("Metadata · Ballast");
 });
 
 test("dark mode follows the system, and a choice is remembered @full", async ({ page, open }) => {
@@ -92,7 +92,7 @@ test("the pages fit a phone @full", async ({ page, open }) => {
     ["Overview", "Latency"],
     ["Replication", "Destinations"],
     ["Disks", "Background work"],
-    ["Groups", "Shard controllers"],
+    ["Metadata", "Shard controllers"],
   ]) {
     await page.getByRole("button", { name: "Menu" }).click();
     await navigation(page).filter({ hasText: name }).click();

@@ -6,14 +6,14 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useSearchParams } from "react-router-dom";
 import { ApiError, callAdmin, useSession } from "../api";
 import type { GetPolicyResponse } from "../api/admin_types";
-import { getBucketPolicy, putBucketPolicy } from "../s3/buckets";
+import { BucketPolicy } from "../buckets/settings/BucketPolicy";
 import { ErrorAlert, Panel, WarningAlerts } from "../ui";
 import { openCreatePolicy } from "./CreatePolicy";
 import { Paged } from "./forms/Paged";
 import { NamedPolicyView } from "./NamedPolicyView";
 import { PolicyEditor } from "./PolicyEditor";
 import { type PolicyKind, policyPath } from "./PolicyLinks";
-import { bucketExamples, userExamples } from "./policyExamples";
+import { userExamples } from "./policyExamples";
 import { ACCESS, namesOf, useBucketNames, useNamedPolicies, useUsers } from "./queries";
 
 interface Entry {
@@ -22,6 +22,7 @@ interface Entry {
 }
 
 const ICONS = { policy: IconFileCertificate, bucket: IconBucket, user: IconUser };
+const HEADINGS = { policy: "Named policies", bucket: "Bucket policies", user: "User policies" };
 
 export function Policies() {
   const [query] = useSearchParams();
@@ -71,8 +72,15 @@ export function Policies() {
           <ErrorAlert error={named.error ?? users.error ?? buckets.error} />
           <Paged items={entries} plural="names" textsOf={({ name }) => [name]}>
             {(shown) => (
-              <Box mah={{ base: 200, sm: "60vh" }} style={{ overflowY: "auto" }}>
-                {shown.map(link)}
+              <Box mah={{ base: 280, sm: "60vh" }} style={{ overflowY: "auto" }}>
+                {[...new Set(shown.map(({ kind }) => kind))].map((kind) => (
+                  <div key={kind}>
+                    <Text component="h3" size="xs" fw={600} c="dimmed" px="sm" pt="xs" pb={4}>
+                      {HEADINGS[kind]}
+                    </Text>
+                    {shown.filter((entry) => entry.kind === kind).map(link)}
+                  </div>
+                ))}
               </Box>
             )}
           </Paged>
@@ -118,15 +126,10 @@ function UserPolicy({ name }: { name: string }) {
   );
 }
 
-function BucketPolicy({ name }: { name: string }) {
-  const stored = useQuery({ queryKey: [ACCESS, "policy", "bucket", name], queryFn: () => getBucketPolicy(name) });
-  return <PolicyEditor stored={stored} store={(text) => putBucketPolicy(name, text)} examples={bucketExamples(name)} />;
-}
-
 function HolderPolicy({ kind, name }: Entry) {
   return (
     <Panel title={`Policy of the ${kind} ${name}`}>
-      {kind === "user" ? <UserPolicy name={name} /> : <BucketPolicy name={name} />}
+      {kind === "user" ? <UserPolicy name={name} /> : <BucketPolicy bucket={name} />}
     </Panel>
   );
 }

@@ -52,7 +52,7 @@ export function Users() {
               </Text>
               {user.disabled && <Badge color="red">Disabled</Badge>}
               {user.provider && !isDirectoryUser(user) && (
-                <Badge color="gray" title={`Subject: ${user.subject}`}>
+                <Badge color="gray" miw={0} title={`Subject: ${user.subject}`}>
                   OpenID: {user.provider}
                 </Badge>
               )}
@@ -98,7 +98,7 @@ export function Users() {
               size="sm"
               c={user.has_policy ? undefined : "dimmed"}
             >
-              {user.has_policy ? "Own policy" : user.groups.length > 0 ? "Only of groups" : "No policy"}
+              {user.has_policy ? "Own policy" : user.groups.length > 0 ? "Inherited from groups" : "No policy"}
             </Anchor>
           )}
         </Group>

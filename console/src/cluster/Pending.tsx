@@ -15,7 +15,7 @@ export function Pending({ status, error }: { status?: Status; error: Error | nul
   if (status.serversOutdated) {
     return (
       <Alert color="orange" title="The disks do not report">
-        Their states and the capacity are the last known values.
+        Their states and sizes are the last known values.
       </Alert>
     );
   }

@@ -26,6 +26,8 @@ export interface Disk {
   /** Why it is unhealthy or failed. */
   problem: string;
   usedPct: number;
+  /** The part of `usedPct` that is not in this disk's directory. */
+  otherPct: number;
   /** Its usage after the rebalancing that is in progress. */
   plannedPct?: number;
   /** The total over all groups. */
@@ -123,6 +125,7 @@ export function disksOf(status: Status): Disk[] {
     const [condition, problem] = conditionOf(server, report, directory, drains.get(id));
     const percentOf = (bytes: number) => (report?.capacity_bytes ? (100 * bytes) / report.capacity_bytes : 0);
     const plannedPct = planned.get(id);
+    const notChunks = report?.chunk_bytes === undefined ? 0 : report.used_bytes - report.chunk_bytes;
     return {
       id,
       name: nameOf(server),
@@ -131,6 +134,7 @@ export function disksOf(status: Status): Disk[] {
       condition,
       problem,
       usedPct: percentOf((report?.used_bytes ?? 0) - reclaimableBytes(report)),
+      otherPct: percentOf(Math.max(0, notChunks - (directory?.metadata_bytes ?? 0))),
       plannedPct: plannedPct && Math.max(0, plannedPct - percentOf(reclaimableBytes(report))),
       drain: drains.get(id),
       device: String(directory?.device_id || id),
@@ -140,7 +144,7 @@ export function disksOf(status: Status): Disk[] {
 }
 
 /** Whether the disk's space is available to the store. */
-export function inService(disk: Disk): boolean {
+function inService(disk: Disk): boolean {
   return disk.condition !== "failed" && disk.server.state !== "SERVER_STATE_DRAINING";
 }
 

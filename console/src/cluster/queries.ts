@@ -11,6 +11,7 @@ import type {
   Machine,
   UnaryMethod,
 } from "../api/admin_types";
+import { healthOf, isImpaired } from "./health";
 import type { Status } from "./status";
 
 const pollMinMs = 2000;
@@ -58,18 +59,10 @@ export function useStatus() {
   return useLiveCall("GetStatus", {}, { merge: withLastKnownServers });
 }
 
-function lacksMajority(status?: Status): boolean {
-  return status?.findings.some(({ code }) => code === "CODE_NO_LEADER") ?? false;
-}
-
-/**
- * Set while a group has no leader; `outage` is the server's description. For pages that show nothing else of the
- * status, so it asks less often while all is well.
- */
-export function useLostMajority(): Pick<Status, "outage"> | undefined {
-  const slowdown = (status?: Status) => (lacksMajority(status) ? 1 : 5);
-  const { data } = useLiveCall("GetStatus", {}, { merge: withLastKnownServers, slowdown });
-  return lacksMajority(data) ? data : undefined;
+/** For pages that show only the store's health, so it asks less often while all is well. */
+export function useBackgroundStatus() {
+  const slowdown = (status?: Status) => (status && isImpaired(healthOf(status)) ? 1 : 5);
+  return useLiveCall("GetStatus", {}, { merge: withLastKnownServers, slowdown });
 }
 
 /** Whether a request for the status has had no response for an unusually long time. */

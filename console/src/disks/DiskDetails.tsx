@@ -29,9 +29,10 @@ function DiskFacts({ disk, cluster }: { disk: Disk; cluster: Cluster }) {
     <Facts
       facts={{
         State: <Badge color={conditions[disk.condition].color}>{conditions[disk.condition].label}</Badge>,
-        Used:
+        "Used by all files":
           !!report?.capacity_bytes &&
           `${formatBytes(report.used_bytes - reclaimableBytes(report))} of ${formatBytes(report.capacity_bytes)} (${Math.round(disk.usedPct)}%)`,
+        "Ballast's data": report?.chunk_bytes !== undefined && formatBytes(report.chunk_bytes),
         "Kept for undo": !!report?.deleted_bytes && formatBytes(report.deleted_bytes),
         "After rebalancing": disk.plannedPct !== undefined && `${Math.round(disk.plannedPct)}%`,
         Device: sharing > 0 && `shared with ${sharing} other ${sharing === 1 ? "directory" : "directories"}`,

@@ -49,7 +49,7 @@ export function MachineCard({ machine, flows, onRemove }: Props) {
   const facts = [
     host !== name && host,
     zone && zone !== name && `zone ${zone}`,
-    totalBytes > 0 && `${formatBytes(usedBytes)} of ${formatBytes(totalBytes)}`,
+    totalBytes > 0 && `${formatBytes(totalBytes - usedBytes)} of ${formatBytes(totalBytes)} available`,
   ];
   return (
     <Paper component="section" aria-label={name} withBorder p="md">

@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Group, Pagination, Text, TextInput } from "@mantine/core";
-import { IconArrowDown, IconArrowUp, IconDatabase, IconLineDashed, IconSearch } from "@tabler/icons-react";
+import {
+  IconArrowDown,
+  IconArrowUp,
+  IconDatabase,
+  IconLineDashed,
+  IconSearch,
+  IconSquareFilled,
+} from "@tabler/icons-react";
 import { useState } from "react";
 import { conditions } from "../cluster/disks";
 import type { Machine } from "../cluster/machines";
@@ -21,6 +28,7 @@ const legend = [
   { Icon: IconArrowUp, text: "giving up data" },
   { Icon: IconLineDashed, text: "usage after rebalancing" },
   { Icon: IconDatabase, text: "holds metadata" },
+  { Icon: IconSquareFilled, text: "other files" },
 ];
 
 function matching(machines: Machine[], search: string): Machine[] {

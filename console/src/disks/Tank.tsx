@@ -20,6 +20,7 @@ export function Tank({ disk, flow, large }: { disk: Disk; flow?: Flow; large?: b
   return (
     <span className="tank" data-condition={disk.condition} data-flow={flow?.direction}>
       {!failed && <span className="tank-fill" style={{ height: `${disk.usedPct}%` }} />}
+      {!failed && disk.otherPct >= 1 && <span className="tank-other" style={{ height: `${disk.otherPct}%` }} />}
       {large && disk.plannedPct !== undefined && (
         <span className="tank-plan" style={{ bottom: `${disk.plannedPct}%` }} />
       )}

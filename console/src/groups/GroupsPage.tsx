@@ -12,7 +12,7 @@ import { ShardMap } from "./ShardMap";
 
 const noLeader = <Badge color="red">No leader</Badge>;
 
-function GroupPanel({ id, masters }: { id: number; masters: Master[] }) {
+function GroupPanel({ id, colored, masters }: { id: number; colored: boolean; masters: Master[] }) {
   const leader = masters.find((master) => master.status?.is_leader)?.status;
   const { shard_count = 0, object_count = 0, chunk_count = 0 } = leader ?? {};
   const contents = [
@@ -23,13 +23,13 @@ function GroupPanel({ id, masters }: { id: number; masters: Master[] }) {
   const aside = (
     <Group gap="xs">
       {leader ? (
-        <Text size="sm" c="dimmed" title="Objects include the records of buckets, users and keys.">
+        <Text size="sm" c="dimmed">
           {contents.join(" · ")}
         </Text>
       ) : (
         noLeader
       )}
-      <ColorSwatch size={14} radius="sm" withShadow={false} color={groupColor(id)} />
+      {colored && <ColorSwatch size={14} radius="sm" withShadow={false} color={groupColor(id)} />}
     </Group>
   );
   return (
@@ -45,22 +45,27 @@ export function GroupsPage() {
   return (
     <>
       <PageHeader
-        title="Groups and shards"
-        description="The metadata is split into shards. Each belongs to one replicated group of masters."
+        title="Metadata"
+        description="The servers that keep the index of all objects. It is split into shards, and each shard belongs to one group of masters."
       />
       <Stack>
         <Pending status={status} error={error} />
         {status && (
           <SimpleGrid cols={{ base: 1, md: 2 }}>
             {groups.map((id) => (
-              <GroupPanel key={id} id={id} masters={status.members.filter((member) => member.group_id === id)} />
+              <GroupPanel
+                key={id}
+                id={id}
+                colored={groups.length > 1}
+                masters={status.members.filter((member) => member.group_id === id)}
+              />
             ))}
             <Panel title="Shard controllers" aside={status.controller_error && noLeader}>
               <Members members={status.controllers} />
             </Panel>
           </SimpleGrid>
         )}
-        <ShardMap />
+        {groups.length > 1 && <ShardMap />}
         <Migrations />
       </Stack>
     </>

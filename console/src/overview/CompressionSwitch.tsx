@@ -14,7 +14,7 @@ export function CompressionSwitch({ settings }: { settings: Settings }) {
   const toggle = useClusterChange(() => callAdmin("UpdateSettings", { compression }));
   return (
     <>
-      <Switch mt="md" label="Compress new objects" checked={on} disabled={!admin} onChange={() => toggle.mutate()} />
+      <Switch mt="sm" label="Compress new objects" checked={on} disabled={!admin} onChange={() => toggle.mutate()} />
       <ErrorAlert error={toggle.error} />
     </>
   );

@@ -5,6 +5,7 @@ import { useQuery } from "@tanstack/react-query";
 import { lazy, memo, Suspense, useDeferredValue, useState } from "react";
 import { apiJson } from "../api";
 import { ErrorAlert, formatBytes, Panel } from "../ui";
+import { zoneName } from "../ui/format";
 
 // The chart library is in the same bundle, but is initialized only after the page has appeared.
 const AreaChart = lazy(() => import("./AreaChart"));
@@ -136,7 +137,7 @@ export const Traffic = memo(function Traffic() {
     <div>
       <Group justify="space-between" mb="xs">
         <Text size="sm" c="dimmed">
-          S3 requests to this endpoint
+          S3 requests to this endpoint · times in {zoneName()}
         </Text>
         <SegmentedControl size="xs" aria-label="Period" data={periods} value={minutes} onChange={setMinutes} />
       </Group>

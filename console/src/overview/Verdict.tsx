@@ -1,15 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { groupsWithoutLeader, type Status } from "../cluster/status";
-
-function stateOf(status: Status): [tone: string, label: string] {
-  const { redundancy } = status;
-  if (groupsWithoutLeader(status).length > 0) return ["bad", "Unavailable"];
-  if (redundancy?.objects_unavailable) return ["bad", "Data unavailable"];
-  if (redundancy?.degraded) return ["warn", "Degraded"];
-  if (!redundancy?.known) return ["unknown", "Unknown"];
-  return redundancy.disk_losses ? ["good", "Healthy"] : ["warn", "Not redundant"];
-}
+import { healthOf, noResponse } from "../cluster/health";
+import type { Status } from "../cluster/status";
 
 function Tolerance({ count, noun }: { count?: number; noun?: string }) {
   if (count === undefined) return null;
@@ -21,14 +13,14 @@ function Tolerance({ count, noun }: { count?: number; noun?: string }) {
 }
 
 /** What the store survives now, in the words of `ballast status`. */
-export function Verdict({ status }: { status: Status }) {
-  const { redundancy } = status;
-  const [tone, label] = stateOf(status);
+export function Verdict({ status, unanswered }: { status: Status; unanswered: boolean }) {
+  const redundancy = unanswered ? undefined : status.redundancy;
+  const { tone, label } = unanswered ? noResponse : healthOf(status);
   return (
     <section className="verdict" data-tone={tone} aria-label="Redundancy">
       <div className="verdict-text wrap" aria-live="polite">
         <div className="verdict-state">{label}</div>
-        <h2>{redundancy?.headline}</h2>
+        <h2>{unanswered ? "The figures below are the last known ones" : redundancy?.headline}</h2>
         <p>{redundancy?.details.join(" · ")}</p>
       </div>
       <Tolerance count={redundancy?.machine_losses} noun={redundancy?.failure_domain} />

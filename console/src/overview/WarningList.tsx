@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Anchor, Code, Group, Text } from "@mantine/core";
-import { IconAlertOctagonFilled, IconAlertTriangleFilled } from "@tabler/icons-react";
+import { IconAlertOctagonFilled, IconAlertTriangleFilled, IconInfoCircle } from "@tabler/icons-react";
 import { Link } from "react-router-dom";
 import { Panel } from "../ui";
 import { ShortList } from "../ui/ShortList";
 import type { Warning } from "./warnings";
 
-function WarningRow({ warning: { severe, text, command, link } }: { warning: Warning }) {
-  const Icon = severe ? IconAlertOctagonFilled : IconAlertTriangleFilled;
+function WarningRow({ warning: { severe, advice, text, command, link } }: { warning: Warning }) {
+  const Icon = severe ? IconAlertOctagonFilled : advice ? IconInfoCircle : IconAlertTriangleFilled;
+  const color = severe ? "var(--bad)" : advice ? "var(--mantine-color-dimmed)" : "var(--warn)";
   return (
     <Group component="li" wrap="nowrap" align="flex-start" gap="xs">
-      <Icon size={18} color={severe ? "var(--bad)" : "var(--warn)"} style={{ flex: "none", marginTop: 1 }} />
+      <Icon size={18} color={color} style={{ flex: "none", marginTop: 1 }} />
       <Text size="sm" className="wrap">
         {text} {command && <Code style={{ userSelect: "all" }}>{command}</Code>}{" "}
         {link && (
@@ -24,10 +25,10 @@ function WarningRow({ warning: { severe, text, command, link } }: { warning: War
   );
 }
 
-export function WarningList({ warnings }: { warnings: Warning[] }) {
+export function WarningList({ title, warnings }: { title: string; warnings: Warning[] }) {
   if (warnings.length === 0) return null;
   return (
-    <Panel title="Needs attention">
+    <Panel title={title}>
       <ShortList items={warnings.map((warning) => <WarningRow key={warning.text} warning={warning} />)} />
     </Panel>
   );

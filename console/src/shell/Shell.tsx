@@ -7,7 +7,7 @@ import { useDisclosure, useDocumentTitle } from "@mantine/hooks";
 import { useRef } from "react";
 import { Navigate, Route, Routes, useLocation } from "react-router-dom";
 import { useSession } from "../api";
-import { MajorityAlert } from "../cluster/MajorityAlert";
+import { HealthAlerts } from "../cluster/HealthAlerts";
 import { PageBoundary } from "./PageBoundary";
 import { pagesFor } from "./pages";
 import { Sidebar } from "./Sidebar";
@@ -44,7 +44,7 @@ export function Shell({ onLogout }: { onLogout: () => void }) {
         </nav>
       </header>
       <main ref={main} tabIndex={-1}>
-        {session.role !== "user" && <MajorityAlert />}
+        {session.role !== "user" && <HealthAlerts />}
         <PageBoundary key={current?.to}>
           <Routes>
             {pages.map(({ to, rest, Page }) => (
