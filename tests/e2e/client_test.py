@@ -238,7 +238,7 @@ class ClientTest(ClusterCase):
         status = json.loads(self.done("status", "--json"))
         self.assertEqual(status["config_version"], 1)
         self.assertEqual(len(status["servers"]), self.SERVERS)
-        self.assertIn(status["cluster_id"], self.done("status").decode())
+        self.assertIn(status["cluster_id"], self.done("status", "-v").decode())
         servers = json.loads(self.done("servers", "--json"))
         text = self.done("servers").decode()
         for server in servers:

@@ -113,7 +113,7 @@ class FullMasterTest(FullMetadataCase):
             self.assertIn(word, why)
         # A compaction that fills the disk frees its output when it fails, and writes resume.
         for prefix in "bcdefghi":
-            reports = (self.cluster.ballast("status").stdout, self.master()["trouble"],
+            reports = (self.cluster.ballast("status", "-v").stdout, self.master()["trouble"],
                        self.run_ballast("health", self.cluster.address("master1")).stdout)
             if all("disk is full" in report for report in reports):
                 break

@@ -380,7 +380,7 @@ class BesideAClusterTest(ClusterCase, GatewayCase):
 
     def totals(self):
         """How many servers there are and their room; what is used changes by itself."""
-        text = self.cluster.ballast("status").stdout
+        text = self.cluster.ballast("status", "-v").stdout
         return re.search(r"^servers +(.*); .* of (.*) used", text, re.M).groups()
 
     def test_a_real_loss_is_repaired_while_invented_servers_fall_silent(self):

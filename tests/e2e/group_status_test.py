@@ -15,7 +15,7 @@ class GroupStatusTest(ClusterCase):
 
     def status(self):
         """Exit status, text, and the same as JSON."""
-        text = self.cluster.ballast("status", check=False, timeout=120)
+        text = self.cluster.ballast("status", "-v", check=False, timeout=120)
         state = self.cluster.ballast("status", "--json", check=False, timeout=120)
         self.assertEqual(text.returncode, state.returncode)
         return text.returncode, text.stdout, json.loads(state.stdout)

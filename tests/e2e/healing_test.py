@@ -85,7 +85,7 @@ class HealingTest(HealingCase):
         try:
             poll_until(lambda: all(s["chunk_count"] == 0 for s in self.servers()
                                    if s["server_id"] in ids), SECONDS, "the drain")
-            poll_until(lambda: self.ballast("status").count("it can be taken away") == 2, SECONDS,
+            poll_until(lambda: self.ballast("status", "-v").count("it can be taken away") == 2, SECONDS,
                        "the news of it")
             self.compare()
         finally:
@@ -108,7 +108,7 @@ class HealingTest(HealingCase):
         plan = json.loads(self.ballast("rebalance", "plan", "--json"))
         self.assertEqual(int(plan["moves_planned"]), 0)
         self.assertIn("nothing to do", self.ballast("rebalance", "run"))
-        self.assertIn("repair", self.ballast("status"))
+        self.assertIn("repair", self.ballast("status", "-v"))
 
     def test_wrong_names_are_refused(self):
         for arguments in (["drain", "nobody"], ["fsck", "--purge", "12"], ["rebalance", "flatten"],

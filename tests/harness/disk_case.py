@@ -99,7 +99,7 @@ class DiskCase(StoreCase):
         try:
             poll_until(check, 18, "the expected status")
         except Exception as error:
-            error.add_note(self.ask("status") + self.log.read_text()[-4000:])
+            error.add_note(self.ask("status", "-v") + self.log.read_text()[-4000:])
             raise
 
     def await_healthy(self):

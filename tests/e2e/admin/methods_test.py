@@ -114,6 +114,9 @@ def scenario(disk, public_key):
         ("RemoveUser", {"name": "alice"}),
         ("AssignBucket", {"user": "ballast", "bucket": "files"}),
         ("CreateBucket", {"bucket": "files"}),
+        ("RemoveBucket", {"bucket": "files"}, "FAILED_PRECONDITION"),
+        ("SetBucketSetting", {"bucket": "files", "setting": "cors", "remove": True}),
+        ("GetBucketSetting", {"bucket": "files", "setting": "cors"}),
         ("SetQuota", {"bucket": "files", "quota": "1GiB"}),
         ("SetBucketLimits", {"bucket": "files", "limits": {"requests_per_second": 1000}}),
         ("SetBucketCompression", {"bucket": "files", "compression": "on"}),
@@ -163,6 +166,8 @@ def scenario(disk, public_key):
         ("RunSwitchStep", {}, "INVALID_ARGUMENT"),
         ("TakeOver", {}, "FAILED_PRECONDITION"),
         ("ResetRecord", {"key": ".ballast/s3/buckets/files"}, "FAILED_PRECONDITION"),
+        ("GetClock", {}),
+        ("ConfirmClock", {"unix_ms": 1}, "FAILED_PRECONDITION"),
         ("RotateEncryption", {}),
         ("GetEncryption", {}),
         ("ListKmsKeys", {}),
@@ -197,6 +202,7 @@ class MethodsTest(AdminCase):
         self.assertEqual(
             [(line["origin"], line["status"] == 200) for line in lines], [(origin, len(step) == 2) for step in changes]
         )
+        self.assertEqual([line["admin_method"] for line in lines], [step[0] for step in changes])
         created = next(line for line in lines if line["operation"] == "ballast key create")
         self.assertEqual(created["detail"], '{"user":"alice","expires":"2d","id":"alices"} created alices')
         self.assertNotRegex(self.audit_log.read_text(), f"{SECRET}|{TOKEN}")
@@ -244,6 +250,8 @@ class MethodsTest(AdminCase):
             ("SetQuota", {"bucket": "b", "quota": "1", "quota_bytes": 2}, "excludes"),
             ("WatchMaintenance", {"task": "REST"}, "one of TASK_UNSPECIFIED"),
             ("CreateKey", {"user": ""}, "must not be empty"),
+            ("SetBucketSetting", {"bucket": "b", "remove": True}, "'setting' must be one of"),
+            ("SetBucketSetting", {"bucket": "b", "setting": "policy", "document": ""}, "is required"),
             ("Rewind", {"target": "b"}, "to_unix_ms"),
         ):
             self.assertIn(text, self.root.admin(name, request).text)

@@ -164,9 +164,9 @@ class ObjectRulesTest(AdminCase):
         version = json.loads(self.ballast("put", "in", "files/a", "--json"))["version_id"]
         self.ballast("cp", "files/old", "files/copy")
         self.assert_encrypted("a", data)
-        self.assertRegex(self.ballast("status"), "2 unencrypted objects.*ballast encryption apply files")
+        self.assertRegex(self.ballast("status", "-v"), "2 unencrypted objects.*ballast encryption apply files")
         self.assertIn("encrypted 2 objects", self.ballast("encryption", "apply", "files"))
-        self.assertNotIn("unencrypted", self.ballast("status"))
+        self.assertNotIn("unencrypted", self.ballast("status", "-v"))
         for key in ("copy", "old"):
             self.assert_encrypted(key, data)
         self.assertEqual(self.client.get_object_acl(Bucket="files", Key="old")["Grants"], grants)

@@ -106,11 +106,11 @@ class ObjectsTest(AdminCase):
             cancelled.wait()
 
         call = self.caller.open(METHODS["Put"], requests())
-        poll_until(lambda: "unfinished write" in self.call("ballast", "status"), CALL_SECONDS, "the write has begun")
+        poll_until(lambda: "unfinished write" in self.call("ballast", "status", "-v"), CALL_SECONDS, "it has begun")
         call.cancel()
         cancelled.set()
         poll_until(
-            lambda: "unfinished write" not in self.call("ballast", "status"), CALL_SECONDS, "the write has ended"
+            lambda: "unfinished write" not in self.call("ballast", "status", "-v"), CALL_SECONDS, "the write has ended"
         )
         self.assertEqual(self.get("a"), b"old")
 

@@ -84,7 +84,7 @@ class RemoteCliTest(AdminCase):
                 self.assertEqual(
                     *(re.sub(r'_index":\d+', "", text) for text in (self.remote(words + form), local)), words
                 )
-        self.assertIn("only of any 1 directory", self.remote("status"))
+        self.assertIn("any 1 directory may fail", self.remote("status"))
         self.assertEqual(
             *(
                 json.loads(text).keys()

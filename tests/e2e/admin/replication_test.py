@@ -95,7 +95,7 @@ class ReplicationTest(unittest.TestCase):
         self.assertEqual(self.keys("photos-copy"), ["in/old"])
         self.assertEqual([self.s3.head_object(Bucket="photos", Key=key).get("ReplicationStatus")
                           for key in ("in/old", "out/old")], ["COMPLETED", None])
-        self.assertRegex(self.ballast("status"), r"remote +1 target: complete up to 2")
+        self.assertRegex(self.ballast("status", "-v"), r"remote +1 target: complete up to 2")
         self.assertIn("is used by photos", self.ballast("destination", "remove", "here", status=1))
 
         self.ballast("replicate", "add", "photos", "here/photos-copy")

@@ -43,7 +43,7 @@ class HoldTest(MachinesCase):
         s3_client(a).put_object(Bucket=BUCKET, Key="kept", Body=data)
         self.wait_for_redundancy(a)
         self.assert_one_line(b.run("ballast", "hold", "--", "true"), "has 2 machines.*--this-machine", 125)
-        self.assertIn("files are held", b.output("ballast", "hold", "--this-machine", "--", "ballast", "status"))
+        self.assertIn("files are held", b.output("ballast", "hold", "--this-machine", "--", "ballast", "status", "-v"))
         archive = self.scratch / "b.tar"
         b.output("ballast", "hold", "--this-machine", "--accept-status", "1", "--",
                  "tar", "-cSf", archive, "-C", b.disks[0], ".")

@@ -68,7 +68,7 @@ class HoldCase(DiskCase):
         return {path for disk in self.disks for path in disk.glob(pattern)}
 
     def await_no_hold(self):
-        poll_until(lambda: "files are held" not in self.ask("status") and not self.files("file-holds/*/origin"),
+        poll_until(lambda: "files are held" not in self.ask("status", "-v") and not self.files("file-holds/*/origin"),
                    20, "the end of the hold")
 
     def start_copy(self, *flags):
@@ -90,7 +90,7 @@ class HeldCopyTest(HoldCase):
         self.fill("old")
         expected, settings = dict(self.objects), self.ask("settings") + self.ask("key", "list")
         holder = self.hold()
-        self.assertIn("files are held for sh", self.call("ballast", "status", "--check"))
+        self.assertIn("files are held for sh", self.call("ballast", "status", "-v", "--check"))
         names, chunks = self.files("chunkserver/*/**/*"), self.files("chunkserver/chunks/*/*")
         self.rsync("--exclude", "/disk1/chunkserver", "--exclude", "/disk2/master")
         self.delete_everything()
@@ -108,7 +108,7 @@ class HeldCopyTest(HoldCase):
         self.assert_objects(expected)
         self.assertEqual(self.ask("settings") + self.ask("key", "list"), settings)
         self.await_healthy()
-        self.assertNotIn("quarantine", self.ask("status"))
+        self.assertNotIn("quarantine", self.ask("status", "-v"))
         self.objects = expected
         self.fill("later", 5)
         self.kill()
@@ -280,7 +280,7 @@ class HeldCopyTest(HoldCase):
         self.assertNotIn("lacks", greeting)
         self.assert_objects(expected)
         self.assertEqual(self.redundancy()["objects_unavailable"], 0)
-        self.assertNotIn("quarantine", self.ask("status"))
+        self.assertNotIn("quarantine", self.ask("status", "-v"))
 
 
 class UnheldCopyTest(HoldCase):

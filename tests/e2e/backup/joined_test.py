@@ -78,7 +78,7 @@ class OtherMachinesTest(OtherMachinesCase):
         a, b, c, d = self.named("abcd")
         self.kill(a, b, c)
         d.start("--degraded")
-        self.wait_for("the status says how they return", lambda: d.run("ballast", "status").stdout,
+        self.wait_for("the status says how they return", lambda: d.run("ballast", "status", "-v").stdout,
                       lambda text: "after the restore, start it only with --join" in text)
         self.assert_exits([a, b, c], 2, "start this one with --join")
         d.output("ballast", "backup", self.scratch / "locked-out.backup")

@@ -107,7 +107,7 @@ class PeersTest(ErasureCase):
         a.stop()
         self.launch(a)
         status = self.settle(a, "replicas", self.HEADLINE)
-        self.assertRegex(a.output("ballast", "status"),
+        self.assertRegex(a.output("ballast", "status", "-v"),
                          r"\nsavings   4\+2 .* 1\.50 instead of 3\.00 .* free up to [\d.]+ MiB")
         savings, = (finding for finding in status["findings"] if finding["code"] == "CODE_SPACE_SAVINGS")
         a.output(*savings["remedy"]["command"].split())

@@ -75,7 +75,7 @@ class GrowthTest(MachinesCase):
         s3_client(c).put_object(Bucket=BUCKET, Key="early/0", Body=EARLY["early/0"])
         self.assertTrue(all("compressed_bytes" in c.query("stat", f"{BUCKET}/{key}") for key in EARLY))
         self.wait_for_redundancy(c)
-        self.assertRegex(c.output("ballast", "status").splitlines()[0], "^survives the loss of any 1 machine")
+        self.assertRegex(c.output("ballast", "status", "-v").splitlines()[0], "^survives the loss of any 1 machine")
 
     @full_only
     def test_2_machines_are_killed_in_turn(self):

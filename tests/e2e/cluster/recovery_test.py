@@ -22,7 +22,7 @@ class RecoveryTest(MachinesCase):
         nodes = self.wait_for_voters([a, b])
         self.assertEqual((nodes["a"]["master"], nodes["b"]["master"]), ("leader", "learner"))
         self.wait_for_redundancy(a)
-        status = b.output("ballast", "status")
+        status = b.output("ballast", "status", "-v")
         self.assertNotIn("any 1 machine", status.splitlines()[0])
         self.assertRegex(status, r"loss of (machine )?b\b")
         self.assertIn("--recover", status)

@@ -52,7 +52,7 @@ class RotationCase(MachinesCase):
 
     def wait_for_status(self, machine, pattern):
         """On a busy machine, the status may omit the rotation."""
-        self.wait_for(f"the status says {pattern}", lambda: machine.run("ballast", "status").stdout,
+        self.wait_for(f"the status says {pattern}", lambda: machine.run("ballast", "status", "-v").stdout,
                       lambda status: re.search(pattern, status))
 
     def lock_out(self, operator, machine):
@@ -122,8 +122,8 @@ class JoinedTest(RotationCase):
             self.load.advance(scaled(1, 3))
         report = c.output(*ROTATE)
         for key in (self.old_key, keys.sealing_key(security(a))):
-            self.assertIn(f"security/sealing-{keys.key_id(key)}.key", report)
-        self.assertNotIn("rotated", a.output("ballast", "status"))
+            self.assertIn(f": security/sealing-{keys.key_id(key)}.key on each disk", report)
+        self.assertNotIn("rotated", a.output("ballast", "status", "-v"))
         a.output("ballast", "--credentials", "app", "ls")
 
     def check_that_only_known_clients_get_credentials(self):
@@ -186,7 +186,8 @@ class JoinedTest(RotationCase):
     def test_6_a_machine_that_is_down_is_named_until_it_returns_or_is_locked_out(self):
         a, b, c = self.named("abc")
         self.kill(c)
-        self.kill_when_it_says(a, "waiting for c .*'ballast node remove c'", "--force")
+        self.kill_when_it_says(a, "waiting for c .*may only be slow.*'ballast status' says", "--force")
+        self.wait_for_status(b, "ballast node remove c")
         self.assertRegex(b.output("ballast", "--json", "status"), "CODE_KEY_ROTATION")
         self.check_that_a_forged_report_does_not_count(c)
         c.start()

@@ -210,7 +210,7 @@ class ScaleTest(MachinesCase):
             self.settle_after_migration(groups)
         self.grow_to(MACHINES)
         self.settle(GROUPS)
-        self.assertRegex(self.members[0].output("ballast", "status").splitlines()[0],
+        self.assertRegex(self.members[0].output("ballast", "status", "-v").splitlines()[0],
                          "^survives the loss of any 2 machines")
 
     def test_4_an_operator_fixes_their_number_and_releases_it(self):

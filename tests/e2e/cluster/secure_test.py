@@ -29,7 +29,7 @@ class SeparateProgramsTest(MachinesCase):
         s3_client(a).create_bucket(Bucket=BUCKET)
         self.load.add(a, b)
         self.load.advance()
-        self.assertIn("ballast secure", operator.output("ballast", "status"))
+        self.assertIn("ballast secure", operator.output("ballast", "status", "-v"))
         self.assert_one_line(operator.run("ballast", "invite"), "ballast secure")
         self.assertIn("--out", operator.run("ballast", "secure").stderr)
 
@@ -56,7 +56,7 @@ class SeparateProgramsTest(MachinesCase):
         self.load.advance(20)
         self.assert_refused(operator.run("ballast", "--timeout=10s", "ls"))
         operator.environment["BALLAST_CREDENTIALS"] = str(administrator)
-        status = self.wait_for("both groups have a leader", lambda: operator.run("ballast", "status"),
+        status = self.wait_for("both groups have a leader", lambda: operator.run("ballast", "status", "-v"),
                                lambda done: done.returncode == 0)
         self.assertNotIn("ballast secure", status.stdout)
         self.assertNotIn(SECRET_KEY, operator.run("ballast", "get", f".ballast/access_keys/{ACCESS_KEY}", "-").stdout)
@@ -94,7 +94,7 @@ class ClusterAddressTest(MachinesCase):
                 "--listen", f"{b.host}:7600", "--zone", "b")
         self.wait_for("both chunk servers are alive", lambda: a.query("servers"),
                       lambda servers: [server["liveness"] for server in servers] == ["alive"] * 2)
-        self.assertIn("ballast secure", b.output("ballast", "--cluster", a.address, "status"))
+        self.assertIn("ballast secure", b.output("ballast", "--cluster", a.address, "status", "-v"))
         a.output("ballast", "settings", "--default-replicas=2", "--min-replicas=2")
         self.load.add(a)
         self.load.advance()

@@ -8,6 +8,7 @@ import sys
 
 import machines_case
 from cluster_case import full_only
+from hosts import run
 from machine_faults import damage_files, fill, unfill
 from machines_case import FOUNDER, MachinesCase, wipe
 from s3_load import BUCKET, s3_client
@@ -138,7 +139,7 @@ class IncompleteSuccessorTest(MachinesCase):
             key.unlink()
             key.mkdir()  # so that it cannot be rewritten
         b.processes["ballastd"].send_signal(signal.SIGCONT)
-        self.wait_for("both disks lack it", lambda: a.run("ballast", "status").stdout,
+        self.wait_for("both disks lack it", lambda: a.run("ballast", "status", "-v").stdout,
                       lambda text: all(f"{disk} lacks the sealing keys" in text for disk in b.disks))
         a.output("ballast", "node", "remove", "--no-wait", "a")
         # The supervisor changes the members before it drains.
@@ -148,6 +149,31 @@ class IncompleteSuccessorTest(MachinesCase):
             key.rmdir()
         self.assertEqual(a.wait_exit(), 2)
         self.load.verify(b)
+
+
+@full_only
+class FailedDiskTest(MachinesCase):
+
+    def test_a_removal_names_the_disk_that_it_waits_for(self):
+        a, b = self.found("a"), self.machine("b", disk_count=2)
+        self.load.finish()
+        b.start("--join", a.invite())
+        self.wait_for_voters([a, b])
+        a.output("ballast", "settings", "--default-replicas", "1", "--min-replicas", "1")
+        for number in range(50):
+            a.output("ballast", "put", "--replicas", "1", "-", f"single{number}", stdin=os.urandom(20_000).hex())
+        failed = b.disks[1]
+        b.stop()
+        run("mount", "-t", "tmpfs", "-o", "ro", "none", failed)
+        b.start("--degraded")
+        a.spawn("remove", "ballast", "machine", "remove", "b", "--timeout", "10m")
+        self.wait_for("it says why", lambda: a.log("remove"), lambda log: f"waiting for its disk {failed}," in log)
+        b.stop()
+        run("umount", failed)
+        b.launch()
+        self.assertEqual(a.wait_exit("remove"), 0)
+        for number in range(50):
+            self.assertEqual(len(a.output("ballast", "get", f"single{number}", "-")), 40_000)
 
 
 if __name__ == "__main__":

@@ -206,7 +206,7 @@ class RightsTest(ConsoleCase):
 
     def test_directories_on_one_file_system_count_its_capacity_once(self):
         self.serve(disks=("a", "b", "c"))
-        total = re.search(r"^servers .* of (.*) used", self.call("ballast", "status"), re.M).group(1)
+        total = re.search(r"^servers .* of (.*) used", self.call("ballast", "status", "-v"), re.M).group(1)
         self.assertIn(total, self.call("ballast", "servers"))
 
     def test_a_disk_is_drained_and_returned(self):

@@ -79,7 +79,7 @@ class LossTest(DiskCase):
     def test_a_drained_disk_can_be_taken_away(self):
         first, *others = self.create(self.paths(3), "--replicas", "2")
         self.call("ballast", "drain", first)
-        self.await_status(lambda _: "can be taken away" in self.ask("status"))
+        self.await_status(lambda _: "can be taken away" in self.ask("status", "-v"))
         self.assertEqual(self.redundancy()["metadata_disks"], list(map(str, others)))
         self.stop()
         shutil.rmtree(first)
@@ -134,7 +134,7 @@ class LossTest(DiskCase):
             path = disks[0] / "chunkserver" / name
             flip_bit(path, 9)
             self.assertIn(f"{disks[0]} has failed", self.run_on(*disks))
-            self.assertIn(str(path), self.ask("status"))
+            self.assertIn(str(path), self.ask("status", "-v"))
             self.assert_files(self.client)
             self.put(name, os.urandom(100_000))
             flip_bit(path, 9)

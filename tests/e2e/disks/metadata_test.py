@@ -32,7 +32,7 @@ class MetadataTest(DiskCase):
     def await_check(self, text: str = "") -> None:
         """Until `ballast status --check` passes, and prints `text`."""
         def passes() -> bool:
-            done = self.ballast("status", "--check")
+            done = self.ballast("status", "-v", "--check")
             return done.returncode == 0 and text in done.stdout
         poll_until(passes, 18, f"the check passes and prints '{text}'")
 

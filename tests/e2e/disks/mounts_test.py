@@ -77,7 +77,7 @@ class MountsTest(DiskCase):
         self.stop()
         run("mount", "-o", "remount,ro", self.first)
         self.assertIn(f"{self.first} has failed", self.run_on(*self.disks))
-        self.assertIn("Read-only file system", self.ask("status"))
+        self.assertIn("Read-only file system", self.ask("status", "-v"))
         self.assert_files(self.client)
         self.put("late", os.urandom(100_000))
 
@@ -121,7 +121,7 @@ class MountsTest(DiskCase):
                 filler.write(bytes(1 << 20))
         self.await_status(lambda status: "the metadata has 1 of 2 copies" in status["summary"])
         self.put("late")
-        self.await_status(lambda _: f"{self.first} has no space for a new copy" in self.ask("status"))
+        self.await_status(lambda _: f"{self.first} has no space for a new copy" in self.ask("status", "-v"))
         self.assertTrue((self.first / "master/identity").exists())
         (self.first / "filler").unlink()
         self.await_healthy()

@@ -101,7 +101,7 @@ class SurvivorTest(DiskCase):
             "ballast", "--timeout=2s", "secure", "--rotate", status=1), SECONDS, "the command names the disk")
         self.assertEqual(cluster_keys.sealing_key(self.first / "security"), key)
         self.assertIn("CODE_DISK_INCOMPLETE", self.codes())
-        self.assertIn("does not survive the loss of a disk", self.call("ballast", "status", "--check", status=1))
+        self.assertIn("does not survive the loss of a disk", self.call("ballast", "status", "-v", "--check", status=1))
         self.assertIn("METADATA_SYNCING", self.ask("status", "--json"), "for older clients")
         self.assertIn("last copy", self.call("ballast", "servers", "remove", "--force", self.first, status=1))
         run("umount", "--lazy", self.second / "security")
@@ -141,7 +141,7 @@ class SurvivorTest(DiskCase):
         self.assert_files(self.client)
 
     def test_the_advice_about_backups_and_the_key_ends_when_it_is_followed(self):
-        self.assertRegex(self.call("ballast", "status", "--check"),
+        self.assertRegex(self.call("ballast", "status", "-v", "--check"),
                          "advice .*--backup-dir.*\nadvice .*ballast sealing-key export FILE")
         export = ("ballast", "sealing-key", "export")
         self.assertIn("on the store's disk", self.call(*export, self.first, status=1))

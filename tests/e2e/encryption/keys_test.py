@@ -122,9 +122,9 @@ class KeysTest(EncryptionCase):
                          r"no disk has security/sealing.key. The backup needs the key \w+;")
         self.serve("disk")  # with a new sealing key
         self.assertIn("security/sealing.key", refusal(self.get, "k")[1])
-        self.assertRegex(self.ballast("status"), r"SSE-S3 objects cannot be read.*DISK/security/sealing-\w{16}\.key")
+        self.assertRegex(self.ballast("status", "-v"), r"SSE-S3 objects cannot be read.* security/sealing-\w{16}\.key")
         self.assertIn("back that file up", self.ballast("encryption", "rotate", *FLAG, "--to-sealing-key"))
-        self.assertNotIn("SSE-S3 objects cannot be read", self.ballast("status"))
+        self.assertNotIn("SSE-S3 objects cannot be read", self.ballast("status", "-v"))
         self.assert_reads("k", DATA)
 
         # The way back to the old sealing key, with the new one kept aside.

@@ -73,7 +73,7 @@ class BundlesTest(ErasureCase):
         self.ballast("drain", str(self.disks[5]))
         poll_until(lambda: not replicas(self.disks[5] / "chunkserver"), 60, "the disk is empty")
         self.await_clean_fsck()
-        self.assertNotIn("this group has no such chunk", self.ballast("status"))
+        self.assertNotIn("this group has no such chunk", self.ballast("status", "-v"))
         self.take_away(*self.disks[3:5])
         self.assert_objects()
 

@@ -111,7 +111,7 @@ class DisksTest(ErasureCase):
         for layout in ("4+2", "3+2"):
             drained = max(self.disks[3:], key=lambda disk: len(self.files(disk)))
             self.ballast("drain", drained)
-            self.wait_until(lambda: "can be taken away" in self.ask("status"), "the drain is done")
+            self.wait_until(lambda: "can be taken away" in self.ask("status", "-v"), "the drain is done")
             self.ballast("servers", "remove", drained)
             self.disks.remove(drained)
             self.assertEqual(self.stored_layouts(), {layout})

@@ -96,7 +96,7 @@ class ObjectsTest(ErasureCase):
         lost = [disk for disk in self.disks if str(disk) not in self.redundancy()["metadata_disks"]]
         self.take_away(*lost)
         self.await_status(lambda status: status["objects_unavailable"] == 1)
-        self.assertIn("data is unavailable", self.ask("status"))
+        self.assertIn("data is unavailable", self.ask("status", "-v"))
         self.assertIn("3 of 6 fragments; 4 are needed", self.ballast("fsck", "--deep", status=1))
         self.assertRegex(self.ballast("get", f"{BUCKET}/large", "target", "--timeout", "2s", status=1),
                          "only 3 of 6 fragments can be read, and 4 are needed")

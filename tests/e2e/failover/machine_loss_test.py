@@ -114,17 +114,17 @@ class MachineLossTest(S3Case):
 
     def test_1_status_counts_machines(self):
         self.wait_until_healthy()
-        self.assertRegex(self.cluster.ballast("status").stdout, "^survives the loss of any 1 machine; ")
+        self.assertRegex(self.cluster.ballast("status", "-v").stdout, "^survives the loss of any 1 machine; ")
 
     def test_2_the_leading_machine_is_killed(self):
         machine = self.leading_machine()
         names = [name for name in self.cluster.names() if self.cluster.host(name) == machine]
         only = next(self.cluster.address(name) for name in names if name.startswith("shardctl"))
-        self.cluster.ballast("--cluster", only, "status")
+        self.cluster.ballast("--cluster", only, "status", "-v")
         try:
             self.serve_during("leader killed", lambda: [self.cluster.kill_process(name) for name in names])
             # The command remembers the other controllers.
-            self.assertRegex(self.cluster.ballast("--cluster", only, "status").stdout, "shardctl +leader")
+            self.assertRegex(self.cluster.ballast("--cluster", only, "status", "-v").stdout, "shardctl +leader")
         finally:
             self.cluster.start_all()
 

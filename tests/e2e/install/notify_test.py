@@ -206,7 +206,7 @@ class NotifyTest(DiskCase):
 
         service = Service(self, dead, working)
         self.url, self.process = service.ready(), service.process
-        self.assertIn(f"waits for a file system to be mounted on {dead}", self.ask("status"))
+        self.assertIn(f"waits for a file system to be mounted on {dead}", self.ask("status", "-v"))
         self.assert_files(self.s3(KEY, SECRET))
         self.call("diff", "-r", dead, "before")
         self.mount("--bind", device, dead)

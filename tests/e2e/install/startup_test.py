@@ -98,9 +98,9 @@ class StartupTest(StoreCase):
         self.stop()
         self.call("mv", "d/security", "kept")
         self.call("ballast", "restore", "--force", "saved", "d")
-        self.assertIn(f"DISK/security/sealing-{needed}.key", self.start(BALLASTD, "d"))
-        self.assertRegex(self.call("ballast", "status"),
-                         rf"warning +a sealing key is missing: .*1 access key .*DISK/security/sealing-{needed}\.key")
+        self.assertIn(f" security/sealing-{needed}.key", self.start(BALLASTD, "d"))
+        self.assertRegex(self.call("ballast", "status", "-v"),
+                         rf"warning +a sealing key is missing: .*1 access key .* security/sealing-{needed}\.key")
         self.assertIn("CODE_SEALING_KEY_MISSING", self.call("ballast", "--json", "status"))
         self.stop()
         self.call("install", "-t", "d/security", f"kept/sealing-{needed}.key")

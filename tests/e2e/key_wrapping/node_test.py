@@ -28,7 +28,7 @@ class NodeTest(WrappingCase):
         self.call("ballast", "backup", "d1/saved")
         second = self.sealing_key()
         self.assertIn("wrapped key of a node", self.call("ballast", "--credentials", "d1/security", "ls", status=1))
-        self.assertNotIn(FINDING, self.call("ballast", "status"))
+        self.assertNotIn(FINDING, self.call("ballast", "status", "-v"))
         self.stop()
         self.assertNotEqual(first, second)
         self.assertEqual(self.leaks("d?", first, second), set())
@@ -84,7 +84,7 @@ class NodeTest(WrappingCase):
             greeting = self.run_with(wrap, **variables)
             self.assert_readable()
             self.assertEqual(self.sealing_key(), key)
-            self.assertNotIn(FINDING, self.call("ballast", "status"))
+            self.assertNotIn(FINDING, self.call("ballast", "status", "-v"))
             self.stop()
             for text in self.key_files().values():
                 self.assertRegex(text, form)
@@ -147,7 +147,7 @@ class NodeTest(WrappingCase):
                 path.unlink()
             shutil.copy(self.scratch / "exported", directory / "sealing.key")
         self.assertIn("does NOT protect", self.run_with("", **self.login))
-        self.assertIn(FINDING, self.call("ballast", "status"))
+        self.assertIn(FINDING, self.call("ballast", "status", "-v"))
         self.assert_readable()
 
     @full_only
@@ -172,11 +172,11 @@ class NodeTest(WrappingCase):
         self.crash_at("credentials", *self.command("vault", *join), **self.login)
         self.assertEqual(self.leaks("joined", key), set())
         self.run_with("vault", *join, **self.login)
-        self.assertNotIn(FINDING, self.call("ballast", "status"))
+        self.assertNotIn(FINDING, self.call("ballast", "status", "-v"))
         self.stop()
         self.assertEqual(self.leaks("joined", key), set())
         self.assertIn("does NOT protect", self.run_with("none", *join, **self.login))
-        self.assertIn(FINDING + " on the disks of second", self.call("ballast", "status"))
+        self.assertIn(FINDING + " on the disks of second", self.call("ballast", "status", "-v"))
 
 
 if __name__ == "__main__":

@@ -57,7 +57,7 @@ class JobsTest(DiskCase):
         gateways = [self.start_gateway() for _ in range(2)]
         self.await_findings(3)
         for process in ("", r"s3gateway 127\.0\.0\.1:\d+ on \S+: "):
-            self.assertRegex(self.call("ballast", "status", "--check"),
+            self.assertRegex(self.call("ballast", "status", "-v", "--check"),
                              f"warning +{process}the background job lifecycle .* bucket blocked: .+; correct")
         self.assertEqual(s3.list_objects_v2(Bucket="healthy")["KeyCount"], 0)
         self.assertEqual(self.metric("failing"), 1)

@@ -54,7 +54,7 @@ class ConversionRecordTest(SafeguardCase):
             self.assertEqual(self.client(ALICE).list_objects_v2(Bucket="files")["KeyCount"], 0)
             self.assertEqual(foreign_files(self.scratch / "closed"), files)
             if not is_reset:
-                self.wait_until(lambda: record in self.call("ballast", "status"), "the record is reported")
+                self.wait_until(lambda: record in self.call("ballast", "status", "-v"), "the record is reported")
                 self.call("ballast", "record", "reset", record)
 
         self.call("ballast", "key", "create", "--id", "ballastd-minio-conversion")  # as an interruption leaves it

@@ -168,7 +168,7 @@ class BrokerFailoverTest(BrokerCase):
         cluster, keys = self.cluster, range(30)
         self.kafka.stop()
         self.change(keys)
-        poll_until(lambda: f"broker '{self.target}' has 30" in cluster.ballast("status", check=False).stdout, 30,
+        poll_until(lambda: f"broker '{self.target}' has 30" in cluster.ballast("status", "-v", check=False).stdout, 30,
                    "there is no finding", 0.5)
         steps = [self.kafka.start, lambda: cluster.ballast("group", "join", 2, *cluster.add_group(2), "--no-wait"),
                  self.kafka.stop, self.kafka.start, lambda: cluster.kill_process(cluster.leading_master()),
@@ -179,7 +179,7 @@ class BrokerFailoverTest(BrokerCase):
                 step()
                 list(changes)
         self.assert_arrive_in_order(keys, 1 + 20 * len(steps))
-        self.assertNotIn(self.target, cluster.ballast("status", check=False).stdout)
+        self.assertNotIn(self.target, cluster.ballast("status", "-v", check=False).stdout)
 
 
 if __name__ == "__main__":

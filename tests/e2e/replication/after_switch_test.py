@@ -75,8 +75,8 @@ class AfterSwitchTest(RestoreCase):
     def test_status_shows_refused_writes_and_a_copy_that_cannot_be_restored(self):
         home, cloud = self.home, self.add_cloud()
         with self.subTest("fence"):
-            self.assertRegex(self.away.run("status"), f"refuses writes.*write to {home.url}")
-            self.assertNotIn("refuses writes", home.run("status"))
+            self.assertRegex(self.away.run("status", "-v"), f"refuses writes.*write to {home.url}")
+            self.assertNotIn("refuses writes", home.run("status", "-v"))
         cloud.s3.put_object(Bucket="site", Key="key", Body=b"somebody else's")
         home.run("destination", "set", "offsite", "--check-interval", "1s")
         poll_until(lambda: "differs  key" in home.run("replicate", "status", status=None), 30, "the check finds it")

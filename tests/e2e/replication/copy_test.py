@@ -89,7 +89,7 @@ class CopyTest(WholeStoreCase):
         self.assertTrue(moment <= status["sources"][0]["complete_unix_ms"] < lost, status)
         self.assertEqual(status["retained_objects"], 7)
         self.assertRegex(copy.run("deleted"), "gone .*Z +'ballast free --retained'")
-        self.assertRegex(copy.run("status", status=None), "copy +all buckets <- .*: complete up to 2")
+        self.assertRegex(copy.run("status", "-v", status=None), "copy +all buckets <- .*: complete up to 2")
         copy.run("replicate", "promote")
         self.assertEqual(state_of(copy), state)
         self.assertEqual(copy.query("replicate", "status")["sources"], [])

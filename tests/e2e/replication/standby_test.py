@@ -274,7 +274,7 @@ class TransferTest(WholeStoreCase):
         self.connect(source, copy)
         poll_until(lambda: "plain HTTP" in self.settings(source)["error"], 30, "the transfer fails")
         self.assertIn("plain HTTP", source.run("replicate", "wait", "--limit", "100ms", status=1))
-        self.assertIn("plain HTTP", source.run("status", status=None))
+        self.assertIn("plain HTTP", source.run("status", "-v", status=None))
         self.admin(copy, "GetKey", code="NOT_FOUND", id=source.keys[0])
         source.run("destination", "set", name, "--allow-plaintext")
         source.wait()

@@ -68,7 +68,7 @@ class DamageTest(DiskCase):
             else:
                 self.assertTrue(self.get(f"many/{name}") == value, name)
         self.assert_files(self.client)
-        status = self.ask("status")
+        status = self.ask("status", "-v")
         self.assertEqual(set(re.findall(r"files/many/(key\d+)", status)), set(lost), status)
 
     def test_the_store_starts_and_replays_changes_of_the_damaged_block(self):
@@ -84,7 +84,7 @@ class DamageTest(DiskCase):
         self.kill()
         self.run_on(self.disk)
         self.assert_lost("key2")
-        self.assertIn("write these objects again", self.call("ballast", "status", "--check", status=1))
+        self.assertIn("write these objects again", self.call("ballast", "status", "-v", "--check", status=1))
         self.put("many/key2", VALUES["key2"])
         self.assert_lost()
         self.await_healthy()
@@ -102,7 +102,7 @@ class DamageTest(DiskCase):
         listed = self.client.list_objects_v2(Bucket="files", Prefix="many/")["Contents"]
         self.assertGreater(len(listed), len(VALUES) - 10)
         self.assertEqual(self.get("many/key50"), b"newer")
-        self.assertIn("of unknown name in files/", self.call("ballast", "status", "--check", status=1))
+        self.assertIn("of unknown name in files/", self.call("ballast", "status", "-v", "--check", status=1))
         self.call("ballast", "rm", *self.ask("ls", ".ballast/lost/").split())
         self.values = {name: self.values[name] for name in (Path(entry["Key"]).name for entry in listed)}
         self.assert_lost()

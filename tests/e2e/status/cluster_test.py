@@ -21,6 +21,7 @@ class ClusterRedundancyTest(ClusterCase):
     def test_voters_groups_and_chunk_servers_all_count(self):
         self.put_all({f"keys/{number}": self.random_bytes(10_000, number) for number in range(12)})
         self.await_check(0, directory_losses=1, disk_losses=0)
+        poll_until(lambda: "\nstored    12 objects (117 KiB)" in self.cluster.ballast("status").stdout, 20, "the size")
 
         self.cluster.kill_process("master1")
         self.await_check(1, directory_losses=0, degraded=True)

@@ -14,11 +14,11 @@ class DisksTest(StatusCase):
         disks = [self.mount(name) / "data" for name in ("d1", "d2", "d3")]
         self.store_files(self.serve(*disks))
         self.await_redundancy(disk_losses=2, metadata_disks=list(map(str, disks)))
-        self.assertEqual(self.ballast("status", "--check").splitlines()[0], "survives the loss of any 2 disks")
+        self.assertEqual(self.ballast("status", "-v", "--check").splitlines()[0], "survives the loss of any 2 disks")
         disks[0].rename(disks[0].with_name("gone"))
         self.await_redundancy(degraded=True, disk_losses=1, objects_below_wanted=2,
                               metadata_disks=list(map(str, disks[1:])))
-        self.assertRegex(self.ballast("status", "--check", status=1), f"warning +{disks[0]} has failed .* replace it")
+        self.assertRegex(self.ballast("status", "--check", status=1), f"problem +{disks[0]} has failed .* replace it")
         self.ballast("status", "--check", "--json", status=1)
 
     def test_chunk_files_that_are_gone_do_not_count_at_the_next_start(self):
@@ -29,7 +29,7 @@ class DisksTest(StatusCase):
             self.stop()
             self.call("find", f"{disk}/chunkserver", "-regex", r".*/\(chunks\|containers\)/.*", "-type", "f", "-delete")
             self.assertRegex(self.start(BALLASTD, "d1", "d2"), f"redundancy +DEGRADED.*{summary}")
-            self.assertIn(summary, self.ballast("status", "--check", status=1))
+            self.assertIn(summary, self.ballast("status", "-v", "--check", status=1))
             self.assertIn(f"{disk}  missing", self.ballast("explain", "files/large"))
             self.assertRegex(self.ballast("fsck", status=1), r"(short|lost)  files/large ")
         handle = self.query("explain", "files/large")["chunks"][0]["handle"]
@@ -41,7 +41,7 @@ class DisksTest(StatusCase):
         self.store_files(self.serve("d1", "d2"))
         self.await_redundancy(disk_losses=0, directory_losses=1, degraded=False)
         self.assertIn(f"{self.scratch}/d1 and {self.scratch}/d2 are on one device",
-                      self.ballast("status", "--check").splitlines()[0])
+                      self.ballast("status", "-v", "--check").splitlines()[0])
 
     def test_a_path_names_the_right_server_after_a_replacement(self):
         path = str(self.scratch / "d2")
@@ -64,7 +64,7 @@ class DisksTest(StatusCase):
     def test_the_last_copy_of_the_metadata_keeps_its_disk(self):
         self.serve("d1")
         self.ballast("drain", "d1")
-        poll_until(lambda: "holds the only copy of the metadata" in self.ballast("status"), SECONDS, "the reason")
+        poll_until(lambda: "holds the only copy of the metadata" in self.ballast("status", "-v"), SECONDS, "the reason")
         self.assertFalse(self.query("status")["maintenance"][0]["drains"][0]["done"])
         for flags in ([], ["--force"]):
             self.assertIn("last copy of the metadata", self.ballast("servers", "remove", "d1", *flags, status=1))
@@ -72,7 +72,7 @@ class DisksTest(StatusCase):
     def test_a_drained_disk_can_be_taken_away(self):
         self.store_files(self.serve("--replicas", "1", "d1", "d2"))
         self.ballast("drain", "d1")
-        poll_until(lambda: "can be taken away" in self.ballast("status"), SECONDS, "the drain")
+        poll_until(lambda: "can be taken away" in self.ballast("status", "-v"), SECONDS, "the drain")
         self.ballast("servers", "remove", "d1")
         self.stop()
         shutil.rmtree(self.scratch / "d1")

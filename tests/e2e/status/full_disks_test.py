@@ -57,7 +57,7 @@ class FullDisksTest(StatusCase):
         self.serve(self.mount("d1"))
         (self.scratch / "data").write_bytes(DATA * 17)
         self.assertEqual(self.query("put", "data", "first")["chunk_count"], 2)
-        self.assertIn("delete objects", self.ballast("put", "data", "second", status=1))
+        self.assertIn("is full; free space or add disks", self.ballast("put", "data", "second", status=1))
         self.ballast("rm", "first")
         self.ballast("put", "data", "second")
 
@@ -94,7 +94,7 @@ class FullDisksTest(StatusCase):
         self.await_redundancy(
             summary=f"DEGRADED: does not survive the loss of a disk; new objects get 1 of 2 copies; {second} is full")
         s3.put_object(Bucket="files", Key="after", Body=DATA)
-        self.assertRegex(self.ballast("status", "--check", status=1),
+        self.assertRegex(self.ballast("status", "-v", "--check", status=1),
                          r"\ADEGRADED: does not survive the loss of a disk; 1 object has one copy;")
         (second / "foreign").unlink()
         self.await_redundancy(summary="survives the loss of any 1 disk")

@@ -16,7 +16,7 @@ class NamesTest(StatusCase):
         s3.put_object(Bucket="films", Key="a", Body=os.urandom(2 * MIB))
         self.assertIn("1 chunk, erasure-coded as 2+1", self.ballast("stat", "films/a"))
         self.assertEqual(self.query("stat", "films/a")["layouts"], ["2+1"])
-        text = self.ballast("status")
+        text = self.ballast("status", "-v")
         self.assertIn(" 1 object, ", text)
         self.assertRegex(text, r"\nusable    .* at most for new objects, with 2\+1 erasure coding\n")
         for line in text.splitlines()[1:]:

@@ -209,7 +209,7 @@ class FixturesTest(unittest.TestCase):
 
     def test_level10_rotation(self) -> None:
         store = self.check("level10-rotation")
-        self.assertIn("step 2 of 5", store.ballast("status").stdout)
+        self.assertIn("step 2 of 5", store.ballast("status", "-v").stdout)
         store.ballast("secure", "--rotate", timeout=120)
         s3 = self.enterContext(contextlib.closing(store.s3()))
         self.assertEqual(s3.get_object(Bucket="empty", Key="encrypted")["Body"].read(), b"before both")
@@ -222,7 +222,7 @@ class FixturesTest(unittest.TestCase):
         store = self.check("level10-survivors")
         s3 = self.enterContext(contextlib.closing(store.s3()))
         self.assertEqual(s3.get_object(Bucket="empty", Key="encrypted")["Body"].read(), b"secret")
-        self.assertNotIn("sealing-key export", store.ballast("status").stdout)
+        self.assertNotIn("sealing-key export", store.ballast("status", "-v").stdout)
 
     def test_level10_records(self) -> None:
         store = self.check("level10-records")

@@ -85,7 +85,7 @@ def check_lost(test, store):
     for subject in ("bucket", "user", "key", "policy"):
         store.ballast(subject, "list")
     for key in (BUCKET_RECORD, POLICY_RECORD):
-        poll_until(lambda: f"ballast record reset '{key}'" in store.ballast("status", check=False).stdout, 30,
+        poll_until(lambda: f"ballast record reset '{key}'" in store.ballast("status", "-v", check=False).stdout, 30,
                    "no finding")
         store.ballast("record", "reset", key)
     with test.assertRaisesRegex(ClientError, "AccessDenied"):

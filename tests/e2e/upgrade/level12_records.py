@@ -41,5 +41,5 @@ def check(case, store):
     case.assertEqual(failing_keys(store), [1, 1])
     report, = reports(store)
     store.write(report, store.read(report))  # an old report is ignored
-    poll_until(lambda: "the background job lifecycle" in store.ballast("status").stdout, 10, "no finding")
+    poll_until(lambda: "the background job lifecycle" in store.ballast("status", "--json").stdout, 10, "no finding")
     level6_records.check(case, store)

@@ -92,7 +92,7 @@ class RollingUpgradeCase(S3Case):
             self.switch(name, BINARIES)
         self.switch(last, PREVIOUS)  # an upgraded member now leads
         self.assertEqual(self.levels(names), [self.PREVIOUS_LEVEL] * 3)
-        poll_until(lambda: f"{self.cluster.address(last)} (older release)" in status_of(self.cluster), 10,
+        poll_until(lambda: f"{self.cluster.address(last)} (older release)" in status_of(self.cluster, "-v"), 10,
                    "status does not name the old member")
         self.switch(others[0], PREVIOUS)  # a rollback is still possible
         self.switch(others[0], BINARIES)
@@ -126,7 +126,7 @@ class From02Test(RollingUpgradeCase):
         poll_until(lambda: "no shards" in cluster.ballast("migrations").stdout, 20, "the move does not resume")
         for name in cluster.names("chunkserver") + ["s3gateway"]:
             self.switch(name, BINARIES)
-        self.assertNotIn("\nupgrade ", status_of(cluster))
+        self.assertNotIn("\nupgrade ", status_of(cluster, "-v"))
 
         for name in (self.controllers[0], self.first[0]):
             self.check_old_release_refuses_directory(name)
@@ -165,7 +165,7 @@ class From03Test(RollingUpgradeCase):
         poll_until(lambda: "no shards" in cluster.ballast("migrations").stdout, 20, "the move does not end")
         for name in cluster.names("chunkserver") + ["s3gateway"]:
             self.switch(name, BINARIES)
-        self.assertNotIn("\nupgrade ", status_of(cluster))
+        self.assertNotIn("\nupgrade ", status_of(cluster, "-v"))
         self.assertRegex(self.protection().stdout, r"\(default\) +\d +off", "the refused command must stay refused")
         for name in (self.controllers[0], self.first[0]):
             self.assertIn("feature level", self.run_old_release_until_it_exits(name))

@@ -276,7 +276,8 @@ class UndeleteTest(UndoCase):
                           for one in self.deleted_buckets()], [("keeper", 7 * 86_400_000)])
         self.assertRegex(self.ballast("deleted"), rf"{self.bucket} +[0-9a-f]{{16}}  keeper ")
         self.assertRegex(self.ballast("deleted", f"{self.bucket}/d"),
-                         rf"^\S+Z  deleted +[0-9a-f]{{16}} +5 B  {self.bucket}/d/small\n$")
+                         r"^removed +cause +id \(per key\) +size  key\n"
+                         rf"\S+Z  deleted +[0-9a-f]{{16}} +5 B  {self.bucket}/d/small\n$")
         self.assertRegex(self.ballast("undelete", self.bucket, "--dry-run"), r"(?s)restore  bucket.* 2 restored")
         self.assertEqual(error_code(self.s3.get_bucket_tagging, Bucket=self.bucket), "NoSuchBucket")
 

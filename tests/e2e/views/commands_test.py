@@ -28,7 +28,7 @@ class CommandsTest(ViewsCase):
         self.assertEqual(held, [("before", 1, len(CHUNKED)), (unnamed, 0, 0)])
         self.assertRegex(self.ballast("snapshot", "list"), f"{self.bucket} +before .* 1 +200 KiB +{view}")
         self.assertIn(f"snapshots {self.bucket}: 2; the largest, before, holds 200 KiB in 1 noncurrent version\n",
-                      self.ballast("status"))
+                      self.ballast("status", "-v"))
 
         self.assertRegex(refusal(self.delete, VersionId=old), "^AccessDenied.*before")
         self.assertIn("before", self.ballast("rm", f"{self.bucket}/k", "--version-id", old, status=1))

@@ -14,5 +14,5 @@ ballast_test(client_redundancy_test LABEL unit
 
 ballast_test(client_cli_test LABEL unit
   SOURCES cli/cli_options_test.cc cli/folder_transfer_test.cc cli/group_text_test.cc cli/json_output_test.cc
-          cli/protection_test.cc cli/text_output_test.cc
+          cli/protection_test.cc cli/status_summary_test.cc cli/text_output_test.cc
   DEPS client_cli test_support)

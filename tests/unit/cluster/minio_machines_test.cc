@@ -13,6 +13,7 @@
 #include "node/minio/hosts.h"
 #include "node/minio/remote_disks.h"
 #include "node/minio/safety.h"
+#include "node/minio/verdicts.h"
 
 namespace ballast::standalone {
 namespace {
@@ -29,6 +30,16 @@ std::string Planned(const std::vector<std::string>& urls, const std::string& lis
   if (!hosts.ok()) return std::string(hosts.status().message());
   return absl::StrCat(absl::StrJoin(hosts->peers, ","), " ", hosts->own, " ",
                       absl::StrJoin(hosts->disks, ","));
+}
+
+TEST(ConversionNotesTest, ANoteOfManyBucketsDisplacesNoOther) {
+  std::vector<std::string> notes(20);
+  for (size_t i = 0; i < notes.size(); ++i) notes[i] = absl::StrCat("b", i, ": version ids: new");
+  notes.emplace_back("z: notifications: left out");
+  EXPECT_THAT(SelectConversionNotes(notes),
+              testing::ElementsAre(notes.front(), notes.back(), "the log has more notes"));
+  notes.resize(3);
+  EXPECT_EQ(SelectConversionNotes(notes), notes);
 }
 
 TEST(MinioHostsTest, FindsThePeersAndTheOwnDisks) {

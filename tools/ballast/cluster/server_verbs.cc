@@ -9,17 +9,13 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
-#include "absl/strings/str_join.h"
 #include "client/admin/findings.h"
 #include "client/admin/machines.h"
 #include "client/admin/server_names.h"
 #include "client/public/cluster_status.h"
 #include "common/base/byte_units.h"
-#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/message_json.h"
-#include "gateway/admin/replication_report.h"
 #include "gateway/admin/views.h"
 #include "gateway/s3/http/request.h"
 #include "protos/admin_cluster.pb.h"
@@ -29,9 +25,8 @@
 #include "tools/ballast/cli_options.h"
 #include "tools/ballast/cluster/server_arguments.h"
 #include "tools/ballast/command.h"
-#include "tools/ballast/output/group_text.h"
-#include "tools/ballast/output/protection_text.h"
-#include "tools/ballast/output/repair_text.h"
+#include "tools/ballast/output/status_details.h"
+#include "tools/ballast/output/status_summary.h"
 #include "tools/ballast/output/text_output.h"
 #include "tools/ballast/verbs.h"
 
@@ -40,162 +35,14 @@
 namespace ballast::client {
 namespace {
 
-std::string DrainsText(const std::vector<v1::DrainState>& drains) {
-  std::string text;
-  for (const v1::DrainState& drain : drains) {
-    const std::string name = NameOr(drain.name(), drain.server_id());
-    if (drain.done()) {
-      absl::StrAppend(&text, "drain     ", name, ": done, it can be taken away\n");
-    } else {
-      absl::StrAppendFormat(
-          &text, "drain     %s: %.0f %%, %s, %s left, %s\n", name, drain.progress_pct(),
-          Quantity(drain.chunks_left(), "chunk", "chunks"), FormatBytes(drain.bytes_left()),
-          drain.blocked().empty() ? EtaText(drain.eta_ms())
-                                  : absl::StrCat("cannot end now: ", drain.blocked()));
-    }
-  }
-  return text;
-}
-
-std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
-  const v1::RepairState& repair = state.repair();
-  std::string text;
-  const uint64_t short_chunks =
-      repair.chunks_one_left() + repair.chunks_two_left() + repair.chunks_more_left();
-  if (repair.chunks_lost() > 0) {
-    absl::StrAppend(&text, "lost      ", Quantity(repair.chunks_lost(), "piece", "pieces"),
-                    " of data cannot be read or rebuilt now; 'ballast fsck' names the objects\n");
-  }
-  if (short_chunks > 0 || repair.copies_under_way() > 0) {
-    absl::StrAppendFormat(&text, "repair    %s copies (%d with one left), %s to copy, %s\n",
-                          Quantity(short_chunks, "chunk lacks", "chunks lack"),
-                          repair.chunks_one_left(), FormatBytes(repair.bytes_short()),
-                          RepairPaceText(repair));
-  } else if (repair.shards_unsettled() == 0) {
-    absl::StrAppend(&text, "repair    nothing to do\n");
-  } else {
-    absl::StrAppend(&text, "repair    waiting for disks to report\n");
-  }
-  if (repair.chunks_damaged() > 0) {
-    absl::StrAppend(&text, "          ",
-                    Quantity(repair.chunks_damaged(), "damaged copy is", "damaged copies are"),
-                    " no longer needed and will be deleted\n");
-  }
-  if (repair.chunks_misplaced() > 0) {
-    absl::StrAppend(&text, "          ",
-                    Quantity(repair.chunks_misplaced(), "chunk is", "chunks are"),
-                    " being spread over more machines\n");
-  }
-  if (repair.only_last_copies()) {
-    absl::StrAppend(
-        &text,
-        "          many disks stopped responding at once: only last copies are repaired "
-        "('ballast repair all' ends that)\n");
-  }
-  for (const std::string& blocked : repair.blocked()) {
-    absl::StrAppend(&text, "          ", blocked, "\n");
-  }
-  absl::StrAppend(&text, "balance   ", RebalanceProgressText(state.rebalance()), "\n");
-  if (const std::string conversion = ConversionText(state.protection()); !conversion.empty()) {
-    absl::StrAppend(&text, "erasure   ", conversion, "\n");
-  }
-  if (state.doomed_bytes() > 0) {
-    const std::string first = WaitText(state.doomed_first_ms());
-    const std::string last = WaitText(state.doomed_last_ms());
-    absl::StrAppend(&text, "deleted   ", FormatBytes(state.doomed_bytes()), " become free in ",
-                    first == last ? first : absl::StrCat(first, " to ", last),
-                    ", or when writes need them; 'ballast free' frees them now\n");
-  }
-  std::vector<v1::DrainState> drains(state.drains().begin(), state.drains().end());
-  if (!drains.empty()) {
-    absl::StrAppend(&text, DrainsText(drains));
-  }
-  return text;
-}
-
-// The summary line shows the severity of all other findings that fail --check.
-const char* WarningLabel(const api::GetStatusResponse& status, const std::string& warning) {
-  for (const v1::Finding& finding : status.findings()) {
-    if (finding.code() != v1::Finding::CODE_EVENT_BACKLOG || !warning.starts_with(finding.text())) continue;
-    if (finding.severity() == v1::Finding::SEVERITY_CRITICAL) return "critical  ";
-    if (finding.severity() == v1::Finding::SEVERITY_DEGRADED) return "degraded  ";
-  }
-  return "warning   ";
-}
-
-std::string RedundancyText(const api::GetStatusResponse& status) {
-  const api::Redundancy& redundancy = status.redundancy();
-  std::string text = redundancy.summary() + "\n";
-  if (!redundancy.two_machines().empty()) {
-    absl::StrAppend(&text, "machines  ", redundancy.two_machines(), "\n");
-  }
-  for (const std::string& warning : redundancy.warnings()) {
-    absl::StrAppend(&text, WarningLabel(status, warning), warning, "\n");
-  }
-  if (!status.security().warning().empty()) {
-    absl::StrAppend(&text, "security  ", status.security().warning(), "\n");
-  }
-  if (const v1::Capacity& capacity = status.capacity(); capacity.has_usable_bytes()) {
-    const uint32_t parity = capacity.parity_fragments();
-    absl::StrAppend(&text, "usable    ", FormatBytes(capacity.usable_bytes()),
-                    " at most for new objects, with ",
-                    capacity.data_fragments() > 1
-                        ? absl::StrCat(capacity.data_fragments(), "+", parity, " erasure coding")
-                        : Quantity(parity + 1, "copy", "copies"),
-                    "\n");
-  }
-  for (const v1::Finding& finding : status.findings()) {
-    if (finding.code() == v1::Finding::CODE_BACKUPS_ON_DATA_DISKS ||
-        finding.code() == v1::Finding::CODE_SEALING_KEY_NOT_COPIED) {
-      absl::StrAppend(&text, "advice    ", FindingLine(finding), "\n");
-    }
-    if (finding.code() == v1::Finding::CODE_COPY_LIMITED) {
-      absl::StrAppend(&text, "notice    ", FindingLine(finding), "\n");
-    }
-    if (finding.code() == v1::Finding::CODE_FILES_HELD) {
-      absl::StrAppend(&text, "hold      ", FindingLine(finding), "\n");
-    }
-    if (finding.code() != v1::Finding::CODE_SPACE_SAVINGS) continue;
-    absl::StrAppend(&text, "savings   ", FindingLine(finding), "\n");
-  }
-  for (const api::BucketSnapshots& sum : status.snapshots()) {
-    const api::Snapshot& largest = sum.largest();
-    absl::StrAppend(
-        &text, "snapshots ", sum.bucket(), ": ", sum.count(),
-        sum.count() == 1 ? "; " : "; the largest, ", largest.name(), sum.count() == 1 ? "" : ",",
-        " holds ", FormatBytes(largest.held_bytes()), " in ",
-        Quantity(largest.held_versions(), "noncurrent version", "noncurrent versions"), "\n");
-  }
-  const std::vector<std::string> as_copy = admin::CopyLines(status.replication());
-  for (const std::string& line : as_copy) absl::StrAppend(&text, "copy      ", line, "\n");
-  if (status.has_replication() && (as_copy.empty() || !status.replication().targets().empty()))
-    absl::StrAppend(&text, "remote    ", admin::ProgressText(status.replication()), "\n");
-  if (!redundancy.metadata_disks().empty()) {
-    absl::StrAppend(&text, "metadata  on ",
-                    PrintableText(absl::StrJoin(redundancy.metadata_disks(), ", ")), "\n");
-  }
-  return text;
-}
-
-absl::Status RunStatus(Command& command) {
+absl::Status RunStatus(Command& command, bool verbose) {
   ASSIGN_OR_RETURN(const auto response,
                    command.Call<api::GetStatusResponse>(api::GetStatusRequest()));
-  const ClusterStatus status = admin::StatusOf(response);
   command.failed = command.options.check &&
                    WorstSeverity({response.findings().begin(), response.findings().end()}) >=
                        v1::Finding::SEVERITY_UNKNOWN;
-  std::string text =
-      RedundancyText(response) + StatusText(status) + MasterGroupsText(response.master_groups());
-  for (api::GroupMaintenance group : response.maintenance()) {
-    if (response.maintenance_size() > 1) {
-      absl::StrAppend(&text, "maintenance of group ", group.group(), ":\n");
-    }
-    for (v1::DrainState& drain : *group.mutable_state()->mutable_drains()) {
-      if (!drain.name().empty()) drain.set_name(NamesOf(status.registry)(drain.server_id()));
-    }
-    absl::StrAppend(&text, MaintenanceText(group.state()));
-  }
-  RETURN_IF_ERROR(PrintEither(command, response, text));
+  RETURN_IF_ERROR(PrintEither(command, response,
+                              verbose ? StatusDetailsText(response) : StatusSummaryText(response)));
   return response.has_outage() ? admin::FromError(response.outage()) : absl::OkStatus();
 }
 
@@ -311,7 +158,12 @@ absl::Status CheckServers(const std::string& action, CliOptions* options) {
 
 void AddServerVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
-  verbs.Add("status", "Show the store's redundancy, groups, servers and chunks", RunStatus)
+  const auto verbose = std::make_shared<bool>(false);
+  verbs
+      .Add("status", "Show the store's health, what is stored, the space left, and what to do",
+           [verbose](Command& command) { return RunStatus(command, *verbose); })
+      .Bool("-v,--verbose", verbose.get(),
+            "Show every finding, and the groups, servers, chunks and background work")
       .Bool("--check", &options.check,
             "Exit with status 1 if redundancy is degraded or unknown, or notifications are at risk")
       .Environment("")

@@ -111,6 +111,10 @@ class ObjectsTest(unittest.TestCase):
         for error in (raised.exception, pickle.loads(pickle.dumps(raised.exception))):
             self.assertEqual((type(error), error.reason_name, error.outcome),
                              (ballast.NotFound, "OBJECT_NOT_FOUND", "final"))
+        for call in (self.client.get, self.client.stat, self.client.delete):
+            self.assertRaisesRegex(ballast.NotFound, "missing: no such object", call, "missing")
+        self.assertRaises(ballast.NotFound, self.client.stat, "€" * 340)
+        self.assertRaisesRegex(ballast.InvalidArgument, "not the S3 port", ballast.Client, "http://127.0.0.1:9000")
         self.assertRaises(ballast.InvalidArgument, self.client.put, "", b"")
         self.assertRaises(ballast.PermissionDenied, self.client.put, ".ballast/key", DATA)
         with ballast.Client(credentials="") as anonymous:

@@ -146,7 +146,7 @@ class ServiceTest(unittest.TestCase):
         write_fstab(a, one=("/var/lib/ballast", DEAD), two=("/srv/two", "rw"))
         a.reboot()
         self.assert_starts_at_first_attempt(a)
-        self.assertIn("to be mounted on /var/lib/ballast", a.sh("ballast status || true"))
+        self.assertIn("to be mounted on /var/lib/ballast", a.sh("ballast status -v || true"))
         self.assert_serves(b)
 
     def test_a_store_that_was_moved_to_a_late_mount_unit_does_not_start_below_it(self):

@@ -33,7 +33,7 @@ TEST_F(KeyFindingsTest, NamesOnlyWhatNoKeyDecryptsUntilTheKeyIsBack) {
             "a sealing key is missing: the secrets of 1 access key ('a') and 1 webhook ('c') "
             "cannot be decrypted");
   EXPECT_THAT(finding.remedy().text(),
-              ::testing::HasSubstr("DISK/security/sealing-" + old_id_ + ".key"));
+              ::testing::HasSubstr(" security/sealing-" + old_id_ + ".key"));
   EXPECT_FALSE(AssessSealingKeys(secrets, old_id_, {new_, old_}).has_value());
 }
 

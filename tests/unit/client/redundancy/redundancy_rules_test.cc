@@ -207,8 +207,8 @@ TEST_F(RedundancyRulesTest, OneCopyIsDegradedOnlyIfMoreAreWanted) {
 TEST_F(RedundancyRulesTest, ASharedDeviceIsStatedButNotDegraded) {
   Standalone({1, 2, 2}, 2);
   EXPECT_EQ(Assess().text,
-            "does not survive the loss of a disk, only of any 1 directory; /d2 and /d3 are on one "
-            "device");
+            "does not survive the loss of a disk, because copies share a device (any 1 directory "
+            "may fail); /d2 and /d3 are on one device");
   SetObjects({0, 0, 7}, {0, 0, 7}, 0);
   EXPECT_EQ(Assess().disk_losses, 0u) << "the next object may be on /d2 and /d3";
   EXPECT_FALSE(Assess().degraded);

@@ -41,6 +41,11 @@ TEST(LogTest, QuotesWhatWouldBreakALine) {
                              "c=\"k=v\" d=é\n"));
 }
 
+TEST(LogTest, DoesNotEscapeApostrophes) {
+  const std::string line = Captured([] { LogInfo("x.y", {{"a", "MinIO's \\'"}}); });
+  EXPECT_THAT(line, EndsWith(" I x.y a=\"MinIO's \\\\'\"\n"));
+}
+
 TEST(LogTest, ValuesAreNotFormatStrings) {
   EXPECT_THAT(Captured([] {
                 LogInfo("x.{}", {{"a", "{}%s{0}"}});
