@@ -33,15 +33,15 @@ std::string SealingKeyRemedy(const std::set<std::string>& key_ids) {
   std::vector<std::string> files;
   files.reserve(key_ids.size());
   for (const std::string& id : key_ids) {
-    files.push_back("DISK/security/" + security::SealingKeyFileName(id));
+    files.push_back("security/" + security::SealingKeyFileName(id));
   }
   const std::string where = files.empty()
-                                ? "DISK/security/" + security::SealingKeyFileName("ID") +
+                                ? "security/" + security::SealingKeyFileName("ID") +
                                       ", with the ID that 'ballast restore --dry-run' names,"
                                 : absl::StrJoin(files, " and ");
   return absl::StrCat("put your copy back as ", where,
-                      " and restart; keep the present sealing.key. If the copy is lost, replace "
-                      "or remove what depends on it");
+                      " on a disk and restart; keep the present sealing.key. If the copy is lost, "
+                      "replace or remove what depends on it");
 }
 
 }  // namespace

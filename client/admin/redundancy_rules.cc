@@ -553,8 +553,9 @@ class Assessment {
     std::string text = disks == 0 ? "does not survive the loss of a disk"
                                   : "survives the loss of any " + Quantity(disks, "disk", "disks");
     if (directories > disks) {
-      absl::StrAppend(&text, disks == 0 ? ", only" : ", or", " of any ",
-                      Quantity(directories, "directory", "directories"));
+      const std::string any = "any " + Quantity(directories, "directory", "directories");
+      text += disks == 0 ? absl::StrCat(", because copies share a device (", any, " may fail)")
+                         : ", or of " + any;
     }
     return of_machines.empty() ? text : absl::StrCat(of_machines, "; ", text);
   }

@@ -8,6 +8,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "common/base/printable.h"
 
 namespace ballast {
@@ -63,8 +64,9 @@ void Log(LogLevel level, absl::string_view event, std::initializer_list<LogField
   std::string line(event);
   for (const LogField& field : fields) {
     if (NeedsQuotes(field.value)) {
-      absl::StrAppend(&line, " ", field.key, "=\"",
-                      PrintableText(absl::Utf8SafeCEscape(field.value)), "\"");
+      const std::string escaped =
+          absl::StrReplaceAll(absl::Utf8SafeCEscape(field.value), {{"\\'", "'"}});
+      absl::StrAppend(&line, " ", field.key, "=\"", PrintableText(escaped), "\"");
     } else {
       absl::StrAppend(&line, " ", field.key, "=", field.value);
     }

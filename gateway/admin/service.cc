@@ -142,8 +142,8 @@ absl::Status Service::Run(const Method& method, const Requester& requester, Read
       detail = detail.substr(0, kLoggedRequestBytesMax) + "...";
     if (const std::string more = held == nullptr ? "" : OutcomeDetail(*held); !more.empty())
       absl::StrAppend(&detail, detail.empty() ? "" : " ", more);
-    Audit(requester, "ballast " + method.access().command(), detail,
-          RealClock().SteadyNow() - started, outcome);
+    AuditCall(requester, "ballast " + method.access().command(), method.name(), detail,
+              RealClock().SteadyNow() - started, outcome);
   };
   SteadyTime checked = started;
   const auto send = [&](const Message& response) -> absl::Status {
@@ -213,6 +213,7 @@ absl::Status Service::Execute(const Method& method, const Requester& requester, 
   call.reach = reach;
   call.key_ring = &router_.encryption().ring();
   call.configuration = router_.configuration();
+  call.endpoint = &router_.options();
   call.region = router_.region();
   call.grant = requester.grant;
   call.account = requester.account;
@@ -224,10 +225,17 @@ absl::Status Service::Execute(const Method& method, const Requester& requester, 
 void Service::Audit(const Requester& requester, const std::string& operation,
                     const std::string& detail, absl::Duration elapsed,
                     const absl::Status& outcome) {
+  AuditCall(requester, operation, "", detail, elapsed, outcome);
+}
+
+void Service::AuditCall(const Requester& requester, const std::string& operation,
+                        absl::string_view admin_method, const std::string& detail,
+                        absl::Duration elapsed, const absl::Status& outcome) {
   const s3::S3Error error = outcome.ok() ? s3::S3Error{"", 200} : HttpErrorOf(outcome);
   s3::RequestRecord record = RecordOf(requester, elapsed, error);
   record.method = "POST";
   record.operation = operation;
+  record.admin_method = admin_method;
   record.detail = detail;
   record.administrative = true;
   router_.Observe(record);

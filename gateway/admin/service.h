@@ -77,6 +77,9 @@ class Service {
   s3::Router& router() { return router_; }
 
  private:
+  void AuditCall(const Requester& requester, const std::string& operation,
+                 absl::string_view admin_method, const std::string& detail, absl::Duration elapsed,
+                 const absl::Status& outcome);
   absl::Status Execute(const Method& method, const Requester& requester, Reach reach,
                        const Message& request, client::Cancellation* cancel, Emit emit);
 

@@ -6,7 +6,9 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
+#include "client/master/retry_loop.h"
 #include "common/base/check.h"
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/types/error.h"
@@ -57,6 +59,12 @@ constexpr absl::string_view kCredentialErrors[] = {"InvalidAccessKeyId", "Signat
                                                    "RequestTimeTooSkewed", "InvalidToken",
                                                    "ExpiredToken"};
 
+// An error travels in trailers, which clients limit to 8 KiB.
+std::string KeyForError(const std::string& key) {
+  constexpr size_t kShownBytesMax = 256;
+  return PrintableKey(key.size() > kShownBytesMax ? key.substr(0, kShownBytesMax) + "..." : key);
+}
+
 // The code and reason by which a gRPC client knows an S3 error.
 absl::Status RpcErrorOf(const s3::S3Error& error, const absl::Status& status) {
   const absl::string_view text = status.message();
@@ -94,6 +102,9 @@ absl::Status HandleObjectCall(client::Client& client, s3::Router& router, Blocki
   if (status.ok()) status = await_turn();
   if (status.ok()) status = method->handler(call);
   call.ticket.Finish(status.ok());
+  if (ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND && !summary.key.empty()) {
+    status = client::Annotate(status, KeyForError(summary.key) + ": ");
+  }
   const s3::S3Error error = s3::ErrorOf(status);
   if (error.http_status == 500) return status;
   rpc.context().AddTrailingMetadata(kS3ErrorTrailer, error.name);

@@ -50,7 +50,6 @@ constexpr char kConsumedField[] = "consumed";
 constexpr char kConversionKeyId[] = "ballastd-minio-conversion";
 constexpr absl::Duration kProgressLogInterval = absl::Seconds(10);
 constexpr absl::Duration kLongerThanAConversion = absl::Hours(24 * 365);
-constexpr size_t kConversionNotesShown = 10;
 constexpr uint32_t kKeysBesideMinio = 8;
 
 using Stage = s3::importer::ConversionOptions::Stage;
@@ -197,9 +196,7 @@ absl::Status MinioConversion::Convert(Store& store, const s3::EndpointOptions& e
 
   LogInfo("ballastd.converted", {{"versions", survey_->versions}});
   notes_.push_back(SummarizeConversion(*survey_, result, resumes_consuming));
-  for (size_t i = 0; i < result.notes.size() && i <= kConversionNotesShown; ++i) {
-    notes_.push_back(i < kConversionNotesShown ? result.notes[i] : "the log has more notes");
-  }
+  for (const std::string& note : SelectConversionNotes(result.notes)) notes_.push_back(note);
   return absl::OkStatus();
 }
 

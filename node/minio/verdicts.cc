@@ -85,6 +85,20 @@ std::string SummarizeConversion(const s3::importer::DiskSurvey& survey,
           : absl::StrCat("; NOT converted: ", result.failure_count, ", see the log"));
 }
 
+std::vector<std::string> SelectConversionNotes(const std::vector<std::string>& notes) {
+  constexpr size_t kShownMax = 10;
+  if (notes.size() <= kShownMax) return notes;
+  std::vector<std::string> shown;
+  std::set<std::string> seen;
+  for (const std::string& note : notes) {
+    const size_t end_of_bucket = note.find(": ");
+    const std::string text = note.substr(end_of_bucket == std::string::npos ? 0 : end_of_bucket);
+    if (shown.size() < kShownMax && seen.insert(text).second) shown.push_back(note);
+  }
+  shown.emplace_back("the log has more notes");
+  return shown;
+}
+
 std::string ShortageAdvice(const s3::importer::SpaceNeeds& needs, bool of_several_machines) {
   const ErasureProfile profile = needs.fitting_profile;
   if (!profile.coded()) return "";

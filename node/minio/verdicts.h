@@ -29,4 +29,7 @@ std::string SummarizeConversion(const s3::importer::DiskSurvey& survey,
 // Empty, or ". " and a sentence with the --erasure that fits and what it gives up.
 std::string ShortageAdvice(const s3::importer::SpaceNeeds& needs, bool of_several_machines);
 
+// For the greeting. A note that many buckets share does not displace the others.
+std::vector<std::string> SelectConversionNotes(const std::vector<std::string>& notes);
+
 }  // namespace ballast::standalone

@@ -104,7 +104,7 @@ absl::Status CheckSealingKeys(FileSystem& fs, const std::vector<std::string>& di
   if (missing.empty() || current_id.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat("the backup needs the sealing key ", absl::StrJoin(missing, " and "),
-                   ", and these disks have ", current_id, "; put your copy in DISK/security/",
+                   ", and these disks have ", current_id, "; put your copy on one as security/",
                    security::SealingKeyFileName(missing.front()),
                    ". If it is lost, move security/sealing.key away from every disk to restore "
                    "without the secrets"));

@@ -58,7 +58,7 @@ constexpr char kExamples[] = R"(Examples:
   ballast cp films/film.mkv films/again.mkv    copy it within the cluster
   ballast replicas films/film.mkv 2            keep two copies of it
   ballast rm films/film.mkv                    remove it
-  ballast status                               show cluster health
+  ballast status                               show the store's health
   ballast --profile office status              the same from anywhere, with an access key
 Exit status: 0 success, 1 failure, 2 invalid usage, 130 interrupted.)";
 
@@ -126,7 +126,7 @@ CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verb
   Verbs verbs(line, options);
   for (const auto add : {AddObjectVerbs, AddServerVerbs, AddHealthVerb, AddGroupVerbs,
                          AddRebalanceVerbs, AddDrainVerbs, AddCheckVerbs, AddSettingsVerb,
-                         AddProtectionVerb, AddPoolVerbs, AddKeyVerbs}) {
+                         AddProtectionVerb, AddSpaceVerb, AddPoolVerbs, AddKeyVerbs}) {
     add(verbs);
   }
   add_verbs(verbs);

@@ -11,6 +11,7 @@
 #include "common/cli/inherited_state.h"
 #include "tools/apply/apply_verb.h"
 #include "tools/backup/verbs.h"
+#include "tools/ballast/buckets/verbs.h"
 #include "tools/ballast/cli_options.h"
 #include "tools/ballast/commands.h"
 #include "tools/ballast/machines/verbs.h"
@@ -36,9 +37,12 @@ void CancelOnSignals(ballast::client::Cancellation& cancel) {
 
 void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddBucketVerbs(verbs);
+  ballast::bucket_cli::AddDocumentVerbs(verbs);
+  ballast::bucket_cli::AddSettingVerbs(verbs);
   ballast::s3::AddSnapshotVerbs(verbs);
   ballast::s3::AddRewindVerb(verbs);
   ballast::s3::AddUndoVerbs(verbs);
+  ballast::s3::AddClockVerb(verbs);
   ballast::s3::AddIntegrationVerbs(verbs);
   ballast::s3::AddWebhookVerbs(verbs);
   ballast::s3::AddDestinationVerbs(verbs);
@@ -62,7 +66,8 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddOpenIdVerbs(verbs);
   ballast::s3::AddLdapVerbs(verbs);
 
-  verbs.Section("everyday use", {"status", "disk", "machine", "key", "bucket", "protection"});
+  verbs.Section("everyday use",
+                {"status", "space", "disk", "machine", "key", "bucket", "protection"});
   verbs.Section("objects", {"put", "get", "ls", "stat", "cp", "rm", "replicas"});
   verbs.Section("access", {"user", "policy", "apply", "openid", "ldap", "encryption", "credentials",
                            "secure", "sealing-key", "integration"});
@@ -71,8 +76,8 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   verbs.Section("earlier states of a bucket", {"deleted", "undelete", "snapshot", "view"});
   verbs.Section("replication to another store", {"destination", "replicate"});
   verbs.Section("diagnosis", {"explain", "trace", "fsck", "copies", "health"});
-  verbs.Section("tuning", {"settings", "rebalance", "repair", "free"});
-  verbs.Section("groups, shards and routing",
+  verbs.Section("tuning", {"settings", "rebalance", "repair", "free", "clock"});
+  verbs.Section("groups of masters, shards and routing",
                 {"group", "shards", "shard", "migrations", "member", "pool"});
   verbs.Section("disks and machines, by their older names",
                 {"servers", "drain", "undrain", "node", "invite"});

@@ -139,7 +139,7 @@ absl::StatusOr<api::KeyRing> RewrapAll(Call& call, const api::RotateEncryptionRe
     message.add_warnings("the ring is full: a rotation now wraps it anew, but adds no key");
   if (request.to_sealing_key()) {
     message.add_warnings(
-        "the master key is now this store's present DISK/security/sealing.key; back that file up, "
+        "the master key is now the present security/sealing.key on the disks; back that file up, "
         "and do not replace it with an older copy");
   }
   return message;

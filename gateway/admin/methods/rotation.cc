@@ -70,9 +70,10 @@ std::string RemedyFor(const v1::GetRotationResponse::Waiting& waiting) {
             : absl::StrCat("'ballast node remove ", waiting.node(), " --no-wait' and "),
         revoke, ", and add it again after the rotation");
   }
-  return absl::StrCat(
-      "start it, upgrade it or check its log; if it is gone, run ",
-      waiting.node().empty() ? revoke : absl::StrCat("'ballast node remove ", waiting.node(), "'"));
+  // The status knows whether a machine is down, and whether its removal would lose data.
+  return absl::StrCat("it may only be slow; if this lasts, check its log and its release. ",
+                      waiting.node().empty() ? "If it is permanently lost, run " + revoke
+                                             : "If it is down, 'ballast status' says what to do");
 }
 
 api::KeyRotation KeyRotationOf(const v1::GetRotationResponse& state) {

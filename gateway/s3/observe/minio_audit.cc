@@ -78,6 +78,7 @@ std::string MinioAuditEntry(const RequestRecord& record, const std::string& depl
   if (!record.version_id.empty())
     AddAuditText(entry["requestQuery"], "versionId", record.version_id);
   if (!record.detail.empty()) AddAuditText(entry["tags"], "detail", record.detail);
+  if (!record.admin_method.empty()) AddAuditText(entry["tags"], "adminMethod", record.admin_method);
   return entry.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 

@@ -65,6 +65,7 @@ std::string RequestLine(const RequestRecord& record) {
   add_text("id", record.id);
   line["origin"] = kOriginNames.at(static_cast<size_t>(record.origin));
   add_text("operation", record.operation);
+  add_text("admin_method", record.admin_method);
   add_text("method", record.method);
   add_text("bucket", record.bucket);
   add_text("key", record.key, kNameBytesMax);

@@ -37,6 +37,7 @@ struct RequestRecord {
   absl::string_view access_key_id;  // empty unless it was authenticated
   absl::string_view account;
   absl::Span<const EntryOutcome> entries;  // input: of DeleteObjects
+  absl::string_view admin_method = {};     // of the admin API, such as "SetQuota"
 };
 
 // Implementations are thread-safe and do not block: they run on the thread of the request.

@@ -186,8 +186,8 @@ absl::Status NoSpace(size_t roomy, size_t usable, const ChunksToPlace& request) 
       v1::REASON_NO_SPACE,
       absl::StrCat("a chunk of ", FormatBytes(request.chunk_bytes), " needs space on ",
                    request.required_replicas, request.required_replicas == 1 ? " disk" : " disks",
-                   ", and ", roomy, " of the ", usable,
-                   " usable ones have it; delete objects or add disks"));
+                   ", but ", usable - roomy, " of ", usable, usable - roomy == 1 ? " is" : " are",
+                   " full; free space or add disks"));
 }
 
 }  // namespace

@@ -229,7 +229,8 @@ constexpr char kWaits[] =
 void AddGroupVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
   const auto group = std::make_shared<std::string>();
-  verbs.Add("group", "List, add and remove master groups");
+  verbs.Add("group", "Manage the groups of masters that hold the metadata (for users: user group)")
+      .Footer("For groups of users, see 'ballast user group'.");
   verbs.Add("group list", "List the groups with their masters and shard counts", RunGroupList)
       .Footer("Example: ballast group list");
   const auto masters = std::make_shared<std::vector<std::string>>();

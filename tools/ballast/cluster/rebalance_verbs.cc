@@ -215,13 +215,15 @@ void AddRebalanceVerbs(Verbs& verbs) {
   verbs.Add("rebalance stop", "Stop scheduling new moves", RunRebalanceStop)
       .Footer("Example: ballast rebalance stop");
   verbs
-      .Add("copies", "Show which chunks are being copied or moved, and why", RunCopies,
+      .Add("copies", "Show what repair and rebalancing are moving between disks", RunCopies,
            [&options](const std::set<std::string>&) {
              return options.ended_shown > 1000 ? Misuse("--ended: 0 to 1000") : absl::OkStatus();
            })
       .Uint("--ended", &options.ended_shown,
             "Number of finished copies to show per group, 0 to 1000")
-      .Footer("Example: ballast copies --ended 20");
+      .Footer(
+          "'ballast protection' and 'ballast replicas' set the number of copies. For a copy in "
+          "another store, see 'ballast replicate'.\nExample: ballast copies --ended 20");
   verbs.Add("repair", "Control automatic repair");
   verbs
       .Add("repair all", "Resume full repair after many servers became unresponsive at once",

@@ -32,7 +32,7 @@ constexpr absl::Duration kWaitingNoteDelay = absl::Seconds(5);
 
 std::string FinishedText(const api::KeyRotation& rotation) {
   const auto file = [](const std::string& id) {
-    return absl::StrCat("DISK/security/", security::SealingKeyFileName(id));
+    return absl::StrCat("security/", security::SealingKeyFileName(id), " on each disk");
   };
   std::string text = absl::StrCat(
       "the certificate authority, the servers' keys and the sealing key are replaced\n"

@@ -493,7 +493,7 @@ void AddObjectVerbs(Verbs& verbs) {
             "Number of ranges and chunks to transfer concurrently, 1 to 16")
       .Footer("The servers copy the data. Example: ballast cp films/film.mkv old/film.mkv");
   verbs
-      .Add("replicas", "Set the number of copies of an object, or of all objects under a prefix",
+      .Add("replicas", "Set how many copies of an object or prefix this store keeps on its disks",
            RunReplicas, after_shared(CheckReplicaCount))
       .Positional("KEY", &options.key, "Object key, or a prefix that ends with /")
       .Positional("N", &raw.replicas,
@@ -503,6 +503,8 @@ void AddObjectVerbs(Verbs& verbs) {
       .Environment("")
       .Footer(
           "Copies are added or removed in the background. Objects stored later are not affected.\n"
+          "For a bucket or the whole store, see 'ballast protection'. For a copy in another store, "
+          "see 'ballast replicate'.\n"
           "Examples: ballast replicas films/film.mkv 2\n          ballast replicas films/ default");
   verbs.Add("ls", "List objects in key order", RunLs, after_shared(CheckLs))
       .Positional("PREFIX", &options.prefix, "List only keys with this prefix", false)

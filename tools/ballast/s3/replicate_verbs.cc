@@ -364,7 +364,8 @@ void AddReplicateVerbs(client::Verbs& verbs) {
       return SplitReplicateArguments(*flags, needs_destination);
     };
   };
-  verbs.Add("replicate", "Keep a copy of buckets in another store");
+  verbs.Add("replicate", "Keep a copy of buckets in another store")
+      .Footer("For the number of copies within this store, see 'ballast protection'.");
   verbs
       .Add("replicate add", "Replicate a bucket, or all, to a destination", run(RunReplicateAdd),
            split(true))

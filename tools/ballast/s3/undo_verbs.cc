@@ -3,6 +3,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
@@ -82,9 +83,8 @@ absl::Status PrintDeletedBuckets(client::Command& command, const UndoFlags& flag
     if (bucket.deleted_unix_ms() < flags.since_unix_ms) continue;
     *shown.add_buckets() = bucket;
     table.Row({bucket.name(), bucket.id(), bucket.owner(), XmlDate(bucket.deleted_unix_ms()),
-               absl::StrCat(bucket.expires_unix_ms() == kUnixMsEnd - 1
-                                ? "'ballast free --retained'"
-                                : XmlDate(bucket.expires_unix_ms()),
+               absl::StrCat(bucket.retained() ? "'ballast free --retained'"
+                                              : XmlDate(bucket.expires_unix_ms()),
                             bucket.name_taken() ? "  name taken" : "")});
   }
   return client::PrintEither(
@@ -100,8 +100,13 @@ absl::Status RunDeleted(client::Command& command, const UndoFlags& flags) {
   request.set_target(flags.target);
   request.set_since_unix_ms(flags.since_unix_ms);
   request.set_bucket_id(flags.bucket_id);
+  bool needs_header = !command.options.json;
   do {
     ASSIGN_OR_RETURN(const auto page, command.Call<api::ListDeletedObjectsResponse>(request));
+    if (!page.objects().empty() && std::exchange(needs_header, false)) {
+      RETURN_IF_ERROR(client::Print(absl::StrFormat("%-24s  %-8s  %-16s  %10s  key\n", "removed",
+                                                    "cause", "id (per key)", "size")));
+    }
     for (const api::DeletedObject& object : page.objects()) {
       RETURN_IF_ERROR(client::PrintEither(
           command, object,
@@ -229,7 +234,9 @@ void AddUndoVerbs(client::Verbs& verbs) {
       .Environment("")
       .String("--bucket-id", &flags->bucket_id, bucket_id_help)
       .Environment("")
-      .Footer("Example: ballast deleted photos/2026/ --since 10m");
+      .Footer(
+          "An id selects among the earlier contents of one key, so different keys can have the "
+          "same id.\nExample: ballast deleted photos/2026/ --since 10m");
   verbs
       .Add(
           "undelete", "Restore deleted objects, or a deleted bucket with its objects",

@@ -70,7 +70,7 @@ auto ChangeUserGroup(Fill fill) {
 }  // namespace
 
 void AddUserGroupVerbs(client::Verbs& verbs) {
-  verbs.Add("user group", "Manage groups, which give named policies to their members");
+  verbs.Add("user group", "Manage groups of users, which give named policies to their members");
   const auto flags = std::make_shared<UserGroupFlags>();
   const auto add = [&](const std::string& word, const std::string& help, const std::string& more,
                        auto run) -> FlagSet& {

@@ -13,7 +13,7 @@ import grpc
 from ._access_key import AccessKey, Headers
 from ._failover import Addresses, Effect, Failover
 from ._schema import types_of
-from .errors import BallastError, not_executed
+from .errors import BallastError, invalid_argument, not_executed
 from .tls import channel_factory
 
 OBJECTS = "/ballast.v1.objects.Objects/"
@@ -47,6 +47,10 @@ class Connection:
         # Between calls, only this poller reads from sockets and reconnects. Its default is 5 s.
         os.environ.setdefault("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "100")
         self.addresses = Addresses(cluster)
+        for address in self.addresses.all():
+            if address.lower().startswith(("http://", "https://")):
+                raise invalid_argument(f"'{address}' is a URL; give HOST:PORT of the cluster's port (7400 by default), "
+                                       "which is not the S3 port")
         self.seconds = seconds
         self._key = key
         self._open = channel_factory(credentials, _CHANNEL_OPTIONS, ca_file)
