@@ -58,6 +58,8 @@ class Cursor {
   // Replaces the end, so that one cursor serves many searches; the next call must be Seek. False if
   // that takes a new cursor.
   virtual bool SetEnd(absl::string_view /*end*/) { return false; }
+  // An independent cursor of the same moment and end, without a position. Null if the store has none.
+  virtual std::unique_ptr<Cursor> Fork() const { return nullptr; }
 };
 
 // A part of a table that cannot be read. It held values or erasures of keys in [first, last].

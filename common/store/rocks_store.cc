@@ -135,17 +135,18 @@ struct Erases {
 class RocksCursor final : public Cursor {
  public:
   RocksCursor(rocksdb::DB& db, RocksFiles& files, Erases& erases, EmptyRanges empty,
-              std::string end, OrderedStore::Access access)
+              std::string end, rocksdb::ReadOptions options,
+              std::shared_ptr<rocksdb::ManagedSnapshot> snapshot)
       : db_(db),
         files_(files),
         erases_(erases),
         empty_(std::move(empty)),
         end_(std::move(end)),
         bound_(end_),
-        snapshot_(&db),
-        options_(ReadOptionsFor(access)) {
+        snapshot_(std::move(snapshot)),
+        options_(std::move(options)) {
     options_.iterate_upper_bound = &bound_;
-    options_.snapshot = snapshot_.snapshot();
+    options_.snapshot = snapshot_->snapshot();
   }
 
   void Seek(absl::string_view key) override {
@@ -171,6 +172,9 @@ class RocksCursor final : public Cursor {
     return status_.ok();
   }
   absl::Status status() const override { return status_; }
+  std::unique_ptr<Cursor> Fork() const override {
+    return std::make_unique<RocksCursor>(db_, files_, erases_, empty_, end_, options_, snapshot_);
+  }
 
  private:
   // `move` goes to the first key that is not less than `from`.
@@ -215,7 +219,7 @@ class RocksCursor final : public Cursor {
   const EmptyRanges empty_;  // as of the snapshot
   std::string end_;
   rocksdb::Slice bound_;
-  rocksdb::ManagedSnapshot snapshot_;
+  const std::shared_ptr<rocksdb::ManagedSnapshot> snapshot_;
   rocksdb::ReadOptions options_;
   std::unique_ptr<rocksdb::Iterator> iterator_;
   bool valid_ = false;
@@ -308,7 +312,8 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   std::unique_ptr<Cursor> NewCursor(std::string end, Access access) override {
     absl::MutexLock lock(&erases_.mu);
     return std::make_unique<RocksCursor>(*db_, *files_, erases_, erases_.ranges, std::move(end),
-                                         access);
+                                         ReadOptionsFor(access),
+                                         std::make_shared<rocksdb::ManagedSnapshot>(db_.get()));
   }
 
   void Put(absl::string_view key, absl::string_view value) override {

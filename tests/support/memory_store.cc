@@ -31,6 +31,9 @@ class MemoryCursor final : public store::Cursor {
   absl::Status status() const override {
     return damaged_ ? absl::DataLossError("damaged") : absl::OkStatus();
   }
+  std::unique_ptr<store::Cursor> Fork() const override {
+    return std::make_unique<MemoryCursor>(entries_, end_, damaged_);
+  }
 
  private:
   const std::shared_ptr<const Entries> entries_;

@@ -342,13 +342,21 @@ void ObjectDatabase::EndSearches() {
   search_.reset();
 }
 
+ObjectDatabase::Snapshot ObjectDatabase::TakeSnapshot(TableId table,
+                                                      const Snapshot* earlier) const {
+  if (earlier != nullptr && earlier->store == store_) return {store_, earlier->cursor->Fork()};
+  return {store_, store_->NewCursor(EndOfPrefix(RecordKey(table, "")), Access::kBulk)};
+}
+
 absl::Status ObjectDatabase::Scan(TableId table, absl::string_view prefix, absl::string_view after,
-                                  absl::FunctionRef<bool(const ObjectRecord&)> fn) {
+                                  absl::FunctionRef<bool(const ObjectRecord&)> fn,
+                                  const Snapshot* earlier) {
   const bool from_prefix = after.empty() || after < prefix;
   std::string from = from_prefix ? RecordKey(table, prefix) : RecordKey(table, after) + '\0';
   return ReadStore([&](store::OrderedStore& store) -> absl::Status {
-    const auto cursor = store.NewCursor(EndOfPrefix(RecordKey(table, prefix)),
-                                        prefix.empty() ? Access::kBulk : Access::kNormal);
+    const auto cursor =
+        prefix.empty() ? TakeSnapshot(table, earlier).cursor
+                       : store.NewCursor(EndOfPrefix(RecordKey(table, prefix)), Access::kNormal);
     for (cursor->Seek(from); cursor->valid(); cursor->Next()) {
       ASSIGN_OR_RETURN(
           const ObjectRecord record,

@@ -79,9 +79,18 @@ class ObjectDatabase {
   std::optional<ObjectRecord> Take(TableId table, absl::string_view position);
   void Write(TableId table, const ObjectRecord& record);
   void Erase(TableId table, absl::string_view position);
-  // As ObjectTable::Scan.
+  // A table's records at one moment. Until it is read, it costs no memory, and only delays the
+  // removal of replaced records from the disk.
+  struct Snapshot {
+    std::shared_ptr<store::OrderedStore> store;  // outlives the cursor
+    std::unique_ptr<store::Cursor> cursor;
+  };
+  // Of the present, or of the moment of `earlier` unless a salvage has replaced its store.
+  Snapshot TakeSnapshot(TableId table, const Snapshot* earlier = nullptr) const;
+  // As ObjectTable::Scan. `earlier` is as above, and requires an empty prefix.
   absl::Status Scan(TableId table, absl::string_view prefix, absl::string_view after,
-                    absl::FunctionRef<bool(const ObjectRecord&)> fn);
+                    absl::FunctionRef<bool(const ObjectRecord&)> fn,
+                    const Snapshot* earlier = nullptr);
   // As Find, for the newest entry of `key` in a table of versions that existed at the moment.
   const ObjectRecord* FindAt(TableId table, absl::string_view key, const Moment& moment);
   // Null if FindAt would not wait for a disk.

@@ -144,7 +144,9 @@ ObjectTable::Set::const_iterator ObjectTable::From(absl::string_view key) const 
 }
 
 void ObjectTable::Keep(absl::string_view key) {
-  for (ObjectCut* const cut : state_->cuts) cut->Keep(key, Find(key));
+  for (ObjectCut* const cut : state_->cuts) {
+    if (cut->snapshot_ == nullptr) cut->Keep(key, Find(key));
+  }
 }
 
 ObjectCut::ObjectCut(const ObjectTable& table) : state_(table.state_) {
@@ -160,6 +162,15 @@ ObjectCut::~ObjectCut() { std::erase(state_->cuts, this); }
 
 void ObjectCut::Keep(absl::string_view key, const ObjectRecord* record) {
   if (key <= read_ || kept_.contains(key)) return;
+  constexpr size_t kNodeBytes = 96;
+  kept_bytes_ += kNodeBytes + key.size() + (record == nullptr ? 0 : record->memory_bytes());
+  if (kept_bytes_ > kKeptBytesMax && state_->id != 0) {
+    ObjectDatabase::Snapshot snapshot = state_->database->TakeSnapshot(state_->id);
+    if (snapshot.cursor->Fork() != nullptr) {
+      snapshot_ = std::make_unique<ObjectDatabase::Snapshot>(std::move(snapshot));
+      return;
+    }
+  }
   kept_.emplace(std::string(key),
                 record == nullptr ? std::nullopt : std::optional<ObjectRecord>(record->Copy()));
 }
@@ -181,26 +192,32 @@ bool ObjectCut::VisitUpTo(const ObjectRecord& stored, ObjectTable::Visitor fn) {
 
 absl::StatusOr<bool> ObjectCut::TryRead(ObjectTable::Visitor fn) {
   bool more = true;
-  RETURN_IF_ERROR(state_->Scan("", std::string(read_), [&](const ObjectRecord& now) {
-    more = VisitUpTo(now, fn);
+  const auto visit = [&](const ObjectRecord& stored) {
+    more = VisitUpTo(stored, fn);
     return more;
-  }));
+  };
+  const std::string after = read_;
+  RETURN_IF_ERROR(snapshot_ == nullptr
+                      ? state_->Scan("", after, visit)
+                      : state_->database->Scan(state_->id, "", after, visit, snapshot_.get()));
   while (more && !kept_.empty()) more = VisitFirstKept(fn);
   return more;
 }
 
 bool ObjectCut::UsesLoads() const {
-  return state_->database != nullptr && state_->counts.records > 0 && !loaded_->failed;
+  return state_->database != nullptr && (snapshot_ != nullptr || state_->counts.records > 0) &&
+         !loaded_->failed;
 }
 
 store::BlockingRead ObjectCut::PlanLoad(size_t bytes, const Encoder& encode) const {
   if (!UsesLoads() || loaded_->last || loaded_->next < loaded_->records.size()) return nullptr;
-  return [store = state_->database->store(), table = state_->id, after = read_, target = loaded_,
-          bytes, encode]() -> absl::AnyInvocable<void()> {
+  // Its moment is fixed here, since changes that follow may no longer be kept.
+  return [snapshot = state_->database->TakeSnapshot(state_->id, snapshot_.get()),
+          table = state_->id, after = read_, target = loaded_, bytes,
+          encode]() -> absl::AnyInvocable<void()> {
     Loaded loaded;
     ObjectCodec codec;
-    const auto cursor = store->NewCursor(EndOfPrefix(RecordKey(table, "")),
-                                         store::OrderedStore::Access::kBulk);
+    const auto& cursor = snapshot.cursor;
     cursor->Seek(RecordKey(table, after) + '\0');
     for (size_t sum = 0; cursor->valid() && sum <= bytes; cursor->Next()) {
       absl::StatusOr<ObjectRecord> record =

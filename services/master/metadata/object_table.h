@@ -123,9 +123,12 @@ class ObjectTable {
 };
 
 // A table as it was when this was made, read in key order and in parts, while the table changes or goes.
-// Costs memory for what changed and was not read yet.
+// Costs memory for what changed and was not read yet. In a database, a snapshot takes over once that
+// exceeds kKeptBytesMax; most cuts need none, and so do not delay the reclaiming of disk space.
 class ObjectCut {
  public:
+  static constexpr size_t kKeptBytesMax = 16384;  // a backup has four cuts for each shard
+
   explicit ObjectCut(const ObjectTable& table);
   ~ObjectCut();
   ObjectCut(const ObjectCut&) = delete;
@@ -143,6 +146,7 @@ class ObjectCut {
   absl::StatusOr<bool> TryRead(ObjectTable::Visitor fn);
   // True if a salvage may have taken something from the database that it had for this cut.
   bool outdated() const;
+  size_t kept_records() const { return kept_.size(); }
 
   // --- reading without waiting for a disk ---
   using Encoder = std::function<void(const ObjectRecord&, ImageWriter&)>;
@@ -171,6 +175,8 @@ class ObjectCut {
 
   std::shared_ptr<ObjectTable::State> state_;
   std::shared_ptr<Loaded> loaded_ = std::make_shared<Loaded>();
+  std::unique_ptr<ObjectDatabase::Snapshot> snapshot_;  // `kept_` has the changes before it
+  size_t kept_bytes_ = 0;                               // including those that have been read
   uint64_t salvages_ = 0;
   std::string read_;  // up to this key; no key is empty
   std::map<std::string, std::optional<ObjectRecord>, std::less<>>

@@ -55,5 +55,5 @@ ballast_test(master_updates_test LABEL unit SOURCES metadata/shard_updates_test.
   ALONE leader/old_spares_test.cc
   DEPS master_leader test_support)
 ballast_test(master_database_test LABEL unit TIMEOUT 600
-  SOURCES database/crash_test.cc database/equivalence_test.cc database/salvage_test.cc
+  SOURCES database/crash_test.cc database/cut_test.cc database/equivalence_test.cc database/salvage_test.cc
   DEPS master_metadata common_store_rocks common_raft_driver raft_shim_for_tests test_support)
