@@ -14,6 +14,29 @@
 namespace ballast::master {
 namespace {
 
+class ScanCountingCursor final : public store::Cursor {
+ public:
+  ScanCountingCursor(std::unique_ptr<Cursor> inner, int& scans)
+      : inner_(std::move(inner)), scans_(scans) {}
+
+  void Seek(absl::string_view key) override {
+    ++scans_;
+    inner_->Seek(key);
+  }
+  void Next() override { inner_->Next(); }
+  absl::string_view key() const override { return inner_->key(); }
+  absl::string_view value() const override { return inner_->value(); }
+  bool valid() const override { return inner_->valid(); }
+  absl::Status status() const override { return inner_->status(); }
+  std::unique_ptr<Cursor> Fork() const override {
+    return std::make_unique<ScanCountingCursor>(inner_->Fork(), scans_);
+  }
+
+ private:
+  const std::unique_ptr<Cursor> inner_;
+  int& scans_;
+};
+
 class ScanCountingStore final : public store::OrderedStore {
  public:
   ScanCountingStore(std::shared_ptr<OrderedStore> inner, int& scans)
@@ -23,8 +46,9 @@ class ScanCountingStore final : public store::OrderedStore {
     return inner_->Get(key, access);
   }
   std::unique_ptr<store::Cursor> NewCursor(std::string end, Access access) override {
-    if (access == Access::kBulk) ++scans_;
-    return inner_->NewCursor(std::move(end), access);
+    auto cursor = inner_->NewCursor(std::move(end), access);
+    if (access != Access::kBulk) return cursor;
+    return std::make_unique<ScanCountingCursor>(std::move(cursor), scans_);
   }
   void Put(absl::string_view key, absl::string_view value) override { inner_->Put(key, value); }
   void Erase(absl::string_view key) override { inner_->Erase(key); }
