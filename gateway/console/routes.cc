@@ -218,6 +218,11 @@ absl::Status Routes::HandleCallback(Exchange& exchange) {
 absl::Status Routes::SendSession(Exchange& exchange) const {
   const Visitor& visitor = exchange.visitor;
   const iam::Principal& principal = visitor.principal;
+  const admin::Grant grant = admin::GrantOf(principal, exchange.request);
+  const auto may_call = [&grant](absl::string_view name) {
+    const absl::StatusOr<admin::Method> method = admin::Method::Named(name);
+    return method.ok() && admin::Authorize(*method, grant).ok();
+  };
   return SendJson({{"access_key", visitor.login.access_key_id},
                    {"account", visitor.principal.account},
                    {"role", RoleName(RoleIn(exchange.request, principal))},
@@ -227,6 +232,8 @@ absl::Status Routes::SendSession(Exchange& exchange) const {
                    {"read_only", visitor.principal.read_only},
                    {"buckets", visitor.principal.buckets},
                    {"manages_keys", principal.manages_keys && !principal.narrowed()},
+                   {"may_trace", may_call("Trace")},
+                   {"may_read_log", may_call("FollowLog")},
                    {"openid_name", visitor.login.openid_name},
                    {"directory_name", visitor.login.directory_name}},
                   exchange.response);

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A client of the console's API that behaves like its page."""
 
+import contextlib
 import http.client
 import json
 import re
+import time
 from dataclasses import dataclass
 from urllib.parse import quote, urlsplit
 
@@ -49,6 +51,21 @@ class Page:
 
     def post(self, path, **fields):
         return self.send("POST", path, json.dumps(fields))
+
+    @contextlib.contextmanager
+    def stream(self, method, **request):
+        """Yields an iterator over the results of an admin method that streams without end."""
+        def results(response):
+            deadline = time.monotonic() + CALL_SECONDS
+            while time.monotonic() < deadline:
+                yield json.loads(response.readline())["result"]
+
+        connection = http.client.HTTPConnection(urlsplit(self.url).netloc, timeout=CALL_SECONDS)
+        with contextlib.closing(connection):
+            connection.request("POST", f"/api/admin/{method}", json.dumps(request), self.headers)
+            with connection.getresponse() as response:
+                assert response.status == 200, response.read()
+                yield results(response)
 
     def log_in(self, key, secret, fields=("access_key", "secret_key")):
         reply = self.post("/api/login", **dict(zip(fields, (key, secret))))

@@ -11,6 +11,7 @@
 #include "common/base/uuid.h"
 #include "common/types/error.h"
 #include "gateway/admin/integrations/config_change.h"
+#include "gateway/admin/methods/all_nodes.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/s3/config_effects.h"
 #include "gateway/s3/config_watch.h"
@@ -156,6 +157,7 @@ absl::StatusOr<api::RestartNodesResponse> RestartNodes(Call& call,
 
 absl::Status FollowLog(Call& call, const api::FollowLogRequest& request,
                        Stream<api::FollowLogResponse> stream) {
+  if (request.all_nodes()) return FollowAllNodes(call, request, stream);
   uint64_t position = 0;
   for (uint64_t polls = 0; polls == 0 || !call.cancel.WaitFor(kLogPoll); ++polls) {
     std::vector<s3::RecentLine> lines = s3::ReadRecentLog(position);

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`ballast trace` without arguments, on one machine and in a cluster."""
+"""`ballast trace` without arguments, and the console's streams, on one machine and in a cluster."""
 
 import json
 
 import machines_case
+from console_case import Page
 from machines import health
 from machines_case import FOUNDER, MachinesCase
+from s3_load import ACCESS_KEY, SECRET_KEY
 
 
 class TraceTest(MachinesCase):
@@ -21,12 +23,34 @@ class TraceTest(MachinesCase):
         local.stop(name)
         self.assertEqual(len({json.loads(line)["endpoint"] for line in output.splitlines()}), len(machines))
 
+    def read_until(self, stream, nodes, wanted):
+        while nodes:
+            line = next(stream)
+            if wanted(line):
+                nodes = nodes - {line["node"]}
+
+    def assert_console_follows(self, a, b):
+        page = Page(f"http://{a.host}:9001", source="")
+        self.assertTrue(page.log_in(ACCESS_KEY, SECRET_KEY).json["may_trace"])
+        with page.stream("FollowLog", all_nodes=True) as log:
+            self.read_until(log, {"a", "b"}, lambda line: line["text"])
+        with page.stream("Trace", all_nodes=True) as trace:
+            self.read_until(trace, {"a", "b"}, lambda line: not line["node_error"])
+            health(a, "live")
+            health(b, "live")
+            self.read_until(trace, {"a", "b"}, lambda line: line["operation"] == "Health")
+            self.kill(b)
+            self.read_until(trace, {"b"}, lambda line: line["node_error"])
+            b.start()
+            self.read_until(trace, {"b"}, lambda line: not line["node_error"])
+
     def test_it_follows_every_node(self):
         a, b = self.machine("a"), self.machine("b")
-        a.start(env=FOUNDER)
+        a.start("--verbose", env=FOUNDER)
         self.assert_follows("alone", [a])
-        b.start("--join", a.invite())
+        b.start("--verbose", "--join", a.invite())
         self.assert_follows("both", [a, b])
+        self.assert_console_follows(a, b)
 
 
 if __name__ == "__main__":
