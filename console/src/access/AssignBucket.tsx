@@ -3,7 +3,9 @@
 import { NativeSelect } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
+import { useQueryClient } from "@tanstack/react-query";
 import { callAdmin } from "../api";
+import { refreshBuckets } from "../buckets/queries";
 import { notifyWarnings } from "../ui";
 import { AccountSelect } from "./AccountSelect";
 import { DialogButtons } from "./forms/DialogButtons";
@@ -19,8 +21,10 @@ function AssignBucket({ initial }: { initial: { owner: string; bucket: string } 
   const [bucket, setBucket] = useInputState(initial.bucket);
   const buckets = useBucketNames();
   const current = useUsers().data?.find((user) => user.buckets.includes(bucket))?.name ?? STORE_ACCOUNT;
+  const queries = useQueryClient();
   const assign = useAccessChange(async () => {
     const { warnings } = await callAdmin("AssignBucket", { user: owner, bucket });
+    await refreshBuckets(queries);
     notifyWarnings(warnings);
     modals.closeAll();
   });

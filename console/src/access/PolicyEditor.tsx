@@ -38,7 +38,7 @@ export function PolicyEditor({ stored, store, examples, removable = true }: Prop
   return (
     <Loaded query={stored}>
       {(current) => (
-        <Form onSubmit={() => submit(text.trim())}>
+        <Form onSubmit={() => submit(text.trimEnd())}>
           <PolicyField
             aria-label="Policy in JSON"
             placeholder="No policy. Enter one in the JSON language of IAM, or start from an example."

@@ -18,6 +18,8 @@ export interface Session {
   buckets: string[];
   /** Whether the account is a user who may create and change keys of their own. */
   manages_keys?: boolean;
+  may_trace: boolean;
+  may_read_log: boolean;
 }
 
 export const SessionContext = createContext<Session | null>(null);

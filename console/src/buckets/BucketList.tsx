@@ -19,7 +19,6 @@ import { OpenByName } from "./OpenByName";
 import { bucketPath } from "./paths";
 import { BUCKETS, useUsage, useViews } from "./queries";
 import { FeatureBadges, QuotaBar } from "./UsageParts";
-import { DeletedBuckets } from "./undo/DeletedBuckets";
 
 const FILTER_FROM = 10;
 
@@ -78,7 +77,7 @@ export function BucketList() {
           </Paper>
         )}
       </Loaded>
-      {isUser ? <OpenByName /> : <DeletedBuckets />}
+      {isUser && <OpenByName />}
     </>
   );
 }

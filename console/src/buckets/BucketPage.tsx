@@ -1,25 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Anchor, Group, Tabs, Text, useMatches } from "@mantine/core";
-import { IconArrowBackUp, IconFiles, IconHistory, IconSettings } from "@tabler/icons-react";
-import { Link, useNavigate, useParams } from "react-router-dom";
-import { useSession } from "../api";
+import { IconFiles, IconRestore, IconSettings } from "@tabler/icons-react";
+import { Link, useNavigate, useParams, useSearchParams } from "react-router-dom";
 import { formatBytes, formatCount, PageHeader } from "../ui";
 import { Browser } from "./browse/Browser";
-import { History } from "./history/History";
 import { ViewPage } from "./history/ViewPage";
 import { useMoment } from "./history/views";
 import { Name } from "./Name";
-import { type BucketTab, tabPath } from "./paths";
-import { useMayHaveVersions, useUsage } from "./queries";
+import { type BucketTab, placeOf, tabPath } from "./paths";
+import { useUsage } from "./queries";
 import { Settings } from "./settings/Settings";
 import { FeatureBadges } from "./UsageParts";
-import { Undo } from "./undo/Undo";
+import { DeletedTab } from "./undo/DeletedTab";
 
 const TABS = [
   { value: "objects", label: "Objects", Icon: IconFiles, Page: Browser },
-  { value: "history", label: "History", Icon: IconHistory, Page: History },
-  { value: "undo", label: "Undo", Icon: IconArrowBackUp, Page: Undo },
+  { value: "deleted", label: "Deleted data", Icon: IconRestore, Page: DeletedTab },
   { value: "settings", label: "Settings", Icon: IconSettings, Page: Settings },
 ];
 
@@ -64,19 +61,18 @@ function Summary({ bucket }: { bucket: string }) {
 
 function BucketTabs({ bucket, tab }: { bucket: string; tab: BucketTab }) {
   const navigate = useNavigate();
+  const { prefix } = placeOf(useSearchParams()[0]);
   const wide = useMatches({ base: false, xs: true }, { getInitialValueInEffect: false });
-  const offered: Record<string, boolean> = { history: useMayHaveVersions(bucket), undo: useSession().role !== "user" };
-  const tabs = TABS.filter(({ value }) => value === tab || offered[value] !== false);
   return (
-    <Tabs value={tab} keepMounted={false} onChange={(next) => navigate(tabPath(bucket, next as BucketTab))}>
+    <Tabs value={tab} keepMounted={false} onChange={(next) => navigate(tabPath(bucket, next as BucketTab, { prefix }))}>
       <Tabs.List mb="md">
-        {tabs.map(({ value, label, Icon }) => (
+        {TABS.map(({ value, label, Icon }) => (
           <Tabs.Tab key={value} value={value} px={{ base: 10, xs: "md" }} leftSection={wide && <Icon size={16} />}>
             {label}
           </Tabs.Tab>
         ))}
       </Tabs.List>
-      {tabs.map(({ value, Page }) => (
+      {TABS.map(({ value, Page }) => (
         <Tabs.Panel key={value} value={value}>
           <Page bucket={bucket} />
         </Tabs.Panel>

@@ -27,7 +27,7 @@ export function openDelete(bucket: string, selection: Selection, onDeleted?: () 
 function DeleteDialog({ bucket, selection, onDeleted }: Props) {
   const versioning = useVersioning(bucket);
   const notice = useUndoNotice(bucket);
-  const [allVersions, setAllVersions] = useState(false);
+  const [allVersions, setAllVersions] = useState(selection.onlyDeleted ?? false);
   const [typed, setTyped] = useState("");
   const [progress, setProgress] = useState({ deleted: 0, refused: 0, examples: [] as Refusal[] });
   const [closed] = useState(() => new AbortController());
@@ -61,13 +61,13 @@ function DeleteDialog({ bucket, selection, onDeleted }: Props) {
         <Checkbox
           label="Delete all versions permanently"
           checked={allVersions}
-          disabled={run.isPending}
+          disabled={run.isPending || selection.onlyDeleted}
           onChange={(event) => setAllVersions(event.target.checked)}
         />
       )}
       <Text size="sm" c="dimmed">
         {versioning.data === "Enabled" && !allVersions
-          ? "The bucket is versioned, so you can restore these objects with “Show deleted”."
+          ? "The bucket is versioned, so you can restore these objects under “Deleted data”."
           : versioning.data === "Off" || allVersions
             ? notice
             : versioning.isPending || `Objects that have no version id are removed. ${notice}`}

@@ -5,8 +5,6 @@
 export interface Place {
   /** A directory, followed by the start of a name to search for. */
   prefix?: string;
-  /** Whether deleted objects are listed. */
-  deleted?: boolean;
   /** The key whose details are open. */
   object?: string;
   version?: string;
@@ -15,22 +13,21 @@ export interface Place {
 export function placeOf(query: URLSearchParams): Place {
   return {
     prefix: query.get("prefix") ?? "",
-    deleted: query.has("deleted"),
     object: query.get("object") || undefined,
     version: query.get("version") || undefined,
   };
 }
 
-export function bucketPath(bucket: string, place: Place = {}): string {
+export type BucketTab = "objects" | "deleted" | "settings";
+
+export function tabPath(bucket: string, tab: BucketTab, place: Place = {}): string {
   const entries = Object.entries(place).flatMap(([name, value]) => (value ? [[name, String(value)]] : []));
   const query = new URLSearchParams(entries).toString();
-  return `/buckets/${encodeURIComponent(bucket)}${query && `?${query}`}`;
+  return `/buckets/${encodeURIComponent(bucket)}${tab === "objects" ? "" : `/${tab}`}${query && `?${query}`}`;
 }
 
-export type BucketTab = "objects" | "history" | "undo" | "settings";
-
-export function tabPath(bucket: string, tab: BucketTab): string {
-  return tab === "objects" ? bucketPath(bucket) : `${bucketPath(bucket)}/${tab}`;
+export function bucketPath(bucket: string, place: Place = {}): string {
+  return tabPath(bucket, "objects", place);
 }
 
 /** Up to and including the last slash. */

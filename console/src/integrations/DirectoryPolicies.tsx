@@ -16,7 +16,7 @@ import { ACCESS, useAccessChange, useNamedPolicies, without } from "../access/qu
 import { callAdmin, useSession } from "../api";
 import type { LdapMapping } from "../api/admin_types";
 import { confirm, ErrorAlert } from "../ui";
-import { withoutFlags } from "./kinds";
+import { asSentence } from "./kinds";
 import { Subheading } from "./Subheading";
 
 function subjectOf({ dn, group }: Pick<LdapMapping, "dn" | "group">) {
@@ -91,7 +91,7 @@ function MappingForm({ stored }: { stored?: LdapMapping }) {
       await callAdmin("AttachLdapPolicies", { ...subjectOf(stored ?? { dn: dn.trim(), group }), attach, detach });
     modals.closeAll();
   });
-  const error = save.error && withoutFlags(save.error.message);
+  const error = save.error && asSentence(save.error.message);
   return (
     <Form onSubmit={save.mutate}>
       {!stored && (

@@ -9,7 +9,7 @@ import { callAdmin, useSession } from "../api";
 import type { Integration, IntegrationKind, Webhook } from "../api/admin_types";
 import { formatCount, formatTime, notifyWarnings } from "../ui";
 import { openIntegration } from "./IntegrationForm";
-import { entryName, inFormWords, LDAP, targetName, VAULT, withoutFlags } from "./kinds";
+import { asSentence, entryName, inFormWords, LDAP, targetName, VAULT } from "./kinds";
 import { openRemove } from "./RemoveDialog";
 import { TestResult } from "./TestResult";
 
@@ -126,7 +126,7 @@ export function QueueRow({ queue }: { queue: Webhook }) {
       <Cells name={name} shown={{ ...queue, address: queue.origin, health, problem: queue.error }} queue={queue} />
       {admin && (
         <RowMenu name={name}>
-          <Menu.Item color="red" onClick={() => openRemove({ name, remove, reword: withoutFlags, ...TARGET_REMOVAL })}>
+          <Menu.Item color="red" onClick={() => openRemove({ name, remove, reword: asSentence, ...TARGET_REMOVAL })}>
             Remove
           </Menu.Item>
         </RowMenu>

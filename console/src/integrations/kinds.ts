@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import type { IntegrationKind } from "../api/admin_types";
+import { withoutFlags } from "../ui/flags";
 
 export const VAULT = "kms_vault";
 export const LDAP = "identity_ldap";
@@ -20,8 +21,8 @@ export function entryName(entry: string, { kind, label }: IntegrationKind): stri
 }
 
 /** A message of the server, without its final advice about a flag of `ballast`. */
-export function withoutFlags(message: string): string {
-  const text = message.replace(/[;.] [^;.]*--(skip-\w+|force)\b.*$/, "");
+export function asSentence(message: string): string {
+  const text = withoutFlags(message.replace(/[;.] [^;.]*--(skip-\w+|force)\b.*$/, ""));
   return text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase());
 }
 
@@ -38,5 +39,5 @@ export function inFormWords(message: string, { kind, fields }: IntegrationKind):
     .replace(`entry of ${VAULT} (MINIO_KMS_VAULT_*)`, "key service")
     // Quoted text is the user's input.
     .replace(/(?<![^\s(])(?:'[^']*'|"[^"]*"|(check |set )?([a-z_]+)(?:=(on|off))?\b)/g, labelled);
-  return withoutFlags(text);
+  return asSentence(text);
 }

@@ -3,7 +3,7 @@
 import { Alert, Badge, Group, Stack, Text } from "@mantine/core";
 import type { ReplicationProgress, SettingsProgress } from "../api/admin_types";
 import { Name } from "../buckets/Name";
-import { ErrorAlert, formatBytes, formatCount, formatTime, WarningAlerts } from "../ui";
+import { ErrorAlert, formatBytes, formatCount, formatTime, WarningAlerts, withoutFlags } from "../ui";
 import { LastCheck } from "./LastCheck";
 import { Limitations } from "./Limitations";
 import { completeText, stateOf } from "./progress";
@@ -33,7 +33,7 @@ export function TargetProgress({ progress }: { progress: ReplicationProgress }) 
                 <b>
                   <Name>{key}</Name>
                 </b>
-                : {error}
+                : {withoutFlags(error)}
                 <Text size="xs">
                   Pending since {formatTime(since_unix_ms)} · {formatCount(attempts, "attempt")}
                 </Text>

@@ -52,17 +52,18 @@ export async function putVersioning(bucket: string, status: Exclude<Versioning, 
   await request("PUT", { bucket }, { query: { versioning: "" }, body });
 }
 
-/** Empty if the bucket has no policy. */
-export async function getBucketPolicy(bucket: string): Promise<string> {
+const SCOPE_HEADER = "x-amz-ballast-policy-scope";
+
+/** The text is empty if the bucket has no policy. One that came from MinIO can be for anonymous requests only. */
+export async function getBucketPolicy(bucket: string): Promise<{ text: string; anonymousOnly: boolean }> {
   const response = await unlessAbsent("NoSuchBucketPolicy", request("GET", { bucket }, { query: { policy: "" } }));
-  return response?.text() ?? "";
+  return { text: (await response?.text()) ?? "", anonymousOnly: response?.headers.get(SCOPE_HEADER) === "anonymous" };
 }
 
-/** An empty policy removes it. */
-export async function putBucketPolicy(bucket: string, policy: string): Promise<void> {
+/** An empty policy removes it. Unless `keepScope`, it applies to all requests. */
+export async function putBucketPolicy(bucket: string, policy: string, keepScope = false): Promise<void> {
   const query = { policy: "" };
-  // It also binds signed requests in a bucket that came from MinIO.
-  const headers = { "x-amz-ballast-policy-scope": "all" };
+  const headers = keepScope ? undefined : { [SCOPE_HEADER]: "all" };
   await (policy
     ? request("PUT", { bucket }, { query, headers, body: policy })
     : request("DELETE", { bucket }, { query }));

@@ -11,6 +11,8 @@ export interface Selection {
   keys: string[];
   /** Each stands for all keys that start with it. */
   prefixes: string[];
+  /** With `allVersions`, skips the keys that have a current object. */
+  onlyDeleted?: boolean;
 }
 
 export interface Refusal {
@@ -53,6 +55,7 @@ export async function deleteSelection(bucket: string, selection: Selection, opti
     let after: Query | undefined;
     do {
       const page = await list(after);
+      if (selection.onlyDeleted && !after && !page.entries[0]?.isDeleteMarker) return;
       await deleteBatch(bucket, page.entries, options);
       after = page.next;
     } while (after);

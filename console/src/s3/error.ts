@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { ApiError } from "../api";
+import { withoutFlags } from "../ui/flags";
 import { parseXml, text } from "./xml";
 
 // A response to HEAD has no body.
@@ -27,7 +28,7 @@ export function errorOfResponse(status: number, body: string): ApiError {
 }
 
 export function describeError(code: string, message: string): string {
-  return message ? message.charAt(0).toUpperCase() + message.slice(1) : code;
+  return message ? withoutFlags(message.charAt(0).toUpperCase() + message.slice(1)) : code;
 }
 
 export function isDenied(error: unknown): boolean {

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { unlessAbsent } from "./error";
-import { request, requestXml } from "./request";
 import { type Tag, tagElement, tagsIn } from "./tags";
-import { child, children, copyOf, element, optional, text } from "./xml";
+import { child, copyOf, element, optional, text } from "./xml";
 
 /** What the console can edit of a rule. Numbers are decimal text, and empty if they are not set. */
 export interface RuleFields {
@@ -21,7 +19,6 @@ export interface RuleFields {
   abortDays: string;
 }
 
-const query = { lifecycle: "" };
 const KNOWN: Record<string, string[]> = {
   Rule: [
     "ID",
@@ -106,21 +103,4 @@ export function ruleOf(fields: RuleFields, original?: Element): Element {
     action("AbortIncompleteMultipartUpload", optional("DaysAfterInitiation", fields.abortDays)),
   ]);
   return element("Rule", ...parts);
-}
-
-export async function getLifecycle(bucket: string): Promise<Element[]> {
-  return children(await unlessAbsent("NoSuchLifecycleConfiguration", requestXml("GET", { bucket }, { query })), "Rule");
-}
-
-/**
- * Adds a rule if `original` is undefined, and removes one if `replacement` is. S3 can only store all rules at once,
- * so they are read again first, to keep what others have changed since the page was loaded.
- */
-export async function replaceRule(bucket: string, original?: Element, replacement?: Element): Promise<void> {
-  const stored = await getLifecycle(bucket);
-  const index = original ? stored.findIndex((rule) => copyOf(rule).isEqualNode(copyOf(original))) : stored.length;
-  if (index < 0) throw new Error("Someone else has changed this rule. Open it again.");
-  const rules = stored.toSpliced(index, 1, ...(replacement ? [replacement] : []));
-  const body = element("LifecycleConfiguration", ...rules.map(copyOf));
-  await (rules.length > 0 ? request("PUT", { bucket }, { query, body }) : request("DELETE", { bucket }, { query }));
 }

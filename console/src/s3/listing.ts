@@ -77,3 +77,18 @@ export async function listVersionsOf(key: string, options: Omit<ListOptions, "pr
   const entries = page.entries.filter((entry) => entry.key === key);
   return { prefixes: [], entries, next: entries.length === page.entries.length ? page.next : undefined };
 }
+
+const SCANNED_PAGES_MAX = 5;
+
+/** The current delete markers. S3 cannot select them, so a page may be short or empty without being the last. */
+export async function listDeleteMarkers(options: Omit<ListOptions, "delimiter" | "versions">): Promise<Page> {
+  const entries: Entry[] = [];
+  let next = options.after;
+  for (let scanned = 0; scanned < SCANNED_PAGES_MAX; scanned++) {
+    const page = await listPage({ ...options, versions: true, limit: 1000, after: next });
+    entries.push(...page.entries.filter((entry) => entry.isLatest && entry.isDeleteMarker));
+    next = entries.splice(options.limit).length > 0 ? { "key-marker": entries.at(-1)?.key } : page.next;
+    if (!next || entries.length === options.limit) break;
+  }
+  return { prefixes: [], entries, next };
+}

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { request, requestXml } from "./request";
-import { child, children, element, optional, text } from "./xml";
+import { child, children, copyOf, editChild, element, setText, setTexts, text, texts } from "./xml";
 
 export interface EventRule {
-  id: string;
   /** Of the target. */
   arn: string;
   events: string[];
@@ -12,46 +10,31 @@ export interface EventRule {
   suffix: string;
 }
 
-const query = { notification: "" };
+function filterIn(key: Element | undefined, name: string): Element | undefined {
+  return children(key, "FilterRule").find((one) => text(one, "Name").trim().toLowerCase() === name);
+}
 
-function ruleIn(stored: Element): EventRule {
-  const filters = children(child(stored, "Filter", "S3Key"), "FilterRule");
-  const filter = (name: string) => filters.find((one) => text(one, "Name").trim().toLowerCase() === name);
+export function eventRuleIn(stored: Element): EventRule {
+  const filter = (name: string) => text(filterIn(child(stored, "Filter", "S3Key"), name), "Value");
   return {
-    id: text(stored, "Id").trim(),
     arn: text(stored, "Queue").trim(),
-    events: children(stored, "Event").map((event) => text(event).trim()),
-    prefix: text(filter("prefix"), "Value"),
-    suffix: text(filter("suffix"), "Value"),
+    events: texts(stored, "Event"),
+    prefix: filter("prefix"),
+    suffix: filter("suffix"),
   };
 }
 
-function elementOf({ id, arn, events, prefix, suffix }: EventRule): Element {
-  const filters = Object.entries({ prefix, suffix }).flatMap(([name, value]) =>
-    value ? element("FilterRule", element("Name", name), element("Value", value)) : [],
-  );
-  return element(
-    "QueueConfiguration",
-    optional("Id", id),
-    element("Queue", arn),
-    ...events.map((event) => element("Event", event)),
-    filters.length > 0 ? element("Filter", element("S3Key", ...filters)) : undefined,
-  );
-}
-
-export async function getEventRules(bucket: string): Promise<EventRule[]> {
-  return children(await requestXml("GET", { bucket }, { query }), "QueueConfiguration").map(ruleIn);
-}
-
-export function removeEventRules(bucket: string): Promise<unknown> {
-  return request("PUT", { bucket }, { query, body: element("NotificationConfiguration") });
-}
-
-/** Adds a rule if `original` is undefined, and removes one if `replacement` is. Others' changes to other rules stay. */
-export async function replaceEventRule(bucket: string, original?: EventRule, replacement?: EventRule): Promise<void> {
-  const stored = (await getEventRules(bucket)).map(elementOf);
-  const index = original ? stored.findIndex((rule) => rule.isEqualNode(elementOf(original))) : stored.length;
-  if (index < 0) throw new Error("Someone else has changed this rule. Open it again.");
-  const rules = stored.toSpliced(index, 1, ...(replacement ? [elementOf(replacement)] : []));
-  await request("PUT", { bucket }, { query, body: element("NotificationConfiguration", ...rules) });
+/** With all other elements of `original`. */
+export function eventRuleElement({ arn, events, prefix, suffix }: EventRule, original?: Element): Element {
+  const rule = original ? copyOf(original) : element("QueueConfiguration");
+  setText(rule, "Queue", arn);
+  setTexts(rule, "Event", events);
+  const setFilters = (key: Element) => {
+    for (const [name, value] of Object.entries({ prefix, suffix })) {
+      filterIn(key, name)?.remove();
+      if (value) key.append(element("FilterRule", element("Name", name), element("Value", value)));
+    }
+  };
+  editChild(rule, "Filter", (filter) => editChild(filter, "S3Key", setFilters));
+  return rule;
 }

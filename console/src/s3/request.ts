@@ -24,7 +24,11 @@ export async function request(method: string, resource: Resource, options: Optio
 
 /** The root element of the response. */
 export async function requestXml(method: string, resource: Resource, options?: Options): Promise<Element> {
-  const body = await (await request(method, resource, options)).text();
+  return rootOf(await request(method, resource, options));
+}
+
+export async function rootOf(response: Response): Promise<Element> {
+  const body = await response.text();
   const root = parseXml(body.trimStart());
   if (!root) throw new ApiError(502, "InvalidResponse", "The server's response is not valid XML.");
   // A long copy or completion can fail after its status was sent.

@@ -49,3 +49,27 @@ export function copyOf(original: Element): Element {
   const parts = [...original.children].map(copyOf);
   return parts.length > 0 ? element(original.localName, ...parts) : element(original.localName, text(original));
 }
+
+export function texts(parent: Element | undefined, name: string): string[] {
+  return children(parent, name).map((one) => text(one).trim());
+}
+
+/** Replaces all children of this name. */
+export function setTexts(parent: Element, name: string, values: string[]) {
+  for (const old of children(parent, name)) old.remove();
+  parent.append(...values.map((value) => element(name, value)));
+}
+
+/** Edits a child, which is created if it is absent, and removed if it ends without elements. */
+export function editChild(parent: Element, name: string, edit: (part: Element) => void) {
+  const part = child(parent, name) ?? parent.appendChild(element(name));
+  edit(part);
+  if (part.childElementCount === 0) part.remove();
+}
+
+/** Sets the text at a path such as "Rule/Name". Empty text removes the element. */
+export function setText(parent: Element, path: string, value: string) {
+  const [name = "", ...rest] = path.split("/");
+  if (rest.length > 0) editChild(parent, name, (part) => setText(part, rest.join("/"), value));
+  else setTexts(parent, name, value ? [value] : []);
+}

@@ -3,9 +3,10 @@
 import { Alert } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { IconAlertCircle, IconAlertTriangle } from "@tabler/icons-react";
+import { withoutFlags } from "./flags";
 
 function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return withoutFlags(error instanceof Error ? error.message : String(error));
 }
 
 /** Renders nothing if there is no error. */
@@ -19,7 +20,7 @@ export function ErrorAlert({ error, title }: { error: unknown; title?: string })
 }
 
 function sentenceOf(warning: string): string {
-  const text = warning.replace(/^warning: /, "");
+  const text = withoutFlags(warning.replace(/^warning: /, ""));
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 

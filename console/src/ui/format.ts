@@ -2,8 +2,17 @@
 
 const byteUnits = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
 const counts = new Intl.NumberFormat("en");
-const times = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
-const exactTimes = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
+const toMinutes = {
+  year: "numeric",
+  month: "short",
+  day: "numeric",
+  hour: "numeric",
+  minute: "2-digit",
+  timeZoneName: "short",
+} as const;
+const times = new Intl.DateTimeFormat(undefined, toMinutes);
+const exactTimes = new Intl.DateTimeFormat(undefined, { ...toMinutes, second: "2-digit" });
+const shortTimes = new Intl.DateTimeFormat(undefined, { ...toMinutes, year: undefined, hourCycle: "h23" });
 
 /** "512 B", "1.5 GiB", "120 GiB". */
 export function formatBytes(bytes: number): string {
@@ -13,15 +22,25 @@ export function formatBytes(bytes: number): string {
   return `${value.toFixed(unit === 0 || value >= 99.95 ? 0 : 1)} ${byteUnits[unit]}`;
 }
 
-/** Local date and time, from Unix milliseconds, ISO 8601 text or a Date. */
+/** Local date, time and zone, from Unix milliseconds, ISO 8601 text or a Date. */
 export function formatTime(time: number | string | Date): string {
   const date = new Date(time);
   return Number.isNaN(date.getTime()) ? "" : times.format(date);
 }
 
-/** Local date and time with seconds. */
+/** The same with seconds. */
 export function formatExactTime(unixMs: number): string {
   return exactTimes.format(unixMs);
+}
+
+/** For a narrow row: the current year is left out. */
+export function formatShortTime(unixMs: number): string {
+  return (new Date(unixMs).getFullYear() === new Date().getFullYear() ? shortTimes : times).format(unixMs);
+}
+
+/** The browser's zone at that time, such as "GMT+2". */
+export function zoneName(unixMs = Date.now()): string {
+  return times.formatToParts(unixMs).find(({ type }) => type === "timeZoneName")?.value ?? "";
 }
 
 /** The value of a datetime-local input, with seconds. */

@@ -2,6 +2,16 @@
 
 export { confirm } from "./confirm";
 export { ErrorAlert, notifyError, notifyWarnings, WarningAlerts } from "./errors";
-export { formatBytes, formatCount, formatDuration, formatExactTime, formatTime, localTime } from "./format";
+export { withoutFlags } from "./flags";
+export {
+  formatBytes,
+  formatCount,
+  formatDuration,
+  formatExactTime,
+  formatShortTime,
+  formatTime,
+  localTime,
+  zoneName,
+} from "./format";
 export { PageHeader } from "./PageHeader";
 export { Panel } from "./Panel";

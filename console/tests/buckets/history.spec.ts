@@ -62,7 +62,7 @@ test("a key without administrative rights browses a bucket as of a time @full", 
   await api.s3("DELETE", "/timed/report");
   await api.s3("PUT", "/timed/new", "later");
   await open("/buckets/timed", { key: await store.createKey("--bucket", "timed") });
-  await page.getByRole("tab", { name: "History" }).click();
+  await page.getByRole("tab", { name: "Deleted data" }).click();
   await page.getByLabel("Time").fill("2999-01-01T00:00");
   await button(page, "Browse").click();
   await expect(page.getByRole("alert")).toHaveText("Choose a time in the past.");

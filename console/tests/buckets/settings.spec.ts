@@ -66,11 +66,12 @@ test("quota, versioning, lock, tags and policy are saved, and errors are shown",
 });
 
 test("editing lifecycle rules keeps unknown elements and others' changes", async ({ page, open, api }) => {
+  const minimum = { "x-amz-transition-default-minimum-object-size": "varies_by_storage_class" };
   const allVersions = "<ExpiredObjectAllVersions>true</ExpiredObjectAllVersions>";
   const rule = (id: string) =>
     `<Rule><ID>${id}</ID><Status>Enabled</Status><Prefix>${id}/</Prefix><Expiration><Days>9</Days>${allVersions}</Expiration></Rule>`;
   const put = (rules: string) =>
-    api.s3("PUT", "/rules?lifecycle", `<LifecycleConfiguration>${rules}</LifecycleConfiguration>`);
+    api.s3("PUT", "/rules?lifecycle", `<LifecycleConfiguration>${rules}</LifecycleConfiguration>`, minimum);
   await fillBucket(api, "rules", []);
   await put(rule("logs"));
   await open("/buckets/rules/settings");
@@ -84,8 +85,9 @@ test("editing lifecycle rules keeps unknown elements and others' changes", async
   await expect(lifecycle).toContainText("prefix logs/, larger than 1.0 KiBDeletes objects after 30 days.");
   const stored = await read(api, "/rules?lifecycle");
   for (const kept of [`<Days>30</Days>${allVersions}`, rule("meanwhile")]) expect(stored).toContain(kept);
+  expect((await api.s3("GET", "/rules?lifecycle")).headers()).toMatchObject(minimum);
 
-  await button(page, "Add rule").click();
+  await button(page, "Add lifecycle rule").click();
   await button(page, "Save rule").click();
   await expect(page.getByRole("dialog").getByRole("alert")).toContainText("at least one action");
   await page.getByLabel("Abort incomplete uploads after").fill("2");
@@ -96,7 +98,7 @@ test("editing lifecycle rules keeps unknown elements and others' changes", async
   await expect(lifecycle).not.toContainText("logs");
   expect((await read(api, "/rules?lifecycle")).match(/<Rule>/g)).toHaveLength(2);
 
-  await button(page, "Add rule").click();
+  await button(page, "Add lifecycle rule").click();
   await page.getByLabel("Delete objects after").fill("1");
   await button(page, "Save rule").click();
   await expect(page.getByText("To save this rule, type rules above.")).toBeVisible();

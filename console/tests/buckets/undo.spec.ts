@@ -9,7 +9,7 @@ test("deleted and replaced objects are restored, and dialogs follow the window",
   await open("/buckets/oops/undo");
   const window = panel(page, "Undo window");
   const setWindow = async (text: string) => {
-    await page.getByRole("tab", { name: "Undo" }).click();
+    await page.getByRole("tab", { name: "Deleted data" }).click();
     await window.getByLabel("New window").fill(text);
     await button(window, "Save window").click();
     await button(dialog(page, "Change the undo window?"), "Change").click();
@@ -26,11 +26,11 @@ test("deleted and replaced objects are restored, and dialogs follow the window",
   await setWindow("36h");
   await expect(window).toContainText("36 hours");
 
-  await expect(await askToDelete()).toContainText("You can undo this on the bucket's Undo tab for up to 36 hours");
+  await expect(await askToDelete()).toContainText("You can undo this under “Deleted data” for up to 36 hours");
   await button(page, "Delete").click();
-  await page.getByRole("tab", { name: "Undo" }).click();
-  const deleted = page.getByRole("table", { name: "Deleted and replaced objects" }).getByRole("row");
-  await expect(deleted).toContainText(["Name", "<b>goneDeleted", "replacedReplaced"]);
+  await page.getByRole("tab", { name: "Deleted data" }).click();
+  const deleted = panel(page, "Deleted objects").getByRole("listitem");
+  await expect(deleted).toContainText(["<b>goneDeleted", "replacedReplaced"]);
   await button(page, "Restore <b>gone").click();
   await expect(page.getByText("Restored <b>gone")).toBeVisible();
   await button(page, "Restore replaced").click();
@@ -75,12 +75,12 @@ test("an unversioned bucket is rewound after a preview, and comes back after its
   expect(await storedKeys(api, "back")).toEqual(["a", "b", "c"]);
 
   for (const path of ["/back/a", "/back/b", "/back/c", "/back"]) await api.s3("DELETE", path);
-  await open("/buckets");
-  await button(panel(page, "Recently deleted"), "Restore back").click();
+  await open("/deleted");
+  await button(panel(page, "Deleted buckets"), "Restore back").click();
   const restore = dialog(page, "Restore back");
   await button(restore, "Preview").click();
   await button(restore, "Restore").click();
-  await expect(page.getByRole("row", { name: /^back/ }).getByRole("link")).toBeVisible();
+  await expect(panel(page, "Deleted buckets").getByText("back", { exact: true })).toBeHidden();
   await expect(restore).toBeHidden();
   expect(await storedKeys(api, "back")).toEqual(["a", "b", "c"]);
 });

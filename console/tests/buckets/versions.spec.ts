@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { expect, test } from "../support/fixtures";
-import { button, dialog, fillBucket, panel, read, row, rows, storedKeys } from "./helpers";
+import { button, dialog, fillBucket, panel, read, rows, storedKeys } from "./helpers";
 
 const ENCRYPTED = { "x-amz-server-side-encryption": "AES256" };
 const WITH_LOCK = { "x-amz-bucket-object-lock-enabled": "true" };
@@ -15,8 +15,8 @@ test("a deleted object is found, and an earlier version is viewed and restored",
   await open("/buckets/history");
   await expect(rows(page)).toHaveText(["a+b é?.txt.bak"]);
 
-  await page.getByRole("switch", { name: "Show deleted" }).click();
-  await row(page, "a+b é?.txt").click();
+  await page.getByRole("tab", { name: "Deleted data" }).click();
+  await panel(page, "Deleted objects").getByRole("link", { name: "a+b é?.txt" }).click();
   const versions = page.getByRole("table", { name: "Versions" }).getByRole("row");
   await expect(versions).toContainText(["Delete marker", "6 B", "5 B"]);
   await expect(versions).toHaveCount(3);

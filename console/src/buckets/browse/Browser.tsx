@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { ActionIcon, Group, Switch } from "@mantine/core";
+import { ActionIcon, Group } from "@mantine/core";
 import { IconRefresh } from "@tabler/icons-react";
 import { useQueryClient } from "@tanstack/react-query";
 import { useNavigate, useSearchParams } from "react-router-dom";
 import { useSession } from "../../api";
-import { useMoment } from "../history/views";
 import { ObjectDrawer } from "../object/ObjectDrawer";
 import { bucketPath, directoryOf, type Place, placeOf } from "../paths";
-import { refreshBuckets, useMayHaveVersions } from "../queries";
+import { refreshBuckets } from "../queries";
 import { UploadControls } from "../uploads/UploadControls";
 import { Listing } from "./Listing";
 import { PrefixCrumbs } from "./PrefixCrumbs";
@@ -19,19 +18,14 @@ export function Browser({ bucket }: { bucket: string }) {
   const queries = useQueryClient();
   const navigate = useNavigate();
   const place = placeOf(useSearchParams()[0]);
-  const { prefix = "", deleted = false } = place;
+  const { prefix = "" } = place;
   const directory = directoryOf(prefix);
-  const versioned = useMayHaveVersions(bucket);
-  const isView = useMoment(bucket) !== undefined;
   const go = (change: Place) => navigate(bucketPath(bucket, { ...place, ...change }));
   return (
     <>
       <Group justify="space-between" gap="sm" mb="sm">
         <Group gap="sm" flex="1 1 320px">
           <PrefixSearch prefix={prefix} onChange={(next) => go({ prefix: next })} />
-          {((versioned && !isView) || deleted) && (
-            <Switch label="Show deleted" checked={deleted} onChange={() => go({ deleted: !deleted })} />
-          )}
         </Group>
         <Group gap="xs">
           <ActionIcon variant="default" size={36} aria-label="Refresh" onClick={() => refreshBuckets(queries)}>
@@ -40,8 +34,8 @@ export function Browser({ bucket }: { bucket: string }) {
           {!read_only && <UploadControls bucket={bucket} directory={directory} />}
         </Group>
       </Group>
-      <Listing key={`${deleted} ${prefix}`} bucket={bucket} prefix={prefix} deleted={deleted}>
-        <PrefixCrumbs bucket={bucket} directory={directory} deleted={deleted} />
+      <Listing key={prefix} bucket={bucket} prefix={prefix}>
+        <PrefixCrumbs bucket={bucket} directory={directory} />
       </Listing>
       <ObjectDrawer
         object={place.object ? { bucket, key: place.object, versionId: place.version } : undefined}

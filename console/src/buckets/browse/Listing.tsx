@@ -18,27 +18,23 @@ import { pageQuery } from "./pageQuery";
 interface Props {
   bucket: string;
   prefix: string;
-  deleted: boolean;
   /** The breadcrumbs. */
   children: ReactNode;
 }
 
 /** The pages of one prefix, with a selection on the current page. */
-export function Listing({ bucket, prefix, deleted, children }: Props) {
+export function Listing({ bucket, prefix, children }: Props) {
   const { read_only } = useSession();
   // Where each page after the first starts.
   const [starts, setStarts] = useState<Query[]>([]);
   const [checked, setChecked] = useState<ReadonlySet<string>>(new Set());
   const after = starts.at(-1);
   const page = useQuery({
-    ...pageQuery(bucket, prefix, deleted, after),
+    ...pageQuery(bucket, prefix, after),
     placeholderData: keepPreviousData,
   });
   const { prefixes = [], entries = [], next } = page.data ?? {};
-  const rows: Row[] = [
-    ...prefixes.map((key) => ({ key })),
-    ...entries.filter((entry) => entry.isLatest).map((entry) => ({ key: entry.key, entry })),
-  ];
+  const rows: Row[] = [...prefixes.map((key) => ({ key })), ...entries.map((entry) => ({ key: entry.key, entry }))];
   const selected = rows.filter((row) => checked.has(row.key));
   const turnTo = (nextStarts: Query[]) => {
     setStarts(nextStarts);
@@ -56,7 +52,7 @@ export function Listing({ bucket, prefix, deleted, children }: Props) {
       <Group justify="space-between" px="md" py={8} mih={46} gap="xs">
         {children}
         {selected.length > 0 && (
-          <Button size="xs" color="red" variant="light" leftSection={<IconTrash size={14} />} onClick={remove}>
+          <Button size="xs" color="red" variant="outline" leftSection={<IconTrash size={14} />} onClick={remove}>
             Delete {formatCount(selected.length)} selected
           </Button>
         )}
@@ -73,7 +69,7 @@ export function Listing({ bucket, prefix, deleted, children }: Props) {
               rows.length > 0 ? (
                 <ObjectTable
                   bucket={bucket}
-                  place={{ prefix, deleted }}
+                  place={{ prefix }}
                   rows={rows}
                   checked={checked}
                   onChecked={read_only ? undefined : setChecked}

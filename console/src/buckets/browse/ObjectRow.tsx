@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Badge } from "@mantine/core";
 import { IconDownload } from "@tabler/icons-react";
 import { memo } from "react";
 import type { Entry } from "../../s3/listing";
@@ -16,7 +15,6 @@ interface Props {
   /** Absent for a directory. */
   entry?: Entry;
   prefix: string;
-  deleted?: boolean;
   checked: boolean;
   /** Without it, the row cannot be selected. */
   onToggle?: (key: string) => void;
@@ -24,10 +22,9 @@ interface Props {
 
 /** It uses plain elements, because a page of Mantine's components takes hundreds of milliseconds to render. */
 export const ObjectRow = memo(function ObjectRow(props: Props) {
-  const { bucket, objectKey: key, entry, prefix, deleted, checked, onToggle } = props;
+  const { bucket, objectKey: key, entry, prefix, checked, onToggle } = props;
   // Some clients store an empty object under the name of each directory.
   const name = key.slice(directoryOf(prefix).length) || "(directory marker)";
-  const exists = entry !== undefined && !entry.isDeleteMarker;
   return (
     <tr data-checked={checked || undefined}>
       {onToggle && (
@@ -40,26 +37,16 @@ export const ObjectRow = memo(function ObjectRow(props: Props) {
           />
         </td>
       )}
-      <td className={entry?.isDeleteMarker ? "row-dimmed" : undefined}>
-        <a
-          className="row-link"
-          href={`#${bucketPath(bucket, { prefix, deleted, [entry ? "object" : "prefix"]: key })}`}
-        >
+      <td>
+        <a className="row-link" href={`#${bucketPath(bucket, { prefix, [entry ? "object" : "prefix"]: key })}`}>
           <RowIcon name={key} isDirectory={!entry} />
           <Name>{name}</Name>
         </a>
       </td>
-      <td className="fit-cell row-size">
-        {exists && formatBytes(entry.sizeBytes)}
-        {entry?.isDeleteMarker && (
-          <Badge color="red" miw="max-content">
-            Deleted
-          </Badge>
-        )}
-      </td>
+      <td className="fit-cell row-size">{entry && formatBytes(entry.sizeBytes)}</td>
       <td className="fit-cell row-dimmed mantine-visible-from-sm">{entry && formatTime(entry.modifiedMs)}</td>
       <td className="fit-cell row-download mantine-visible-from-xs">
-        {exists && (
+        {entry && (
           <button
             type="button"
             className="plain"

@@ -62,7 +62,6 @@ export function ObjectTable({ bucket, place, rows, checked, onChecked }: Props) 
             objectKey={key}
             entry={entry}
             prefix={place.prefix ?? ""}
-            deleted={place.deleted}
             checked={checked.has(key)}
             onToggle={onChecked && toggle}
           />

@@ -6,7 +6,7 @@ import { Link } from "react-router-dom";
 import { Name } from "../Name";
 import { bucketPath } from "../paths";
 
-export function PrefixCrumbs({ bucket, directory, deleted }: { bucket: string; directory: string; deleted: boolean }) {
+export function PrefixCrumbs({ bucket, directory }: { bucket: string; directory: string }) {
   const crumbs = [{ label: bucket, prefix: "" }];
   for (const match of directory.matchAll(/([^/]*)\//g)) {
     crumbs.push({ label: match[1] || "/", prefix: directory.slice(0, match.index + match[0].length) });
@@ -22,7 +22,7 @@ export function PrefixCrumbs({ bucket, directory, deleted }: { bucket: string; d
           <Anchor
             key={prefix}
             component={Link}
-            to={bucketPath(bucket, { prefix, deleted })}
+            to={bucketPath(bucket, { prefix })}
             size="sm"
             {...(prefix === directory && { "aria-current": "location", fw: 600, c: "var(--mantine-color-text)" })}
           >

@@ -9,11 +9,10 @@ import { BUCKETS } from "../queries";
 
 const PAGE_ROWS = 100;
 
-export function pageQuery(bucket: string, prefix: string, deleted: boolean, after?: Query) {
+export function pageQuery(bucket: string, prefix: string, after?: Query) {
   return queryOptions({
-    queryKey: [BUCKETS, bucket, "page", prefix, deleted, after],
-    queryFn: ({ signal }) =>
-      listPage({ bucket, prefix, delimiter: "/", versions: deleted, limit: PAGE_ROWS, after, signal }),
+    queryKey: [BUCKETS, bucket, "page", prefix, after],
+    queryFn: ({ signal }) => listPage({ bucket, prefix, delimiter: "/", limit: PAGE_ROWS, after, signal }),
   });
 }
 
@@ -21,6 +20,6 @@ export function pageQuery(bucket: string, prefix: string, deleted: boolean, afte
 export function prefetchListing(queries: QueryClient, route: string) {
   const { pathname = "", search } = parsePath(route);
   const bucket = matchPath("/buckets/:bucket", pathname)?.params.bucket;
-  const { prefix = "", deleted = false } = placeOf(new URLSearchParams(search));
-  if (bucket && !bucket.includes("%")) void queries.prefetchQuery(pageQuery(bucket, prefix, deleted));
+  const { prefix = "" } = placeOf(new URLSearchParams(search));
+  if (bucket && !bucket.includes("%")) void queries.prefetchQuery(pageQuery(bucket, prefix));
 }

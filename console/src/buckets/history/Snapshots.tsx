@@ -64,6 +64,7 @@ export function Snapshots({ bucket }: { bucket: string }) {
   const create = (
     <Button
       size="xs"
+      variant="default"
       leftSection={<IconPlus size={14} />}
       onClick={() => modals.open({ title: "Create a snapshot", children: <CreateSnapshot bucket={bucket} /> })}
     >
@@ -81,7 +82,7 @@ export function Snapshots({ bucket }: { bucket: string }) {
         {(all) => (
           <Paged items={all} plural="snapshots" textsOf={({ name }) => [name]}>
             {(shown) => (
-              <Table aria-label="Snapshots">
+              <Table aria-label="Snapshots" horizontalSpacing={4}>
                 <Table.Thead>
                   <Table.Tr>
                     <Table.Th>Name</Table.Th>

@@ -28,7 +28,7 @@ export function ViewPage({ name, moment }: { name: string; moment: Moment }) {
         <Group justify="space-between" gap="xs" align="flex-start">
           <div className="wrap">
             A read-only view of{" "}
-            <Anchor component={Link} to={tabPath(moment.bucket, "history")} inherit fw={600}>
+            <Anchor component={Link} to={tabPath(moment.bucket, "deleted")} inherit fw={600}>
               <Name>{moment.bucket}</Name>
             </Anchor>{" "}
             {momentText(moment)}.{" "}

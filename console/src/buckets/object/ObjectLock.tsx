@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Checkbox, Divider, Fieldset, Stack, Switch, TextInput } from "@mantine/core";
+import { Checkbox, Divider, Fieldset, Stack, Switch } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Form } from "../../access/forms/Form";
@@ -10,6 +10,7 @@ import { useSession } from "../../api";
 import { getLegalHold, getRetention, type LockMode, putLegalHold, putRetention, type Retention } from "../../s3/lock";
 import type { ObjectRef } from "../../s3/target";
 import { confirm, ErrorAlert, formatTime, localTime } from "../../ui";
+import { TimeField } from "../history/TimeField";
 import { LockModeSelect } from "../LockModeSelect";
 import { BUCKETS, useChange } from "../queries";
 
@@ -54,13 +55,7 @@ function RetentionForm({ object, stored }: { object: ObjectRef; stored: Retentio
     <Form onSubmit={submit}>
       <LockModeSelect label="Retention" value={mode} onChange={(next) => setDraft({ ...draft, mode: next })} />
       {mode && (
-        <TextInput
-          type="datetime-local"
-          label="Retain until"
-          required
-          value={until}
-          onChange={(event) => setDraft({ ...draft, until: event.target.value })}
-        />
+        <TimeField label="Retain until" required value={until} onChange={(until) => setDraft({ ...draft, until })} />
       )}
       {stored?.mode === "GOVERNANCE" && (
         <Checkbox

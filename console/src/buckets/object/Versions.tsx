@@ -91,7 +91,7 @@ export function Versions({ bucket, objectKey: key, onShow, onChange }: Props) {
         <Table.Td className="fit-cell">
           <Group gap={4} wrap="nowrap" justify="flex-end" miw="max-content">
             {!read_only && !isDeleteMarker && !isLatest && (
-              <Button size="compact-xs" variant="light" disabled={change.isPending} onClick={() => restore(version)}>
+              <Button size="compact-xs" variant="default" disabled={change.isPending} onClick={() => restore(version)}>
                 Restore
               </Button>
             )}

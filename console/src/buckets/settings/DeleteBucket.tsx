@@ -10,7 +10,7 @@ import { useUndoNotice } from "../undo/window";
 
 export function DeleteBucket({ bucket }: { bucket: string }) {
   const navigate = useNavigate();
-  const notice = useUndoNotice(bucket, "in the list of buckets");
+  const notice = useUndoNotice(bucket);
   const remove = useChange(async () => {
     await deleteBucket(bucket);
     navigate("/buckets");
@@ -28,13 +28,13 @@ export function DeleteBucket({ bucket }: { bucket: string }) {
       <Group gap="xs">
         <Button
           size="xs"
-          variant="light"
+          variant="outline"
           color="red"
           onClick={() => openDelete(bucket, { keys: [], prefixes: [""] }, remove.reset)}
         >
           Empty bucket
         </Button>
-        <Button size="xs" variant="light" color="red" loading={remove.isPending} onClick={ask}>
+        <Button size="xs" variant="outline" color="red" loading={remove.isPending} onClick={ask}>
           Delete bucket
         </Button>
       </Group>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Autocomplete, Fieldset, NativeSelect } from "@mantine/core";
-import { useQuery } from "@tanstack/react-query";
+import { Autocomplete, Checkbox, Fieldset, NativeSelect } from "@mantine/core";
 import { useState } from "react";
 import { OPTIONS_SHOWN } from "../../access/forms/Choice";
 import { Form } from "../../access/forms/Form";
@@ -10,9 +9,9 @@ import { SaveButton } from "../../access/forms/SaveButton";
 import { namesOf } from "../../access/queries";
 import { useSession } from "../../api";
 import { useKmsKeys } from "../../integrations/queries";
-import { type DefaultEncryption, getEncryption, putEncryption, SSE_KMS, SSE_S3 } from "../../s3/encryption";
+import { changeEncryption, type DefaultEncryption, encryptionIn, SSE_KMS, SSE_S3 } from "../../s3/encryption";
 import { confirm, Panel } from "../../ui";
-import { BUCKETS, useChange } from "../queries";
+import { useSetting, useSettingChange } from "./useSetting";
 
 const ALGORITHMS = [
   { value: "", label: "No default" },
@@ -21,11 +20,11 @@ const ALGORITHMS = [
 ];
 
 export function Encryption({ bucket }: { bucket: string }) {
-  const stored = useQuery({ queryKey: [BUCKETS, bucket, "encryption"], queryFn: () => getEncryption(bucket) });
+  const stored = useSetting(bucket, "encryption");
   return (
     <Panel title="Encryption">
       <Fieldset variant="unstyled" disabled={useSession().read_only}>
-        <Loaded query={stored}>{(setting) => <EncryptionForm bucket={bucket} stored={setting} />}</Loaded>
+        <Loaded query={stored}>{(setting) => <EncryptionForm bucket={bucket} stored={encryptionIn(setting)} />}</Loaded>
       </Fieldset>
     </Panel>
   );
@@ -33,14 +32,14 @@ export function Encryption({ bucket }: { bucket: string }) {
 
 function EncryptionForm({ bucket, stored }: { bucket: string; stored: DefaultEncryption }) {
   const { read_only } = useSession();
-  const [draft, setDraft] = useState<DefaultEncryption>();
-  const { algorithm, key } = draft ?? stored;
-  const save = useChange(() => putEncryption(bucket, { algorithm, key: key.trim() }));
+  const [draft, setDraft] = useState<Partial<DefaultEncryption>>();
+  const { algorithm, key, blocksCustomerKeys } = { ...stored, ...draft };
+  const save = useSettingChange(bucket, "encryption");
   const submit = async () => {
     const message = "New objects may be stored unencrypted, and SSE-C is allowed. Existing objects stay as they are.";
     const question = { title: "Remove the default encryption?", message, action: "Remove" };
     if (stored.algorithm && !algorithm && !(await confirm(question))) return;
-    save.mutate(undefined, { onSuccess: () => setDraft(undefined) });
+    save.mutate((root) => changeEncryption(root, draft ?? {}), { onSuccess: () => setDraft(undefined) });
   };
   return (
     <Form onSubmit={submit}>
@@ -49,9 +48,16 @@ function EncryptionForm({ bucket, stored }: { bucket: string; stored: DefaultEnc
         description="Existing objects stay as they are."
         data={ALGORITHMS}
         value={algorithm}
-        onChange={(event) => setDraft({ key, algorithm: event.target.value })}
+        onChange={(event) => setDraft({ ...draft, algorithm: event.target.value })}
       />
-      {algorithm === SSE_KMS && <KeyField value={key} onChange={(next) => setDraft({ algorithm, key: next })} />}
+      {algorithm === SSE_KMS && <KeyField value={key} onChange={(next) => setDraft({ ...draft, key: next })} />}
+      {algorithm && (
+        <Checkbox
+          label="Refuse uploads with a client's own key (SSE-C)"
+          checked={blocksCustomerKeys}
+          onChange={(event) => setDraft({ ...draft, blocksCustomerKeys: event.target.checked })}
+        />
+      )}
       {!read_only && <SaveButton label="Save encryption" changed={draft !== undefined} mutation={save} />}
     </Form>
   );

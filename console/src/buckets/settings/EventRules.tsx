@@ -1,20 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Button, Checkbox, NativeSelect, SimpleGrid, Stack, Text, TextInput } from "@mantine/core";
-import { modals } from "@mantine/modals";
-import { IconPlus } from "@tabler/icons-react";
-import { useQuery } from "@tanstack/react-query";
+import { Button, Checkbox, NativeSelect, SimpleGrid, Stack, TextInput } from "@mantine/core";
 import { type ChangeEvent, useState } from "react";
 import { DialogButtons } from "../../access/forms/DialogButtons";
 import { Form } from "../../access/forms/Form";
-import { Loaded } from "../../access/forms/Loaded";
-import { useSession } from "../../api";
 import { targetName } from "../../integrations/kinds";
 import { useTargetArns } from "../../integrations/queries";
-import { type EventRule, getEventRules, removeEventRules, replaceEventRule } from "../../s3/notifications";
-import { confirm, ErrorAlert, Panel } from "../../ui";
-import { BUCKETS, useChange } from "../queries";
-import { RuleCard } from "./RuleCard";
+import { type EventRule, eventRuleElement, eventRuleIn } from "../../s3/notifications";
+import { confirm, notifyError } from "../../ui";
+import { useChange } from "../queries";
+import { type RuleFormProps, RulePanel } from "./RulePanel";
+import { useSettingChange } from "./useSetting";
 
 const EVENTS: Record<string, string> = {
   "s3:ObjectCreated:*": "Created",
@@ -22,61 +18,46 @@ const EVENTS: Record<string, string> = {
   "s3:LifecycleExpiration:*": "Expired",
   "s3:ObjectAccessed:*": "Read",
 };
-const NEW_RULE: EventRule = { id: "", arn: "", events: ["s3:ObjectCreated:*"], prefix: "", suffix: "" };
+const NEW_RULE: EventRule = { arn: "", events: ["s3:ObjectCreated:*"], prefix: "", suffix: "" };
+
+function describe(stored: Element) {
+  const { arn, prefix, suffix, events } = eventRuleIn(stored);
+  return {
+    name: targetName(arn),
+    filter: prefix || suffix ? `${prefix}*${suffix}` : "whole bucket",
+    effect: events.map((event) => EVENTS[event] ?? event).join(", "),
+  };
+}
 
 export function EventRules({ bucket }: { bucket: string }) {
-  const { read_only } = useSession();
-  const rules = useQuery({ queryKey: [BUCKETS, bucket, "notification"], queryFn: () => getEventRules(bucket) });
-  const remove = useChange((rule?: EventRule) => (rule ? replaceEventRule(bucket, rule) : removeEventRules(bucket)));
+  const change = useSettingChange(bucket, "notification");
   // One rule cannot be removed while another names a target that no longer exists.
   const removeAll = async () => {
     const message = `Changes in ${bucket} are no longer reported.`;
-    if (await confirm({ title: "Remove all event rules?", message, action: "Remove" })) remove.mutate(undefined);
+    if (await confirm({ title: "Remove all event rules?", message, action: "Remove" }))
+      await change.mutateAsync((root) => root.replaceChildren()).catch(notifyError);
   };
-  const edit = (rule?: EventRule) =>
-    modals.open({
-      title: rule ? "Edit the event rule" : "Add an event rule",
-      children: <EventRuleForm bucket={bucket} original={rule} />,
-    });
-  const card = (rule: EventRule, index: number) => (
-    <RuleCard
-      key={index}
-      name={targetName(rule.arn)}
-      filter={rule.prefix || rule.suffix ? `${rule.prefix}*${rule.suffix}` : "whole bucket"}
-      effect={rule.events.map((event) => EVENTS[event] ?? event).join(", ")}
-      onEdit={() => edit(rule)}
-      onRemove={() => remove.mutate(rule)}
-    />
-  );
-  const add = (
-    <Button size="xs" variant="default" leftSection={<IconPlus size={14} />} onClick={() => edit()}>
-      Add event rule
-    </Button>
-  );
   return (
-    <Panel title="Events" aside={!read_only && rules.data && add}>
-      <ErrorAlert error={remove.error} />
-      {remove.isError && (
-        <Button size="xs" variant="light" color="red" mb="sm" onClick={removeAll}>
+    <RulePanel
+      bucket={bucket}
+      title="Events"
+      setting="notification"
+      element="QueueConfiguration"
+      noun="event rule"
+      empty="No event rules. A rule reports changes of objects to Kafka, AMQP or a webhook."
+      describe={describe}
+      Form={EventRuleForm}
+      remedy={
+        <Button size="xs" variant="outline" color="red" mb="sm" onClick={removeAll}>
           Remove all event rules
         </Button>
-      )}
-      <Loaded query={rules}>
-        {(all) =>
-          all.length > 0 ? (
-            <Stack gap="xs">{all.map(card)}</Stack>
-          ) : (
-            <Text size="sm" c="dimmed">
-              No event rules. A rule reports changes of objects to Kafka, AMQP or a webhook.
-            </Text>
-          )
-        }
-      </Loaded>
-    </Panel>
+      }
+    />
   );
 }
 
-function EventRuleForm({ bucket, original }: { bucket: string; original?: EventRule }) {
+function EventRuleForm({ original: stored, store }: RuleFormProps) {
+  const original = stored && eventRuleIn(stored);
   const [rule, setRule] = useState(original ?? NEW_RULE);
   const targets = useTargetArns();
   const text = (name: "arn" | "prefix" | "suffix") => ({
@@ -87,8 +68,7 @@ function EventRuleForm({ bucket, original }: { bucket: string; original?: EventR
   });
   const save = useChange(async () => {
     if (rule.events.length === 0) throw new Error("Select at least one event.");
-    await replaceEventRule(bucket, original, { ...rule, arn: rule.arn.trim() });
-    modals.closeAll();
+    await store(eventRuleElement({ ...rule, arn: rule.arn.trim() }, stored));
   });
   // Another client may have stored single events, or another form of the ARN.
   const events = new Set([...Object.keys(EVENTS), ...(original?.events ?? [])]);

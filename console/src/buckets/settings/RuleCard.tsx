@@ -5,12 +5,15 @@ import { IconPencil, IconTrash } from "@tabler/icons-react";
 import { useSession } from "../../api";
 import { confirm } from "../../ui";
 
-interface Props {
+export interface RuleSummary {
   name: string;
   /** The objects that the rule applies to. */
-  filter: string;
+  filter?: string;
   effect: string;
   disabled?: boolean;
+}
+
+interface Props extends RuleSummary {
   onEdit: () => void;
   /** Called after a confirmation. */
   onRemove: () => void;

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Alert, Checkbox, Fieldset, SimpleGrid, Stack, Switch, Text, TextInput } from "@mantine/core";
-import { modals } from "@mantine/modals";
 import { type ChangeEvent, useState } from "react";
 import { DialogButtons } from "../../access/forms/DialogButtons";
 import { Form } from "../../access/forms/Form";
-import { fieldsOf, type RuleFields, replaceRule, ruleOf, unknownElements } from "../../s3/lifecycle";
+import { fieldsOf, type RuleFields, ruleOf, unknownElements } from "../../s3/lifecycle";
 import { useChange } from "../queries";
 import { TagFields } from "../TagFields";
+import type { RuleFormProps } from "./RulePanel";
 import { actionsText, expiresWholeBucket, filterText } from "./ruleText";
 
 type TextField = { [Name in keyof RuleFields]: RuleFields[Name] extends string ? Name : never }[keyof RuleFields];
 
 /** Edits `original`, or adds a rule. */
-export function RuleForm({ bucket, original }: { bucket: string; original?: Element }) {
+export function RuleForm({ bucket, original, store }: RuleFormProps) {
   const [fields, setFields] = useState(() => fieldsOf(original));
   const set = (change: Partial<RuleFields>) => setFields({ ...fields, ...change });
   const text = (name: TextField) => ({
@@ -24,8 +24,7 @@ export function RuleForm({ bucket, original }: { bucket: string; original?: Elem
   const [typed, setTyped] = useState("");
   const save = useChange(async () => {
     if (expiresWholeBucket(fields) && typed !== bucket) throw new Error(`To save this rule, type ${bucket} above.`);
-    await replaceRule(bucket, original, ruleOf(fields, original));
-    modals.closeAll();
+    await store(ruleOf(fields, original));
   });
   const unknown = unknownElements(original);
   const columns = { cols: { base: 1, xs: 2 }, spacing: "xs" };

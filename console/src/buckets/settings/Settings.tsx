@@ -1,59 +1,118 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Grid, Stack } from "@mantine/core";
-import { useQuery } from "@tanstack/react-query";
-import { PolicyEditor } from "../../access/PolicyEditor";
-import { bucketExamples } from "../../access/policyExamples";
+import { Anchor, Group, SimpleGrid, Stack, Text } from "@mantine/core";
+import { type ReactNode, useId } from "react";
 import { useSession } from "../../api";
 import { Rules } from "../../replication/Rules";
-import { getBucketPolicy, putBucketPolicy } from "../../s3/buckets";
 import { Panel } from "../../ui";
-import { BUCKETS } from "../queries";
 import { TagEditor } from "../TagEditor";
+import { UndoWindow } from "../undo/UndoWindow";
+import { Acl } from "./Acl";
+import { BucketPolicy } from "./BucketPolicy";
 import { Compression } from "./Compression";
+import { Cors } from "./Cors";
 import { DeleteBucket } from "./DeleteBucket";
 import { Encryption } from "./Encryption";
 import { EventRules } from "./EventRules";
 import { Lifecycle } from "./Lifecycle";
 import { Limits } from "./Limits";
 import { LockDefault } from "./LockDefault";
+import { ObjectOwnership, Owner } from "./Ownership";
+import { PublicAccess } from "./PublicAccess";
 import { Quota } from "./Quota";
 import { VersioningSetting } from "./VersioningSetting";
+import { Website } from "./Website";
+
+/** Forms, by the names that gateway/s3/model/setting_table.cc gives their settings. */
+type Column = Record<string, ReactNode>;
+
+function sectionsOf(bucket: string, adminApi: boolean): Record<string, Column[]> {
+  return {
+    General: [
+      {
+        quota: adminApi && <Quota bucket={bucket} />,
+        tags: (
+          <Panel title="Tags">
+            <TagEditor resource={{ bucket }} />
+          </Panel>
+        ),
+      },
+      {
+        "rate limits": adminApi && <Limits bucket={bucket} />,
+        compression: adminApi && <Compression bucket={bucket} />,
+      },
+    ],
+    Protection: [
+      {
+        versioning: <VersioningSetting bucket={bucket} />,
+        "undo window": adminApi && <UndoWindow bucket={bucket} />,
+      },
+      {
+        "object lock": <LockDefault bucket={bucket} />,
+        "default encryption": <Encryption bucket={bucket} />,
+        replication: adminApi && <Rules title="Replication" bucket={bucket} />,
+      },
+    ],
+    Automation: [{ lifecycle: <Lifecycle bucket={bucket} /> }, { notifications: <EventRules bucket={bucket} /> }],
+    Access: [
+      {
+        policy: (
+          <Panel title="Bucket policy">
+            <BucketPolicy bucket={bucket} />
+          </Panel>
+        ),
+        "public access block": <PublicAccess bucket={bucket} />,
+      },
+      {
+        owner: adminApi && <Owner bucket={bucket} />,
+        ACL: <Acl bucket={bucket} />,
+        "ownership controls": <ObjectOwnership bucket={bucket} />,
+      },
+    ],
+    Web: [{ CORS: <Cors bucket={bucket} /> }, { website: <Website bucket={bucket} /> }],
+  };
+}
 
 /** Each panel loads on its own, because a key may have the right to only some settings. */
 export function Settings({ bucket }: { bucket: string }) {
   const { role, read_only } = useSession();
-  const policy = useQuery({ queryKey: [BUCKETS, bucket, "policy"], queryFn: () => getBucketPolicy(bucket) });
+  const id = useId();
+  const sections = Object.entries(sectionsOf(bucket, role !== "user"));
+  const column = (forms: Column, index: number) => (
+    <Stack key={index} miw={0}>
+      {Object.entries(forms).map(
+        ([name, form]) =>
+          form && (
+            <Stack key={name} className="setting" data-setting={name}>
+              {form}
+            </Stack>
+          ),
+      )}
+    </Stack>
+  );
   return (
-    <Grid>
-      <Grid.Col span={{ base: 12, md: 5 }}>
-        <Stack>
-          {role !== "user" && <Quota bucket={bucket} />}
-          {role !== "user" && <Limits bucket={bucket} />}
-          {role !== "user" && <Compression bucket={bucket} />}
-          <VersioningSetting bucket={bucket} />
-          <LockDefault bucket={bucket} />
-          <Panel title="Tags">
-            <TagEditor resource={{ bucket }} />
-          </Panel>
-        </Stack>
-      </Grid.Col>
-      <Grid.Col span={{ base: 12, md: 7 }}>
-        <Stack>
-          <Encryption bucket={bucket} />
-          <Lifecycle bucket={bucket} />
-          <EventRules bucket={bucket} />
-          {role !== "user" && <Rules title="Replication" bucket={bucket} />}
-          <Panel title="Bucket policy">
-            <PolicyEditor
-              stored={policy}
-              store={(text) => putBucketPolicy(bucket, text)}
-              examples={bucketExamples(bucket)}
-            />
-          </Panel>
-          {!read_only && <DeleteBucket bucket={bucket} />}
-        </Stack>
-      </Grid.Col>
-    </Grid>
+    <Stack gap="lg">
+      <Group component="nav" aria-label="Sections" gap="4px 14px">
+        {sections.map(([title]) => (
+          <Anchor
+            key={title}
+            component="button"
+            size="sm"
+            onClick={() => document.getElementById(id + title)?.scrollIntoView()}
+          >
+            {title}
+          </Anchor>
+        ))}
+      </Group>
+      {sections.map(([title, columns]) => (
+        <div key={title} id={id + title} className="settings-section">
+          <Text size="xs" fw={600} c="dimmed" tt="uppercase" lts="0.05em" mb="xs">
+            {title}
+          </Text>
+          <SimpleGrid cols={{ base: 1, md: 2 }}>{columns.map(column)}</SimpleGrid>
+        </div>
+      ))}
+      {!read_only && <DeleteBucket bucket={bucket} />}
+    </Stack>
   );
 }

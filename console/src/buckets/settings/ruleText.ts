@@ -29,7 +29,7 @@ export function actionsText(rule: RuleFields): string {
   const except = rule.noncurrentKept && `, except the newest ${rule.noncurrentKept}`;
   const actions = [
     rule.expireDays && `Deletes objects${after(rule.expireDays)}.`,
-    rule.expireDate && `Deletes objects from ${rule.expireDate.slice(0, 10)} on.`,
+    rule.expireDate && `Deletes objects from ${rule.expireDate.slice(0, 10)} (UTC) on.`,
     (rule.noncurrentDays || except) && `Deletes earlier versions${after(rule.noncurrentDays)}${except}.`,
     rule.removeMarkers && "Removes delete markers that have no versions.",
     rule.abortDays && `Aborts incomplete uploads${after(rule.abortDays)}.`,

@@ -6,7 +6,7 @@ import { notifications } from "@mantine/notifications";
 import { type ReactNode, useEffect, useState } from "react";
 import { Form } from "../../access/forms/Form";
 import type { RewindResponseChange } from "../../api/admin_types";
-import { ErrorAlert, formatCount, notifyWarnings, WarningAlerts } from "../../ui";
+import { ErrorAlert, formatCount, notifyWarnings, WarningAlerts, withoutFlags } from "../../ui";
 import { Name } from "../Name";
 import { useChange } from "../queries";
 
@@ -119,7 +119,7 @@ export function BulkForm<Request extends object>({ bucket, action, request, call
         <Alert color="red" title={`${formatCount(report.failed, "object")} cannot be changed`} className="wrap">
           {report.failures.map((change, index) => (
             <div key={index}>
-              {nameOf(change)}: {change.error?.text}
+              {nameOf(change)}: {withoutFlags(change.error?.text ?? "")}
             </div>
           ))}
         </Alert>

@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Badge, Button, Group, Table, Text, TextInput } from "@mantine/core";
-import { useDebouncedState } from "@mantine/hooks";
-import { notifications } from "@mantine/notifications";
-import { IconSearch } from "@tabler/icons-react";
-import { useInfiniteQuery } from "@tanstack/react-query";
-import { Loaded } from "../../access/forms/Loaded";
-import { ApiError, callAdmin, collectAdmin, useSession } from "../../api";
-import type { DeletedObject } from "../../api/admin_types";
-import { headObject } from "../../s3/objects";
-import type { ObjectRef } from "../../s3/target";
-import { confirm, ErrorAlert, formatBytes, formatExactTime, Panel } from "../../ui";
+import { Anchor, Button, Center, Group, Loader, TextInput } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
+import { IconSearch, IconTrash } from "@tabler/icons-react";
+import { Link, useNavigate, useSearchParams } from "react-router-dom";
+import { useSession } from "../../api";
+import { ErrorAlert, formatBytes, formatCount, formatExactTime, formatShortTime, notifyError, Panel } from "../../ui";
+import { openDelete } from "../DeleteDialog";
+import { Empty } from "../Empty";
 import { Name, visibleName } from "../Name";
-import { BUCKETS, useChange } from "../queries";
+import { ObjectDrawer } from "../object/ObjectDrawer";
+import { type Place, placeOf, tabPath } from "../paths";
+import { useVersioning } from "../queries";
+import { DeletedRow } from "./DeletedRow";
 import { openUndelete } from "./Undelete";
-import { useUndoNotice } from "./window";
+import { type Deleted, useDeleted } from "./useDeleted";
+import { useRestore } from "./useRestore";
 
-const PAGE_ROWS = 50;
 const CAUSES: Record<string, string> = {
   deleted: "Deleted",
   replaced: "Replaced",
@@ -24,149 +24,114 @@ const CAUSES: Record<string, string> = {
   retained: "Deleted at the source",
 };
 
-/** Returns false if the object has been restored before, and is still current. */
-async function undelete(
-  { key, id }: DeletedObject,
-  options: { overwrite: boolean; dry_run?: boolean },
-): Promise<boolean> {
-  const responses = await collectAdmin("Undelete", { target: key, exact: true, id, ...options });
-  const change = responses.find(({ change }) => change)?.change;
-  if (change?.error) throw new Error(change.error.text);
-  return change !== undefined;
-}
-
-function mayExist(object: ObjectRef): Promise<boolean> {
-  return headObject(object).then(
-    () => true,
-    (error) => !(error instanceof ApiError && error.status === 404),
+function Details({ removedMs, undo }: Deleted) {
+  return (
+    <span title={undo && `Written ${formatExactTime(undo.modified_unix_ms)}`}>
+      {CAUSES[undo?.cause ?? "deleted"] ?? "Removed"}{" "}
+      <span className="mantine-visible-from-xs">{formatExactTime(removedMs)}</span>
+      <span className="mantine-hidden-from-xs">{formatShortTime(removedMs)}</span>
+      {` · ${undo ? formatBytes(undo.size_bytes) : "delete marker"}`}
+      {undo && <span className="mantine-visible-from-xs"> · in the undo window</span>}
+    </span>
   );
 }
 
-async function listPage(target: string, from: string | undefined, signal: AbortSignal) {
-  for (let page_token = from; ; signal.throwIfAborted()) {
-    const page = await callAdmin("ListDeletedObjects", { target, limit: PAGE_ROWS, page_token });
-    if (page.objects.length > 0 || !page.next_page_token) return page;
-    page_token = page.next_page_token;
-  }
-}
+export function DeletedObjects({ bucket }: { bucket: string }) {
+  const { role, read_only } = useSession();
+  const navigate = useNavigate();
+  const place = placeOf(useSearchParams()[0]);
+  const pathTo = (change: Place) => tabPath(bucket, "deleted", { ...place, ...change });
+  const [prefix = ""] = useDebouncedValue(place.prefix, 300);
+  const versioned = useVersioning(bucket).data === "Enabled";
+  const { rows, error, isLoading, isFetching, hasMore, loadMore } = useDeleted(bucket, prefix);
+  const marked = rows.filter(({ undo }) => !undo).map(({ key }) => key);
+  const restore = useRestore(bucket);
 
-export function DeletedObjects({ bucket, versioning }: { bucket: string; versioning: string }) {
-  const admin = useSession().role === "admin";
-  const notice = useUndoNotice(bucket, "here");
-  const [prefix, setPrefix] = useDebouncedState("", 300);
-  const objects = useInfiniteQuery({
-    queryKey: [BUCKETS, bucket, "deleted", prefix],
-    queryFn: ({ pageParam, signal }) => listPage(`${bucket}/${prefix}`, pageParam, signal),
-    initialPageParam: undefined as string | undefined,
-    getNextPageParam: (page) => page.next_page_token || undefined,
-    select: (data) => data.pages.flatMap((page) => page.objects),
-  });
-  const nameOf = ({ key }: DeletedObject) => key.slice(bucket.length + 1);
-  const restore = useChange(async (object: DeletedObject) => {
-    const name = visibleName(nameOf(object));
-    if (!(await undelete(object, { overwrite: true, dry_run: true })))
-      return notifications.show({ message: `${name} has this content already` });
-    const overwrite = await mayExist({ bucket, key: nameOf(object) });
-    const message = `${name} has other content now. ${versioning === "enabled" ? "It stays as an earlier version." : notice}`;
-    if (overwrite && !(await confirm({ title: "Replace the current object?", message, action: "Replace" }))) return;
-    await undelete(object, { overwrite });
-    notifications.show({ message: `Restored ${name}` });
-  });
-
-  const row = (object: DeletedObject) => (
-    <Table.Tr key={`${object.id} ${object.key}`}>
-      <Table.Td>
-        <Group gap="2px 8px">
-          <Name>{nameOf(object)}</Name>
-          {object.restored && <Badge>Restored</Badge>}
-        </Group>
-        <Text size="xs" c="dimmed">
-          {CAUSES[object.cause] ?? "Removed"} {formatExactTime(object.removed_unix_ms)}
-        </Text>
-      </Table.Td>
-      <Table.Td className="fit-cell" c="dimmed" visibleFrom="lg">
-        {formatExactTime(object.modified_unix_ms)}
-      </Table.Td>
-      <Table.Td className="fit-cell" ta="right">
-        {formatBytes(object.size_bytes)}
-      </Table.Td>
-      {admin && (
-        <Table.Td className="fit-cell">
-          <Button
-            size="compact-xs"
-            variant="light"
-            miw="max-content"
-            aria-label={`Restore ${visibleName(nameOf(object))}`}
-            disabled={restore.isPending}
-            onClick={() => restore.mutate(object)}
-          >
-            Restore
-          </Button>
-        </Table.Td>
-      )}
-    </Table.Tr>
-  );
+  const row = (deleted: Deleted) => {
+    const { key, undo } = deleted;
+    const name = <Name>{key}</Name>;
+    const run = () => restore.mutateAsync(deleted).catch(notifyError);
+    return (
+      <DeletedRow
+        key={`${undo?.id} ${key}`}
+        name={
+          undo ? (
+            name
+          ) : (
+            <Anchor component={Link} to={pathTo({ object: key })} inherit>
+              {name}
+            </Anchor>
+          )
+        }
+        restored={undo?.restored}
+        restore={
+          (undo ? role === "admin" : !read_only) && { label: visibleName(key), disabled: restore.isPending, run }
+        }
+      >
+        <Details {...deleted} />
+      </DeletedRow>
+    );
+  };
 
   const restoreAll = (
-    <Button
-      size="xs"
-      variant="default"
-      onClick={() => openUndelete({ bucket, prefix, versioned: versioning === "enabled" })}
-    >
+    <Button size="xs" variant="default" onClick={() => openUndelete({ bucket, prefix, versioned })}>
       Restore many…
     </Button>
   );
   return (
-    <Panel title="Deleted and replaced objects" aside={admin && restoreAll}>
-      {versioning !== "off" && (
-        <Text size="sm" c="dimmed" mb="sm">
-          This lists versions that were deleted permanently. For objects behind a delete marker, use “Show deleted”.
-        </Text>
-      )}
+    <Panel title="Deleted objects" aside={role === "admin" && restoreAll}>
       <TextInput
         type="search"
-        size="xs"
         mb="xs"
-        maw={320}
         aria-label="Filter by prefix"
         placeholder="Filter by prefix"
         autoCapitalize="none"
-        leftSection={<IconSearch size={14} />}
-        onChange={(event) => setPrefix(event.target.value)}
+        leftSection={<IconSearch size={16} />}
+        value={place.prefix}
+        onChange={(event) => navigate(pathTo({ prefix: event.target.value }), { replace: true })}
       />
-      <ErrorAlert error={restore.error} />
-      <Loaded query={objects}>
-        {(all) =>
-          all.length === 0 ? (
-            <Text size="sm" c="dimmed">
-              Nothing {prefix && "with this prefix "}was deleted or replaced within the undo window.
-            </Text>
-          ) : (
-            <Table aria-label="Deleted and replaced objects">
-              <Table.Thead>
-                <Table.Tr>
-                  <Table.Th>Name</Table.Th>
-                  <Table.Th visibleFrom="lg">Written</Table.Th>
-                  <Table.Th ta="right">Size</Table.Th>
-                  {admin && <Table.Th aria-label="Actions" />}
-                </Table.Tr>
-              </Table.Thead>
-              <Table.Tbody>{all.map(row)}</Table.Tbody>
-            </Table>
-          )
-        }
-      </Loaded>
-      {objects.hasNextPage && (
-        <Button
-          variant="default"
-          size="xs"
-          mt="sm"
-          loading={objects.isFetching}
-          onClick={() => objects.fetchNextPage()}
-        >
-          Show more
-        </Button>
+      <ErrorAlert error={error} />
+      {isLoading ? (
+        <Center py="lg">
+          <Loader size="sm" role="progressbar" aria-label="Loading" />
+        </Center>
+      ) : (
+        <ul className="deleted-list">{rows.map(row)}</ul>
       )}
+      {rows.length === 0 && !isLoading && !error && (
+        <Empty
+          icon={<IconTrash />}
+          title={hasMore ? "None found so far" : `No deleted objects${prefix && " with this prefix"}`}
+        >
+          {role === "user"
+            ? "This lists objects behind a delete marker. An administrator can also restore what the undo window keeps."
+            : "This lists objects behind a delete marker, and what was deleted or replaced within the undo window."}
+        </Empty>
+      )}
+      <Group gap="xs">
+        {hasMore && (
+          <Button variant="default" size="xs" mt="xs" loading={isFetching} onClick={loadMore}>
+            Look for more
+          </Button>
+        )}
+        {marked.length > 0 && !read_only && (
+          <Button
+            variant="subtle"
+            color="gray"
+            size="compact-xs"
+            mt="xs"
+            ml="auto"
+            onClick={() => openDelete(bucket, { keys: marked, prefixes: [], onlyDeleted: true })}
+          >
+            Purge {formatCount(marked.length, "object")} with a delete marker…
+          </Button>
+        )}
+      </Group>
+      <ObjectDrawer
+        object={place.object ? { bucket, key: place.object, versionId: place.version } : undefined}
+        onVersion={(version) => navigate(pathTo({ version }))}
+        onClose={() => navigate(pathTo({ object: undefined, version: undefined }))}
+      />
     </Panel>
   );
 }

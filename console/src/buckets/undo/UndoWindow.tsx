@@ -1,17 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Stack, TextInput } from "@mantine/core";
+import { Stack, Text, TextInput } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { Form } from "../../access/forms/Form";
+import { Loaded } from "../../access/forms/Loaded";
 import { SaveButton } from "../../access/forms/SaveButton";
 import { callAdmin, useSession } from "../../api";
 import type { UndoState } from "../../api/admin_types";
 import { confirm, formatBytes, formatCount, formatExactTime, Panel } from "../../ui";
 import { Facts } from "../../ui/Facts";
-import { useChange } from "../queries";
+import { useChange, useUsage } from "../queries";
 import { windowText } from "./window";
 
-export function UndoWindow({ bucket, state }: { bucket: string; state: UndoState }) {
+export function UndoWindow({ bucket }: { bucket: string }) {
+  return (
+    <Panel title="Undo window">
+      <Loaded query={useUsage(bucket)}>
+        {([usage]) =>
+          usage?.undo ? (
+            <WindowForm bucket={bucket} state={usage.undo} />
+          ) : (
+            <Text size="sm" c="dimmed">
+              Deleted objects are kept once the whole cluster has been upgraded.
+            </Text>
+          )
+        }
+      </Loaded>
+    </Panel>
+  );
+}
+
+function WindowForm({ bucket, state }: { bucket: string; state: UndoState }) {
   const { window_ms, is_default, deleted_objects, deleted_bytes } = state;
   const admin = useSession().role === "admin";
   const [draft, setDraft] = useInputState("");
@@ -22,29 +41,28 @@ export function UndoWindow({ bucket, state }: { bucket: string; state: UndoState
       save.mutate(undefined, { onSuccess: () => setDraft("") });
   };
   return (
-    <Panel title="Undo window">
-      <Stack gap="sm">
-        <Facts
-          facts={{
-            Window: (window_ms > 0 ? windowText(window_ms) : "Off") + (is_default ? " (default)" : ""),
-            "Reaches back to": window_ms > 0 && formatExactTime(state.complete_from_unix_ms),
-            Holds: `${formatCount(deleted_objects, "object")} (${formatBytes(deleted_bytes)})`,
-          }}
-        />
-        {admin && (
-          <Form onSubmit={submit}>
-            <TextInput
-              label="New window"
-              description="Such as 12h, 7d or default; 0 erases at once. It ends early if the store needs the space."
-              required
-              autoCapitalize="none"
-              value={draft}
-              onChange={setDraft}
-            />
-            <SaveButton label="Save window" changed={draft !== ""} mutation={save} />
-          </Form>
-        )}
-      </Stack>
-    </Panel>
+    <Stack gap="sm">
+      <Facts
+        facts={{
+          Window: (window_ms > 0 ? windowText(window_ms) : "Off") + (is_default ? " (default)" : ""),
+          "Reaches back to": window_ms > 0 && formatExactTime(state.complete_from_unix_ms),
+          Holds: `${formatCount(deleted_objects, "object")} (${formatBytes(deleted_bytes)})`,
+        }}
+      />
+      {admin && (
+        <Form onSubmit={submit}>
+          <TextInput
+            label="New window"
+            description="Such as 12h, 7d or default; 0 erases at once. It ends early if the store needs the space."
+            required
+            withAsterisk={false}
+            autoCapitalize="none"
+            value={draft}
+            onChange={setDraft}
+          />
+          <SaveButton label="Save window" changed={draft !== ""} mutation={save} />
+        </Form>
+      )}
+    </Stack>
   );
 }

@@ -17,7 +17,7 @@ export function windowText(ms: number): string {
 }
 
 /** A sentence on whether, and for how long, what is now removed from `bucket` can be restored. */
-export function useUndoNotice(bucket: string, where = "on the bucket's Undo tab"): string {
+export function useUndoNotice(bucket: string, where = "under “Deleted data”"): string {
   const { role } = useSession();
   const { data, isLoading } = useUsage(bucket);
   if (isLoading) return "";

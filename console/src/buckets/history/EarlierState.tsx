@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Button, Group, Stack, Text } from "@mantine/core";
+import { Button, Group, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { useNavigate } from "react-router-dom";
@@ -9,24 +9,11 @@ import { useSession } from "../../api";
 import { ErrorAlert, localTime, Panel } from "../../ui";
 import { bucketPath } from "../paths";
 import { openRewind } from "../undo/Rewind";
-import { ListedViews } from "./ListedViews";
-import { Snapshots } from "./Snapshots";
 import { TimeField } from "./TimeField";
 import { viewNameAt } from "./views";
 
-/** The earlier states of a bucket that is or was versioned. */
-export function History({ bucket }: { bucket: string }) {
-  const { role } = useSession();
-  return (
-    <Stack>
-      <AsOf bucket={bucket} />
-      {role !== "user" && <Snapshots bucket={bucket} />}
-      {role !== "user" && <ListedViews bucket={bucket} />}
-    </Stack>
-  );
-}
-
-function AsOf({ bucket }: { bucket: string }) {
+/** Only a bucket that is or was `versioned` can be browsed. */
+export function EarlierState({ bucket, versioned }: { bucket: string; versioned: boolean }) {
   const { role } = useSession();
   const navigate = useNavigate();
   const [time, setTime] = useState(() => localTime(Date.now()));
@@ -37,17 +24,24 @@ function AsOf({ bucket }: { bucket: string }) {
       navigate(bucketPath(viewNameAt(bucket, unixMs)));
     },
   });
+  const rewind = () => openRewind({ bucket, at_unix_ms: unixMs || undefined });
   return (
-    <Panel title="Any moment">
-      <Form onSubmit={browse.mutate}>
+    <Panel title="Earlier state">
+      <Form onSubmit={versioned ? browse.mutate : rewind}>
         <Text size="sm" c="dimmed">
-          Shows the bucket as it was, read-only. Versions that were deleted permanently since then are missing.
+          {versioned
+            ? "The bucket as it was, without the versions that were deleted permanently since then."
+            : "Return the bucket, or a prefix, to its state at a time within the undo window."}
         </Text>
-        <Group align="flex-end" gap="xs">
-          <TimeField label="Time" required value={time} onChange={setTime} />
-          <Button type="submit">Browse</Button>
+        <TimeField label="Time" required withAsterisk={false} value={time} onChange={setTime} />
+        <Group gap="xs">
+          {versioned && (
+            <Button type="submit" size="xs" variant="default">
+              Browse
+            </Button>
+          )}
           {role === "admin" && (
-            <Button variant="default" onClick={() => openRewind({ bucket, at_unix_ms: unixMs || undefined })}>
+            <Button size="xs" variant="default" onClick={rewind}>
               Rewind…
             </Button>
           )}

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Checkbox } from "@mantine/core";
+import { SettingForm } from "./SettingForm";
+import { useDraft, useSetting, useSettingChange } from "./useSetting";
+
+const BLOCKS = {
+  BlockPublicAcls: "Refuse new public ACLs",
+  IgnorePublicAcls: "Ignore existing public ACLs",
+  BlockPublicPolicy: "Refuse a new public policy",
+  RestrictPublicBuckets: "Ignore what a public policy allows to others",
+};
+
+export function PublicAccess({ bucket }: { bucket: string }) {
+  const stored = useSetting(bucket, "publicAccessBlock");
+  const draft = useDraft(stored.data);
+  const save = useSettingChange(bucket, "publicAccessBlock");
+  return (
+    <SettingForm
+      title="Block public access"
+      stored={stored}
+      label="Save block"
+      changed={draft.changed}
+      mutation={save}
+      onSubmit={() => save.mutate(draft.applyTo, { onSuccess: draft.reset })}
+    >
+      {Object.entries(BLOCKS).map(([name, label]) => (
+        <Checkbox
+          key={name}
+          label={label}
+          checked={/true/i.test(draft.get(name))}
+          onChange={(event) => draft.set(name, String(event.target.checked))}
+        />
+      ))}
+    </SettingForm>
+  );
+}
