@@ -30,6 +30,7 @@ nav:
       - start/import.md
   - S3:
       - Clients and operations: s3/README.md
+      - s3/buckets.md
       - s3/versioning.md
       - s3/snapshots.md
       - s3/access.md
@@ -60,6 +61,7 @@ nav:
       - operations/sealing_key.md
       - operations/key_wrapping.md
       - operations/host.md
+      - operations/clock.md
       - operations/stopping.md
       - operations/undo.md
       - operations/backup.md
@@ -81,6 +83,7 @@ nav:
           - operations/directories.md
       - Monitoring:
           - operations/status.md
+          - operations/space.md
           - operations/monitoring.md
           - operations/minio_metrics.md
           - operations/load.md
@@ -123,6 +126,7 @@ nav:
           - internals/protocols/versions.md
           - internals/protocols/events.md
           - internals/protocols/history.md
+          - internals/protocols/downtime.md
           - internals/protocols/replication.md
           - internals/protocols/switch.md
           - internals/protocols/delivery.md
@@ -169,6 +173,7 @@ nav:
           - internals/formats/system_records.md
           - internals/formats/start_records.md
           - internals/formats/job_reports.md
+          - internals/formats/clock_records.md
           - internals/formats/cloned_files.md
           - internals/formats/stripe.md
           - internals/formats/compressed_chunk.md
@@ -234,6 +239,8 @@ nav:
           - internals/decisions/0058-distributed-conversion.md
           - internals/decisions/0059-prepared-conversion.md
           - internals/decisions/0060-integrations.md
+          - internals/decisions/0061-downtime.md
+          - internals/decisions/0062-atomic-transfers.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

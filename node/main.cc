@@ -9,11 +9,14 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/admin/session_epoch.h"
+#include "client/records/restore_record.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/cli/descriptors.h"
 #include "common/cli/stop_signal.h"
+#include "common/env/clock_sync.h"
 #include "common/env/file_system.h"
 #include "common/env/process_memory.h"
 #include "common/metrics/exporter.h"
@@ -118,6 +121,7 @@ void Reload(Store& store, const Options& options) {
 
 // Adds what it did to the notes.
 absl::Status ApplyProvisionFile(Store& store, const s3::EndpointOptions& s3, Options& options) {
+  // The file may name targets of MinIO's stored configuration, which the conversion has just added.
   if (options.converted) RETURN_IF_ERROR(DeclareIntegrations(store, options));
   ASSIGN_OR_RETURN(const apply::Report report,
                    apply::Provision(*options.provision, store.client(), s3));
@@ -280,6 +284,17 @@ void NoteCopy(const hold::CopiedStore& copy, const Store& store, Options& option
       copy.DefectNote(found.known ? std::optional(found.objects_unavailable) : std::nullopt));
 }
 
+// A full store must start all the same.
+void EndEarlierSessions(Store& store, Options& options) {
+  const absl::Status ended =
+      store.RunStartStep(nullptr, [&] { return client::EndAllSessions(store.client()); });
+  options.notes.push_back(
+      absl::StrCat("this may be an earlier state of the store; ", client::kRevivedAccessWarning));
+  options.notes.push_back(
+      ended.ok() ? "all temporary sessions and console logins have ended"
+                 : absl::StrCat("temporary sessions were NOT ended: ", ended.message()));
+}
+
 absl::StatusOr<int> Run(Options& options) {
   if (options.check_config) {
     RETURN_IF_ERROR(ValidateStoreOptions(options.store));
@@ -354,6 +369,7 @@ absl::StatusOr<int> Run(Options& options) {
   store->SetReporter("holds", [&holds](NodeStorage& storage) { holds.AddReports(storage); });
   holds.Start(store->cluster_id(), [&store] { return store->Directories(); });
   const absl::Cleanup stop_holds = [&holds] { holds.Stop(); };
+  if (store->rolled_back() || !copy.rolled_back.empty()) EndEarlierSessions(*store, options);
   NoteCopy(copy, *store, options);
   const absl::StatusOr<int> exit_code =
       Serve(*store, services, removal, options, s3, conversion, starting);
@@ -372,6 +388,7 @@ int main(int argc, char** argv) {
   if (options.conversion.mode != "check") ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
   ballast::TuneBulkMemory();
+  ballast::UseClockSync(!options.ignore_clock_sync);
   ballast::AdoptMemoryBudget(options.memory_bytes);
   absl::StatusOr<int> ended = ballast::standalone::Run(options);
   if (absl::IsCancelled(ended.status())) {

@@ -16,6 +16,7 @@
 #include "absl/strings/str_split.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/cli/clock_flag.h"
 #include "common/cli/command_line.h"
 #include "common/cli/descriptors.h"
 #include "common/cli/inherited_state.h"
@@ -297,6 +298,7 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
           "new one.\n"
           "MinIO syntax is also accepted: ballastd server --address :9000 /srv/disk{1...4}");
   options.service_accounts.AddTo(flags);
+  AddClockFlag(flags, &options.ignore_clock_sync);
   AddMemoryFlag(flags, &options.memory_bytes);
   AddMetricsAddressFlag(flags, &options.metrics_address);
   if (minio != nullptr) minio->AddTo(flags);

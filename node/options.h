@@ -42,6 +42,7 @@ struct Options {
   std::vector<std::string> notes;    // for the operator, about options that have no effect
   bool converted = false;            // this start has converted MinIO's data
   uint64_t memory_bytes = 0;         // for AdoptMemoryBudget
+  bool ignore_clock_sync = false;
   s3::ServiceAccountFlags service_accounts;
   bool check_config = false;
   bool directory_buckets = false;                      // see CreateDirectoryBuckets

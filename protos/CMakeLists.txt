@@ -40,6 +40,7 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
 ballast_protos(MESSAGES gateway_protos
   FILES
     admin_options.proto
+    admin_clock.proto
     admin_cluster.proto
     admin_config.proto
     admin_groups.proto
@@ -52,6 +53,7 @@ ballast_protos(MESSAGES gateway_protos
     admin_openid.proto
     admin_replication.proto
     admin_rotation.proto
+    admin_space.proto
     admin_standby.proto
     admin_switch.proto
     admin_views.proto

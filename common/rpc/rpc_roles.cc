@@ -80,6 +80,7 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.Master/CheckBalance", kAllRoles},
     {"/ballast.v1.Master/CountCopies", kAllRoles},
     {"/ballast.v1.Master/GetMaintenance", kAllRoles},
+    {"/ballast.v1.Master/GetGroupClock", kAllRoles},
     {"/ballast.v1.Master/GetGroupStatus", kAllRoles},
     {"/ballast.v1.Master/ListMigrations", kAllRoles},
     {"/ballast.v1.Master/ListServers", kAllRoles},
@@ -103,6 +104,7 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.Master/StartRebalance", kAdministrators},
     {"/ballast.v1.Master/StopRebalance", kAdministrators},
     {"/ballast.v1.Master/ReleaseLossBreaker", kAdministrators},
+    {"/ballast.v1.Master/ConfirmGroupClock", kAdministrators},
     {"/ballast.v1.Master/FreeDoomed", kAdministrators},
     {"/ballast.v1.Master/PurgeQuarantined", kAdministrators},
 

@@ -23,7 +23,7 @@ ballast_library(s3_crypto
 ballast_library(s3_policy
   SOURCES policy/actions.cc policy/condition.cc policy/context.cc policy/evaluator.cc policy/grants.cc
           policy/account_ids.cc policy/pattern.cc policy/policy.cc policy/principal_names.cc policy/statement_defects.cc
-          policy/principal_keys.cc
+          policy/decision_text.cc policy/principal_keys.cc
   DEPS common_base)
 
 # The XML documents of S3. Pure.
@@ -64,7 +64,7 @@ if(BALLAST_GRPC)
             api/versioning.cc api/versions.cc model/expiry_planner.cc model/quotas.cc model/rewind_planner.cc
             endpoint.cc health.cc lifecycle.cc operations.cc router.cc router_admission.cc router_cors.cc router_delegation.cc
             model/replica_entries.cc model/unbucketed_objects.cc api/copy_side.cc model/copy_sources.cc model/reached_level.cc
-            api/purge.cc api/replicas.cc error_response.cc model/expiry_clock.cc model/job_reports.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
+            api/purge.cc api/replicas.cc error_response.cc model/expiry_clock.cc model/expiry_delay.cc model/job_reports.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
             stop_checks.cc api/kept_ids.cc api/ldap_login.cc
     ALONE
             api/notifications.cc model/webhooks.cc
@@ -81,7 +81,7 @@ if(BALLAST_GRPC)
 
             local_operations.cc model/auto_encryption.cc model/snapshots.cc model/plain_attributes.cc model/plaintext_scan.cc model/view_name.cc model/views.cc
     DEPS common_replica_origin s3_admission s3_crypto s3_documents s3_metrics s3_rate_limiter s3_replication_rules
-         s3_request_log s3_traffic client s3_curl s3_oidc)
+         s3_request_log s3_traffic client gateway_protos s3_curl s3_oidc)
   # The stored configuration, and what it sends to webhooks.
   ballast_library(s3_configuration
     SOURCES config_effects.cc config_watch.cc model/stored_config.cc notify/post_queue.cc

@@ -13,10 +13,12 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/env/clock_sync.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "gateway/s3/model/deleted_buckets.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/expiry_delay.h"
 #include "gateway/s3/model/expiry_planner.h"
 #include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/policy_warnings.h"
@@ -27,6 +29,8 @@ namespace {
 constexpr absl::Duration kClockWatchInterval = absl::Seconds(1);
 constexpr absl::Duration kRoundRetryInterval = absl::Minutes(1);
 constexpr absl::Duration kClockHistoryInterval = absl::Hours(1);
+// After this, the masters have seen a synchronized clock too, and more locks may have ended.
+constexpr absl::Duration kMastersClockWait = absl::Seconds(3);
 constexpr int kClockHistoryTriesMax = 3;
 
 // Ends the sweep of a bucket that was deleted or has other rules now. Returns its write epoch.
@@ -79,7 +83,8 @@ Lifecycle::~Lifecycle() {
 }
 
 JobResult Lifecycle::Run() {
-  if (!WatchClock() && RealClock().SteadyNow() < next_round_) {
+  WatchHistory();
+  if (!WatchClock() && !newly_trusted_ && RealClock().SteadyNow() < next_round_) {
     JobResult idle(absl::OkStatus());
     idle.skipped = true;
     return idle;
@@ -103,18 +108,33 @@ JobResult Lifecycle::Run() {
   const SteadyTime now = RealClock().SteadyNow();
   if (begins) next_sweep_ = now + interval_;
   if (!unfinished_.empty()) next_sweep_ = std::min(next_sweep_, started + interval_);
-  next_round_ =
-      std::min(next_sweep_, now + (status.ok() ? kClockHistoryInterval : kRoundRetryInterval));
+  // The first round often precedes the disks' reports, and the machine may not run for long.
+  retry_pause_ = status.ok() ? absl::ZeroDuration()
+                             : std::min(2 * retry_pause_ + absl::Seconds(5), kRoundRetryInterval);
+  if (std::exchange(newly_trusted_, false)) {
+    next_sweep_ = std::min(next_sweep_, now + kMastersClockWait);
+  }
+  next_round_ = std::min(next_sweep_, now + (status.ok() ? kClockHistoryInterval : retry_pause_));
   return ResultOfRecordJob(status);
 }
 
 bool Lifecycle::WatchClock() {
-  last_reading_ = RealClock().WallNow();
-  if (watch_.Observe(last_reading_, RealClock().SteadyNow())) {
-    stepped_ = true;
-    warned_ = false;
-  }
+  const WallReading wall = ReadWallClock();
+  const bool was_synchronized = std::exchange(synchronized_, wall.synchronized);
+  const bool is_first = std::exchange(last_reading_, wall.time) == absl::Time();
+  newly_trusted_ |= synchronized_ && !was_synchronized && !is_first;
+  stepped_ |= watch_.Observe(wall.time, RealClock().SteadyNow(), synchronized_);
   return stepped_;
+}
+
+void Lifecycle::WatchHistory() {
+  if (!delayed_) return;
+  const absl::StatusOr<v1::ObjectInfo> record = client_.Stat(kClockHistoryKey, &stop_);
+  if (!record.ok() && !absl::IsNotFound(record.status())) return;
+  const uint64_t generation = record.ok() ? record->generation() : 0;
+  if (std::exchange(history_generation_, generation) != generation) {
+    next_round_ = next_sweep_ = RealClock().SteadyNow();
+  }
 }
 
 // The history is also kept while no bucket has rules: they may be added when the clock is wrong.
@@ -142,39 +162,30 @@ absl::StatusOr<ClockHistory> Lifecycle::UpdateClockHistory() {
     WatchClock();
     const ClockWatch::Merged merged =
         watch_.Merge(read.ok() ? std::optional(read->text) : std::nullopt);
+    history_generation_ = read.ok() ? read->generation : 0;
     if (!merged.worth_storing) return merged.history;
-    const uint64_t generation = read.ok() ? read->generation : 0;
-    const absl::Status stored =
-        records.Store(kClockHistoryKey, merged.history.Serialize(), generation, {}, &stop_)
-            .status();
-    if (stored.ok()) watch_.OnStored();
+    const absl::StatusOr<uint64_t> stored = records.Store(
+        kClockHistoryKey, merged.history.Serialize(), history_generation_, {}, &stop_);
+    if (stored.ok()) {
+      watch_.OnStored();
+      history_generation_ = *stored;
+    }
     // A full store must still expire objects; the next round tries again.
-    if (ReasonOf(stored) != v1::REASON_GENERATION_MISMATCH || tries == kClockHistoryTriesMax) {
+    if (ReasonOf(stored.status()) != v1::REASON_GENERATION_MISMATCH ||
+        tries == kClockHistoryTriesMax) {
       return merged.history;
     }
   }
 }
 
 void Lifecycle::WarnIfDelayed(const std::vector<Bucket>& buckets, const Round& round) {
-  const auto is_longer = [&](absl::Duration age) {
-    if (round.now - age <= absl::UnixEpoch()) return false;
-    const auto due_ms = static_cast<uint64_t>(absl::ToUnixMillis(round.now - age));
-    return round.clocks.AgeStart(due_ms, round.now) != due_ms;
-  };
-  const auto is_delayed = [&](const LifecycleRule& rule) {
-    return is_longer(rule.object_age) || is_longer(rule.noncurrent_age) ||
-           is_longer(rule.upload_age) ||
-           (rule.object_date <= round.now && !round.clocks.HasReached(rule.object_date, round.now));
-  };
-  const auto has_delayed_rule = [&](const Bucket& bucket) {
-    return bucket.rules != nullptr && absl::c_any_of(*bucket.rules, is_delayed);
-  };
-  if (warned_ || absl::c_none_of(buckets, has_delayed_rule)) return;
-  warned_ = true;
+  const bool delayed = absl::c_any_of(buckets, [&](const Bucket& bucket) {
+    return DelayOfRules(bucket, round.clocks, round.now) > absl::ZeroDuration();
+  });
+  if (std::exchange(delayed_, delayed) || !delayed) return;
   LogWarning("s3.lifecycle_delayed",
              {{"why", "the clock has made a step, or the store was stopped for more than a day"},
-              {"fix", absl::StrCat("if the clock is and was correct, run: ballast rm ",
-                                   kClockHistoryKey)}});
+              {"fix", "unless it ends when the clock is synchronized, see 'ballast clock'"}});
 }
 
 // What was listed after a step may have a time that the round's history does not explain.

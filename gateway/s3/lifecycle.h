@@ -43,6 +43,8 @@ class Lifecycle {
   JobResult Run();
   // True from a step of the clock until the next round.
   bool WatchClock();
+  // Schedules a sweep if rules are delayed and somebody else has changed the history.
+  void WatchHistory();
   absl::Status RunRound(bool sweeps);
   absl::StatusOr<ClockHistory> UpdateClockHistory();
   void WarnIfDelayed(const std::vector<Bucket>& buckets, const Round& round);
@@ -61,7 +63,11 @@ class Lifecycle {
   ClockWatch watch_;
   absl::Time last_reading_;
   bool stepped_ = false;
-  bool warned_ = false;
+  bool synchronized_ = false;
+  bool newly_trusted_ = false;  // until the end of the next round
+  bool delayed_ = false;        // at the last sweep
+  uint64_t history_generation_ = 0;
+  absl::Duration retry_pause_;
   bool policies_checked_ = false;
   SteadyTime next_sweep_;
   SteadyTime next_round_;

@@ -11,11 +11,13 @@
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/cli/clock_flag.h"
 #include "common/cli/command_line.h"
 #include "common/cli/descriptors.h"
 #include "common/cli/memory_flag.h"
 #include "common/cli/metrics_flag.h"
 #include "common/cli/stop_signal.h"
+#include "common/env/clock_sync.h"
 #include "common/env/process_memory.h"
 #include "common/metrics/exporter.h"
 #include "common/rpc/grpc_server.h"
@@ -176,6 +178,8 @@ int main(int argc, char** argv) {
   command_line.global().Address(
       "--grpc-address", &grpc_address,
       "HOST:PORT on which to serve the gRPC services Objects and Admin (default: none)");
+  bool ignore_clock_sync = false;
+  ballast::AddClockFlag(command_line.global(), &ignore_clock_sync);
   uint64_t memory_bytes = 0;
   ballast::AddMemoryFlag(command_line.global(), &memory_bytes);
   std::string metrics_address;
@@ -183,6 +187,7 @@ int main(int argc, char** argv) {
   command_line.ParseOrExit(argc, argv);
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
+  ballast::UseClockSync(!ignore_clock_sync);
   ballast::AdoptMemoryBudget(memory_bytes);
   const absl::StatusOr<int> ended =
       ballast::s3::Run(flags, console, cluster, credentials, metrics_address, grpc_address);

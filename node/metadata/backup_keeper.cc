@@ -20,6 +20,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/env/clock_sync.h"
 #include "common/mirror/tree_copy.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/dialing.h"
@@ -30,6 +31,8 @@ namespace {
 
 // Also the delay after a start, so that a process that keeps restarting does not rotate all backups away.
 constexpr absl::Duration kBackupCheckInterval = absl::Minutes(10);
+// Before that, only with a synchronized clock: some machines never run for longer.
+constexpr absl::Duration kEarlyBackupCheckInterval = absl::Minutes(1);
 constexpr absl::Duration kBackupRetryLimit = absl::Minutes(1);
 constexpr absl::Duration kBackupTimeout = absl::Hours(6);
 constexpr uint64_t kBackupLeavesOneIn = 20;  // of the disk free
@@ -71,9 +74,12 @@ BackupKeeper::BackupKeeper(FileSystem& fs, BackupOptions options, Source source)
     : fs_(fs), options_(std::move(options)), source_(std::move(source)) {
   if (options_.interval == absl::ZeroDuration()) return;
   const absl::Duration interval = std::min(options_.interval, kBackupCheckInterval);
-  job_.Start(
-      {.name = "backup", .interval = interval, .first_delay = interval, .timeout = kBackupTimeout},
-      [this] { return Tick(); });
+  early_until_ = RealClock().SteadyNow() + interval;
+  job_.Start({.name = "backup",
+              .interval = interval,
+              .first_delay = std::min(interval, kEarlyBackupCheckInterval),
+              .timeout = kBackupTimeout},
+             [this] { return Tick(); });
   job_.Post([this] {
     FindDevice();
     struct stat info = {};
@@ -120,7 +126,21 @@ void BackupKeeper::FindDevice() {
   device_ = space.value_or(SpaceInfo()).device;
 }
 
+std::vector<std::string> BackupKeeper::ListDirectories() const {
+  std::vector<std::string> directories = source_.disks();
+  if (!directories.empty() && !options_.directory.empty()) return {options_.directory};
+  for (std::string& disk : directories) disk = JoinPath(disk, kBackupDirectoryName);
+  return directories;
+}
+
 JobResult BackupKeeper::Tick() {
+  const absl::Duration early = early_until_ - RealClock().SteadyNow();
+  if (early > absl::ZeroDuration() &&
+      (!ReadWallClock().synchronized || FindBackups(fs_, ListDirectories()).empty())) {
+    JobResult wait(absl::OkStatus(), std::min(early, kEarlyBackupCheckInterval));
+    wait.skipped = true;
+    return wait;
+  }
   FindDevice();
   JobResult result(TakeIfDue(), std::min(options_.interval, kBackupCheckInterval));
   result.has_own_finding = true;
@@ -137,10 +157,8 @@ absl::Status BackupKeeper::TakeIfDue() {
   // If the clock jumps, or differs from that of the file system, the files' times say "due" at every
   // check, which would rotate all older backups away.
   if (RealClock().SteadyNow() < next_backup_) return absl::OkStatus();
-  std::vector<std::string> directories = source_.disks();
+  std::vector<std::string> directories = ListDirectories();
   if (directories.empty()) return absl::OkStatus();
-  for (std::string& disk : directories) disk = JoinPath(disk, kBackupDirectoryName);
-  if (!options_.directory.empty()) directories = {options_.directory};
   std::multimap<uint64_t, std::string> backups = FindBackups(fs_, directories);
   if (!backups.empty() && AgeOf(backups.rbegin()->second) < options_.interval) {
     return absl::OkStatus();

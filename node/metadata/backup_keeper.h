@@ -53,6 +53,7 @@ class BackupKeeper {
 
  private:
   void FindDevice();
+  std::vector<std::string> ListDirectories() const;
   JobResult Tick();
   absl::Status TakeIfDue();
 
@@ -60,6 +61,7 @@ class BackupKeeper {
   const BackupOptions options_;
   const Source source_;
   client::Cancellation cancel_;
+  SteadyTime early_until_;  // the first regular check
   SteadyTime next_backup_;  // the earliest; used by the job
   mutable absl::Mutex mu_;
   std::string problem_ ABSL_GUARDED_BY(mu_);

@@ -13,6 +13,7 @@
 #include "client/admin/sealing_key_copies.h"
 #include "client/admin/wrapped_nodes.h"
 #include "gateway/admin/methods/webhooks.h"
+#include "gateway/s3/model/expiry_delay.h"
 #include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/missing_keys.h"
 #include "gateway/s3/model/plaintext_scan.h"
@@ -83,6 +84,9 @@ JobResult HealthMetrics::Assess() {
       redundancy.findings.push_back(*finding);
     }
     for (v1::Finding& finding : s3::FindUnreadableRecords(client_, &cancel_)) {
+      redundancy.findings.push_back(std::move(finding));
+    }
+    for (v1::Finding& finding : s3::FindExpiryDelay(client_, &cancel_)) {
       redundancy.findings.push_back(std::move(finding));
     }
     const client::CallControl brief{&cancel_, client::RetryLimits{.total = absl::Seconds(2)}};

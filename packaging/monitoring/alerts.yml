@@ -135,6 +135,14 @@ groups:
           summary: "{{ $labels.instance }} cannot use the LDAP directory"
           action: Run `ballast status` for the cause. Its users cannot log in, and removed users keep their rights.
 
+      - alert: BallastExpiryDelayed
+        expr: max by (job) (ballast_health_findings{code="expiry_delayed"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Objects, locks or uploads expire late, because downtime was not counted
+          action: Run `ballast clock`. If the time is correct, run `ballast clock --confirm`.
+
       - alert: BallastJobFailing
         expr: ballast_job_failing{name!~"key_service|ldap_sync"} == 1
         for: 15m

@@ -336,6 +336,22 @@ tests:
       - {alertname: BallastJobFailing, eval_time: 18m, exp_alerts: []}
       - {alertname: BallastDirectoryUnavailable, eval_time: 20m, exp_alerts: []}
 
+  - name: delayed expiry, until the clock is confirmed
+    interval: 1m
+    input_series:
+      - series: 'ballast_health_findings{job="ballast", instance="a", code="expiry_delayed"}'
+        values: 1x10 stale
+    alert_rule_test:
+      - {alertname: BallastExpiryDelayed, eval_time: 2m, exp_alerts: []}
+      - alertname: BallastExpiryDelayed
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ballast}
+            exp_annotations:
+              summary: Objects, locks or uploads expire late, because downtime was not counted
+              action: Run `ballast clock`. If the time is correct, run `ballast clock --confirm`.
+      - {alertname: BallastExpiryDelayed, eval_time: 12m, exp_alerts: []}
+
   - name: a failing job, until it recovers
     interval: 1m
     input_series:

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock_sync.h"
 #include "common/env/file_system.h"
 #include "common/raft/stored_members.h"
 #include "services/master/options.h"
@@ -45,6 +46,7 @@ int Main(const Options& options) {
     case Options::Verb::kRun:
       break;
   }
+  UseClockSync(!options.ignore_clock_sync);
   const auto start = [&](TrustAgent&, const ServerProcess::OnFailure& on_failure) {
     return Start(options, on_failure);
   };

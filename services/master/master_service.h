@@ -152,6 +152,10 @@ class MasterService final : public v1::Master::CallbackService {
                 v1::FsckResponse* response) override;
   Reactor* PurgeQuarantined(Context* context, const v1::PurgeQuarantinedRequest* request,
                             v1::PurgeQuarantinedResponse* response) override;
+  Reactor* GetGroupClock(Context* context, const v1::GetGroupClockRequest* request,
+                         v1::GetGroupClockResponse* response) override;
+  Reactor* ConfirmGroupClock(Context* context, const v1::ConfirmGroupClockRequest* request,
+                             v1::ConfirmGroupClockResponse* response) override;
   Reactor* FreeDoomed(Context* context, const v1::FreeDoomedRequest* request,
                       v1::FreeDoomedResponse* response) override;
   Reactor* ReclaimSpace(Context* context, const v1::ReclaimSpaceRequest* request,

@@ -228,6 +228,25 @@ MasterService::Reactor* MasterService::FreeDoomed(Context* context, const v1::Fr
   });
 }
 
+MasterService::Reactor* MasterService::GetGroupClock(Context* context,
+                                                     const v1::GetGroupClockRequest*,
+                                                     v1::GetGroupClockResponse* response) {
+  return AskLeader(context, absl::OkStatus(), [this, response] {
+    *response = leader().wall_clock.Describe(member_.directory().settings().grace_ms());
+    return absl::OkStatus();
+  });
+}
+
+MasterService::Reactor* MasterService::ConfirmGroupClock(
+    Context* context, const v1::ConfirmGroupClockRequest* request, v1::ConfirmGroupClockResponse*) {
+  return AsLeader(context, absl::OkStatus(), [this, request](UnaryAnswer answer) {
+    leader().wall_clock.Confirm(
+        request->unix_ms(), [this, answer = std::move(answer)](const absl::Status& status) mutable {
+          answer.Finish(rpcs_.WithHint(status));
+        });
+  });
+}
+
 MasterService::Reactor* MasterService::ReclaimSpace(Context* context,
                                                     const v1::ReclaimSpaceRequest*,
                                                     v1::ReclaimSpaceResponse* response) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/options.h"
 
+#include "common/cli/clock_flag.h"
 #include "common/cli/command_line.h"
 #include "common/cli/memory_flag.h"
 #include "common/cli/metrics_flag.h"
@@ -61,6 +62,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   run.Addresses("--shardctl", &options.shardctl,
                 "Shard controller addresses (HOST:PORT), separated by commas");
   run.Bytes("--cache-bytes", &options.cache_bytes, kCacheBytesHelp);
+  AddClockFlag(run, &options.ignore_clock_sync);
   AddMemoryFlag(run, &options.memory_bytes);
   AddMetricsAddressFlag(run, &options.metrics_address);
   const std::string verb = command_line.ParseOrExit(argc, argv);

@@ -54,6 +54,7 @@ struct Options {
   std::string metrics_address;  // for the program's exporter; empty: none
   bool exports_metrics = true;  // false for all but one of the masters of a process
   uint64_t memory_bytes = 0;    // for AdoptMemoryBudget
+  bool ignore_clock_sync = false;
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

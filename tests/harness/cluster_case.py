@@ -39,6 +39,7 @@ FULL = bool(os.environ.get("BALLAST_FULL"))
 os.environ.pop("STATE_DIRECTORY", None)
 os.environ["XDG_STATE_HOME"] = os.path.join(tempfile.gettempdir(), f"ballast-state-{os.urandom(8).hex()}")
 atexit.register(shutil.rmtree, os.environ["XDG_STATE_HOME"], ignore_errors=True)
+os.environ["BALLAST_IGNORE_CLOCK_SYNC"] = "1"  # no test may depend on this machine's time service
 SANITIZED = bool(os.environ.get("BALLAST_SANITIZE"))  # the programs then need many times their usual memory
 
 full_only = unittest.skipUnless(FULL, "needs ./dev test --full")

@@ -40,7 +40,8 @@ class StoreCase(unittest.TestCase):
         cluster = f"127.0.0.1:{free_ports(16)[0]}"
         self.addresses = {"BALLASTD_LISTEN": "127.0.0.1:0", "BALLASTD_CLUSTER_ADDRESS": cluster,
                           "BALLAST_CLUSTER": cluster}
-        self.environment = {**self.addresses, "HOME": str(self.scratch), "PATH": f"{BINARIES}:/usr/bin:/usr/sbin"}
+        self.environment = {**self.addresses, "HOME": str(self.scratch), "PATH": f"{BINARIES}:/usr/bin:/usr/sbin",
+                            "BALLAST_IGNORE_CLOCK_SYNC": "1"}
 
     def call(self, *command, status=0, **environment):
         """Standard output and error of a command that must exit with `status`."""

@@ -30,12 +30,16 @@
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/admin/message_json.h"
+#include "gateway/admin/methods/all_nodes.h"
 #include "gateway/admin/methods/bucket_status.h"
 #include "gateway/admin/methods/master_groups.h"
 #include "gateway/admin/methods/rotation.h"
 #include "gateway/admin/methods/webhooks.h"
+#include "gateway/admin/space_report.h"
 #include "gateway/admin/switchover/state.h"
 #include "gateway/admin/views.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/expiry_delay.h"
 #include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/plaintext_scan.h"
 #include "gateway/s3/model/unreadable_records.h"
@@ -50,18 +54,29 @@
 namespace ballast::admin {
 namespace {
 
-// Buckets, users and access keys are stored as objects. Older masters cannot count them.
-void DiscountOwnRecords(Call& call, client::ClusterStatus& status) {
+// Returns the totals of the groups that report them. It also takes the store's own records, such as
+// buckets and users, out of the members' object counts.
+std::vector<v1::UsageTotals> CollectUsage(Call& call, client::ClusterStatus& status) {
+  std::vector<v1::UsageTotals> totals;
   v1::GetUsageRequest request;
+  request.set_with_totals(true);
   request.add_buckets(std::string(BucketOfKey(kReservedPrefix)));
-  std::map<uint32_t, uint64_t> records;
+  const auto ask = [&](uint32_t group) {
+    return call.client.metadata().Ask<v1::GetUsageResponse>(
+        GroupId(group), request, {&call.cancel, client::RetryLimits{.total = absl::Seconds(2)}});
+  };
+  std::map<uint32_t, std::future<absl::StatusOr<v1::GetUsageResponse>>> asked;
   for (const absl::Span<const client::MemberStatus> group : client::ByGroup(status.members)) {
     if (client::LeaderOf(group) == nullptr) continue;
-    const auto response = call.client.metadata().Ask<v1::GetUsageResponse>(
-        GroupId(group.front().group), request,
-        {&call.cancel, client::RetryLimits{.total = absl::Seconds(2)}});
+    const uint32_t id = group.front().group;
+    asked[id] = std::async(std::launch::async | std::launch::deferred, ask, id);
+  }
+  std::map<uint32_t, uint64_t> records;
+  for (auto& [group, pending] : asked) {
+    const auto response = pending.get();
     if (response.ok() && response->usage_size() == 1) {
-      records[group.front().group] = response->usage(0).objects();
+      records[group] = response->usage(0).objects();
+      if (response->has_totals()) totals.push_back(response->totals());
     }
   }
   for (client::MemberStatus& member : status.members) {
@@ -69,6 +84,14 @@ void DiscountOwnRecords(Call& call, client::ClusterStatus& status) {
     const uint64_t all = member.status->object_count();
     member.status->set_object_count(all - std::min(all, records[member.group]));
   }
+  return totals;
+}
+
+void AddBucketCount(Call& call, api::GetStatusResponse& status) {
+  RunBriefly(call, absl::Seconds(5), [&](Call& brief) {
+    const absl::StatusOr<uint64_t> count = s3::Buckets(brief.client, &brief.cancel).Count();
+    if (count.ok()) status.mutable_space()->set_buckets(*count);
+  });
 }
 
 void AddWarningFindings(const client::Findings& findings, api::GetStatusResponse& status) {
@@ -80,6 +103,14 @@ absl::StatusOr<api::ResetRecordResponse> ResetRecord(Call& call,
   api::ResetRecordResponse response;
   ASSIGN_OR_RETURN(*response.mutable_outcome(), s3::ResetRecord(call.client, request.key()));
   return response;
+}
+
+absl::StatusOr<api::ClockState> GetClock(Call& call, const api::GetClockRequest&) {
+  return s3::ReadClockState(call.client, &call.cancel);
+}
+
+absl::StatusOr<api::ClockState> ConfirmClock(Call& call, const api::ConfirmClockRequest& request) {
+  return s3::ConfirmClock(call.client, request.unix_ms(), &call.cancel);
 }
 
 absl::StatusOr<api::DescribeResponse> Describe(Call& call, const api::DescribeRequest&) {
@@ -124,6 +155,9 @@ std::vector<StatusPart> StartRecordChecks(Call& call) {
   start(absl::Seconds(2), [](Call& brief, api::GetStatusResponse& part) {
     AddWarningFindings(s3::FindPlaintextInEncryptedBuckets(brief.client, &brief.cancel), part);
   });
+  start(absl::Seconds(5), [](Call& brief, api::GetStatusResponse& part) {
+    AddWarningFindings(s3::FindExpiryDelay(brief.client, &brief.cancel), part);
+  });
   start(absl::Seconds(5), AddSealingKeyStatus);
   start(absl::Seconds(5), [](Call& brief, api::GetStatusResponse& part) {
     AddWarningFindings(s3::FindUnreadableRecords(brief.client, &brief.cancel), part);
@@ -146,6 +180,7 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   const bool serves = client::CheckServing(status).ok();
   std::vector<StatusPart> parts;
   if (serves) {
+    parts.push_back(StartStatusPart(call, AddBucketCount));
     parts.push_back(StartStatusPart(call, [](Call& own, api::GetStatusResponse& part) {
       AddBucketStatus(own, absl::Seconds(10), part);
     }));
@@ -171,7 +206,7 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   std::vector<StatusPart> checks;
   if (may_check && reported) checks = StartRecordChecks(checking);
 
-  DiscountOwnRecords(call, status);
+  const std::vector<v1::UsageTotals> totals = CollectUsage(call, status);
   const auto groups = client::GetMaintenance(call.client, status, &call.cancel);
   const client::Redundancy redundancy =
       client::GetRedundancy(call.client, status, groups, &call.cancel);
@@ -183,6 +218,11 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   }
   MergeStatusParts(parts, response);
   if (redundancy.known) MergeStatusParts(checks, response);
+  if (const auto space = AccountSpace(status, totals)) {
+    response.mutable_space()->MergeFrom(*space);
+  } else {
+    response.clear_space();
+  }
   return response;
 }
 
@@ -232,6 +272,7 @@ absl::Status Backup(Call& call, const api::BackupRequest&, Stream<api::BackupRes
 absl::Status Trace(Call& call, const api::TraceRequest& request,
                    Stream<api::TraceResponse> stream) {
   if (call.tracer == nullptr) return absl::UnimplementedError("only an S3 endpoint can be traced");
+  if (request.all_nodes()) return FollowAllNodes(call, request, stream);
   const s3::TraceFilter filter{
       request.bucket(), request.prefix(), request.errors(),
       absl::Milliseconds(1) * static_cast<double>(request.slower_than_ms())};
@@ -261,6 +302,8 @@ void AddStatusMethods(Handlers& handlers) {
   handlers.Add(UpdateSettings);
   handlers.Add(Backup);
   handlers.Add(ResetRecord);
+  handlers.Add(GetClock);
+  handlers.Add(ConfirmClock);
   handlers.Add(Trace);
 }
 

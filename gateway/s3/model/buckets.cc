@@ -12,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/env/clock_sync.h"
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
 #include "common/types/unbucketed.h"
@@ -40,7 +41,8 @@ constexpr int kTriesMax = 100;
 client::MetadataPairs BucketAttributes(const Bucket& bucket) {
   client::MetadataPairs attributes;
   if (bucket.lifecycle.empty() && bucket.policy.empty() && bucket.replication.empty() &&
-      bucket.snapshots.empty() && !bucket.rules_pending) {
+      bucket.snapshots.empty() && !bucket.rules_pending && bucket.view.empty() &&
+      bucket.state != Bucket::State::kDeleted) {
     attributes.emplace_back(kPlainBucketEntry, "1");
   }
   return attributes;
@@ -83,7 +85,8 @@ absl::Status Contended() {
 
 // The first objects must not be older than the history. After a failure, Lifecycle begins it.
 void BeginClockHistory(client::Client& client) {
-  const std::string text = ClockHistory(RealClock().WallNow()).Serialize();
+  const WallReading wall = ReadWallClock();
+  const std::string text = ClockHistory(wall.time, wall.synchronized).Serialize();
   client::Records(client).Store(kClockHistoryKey, text, 0).status().IgnoreError();
 }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/numbers.h"
@@ -17,6 +18,8 @@ namespace {
 constexpr absl::Duration kClockHistoryAgeMax = absl::Minutes(10);
 // A clock goes on after its last stored reading.
 constexpr absl::Duration kSpanOverrun = kCountedStopMax;
+// The year 10000. To older releases, the trusted reading is a span that contains no time.
+constexpr absl::Time kTrustedFrom = absl::FromUnixSeconds(253'402'300'800);
 
 std::optional<std::array<absl::Time, 3>> ParseHistoryLine(absl::string_view line) {
   const std::vector<absl::string_view> words = absl::StrSplit(line, ' ');
@@ -32,15 +35,19 @@ std::optional<std::array<absl::Time, 3>> ParseHistoryLine(absl::string_view line
 
 }  // namespace
 
-ClockHistory::ClockHistory(absl::Time first_reading)
+ClockHistory::ClockHistory(absl::Time first_reading, bool trusted)
     : origin_(absl::FromUnixSeconds(absl::ToUnixSeconds(security::LifetimeStart(first_reading)))),
       counted_(origin_),
-      spans_{{absl::UnixEpoch(), first_reading, first_reading - origin_}} {}
+      spans_{{absl::UnixEpoch(), first_reading, first_reading - origin_}} {
+  if (trusted) trusted_ = Span{kTrustedFrom, first_reading, first_reading - origin_};
+}
 
 std::string ClockHistory::Serialize() const {
   std::string text = absl::StrCat(absl::ToUnixSeconds(origin_), " ", absl::ToUnixSeconds(counted_),
                                   " ", absl::ToUnixSeconds(floor_), "\n");
-  for (const Span& span : spans_) {
+  std::vector<Span> lines = spans_;
+  if (trusted_.has_value() && lines.size() < kClockSpansMax) lines.push_back(*trusted_);
+  for (const Span& span : lines) {
     absl::StrAppend(&text, absl::ToUnixSeconds(span.from), " ", absl::ToUnixSeconds(span.to), " ",
                     absl::ToInt64Seconds(span.offset), "\n");
   }
@@ -59,8 +66,14 @@ std::optional<ClockHistory> ClockHistory::Parse(absl::string_view text) {
   for (size_t i = 1; i < lines.size(); ++i) {
     const auto span = ParseHistoryLine(lines[i]);
     if (!span.has_value()) return std::nullopt;
-    history.spans_.push_back({(*span)[0], (*span)[1], (*span)[2] - absl::UnixEpoch()});
+    const Span read{(*span)[0], (*span)[1], (*span)[2] - absl::UnixEpoch()};
+    if (read.from == kTrustedFrom) {
+      history.trusted_ = read;
+    } else {
+      history.spans_.push_back(read);
+    }
   }
+  if (history.spans_.empty()) return std::nullopt;
   return history;
 }
 
@@ -87,7 +100,53 @@ uint64_t ClockHistory::AgeStart(uint64_t unix_ms, absl::Time now) const {
 }
 
 bool ClockHistory::HasReached(absl::Time date, absl::Time now) const {
-  return date <= std::min(now, counted_ + kClockTolerance);
+  return date <= std::min(now, Reached() + kClockTolerance);
+}
+
+absl::Time ClockHistory::Reached() const {
+  return trusted_.has_value() ? counted_ + trusted_->offset : counted_;
+}
+
+absl::Duration ClockHistory::DelayOfAge(absl::Duration age, absl::Time now) const {
+  absl::Duration delay;
+  for (const Span& span : spans_) {
+    const absl::Time stamp = std::min(span.to, now - age);
+    if (stamp <= absl::UnixEpoch()) continue;
+    const absl::Time start =
+        absl::FromUnixMillis(static_cast<int64_t>(AgeStart(absl::ToUnixMillis(stamp), now)));
+    if (start > now - age) delay = std::max(delay, start - stamp);
+  }
+  return delay;
+}
+
+absl::Duration ClockHistory::DelayOfDate(absl::Time date, absl::Time now) const {
+  return date > now || HasReached(date, now) ? absl::ZeroDuration() : now - Reached();
+}
+
+bool ClockHistory::DelaysNothing(absl::Time now) const {
+  return spans_.size() <= 1 && floor_ == absl::UnixEpoch() && HasReached(now, now);
+}
+
+bool ClockHistory::CatchUp(absl::Time now) {
+  if (!trusted_.has_value()) return false;
+  const Span last = *trusted_;
+  const absl::Duration missed = now - Reached();
+  if (missed <= kClockTolerance) return false;
+  // What clocks have shown since that reading may have been just now, so it keeps its age.
+  const absl::Time since = last.to - last.offset;
+  for (Span span : std::exchange(spans_, {})) {
+    if (absl::AbsDuration(span.offset - last.offset) > kClockTolerance) {
+      if (span.to - span.offset >= since - absl::Seconds(2)) span.offset -= missed;  // rounding
+    } else if (span.to > last.to) {
+      Add({last.to, span.to, span.offset - missed});
+      span.to = last.to;
+    }
+    Add(span);
+  }
+  if (floor_ > since) floor_ += missed;
+  counted_ += missed;
+  origin_ += absl::Seconds(1);  // other endpoints must not continue their own count
+  return true;
 }
 
 bool ClockHistory::Add(const Span& span) {
@@ -98,7 +157,7 @@ bool ClockHistory::Add(const Span& span) {
     known.to = std::max(known.to, span.to);
     return stale;
   }
-  if (spans_.size() == kClockSpansMax) {
+  while (spans_.size() + (trusted_.has_value() ? 1 : 0) >= kClockSpansMax) {
     const auto end = [](const Span& one) { return one.to - one.offset; };
     const auto oldest =
         absl::c_min_element(spans_, [&](const Span& a, const Span& b) { return end(a) < end(b); });
@@ -113,8 +172,9 @@ absl::Time ClockWatch::Continued(const Readings& readings) const {
   return readings.first_wall + (now_ - readings.first_steady);
 }
 
-bool ClockWatch::Observe(absl::Time wall, SteadyTime steady) {
+bool ClockWatch::Observe(absl::Time wall, SteadyTime steady, bool trusted) {
   now_ = steady;
+  trusted_ = trusted;
   const auto same_clock = [&](const Readings& readings) {
     return absl::AbsDuration(wall - Continued(readings)) <= kClockTolerance;
   };
@@ -149,10 +209,17 @@ ClockWatch::Merged ClockWatch::Merge(const std::optional<std::string>& stored) {
   const std::optional<ClockHistory> known = ClockHistory::Parse(stored.value_or(""));
   Merged merged{known.value_or(ClockHistory(Continued(unstored_.front())))};
   ClockHistory& history = merged.history;
-  const absl::Time counted = known.has_value() ? CountedNow(history) : history.counted_;
+  if (known.has_value()) history.counted_ = CountedNow(history);
   // A step back to a known clock ends a span, whose last readings must not be lost.
   merged.worth_storing = !known.has_value() || unstored_.size() > 1;
-  history.counted_ = counted;
+  if (trusted_) {
+    const absl::Time wall = unstored_.back().last_wall;
+    merged.worth_storing |= history.CatchUp(wall);
+    history.trusted_ = ClockHistory::Span{kTrustedFrom, wall, wall - history.counted_};
+  }
+  // However short this run is, the next one must know whether its clock was trusted.
+  merged.worth_storing |= history.trusted_.has_value() && stored_trusted_ != trusted_;
+  const absl::Time counted = history.counted_;
   if (stored.has_value() && !known.has_value()) history.floor_ = counted;
   for (const Readings& readings : unstored_) {
     merged.worth_storing |=
@@ -162,6 +229,9 @@ ClockWatch::Merged ClockWatch::Merge(const std::optional<std::string>& stored) {
   return merged;
 }
 
-void ClockWatch::OnStored() { unstored_.erase(unstored_.begin(), unstored_.end() - 1); }
+void ClockWatch::OnStored() {
+  unstored_.erase(unstored_.begin(), unstored_.end() - 1);
+  stored_trusted_ = trusted_;
+}
 
 }  // namespace ballast::s3

@@ -11,8 +11,8 @@
 #include "absl/time/time.h"
 #include "common/base/steady_time.h"
 
-// How old an object is when wall clocks may have been wrong (docs/operations/host.md#clock). No clock
-// is taken to be the right one: steps of a clock are simply not counted as time. Pure.
+// How old an object is when wall clocks may have been wrong (docs/operations/clock.md). Steps of a
+// clock and long stops count as time only between two trusted readings. Pure.
 
 namespace ballast::s3 {
 
@@ -20,7 +20,7 @@ namespace ballast::s3 {
 inline constexpr char kClockHistoryKey[] = ".ballast/s3/lifecycle_clock";
 // Clocks that differ by no more than this count as the same.
 inline constexpr absl::Duration kClockTolerance = absl::Minutes(15);
-// A longer stop cannot be told from a step of the clock, and is not counted.
+// A longer stop cannot be told from a step of an untrusted clock.
 inline constexpr absl::Duration kCountedStopMax = absl::Hours(24);
 inline constexpr size_t kClockSpansMax = 1000;
 
@@ -31,9 +31,10 @@ class ClockHistory {
   // Trusts every time.
   ClockHistory() = default;
   // Trusts the times up to the first reading.
-  explicit ClockHistory(absl::Time first_reading);
+  explicit ClockHistory(absl::Time first_reading, bool trusted = false);
 
   // Seconds since 1970, in decimal: a line "ORIGIN COUNTED FLOOR", and "FROM TO OFFSET" for each span.
+  // The last trusted reading follows (docs/internals/formats/clock_records.md).
   std::string Serialize() const;
   static std::optional<ClockHistory> Parse(absl::string_view text);
 
@@ -41,6 +42,13 @@ class ClockHistory {
   // `now`. Never before the stamp.
   uint64_t AgeStart(uint64_t unix_ms, absl::Time now) const;
   bool HasReached(absl::Time date, absl::Time now) const;
+
+  // The most time that is not counted for something that has this age by its stamp, but not yet by
+  // AgeStart. Zero if there can be no such thing.
+  absl::Duration DelayOfAge(absl::Duration age, absl::Time now) const;
+  absl::Duration DelayOfDate(absl::Time date, absl::Time now) const;
+  // True only if both are zero for all arguments.
+  bool DelaysNothing(absl::Time now) const;
 
  private:
   friend class ClockWatch;
@@ -56,18 +64,24 @@ class ClockHistory {
   absl::Time CountedAt(absl::Time stamp) const;
   // False if it adds only a few minutes to a known span.
   bool Add(const Span& span);
+  // Counts the time that has passed since trusted_ according to this trusted reading of the present.
+  // False if it was counted already.
+  bool CatchUp(absl::Time now);
+  // The present time, as far as it is certain.
+  absl::Time Reached() const;
 
   absl::Time origin_;  // the first counted time; tells this history from one that replaces it
   absl::Time counted_ = absl::InfiniteFuture();
   absl::Time floor_ = absl::UnixEpoch();  // what happened before it is forgotten
   std::vector<Span> spans_;
+  std::optional<Span> trusted_;  // the last trusted reading is its `to`
 };
 
 // Keeps one process's readings of its wall clock until they are in the stored history.
 class ClockWatch {
  public:
   // True if the wall clock has made a step since the last call.
-  bool Observe(absl::Time wall, SteadyTime steady);
+  bool Observe(absl::Time wall, SteadyTime steady, bool trusted = false);
 
   struct Merged {
     ClockHistory history;
@@ -97,6 +111,8 @@ class ClockWatch {
 
   std::vector<Readings> unstored_;  // with a step between each two
   SteadyTime now_;
+  bool trusted_ = false;                // the last reading
+  std::optional<bool> stored_trusted_;  // at the last OnStored
   std::optional<Anchor> anchor_;  // of the last Merge
 };
 

@@ -7,6 +7,7 @@ ballast_library(master_leader
     bundle_loop.cc
     census_queue.cc
     change_feed.cc
+    clock_loop.cc
     command_sender.cc
     conversion_loop.cc
     policy_tracker.cc

@@ -26,6 +26,31 @@ uint64_t CountDueHandles(const DoomedList& doomed, uint64_t now_ms, uint64_t mos
   return std::min(handles, most);
 }
 
+std::vector<DraftId> FindDueDrafts(const Shard& shard, uint64_t now_ms) {
+  std::vector<DraftId> due = shard.drafts().Due(now_ms, kDraftsPerShardMax + kSparesPerShardMax);
+  if (shard.clock_periods().periods().size() < 2) return due;
+  shard.drafts().ForEachUpload("", DraftId(), [&](const Draft& upload) {
+    if (upload.due_ms() > now_ms && shard.IsDue(upload, now_ms)) due.push_back(upload.id);
+    return true;
+  });
+  return due;
+}
+
+// Makes the chunks due whose grace period has passed during downtime.
+std::optional<mlog::Command> PlanGraceEnd(const Shard& shard, uint64_t now_ms, uint64_t grace_ms) {
+  const uint64_t first_due_ms = shard.doomed().first_grace_due_ms();
+  if (first_due_ms <= now_ms) return std::nullopt;
+  const uint64_t young_ms = shard.clock_periods().FirstYoungerThan(grace_ms, shard.ClockAt(now_ms));
+  const uint64_t due_clock_ms = shard.ClockAt(first_due_ms);
+  if (young_ms == 0 || due_clock_ms >= young_ms + grace_ms) return std::nullopt;
+  mlog::Command command;
+  command.set_shard(shard.id().value());
+  command.mutable_shorten_grace()->set_keeps_windows(true);
+  command.mutable_shorten_grace()->set_due_until_ms(first_due_ms +
+                                                    (young_ms + grace_ms - 1 - due_clock_ms));
+  return command;
+}
+
 }  // namespace
 
 void ExpiryLoop::Start() {
@@ -109,7 +134,7 @@ void ExpiryLoop::ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handl
     return awake_ms >= std::min(idle_ms, kRenewalMsMax);
   };
   mlog::Command drafts = command;
-  for (DraftId id : shard.drafts().Due(now_ms, kDraftsPerShardMax + kSparesPerShardMax)) {
+  for (DraftId id : FindDueDrafts(shard, now_ms)) {
     if (static_cast<size_t>(drafts.expire_drafts().draft_ids_size()) == kExpireMax) break;
     const Draft& draft = *shard.drafts().FindDraftOrSpare(id);
     if (!had_time(draft.expiry_ms)) continue;
@@ -117,6 +142,7 @@ void ExpiryLoop::ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handl
     drafts.mutable_expire_drafts()->add_draft_ids(id.value());
   }
   if (drafts.has_expire_drafts()) Propose(std::move(drafts));
+  if (auto end = PlanGraceEnd(shard, now_ms, grace_ms_.value_or(0))) Propose(*std::move(end));
   // A raised grace period postpones the chunks of deleted entries.
   const bool has_undo = shard.deleted().stored_bytes() > 0;
   if (shard.doomed().HasDue(now_ms) && (!has_undo || grace_ms_.has_value())) {

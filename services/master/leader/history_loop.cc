@@ -101,8 +101,8 @@ void HistoryLoop::PlanFor(const Shard& shard, bool needs_space,
   const DeletedEntries& deleted = shard.deleted();
   const bool ends_all = needs_space && deleted.stored_bytes() > 0;
   if (default_window_ms_.has_value() && !deleted.states().empty() &&
-      (ends_all ||
-       deleted.HasDue(shard.ClockAt(proposer_.NowMs()), *default_window_ms_, kExpiryDelayMs))) {
+      (ends_all || deleted.HasDue(shard.ClockAt(proposer_.NowMs()), *default_window_ms_,
+                                  kExpiryDelayMs, shard.clock_periods()))) {
     mlog::ExpireDeleted& expire = *add().mutable_expire_deleted();
     expire.set_default_window_ms(*default_window_ms_);
     expire.set_all(ends_all);

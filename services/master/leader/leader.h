@@ -16,6 +16,7 @@
 #include "services/master/leader/bundle_loop.h"
 #include "services/master/leader/census_queue.h"
 #include "services/master/leader/change_feed.h"
+#include "services/master/leader/clock_loop.h"
 #include "services/master/leader/command_sender.h"
 #include "services/master/leader/conversion_loop.h"
 #include "services/master/leader/copy_driver.h"
@@ -28,6 +29,7 @@
 #include "services/master/leader/history_loop.h"
 #include "services/master/leader/inherited_spares.h"
 #include "services/master/leader/maintenance_report.h"
+#include "services/master/leader/parity_adoption.h"
 #include "services/master/leader/placement_view.h"
 #include "services/master/leader/proposer.h"
 #include "services/master/leader/rebalance_loop.h"
@@ -37,7 +39,6 @@
 #include "services/master/leader/shard_sender.h"
 #include "services/master/leader/space_reclaimer.h"
 #include "services/master/leader/spare_drafts.h"
-#include "services/master/leader/parity_adoption.h"
 #include "services/master/leader/stripe_adoption.h"
 #include "services/master/leader/stripe_scrub.h"
 #include "services/master/leader/target_reservations.h"
@@ -61,6 +62,7 @@ struct LeaderContext {
   ShardPeers* peers = nullptr;  // null: shards that come from other groups stay there
   size_t image_piece_bytes;     // of a shard that another group fetches
   ReadPool read_pool = nullptr;
+  WallReader read_wall = nullptr;  // null: downtime is not counted
 };
 
 // Everything that a master does and knows only because it leads: made when its term begins,
@@ -139,6 +141,8 @@ class Leader final : public ChunkObserver {
 
  public:
   // The parts, each with a contract of its own.
+  ClockLoop wall_clock{context_.executor, context_.clock, context_.machine, context_.proposer,
+                       context_.read_wall};
   Fleet fleet;
   WriteSafety safety;
   GarbagePlanner garbage;

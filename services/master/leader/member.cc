@@ -45,7 +45,7 @@ void Member::OnRole(const ReplicatedLog::State& state, const std::string& leader
     leader_ = std::make_unique<Leader>(
         LeaderContext{executor_, clock_, machine_, proposer_, directory_, options_.cluster_id,
                       options_.seed, options_.repair, options_.peers, options_.image_piece_bytes,
-                      options_.read_pool},
+                      options_.read_pool, options_.read_wall},
         state.term);
     ProposeConfiguration();
   }

@@ -27,6 +27,7 @@ struct MemberOptions {
   ShardPeers* peers = nullptr;  // see LeaderContext
   size_t image_piece_bytes = KiB(512);
   ReadPool read_pool = nullptr;
+  WallReader read_wall = nullptr;  // null: downtime is not counted
 };
 
 // A member of a group of masters, without its network, disk and log: what lasts longer than a term,

@@ -54,6 +54,9 @@ class Proposer {
   // Group time for a decision now. Never goes back while this node leads.
   uint64_t NowMs();
 
+  // Gives all further entries a later stamp than any so far.
+  void SkipMillisecond() { ++base_ms_; }
+
   // Group time for which this leader has been awake: since it began to lead, or since it last stood
   // still for more than 1.5 s (nobody asked NowMs). Before, it may not have heard whoever spoke.
   uint64_t AwakeMs() {

@@ -161,7 +161,7 @@ void ShardSender::Record(ShardId shard, uint64_t now_ms, const mlog::Command& co
   const bool ends_undo = command.has_shorten_grace() &&
                          leader_.machine().FindShard(shard)->deleted().stored_bytes() > 0;
   if (command.has_expire_drafts() || command.has_expire_sessions() || command.has_remove_doomed() ||
-      ends_undo) {
+      command.has_observe_clock() || ends_undo) {
     // What these do depends on the clock, and the receiver has another one. The next image tells.
     fetches_.erase(it);
     return;

@@ -9,6 +9,7 @@ ballast_library(master_metadata
     chunk_import.cc
     chunk_record.cc
     chunk_table.cc
+    clock_periods.cc
     commands.cc
     database_salvage.cc
     lost_entries.cc

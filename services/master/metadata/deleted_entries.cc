@@ -65,12 +65,14 @@ bool HasEndedRecords(const mlog::UndoState& state) {
   return state.records() > 0 && state.oldest_clock_ms() < state.ended_clock_ms();
 }
 
-void EndRecords(const mlog::ExpireDeleted& op, uint64_t clock_ms, mlog::UndoState& state) {
+void EndRecords(const mlog::ExpireDeleted& op, uint64_t clock_ms, const ClockPeriods& periods,
+                mlog::UndoState& state) {
   if (!state.retained()) {
     if (op.all()) state.set_ended_clock_ms(clock_ms + 1);
-  } else if (op.has_retained_age_ms() && op.retained_age_ms() <= clock_ms &&
+  } else if (op.has_retained_age_ms() &&
              (op.retained_bucket().empty() || op.retained_bucket() == state.bucket())) {
-    state.set_ended_clock_ms(std::max(state.ended_clock_ms(), clock_ms - op.retained_age_ms() + 1));
+    state.set_ended_clock_ms(
+        std::max(state.ended_clock_ms(), periods.FirstYoungerThan(op.retained_age_ms(), clock_ms)));
   }
 }
 
@@ -251,17 +253,18 @@ void DeletedEntries::Drop(AuxiliaryTable& table, absl::string_view key, Generati
 
 uint64_t DeletedEntries::RemainingMs(const AuxiliaryTable& table, absl::string_view key,
                                      Generation generation, uint64_t clock_ms,
-                                     uint64_t default_window_ms) const {
+                                     uint64_t default_window_ms,
+                                     const ClockPeriods& periods) const {
   const std::optional<mlog::DeletedRecord> record = Find(table, key, generation);
   if (!record.has_value()) return 0;
   const mlog::UndoState& state = states_.at(StateId(NameOf(key), record->period()));
   if (record->removed_clock_ms() < state.ended_clock_ms()) return 0;
   const uint64_t end_ms = record->removed_clock_ms() + WindowOf(state, default_window_ms);
-  return end_ms - std::min(end_ms, clock_ms);
+  return end_ms - std::min(end_ms, clock_ms + periods.DowntimeSince(record->removed_clock_ms()));
 }
 
-bool DeletedEntries::HasDue(uint64_t clock_ms, uint64_t default_window_ms,
-                            uint64_t delay_ms) const {
+bool DeletedEntries::HasDue(uint64_t clock_ms, uint64_t default_window_ms, uint64_t delay_ms,
+                            const ClockPeriods& periods) const {
   return std::any_of(states_.begin(), states_.end(), [&](const auto& one) {
     const mlog::UndoState& state = one.second;
     if (state.retained() && state.records() > 0) return HasEndedRecords(state);
@@ -269,21 +272,24 @@ bool DeletedEntries::HasDue(uint64_t clock_ms, uint64_t default_window_ms,
     const uint64_t since_ms = state.records() > 0 ? state.oldest_clock_ms() : state.lost_clock_ms();
     const uint64_t wait_ms = state.records() > 0 ? std::min(delay_ms, window_ms / 10) : delay_ms;
     return !one.first.empty() &&
-           (HasEndedRecords(state) || since_ms + window_ms + wait_ms <= clock_ms);
+           (HasEndedRecords(state) ||
+            since_ms + window_ms + wait_ms <= clock_ms + periods.DowntimeSince(since_ms));
   });
 }
 
 void DeletedEntries::Expire(
     AuxiliaryTable& table, const mlog::ExpireDeleted& op, uint64_t clock_ms,
-    absl::FunctionRef<void(absl::string_view, Generation, uint64_t)> dropped) {
+    absl::FunctionRef<void(absl::string_view, Generation, uint64_t)> dropped,
+    const ClockPeriods& periods) {
   size_t left = kExpiredMax;
   for (auto it = states_.upper_bound(""); it != states_.end();) {
     mlog::UndoState& state = it->second;
-    EndRecords(op, clock_ms, state);
+    EndRecords(op, clock_ms, periods, state);
     const uint64_t window_ms = WindowOf(state, op.default_window_ms());
     const auto is_due = [&](uint64_t removed_ms) {
       return removed_ms < state.ended_clock_ms() ||
-             (!state.retained() && removed_ms + window_ms <= clock_ms);
+             (!state.retained() &&
+              removed_ms + window_ms <= clock_ms + periods.DowntimeSince(removed_ms));
     };
     std::vector<std::pair<std::string, Generation>> due;
     if (left > 0 && state.records() > 0 && is_due(state.oldest_clock_ms())) {
@@ -303,7 +309,8 @@ void DeletedEntries::Expire(
       dropped(key, generation, state.retained() ? 0 : window_ms);
     }
     // What was lost early is remembered until it has left the window.
-    if (state.records() > 0 || state.lost_clock_ms() + window_ms > clock_ms) {
+    if (state.records() > 0 || state.lost_clock_ms() + window_ms >
+                                   clock_ms + periods.DowntimeSince(state.lost_clock_ms())) {
       ++it;
       continue;
     }

@@ -14,6 +14,7 @@
 #include "absl/strings/string_view.h"
 #include "common/types/ids.h"
 #include "services/master/metadata/auxiliary_table.h"
+#include "services/master/metadata/clock_periods.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {
@@ -91,13 +92,16 @@ class DeletedEntries {
 
   // For how much longer the bucket's window holds the record; 0 if it does not.
   uint64_t RemainingMs(const AuxiliaryTable& table, absl::string_view key, Generation generation,
-                       uint64_t clock_ms, uint64_t default_window_ms) const;
+                       uint64_t clock_ms, uint64_t default_window_ms,
+                       const ClockPeriods& periods = {}) const;
 
   // Whether Expire has had work for a tenth of some window, or for `delay_ms` if that is less.
-  bool HasDue(uint64_t clock_ms, uint64_t default_window_ms, uint64_t delay_ms) const;
+  bool HasDue(uint64_t clock_ms, uint64_t default_window_ms, uint64_t delay_ms,
+              const ClockPeriods& periods = {}) const;
   // Calls `dropped` with the key, the generation and the window of each record that it drops.
   void Expire(AuxiliaryTable& table, const mlog::ExpireDeleted& op, uint64_t clock_ms,
-              absl::FunctionRef<void(absl::string_view, Generation, uint64_t)> dropped);
+              absl::FunctionRef<void(absl::string_view, Generation, uint64_t)> dropped,
+              const ClockPeriods& periods = {});
 
   // Rebuilds the counters and the order of expiry after the table has lost records at this time.
   void Reconcile(AuxiliaryTable& table, RemovalTime time);

@@ -48,6 +48,7 @@ std::vector<GatedField> GatedFields() {
       {"Command.form_bundle", 13},
       {"Command.if_modified_unix_ms", 1},
       {"Command.maintain_events", 12},
+      {"Command.observe_clock", 13},
       {"Command.raise_write_epoch", 1},
       {"Command.release_handles", 5},
       {"Command.reserve_draft", 13},

@@ -86,6 +86,17 @@ mlog::Result Shard::ApplyAnyway(const mlog::Command& command, uint64_t now_ms, u
   return result;
 }
 
+bool Shard::IsDue(const Draft& draft, uint64_t now_ms) const {
+  if (draft.is_upload()) now_ms += clock_periods_.DowntimeSince(ClockAt(draft.renewed_ms));
+  return draft.due_ms() <= now_ms;
+}
+
+LockTime Shard::LockTimeFor(const ObjectRecord& version, uint64_t unix_ms) const {
+  const uint64_t counted_ms =
+      clock_periods_.ClockFor(version.lock(), version.generation().value(), lock_clock_ms_);
+  return {unix_ms, lock_clock_ms_, counted_ms - lock_clock_ms_};
+}
+
 mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
   if (auto refusal = CheckCommandConditions(command)) return *std::move(refusal);
   switch (command.op_case()) {
@@ -125,7 +136,7 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
     case mlog::Command::kExpireDrafts:
       for (uint64_t number : command.expire_drafts().draft_ids()) {
         const Draft* draft = drafts_.FindDraftOrSpare(DraftId(number));
-        if (draft != nullptr && draft->due_ms() <= now_ms) EndDraft(draft->id, false);
+        if (draft != nullptr && IsDue(*draft, now_ms)) EndDraft(draft->id, false);
       }
       return {};
     case mlog::Command::kRemoveDoomed:
@@ -174,6 +185,9 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
       return {};
     case mlog::Command::kMaintainEvents:
       MaintainEvents();
+      return {};
+    case mlog::Command::kObserveClock:
+      clock_periods_.Apply(command.observe_clock(), retained_until_clock_ms_);
       return {};
     case mlog::Command::kRaiseWriteEpoch:
       return RaiseWriteEpoch(command.raise_write_epoch());

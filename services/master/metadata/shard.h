@@ -19,6 +19,7 @@
 #include "services/master/metadata/as_of.h"
 #include "services/master/metadata/auxiliary_table.h"
 #include "services/master/metadata/chunk_table.h"
+#include "services/master/metadata/clock_periods.h"
 #include "services/master/metadata/deleted_entries.h"
 #include "services/master/metadata/doomed_list.h"
 #include "services/master/metadata/draft_table.h"
@@ -143,6 +144,9 @@ class Shard {
   bool FollowsSharedRules(const mlog::Command& command) const;
   // The lock clock at a group time.
   uint64_t ClockAt(uint64_t now_ms) const { return now_ms + lock_clock_offset_ms_; }
+  const ClockPeriods& clock_periods() const { return clock_periods_; }
+  // Downtime counts only for uploads: other drafts have a writer that may continue.
+  bool IsDue(const Draft& draft, uint64_t now_ms) const;
   // The key's newest entry at that moment, even if it is a marker or was hidden. Null if it had none.
   const ObjectRecord* FindEntryAt(absl::string_view key, const Moment& moment) const;
   // Visits the key's entries, newest first, down to a generation. The records live only during the call.
@@ -262,6 +266,8 @@ class Shard {
   // The entry that a command acts on: the version that it names, or else the current one.
   const ObjectRecord* TargetOf(absl::string_view key, const mlog::VersionOptions& options) const;
   LockTime LockTimeAt(uint64_t unix_ms) const { return {unix_ms, lock_clock_ms_}; }
+  // With the downtime that counts for this version.
+  LockTime LockTimeFor(const ObjectRecord& version, uint64_t unix_ms) const;
   // Every write is these two steps. The first decides id and lock of a key's next entry, and changes
   // nothing; `facts.modified_unix_ms` is the leader's clock. OBJECT_LOCKED, INVALID_ARGUMENT.
   absl::Status PrepareEntry(const mlog::VersionOptions& options, ObjectFacts& facts) const;
@@ -457,6 +463,7 @@ class Shard {
   int64_t time_offset_ms_ = 0;
   int64_t lock_clock_offset_ms_ = 0;
   uint64_t retained_until_clock_ms_ = 0;
+  ClockPeriods clock_periods_;
   uint64_t lock_clock_ms_ = 0;              // of the command that is being applied
   const mlog::Command* command_ = nullptr;  // that is being applied
   uint64_t command_unix_ms_ = 0;            // its leader's wall clock

@@ -74,6 +74,7 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
   }
   header.set_lock_clock_offset_ms(lock_clock_offset_ms_);
   header.set_retained_until_clock_ms(retained_until_clock_ms_);
+  clock_periods_.Export(header);
   header.set_peer_group(move_.peer.value());
   header.set_moving_version(move_.version.value());
   header.set_received_bytes(move_.received_bytes);

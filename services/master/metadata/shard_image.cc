@@ -147,6 +147,7 @@ absl::StatusOr<Shard::ImageStamp> Shard::Importer::ImportHeader(const mlog::Imag
   }
   shard_.lock_clock_offset_ms_ = header.lock_clock_offset_ms();
   shard_.retained_until_clock_ms_ = header.retained_until_clock_ms();
+  if (!shard_.clock_periods_.Import(header)) return Damaged("clock periods out of range");
   shard_.move_ = {.peer = GroupId(header.peer_group()),
                   .version = ConfigVersion(header.moving_version()),
                   .received_bytes = header.received_bytes(),

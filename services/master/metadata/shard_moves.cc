@@ -199,7 +199,9 @@ mlog::Result Shard::ReadReceived(const mlog::Command::ReceiveShard& op, uint64_t
   from.digest_ = op.crc32c();
   from.time_offset_ms_ = static_cast<int64_t>(now_ms - read->stamp.group_time_ms);
   const bool uses_clock = from.retained_until_clock_ms_ != 0 || from.lock_clock_offset_ms_ != 0 ||
-                          !from.deleted_.states().empty() || !from.stored_events_.states().empty();
+                          !from.deleted_.states().empty() ||
+                          !from.stored_events_.states().empty() ||
+                          !from.clock_periods_.periods().empty();
   if (uses_clock) from.lock_clock_offset_ms_ -= from.time_offset_ms_;
   *this = std::move(from);
   return {};

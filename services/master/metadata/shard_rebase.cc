@@ -121,6 +121,8 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
   };
   keep(header.reserved());  // the conversions may have finished since
   header.clear_reserved();
+  // The time since this state was not downtime: locks may have been extended, and uploads completed.
+  for (mlog::ClockPeriod& period : *header.mutable_clock_periods()) period.set_trusted(false);
   std::map<uint64_t, mlog::Doomed> deleted;  // by generation, their order when all are due together
   std::map<std::string, mlog::ImageRecord> markers;  // by the key of a dropped object
   mlog::ImageRecord record;

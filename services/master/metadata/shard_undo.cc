@@ -136,15 +136,17 @@ mlog::Result Shard::RestoreDeleted(const mlog::Command& command, uint64_t now_ms
 }
 
 void Shard::ExpireDeleted(const mlog::ExpireDeleted& op, uint64_t now_ms) {
-  deleted_.Expire(auxiliary_, op, lock_clock_ms_,
-                  [&](absl::string_view key, Generation generation, uint64_t window_ms) {
-                    const DoomedEntry* const doomed = doomed_.Find(key, generation);
-                    if (doomed == nullptr || doomed->removing) return;
-                    // Reads in progress keep the grace period, unless the bucket erases at once.
-                    const uint64_t grace_ms = window_ms == 0 ? 0 : op.default_window_ms();
-                    doomed_.Reschedule(generation, std::min(doomed->due_ms, now_ms + grace_ms),
-                                       mlog::Doomed::UNDO_UNSPECIFIED);
-                  });
+  deleted_.Expire(
+      auxiliary_, op, lock_clock_ms_,
+      [&](absl::string_view key, Generation generation, uint64_t window_ms) {
+        const DoomedEntry* const doomed = doomed_.Find(key, generation);
+        if (doomed == nullptr || doomed->removing) return;
+        // Reads in progress keep the grace period, unless the bucket erases at once.
+        const uint64_t grace_ms = window_ms == 0 ? 0 : op.default_window_ms();
+        doomed_.Reschedule(generation, std::min(doomed->due_ms, now_ms + grace_ms),
+                           mlog::Doomed::UNDO_UNSPECIFIED);
+      },
+      clock_periods_);
 }
 
 void Shard::RemoveDoomed(uint64_t handles_max, uint64_t now_ms) {
@@ -154,7 +156,7 @@ void Shard::RemoveDoomed(uint64_t handles_max, uint64_t now_ms) {
         entry.undo == mlog::Doomed::UNDO_ENDED
             ? 0
             : deleted_.RemainingMs(auxiliary_, entry.key, entry.generation, lock_clock_ms_,
-                                   command_->undo().default_window_ms());
+                                   command_->undo().default_window_ms(), clock_periods_);
     if (remaining_ms == 0) deleted_.Drop(auxiliary_, entry.key, entry.generation);
     return remaining_ms;
   });

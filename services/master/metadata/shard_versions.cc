@@ -130,7 +130,8 @@ absl::Status Shard::PrepareEntry(const mlog::VersionOptions& options, ObjectFact
     std::erase_if(facts.metadata, [](const auto& entry) { return entry.first == kKeptIdEntry; });
   }
   if (const ObjectRecord* replaced = facts.has_version_id ? nullptr : FindEntry(facts.key, 0)) {
-    RETURN_IF_ERROR(CheckUnlocked(replaced->lock(), now, /*bypass_governance=*/false));
+    RETURN_IF_ERROR(CheckUnlocked(replaced->lock(), LockTimeFor(*replaced, now.unix_ms),
+                                  /*bypass_governance=*/false));
   }
   if (NamesLock(options)) {
     if (facts.is_delete_marker) return InvalidArgument("a delete marker cannot be locked");
@@ -267,8 +268,8 @@ mlog::Result Shard::Delete(const mlog::Command& command, uint64_t now_ms) {
     if (absl::Status status = PrepareEntry(options, marker); !status.ok()) return Refusal(status);
     result = AddEntry(std::move(marker), op.grace_ms(), now_ms);
   } else {
-    const absl::Status unlocked = CheckUnlocked(target->lock(), LockTimeAt(command.wall_unix_ms()),
-                                                options.bypass_governance());
+    const absl::Status unlocked = CheckUnlocked(
+        target->lock(), LockTimeFor(*target, command.wall_unix_ms()), options.bypass_governance());
     if (!unlocked.ok()) return Refusal(unlocked);
     if (absl::Status status = CheckNotInSnapshot(*target); !status.ok()) return Refusal(status);
     result.set_version_id(PublicIdOf(*target));
@@ -286,7 +287,7 @@ mlog::Result Shard::SetObjectLock(const mlog::Command& command) {
   const ObjectRecord* const target = TargetOf(key, command.version());
   if (target == nullptr || target->is_delete_marker()) return NoSuchObject();
   const absl::StatusOr<VersionLock> lock =
-      ChangedLock(target->lock(), command.version(), LockTimeAt(command.wall_unix_ms()));
+      ChangedLock(target->lock(), command.version(), LockTimeFor(*target, command.wall_unix_ms()));
   if (!lock.ok()) return Refusal(lock.status());
   mlog::Result result;
   result.set_version_id(PublicIdOf(*target));

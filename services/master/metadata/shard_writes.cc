@@ -329,8 +329,9 @@ mlog::Result Shard::SetReplication(const mlog::Command& command) {
     return Refusal(v1::REASON_OBJECT_INLINE, "the object is inline: its copies are the group's");
   }
   if (op.wanted_replicas() < object->wanted_replicas()) {
-    const absl::Status unlocked = CheckUnlocked(object->lock(), LockTimeAt(command.wall_unix_ms()),
-                                                /*bypass_governance=*/false);
+    const absl::Status unlocked =
+        CheckUnlocked(object->lock(), LockTimeFor(*object, command.wall_unix_ms()),
+                      /*bypass_governance=*/false);
     if (!unlocked.ok()) return Refusal(unlocked);
   }
   SetWanted(*object, op.wanted_replicas(), op.replica_source());

@@ -17,7 +17,8 @@ namespace {
 absl::Status CheckRetentionEnded(const VersionLock& lock, LockTime now, bool bypass_governance) {
   const bool governance = lock.mode == mlog::RETENTION_MODE_GOVERNANCE;
   const bool date_passed = now.unix_ms >= lock.until_unix_ms;
-  if ((date_passed && now.clock_ms >= lock.until_clock_ms) || (governance && bypass_governance)) {
+  const uint64_t clock_ms = now.clock_ms + now.downtime_ms;
+  if ((date_passed && clock_ms >= lock.until_clock_ms) || (governance && bypass_governance)) {
     return absl::OkStatus();
   }
   std::string text = absl::StrCat(
@@ -26,8 +27,9 @@ absl::Status CheckRetentionEnded(const VersionLock& lock, LockTime now, bool byp
                        absl::FromUnixMillis(static_cast<int64_t>(lock.until_unix_ms)),
                        absl::UTCTimeZone()));
   if (date_passed) {
-    absl::StrAppend(&text, " and for ", (lock.until_clock_ms - now.clock_ms + 999) / 1000,
-                    " more seconds, because only time during which the store ran counts");
+    absl::StrAppend(&text, " and for ", (lock.until_clock_ms - clock_ms + 999) / 1000,
+                    " more seconds, because downtime counts only with a trusted clock; "
+                    "see 'ballast clock'");
   }
   return MakeError(v1::REASON_OBJECT_LOCKED, text);
 }

@@ -15,6 +15,7 @@ namespace ballast::master {
 struct LockTime {
   uint64_t unix_ms = 0;   // the leader's wall clock, which anybody may have set
   uint64_t clock_ms = 0;  // the shard's lock clock, which advances only as time passes
+  uint64_t downtime_ms = 0;  // counts toward the present retention, but not toward a new one
 };
 
 struct VersionLock {

@@ -161,11 +161,13 @@ class IdentitiesTest(AdminCase):
             if "post" in path
         }
         self.assertEqual(set(actions), set(admin_methods()))
-        # They would give the cluster's own credentials or secrets, or move its writes to another store.
+        for name in ("GetBucketSetting", "RemoveBucket", "SetBucketSetting"):
+            self.assertEqual(actions.pop(name), "")  # users send the request of S3
+        # They would give the cluster's own credentials or secrets, end locks, or move its writes to another store.
         self.assertEqual(
             {name for name, action in actions.items() if not action},
             {"AddDisk", "Backup", "ChangeMember", "Invite", "IssueCredentials", "JoinGroup", "ResetRecord",
-             "RotateKeys", "Secure", "ReturnFromCopy", "RunSwitchStep", "SwitchToCopy", "TakeOver"},
+             "RotateKeys", "Secure", "ReturnFromCopy", "RunSwitchStep", "SwitchToCopy", "TakeOver", "ConfirmClock"},
         )
         self.assertEqual(actions.pop("CreateBucket"), "s3:CreateBucket")  # judged once the request has been read
         for number, allowed in enumerate(("admin:*", "kms:*", "admin:ServerInfo", "admin:CreateUser", "admin:Unknown")):

@@ -41,6 +41,7 @@ CLIENT = {
     "CreateBucket",
     "ListBuckets",
     "GetBucket",
+    "GetBucketSetting",
     "ListSnapshots",
     "ListViews",
     "Rewind",
@@ -49,6 +50,7 @@ CLIENT = {
 }
 ADMINISTRATOR_ONLY = {
     "ResetRecord",
+    "ConfirmClock",
     "Backup",
     "ExportIdentities",
     "Trace",

@@ -37,7 +37,7 @@ const std::string kWithoutCertificate = "Cluster: GetAuthority Enroll ";
 const std::string kClient = kWithoutCertificate + R"(
   ChunkData: CopyChunk GetServerStatus ReadChunk StatChunk WriteChunk WriteSmallChunks
   Master: AbortWrite AllocateChunks Batch BeginUpload BeginWrite CheckBalance CloseSessions
-    CommitObject CountCopies DeleteObject FinishPart GetChunks GetGroupStatus GetMaintenance
+    CommitObject CountCopies DeleteObject FinishPart GetChunks GetGroupClock GetGroupStatus GetMaintenance
     GetObject ListMigrations ListObjects ListParts ListServers ListUploads OpenSessions PutInline
     ReclaimSpace ReportBadReplica SealChunks SetReplication StatObject UpdateMetadata
     GetUsage ListVersions GetHistory GetReplicationBacklog
@@ -66,7 +66,8 @@ const std::string kNode = kNodeAndAdministrator + R"(
 const std::string kAdministrator = kNodeAndAdministrator + R"(
   Backup: BeginExport EndExport ReadExport
   Cluster: AdvanceRotation CreateInvitation IssueCertificate RevokePrincipal SetSecurityMode
-  Master: FreeDoomed MoveReplicas PurgeQuarantined ReleaseLossBreaker StartRebalance StopRebalance
+  Master: ConfirmGroupClock
+    FreeDoomed MoveReplicas PurgeQuarantined ReleaseLossBreaker StartRebalance StopRebalance
   Pools: CreatePool DeletePool PutPoolServer RemovePoolServer
   ShardControl: CancelMove Move SetGroupWeight
 )";

@@ -22,7 +22,7 @@ class ExpiryClockTest : public ::testing::Test {
   uint64_t Stamp() const { return absl::ToUnixMillis(Wall()); }
 
   ClockHistory Round(ClockWatch& watch) {
-    watch.Observe(Wall(), Steady());
+    watch.Observe(Wall(), Steady(), synchronized_);
     const ClockWatch::Merged merged = watch.Merge(stored_);
     if (merged.worth_storing && writable_) {
       stored_ = merged.history.Serialize();
@@ -55,6 +55,7 @@ class ExpiryClockTest : public ::testing::Test {
   ClockWatch watch_;
   std::optional<std::string> stored_;
   bool writable_ = true;
+  bool synchronized_ = false;
 };
 
 TEST_F(ExpiryClockTest, ACorrectClockCountsShortStopsAndImportedTimes) {
@@ -143,6 +144,45 @@ TEST_F(ExpiryClockTest, ALongStopDelaysOnlyOlderObjectsUntilTheHistoryIsRemoved)
   EXPECT_GE(AgeOf(before), Days(9));
   stored_.reset();
   EXPECT_EQ(AgeOf(before), Days(72));
+}
+
+TEST_F(ExpiryClockTest, StopsCountBetweenSynchronizedReadingsEvenIfTheyComeLate) {
+  synchronized_ = true;
+  const uint64_t object = Begin();
+  for (int week = 0; week < 8; ++week) {
+    StopFor(Days(7));
+    synchronized_ = false;
+    EXPECT_EQ(AgeOf(object), Days(7 * week));
+    EXPECT_GE(Round(watch_).DelayOfAge(Days(1), Wall()), Days(1));
+    synchronized_ = true;
+    EXPECT_EQ(AgeOf(object), Days(7 * week + 7));
+    EXPECT_EQ(Round(watch_).DelayOfAge(Days(1), Wall()), absl::ZeroDuration());
+    EXPECT_TRUE(Round(watch_).HasReached(Wall(), Wall()));
+  }
+}
+
+TEST_F(ExpiryClockTest, ASynchronizationDoesNotAgeWhatAWrongClockStamped) {
+  synchronized_ = true;
+  const uint64_t old = Begin();
+  RunFor(Days(1));
+  StopFor(Days(7));
+  synchronized_ = false;
+  error_ = -Days(7);  // it has no battery
+  RunFor(absl::Minutes(1));
+  const uint64_t fresh = Stamp();
+  StopFor(absl::ZeroDuration());
+  synchronized_ = true;
+  error_ = absl::ZeroDuration();
+  EXPECT_EQ(AgeOf(fresh), absl::ZeroDuration());
+  EXPECT_GE(AgeOf(old), Days(8));
+}
+
+TEST_F(ExpiryClockTest, ReadsTheDocumentedRecord) {
+  const std::string text = "1800000000 1800000000 0\n0 1800000000 0\n253402300800 1800000000 0\n";
+  EXPECT_EQ(ClockHistory::Parse(text).value_or(ClockHistory()).Serialize(), text);
+  const absl::Time later = absl::FromUnixSeconds(1'800'000'000) + Days(7);
+  watch_.Observe(later, Steady(), /*trusted=*/true);
+  EXPECT_TRUE(watch_.Merge(text).history.DelaysNothing(later));
 }
 
 TEST_F(ExpiryClockTest, EndpointsWithDifferentClocksAgreeOnAges) {

@@ -30,6 +30,7 @@ void AddReplicateVerbs(client::Verbs& verbs);
 void AddEncryptionVerbs(client::Verbs& verbs);
 void AddImportVerb(client::Verbs& verbs);
 void AddRestoreCopyVerb(client::Verbs& verbs);
+void AddClockVerb(client::Verbs& verbs);
 void AddTraceVerb(client::Verbs& verbs);
 
 }  // namespace ballast::s3

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "services/master/leader/clock_loop.h"
 #include "services/master/leader/shorten_grace.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/leader/control_fixture.h"
@@ -72,6 +73,31 @@ TEST_F(ExpiryLoopTest, RemovesDoomedChunksAfterTheGracePeriod) {
   scheduler_.RunFor(absl::Milliseconds(1200));
   EXPECT_EQ(machine_.Count().doomed, 0u);
   EXPECT_EQ(machine_.Count().chunks, 1u);
+}
+
+TEST_F(ExpiryLoopTest, ASuspendEndsOnlyEarlierGracePeriodsAndOnlyWithASynchronizedClock) {
+  bool synchronized = true;
+  ClockLoop clock(*executor_, scheduler_, machine_, proposer_, [&] {
+    return WallReading{scheduler_.WallNow(), synchronized};
+  });
+  loop_.SetGrace(600'000);
+  loop_.SetSessionIdle(0);
+  PutChunk("k", 600'000);
+  PutChunk("k", 600'000);
+  Begin("in flight", 600'000);
+  const RaftIndex applied = machine_.applied();
+  scheduler_.RunFor(absl::Minutes(2));
+  EXPECT_EQ(machine_.applied(), applied) << "a steady clock is not logged";
+  synchronized = false;
+  scheduler_.StandStill(absl::Hours(8));
+  scheduler_.RunFor(absl::Seconds(5));
+  PutChunk("k", 600'000);
+  EXPECT_EQ(machine_.Count().doomed, 2U);
+  EXPECT_FALSE(clock.Describe(0).synchronized());
+  synchronized = true;
+  scheduler_.RunFor(absl::Minutes(1));
+  EXPECT_EQ(machine_.Count().doomed, 1U);
+  EXPECT_EQ(machine_.Count().drafts, 1U);
 }
 
 TEST_F(ExpiryLoopTest, RemovesNoMoreDoomedChunksInATickThanItMay) {

@@ -38,7 +38,7 @@ TEST(GrowthTest, OnlyNewValuesWritesAndChunksGrow) {
   EXPECT_THAT(growing, ::testing::ElementsAre("put_inline", "begin_write", "allocate_chunks",
                                               "begin_upload", "update_metadata", "reserve_handles",
                                               "reserve_draft", "add_events", "receive_shard"));
-  EXPECT_EQ(operations->field_count(), 50) << "a new operation: may it grow the state?";
+  EXPECT_EQ(operations->field_count(), 51) << "a new operation: may it grow the state?";
 }
 
 }  // namespace

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader/clock_loop.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "common/base/log.h"
+#include "common/types/downtime.h"
+#include "common/types/error.h"
+#include "services/master/leader/propose_all.h"
+
+namespace ballast::master {
+namespace {
+
+constexpr absl::Duration kClockTick = absl::Seconds(1);
+
+void AddExpiryDelays(const Shard& shard, uint64_t now_ms, uint64_t default_window_ms,
+                     v1::ExpiryDelays& delays) {
+  const ClockPeriods& periods = shard.clock_periods();
+  const auto longer = [&](uint64_t known_ms, uint64_t since_clock_ms) {
+    const uint64_t delay_ms = periods.UncountedSince(since_clock_ms);
+    return delay_ms < kExpiryDelayMsMin ? known_ms : std::max(known_ms, delay_ms);
+  };
+  for (const mlog::ClockPeriod& period : periods.periods()) {
+    const uint64_t end_ms = period.end_clock_ms();
+    if (period.retained_until_clock_ms() > shard.ClockAt(now_ms) + periods.DowntimeSince(end_ms)) {
+      delays.set_retention_ms(longer(delays.retention_ms(), end_ms));
+    }
+  }
+  for (const auto& [id, state] : shard.deleted().states()) {
+    const uint64_t window_ms = state.has_window_ms() ? state.window_ms() : default_window_ms;
+    // A short window ends soon anyway.
+    if (state.records() > 0 && !state.retained() && window_ms >= kExpiryDelayMsMin) {
+      delays.set_undo_ms(longer(delays.undo_ms(), state.oldest_clock_ms()));
+    }
+  }
+  shard.drafts().ForEachUpload("", DraftId(), [&](const Draft& upload) {
+    const uint64_t since_ms = shard.ClockAt(upload.renewed_ms);
+    if (shard.IsDue(upload, now_ms + periods.UncountedSince(since_ms))) {
+      delays.set_uploads_ms(longer(delays.uploads_ms(), since_ms));
+    }
+    return true;
+  });
+}
+
+}  // namespace
+
+ClockLoop::ClockLoop(Executor& executor, Clock& clock, const MasterMachine& machine,
+                     Proposer& proposer, WallReader read)
+    : clock_(clock),
+      machine_(machine),
+      proposer_(proposer),
+      read_(std::move(read)),
+      last_reading_(clock.SteadyNow()),
+      tick_(executor, [this] { Tick(); }) {
+  if (read_ == nullptr) return;
+  machine_.ForEachShard([this](const Shard& shard) {
+    positions_[shard.id()] = {shard.ClockAt(machine_.group_time_ms()), shard.last_generation(),
+                              true};
+  });
+  proposer_.SkipMillisecond();
+  Tick();
+}
+
+WallReading ClockLoop::Read() const {
+  return read_ == nullptr ? WallReading{clock_.WallNow()} : read_();
+}
+
+void ClockLoop::Tick() {
+  const bool logs = proposer_.leading() && proposer_.feature_level() >= kDowntimeLevel;
+  if (logs && !proposing_) Observe(/*confirmed=*/false, [](const absl::Status&) {});
+  // A new store gets its shards and its feature level just after the election.
+  const bool is_starting = (!logs || positions_.empty()) && proposer_.AwakeMs() < 10'000;
+  tick_.After(is_starting ? kClockTick / 20 : kClockTick);
+}
+
+void ClockLoop::Observe(bool confirmed, Done done) {
+  const uint64_t now_ms = proposer_.NowMs();
+  const WallReading wall = Read();
+  const SteadyTime now = clock_.SteadyNow();
+  const bool paused = now - std::exchange(last_reading_, now) > Proposer::kStepMax;
+  std::vector<mlog::Command> commands;
+  machine_.ForEachShard([&](const Shard& shard) {
+    if (!shard.serving()) {
+      positions_.erase(shard.id());
+      return;
+    }
+    const Position present{shard.ClockAt(now_ms), shard.last_generation()};
+    const auto [entry, arrived] = positions_.try_emplace(shard.id(), present);
+    Position& previous = entry->second;
+    previous.resumed |= paused && !arrived;
+    if (shard.clock_periods().periods().empty()) previous = present;
+    mlog::ObserveClock reading;
+    reading.set_offset_ms(absl::ToUnixMillis(wall.time) - static_cast<int64_t>(present.clock_ms));
+    reading.set_synchronized(wall.synchronized);
+    reading.set_confirmed(confirmed);
+    reading.set_resumed(previous.resumed);
+    reading.set_previous_clock_ms(previous.clock_ms);
+    reading.set_previous_generation(previous.generation);
+    if (!shard.clock_periods().IsNews(reading)) {
+      previous = present;
+      return;
+    }
+    commands.emplace_back().set_shard(shard.id().value());
+    *commands.back().mutable_observe_clock() = std::move(reading);
+  });
+  if (commands.empty()) return done(absl::OkStatus());
+  proposing_ = true;
+  ProposeAll(proposer_, std::move(commands),
+             life_.Guard([this, done = std::move(done)](const ProposedResults& results) mutable {
+               proposing_ = false;
+               absl::Status status;
+               for (const auto& result : results) status.Update(result.status());
+               if (status.ok()) {
+                 for (auto& [id, position] : positions_) position.resumed = false;
+               }
+               done(status);
+             }));
+}
+
+v1::GetGroupClockResponse ClockLoop::Describe(uint64_t default_window_ms) {
+  v1::GetGroupClockResponse response;
+  const WallReading wall = Read();
+  response.set_unix_ms(absl::ToUnixMillis(wall.time));
+  response.set_synchronized(wall.synchronized);
+  response.set_counts_downtime(proposer_.feature_level() >= kDowntimeLevel);
+  const uint64_t now_ms = proposer_.NowMs();
+  machine_.ForEachShard([&](const Shard& shard) {
+    if (!shard.serving()) return;
+    AddExpiryDelays(shard, now_ms, default_window_ms, *response.mutable_delays());
+  });
+  return response;
+}
+
+void ClockLoop::Confirm(uint64_t caller_unix_ms, Done done) {
+  const absl::Status agree = CheckClocksAgree(absl::ToUnixMillis(Read().time), caller_unix_ms);
+  if (!agree.ok()) return done(agree);
+  if (proposing_) return done(NotReadyError("the clock is being logged", kClockTick / 10));
+  LogInfo("master.clock_confirmed", {{"group", machine_.group().value()}});
+  Observe(/*confirmed=*/true, std::move(done));
+}
+
+}  // namespace ballast::master
