@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "common/base/json_syntax.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/ids.h"
@@ -294,7 +295,7 @@ std::string JsonText(const Json& json) {
 absl::StatusOr<nlohmann::json> ParseJson(absl::string_view text) {
   if (IsNestedTooDeeply(text)) return InvalidArgument("the JSON is nested too deeply");
   auto json = nlohmann::json::parse(text.begin(), text.end(), nullptr, /*allow_exceptions=*/false);
-  if (json.is_discarded()) return InvalidArgument("the body is not valid JSON");
+  if (json.is_discarded()) return InvalidArgument(InvalidJsonText("the body", text));
   return absl::StatusOr<nlohmann::json>(absl::in_place, std::move(json));
 }
 

@@ -48,8 +48,8 @@ absl::Status SendJsonText(int http_status, absl::string_view text, Response& res
 absl::StatusOr<nlohmann::json> ReadJsonObject(const Request& request) {
   ASSIGN_OR_RETURN(const std::string text, ReadAll(*request.body, kJsonBytesMax));
   absl::StatusOr<nlohmann::json> body = admin::ParseJson(text);
-  if (!body.ok() || !body->is_object())
-    return MakeError(kInvalidRequest, "the body must be a JSON object");
+  if (!body.ok()) return MakeError(kInvalidRequest, body.status().message());
+  if (!body->is_object()) return MakeError(kInvalidRequest, "the body must be a JSON object");
   return body;
 }
 

@@ -13,11 +13,14 @@
 #include <sstream>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
+#include "common/base/json_syntax.h"
 #include "common/types/key.h"
 
 namespace ballast::apply {
@@ -195,6 +198,21 @@ absl::Status SyntaxError(int line, absl::string_view problem) {
   return absl::InvalidArgumentError(absl::StrCat(line, ": ", problem));
 }
 
+// Absent unless the text starts like a JSON object. YAML's own syntax seldom quotes names.
+std::optional<JsonSyntaxError> FindErrorAsJson(absl::string_view text) {
+  absl::string_view start = absl::StripLeadingAsciiWhitespace(text);
+  const bool is_json = absl::ConsumePrefix(&start, "{") &&
+                       absl::StartsWith(absl::StripLeadingAsciiWhitespace(start), "\"");
+  return is_json ? FindJsonSyntaxError(text) : std::nullopt;
+}
+
+absl::Status PreferJsonError(absl::string_view text, const absl::Status& yaml_error) {
+  const std::optional<JsonSyntaxError> error = FindErrorAsJson(text);
+  if (!error.has_value()) return yaml_error;
+  return SyntaxError(static_cast<int>(error->line),
+                     absl::StrCat("invalid JSON in column ", error->column, ": ", error->problem));
+}
+
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<const Node>> ParseYaml(absl::string_view text) {
@@ -214,7 +232,9 @@ absl::StatusOr<std::shared_ptr<const Node>> ParseYaml(absl::string_view text) {
   try {
     YAML::Parser parser(stream);
     for (int documents = 0; parser.HandleNextDocument(builder); ++documents) {
-      if (documents == kDocumentsMax) return SyntaxError(builder.last_line(), "invalid YAML");
+      if (documents == kDocumentsMax) {
+        return PreferJsonError(text, SyntaxError(builder.last_line(), "invalid YAML"));
+      }
     }
   } catch (const YAML::Exception& error) {
     // What follows a colon is a part of the text, and may be a secret.
@@ -232,7 +252,7 @@ absl::StatusOr<std::shared_ptr<const Node>> ParseYaml(absl::string_view text) {
                    "\t")) {
       hint = "; indent with spaces, not tabs";
     }
-    return SyntaxError(line, absl::StrCat("invalid YAML: ", what, hint));
+    return PreferJsonError(text, SyntaxError(line, absl::StrCat("invalid YAML: ", what, hint)));
   }
   return builder.root();
 }

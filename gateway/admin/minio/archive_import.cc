@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/json_syntax.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/ldap/entries.h"
 #include "gateway/admin/message_json.h"
@@ -32,6 +33,12 @@ absl::Status InFile(absl::string_view file, absl::string_view entry, const absl:
       error.message()));
 }
 
+absl::StatusOr<Value> ParseArchivedJson(absl::string_view subject, absl::string_view text) {
+  absl::StatusOr<Value> value = ParseJson(text);
+  if (!value.ok()) return absl::InvalidArgumentError(InvalidJsonText(subject, text));
+  return value;
+}
+
 // MinIO enforces the claim, and the export repeats it as a document.
 absl::StatusOr<std::string> PolicyOfClaims(const Value& account) {
   const Value claims = account.value("claims", Value());
@@ -42,7 +49,7 @@ absl::StatusOr<std::string> PolicyOfClaims(const Value& account) {
     return absl::InvalidArgumentError("the claim 'sessionPolicy' must be in base64");
   }
   Value holder = Value::object();
-  ASSIGN_OR_RETURN(holder["sessionPolicy"], ParseJson(text));
+  ASSIGN_OR_RETURN(holder["sessionPolicy"], ParseArchivedJson("the claim 'sessionPolicy'", text));
   Fields fields(holder);
   std::string policy = fields.KeyPolicy("sessionPolicy").value_or("");
   RETURN_IF_ERROR(fields.status());
@@ -80,8 +87,9 @@ class ArchiveReader {
 
   absl::Status ForEach(const std::string& file, AddEntry add) {
     if (!files_.contains(file)) return absl::OkStatus();
-    const absl::StatusOr<Value> entries = ParseJson(files_.at(file));
-    if (!entries.ok() || !(entries->is_object() || entries->is_null()))
+    const absl::StatusOr<Value> entries = ParseArchivedJson("it", files_.at(file));
+    if (!entries.ok()) return InFile(file, "", entries.status());
+    if (!entries->is_object() && !entries->is_null())
       return InFile(file, "", absl::InvalidArgumentError("it is not a valid JSON object"));
     for (const auto& entry : entries->items()) {
       absl::Status status = Fields(entry.value()).status();
@@ -235,7 +243,7 @@ class ArchiveReader {
 
   absl::Status AddNativeEntries() {
     if (!files_.contains("ballast")) return absl::OkStatus();
-    ASSIGN_OR_RETURN(const Value json, ParseJson(files_.at("ballast")));
+    ASSIGN_OR_RETURN(const Value json, ParseArchivedJson("it", files_.at("ballast")));
     api::Identities native;
     RETURN_IF_ERROR(FromJson(json, UnknownFields::kReject, native));
     for (const api::Identities::Policy& policy : native.policies()) policies_.insert(policy.name());

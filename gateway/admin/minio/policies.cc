@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_join.h"
+#include "common/base/json_syntax.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "gateway/admin/ldap/entries.h"
@@ -71,7 +72,9 @@ Body WithLdapEntities(const Exchange& exchange, Value result,
 
 Body AddPolicy(Exchange& exchange) {
   const absl::StatusOr<Value> given = exchange.JsonBody();
-  if (!given.ok()) return s3::MakeError(kMalformedPolicy, "the policy is not valid JSON");
+  if (!given.ok()) {
+    return s3::MakeError(kMalformedPolicy, InvalidJsonText("the policy", exchange.body));
+  }
   const Value policy = PolicyFromMinio(*given);
   api::PutNamedPolicyRequest request;
   request.set_name(exchange.Parameter("name"));

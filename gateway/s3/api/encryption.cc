@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "client/master/cache_age.h"
+#include "common/base/json_syntax.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/node_addresses.h"
@@ -114,6 +115,9 @@ absl::StatusOr<std::string> KmsContextOf(const Arguments& given) {
   std::string decoded;
   if (text.size() <= kKmsContextBytesMax && absl::Base64Unescape(text, &decoded)) {
     const auto json = nlohmann::json::parse(decoded, nullptr, /*allow_exceptions=*/false);
+    if (json.is_discarded()) {
+      return BadHeader(param::kSseKmsContext, InvalidJsonText("has content that", decoded));
+    }
     if (json.is_null()) return "";
     const auto is_text = [](const nlohmann::json& value) { return value.is_string(); };
     if (json.is_object() && absl::c_all_of(json, is_text)) return absl::Base64Escape(decoded);

@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "common/base/json_syntax.h"
 #include "gateway/s3/http/s3_error.h"
 
 namespace ballast::s3 {
@@ -49,6 +50,7 @@ bool ReadLength(const Json& json, uint64_t* length) {
 absl::StatusOr<PostPolicy> PostPolicy::Parse(absl::string_view text) {
   const absl::Status unfit = MakeError(kInvalidPolicy, "the policy document is malformed");
   const Json json = Json::parse(text.begin(), text.end(), nullptr, false);
+  if (json.is_discarded()) return MakeError(kInvalidPolicy, InvalidJsonText("the policy", text));
   const auto member = [](const Json& object, const char* name) {
     return object.is_object() && object.contains(name) ? object[name] : Json();
   };

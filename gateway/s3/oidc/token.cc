@@ -13,6 +13,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "common/base/json_syntax.h"
 #include "common/base/printable.h"
 
 namespace ballast::s3::oidc {
@@ -126,6 +127,9 @@ bool Token::IsFor(const std::string& client_id, bool or_party) const {
 absl::StatusOr<KeySet> KeySet::Parse(absl::string_view jwks) {
   const auto clear = ClearsOpenSslErrors();
   const Json document = ParseObject(jwks);
+  if (document.is_null() && FindJsonSyntaxError(jwks).has_value()) {
+    return absl::InvalidArgumentError(InvalidJsonText("the key set (JWKS)", jwks));
+  }
   const Json& keys = Member(document, "keys");
   if (!keys.is_array() || keys.size() > kKeysMax)
     return absl::InvalidArgumentError("the key set is not a JWKS with at most 100 keys");

@@ -11,6 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "common/base/json_syntax.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/policy/actions.h"
 #include "gateway/s3/policy/principal_names.h"
@@ -41,9 +42,9 @@ absl::StatusOr<Json> ParseJson(absl::string_view text) {
     return true;
   };
   // The parser would take a NUL for the end of the text.
-  if (absl::StrContains(text, '\0')) return Malformed("the policy is not valid JSON");
+  if (absl::StrContains(text, '\0')) return Malformed(InvalidJsonText("the policy", text));
   Json json = Json::parse(text.begin(), text.end(), watch, /*allow_exceptions=*/false);
-  if (json.is_discarded()) return Malformed("the policy is not valid JSON");
+  if (json.is_discarded()) return Malformed(InvalidJsonText("the policy", text));
   RETURN_IF_ERROR(status);
   return json;
 }

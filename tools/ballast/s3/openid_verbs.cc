@@ -42,7 +42,9 @@ absl::Status ReadOpenIdFile(absl::string_view flag, const client::FlagText& path
   if (!path.has_value()) return absl::OkStatus();
   const absl::StatusOr<std::string> read = cli::ReadTextFile(*path);
   if (!read.ok()) return client::Annotate(read.status(), absl::StrCat(flag, ": "));
-  text = std::string(absl::StripAsciiWhitespace(*read));
+  // An error in JSON names its line.
+  text = std::string(flag == "--jwks-file" ? absl::StripTrailingAsciiWhitespace(*read)
+                                           : absl::StripAsciiWhitespace(*read));
   return text.empty() ? absl::InvalidArgumentError(absl::StrCat(flag, ": the file is empty"))
                       : absl::OkStatus();
 }

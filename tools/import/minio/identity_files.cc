@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "common/base/json_syntax.h"
 #include "common/base/status_macros.h"
 
 namespace ballast::s3::importer::minio {
@@ -56,6 +57,7 @@ absl::StatusOr<Json> ParseObject(absl::string_view text, absl::string_view what)
   };
   Json json = Json::parse(text.begin(), text.end(), keep, false);
   if (json.is_object() && !is_too_deep) return json;
+  if (json.is_discarded()) return absl::DataLossError(InvalidJsonText(what, text));
   return absl::DataLossError(absl::StrCat(what, " is not a JSON object"));
 }
 
