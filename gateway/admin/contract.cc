@@ -101,7 +101,7 @@ absl::StatusOr<Reach> ReachOf(const Method& method, const Grant& grant) {
     return Reach::kUsers;
   if (needed.own_keys() && principal.manages_keys && !principal.narrowed() && !decision.forbidden())
     return Reach::kOwnKeys;
-  return absl::PermissionDeniedError(absl::StrCat(text, ", or a policy that allows ", action));
+  return ActionDenied(absl::StrCat(text, ", or a policy that allows ", action), decision);
 }
 
 }  // namespace ballast::admin

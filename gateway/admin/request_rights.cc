@@ -65,6 +65,11 @@ std::string BucketOfRequest(const Message& request) {
   return absl::StrContains(key, '/') ? key.substr(0, key.find('/')) : "";
 }
 
+absl::Status ActionDenied(absl::string_view needs, const s3::iam::Decision& decision) {
+  if (!decision.forbidden()) return absl::PermissionDeniedError(needs);
+  return absl::PermissionDeniedError(absl::StrCat(needs, "; ", s3::iam::DescribeDenial(decision)));
+}
+
 absl::Status AuthorizeRequest(const Message& request, absl::string_view bucket,
                               const Grant& grant) {
   const Method method = Method::Of(request);
@@ -80,7 +85,7 @@ absl::Status AuthorizeRequest(const Message& request, absl::string_view bucket,
       absl::StrAppend(&text, " on ", s3::iam::kArnPrefix,
                       bucket.empty() ? "*" : PrintableText(bucket.substr(0, kQuotedNameBytesMax)));
     }
-    return absl::PermissionDeniedError(text);
+    return ActionDenied(text, decision);
   }
   return absl::OkStatus();
 }

@@ -17,6 +17,9 @@ absl::string_view StatusActionOf(const Method& method);
 // Empty if the request is not confined to one bucket.
 std::string BucketOfRequest(const Message& request);
 
+// PERMISSION_DENIED with `needs`, and with the Deny or the limit that forbids the action, if one does.
+absl::Status ActionDenied(absl::string_view needs, const s3::iam::Decision& decision);
+
 // PERMISSION_DENIED names what is missing. Requires: ReachOf returned Reach::kUsers.
 absl::Status AuthorizeRequest(const Message& request, absl::string_view bucket, const Grant& grant);
 

@@ -8,6 +8,7 @@
 #include "client/admin/sealing_keys.h"
 #include "common/base/printable.h"
 #include "common/types/error.h"
+#include "gateway/admin/request_rights.h"
 #include "gateway/s3/brokers/probe.h"
 #include "gateway/s3/config_effects.h"
 #include "gateway/s3/config_watch.h"
@@ -52,7 +53,7 @@ absl::Status CheckConfigAction(const Call& call, absl::string_view what, absl::s
   const s3::iam::Decision decision = s3::iam::EvaluateAdmin(principal, action, call.grant.context);
   if (decision.allowed || (principal.minio_rules && decision.statement == nullptr))
     return absl::OkStatus();
-  return absl::PermissionDeniedError(absl::StrCat(what, " needs policies that allow ", action));
+  return ActionDenied(absl::StrCat(what, " needs policies that allow ", action), decision);
 }
 
 absl::Status CheckEntryAction(const Call& call, const std::string& entry) {

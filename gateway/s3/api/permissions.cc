@@ -92,10 +92,10 @@ absl::Status ThrottleBucket(const Call& call, const Bucket& bucket) {
   return call.throttle->Admit(LimitScope::kBucket, bucket.name, bucket.limits());
 }
 
-absl::Status Check(const Call& call, const iam::Action& action, const ObjectTarget& target,
-                   const Tags& new_tags = {}) {
-  RETURN_IF_ERROR(DenialOf(call.principal, Decide(call, action, target, new_tags)));
-  return ThrottleBucket(call, target.bucket);
+iam::Decision DecideListing(const Call& call, const ObjectTarget& target) {
+  iam::AccessRequest list = Question(call, *iam::FindAction("s3:ListBucket"), target);
+  list.context["s3:prefix"] = {std::string(target.key)};
+  return iam::Evaluate(std::move(list));
 }
 
 // For an error about an object on which the action has not been checked. Only those who may list a key
@@ -105,7 +105,26 @@ absl::Status CheckMayLearn(const Call& call, const iam::Action& action, const Ob
   const iam::Decision decision = iam::Evaluate(Question(call, action, target));
   if (decision.forbidden() || call.principal.acts_as_in_minio() || (decision.allowed && !missing))
     return DenialOf(call.principal, decision);
-  return AuthorizeListing(call, target);
+  const iam::Decision listing = DecideListing(call, target);
+  if (listing.allowed || call.principal.anonymous()) return DenialOf(call.principal, listing);
+  if (!decision.allowed) return DenialOf(call.principal, decision);
+  return MakeError(kAccessDenied,
+                   absl::StrCat("access denied: the object is missing, or ", decision.action,
+                                " is not allowed on it; telling which needs s3:ListBucket, but ",
+                                iam::DescribeDenial(listing)));
+}
+
+absl::Status Check(const Call& call, const iam::Action& action, const ObjectTarget& target,
+                   const Tags& new_tags = {}) {
+  const iam::Decision decision = Decide(call, action, target, new_tags);
+  if (decision.allowed) return ThrottleBucket(call, target.bucket);
+  // A reason that follows from the object's tags or ACL would reveal that it exists.
+  if (target.object != nullptr && !DecideListing(call, target).allowed) {
+    RETURN_IF_ERROR(CheckMayLearn(
+        call, action, {target.bucket, target.key, target.version_id, nullptr, target.lock},
+        /*missing=*/true));
+  }
+  return DenialOf(call.principal, decision);
 }
 
 // For the ACL or the tags of a new object. `inherited` are tags that the request does not name.
@@ -184,6 +203,12 @@ void AddAclWithoutGrants(const Call& call, const RequestedAcl& acl,
 
 absl::Status DenialOf(const iam::Principal& principal, const iam::Decision& decision) {
   if (decision.allowed) return absl::OkStatus();
+  // It names no resource, which could be the source of a view, or a key that a purge has found.
+  if (!principal.anonymous() && !decision.action.empty()) {
+    return MakeError(kAccessDenied,
+                     absl::StrCat("access denied: the request needs ", decision.action, ", but ",
+                                  iam::DescribeDenial(decision)));
+  }
   const bool unsigned_request = principal.anonymous() && !decision.forbidden();
   return MakeError(kAccessDenied, absl::StrCat("access denied: ",
                                                unsigned_request ? "the request is not signed"
@@ -232,9 +257,7 @@ absl::Status AuthorizeAttributes(const Call& call, const ObjectTarget& target) {
 }
 
 absl::Status AuthorizeListing(const Call& call, const ObjectTarget& target) {
-  iam::AccessRequest list = Question(call, *iam::FindAction("s3:ListBucket"), target);
-  list.context["s3:prefix"] = {std::string(target.key)};
-  return DenialOf(call.principal, iam::Evaluate(std::move(list)));
+  return DenialOf(call.principal, DecideListing(call, target));
 }
 
 absl::Status AuthorizeComparison(Call& call, const ObjectTarget& target) {

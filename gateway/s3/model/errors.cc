@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/errors.h"
 
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "common/types/error.h"
 
 namespace ballast::s3 {
@@ -26,7 +28,12 @@ absl::Status ToS3(const absl::Status& status) {
     case v1::REASON_GENERATION_MISMATCH:
       return MakeError(kPreconditionFailed, kConditionFailedText);
     case v1::REASON_OBJECT_LOCKED:
-      return MakeError(kAccessDenied, status.message());
+      return MakeError(
+          kAccessDenied,
+          absl::StrCat(status.message(),
+                       absl::StrContains(status.message(), "under governance retention")
+                           ? "; bypassing it needs s3:BypassGovernanceRetention"
+                           : ""));
     case v1::REASON_DRAFT_ENDED:
       return MakeError(kNoSuchUpload, "the upload does not exist, or was completed or aborted");
     case v1::REASON_NO_SPACE:

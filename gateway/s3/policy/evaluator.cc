@@ -175,8 +175,10 @@ Decision JudgeAclAsMinio(const AccessRequest& request) {
       *FindAction(request.action.reads() ? "s3:GetBucketPolicy" : "s3:PutBucketPolicy");
   AccessRequest of_policy{request.principal, action, request.access, request.bucket};
   of_policy.context = request.context;
-  if (const auto denial = CheckNarrowingPolicies(of_policy)) return *denial;
-  return request.principal.is_store() ? Decision{true, Basis::kStore} : JudgeIdentity(of_policy);
+  Decision decision = CheckNarrowingPolicies(of_policy).value_or(
+      request.principal.is_store() ? Decision{true, Basis::kStore} : JudgeIdentity(of_policy));
+  decision.action = action.name;
+  return decision;
 }
 
 // Otherwise a Deny could lock everybody out for good.
@@ -315,30 +317,26 @@ Verdict JudgeBucketPolicy(const AccessRequest& request) {
   return verdict;
 }
 
-struct BasisText {
-  absl::string_view name;
-  absl::string_view phrase;
-};
-// In the order of Basis.
-constexpr BasisText kBasisTexts[] = {
-    {"none", "no policy, ownership or grant allows it"},
-    {"read_only_key", "the access key is read-only"},
-    {"key_buckets", "the access key is restricted to other buckets"},
-    {"user_policy", "the user's policy"},
-    {"session_policy", "the session's policy"},
-    {"bucket_policy", "the bucket's policy"},
-    {"store_key", "the access key belongs to the store's own account"},
-    {"every_user", "every user may do this"},
-    {"creates_buckets", "the user may create buckets"},
-    {"bucket_owner", "the user owns the bucket"},
-    {"object_owner", "the user owns the object"},
-    {"bucket_acl", "the bucket's ACL"},
-    {"object_acl", "the object's ACL"},
-    {"ignore_public_acls", "IgnorePublicAcls disables the public ACL"},
-    {"restrict_public_buckets", "RestrictPublicBuckets disables the bucket's public policy"},
-    {"named_policy", "a named policy"},
-    {"key_policy", "the access key's policy"},
-};
+Decision JudgeRequest(const AccessRequest& request) {
+  const Principal& principal = request.principal;
+  const BucketAccess& access = request.access;
+  const Decision identity = JudgeIdentity(request);
+  if (identity.forbidden()) return identity;
+  const Verdict bucket = JudgeBucketPolicy(request);
+  if (bucket.deny != nullptr && !RepairsPolicy(request))
+    return {false, Basis::kBucketPolicy, bucket.deny};
+  if (const auto denial = CheckNarrowingPolicies(request)) return *denial;
+
+  if (principal.acts_as_in_minio() && absl::EndsWith(request.action.name, "Acl"))
+    return JudgeAclAsMinio(request);
+  if (const Basis right = InherentRight(request); right != Basis::kNothing) return {true, right};
+  if (identity.allowed || principal.minio_rules) return identity;
+  const Decision granted = JudgeGrants(request);
+  if (bucket.allow == nullptr) return granted;
+  if (!access.block.restrict_policy || !access.policy->is_public)
+    return {true, Basis::kBucketPolicy, bucket.allow};
+  return granted.allowed ? granted : Decision{false, Basis::kRestrictedPolicy, bucket.allow};
+}
 
 }  // namespace
 
@@ -366,9 +364,11 @@ std::optional<Decision> CheckKeyLimits(const Principal& principal, const Action&
                                        absl::string_view bucket) {
   // A listing of buckets is filtered, and a session inherits the limits.
   if (action.scope == Action::Scope::kService) return std::nullopt;
-  if (principal.read_only && !action.reads()) return Decision{false, Basis::kReadOnlyKey};
+  if (principal.read_only && !action.reads()) {
+    return Decision{.basis = Basis::kReadOnlyKey, .action = action.name};
+  }
   if (!principal.buckets.empty() && !absl::c_linear_search(principal.buckets, bucket))
-    return Decision{false, Basis::kKeyBuckets};
+    return Decision{.basis = Basis::kKeyBuckets, .action = action.name};
   return std::nullopt;
 }
 
@@ -386,22 +386,14 @@ Decision Evaluate(AccessRequest request) {
       AddTagKeys(kExistingTagPrefix, request.object->tags, request.context);
   }
   request.hidden_version = principal.acts_as_in_minio() && ReachesHiddenVersion(request);
-  const Decision identity = JudgeIdentity(request);
-  if (identity.forbidden()) return identity;
-  const Verdict bucket = JudgeBucketPolicy(request);
-  if (bucket.deny != nullptr && !RepairsPolicy(request))
-    return {false, Basis::kBucketPolicy, bucket.deny};
-  if (const auto denial = CheckNarrowingPolicies(request)) return *denial;
-
-  if (principal.acts_as_in_minio() && absl::EndsWith(request.action.name, "Acl"))
-    return JudgeAclAsMinio(request);
-  if (const Basis right = InherentRight(request); right != Basis::kNothing) return {true, right};
-  if (identity.allowed || principal.minio_rules) return identity;
-  const Decision granted = JudgeGrants(request);
-  if (bucket.allow == nullptr) return granted;
-  if (!access.block.restrict_policy || !access.policy->is_public)
-    return {true, Basis::kBucketPolicy, bucket.allow};
-  return granted.allowed ? granted : Decision{false, Basis::kRestrictedPolicy, bucket.allow};
+  Decision decision = JudgeRequest(request);
+  if (decision.action.empty()) decision.action = request.action.name;
+  // See CoversAction.
+  if (principal.acts_as_in_minio() && decision.action == "s3:DeleteObjectVersion" &&
+      !request.hidden_version && decision.statement == nullptr) {
+    decision.action = request.action.without_version();
+  }
+  return decision;
 }
 
 Decision EvaluateAdmin(const Principal& principal, absl::string_view action, Context context) {
@@ -434,38 +426,6 @@ std::string ResourceArn(const Action& action, absl::string_view bucket, absl::st
   if (action.scope == Action::Scope::kService) return absl::StrCat(kArnPrefix, "*");
   if (action.scope == Action::Scope::kBucket) return absl::StrCat(kArnPrefix, bucket);
   return absl::StrCat(kArnPrefix, bucket, "/", key);
-}
-
-absl::string_view BasisName(Basis basis) { return kBasisTexts[static_cast<size_t>(basis)].name; }
-
-std::string Describe(const Decision& decision, bool details) {
-  std::string text(kBasisTexts[static_cast<size_t>(decision.basis)].phrase);
-  const Statement* const statement = decision.statement;
-  if (decision.attached != nullptr && decision.attached->name.empty()) {
-    return details ? absl::StrCat("the user's group '", decision.attached->group, "' is disabled")
-                   : "a group of the user is disabled";
-  }
-  if (details && decision.attached != nullptr) {
-    const AttachedPolicy& attached = *decision.attached;
-    text = absl::StrCat("policy '", attached.name, "'");
-    if (!attached.group.empty()) absl::StrAppend(&text, " of group '", attached.group, "'");
-  }
-  if ((decision.basis == Basis::kSessionPolicy || decision.basis == Basis::kKeyPolicy) &&
-      statement == nullptr)
-    return text + " does not allow it";
-  if (statement != nullptr && statement->number == 0) return text + " cannot be read";
-  if (statement != nullptr && decision.basis != Basis::kRestrictedPolicy)
-    text += decision.allowed ? " allows it" : " denies it";
-  if (details && statement != nullptr) {
-    absl::StrAppend(&text, " in statement ", statement->number);
-    if (!statement->sid.empty()) absl::StrAppend(&text, " (", statement->sid, ")");
-  }
-  if (const Grant* const grant = decision.grant; details && grant != nullptr) {
-    absl::StrAppend(&text, decision.allowed ? " grants " : " that grants ",
-                    PermissionName(grant->permission), " to ",
-                    NameOfAccount(grant->grantee).substr(grant->is_group() ? 1 : 0));
-  }
-  return text;
 }
 
 }  // namespace ballast::s3::iam

@@ -60,7 +60,8 @@ struct Principal {
   std::string account_id = "";  // see account_ids.h; empty: the same as `account`
   RateLimits limits = {};       // of the user
   std::shared_ptr<const DirectoryUser> directory = nullptr;
-  bool by_password = false;  // the session is an LDAP login, and stands for the user
+  bool by_password = false;         // the session is an LDAP login, and stands for the user
+  std::string session_key_id = "";  // the access key that started the session, if any
 
   // What stored owners and grants call the account.
   const std::string& id() const { return account_id.empty() ? account : account_id; }
@@ -154,6 +155,8 @@ struct Decision {
   const Statement* statement = nullptr;
   const Grant* grant = nullptr;
   const AttachedPolicy* attached = nullptr;
+  // The action that a policy would have to allow. Set by Evaluate and CheckKeyLimits.
+  absl::string_view action = "";
 
   // Whether a statement or a limit forbids the request, so that no grant could allow it.
   bool forbidden() const;
@@ -188,5 +191,7 @@ std::string ResourceArn(const Action& action, absl::string_view bucket, absl::st
 absl::string_view BasisName(Decision::Basis basis);
 // The reason as a phrase. Only with `details` does it name the statement or grant.
 std::string Describe(const Decision& decision, bool details);
+// The reason of a denial for the caller, which says whether a Deny statement matched.
+std::string DescribeDenial(const Decision& decision);
 
 }  // namespace ballast::s3::iam
