@@ -3,21 +3,21 @@
 
 # Its contract, and its messages as JSON. No gRPC.
 ballast_library(admin_messages SOURCES command_json.cc contract.cc group_report.cc message_json.cc replication_report.cc request_checks.cc
-  rate_limits.cc request_rights.cc
-  check_report.cc event_report.cc switchover/plan.cc views.cc
+  rate_limits.cc removal_report.cc request_rights.cc
+  check_report.cc event_report.cc space_report.cc switchover/plan.cc views.cc
   DEPS client_group_count client_identities gateway_protos s3_minio_config s3_event_rules s3_policy)
 
 ballast_library(admin_ldap_entries SOURCES ldap/entries.cc DEPS admin_messages s3_ldap_core)
 
 if(BALLAST_GRPC)
   ballast_library(admin_methods
-    SOURCES methods/buckets.cc methods/call.cc methods/checks.cc methods/encryption.cc
+    SOURCES methods/bucket_operations.cc methods/buckets.cc methods/call.cc methods/checks.cc methods/encryption.cc
             methods/key_history.cc methods/key_restorer.cc methods/undelete.cc methods/undo.cc
             methods/maintenance.cc methods/master_groups.cc methods/members.cc methods/nodes.cc
             methods/pools.cc methods/protection.cc methods/rewind.cc methods/secure.cc methods/server_lookup.cc
             methods/servers.cc methods/shards.cc methods/status.cc methods/webhooks.cc
             copy_checker.cc methods/bucket_status.cc methods/rotation.cc methods/snapshots.cc
-            methods/destination_features.cc
+            methods/all_nodes.cc methods/destination_features.cc
             methods/copies.cc methods/destinations.cc methods/replication.cc methods/replication_progress.cc
     DEPS admin_identity_methods admin_messages client client_backup s3_endpoint replication)
   ballast_library(admin_identity_methods
@@ -42,6 +42,7 @@ if(BALLAST_GRPC)
             standby/lease.cc standby/pages.cc standby/progress.cc standby/receive_plan.cc standby/sender.cc
             standby/bucket_deletions.cc standby/describer.cc standby/mappings.cc
             standby/own_settings.cc standby/namesakes.cc standby/transfer.cc
+            standby/closures.cc standby/receiver.cc standby/role_plan.cc standby/staged_transfers.cc
     DEPS admin_identity_methods admin_messages client replication_progress)
   target_compile_options(admin_standby PRIVATE -O1)
   target_link_libraries(admin_standby PUBLIC replication_recovery)

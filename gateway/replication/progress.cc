@@ -30,12 +30,13 @@ using v1::admin::ReplicationStatus;
 void WarnOfIneffectiveRules(const BoundTarget& bound, std::vector<std::string>& warnings) {
   const ReplicationTarget& target = bound.target;
   if (target.id == 0 && !target.rules.empty()) {
-    warnings.push_back(absl::StrCat(
-        bound.Name(), " has not started",
-        bound.bucket.versioning == kVersioningSuspended
-            ? ", because the bucket's versioning is suspended; enable it"
-        : bound.bucket.name == kUnbucketed ? " yet; objects without a bucket need feature level 11"
-                                           : " yet; a bucket can have at most 8 targets"));
+    warnings.push_back(absl::StrCat(bound.Name(), " has not started",
+                                    bound.bucket.versioning == kVersioningSuspended
+                                        ? ", because the bucket's versioning is suspended; " +
+                                              s3::VersioningAdvice(bound.bucket.name)
+                                    : bound.bucket.name == kUnbucketed
+                                        ? " yet; objects without a bucket need feature level 11"
+                                        : " yet; a bucket can have at most 8 targets"));
   }
   if (!target.allows_permanent_deletes &&
       absl::c_any_of(target.rules, [](const auto& rule) { return rule.version_deletes; })) {

@@ -2,6 +2,7 @@
 #include "gateway/s3/local_operations.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/master/writer_scope.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/model/bucket_name.h"
@@ -92,6 +93,7 @@ absl::StatusOr<std::string> LocalOperations::Run(const iam::Principal& principal
   if (!principal.is_store() || !caller.anonymous()) {
     RETURN_IF_ERROR(AuthorizeOperation(call, /*per_entry=*/false));
   }
+  const client::WriterScope writer(WriterOfOperation(*operation, principal));
   RETURN_IF_ERROR(operation->handler(call));
   return sink.Last(response.sent_body_bytes());
 }

@@ -298,6 +298,17 @@ const Parameters& BodyParameters() {
   return *kParameters;
 }
 
+v1::Writer WriterOfOperation(const Operation& operation, const iam::Principal& principal) {
+  if (operation.resource != Resource::kBucket ||
+      (operation.method != "PUT" && operation.method != "DELETE")) {
+    return v1::WRITER_UNSPECIFIED;
+  }
+  static constexpr absl::string_view kOfEachStore[] = {"lifecycle", "notification", "replication"};
+  return principal.is_store() && absl::c_linear_search(kOfEachStore, operation.subresource)
+             ? v1::WRITER_ADMINISTRATOR
+             : v1::WRITER_APPLICATION;
+}
+
 absl::Status CheckAllowedInView(const Operation& operation, const View& view) {
   if (operation.subresource == "events") {
     return MakeError(kAccessDenied, absl::StrCat("access denied: '", view.name,

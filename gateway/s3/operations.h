@@ -40,6 +40,9 @@ absl::Span<const Operation> Operations();
 // The parameters that frame and verify the body of a write.
 const Parameters& BodyParameters();
 
+// How a write fence treats the operation, unless it comes from another store.
+v1::Writer WriterOfOperation(const Operation& operation, const iam::Principal& principal);
+
 // AccessDenied unless a view allows it: a read, or the deletion of a listed view.
 absl::Status CheckAllowedInView(const Operation& operation, const View& view);
 

@@ -75,12 +75,7 @@ v1::Writer WriterOf(const Operation& operation, const Call& call) {
       IsAllowedByIdentity(call, "s3:ReplicateObject", {call.bucket, call.name.key})) {
     return v1::WRITER_STORE;
   }
-  if (operation.resource != Resource::kBucket || operation.method == "POST")
-    return v1::WRITER_UNSPECIFIED;
-  static constexpr absl::string_view kOfEachStore[] = {"lifecycle", "notification", "replication"};
-  return call.principal.is_store() && absl::c_linear_search(kOfEachStore, operation.subresource)
-             ? v1::WRITER_ADMINISTRATOR
-             : v1::WRITER_APPLICATION;
+  return WriterOfOperation(operation, call.principal);
 }
 
 absl::Status RunHandler(const Operation& operation, Call& call) {

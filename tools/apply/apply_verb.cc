@@ -12,45 +12,18 @@
 #include "absl/strings/str_join.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
-#include "gateway/s3/api/parameters.h"
 #include "gateway/s3/model/key_files.h"
-#include "gateway/transfer/remote_store.h"
+#include "tools/apply/endpoint_buckets.h"
 #include "tools/apply/provision.h"
 #include "tools/ballast/command.h"
 
 namespace ballast::apply {
 namespace {
 
-constexpr uint32_t kEndpointRetries = 5;
-
 struct ApplyFlags {
   std::string file;
   bool dry_run = false;
   client::FlagText key_file;
-};
-
-class EndpointBuckets final : public BucketApi {
- public:
-  explicit EndpointBuckets(const client::Command& command)
-      : store_(*command.endpoint, kEndpointRetries, command.cancel) {}
-
-  absl::StatusOr<std::string> Send(const std::string& method, const std::string& bucket,
-                                   const std::string& subresource,
-                                   const std::string& body) override {
-    s3::importer::StoreRequest request;
-    request.method = method;
-    request.bucket = bucket;
-    if (!subresource.empty()) request.query = {{subresource, ""}};
-    request.document = body;
-    if (method == "PUT" && subresource == "policy") {
-      request.headers[std::string(s3::param::kPolicyScope.name)] = "all";
-    }
-    ASSIGN_OR_RETURN(s3::importer::StoreReply reply, store_.CallWithRetries(request));
-    return std::move(reply.body);
-  }
-
- private:
-  s3::importer::RemoteStore store_;
 };
 
 absl::Status PrintReport(const client::Command& command, const Report& report, bool dry_run) {
@@ -102,7 +75,7 @@ absl::Status ApplyFile(client::Command& command, const ApplyFlags& flags) {
   ASSIGN_OR_RETURN(const std::string secret_key, SecretKeyOfRing(command));
   const std::unique_ptr<BucketApi> buckets =
       command.endpoint != nullptr
-          ? std::make_unique<EndpointBuckets>(command)
+          ? MakeEndpointBuckets(command)
           : MakeLocalBuckets(*command.client, flags.key_file.value_or(""), secret_key);
   const AdminCall admin = [&](const admin::Message& request, admin::Message& response) {
     return command.CallInto(request, response);

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Turns a bucket's fields into the documents of S3, which are then checked as a client's are.
-#include <nlohmann/json.hpp>
 #include <pugixml.hpp>
 #include <string>
 #include <vector>
@@ -21,6 +20,7 @@
 #include "gateway/s3/model/website.h"
 #include "gateway/s3/model/xml.h"
 #include "gateway/s3/policy/policy.h"
+#include "tools/apply/bucket_documents.h"
 #include "tools/apply/document.h"
 
 namespace ballast::apply {
@@ -184,29 +184,6 @@ void ReadVersioningAndLock(const Fields& fields, WantedBucket& bucket) {
   } else if (bucket.versioning->value != s3::kVersioningEnabled) {
     fields.Refuse("versioning", "must be true in a bucket with object lock");
   }
-}
-
-std::string AnonymousPolicy(const std::string& bucket, absl::string_view access) {
-  if (access == "none") return "";
-  std::vector<std::string> on_bucket = {"s3:GetBucketLocation"};
-  std::vector<std::string> on_objects;
-  if (access != "upload") on_objects.emplace_back("s3:GetObject");
-  if (access == "download" || access == "public") on_bucket.emplace_back("s3:ListBucket");
-  if (access == "upload" || access == "public") {
-    on_bucket.emplace_back("s3:ListBucketMultipartUploads");
-    on_objects.insert(on_objects.end(), {"s3:AbortMultipartUpload", "s3:DeleteObject",
-                                         "s3:ListMultipartUploadParts", "s3:PutObject"});
-  }
-  const auto statement = [&](const std::vector<std::string>& actions, absl::string_view keys) {
-    using nlohmann::json;
-    return json{{"Effect", "Allow"},
-                {"Principal", {{"AWS", json::array({"*"})}}},
-                {"Action", actions},
-                {"Resource", json::array({absl::StrCat(s3::iam::kArnPrefix, bucket, keys)})}};
-  };
-  return nlohmann::json{{"Version", "2012-10-17"},
-                        {"Statement", {statement(on_bucket, ""), statement(on_objects, "/*")}}}
-      .dump();
 }
 
 void ReadAccess(const Fields& fields, WantedBucket& bucket) {

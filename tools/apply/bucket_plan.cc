@@ -17,14 +17,10 @@
 #include "gateway/s3/model/xml.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/admin_undo.pb.h"
+#include "tools/apply/bucket_documents.h"
 
 namespace ballast::apply {
 namespace {
-
-pugi::xml_node LoadXml(pugi::xml_document& document, const std::string& text) {
-  document.load_string(text.c_str(), pugi::parse_default | pugi::parse_ws_pcdata_single);
-  return document.document_element();
-}
 
 // The form in which documents are compared. JSON stays as it is.
 std::string Comparable(const std::string& text) {
@@ -141,9 +137,7 @@ class BucketPlanner {
       } else if (state->value.empty()) {
         problems_.Add(state->line, "the bucket has been versioned; use 'versioning: suspended'");
       }
-      pugi::xml_document document;
-      s3::AddText(s3::AddRoot(document, "VersioningConfiguration"), "Status", state->value);
-      AddWrite("versioning", "versioning", {s3::ToText(document), state->line});
+      AddWrite("versioning", "versioning", {VersioningDocument(state->value), state->line});
     }
     return absl::OkStatus();
   }
@@ -254,16 +248,8 @@ class BucketPlanner {
   absl::Status PlanAcl() {
     if (!wanted_.closes_acl) return absl::OkStatus();
     ASSIGN_OR_RETURN(const std::string text, Read("acl"));
-    pugi::xml_document document;
-    const pugi::xml_node acl = LoadXml(document, text);
-    pugi::xml_node grants = acl.child("AccessControlList");
-    const auto is_public = [](pugi::xml_node grant) {
-      return absl::EndsWith(s3::TextOf(grant.child("Grantee"), "URI"), "/AllUsers");
-    };
-    if (grants.find_child(is_public)) {
-      while (const pugi::xml_node grant = grants.find_child(is_public)) grants.remove_child(grant);
-      AddWrite("acl", "acl", {s3::ToText(document), wanted_.policy->line});
-    }
+    const std::string closed = WithoutAnonymousGrants(text);
+    if (!closed.empty()) AddWrite("acl", "acl", {closed, wanted_.policy->line});
     return absl::OkStatus();
   }
 

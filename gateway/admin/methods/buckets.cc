@@ -18,7 +18,6 @@
 #include "gateway/admin/methods/undo.h"
 #include "gateway/admin/rate_limits.h"
 #include "gateway/admin/request_checks.h"
-#include "gateway/s3/local_operations.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/compression_setting.h"
 #include "gateway/s3/model/errors.h"
@@ -98,50 +97,6 @@ absl::StatusOr<api::Bucket> GetBucket(Call& call, const api::GetBucketRequest& r
   return ReadBucket(call, request.bucket());
 }
 
-absl::string_view ConditionValue(const Grant& grant, const char* key) {
-  const auto found = grant.context.find(key);
-  if (found == grant.context.end() || found->second.empty()) return "";
-  return found->second.front();
-}
-
-absl::StatusOr<api::CreateBucketResponse> CreateBucket(Call& call,
-                                                       const api::CreateBucketRequest& request) {
-  const Grant& grant = call.grant;
-  std::vector<s3::HeaderField> headers;
-  if (request.object_lock()) headers.push_back({s3::param::kBucketLock.name, "true"});
-  // Policies see the connection of this call.
-  for (const auto& [key, name] :
-       {std::pair("aws:referer", "referer"), std::pair("aws:useragent", "user-agent")}) {
-    if (grant.context.contains(key)) headers.push_back({name, ConditionValue(grant, key)});
-  }
-  const std::string peer = absl::StrCat("[", ConditionValue(grant, "aws:sourceip"), "]:0");
-  s3::Request put;
-  put.method = "PUT";
-  put.headers = headers;
-  put.peer = peer;
-  put.over_tls = ConditionValue(grant, "aws:securetransport") == "true";
-  put.tls_version = ConditionValue(grant, "s3:tlsversion");
-  s3::Caller caller;
-  caller.access_key_id = call.access_key_id;
-  caller.signed_at = RealClock().WallNow();
-  s3::iam::Principal store;
-  store.account = s3::iam::kStoreAccount;
-  s3::EndpointOptions options;
-  options.region = call.region;
-  const absl::Status status = s3::LocalOperations(call.client, std::move(options))
-                                  .Run(grant.principal != nullptr ? *grant.principal : store,
-                                       caller, put, request.bucket(), "", "")
-                                  .status();
-  if (const std::string code = s3::ErrorOf(status).name;
-      code == s3::kBucketAlreadyExists.name || code == s3::kBucketAlreadyOwned.name) {
-    return absl::AlreadyExistsError(status.message());
-  }
-  RETURN_IF_ERROR(status);
-  api::CreateBucketResponse response;
-  response.set_bucket(request.bucket());
-  return response;
-}
-
 absl::StatusOr<api::Bucket> SetQuota(Call& call, const api::SetQuotaRequest& request) {
   uint64_t bytes = request.quota_bytes();
   if (request.has_quota()) {
@@ -188,7 +143,6 @@ absl::StatusOr<api::Bucket> SetBucketCompression(Call& call,
 }  // namespace
 
 void AddBucketMethods(Handlers& handlers) {
-  handlers.Add(CreateBucket);
   handlers.Add(ListBuckets);
   handlers.Add(GetBucket);
   handlers.Add(SetQuota);

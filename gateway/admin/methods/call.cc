@@ -85,6 +85,7 @@ absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
                            AddReplicationMethods,
                            AddReplicationProgressMethods})
       add(*handlers);
+    AddBucketOperationMethods(*handlers);
     AddSnapshotMethods(*handlers);
     AddLdapMethods(*handlers);
     AddUndoMethods(*handlers);

@@ -23,6 +23,7 @@
 #include "gateway/s3/observe/tracer.h"
 
 namespace ballast::s3 {
+struct EndpointOptions;
 class KeyRingStore;
 class Tracer;
 namespace config {
@@ -53,7 +54,8 @@ struct Call {
   Grant grant = {};         // without a principal, the caller acts as the store
   s3::KeyRingStore* key_ring =
       nullptr;  // with the master keys of the S3 endpoint; null outside one
-  s3::config::Watcher* configuration = nullptr;  // of the S3 endpoint; may be null
+  s3::config::Watcher* configuration = nullptr;   // of the S3 endpoint; may be null
+  const s3::EndpointOptions* endpoint = nullptr;  // null outside an S3 endpoint
 
   client::CallControl control() const { return {&cancel, std::nullopt}; }
   const std::string& cluster_id() const { return client.cluster().cluster_id(); }
@@ -120,6 +122,7 @@ void AddStandbyMethods(Handlers& handlers);
 void AddSwitchMethods(Handlers& handlers);
 void AddExplainAccessMethod(Handlers& handlers);
 void AddBucketMethods(Handlers& handlers);
+void AddBucketOperationMethods(Handlers& handlers);
 void AddRewindMethod(Handlers& handlers);
 void AddUndoMethods(Handlers& handlers);
 void AddLdapMethods(Handlers& handlers);

@@ -34,10 +34,12 @@ namespace {
 constexpr size_t kOwnKeysMax = 1000;
 
 // `user` is empty for the store's own account.
-absl::Status CheckMayManage(const Call& call, const std::string& user) {
+absl::Status CheckMayManage(const Call& call, const Message& request, const std::string& user) {
   if (call.reach == Reach::kOwnKeys && user != call.account) {
     return absl::PermissionDeniedError(absl::StrCat(
-        "without an admin: action, users manage only their own keys, with --user ", call.account));
+        "without ",
+        call.grant.action.empty() ? Method::Of(request).access().action() : call.grant.action,
+        ", users manage only their own keys, with --user ", call.account));
   }
   return call.reach != Reach::kStore && user.empty() ? StoreKeyDenied() : absl::OkStatus();
 }
@@ -94,8 +96,14 @@ absl::Status CheckIdIsNoUser(Call& call, const client::AccessKey& key) {
                  : absl::AlreadyExistsError(absl::StrCat("'", key.id, "' is the name of a user"));
 }
 
+// Empty for a certificate, and for a session of an OpenID provider.
+std::string KeyBehindCall(const Call& call) {
+  const auto& caller = call.grant.principal;
+  return caller != nullptr && caller->in_session ? caller->session_key_id : call.access_key_id;
+}
+
 absl::StatusOr<api::AccessKey> CreateKey(Call& call, const api::CreateKeyRequest& request) {
-  RETURN_IF_ERROR(CheckMayManage(call, request.user()));
+  RETURN_IF_ERROR(CheckMayManage(call, request, request.user()));
   // An unset variable must not create a key with all rights.
   if (request.has_user() && request.user().empty())
     return absl::InvalidArgumentError("--user must not be empty");
@@ -124,14 +132,15 @@ absl::StatusOr<api::AccessKey> CreateKey(Call& call, const api::CreateKeyRequest
   client::AccessKeys keys(call.client);
   const bool adopts =
       client::Users(call.client).Find(wanted.user).value_or(client::User()).minio_rules;
-  ASSIGN_OR_RETURN(client::AccessKey key, adopts ? keys.Adopt(wanted) : keys.Create(wanted));
+  if (!adopts) RETURN_IF_ERROR(client::ValidateAccessKey(wanted));
+  ASSIGN_OR_RETURN(client::AccessKey key, keys.AdoptFrom(KeyBehindCall(call), wanted));
   if (!request.secret().empty()) key.secret.clear();
   return KeyMessage(key, /*with_secret=*/true);
 }
 
 absl::StatusOr<api::AccessKey> GetKey(Call& call, const api::GetKeyRequest& request) {
   ASSIGN_OR_RETURN(const client::AccessKey key, client::AccessKeys(call.client).Get(request.id()));
-  RETURN_IF_ERROR(CheckMayManage(call, key.user));
+  RETURN_IF_ERROR(CheckMayManage(call, request, key.user));
   return KeyMessage(key, /*with_secret=*/false);
 }
 
@@ -154,7 +163,7 @@ absl::StatusOr<api::AccessKey> UpdateKey(Call& call, const api::UpdateKeyRequest
     ASSIGN_OR_RETURN(expiry, RequestedExpiry(request));
   }
   const auto change = [&](client::AccessKey& key) -> absl::Status {
-    RETURN_IF_ERROR(CheckMayManage(call, key.user));
+    RETURN_IF_ERROR(CheckMayManage(call, request, key.user));
     const client::AccessKey before = key;
     ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, key.user, expiry));
     if (call.reach == Reach::kOwnKeys && Outlives(key, latest))
@@ -179,14 +188,15 @@ absl::StatusOr<std::vector<client::AccessKey>> RequestedKeys(Call& call,
                                                              const api::ListKeysRequest& request) {
   client::AccessKeys store(call.client);
   if (!request.has_user()) {
-    if (call.reach == Reach::kOwnKeys) return CheckMayManage(call, "");
+    if (call.reach == Reach::kOwnKeys) return CheckMayManage(call, request, "");
     ASSIGN_OR_RETURN(std::vector<client::AccessKey> keys, store.List());
-    std::erase_if(
-        keys, [&](const client::AccessKey& key) { return !CheckMayManage(call, key.user).ok(); });
+    std::erase_if(keys, [&](const client::AccessKey& key) {
+      return !CheckMayManage(call, request, key.user).ok();
+    });
     return keys;
   }
   const bool of_store = request.user() == s3::iam::kStoreAccount;
-  RETURN_IF_ERROR(CheckMayManage(call, of_store ? "" : request.user()));
+  RETURN_IF_ERROR(CheckMayManage(call, request, of_store ? "" : request.user()));
   if (!of_store) RETURN_IF_ERROR(client::Users(call.client).Find(request.user()).status());
   return store.ListOf(of_store ? "" : request.user());
 }
@@ -213,21 +223,68 @@ absl::StatusOr<api::ListKeysResponse> ListKeys(Call& call, const api::ListKeysRe
   return response;
 }
 
-absl::StatusOr<api::RemoveKeyResponse> RemoveKey(Call& call, const api::RemoveKeyRequest& request) {
+absl::Status CheckMayRevoke(Call& call, const client::AccessKey& key) {
+  RETURN_IF_ERROR(CheckMayManage(call, api::RemoveKeyRequest(), key.user));
+  if (call.reach != Reach::kOwnKeys) return absl::OkStatus();
+  if (key.id == key.user)
+    return absl::PermissionDeniedError("users cannot remove their primary key");
+  ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, key.user));
+  return Outlives(key, latest)
+             ? absl::PermissionDeniedError("a key cannot remove one that outlives it")
+             : absl::OkStatus();
+}
+
+absl::Status RemoveOneKey(Call& call, const std::string& id) {
   client::AccessKeys keys(call.client);
   if (call.reach != Reach::kStore) {
-    ASSIGN_OR_RETURN(const client::AccessKey key, keys.Get(request.id()));
-    RETURN_IF_ERROR(CheckMayManage(call, key.user));
-    if (call.reach == Reach::kOwnKeys && key.id == key.user)
-      return absl::PermissionDeniedError("users cannot remove their primary key");
-    if (call.reach == Reach::kOwnKeys) {
-      ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, key.user));
-      if (Outlives(key, latest))
-        return absl::PermissionDeniedError("a key cannot remove one that outlives it");
+    ASSIGN_OR_RETURN(const client::AccessKey key, keys.Get(id));
+    RETURN_IF_ERROR(CheckMayRevoke(call, key));
+  }
+  return keys.Remove(id);
+}
+
+// Those that the caller may not revoke fail the call, after the others are disabled. It repeats, because a key
+// can create others until it is disabled.
+absl::Status DisableCreatedKeys(Call& call, const std::string& id,
+                                api::RemoveKeyResponse::Created& created) {
+  client::AccessKeys keys(call.client);
+  const auto disable = [&call](client::AccessKey& key) {
+    key.disabled = true;
+    return CheckMayRevoke(call, key);
+  };
+  while (!call.cancel.cancelled()) {
+    const int before = created.disabled_size();
+    absl::Status failure;
+    ASSIGN_OR_RETURN(const std::vector<client::AccessKey> found, keys.ListCreatedBy(id));
+    for (const client::AccessKey& key : found) {
+      if (key.disabled || key.id == KeyBehindCall(call)) continue;
+      const absl::Status status = keys.Change(key.id, disable).status();
+      if (status.ok()) created.add_disabled(key.id);
+      if (!absl::IsNotFound(status)) failure.Update(status);
+    }
+    if (created.disabled_size() == before) return failure;
+  }
+  return absl::CancelledError("cancelled");
+}
+
+absl::StatusOr<api::RemoveKeyResponse> RemoveKey(Call& call, const api::RemoveKeyRequest& request) {
+  api::RemoveKeyResponse response;
+  // Its rights could not be checked once its own key is gone.
+  if (request.disable_created() && request.id() == KeyBehindCall(call)) {
+    return absl::InvalidArgumentError("use another access key than the one that you remove");
+  }
+  const absl::Status removed = RemoveOneKey(call, request.id());
+  if (request.disable_created() && (removed.ok() || absl::IsNotFound(removed))) {
+    const absl::Status disabled =
+        DisableCreatedKeys(call, request.id(), *response.mutable_created());
+    if (!disabled.ok()) {
+      return absl::Status(disabled.code(),
+                          absl::StrCat("the key is gone, but some that it created still work: ",
+                                       disabled.message()));
     }
   }
-  RETURN_IF_ERROR(keys.Remove(request.id()));
-  return api::RemoveKeyResponse();
+  if (response.created().disabled().empty()) RETURN_IF_ERROR(removed);
+  return response;
 }
 
 }  // namespace

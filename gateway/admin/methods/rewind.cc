@@ -50,7 +50,8 @@ class Rewinder {
     if (bucket_.versioning == s3::kVersioningSuspended) {
       return absl::FailedPreconditionError(
           "versioning is suspended, so a rewind would replace objects "
-          "permanently; enable it first");
+          "permanently; " +
+          s3::VersioningAdvice(bucket_.name));
     }
     if (!request_.snapshot().empty()) {
       RETURN_IF_ERROR(RewindToSnapshot());

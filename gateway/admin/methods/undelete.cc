@@ -66,7 +66,9 @@ class Undeleter {
     ASSIGN_OR_RETURN(const UndoTarget target,
                      FindUndoTarget(call_, keys_.bucket, request_.bucket_id()));
     if (request_.all_versions() && target.bucket().versioning != s3::kVersioningEnabled) {
-      return absl::FailedPreconditionError("--all-versions needs a bucket with versioning enabled");
+      return absl::FailedPreconditionError(
+          "--all-versions needs a bucket with versioning enabled; " +
+          s3::VersioningAdvice(keys_.bucket));
     }
     if (!target.means_deleted) {
       ASSIGN_OR_RETURN(bucket_, s3::Buckets(call_.client).SettleRules(keys_.bucket));

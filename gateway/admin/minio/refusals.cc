@@ -19,8 +19,8 @@ constexpr std::pair<absl::string_view, absl::string_view> kRouteReplacements[] =
     {"bucket-metadata", "use 'ballast import', 'ballast apply' or 'ballast backup'"},
     {"tier", "there are no tiers; 'ballast replicate add' copies objects to another store"},
     {"job",
-     "use 'ballast import' to copy, 'mc ilm rule' to expire, and 'ballast encryption' to rotate "
-     "keys"},
+     "use 'ballast import' to copy, 'ballast bucket expiry' to expire, and "
+     "'ballast encryption' to rotate keys"},
     {"site-replication", "use 'ballast replicate add --all'"},
     {"replication", "use 'ballast replicate status' and 'ballast replicate verify'"},
     {"bandwidth", "use 'ballast replicate status'"},

@@ -95,7 +95,8 @@ absl::Status PutObjectLockConfiguration(Call& call) {
   RETURN_IF_ERROR(RulesOf(kVersioningEnabled, text).status());
   RETURN_IF_ERROR(call.buckets.ChangeRules(call.name.bucket, [&](Bucket& bucket) {
     if (bucket.versioning != kVersioningEnabled) {
-      return MakeError(kInvalidBucketState, "object lock requires versioning; enable it first");
+      return MakeError(kInvalidBucketState,
+                       "object lock requires versioning; " + VersioningAdvice(bucket.name));
     }
     bucket.object_lock = text;
     return absl::OkStatus();

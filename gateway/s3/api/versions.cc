@@ -80,7 +80,10 @@ absl::Status CheckLockEnabled(Call& call) {
   // Another endpoint may just have enabled it.
   ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.SettleRules(call.bucket.name));
   return bucket.object_lock.empty()
-             ? MakeError(kInvalidRequest, "object lock is not enabled for the bucket")
+             ? MakeError(
+                   kInvalidRequest,
+                   absl::StrCat("object lock is not enabled for the bucket; 'ballast bucket lock ",
+                                bucket.name, " on' enables it permanently"))
              : absl::OkStatus();
 }
 

@@ -2,6 +2,7 @@
 #include "gateway/s3/model/object_lock.h"
 
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "common/base/status_macros.h"
 #include "common/types/limits.h"
@@ -58,6 +59,10 @@ absl::StatusOr<std::string> ParseVersioning(pugi::xml_node root) {
     return MakeError(kMalformedXml, "Status must be Enabled or Suspended");
   }
   return status;
+}
+
+std::string VersioningAdvice(absl::string_view bucket) {
+  return absl::StrCat("run 'ballast bucket versioning ", bucket, " on'");
 }
 
 std::string LockEnabledDocument() {

@@ -20,6 +20,9 @@ inline constexpr char kVersioningSuspended[] = "Suspended";
 // The Status of a VersioningConfiguration; empty if it has none. MalformedXML, NotImplemented.
 absl::StatusOr<std::string> ParseVersioning(pugi::xml_node root);
 
+// For messages: "run 'ballast bucket versioning BUCKET on'".
+std::string VersioningAdvice(absl::string_view bucket);
+
 // The ObjectLockConfiguration of a bucket without a default retention.
 std::string LockEnabledDocument();
 

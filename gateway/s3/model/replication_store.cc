@@ -114,7 +114,8 @@ absl::StatusOr<Replication> PlanReplication(const Bucket& bucket, const Replicat
   RETURN_IF_ERROR(change(bucket, replication));
   if (replication.HasRules() && bucket.versioning == kVersioningSuspended) {
     return MakeError(kInvalidBucketState,
-                     "a bucket with suspended versioning cannot be replicated; enable it again");
+                     "a bucket with suspended versioning cannot be replicated; " +
+                         VersioningAdvice(bucket.name));
   }
   return replication;
 }

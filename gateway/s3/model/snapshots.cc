@@ -62,8 +62,8 @@ absl::StatusOr<Snapshot> FindSnapshot(const Bucket& bucket, absl::string_view na
 absl::Status AddSnapshot(Bucket& bucket, const Snapshot& snapshot) {
   RETURN_IF_ERROR(CheckSnapshotName(snapshot.name));
   if (bucket.versioning != kVersioningEnabled) {
-    return absl::FailedPreconditionError(
-        "a snapshot requires versioning; enable it for the bucket first");
+    return absl::FailedPreconditionError("a snapshot requires versioning; " +
+                                         VersioningAdvice(bucket.name));
   }
   ASSIGN_OR_RETURN(std::vector<Snapshot> snapshots, SnapshotsOf(bucket));
   if (absl::c_any_of(snapshots,

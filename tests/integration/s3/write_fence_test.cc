@@ -73,6 +73,9 @@ TEST_F(FencedStoreTest, RefusesEveryChangeOfAnApplication) {
     for (const Reply& reply :
          {root_.Admin("CreateUser", {{"name", "bob"}}),
           root_.Admin("RemoveUser", {{"name", "alice"}}),
+          root_.Admin("RemoveBucket", {{"bucket", "empty"}}),
+          root_.Admin("SetBucketSetting",
+                      {{"bucket", "data"}, {"setting", "tagging"}, {"document", kTags}}),
           root_.Admin("CreateKey", {{"user", "alice"}}),
           root_.Admin("AttachPolicies",
                       {{"user", "alice"}, {"attach", Json::array({"readwrite"})}})}) {

@@ -135,7 +135,8 @@ absl::Status RunEncryptionApply(Command& command) {
                    s3::Buckets(*command.client, &command.cancel).FindCurrent(command.options.key));
   if (bucket.encryption.empty()) {
     return absl::FailedPreconditionError(
-        "the bucket has no default encryption; set it first, as with 'mc encrypt set sse-s3'");
+        absl::StrCat("the bucket has no default encryption; run 'ballast bucket encryption ",
+                     bucket.name, " on'"));
   }
   absl::Status level = CheckRecordLevel(*command.client, kMetadataConditionLevel, &command.cancel);
   if (ReasonOf(level) == v1::REASON_NOT_SUPPORTED_YET) {

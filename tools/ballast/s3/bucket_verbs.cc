@@ -17,6 +17,7 @@
 #include "protos/shardctl_service.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/output/text_output.h"
+#include "tools/ballast/s3/bucket_text.h"
 #include "tools/ballast/s3/verbs.h"
 #include "tools/ballast/verbs.h"
 
@@ -34,22 +35,6 @@ struct BucketFlags {
 std::string LockText(const api::Bucket& bucket) {
   if (bucket.has_default_retention()) return bucket.default_retention();
   return bucket.object_lock() ? "on" : "off";
-}
-
-std::string QuotaText(const api::Bucket& bucket) {
-  return bucket.quota_bytes() == 0 ? "none" : FormatBytes(bucket.quota_bytes());
-}
-
-std::string UndoText(const api::Bucket& bucket) {
-  if (!bucket.has_undo() || bucket.undo().window_ms() == 0) return "off";
-  const std::string window = UndoWindowText(bucket.undo().window_ms());
-  return absl::StrCat(
-      window, ", back to ",
-      absl::FormatTime(
-          "%Y-%m-%dT%H:%M:%SZ",
-          absl::FromUnixMillis(static_cast<int64_t>(bucket.undo().complete_from_unix_ms()) + 999),
-          absl::UTCTimeZone()),
-      ", holds ", FormatBytes(bucket.undo().deleted_bytes()));
 }
 
 absl::Status RunBucketCreate(client::Command& command, const BucketFlags& flags) {
@@ -148,9 +133,25 @@ absl::Status CheckCompression(const BucketFlags& flags, const std::set<std::stri
 
 }  // namespace
 
+std::string QuotaText(const api::Bucket& bucket) {
+  return bucket.quota_bytes() == 0 ? "none" : FormatBytes(bucket.quota_bytes());
+}
+
+std::string UndoText(const api::Bucket& bucket) {
+  if (!bucket.has_undo() || bucket.undo().window_ms() == 0) return "off";
+  const std::string window = UndoWindowText(bucket.undo().window_ms());
+  return absl::StrCat(
+      window, ", back to ",
+      absl::FormatTime(
+          "%Y-%m-%dT%H:%M:%SZ",
+          absl::FromUnixMillis(static_cast<int64_t>(bucket.undo().complete_from_unix_ms()) + 999),
+          absl::UTCTimeZone()),
+      ", holds ", FormatBytes(bucket.undo().deleted_bytes()));
+}
+
 void AddBucketVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<BucketFlags>();
-  verbs.Add("bucket", "Create and list S3 buckets, and change their settings");
+  verbs.Add("bucket", "Create, show, configure and remove S3 buckets");
   verbs
       .Add("bucket create", "Create a private bucket, unless it exists",
            [flags](client::Command& command) { return RunBucketCreate(command, *flags); })

@@ -1,0 +1,166 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`ballast bucket`, on the machine and with an endpoint."""
+
+import json
+import os
+import re
+import unittest
+
+from admin_case import AdminCase
+from cluster_case import TOP, full_only
+from raw_client import RawClient
+
+TAGS = [{"Key": "a", "Value": "<1> & ü"}, {"Key": "b", "Value": "2"}]
+RULE = {"ID": "theirs", "Status": "Enabled", "Filter": {"And": {"Prefix": " ", "Tags": TAGS}},
+        "Expiration": {"Days": 9}}
+# What boto3 returns for each setting is also a valid file.
+DOCUMENTS = {
+    "cors": ("get_bucket_cors", {"CORSRules": [{"AllowedOrigins": ["*"], "AllowedMethods": ["GET", "PUT"]}]}),
+    "lifecycle": ("get_bucket_lifecycle_configuration", {"Rules": [RULE]}),
+    "tags": ("get_bucket_tagging", {"TagSet": TAGS}),
+    "website": ("get_bucket_website", {"IndexDocument": {"Suffix": "index.html"},
+                                       "RoutingRules": [{"Redirect": {"ReplaceKeyWith": "new"}}]}),
+    "ownership": ("get_bucket_ownership_controls", {
+        "OwnershipControls": {"Rules": [{"ObjectOwnership": "ObjectWriter"}]}}),
+    "public-access-block": ("get_public_access_block", {"PublicAccessBlockConfiguration": {
+        "BlockPublicAcls": True, "IgnorePublicAcls": False, "BlockPublicPolicy": True,
+        "RestrictPublicBuckets": False}}),
+    "events": ("get_bucket_notification_configuration", {"QueueConfigurations": [{
+        "Id": "new", "QueueArn": "arn:minio:sqs::hook:webhook", "Events": ["s3:ObjectCreated:*"],
+        "Filter": {"Key": {"FilterRules": [{"Name": "prefix", "Value": "in/"}]}}}]}),
+}
+
+
+def policy(effect, action, **more):
+    resources = ["arn:aws:s3:::data", "arn:aws:s3:::data/*"]
+    return json.dumps({"Statement": [{"Effect": effect, "Action": action, "Resource": resources, **more}]})
+
+
+class BucketCommandTest(AdminCase):
+    def setUp(self):
+        super().setUp()
+        (self.scratch / "master.key").write_text(os.urandom(32).hex())
+        self.start_store("--encryption-key-file", self.scratch / "master.key")
+        self.client = self.s3()
+        self.key = None
+
+    def bucket(self, words, status=0):
+        flags = ["--endpoint", self.url] if self.key else []
+        key = dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), self.key or ()))
+        return self.call("ballast", *flags, "bucket", *words.split(" "), status=status, **key)
+
+    def set(self, setting, text, status=0):
+        (self.scratch / "file").write_text(text)
+        return self.bucket(f"set data {setting} file", status)
+
+    def check_documents(self):
+        self.call("ballast", "webhook", "add", "hook", self.url + "/unused")
+        for setting, (getter, document) in DOCUMENTS.items():
+            self.set(setting, json.dumps(document))
+            self.set(setting, self.bucket(f"get data {setting}"))
+            stored = getattr(self.client, getter)(Bucket="data")
+            self.assertEqual({name: stored[name] for name in document}, document)
+            self.assertEqual(self.bucket(f"unset data {setting}"), f"data: {setting} none\n")
+        self.set("lifecycle", json.dumps({"Rules": [RULE]}))
+        for text, problem in (("", "is empty"), ("<a>\n</b>", "line 2"), ('{"Rulez": [{}]}', "Rulez")):
+            self.assertIn(problem, self.set("lifecycle", text, status=1))
+
+    def check_edits_keep_the_rest(self):
+        self.bucket("expiry data 30d --prefix tmp/")
+        self.assertIn("deletes objects after 30d, old versions after 365d (prefix 'tmp/')",
+                      self.bucket("expiry data --old-versions 1y --prefix tmp/"))
+        self.bucket("expiry data none --old-versions none --prefix tmp/")
+        self.assertEqual(self.client.get_bucket_lifecycle_configuration(Bucket="data")["Rules"], [RULE])
+        self.bucket("tags data a=1 b=2")
+        self.assertEqual(self.bucket("tags data c=x=y --remove a"), "data: tags b=2, c=x=y\n")
+
+    def check_public_access(self):
+        def statuses():
+            return [RawClient(self.url, None, None).send("GET", path).status for path in ("/data", "/data/key")]
+
+        self.client.put_object(Bucket="data", Key="key", Body=b"1")
+        everybody = {"Type": "Group", "URI": "http://acs.amazonaws.com/groups/global/AllUsers"}
+        self.set("acl", json.dumps({"Grants": [{"Grantee": everybody, "Permission": "READ"}]}))
+        self.assertIn("ACL", self.bucket("public data"))
+        for mode, expected in (("read", [403, 200]), ("download", [200, 200]), ("off", [403, 403])):
+            self.assertIn(f"public {mode}", self.bucket(f"public data {mode}"))
+            self.assertEqual(statuses(), expected)
+        for effect, mode, status in (("Allow", "off", 1), ("Deny", "read", 1), ("Deny", "off", 0)):
+            custom = policy(effect, "s3:GetObjectTagging", Principal="*")
+            self.set("policy", custom)
+            self.bucket(f"public data {mode}", status)
+            self.assertEqual(self.client.get_bucket_policy(Bucket="data")["Policy"], custom)
+
+    def check_removal(self):
+        self.assertIn("still has objects", self.bucket("remove data", status=1))
+        self.bucket("remove data/key", status=2)
+        self.client.delete_object(Bucket="data", Key="key")
+        self.bucket("remove data")
+        for words in ("show data", "tags data", "versioning data on", "remove data"):
+            self.assertIn("does not exist", self.bucket(words, status=1))
+        self.call("ballast", "undelete", "data")
+        self.assertEqual(self.bucket("tags data"), "data: tags b=2, c=x=y\n")
+
+    def check_protection(self):
+        self.assertIn("'ballast bucket lock data on'", self.bucket("retention data governance 1d", status=1))
+        self.assertIn("'ballast bucket versioning data on'", self.bucket("lock data on", status=1))
+        for words in ("versioning data on", "lock data on", "retention data governance 1d", "lock data on",
+                      "encryption data on"):
+            self.bucket(words)
+        for words in ("versioning data suspended", "versioning data off", "lock data off", "unset data lock"):
+            self.bucket(words, status=1)
+        self.client.put_object(Bucket="data", Key="new", Body=b"1")
+        head = self.client.head_object(Bucket="data", Key="new")
+        self.assertEqual((head["ObjectLockMode"], head["ServerSideEncryption"]), ("GOVERNANCE", "AES256"))
+        self.assertEqual(self.root.admin("GetEncryption").responses[0]["master_key"]["source"], "key_file")
+        self.assertRegex(self.bucket("show data"), r"\nlock +on, default retention governance 1d\n")
+
+    def run_scenario(self):
+        """Returns the operations in the audit log."""
+        self.bucket("create data")
+        self.check_documents()
+        self.check_edits_keep_the_rest()
+        self.check_public_access()
+        self.check_removal()
+        self.check_protection()
+        return {line["operation"] for line in self.audited("marker") if line["status"] < 300}
+
+    def test_on_the_machine(self):
+        self.assertLess({"ballast bucket set", "ballast bucket remove"}, self.run_scenario())
+
+    @full_only
+    def test_with_an_endpoint(self):
+        self.key = self.new_key()
+        self.assertLess({"PutBucketVersioning", "DeleteBucket"}, self.run_scenario())
+
+    def test_a_user_has_the_rights_of_s3(self):
+        self.bucket("create data")
+        self.root.admin("CreateUser", {"name": "alice"})
+        allowed = ["s3:PutBucketVersioning", "s3:GetBucketTagging"]
+        self.root.admin("SetPolicy", {"user": "alice", "policy": policy("Allow", allowed)})
+        self.key = self.new_key("--user", "alice")
+        self.assertEqual(self.bucket("versioning data on"), "data: versioning enabled\n")
+        for words, action in (("tags data a=b", "s3:PutBucketTagging"), ("remove data", "s3:DeleteBucket"),
+                              ("owner data alice", "admin:AssignBucket")):
+            self.assertIn(action, self.bucket(words, status=1))
+        self.assertEqual(json.loads(self.bucket("show data --json"))["documents"], {"tags": ""})
+        self.assertEqual(self.http(*self.key).admin("RemoveBucket", {"bucket": "data"}).code, "PERMISSION_DENIED")
+        self.client.put_bucket_policy(Bucket="data", Policy=policy("Deny", "s3:DeleteBucket", Principal="*"))
+        self.assertIn("explicit Deny", self.root.admin("RemoveBucket", {"bucket": "data"}).text)
+        self.key = None
+        self.bucket("owner data alice")
+        self.assertEqual(self.bucket("owner data"), "data: owner alice\n")
+
+    def test_the_manual_and_its_mistakes(self):
+        self.bucket("create photos")
+        self.assertIn("'ballast bucket versioning photos on'",
+                      self.call("ballast", "snapshot", "create", "photos", "first", status=1))
+        for words in ("expiry photos 30", "expiry photos ", "expiry photos 1d --prefix ", "public photos on",
+                      "retention photos compliance", "tags photos team", "unset photos "):
+            self.bucket(words, status=2)
+        blocks = re.findall(r"```sh\n(.*?)```", (TOP / "docs/s3/buckets.md").read_text(), re.S)
+        self.assertIn("bucket photos is removed", self.call("sh", "-ec", "".join(blocks)))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+
+#include "tools/apply/store.h"
+#include "tools/ballast/command.h"
+
+namespace ballast::apply {
+
+// Sends signed S3 requests. Requires: `command` has an endpoint, and outlives the result.
+std::unique_ptr<BucketApi> MakeEndpointBuckets(const client::Command& command);
+
+}  // namespace ballast::apply

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "protos/admin_s3.pb.h"
+
+namespace ballast::s3 {
+
+std::string QuotaText(const v1::admin::Bucket& bucket);
+std::string UndoText(const v1::admin::Bucket& bucket);
+
+}  // namespace ballast::s3
