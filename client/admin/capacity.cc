@@ -27,15 +27,7 @@ using FileSystems =
     std::map<std::tuple<uint64_t, uint64_t, std::string>, std::vector<DiskInService>>;
 
 FileSystems FileSystemsInService(const ClusterStatus& status, bool& starting) {
-  std::set<std::string> of_nodes;
-  for (const v1::Node& node : status.nodes) {
-    of_nodes.insert(node.server_ids().begin(), node.server_ids().end());
-  }
-  for (const MemberStatus& member : status.members) {
-    if (!member.status.ok()) continue;
-    for (const auto& disk : member.status->node_storage().disks())
-      of_nodes.insert(disk.server_id());
-  }
+  const std::set<std::string> of_nodes = ServersOfNodes(status);
   std::map<std::string, const v1::ServerStatus*> reported;
   for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
   FileSystems file_systems;
@@ -70,6 +62,20 @@ std::optional<ErasureProfile> ProfileOfNewObjects(
 }
 
 }  // namespace
+
+std::set<std::string> ServersOfNodes(const ClusterStatus& status) {
+  std::set<std::string> of_nodes;
+  for (const v1::Node& node : status.nodes) {
+    of_nodes.insert(node.server_ids().begin(), node.server_ids().end());
+  }
+  for (const MemberStatus& member : status.members) {
+    if (!member.status.ok()) continue;
+    for (const auto& disk : member.status->node_storage().disks()) {
+      of_nodes.insert(disk.server_id());
+    }
+  }
+  return of_nodes;
+}
 
 v1::Capacity MeasureCapacity(const ClusterStatus& status,
                              const std::vector<MaintenanceClient::OfGroup>& groups) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <set>
+#include <string>
 #include <vector>
 
 #include "client/admin/maintenance_client.h"
@@ -8,6 +10,9 @@
 #include "protos/findings.pb.h"
 
 namespace ballast::client {
+
+// The ids of the chunk servers that a ballastd runs.
+std::set<std::string> ServersOfNodes(const ClusterStatus& status);
 
 // The space of the disks in service, and what still fits on them. The erasure profile comes from
 // `groups`; without it the usable space of a store that has protections is not known. Pure.

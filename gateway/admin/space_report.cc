@@ -8,6 +8,7 @@
 #include <string>
 #include <tuple>
 
+#include "client/admin/capacity.h"
 #include "client/admin/disk_states.h"
 
 namespace ballast::admin {
@@ -54,6 +55,7 @@ std::optional<MeasuredSpace> MeasureSpace(const client::ClusterStatus& status) {
   if (!status.servers.ok()) return std::nullopt;
   std::map<std::string, const v1::ServerStatus*> reported;
   for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
+  const std::set<std::string> of_nodes = client::ServersOfNodes(status);
   MeasuredSpace measured;
   std::set<uint64_t> devices;
   // By device, capacity and, unless it is shared, server.
@@ -69,8 +71,9 @@ std::optional<MeasuredSpace> MeasureSpace(const client::ClusterStatus& status) {
     measured.chunks += server->chunk_bytes();
     measured.garbage += server->garbage_bytes();
     devices.insert(server->device_id());
-    // A server with a capacity of its own reports only its chunks as used.
-    const bool shares = server->device_id() != 0 && server->used_bytes() > server->chunk_bytes();
+    // A separate server may have a capacity of its own, and then reports only its chunks as used.
+    const bool shares = server->device_id() != 0 && (of_nodes.contains(disk.server_id) ||
+                                                     server->used_bytes() > server->chunk_bytes());
     uint64_t& used = used_by_file_system[{server->device_id(), server->capacity_bytes(),
                                           shares ? "" : disk.server_id}];
     used = std::max(used, server->used_bytes());

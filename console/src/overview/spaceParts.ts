@@ -90,7 +90,7 @@ export function diskParts(use: DiskUse): Part[] {
   return [
     { label: "Ballast", bytes: use.store_bytes, color: color("sea-5") },
     {
-      label: "Other files",
+      label: "Other files and reserved",
       bytes: use.other_bytes,
       color: color("gray-5"),
       hint: "Files of other programs, and what the file systems reserve",

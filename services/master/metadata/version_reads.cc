@@ -81,6 +81,20 @@ void AddRecordTotals(const Shard& shard, v1::UsageTotals& totals) {
   }
 }
 
+// What is left of the entry whose removal has begun, which is the first.
+uint64_t PartlyRemovedBytes(const Shard& shard) {
+  const DoomedList::Entries& entries = shard.doomed().entries();
+  if (entries.empty() || !entries.begin()->second.removing) return 0;
+  uint64_t bytes = 0;
+  const auto add = [&](uint64_t sequence, const ChunkRecord& record) {
+    bytes += shard.chunks().ContentOf(sequence, record).length_bytes;
+  };
+  for (const Run& run : entries.begin()->second.chunks) {
+    shard.chunks().ForEachWhole(run.first, run.end(), add);
+  }
+  return bytes;
+}
+
 void AddChunkTotals(const Shard& shard, v1::UsageTotals& totals) {
   v1::BucketUsage& sum = *totals.mutable_usage();
   const DraftTable& drafts = shard.drafts();
@@ -95,7 +109,8 @@ void AddChunkTotals(const Shard& shard, v1::UsageTotals& totals) {
     if (draft != nullptr) sum.set_upload_bytes(sum.upload_bytes() + draft->prefix_bytes());
   }
   const ChunkTable& chunks = shard.chunks();
-  totals.set_expiring_bytes(totals.expiring_bytes() + shard.doomed().expiring_bytes());
+  totals.set_expiring_bytes(totals.expiring_bytes() + shard.doomed().expiring_bytes() +
+                            PartlyRemovedBytes(shard));
   totals.set_chunk_content_bytes(totals.chunk_content_bytes() + chunks.content_bytes());
   totals.set_compression_saved_bytes(totals.compression_saved_bytes() +
                                      chunks.compression_saved_bytes());

@@ -9,7 +9,7 @@ import unittest
 import boto3
 from botocore.config import Config
 
-from cluster_case import CALL_SECONDS, full_only, poll_until
+from cluster_case import full_only, poll_until
 from disk_case import KEY, SECRET, DiskCase, destroy
 
 MIB = 1 << 20
@@ -31,7 +31,7 @@ class SpaceTest(DiskCase):
     def begin(self, *arguments):
         self.run_on(*arguments, "--access-key", KEY, "--secret-key", SECRET)
         self.call("ballast", "settings", "--heartbeat-interval", "1s")
-        self.assertEqual(self.await_space(lambda _: True)["objects"], 0)
+        self.assertRegex(self.call("ballast", "space"), "^current data +0 B +0 objects")
         s3 = boto3.client("s3", "us-east-1", endpoint_url=self.url, aws_access_key_id=KEY, aws_secret_access_key=SECRET,
                           config=Config(proxies={}))
         self.addCleanup(s3.close)
@@ -50,7 +50,7 @@ class SpaceTest(DiskCase):
             parts = sum(space[name] for name in (*SIZES, "freeing_bytes", "redundancy_bytes", "metadata_bytes"))
             self.assertEqual(parts - space["compression_saved_bytes"] - space["missing_bytes"], space["store_bytes"])
             return holds(space)
-        poll_until(check, CALL_SECONDS, space)
+        poll_until(check, 60, space)
         return space
 
     def test_each_kind_of_data_is_counted_once(self):

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "gateway/admin/views.h"
+#include "gateway/admin/message_json.h"
 #include "protos/admin_cluster.pb.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/admin_space.pb.h"
@@ -38,7 +38,7 @@ void AddDiskUseRows(const api::DiskUse& use, const v1::Capacity& capacity, Table
   }
   table.Row({""});
   table.Row({"used by Ballast", FormatBytes(use.store_bytes())});
-  table.Row({"other files", FormatBytes(use.other_bytes())});
+  table.Row({"other files", FormatBytes(use.other_bytes()), "with what the file systems reserve"});
   std::vector<std::string> free = {"free", FormatBytes(use.free_bytes())};
   if (capacity.has_usable_bytes()) {
     free.push_back(FormatBytes(capacity.usable_bytes()) + " of new objects fit");
@@ -81,8 +81,8 @@ std::string LargestBucketsText(const api::ListBucketsResponse& all) {
   if (largest.empty()) return "";
   std::ranges::stable_sort(largest, std::ranges::greater(), size_of);
   largest.resize(std::min(largest.size(), kLargestBucketsShown));
-  constexpr Table::Align kRight = Table::Align::kRight;
-  Table table({Table::Align::kLeft, kRight, kRight, kRight, kRight, kRight});
+  constexpr Table::Align kFigure = Table::Align::kRight;
+  Table table({Table::Align::kLeft, kFigure, kFigure, kFigure, kFigure, kFigure});
   table.Row({"LARGEST BUCKETS", "OBJECTS", "CURRENT", "OLD VERSIONS", "UNDO", "UPLOADS"});
   for (const api::Bucket* const bucket : largest) {
     table.Row({bucket->name(), absl::StrCat(bucket->objects()), FormatBytes(bucket->object_bytes()),
@@ -98,7 +98,8 @@ absl::Status RunSpace(Command& command) {
   if (!status.has_space()) {
     if (status.has_outage()) return admin::FromError(status.outage());
     return absl::UnavailableError(
-        "not every master has reported its totals; try again, or finish an upgrade in progress");
+        "not every master has reported its totals; one may be busy, moving a shard or not upgraded "
+        "yet");
   }
   RETURN_IF_ERROR(
       PrintEither(command, status.space(), SpaceTableText(status.space(), status.capacity())));

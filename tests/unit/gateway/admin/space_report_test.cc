@@ -2,10 +2,10 @@
 #include "gateway/admin/space_report.h"
 
 #include <cstdint>
-#include <random>
 #include <string>
 #include <vector>
 
+#include "common/base/rng.h"
 #include "gtest/gtest.h"
 
 namespace ballast::admin {
@@ -114,16 +114,16 @@ TEST_F(SpaceReportTest, PartsAddUpWhateverIsReported) {
   AddMetadata(1, 300);
   v1::ServerStatus& second = AddDisk(2, 1000, 200);
   for (uint64_t seed = 0; seed < 1000; ++seed) {
-    std::mt19937_64 random(seed);
+    Rng random(seed);
     second.set_liveness(seed % 2 == 0 ? v1::LIVENESS_DEAD : v1::LIVENESS_ALIVE);
-    totals_.mutable_usage()->set_object_bytes(random() % 1000);
-    totals_.set_unsized_objects(random() % 2);
-    totals_.set_undo_bytes(random() % 200);
-    totals_.set_record_bytes(random() % 50);
-    totals_.set_expiring_bytes(random() % 200);
-    totals_.set_chunk_content_bytes(random() % 1500);
-    totals_.set_compression_saved_bytes(random() % 300);
-    totals_.set_dead_member_bytes(random() % 100);
+    totals_.mutable_usage()->set_object_bytes(random.Next() % 1000);
+    totals_.set_unsized_objects(random.Next() % 2);
+    totals_.set_undo_bytes(random.Next() % 200);
+    totals_.set_record_bytes(random.Next() % 50);
+    totals_.set_expiring_bytes(random.Next() % 200);
+    totals_.set_chunk_content_bytes(random.Next() % 1500);
+    totals_.set_compression_saved_bytes(random.Next() % 300);
+    totals_.set_dead_member_bytes(random.Next() % 100);
     const v1::admin::Space space = Account();
     const v1::admin::DiskUse& use = space.disks();
     ASSERT_GT(use.store_bytes(), 0U);
