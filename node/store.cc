@@ -111,6 +111,7 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
       store->NoteFailure(store->StartServing(options, ReplicasAtFirst(survey.disks.size()))));
   store->repair_->OnServing();
   store->StartBackups(fs, options.backups);
+  store->StartMeter();
   if (!store->formatted_as_spare_) {
     const std::vector<std::string> notes = NotesOn(survey, store->replicas_);
     store->notes_.insert(store->notes_.end(), notes.begin(), notes.end());
@@ -166,6 +167,7 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   if (!opened.ok()) RETURN_IF_ERROR(ExplainMissingMetadata(survey, opened.status()));
   RETURN_IF_ERROR(repair_->OnStartFailure(nullptr, opened.status()));
   mirror_ = *std::move(opened);
+  rolled_back_ = (alone && survey.may_be_stale) || !mirror_->stale_source().empty();
   if (!home.empty()) {  // cheaper before the logs allocate their segments
     const uint32_t at_first = ReplicasAtFirst(survey.disks.size());
     mirror_->Maintain(
@@ -181,6 +183,7 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   }
   ASSIGN_OR_RETURN(const Recovery recovery,
                    RecoverNode(mirror_->file_system(), mirror_->root(), trust_->store()));
+  rolled_back_ = true;
   recovered_alone_ = recovery.alone;
   notes_.push_back(recovery.note);
   return absl::OkStatus();
@@ -407,6 +410,11 @@ void Store::StartBackups(FileSystem& fs, const BackupOptions& options) {
     storage.backup_problem = backups_->problem();
     backups_->AddAdvice(storage);
   });
+}
+
+void Store::StartMeter() {
+  meter_ = std::make_unique<MetadataMeter>([this] { return keeper_->DescribeAll(); });
+  SetReporter("meter", [this](NodeStorage& storage) { meter_->Describe(storage); });
 }
 
 void Store::SetReporter(const std::string& name, Reporter reporter) {

@@ -24,6 +24,7 @@
 #include "node/disks/disk_service.h"
 #include "node/membership/second_cluster.h"
 #include "node/metadata/backup_keeper.h"
+#include "node/metadata/metadata_meter.h"
 #include "node/metadata/metadata_repair.h"
 #include "node/start/start_wait.h"
 #include "services/chunkserver/server.h"
@@ -112,6 +113,8 @@ class Store {
   bool joined() const { return trust_->store().Get().shard_count != 0; }
   // True if this start founds or joins the cluster of --peers, which then completes itself.
   bool forms_cluster() const { return forms_cluster_; }
+  // True if this start continues from metadata that may lack acknowledged changes.
+  bool rolled_back() const { return rolled_back_; }
   uint32_t node_id() const { return shardctl_->identity().node.value(); }
   // The same at every start, and unique in the cluster.
   std::string NodeKey() const { return std::to_string(shardctl_->identity().node.value()); }
@@ -167,12 +170,14 @@ class Store {
   absl::Status AwaitMasters(const StoreOptions& options);
   void AwaitDisks();
   void StartBackups(FileSystem& fs, const BackupOptions& options);
+  void StartMeter();
 
   std::string address_;  // of the shard controller here
   std::vector<std::string> controllers_;
   KnownNodes known_nodes_;  // as stored before this start
   std::vector<std::string> notes_;
   uint32_t replicas_ = 0;
+  bool rolled_back_ = false;
   bool recovered_alone_ = false;  // this start made the node the only one of its cluster that votes
   bool formatted_as_spare_ = false;  // this start completes a join
   bool forms_cluster_ = false;
@@ -190,6 +195,7 @@ class Store {
   std::map<std::string, Reporter> reporters_ ABSL_GUARDED_BY(monitor_mu_);
   std::unique_ptr<PeerMonitor> monitor_ ABSL_GUARDED_BY(monitor_mu_);
   std::unique_ptr<BackupKeeper> backups_;
+  std::unique_ptr<MetadataMeter> meter_;
 };
 
 }  // namespace ballast::standalone

@@ -34,6 +34,7 @@ constexpr absl::string_view kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567abcdefgh
 constexpr size_t kCapitals = 32;  // of them, digits included
 
 constexpr size_t kKeyTextBytesMax = 256;
+constexpr size_t kKeyCreatorsMax = 32;
 // The metadata entry with the key's user after a colon, so that a listing finds a user's keys.
 constexpr char kKeyUserEntry[] = "user";
 constexpr char kKeySealedEntry[] = "sealed";  // present if the secret is; see SealedMark
@@ -103,7 +104,8 @@ Json Encode(const AccessKey& key, const std::string& sealing_key) {
 
 // Sets `sealed_secret`, in base64, if there is one.
 absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
-                                 std::optional<std::string>& sealed_secret) {
+                                 std::optional<std::string>& sealed_secret,
+                                 std::vector<std::string>& creators) {
   const Json record = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   const bool scoped = IsWrapped(record);
   const Json& json = FieldsOf(record);
@@ -138,6 +140,9 @@ absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
   }
   if (const Json name = field("name"); name.is_string()) key.name = name;
   if (const Json about = field("description"); about.is_string()) key.description = about;
+  for (const Json& creator : field("creators")) {
+    if (creator.is_string()) creators.push_back(creator.get<std::string>());
+  }
   return key;
 }
 
@@ -145,7 +150,8 @@ absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
 
 bool IsAccessKeyRecord(const std::string& text) {
   std::optional<std::string> sealed_secret;
-  return Decode("", text, sealed_secret).ok();
+  std::vector<std::string> creators;
+  return Decode("", text, sealed_secret, creators).ok();
 }
 
 absl::Status ValidateAccessKey(const AccessKey& key) {
@@ -192,10 +198,49 @@ AccessKey AccessKeys::GenerateMissing(AccessKey wanted) {
 }
 
 absl::StatusOr<AccessKey> AccessKeys::Adopt(AccessKey wanted) {
+  return AdoptFrom("", std::move(wanted));
+}
+
+absl::StatusOr<std::vector<std::string>> AccessKeys::ChainEndingIn(const std::string& id) {
+  if (id.empty()) return std::vector<std::string>();
+  const absl::StatusOr<Stored> last = Read(id);
+  if (last.ok() ? last->key.disabled : absl::IsNotFound(last.status())) {
+    return absl::PermissionDeniedError("your access key has been removed or disabled");
+  }
+  RETURN_IF_ERROR(last.status());
+  std::vector<std::string> chain = last->creators;
+  chain.push_back(id);
+  if (chain.size() <= kKeyCreatorsMax) return chain;
+  // A key that exists is never forgotten, or a long chain would hide a key from it.
+  for (auto link = chain.begin(); link != chain.end(); ++link) {
+    const absl::Status status = Read(*link).status();
+    if (absl::IsNotFound(status)) {
+      chain.erase(link);
+      return chain;
+    }
+    RETURN_IF_ERROR(status);
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat("your access key follows ", kKeyCreatorsMax,
+                   " keys of which each has created the next; remove one of them, such as '",
+                   last->creators.back(), "'"));
+}
+
+absl::StatusOr<std::vector<AccessKey>> AccessKeys::ListCreatedBy(const std::string& id) {
+  ASSIGN_OR_RETURN(std::vector<Stored> all, ReadAll());
+  std::vector<AccessKey> keys;
+  for (Stored& stored : all) {
+    if (std::ranges::count(stored.creators, id) > 0) keys.push_back(std::move(stored.key));
+  }
+  return keys;
+}
+
+absl::StatusOr<AccessKey> AccessKeys::AdoptFrom(const std::string& creator, AccessKey wanted) {
   wanted = GenerateMissing(std::move(wanted));
   RETURN_IF_ERROR(ValidateAdoptedKey(wanted));
   wanted.created_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(clock_.WallNow()));
-  const absl::Status status = Write(wanted, 0);
+  ASSIGN_OR_RETURN(const std::vector<std::string> creators, ChainEndingIn(creator));
+  const absl::Status status = Write(wanted, 0, creators);
   if (ReasonOf(status) == v1::REASON_GENERATION_MISMATCH) {
     return absl::AlreadyExistsError(absl::StrCat("access key '", wanted.id, "' already exists"));
   }
@@ -237,7 +282,8 @@ absl::StatusOr<AccessKey> AccessKeys::Get(const std::string& id) {
   return std::move(stored.key);
 }
 
-absl::Status AccessKeys::Write(const AccessKey& key, uint64_t generation) {
+absl::Status AccessKeys::Write(const AccessKey& key, uint64_t generation,
+                               const std::vector<std::string>& creators) {
   const absl::StatusOr<SealingKeys::Keys> fetched = sealing_keys_.Fetch();
   // Keys of an open cluster can be changed while its controllers are down.
   if (!fetched.ok() &&
@@ -245,7 +291,8 @@ absl::Status AccessKeys::Write(const AccessKey& key, uint64_t generation) {
     return fetched.status();
   }
   const SealingKeys::Keys sealing = fetched.value_or(SealingKeys::Keys());
-  const Json record = Encode(key, sealing.current);
+  Json record = Encode(key, sealing.current);
+  if (!creators.empty()) FieldsOf(record)["creators"] = creators;
   if (record.dump(-1, ' ', false, Json::error_handler_t::replace).size() > kValueBytesMax) {
     return InvalidArgument("too many buckets for one access key");
   }
@@ -363,7 +410,7 @@ absl::StatusOr<AccessKeys::Stored> AccessKeys::Open(const std::string& id, const
   Stored stored;
   stored.generation = generation;
   std::optional<std::string> sealed_secret;
-  ASSIGN_OR_RETURN(stored.key, Decode(id, text, sealed_secret));
+  ASSIGN_OR_RETURN(stored.key, Decode(id, text, sealed_secret, stored.creators));
   if (sealed_secret.has_value()) {
     std::string bytes;
     absl::Base64Unescape(*sealed_secret, &bytes);

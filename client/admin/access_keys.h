@@ -53,6 +53,11 @@ class AccessKeys {
   absl::StatusOr<AccessKey> Create(AccessKey wanted);
   // The same with the rules of ValidateAdoptedKey.
   absl::StatusOr<AccessKey> Adopt(AccessKey wanted);
+  // The same, and records that the key `creator` has asked for it, unless that is empty. PERMISSION_DENIED if
+  // the creator is gone or disabled; FAILED_PRECONDITION if it ends a chain of 32 existing keys.
+  absl::StatusOr<AccessKey> AdoptFrom(const std::string& creator, AccessKey wanted);
+  // The keys that were created with this one, directly or through others, even if those are gone.
+  absl::StatusOr<std::vector<AccessKey>> ListCreatedBy(const std::string& id);
   // `wanted`, with a random id and secret where it has none. Stores nothing.
   static AccessKey GenerateMissing(AccessKey wanted);
   // Reads the key, lets `change` edit all but its id and user, and writes it if it differs. Repeats that if
@@ -85,14 +90,17 @@ class AccessKeys {
     AccessKey key;            // the secret is empty if it cannot be decrypted
     std::string sealed_with;  // empty: it is in plain text, or cannot be decrypted
     uint64_t generation = 0;
+    std::vector<std::string> creators;  // ids; each has created the next, and the last this key
   };
 
   absl::StatusOr<Stored> Read(const std::string& id);
   absl::StatusOr<Stored> Open(const std::string& id, const std::string& text, uint64_t generation);
   // Null: of all users.
   absl::StatusOr<std::vector<Stored>> ReadAll(const std::string* user = nullptr);
-  // `generation`: the one to replace; 0: none.
-  absl::Status Write(const AccessKey& key, uint64_t generation);
+  // `generation`: the one to replace; 0: none. Without `creators`, the stored ones are kept.
+  absl::Status Write(const AccessKey& key, uint64_t generation,
+                     const std::vector<std::string>& creators = {});
+  absl::StatusOr<std::vector<std::string>> ChainEndingIn(const std::string& id);
 
   Client& client_;
   Clock& clock_;

@@ -176,7 +176,8 @@ Lines LinesOf(const Message& response) {
   if (const auto* routed = As<api::RouteKeysResponse>(response))
     return LineForEach(routed->routes());
   const Json line = LineOf(response);
-  if (line.is_null() || As<api::RemoveKeyResponse>(response) != nullptr) return {};
+  const auto* const removal = As<api::RemoveKeyResponse>(response);
+  if (line.is_null() || (removal != nullptr && !removal->has_created())) return {};
   return Lines(1, line);
 }
 

@@ -23,6 +23,8 @@ struct Login {
   // The user's name at an OpenID provider or in the directory.
   std::string openid_name = "";
   std::string directory_name = "";
+  // Set by the first verification. A gateway can outlast a restore of its cluster.
+  std::optional<std::string> session_epoch = std::nullopt;
 
   // Whether the key exists only for this login.
   bool owns_key() const { return !openid_name.empty() || !directory_name.empty(); }

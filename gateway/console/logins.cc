@@ -64,13 +64,19 @@ absl::StatusOr<Visitor> Logins::Verify(const Login& login) {
   // A later user can have a key with the same id and secret.
   if (!login.last_principal.anonymous() && login.last_principal.id() != principal->id())
     return LoginEnded();
+  // The console is needed to repair a damaged record.
+  const absl::StatusOr<std::string> read = rights_.SessionEpoch();
+  if (!read.ok() && !absl::IsDataLoss(read.status())) return AsLookUpError(read.status());
+  const std::string epoch = read.value_or("damaged");
+  if (login.session_epoch.value_or(epoch) != epoch) return LoginEnded();
   return Visitor{{.access_key_id = login.access_key_id,
                   .secret_hash = login.secret_hash,
                   .csrf = login.csrf,
                   .last_principal = *principal,
                   .used_at = RealClock().SteadyNow(),
                   .openid_name = login.openid_name,
-                  .directory_name = login.directory_name},
+                  .directory_name = login.directory_name,
+                  .session_epoch = epoch},
                  *secret,
                  *principal};
 }

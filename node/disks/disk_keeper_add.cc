@@ -269,21 +269,21 @@ std::map<std::string, ReturnWatch::Recognize> DiskKeeper::ListAwaitedDisks() con
   for (size_t i = 0; i < running_.size(); ++i) {
     const SurveyedDisk& disk = survey_.disks[i];
     if (running_[i].server != nullptr || disk.problem.ok() || NeedsOperator(disk.problem)) continue;
-    if (disk.server_id.empty() && (disk.content == SurveyedDisk::Content::kEmpty ||
-                                   disk.content == SurveyedDisk::Content::kReplacement)) {
-      // The start took it for a new disk, and failed to format it.
-      awaited[disk.path] = [device = running_[i].device](FileSystem& fs, const std::string& path) {
-        const absl::StatusOr<SpaceInfo> space = fs.Space(path);
-        return space.ok() && space->device == device;
-      };
-      continue;
-    }
     std::set<std::string> ids = survey_.ServerIds();
     for (const v1::RegisteredServer& server : survey_.registry.servers()) {
       ids.insert(server.server_id());
       if (server.state() == v1::SERVER_STATE_REMOVED) ids.erase(server.server_id());
     }
     awaited[disk.path] = HoldsOneOfServers(std::move(ids));
+    if (disk.server_id.empty() && (disk.content == SurveyedDisk::Content::kEmpty ||
+                                   disk.content == SurveyedDisk::Content::kReplacement)) {
+      // The start took it for a new disk, and failed to format it. The earlier one may also return.
+      awaited[disk.path] = [device = running_[i].device, holds = awaited[disk.path]](
+                               FileSystem& fs, const std::string& path) {
+        const absl::StatusOr<SpaceInfo> space = fs.Space(path);
+        return (space.ok() && space->device == device) || holds(fs, path);
+      };
+    }
   }
   std::vector<std::string> working;
   for (const SurveyedDisk& disk : survey_.disks) {

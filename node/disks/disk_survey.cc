@@ -277,6 +277,8 @@ class Surveyor {
     }
     const bool whole = missing.empty() && absl::c_includes(recorded_, holders_) &&
                        recorded_.size() == survey_.disks.size() + survey_.metadata.size();
+    survey_.may_be_stale = degraded && !whole && !recorded_.empty() &&
+                           !CheckMetadataIsNewest(fs_, survey_, missing).ok();
     if (degraded || whole) return absl::OkStatus();
     if (recorded_.empty() && !missing.empty()) return DiskMissing(*missing.begin());
     return CheckMetadataIsNewest(fs_, survey_, missing);

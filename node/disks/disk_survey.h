@@ -63,6 +63,7 @@ struct Survey {
   // Missing according to that registry, which may not know yet that they were removed.
   std::vector<std::string> required;
   HostView host_view;
+  bool may_be_stale = false;  // a missing disk may have newer metadata, which --degraded gives up
 
   bool Has(const std::string& path) const;
   std::set<std::string> ServerIds() const;

@@ -64,6 +64,13 @@ bool LeaderExcludes(const std::string& leader, const std::string& cluster_id) {
 
 }  // namespace
 
+bool IsOnlyVoter(const v1::GetMembersResponse& stored, bool formatted_as_spare) {
+  // A spare that is catching up may have an old membership in which an earlier directory was the only voter.
+  return !formatted_as_spare && absl::c_all_of(stored.members(), [&](const auto& member) {
+    return member.voter() == (member.node_id() == stored.node_id());
+  });
+}
+
 KnownNodes ReadKnownNodes(FileSystem& fs, const std::string& directory,
                           const security::StoredSecurity& stored) {
   KnownNodes known{.cluster_id = stored.cluster_id,
@@ -80,10 +87,7 @@ KnownNodes ReadKnownNodes(FileSystem& fs, const std::string& directory,
   const auto group = ReadStoredMembers(fs, directory);
   if (!identity.ok() || !group.ok()) return known;
   known.cluster_id = identity->cluster_id;
-  // A spare that is catching up may have an old membership in which an earlier directory was the only voter.
-  known.only_voter = !identity->joined && absl::c_all_of(group->members(), [&](const auto& member) {
-    return member.voter() == (member.node_id() == group->node_id());
-  });
+  known.only_voter = IsOnlyVoter(*group, identity->joined);
   for (const v1::Node& node : cluster.nodes()) {
     if (node.node_id() == group->node_id()) known.own_addresses.insert(node.address());
     // A machine that is locked out has no say over a cluster that has grown again.

@@ -8,6 +8,7 @@
 #include "common/env/file_system.h"
 #include "common/rpc/trust_agent.h"
 #include "common/security/security_directory.h"
+#include "protos/membership_service.pb.h"
 
 // After a restore, the machines that keep their metadata could continue as a second cluster with the same id.
 // Whichever side starts later finds the other's leader and does not serve
@@ -22,6 +23,9 @@ struct KnownNodes {
   std::set<std::string> own_addresses = {};  // its present and earlier ones
   bool only_voter = false;                   // so no other node can lead its cluster
 };
+
+// Whether the members that a directory has stored prove that no other node can lead. Pure.
+bool IsOnlyVoter(const v1::GetMembersResponse& stored, bool formatted_as_spare);
 
 // From `stored` and the directory of the node's shard controller, which is not running and may be empty or damaged.
 KnownNodes ReadKnownNodes(FileSystem& fs, const std::string& directory,

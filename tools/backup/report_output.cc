@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/records/kinds.h"
+#include "client/records/restore_record.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "tools/backup/disk_survey.h"
@@ -72,11 +73,8 @@ absl::string_view MissingAdvice(const RestoreReport& report, const RestoreOption
          "a disk was added after the backup and is not among these, first restore again with it";
 }
 
-std::string MissingText(const std::set<std::string>& keys, absl::string_view advice) {
-  if (keys.empty()) return "";
-  std::string text = absl::StrCat("the data of ", Counted(keys.size(), "object"),
-                                  " is not on these disks (deleted, replaced or converted after "
-                                  "the backup, or on another disk):\n");
+std::string FirstKeysText(const std::set<std::string>& keys) {
+  std::string text;
   size_t shown = 0;
   for (const std::string& key : keys) {
     if (shown++ == kKeysShownMax) {
@@ -86,7 +84,22 @@ std::string MissingText(const std::set<std::string>& keys, absl::string_view adv
     }
     absl::StrAppend(&text, "  ", PrintableKey(key), "\n");
   }
-  return absl::StrCat(text, advice, "\n");
+  return text;
+}
+
+std::string MissingText(const std::set<std::string>& keys, absl::string_view advice) {
+  if (keys.empty()) return "";
+  return absl::StrCat("the data of ", Counted(keys.size(), "object"),
+                      " is not on these disks (deleted, replaced or converted after "
+                      "the backup, or on another disk):\n",
+                      FirstKeysText(keys), advice, "\n");
+}
+
+std::string RevivedAccessText(const RestoreReport& report) {
+  return absl::StrCat("all temporary sessions and console logins have ended\nthe backup has ",
+                      Counted(report.access_keys.size(), "access key"),
+                      report.access_keys.empty() ? "\n" : ":\n", FirstKeysText(report.access_keys),
+                      client::kRevivedAccessWarning, "\n");
 }
 
 std::string MissingObjectsAndRecordsText(const RestoreReport& report,
@@ -183,6 +196,7 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
                     "; if its address is not ", report.groups.front().address(),
                     ", start it with --cluster-address\n");
   }
+  if (!options.dry_run) text += RevivedAccessText(report);
   if (!options.dry_run) text += CredentialsText(report) + RevocationsText(report);
   for (const std::string& server : report.absent_places) {
     absl::StrAppend(
@@ -209,6 +223,7 @@ std::string RestoreJson(const RestoreReport& report) {
   json["missing_sealing_keys"] = report.missing_sealing_keys;
   json["unrecorded_revocation_count"] = report.unrecorded_revocations;
   json["missing_objects"] = report.missing_objects;
+  json["access_keys"] = report.access_keys;
   return Dump(json);
 }
 

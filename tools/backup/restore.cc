@@ -27,6 +27,7 @@
 #include "tools/backup/merged_groups.h"
 #include "tools/backup/restore_host.h"
 #include "tools/backup/restore_keys.h"
+#include "tools/backup/restore_sessions.h"
 #include "tools/backup/shard_rebase.h"
 #include "tools/backup/verify.h"
 
@@ -53,6 +54,14 @@ std::set<uint64_t> MissingChunks(ConvertedChunks& search, const DiskSurvey& surv
   return missing;
 }
 
+void NoteAccessKey(absl::string_view key, RestoreReport& report) {
+  const client::RecordKind* const kind = client::KindOfRecord(key);
+  if (kind != nullptr && kind->secrets == client::RecordKind::Secrets::kAccessKey &&
+      !IsReplacedByRestore(key)) {
+    report.access_keys.emplace(key.substr(kAccessKeysPrefix.size()));
+  }
+}
+
 // `survey` is null if the disks say nothing about the chunks.
 void ReportShard(ConvertedChunks& search, const master::Shard& shard, const DiskSurvey* survey,
                  RestoreReport& report) {
@@ -64,6 +73,7 @@ void ReportShard(ConvertedChunks& search, const master::Shard& shard, const Disk
   };
   shard.objects().Scan("", "", [&](const master::ObjectRecord& object) {
     if (!IsReservedKey(object.key())) ++report.objects;
+    NoteAccessKey(object.key(), report);
     if (!absl::c_all_of(object.chunks(), present)) report.missing_objects.emplace(object.key());
     return true;
   });
@@ -331,13 +341,16 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   if (merges) report.groups = MergedGroups(contents.groups);
   ASSIGN_OR_RETURN(report.home, ChooseHome(survey.disks, options));
   const auto drop = [&](const std::string& key) {
+    if (IsReplacedByRestore(key)) return true;
     // Without its record, a bucket or a user would lose its denials.
     return options.drop_missing && report.missing_objects.contains(key) &&
            client::KindOfRecord(key) == nullptr;
   };
-  const auto rebase = [&](ShardId shard, absl::string_view image) {
-    return RebaseShard(
-        image, {options.now, survey.chunks.HighestSequence(shard), survey.highest_fence}, drop);
+  const auto rebase = [&](ShardId shard, absl::string_view image) -> absl::StatusOr<std::string> {
+    const ShardHistory history{options.now, survey.chunks.HighestSequence(shard),
+                               survey.highest_fence};
+    ASSIGN_OR_RETURN(std::string rebased, RebaseShard(image, history, drop));
+    return EndSessionsInImage(std::move(rebased), contents.header.shard_count(), options.now);
   };
   ASSIGN_OR_RETURN(const Host host, PrepareHost(fs, contents, options, survey.disks, report));
   for (format::Group& group : report.groups) group = GroupOnHost(group, host);

@@ -44,6 +44,7 @@ struct RestoreReport {
       0;                  // of those, the ones that the restored store has no room for
   bool old_keys = false;  // the backup is from before the end of a rotation
   std::vector<std::string> missing_sealing_keys;  // ids that the backup names and no disk has
+  std::set<std::string> access_keys;              // ids; any of them may have been revoked since
 };
 
 // Recreates the metadata of a stopped store from a backup (docs/operations/backup.md). Everything is verified

@@ -12,8 +12,10 @@
 #include "client/admin/stop_evidence.h"
 #include "client/master/group_leader.h"
 #include "client/public/options.h"
+#include "common/env/clock.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/own_address.h"
+#include "common/rpc/process_security.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/security/certificates.h"
 #include "common/security/crypto.h"
@@ -23,6 +25,7 @@
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/master_groups.h"
 #include "gateway/admin/methods/secure.h"
+#include "gateway/admin/removal_report.h"
 #include "gateway/admin/request_checks.h"
 #include "protos/admin_machines.pb.h"
 #include "protos/cluster_service.pb.h"
@@ -37,6 +40,7 @@ namespace {
 constexpr absl::Duration kMoveLimit = absl::Seconds(30);
 constexpr absl::Duration kServerListLimit = absl::Seconds(5);
 constexpr absl::Duration kRemovalPoll = absl::Milliseconds(250);
+constexpr absl::Duration kRemovalReportInterval = absl::Seconds(3);
 
 absl::StatusOr<v1::ListNodesResponse> ReadNodes(Call& call) {
   auto nodes = call.AskController<v1::ListNodesResponse>(v1::ListNodesRequest());
@@ -292,8 +296,34 @@ absl::StatusOr<api::NodeRemoval> RemoveNode(Call& call, const api::RemoveNodeReq
   return RemovalOf(node, v1::NODE_STATE_LEAVING);
 }
 
+absl::StatusOr<std::string> ExplainRemoval(Call& call, const v1::ListNodesResponse& cluster,
+                                           const v1::Node& node) {
+  const client::CallControl brief{&call.cancel, client::RetryLimits{.total = kServerListLimit}};
+  RemovalEvidence evidence;
+  ASSIGN_OR_RETURN(evidence.servers, ListNodeServers(call));
+  ASSIGN_OR_RETURN(const auto groups, call.client.maintenance().State(0, brief));
+  for (const auto& group : groups) {
+    absl::c_copy(group.maintenance.drains(), std::back_inserter(evidence.drains));
+  }
+  for (const v1::ServerStatus& disk : client::ServersOfNode(node, evidence.servers)) {
+    if (disk.liveness() == v1::LIVENESS_ALIVE) continue;
+    ASSIGN_OR_RETURN(evidence.costs[disk.server_id()],
+                     call.client.maintenance().CheckRemoval(disk.server_id(), brief));
+    break;  // each check reads all metadata, and the disks are removed in this order
+  }
+  ASSIGN_OR_RETURN(const auto shards, call.AskController<v1::QueryResponse>(v1::QueryRequest()));
+  evidence.shards_migrate = !shards.moving().empty();
+  evidence.has_seat = absl::c_linear_search(shards.controllers(), node.address());
+  for (const uint32_t group : client::NodeGroups(cluster.layout())) {
+    evidence.has_seat |= client::BelongsTo(cluster.layout(), shards, group, node.node_id());
+  }
+  return RemovalWaitsFor(node, evidence);
+}
+
 absl::Status WatchNodeRemoval(Call& call, const api::WatchNodeRemovalRequest& request,
                               Stream<api::NodeRemoval> stream) {
+  std::string waits_for;
+  SteadyTime explain_at = RealClock().SteadyNow() + kRemovalReportInterval;
   while (true) {
     v1::ListNodesResponse cluster;
     RETURN_IF_ERROR(call.Await(call.timeout, [&]() -> absl::Status {
@@ -305,8 +335,16 @@ absl::Status WatchNodeRemoval(Call& call, const api::WatchNodeRemovalRequest& re
       return absl::NotFoundError(absl::StrCat("there is no node ", request.id()));
     if (node->state() == v1::NODE_STATE_ACTIVE)
       return absl::FailedPreconditionError(absl::StrCat(node->name(), " is not leaving"));
-    RETURN_IF_ERROR(stream(RemovalOf(*node, node->state())));
-    if (node->state() == v1::NODE_STATE_REMOVED) return absl::OkStatus();
+    api::NodeRemoval removal = RemovalOf(*node, node->state());
+    if (node->state() == v1::NODE_STATE_REMOVED) return stream(removal);
+    if (RealClock().SteadyNow() >= explain_at) {
+      const absl::StatusOr<std::string> reason = ExplainRemoval(call, cluster, *node);
+      if (IsRevokedError(reason.status())) return reason.status();
+      waits_for = reason.value_or(absl::StrCat("the masters: ", reason.status().message()));
+      explain_at = RealClock().SteadyNow() + kRemovalReportInterval;
+    }
+    if (!waits_for.empty()) removal.set_waits_for(waits_for);
+    RETURN_IF_ERROR(stream(removal));
     if (call.cancel.WaitFor(kRemovalPoll)) return absl::CancelledError("cancelled");
   }
 }

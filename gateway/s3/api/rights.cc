@@ -9,6 +9,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/session_epoch.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/security/crypto.h"
@@ -44,20 +45,23 @@ absl::StatusOr<std::string> VerifyRecentToken(absl::string_view token, const Ses
     SessionCredentials credentials;
     std::string parent_secret;
     uint64_t parent_created_unix_ms;
+    std::string epoch;
   };
   constexpr size_t kTokenBytesMax = 512;
   static auto* const kVerified = new client::RecentValues<std::shared_ptr<const Verified>>();
   const SteadyTime now = RealClock().SteadyNow();
   const auto known = kVerified->Find(claimed.id, now).value_or(nullptr);
   if (known != nullptr && known->parent_created_unix_ms == parent.created_unix_ms &&
-      EqualSecrets(known->parent_secret, parent.secret) &&
+      known->epoch == parent.epoch && EqualSecrets(known->parent_secret, parent.secret) &&
       EqualSecrets(known->credentials.token, token)) {
     return known->credentials.secret;
   }
   ASSIGN_OR_RETURN(std::string secret, VerifySessionToken(token, claimed, parent));
   if (token.size() > kTokenBytesMax) return secret;
-  Verified verified{
-      {secret, std::string(token)}, std::string(parent.secret), parent.created_unix_ms};
+  Verified verified{{secret, std::string(token)},
+                    std::string(parent.secret),
+                    parent.created_unix_ms,
+                    std::string(parent.epoch)};
   kVerified->Keep(claimed.id, now, std::make_shared<const Verified>(std::move(verified)));
   return secret;
 }
@@ -78,7 +82,9 @@ absl::Status CheckDirectoryUser(ldap::Directory& directory, const client::User& 
 }  // namespace
 
 Rights::Rights(client::Client& client)
-    : keys_(client),
+    : client_(client),
+      epoch_(client, "start"),
+      keys_(client),
       users_(client),
       known_users_(client),
       providers_(std::make_unique<oidc::Providers>(client)) {}
@@ -89,6 +95,14 @@ void Rights::Forget() {
   keys_.Forget();
   known_users_.Forget();
   providers_->Forget();
+  epoch_.Forget();
+}
+
+absl::StatusOr<std::string> Rights::SessionEpoch() {
+  const auto read = [this](uint64_t&) { return client::ReadSessionEpoch(client_); };
+  ASSIGN_OR_RETURN(const auto epoch,
+                   epoch_.Find<std::string>("restore", RealClock().SteadyNow(), read));
+  return *epoch;
 }
 
 absl::StatusOr<Rights::OpenedSession> Rights::OpenSession(absl::string_view id,
@@ -97,18 +111,19 @@ absl::StatusOr<Rights::OpenedSession> Rights::OpenSession(absl::string_view id,
   ASSIGN_OR_RETURN(opened.session, ReadSessionToken(token));
   if (opened.session.id != id)
     return MakeError(kInvalidToken, "the session token belongs to another access key");
+  ASSIGN_OR_RETURN(const std::string epoch, SessionEpoch());
   if (absl::StartsWith(opened.session.parent_id, kProviderParent)) {
     opened.provider = opened.session.parent_id.substr(kProviderParent.size());
     ASSIGN_OR_RETURN(const oidc::ProviderPtr provider, providers_->Find(opened.provider));
     if (provider == nullptr) return absl::NotFoundError("no such OpenID provider");
-    ASSIGN_OR_RETURN(opened.secret,
-                     VerifyRecentToken(token, opened.session, {provider->session_secret}));
+    ASSIGN_OR_RETURN(opened.secret, VerifyRecentToken(token, opened.session,
+                                                      {provider->session_secret, 0, epoch}));
     return opened;
   }
   ASSIGN_OR_RETURN(opened.parent, keys_.Find(opened.session.parent_id));
   ASSIGN_OR_RETURN(opened.secret,
                    VerifyRecentToken(token, opened.session,
-                                     {opened.parent.secret, opened.parent.created_unix_ms}));
+                                     {opened.parent.secret, opened.parent.created_unix_ms, epoch}));
   return opened;
 }
 
@@ -137,6 +152,7 @@ absl::StatusOr<iam::Principal> Rights::Identify(absl::string_view id, absl::stri
   principal.by_password = principal.directory != nullptr &&
                           absl::StartsWith(opened->session.parent_id, kLdapSessionKeyPrefix);
   principal.session_id = opened->session.id;
+  if (opened->provider.empty()) principal.session_key_id = opened->session.parent_id;
   principal.session_tags = DecodeTags(opened->session.tags);
   principal.session_policy = SessionPolicy(opened->session.policy);
   return principal;
@@ -227,7 +243,8 @@ absl::StatusOr<SessionCredentials> Rights::StartSession(Session& session) {
   session.id = MakeSessionId(security::RandomBytes(kSessionIdBytes));
   if (parent->expires_unix_ms != 0)
     session.expires_unix_ms = std::min(session.expires_unix_ms, parent->expires_unix_ms);
-  return IssueSession(session, {parent->secret, parent->created_unix_ms});
+  ASSIGN_OR_RETURN(const std::string epoch, SessionEpoch());
+  return IssueSession(session, {parent->secret, parent->created_unix_ms, epoch});
 }
 
 absl::StatusOr<SessionCredentials> Rights::StartLdapSession(Session& session,
@@ -240,10 +257,11 @@ absl::StatusOr<SessionCredentials> Rights::StartLdapSession(Session& session,
   return StartSession(session);
 }
 
-SessionCredentials Rights::StartSession(Session& session, const oidc::StoredProvider& provider) {
+SessionCredentials Rights::StartSession(Session& session, const oidc::StoredProvider& provider,
+                                        absl::string_view epoch) {
   session.id = MakeSessionId(security::RandomBytes(kSessionIdBytes));
   session.parent_id = absl::StrCat(kProviderParent, provider.settings.name);
-  return IssueSession(session, {provider.session_secret});
+  return IssueSession(session, {provider.session_secret, 0, epoch});
 }
 
 std::string Rights::ShownAccount(absl::string_view id) {

@@ -52,7 +52,10 @@ class Rights {
   // The same for a stored user of the directory, whose password has been verified.
   absl::StatusOr<SessionCredentials> StartLdapSession(Session& session, const std::string& account);
   // Draws the id of a session that the provider is the parent of.
-  static SessionCredentials StartSession(Session& session, const oidc::StoredProvider& provider);
+  static SessionCredentials StartSession(Session& session, const oidc::StoredProvider& provider,
+                                         absl::string_view epoch = "");
+  // See client/admin/session_epoch.h.
+  absl::StatusOr<std::string> SessionEpoch();
 
   oidc::Providers& providers() { return *providers_; }
   ldap::Directory& directory() { return known_users_.directory(); }
@@ -78,6 +81,8 @@ class Rights {
   absl::StatusOr<iam::Principal> IdentifyParent(OpenedSession& opened, absl::Time now);
   std::shared_ptr<const iam::Policy> SessionPolicy(const std::string& text);
 
+  client::Client& client_;
+  client::RecordCache epoch_;
   client::AccessKeys keys_;
   client::Users users_;
   UserCache known_users_;

@@ -195,7 +195,8 @@ absl::Status AssumeRoleWithWebIdentity(const Request& request, const Query& give
   RETURN_IF_ERROR(oidc::KeepKnownNames(provider, principal, subject.identity));
   RETURN_IF_ERROR(AuthorizeWebIdentity(principal, request, now));
   session.identity = oidc::EncodeIdentity(subject.identity);
-  const SessionCredentials issued = Rights::StartSession(session, *subject.provider);
+  ASSIGN_OR_RETURN(const std::string epoch, rights.SessionEpoch());
+  const SessionCredentials issued = Rights::StartSession(session, *subject.provider, epoch);
   if (issued.token.size() > kWebSessionTokenBytesMax) {
     return MakeError(kSessionPolicyTooLarge,
                      "the token's claims do not fit into a session of 24 KiB");

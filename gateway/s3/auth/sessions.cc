@@ -49,8 +49,9 @@ SessionCredentials IssueSession(const Session& session, const SessionParent& par
   const std::string claims =
       absl::StrCat(session.id, "\n", session.parent_id, "\n", terms, "\n", session.policy);
   // The prefix keeps this key apart from those that sign requests.
-  const std::string key =
-      HmacSha256(absl::StrCat("STS ", parent.secret), absl::StrCat(parent.created_unix_ms));
+  const std::string key = HmacSha256(
+      absl::StrCat("STS ", parent.secret),
+      absl::StrCat(parent.created_unix_ms, parent.epoch.empty() ? "" : " ", parent.epoch));
   const std::string secret = HmacSha256(key, absl::StrCat("secret\n", claims));
   const std::string tag = HmacSha256(key, absl::StrCat("token\n", claims));
   return {absl::WebSafeBase64Escape(secret.substr(0, kSessionSecretBytes)),

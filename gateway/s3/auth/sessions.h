@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "client/records/restore_record.h"
 #include "gateway/s3/http/s3_error.h"
 
 // Temporary credentials. Nothing is stored: the token holds the session, and its tag and the session's
@@ -23,7 +24,7 @@ inline constexpr absl::string_view kProviderParent = "openid:";
 // The key that the sessions of an LDAP user derive from has this id, followed by a hash.
 inline constexpr absl::string_view kLdapSessionKeyPrefix = "ldap-sessions.";
 inline constexpr uint64_t kLdapSessionSecondsMax = 365 * 24 * 3600;
-inline constexpr absl::string_view kConsoleKeyPrefix = "openid-login.";
+inline constexpr absl::string_view kConsoleKeyPrefix = client::kConsoleLoginKeyPrefix;
 
 // Whether the store made this key for logins, so that nobody knows its secret.
 bool IsLoginKey(absl::string_view access_key_id);
@@ -41,6 +42,7 @@ struct Session {
 struct SessionParent {
   absl::string_view secret;
   uint64_t created_unix_ms = 0;  // tells the key from a later one with the same id and secret
+  absl::string_view epoch = "";  // the store's; see client/admin/session_epoch.h
 };
 
 struct SessionCredentials {

@@ -11,10 +11,12 @@
 #include "client/admin/findings.h"
 #include "client/admin/named_policies.h"
 #include "client/admin/records.h"
+#include "client/admin/session_epoch.h"
 #include "client/admin/users.h"
 #include "client/object/versions.h"
 #include "client/records/identity_checks.h"
 #include "client/records/kinds.h"
+#include "client/records/restore_record.h"
 #include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -34,8 +36,6 @@ constexpr size_t kRecordFindingsMax = 20;
 // Of each kind. Further records are read only if their attributes are suspicious.
 constexpr size_t kRecordsAlwaysReadMax = 1000;
 constexpr char kDenyAllPolicyName[] = "ballast-deny-all";
-constexpr char kDenyAllPolicy[] =
-    R"({"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]})";
 
 struct LostRecord {
   client::Client& client;
@@ -119,6 +119,10 @@ absl::StatusOr<std::string> ResetLostRemoval(const LostRecord& lost) {
 
 // Without its record, a store that has been emptied would convert MinIO's files again.
 absl::StatusOr<std::string> ResetLostStartStep(const LostRecord& lost) {
+  if (lost.key == client::kRestoreRecordKey) {
+    RETURN_IF_ERROR(client::EndAllSessions(lost.client));
+    return "is replaced, which ends all sessions";
+  }
   if (lost.name != "minio_conversion") return RemoveLostRecord(lost);
   RETURN_IF_ERROR(
       client::Records(lost.client).Write(lost.key, {{"state", "unknown"}}, lost.generation));

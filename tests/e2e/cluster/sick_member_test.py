@@ -168,9 +168,7 @@ class FailedDiskTest(MachinesCase):
         b.start("--degraded")
         a.spawn("remove", "ballast", "machine", "remove", "b", "--timeout", "10m")
         self.wait_for("it says why", lambda: a.log("remove"), lambda log: f"waiting for its disk {failed}," in log)
-        b.stop()
         run("umount", failed)
-        b.launch()
         self.assertEqual(a.wait_exit("remove"), 0)
         for number in range(50):
             self.assertEqual(len(a.output("ballast", "get", f"single{number}", "-")), 40_000)

@@ -78,7 +78,7 @@ class RebootTest(DiskCase):
         shutil.rmtree(self.state)
         self.assertIn(f"may be newer than that on {first}", self.refusal(*disks))
         self.assertEqual(os.listdir(second), [])
-        self.run_on("--degraded", *disks)
+        self.assertIn("sessions and console logins have ended", self.run_on("--degraded", *disks))
         self.assert_files(self.client)
 
     def test_three_disks_do_without_an_added_one_and_the_host_record_after_a_clean_stop(self):

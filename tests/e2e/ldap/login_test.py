@@ -174,5 +174,20 @@ class LoginTest(DirectoryCase):
         self.assertEqual(Caller(self.store.url, *session.credentials).put(), 200)
 
 
+class RestoreTest(DirectoryCase):
+
+    def test_a_session_that_was_ended_after_the_backup_stays_ended(self):
+        self.add_user("leaver")
+        session = self.session("leaver")
+        self.assertEqual(session.put(), 200)
+        self.store.call("ballast", "backup", "backup")
+        self.admin("EndLdapSessions", user="leaver")
+        self.store.stop()
+        self.store.call("ballast", "restore", "--force", "backup", "disk1")
+        self.start_store()
+        self.assertEqual(Caller(self.store.url, *session.credentials).put(), 400)
+        self.assertEqual(self.session("leaver").put(), 200)
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -41,6 +41,7 @@ class RoundTripTest(RestoreCase):
             self.assertEqual(found.pop("history")[1]["key"], expected.pop("history")[1]["key"][1:])
         self.assertEqual(found, expected)
         self.assert_filled(new)
+        self.assertIn("session_epoch", new.run("get", ".ballast/start/restore", "-"))
 
         history = "versions" in copy.features and copy.entries(prefix + "history")
         for key in ("open", "deleted"):
@@ -269,12 +270,30 @@ class StoredCopyTest(RestoreCase):
         self.assertEqual((set(self.anonymous(new).values()), self.rights(new, "alice", "site")), ({403}, "none"))
         self.assertEqual(outcome(new.s3.get_bucket_lifecycle_configuration, Bucket="site"),
                          "NoSuchLifecycleConfiguration")
+        self.add_user(new, "early", "readwrite")  # like a user of the new store's identity provider
+        self.assertEqual(self.rights(new, "early", "site"), "none")
         history = new.entries("history")
         site["tagged-later"][0].body = b"tagged-later"
         self.restore(new, copy)
         self.assertEqual(new.entries("history"), history)
         self.assert_filled(new)
         self.assertEqual(self.restore(new, copy), {"already_restored": True})
+
+    def test_interrupted_settings_are_not_mixed_with_those_of_another_generation(self):
+        new, copy, obstacle = self.new, self.copy, ".ballast/s3/users/alice"
+        oldest, *_, newest = self.restore(new, copy, "--dry-run")["generations"]
+        version = copy.buckets["site"].keys["tagged-later"][0]
+        version.body = version.body.upper()
+        self.restore(new, copy, status=1)
+        version.body = version.body.lower()
+        (new.directory / "record").write_text("ballast-record 999\n{}")
+        new.run("put", "record", obstacle)
+        self.assertIn("feature level 999", self.restore(new, copy, status=1))
+        new.run("rm", obstacle)
+        self.assertIn(f"continue with --generation {newest}",
+                      self.restore(new, copy, "--allow-incomplete", "--generation", oldest, status=1))
+        self.restore(new, copy, "--generation", newest)
+        self.assert_filled(new)
 
     def test_flags_select_deleted_objects_and_the_rest_of_an_incomplete_copy(self):
         new, copy = self.new, self.copy

@@ -108,7 +108,8 @@ struct StoppedStore {
     ASSERT_OK(Load("shardctl", controller));
     EXPECT_EQ(controller.current_version(), ConfigVersion(1));
     ASSERT_OK(Load("master", masters));
-    EXPECT_EQ(masters.Count().objects, options.drop_missing ? 2u : 3u);
+    EXPECT_EQ(masters.Count().objects,
+              options.drop_missing ? 3u : 4u);  // with the restore's record
     for (const char* path : {"/d1/mirror", "/d2/mirror", "/d2/master", "/d2/shardctl",
                              "/d1/restoring", "/d2/restoring"}) {
       EXPECT_FALSE(Exists(path)) << path;
@@ -184,6 +185,18 @@ TEST_F(RestoreTest, RestoresAndReportsWhatChangedSinceTheBackup) {
   EXPECT_THAT(fs.List("/d1").value(), ElementsAre("chunkserver", "master", "shardctl"));
   fs.Crash(nullptr);
   ExpectRestored();
+}
+
+TEST_F(RestoreTest, BeginsANewEpochOfSessions) {
+  ASSERT_OK(Run().status());
+  ASSERT_OK(Load("master", masters));
+  const auto* const record =
+      masters.FindShard(ShardId(0))->objects().Find(".ballast/start/restore");
+  ASSERT_NE(record, nullptr);
+  const std::string expected =
+      absl::StrCat(R"({"session_epoch":")", absl::ToUnixMicros(kTaken), R"("})");
+  EXPECT_EQ(record->size_bytes(), expected.size());
+  EXPECT_EQ(record->crc32c().value, ComputeCrc32c(expected).value);
 }
 
 TEST_F(RestoreTest, WithSeparateTheDirectoryOfANodeKeepsItsIdAndAddress) {

@@ -47,7 +47,7 @@ ballast_test(s3_import_test LABEL unit
 ballast_test(s3_request_log_test LABEL unit
   SOURCES s3/request_lines_test.cc s3/request_log_test.cc
   DEPS s3_request_log)
-ballast_test(admin_messages_test LABEL unit SOURCES admin/message_json_test.cc DEPS admin_messages)
+ballast_test(admin_messages_test LABEL unit SOURCES admin/message_json_test.cc admin/space_report_test.cc admin/removal_report_test.cc DEPS admin_messages)
 if(BALLAST_GRPC)
   ballast_test(admin_status_test LABEL integration
     SOURCES admin/bucket_status_test.cc ../client/fake_chunks.cc ../client/fake_client.cc ../client/fake_cluster.cc

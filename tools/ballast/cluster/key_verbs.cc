@@ -50,6 +50,25 @@ absl::Status RunKeyCreate(Command& command, const AccessKey& wanted, const FlagT
   return absl::OkStatus();
 }
 
+absl::Status RunKeyRemove(Command& command, const std::string& id, bool disable_created) {
+  api::RemoveKeyRequest request;
+  request.set_id(id);
+  if (disable_created) request.set_disable_created(true);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveKeyResponse>(request));
+  if (!disable_created) return absl::OkStatus();
+  if (!response.has_created()) {
+    return absl::UnimplementedError(
+        "the key is removed, but this server's release does not know which keys it created; check "
+        "'ballast key list'");
+  }
+  std::string text;
+  for (const std::string& disabled : response.created().disabled()) {
+    absl::StrAppend(&text, "disabled ", disabled, "\n");
+  }
+  return PrintEither(command, response,
+                     text.empty() ? "no other key names it as a creator\n" : text);
+}
+
 }  // namespace
 
 void AddCreateKeyVerb(Verbs& verbs, bool for_ldap) {
@@ -106,14 +125,14 @@ void AddKeyVerbs(Verbs& verbs) {
   verbs.Add("key", "Create, list, change and remove S3 access keys");
   AddCreateKeyVerb(verbs, /*for_ldap=*/false);
   const auto id = std::make_shared<std::string>();
+  const auto created = std::make_shared<bool>(false);
   verbs
       .Add("key remove", "Remove an access key; takes effect within a second",
-           [id](Command& command) {
-             api::RemoveKeyRequest request;
-             request.set_id(*id);
-             return command.Call<api::RemoveKeyResponse>(request).status();
-           })
+           [id, created](Command& command) { return RunKeyRemove(command, *id, *created); })
       .Positional("ID", id.get(), "Access key id, as shown by 'key list'")
+      .Bool("--disable-created", created.get(),
+            "After a leak: also disable the keys that were created with it")
+      .Environment("")
       .Footer("Example: ballast key remove GZ3KQ5XN7M2DPA4RWT6B");
 }
 

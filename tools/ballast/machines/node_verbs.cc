@@ -2,6 +2,7 @@
 #include "tools/ballast/machines/verbs.h"
 
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -75,13 +76,28 @@ absl::Status RunNodeList(Command& command, bool with_removed) {
 
 absl::Status AwaitRemoval(Command& command, const api::NodeRemoval& removal) {
   if (command.notes_wanted()) Note("moving its data and votes; this continues if you interrupt");
-  const absl::Status unfinished = absl::UnavailableError(
+  constexpr absl::Duration kLastingWait = absl::Seconds(10);
+  std::string waits_for;
+  std::optional<SteadyTime> note_at;
+  absl::Status unfinished = absl::UnavailableError(
       absl::StrCat(removal.name(), " is still leaving; 'ballast status' shows what remains"));
   const SteadyTime deadline = RealClock().SteadyNow() + command.options.timeout;
   api::WatchNodeRemovalRequest request;
   request.set_id(removal.id());
   const absl::Status ended =
       command.Follow<api::NodeRemoval>(request, [&](const api::NodeRemoval& now) {
+        if (now.has_waits_for() && now.waits_for() != waits_for) {
+          waits_for = now.waits_for();
+          // A script's log gets only what lasts.
+          note_at = RealClock().SteadyNow() +
+                    (command.notes_wanted() ? absl::ZeroDuration() : kLastingWait);
+          unfinished = absl::UnavailableError(
+              absl::StrCat(removal.name(), " is still leaving, and waits for ", waits_for));
+        }
+        if (note_at.has_value() && RealClock().SteadyNow() >= *note_at && !command.options.quiet) {
+          Note("waiting for " + waits_for);
+          note_at.reset();
+        }
         return now.state() == "removed" || RealClock().SteadyNow() < deadline ? absl::OkStatus()
                                                                               : unfinished;
       });

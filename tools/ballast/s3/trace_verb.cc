@@ -17,6 +17,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "client/admin/access_keys.h"
+#include "client/admin/session_epoch.h"
 #include "client/public/cancellation.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
@@ -99,7 +100,9 @@ absl::Status StartSession(client::Client& client, importer::StoreOptions& store)
   const Session session{
       MakeSessionId(security::RandomBytes(kSessionIdBytes)), parent->id,
       static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow() + kSessionLifetime)), ""};
-  SessionCredentials credentials = IssueSession(session, {parent->secret, parent->created_unix_ms});
+  ASSIGN_OR_RETURN(const std::string epoch, client::ReadSessionEpoch(client));
+  SessionCredentials credentials =
+      IssueSession(session, {parent->secret, parent->created_unix_ms, epoch});
   store.key_id = session.id;
   store.secret = std::move(credentials.secret);
   store.session_token = std::move(credentials.token);

@@ -8,10 +8,13 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/named_policies.h"
 #include "client/admin/records.h"
 #include "client/admin/sealing_keys.h"
+#include "client/admin/session_epoch.h"
 #include "client/master/cache_age.h"
 #include "client/records/kinds.h"
+#include "client/records/restore_record.h"
 #include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -20,11 +23,13 @@
 #include "gateway/replication/recovery/described_records.h"
 #include "gateway/s3/model/bucket_record.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/replication_store.h"
 #include "gateway/s3/model/setting_table.h"
 #include "gateway/s3/model/unbucketed_objects.h"
 #include "gateway/s3/model/unreadable_records.h"
+#include "gateway/s3/policy/grants.h"
 #include "tools/import/restore/bucket_walk.h"
 
 namespace ballast::recovery {
@@ -35,7 +40,36 @@ constexpr char kRestoreRecord[] = ".ballast/s3/recovery/restore";
 nlohmann::json RestoreRecordOf(const RestoreJob& job, NewStore::Stage stage) {
   return {{"source", job.source.description.cluster_id()},
           {"with_deleted", job.options.with_deleted},
+          {"generation", job.source.description.catalog().generation()},
           {"stage", static_cast<uint32_t>(stage)}};
+}
+
+// The store may have an identity provider already, whose users need no key. So a caller's restrictions precede the
+// policies that it names, those precede the opening of the buckets, and the source's ways to log in come last.
+enum class RecordStep { kRestrictions, kPolicies, kAdmissions };
+
+RecordStep StepOfRecord(const std::string& key) {
+  if (absl::StartsWith(key, ".ballast/s3/policies/")) return RecordStep::kPolicies;
+  return absl::StartsWith(key, kAccessKeysPrefix) || absl::StartsWith(key, ".ballast/s3/ldap/")
+             ? RecordStep::kAdmissions
+             : RecordStep::kRestrictions;
+}
+
+// Unlike an absent policy, these keep their holders from using the others.
+absl::Status CreateClosedPolicies(const RestoreJob& job, const StorePlan& plan) {
+  ASSIGN_OR_RETURN(const auto present,
+                   client::Records(job.client, client::kNamedPolicyDirectory).List(&job.cancel));
+  bool has_any = false;
+  for (const Description::Record* record : plan.records) {
+    if (StepOfRecord(record->key()) != RecordStep::kPolicies) continue;
+    has_any = true;
+    const std::string name =
+        record->key().substr(client::KindOfRecord(record->key())->prefix().size());
+    if (present.contains(name)) continue;
+    RETURN_IF_ERROR(client::NamedPolicies(job.client).Put(name, s3::kDenyAllPolicy).status());
+  }
+  if (has_any) client::CacheAge::AwaitExpiry();
+  return absl::OkStatus();
 }
 
 absl::Status NotEmpty(absl::string_view what) {
@@ -89,9 +123,17 @@ absl::StatusOr<NewStore::Stage> NewStore::Check() {
     return Stage::kEmpty;
   }
   RETURN_IF_ERROR(record.status());
-  const auto stored = nlohmann::json::parse(record->text, nullptr, /*allow_exceptions=*/false);
+  nlohmann::json stored = nlohmann::json::parse(record->text, nullptr, /*allow_exceptions=*/false);
+  if (!stored.is_object()) stored = nlohmann::json::object();
+  const std::string& generation = job_.source.description.catalog().generation();
+  const nlohmann::json begun = std::exchange(stored["generation"], generation);
   for (const Stage stage : {Stage::kObjects, Stage::kSettings, Stage::kDone}) {
-    if (stored == RestoreRecordOf(job_, stage)) return stage;
+    if (stored != RestoreRecordOf(job_, stage)) continue;
+    if (stage != Stage::kSettings || !begun.is_string() || begun == generation) return stage;
+    // The keys of one generation would get the policies of another.
+    return absl::FailedPreconditionError(absl::StrCat(
+        "this store already has settings of another generation; continue with --generation ",
+        begun.get<std::string>(), ", or restore into a new store"));
   }
   return NotEmpty("a restore of another store, or one that differs in --with-deleted");
 }
@@ -114,6 +156,7 @@ absl::Status NewStore::Fill(BucketPlan& bucket, Tally& tally) {
   fresh.name = wanted.name;
   fresh.created_unix_ms = wanted.created_unix_ms;
   fresh.compression = wanted.compression;
+  fresh.policy = s3::WithBarrier("", wanted.name, "BallastRestore", {s3::iam::kStoreAccount});
   if (!bucket.has_null_versions) RETURN_IF_ERROR(add_versioning(fresh));
   s3::Buckets buckets(job_.client);
   ASSIGN_OR_RETURN(const s3::Bucket found, buckets.FindOrCreate(fresh));
@@ -175,18 +218,21 @@ absl::Status NewStore::ApplySettings(const BucketPlan& plan, Tally& tally) {
 
 absl::Status NewStore::Finish(const StorePlan& plan, Tally& tally) {
   RETURN_IF_ERROR(Record(Stage::kSettings));
-  const auto admits_callers = [](const Description::Record* record) {
-    return absl::StartsWith(record->key(), kAccessKeysPrefix);
+  const auto store = [&](RecordStep step) -> absl::Status {
+    for (const Description::Record* record : plan.records) {
+      if (client::IsConsoleLoginRecord(record->key())) continue;
+      if (StepOfRecord(record->key()) == step) RETURN_IF_ERROR(StoreRecord(*record, tally));
+    }
+    return absl::OkStatus();
   };
-  for (const Description::Record* record : plan.records) {
-    if (!admits_callers(record)) RETURN_IF_ERROR(StoreRecord(*record, tally));
-  }
+  RETURN_IF_ERROR(store(RecordStep::kRestrictions));
+  RETURN_IF_ERROR(CreateClosedPolicies(job_, plan));
+  RETURN_IF_ERROR(store(RecordStep::kPolicies));
   for (const BucketPlan& bucket : plan.buckets) RETURN_IF_ERROR(ApplySettings(bucket, tally));
   RETURN_IF_ERROR(InheritDestinations(job_));
+  RETURN_IF_ERROR(client::EndAllSessions(job_.client));
   client::CacheAge::AwaitExpiry();  // every endpoint has the Denies before a key works
-  for (const Description::Record* record : plan.records) {
-    if (admits_callers(record)) RETURN_IF_ERROR(StoreRecord(*record, tally));
-  }
+  RETURN_IF_ERROR(store(RecordStep::kAdmissions));
   return Record(Stage::kDone);
 }
 

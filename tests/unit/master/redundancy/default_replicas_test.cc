@@ -165,6 +165,29 @@ TEST_F(DefaultReplicasTest, ManyObjectsTakeSeveralCommandsAndThenNoMore) {
       DefaultReplicasPlanner().Plan(machine_, member_.directory().registry(), 1).has_value());
 }
 
+// The scan that a new setting starts may have passed the object before it has its new number.
+TEST_F(DefaultReplicasTest, ADeletedObjectIsOfferedForConversionAgainWhenItsReplicasChange) {
+  struct Changes : ChunkObserver {
+    void OnChunkAdded(ChunkHandle, ChunkRecord&) override {}
+    void OnLocationsChanged(ChunkHandle, ChunkRecord&) override {}
+    void OnTrimsChanged(ChunkHandle) override {}
+    void OnChunkRemoved(ChunkHandle, const ChunkRecord&) override {}
+    void OnShardReplaced(ShardId) override {}
+    void OnObjectChanged(ShardId, absl::string_view key, Generation generation) override {
+      seen.emplace_back(std::string(key), generation.value());
+    }
+    std::vector<std::pair<std::string, uint64_t>> seen;
+  } changes;
+  const std::string key = KeyInBucket();
+  ASSERT_THAT(Apply(Prepare(key, 2, kDefault)), Succeeded());
+  const uint64_t generation = ObjectAt(key).generation().value();
+  DeleteIntoUndoWindow(key);
+  machine_.SetObserver(&changes);
+  SetDefault(3);
+  machine_.SetObserver(nullptr);
+  EXPECT_THAT(changes.seen, ::testing::Contains(::testing::Pair(key, generation)));
+}
+
 TEST_F(DefaultReplicasTest, DeletedObjectsFollowTheSettingAndAreRestoredWithIt) {
   const std::string key = KeyInBucket();
   const ChunkHandle requested = PutAndKeepDeleted();

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/admin/session_epoch.h"
+
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "client/admin/records.h"
+#include "client/records/restore_record.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+
+namespace ballast::client {
+
+absl::StatusOr<std::string> ReadSessionEpoch(Client& client) {
+  const absl::StatusOr<Records::Record> record = Records(client).Read(kRestoreRecordKey);
+  if (absl::IsNotFound(record.status())) return std::string();
+  RETURN_IF_ERROR(record.status());
+  const auto json = nlohmann::json::parse(record->text, nullptr, /*allow_exceptions=*/false);
+  if (!json.is_object()) return absl::DataLossError("the record of the last restore is damaged");
+  const auto epoch = json.find(kSessionEpochField);
+  return epoch != json.end() && epoch->is_string() ? epoch->get<std::string>() : record->text;
+}
+
+absl::Status EndAllSessions(Client& client) {
+  const Records records(client);
+  RETURN_IF_ERROR(
+      records.Store(kRestoreRecordKey, RestoreRecordText(RealClock().WallNow()), std::nullopt)
+          .status());
+  ListOptions logins;
+  logins.prefix = absl::StrCat(kAccessKeysPrefix, kConsoleLoginKeyPrefix);
+  absl::Status failure;
+  const auto remove = [&](const std::string& key, Records::Record&&) {
+    if (const absl::Status status = records.Remove(key); !absl::IsNotFound(status))
+      failure = status;
+    return failure.ok();
+  };
+  RETURN_IF_ERROR(records.Scan(
+      logins, [](const v1::ObjectInfo&) { return true; }, remove));
+  return failure;
+}
+
+}  // namespace ballast::client

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/client_parts.h"
+
+// A session is valid only in the epoch in which it was issued, and each restore begins another.
+
+namespace ballast::client {
+
+// Empty if the store was never restored. Failure: that of Records.
+absl::StatusOr<std::string> ReadSessionEpoch(Client& client);
+
+// Ends all temporary credentials and logins to the console, within a second. Repeatable.
+absl::Status EndAllSessions(Client& client);
+
+}  // namespace ballast::client
