@@ -19,7 +19,7 @@ if(BALLAST_GRPC)
   # What is written beside the objects, so that a lost store can be restored.
   ballast_library(replication_recovery
     SOURCES recovery/catalog.cc recovery/described_records.cc recovery/description_writer.cc recovery/format.cc
-            recovery/journal.cc recovery/remote_files.cc
+            recovery/consistent_rights.cc recovery/journal.cc recovery/remote_files.cc
     DEPS replication_progress)
   ballast_library(replication
     SOURCES destination_load.cc key_requests.cc key_sender.cc lane.cc lost_copy.cc remote_link.cc replicator.cc

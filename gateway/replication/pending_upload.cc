@@ -37,15 +37,20 @@ FeatureLevel LevelOfKey(const PendingUpload::Context& context, const v1::Pending
 
 }  // namespace
 
+LoggedUpload LoggedUpload::Parse(const std::string& text, const std::string& bucket_id) {
+  const ReceiptText logged = ReceiptText::Parse(text);
+  // The destination may be another store by now, where the id could be somebody else's.
+  if (logged.bucket_id != bucket_id) return {};
+  const std::string& id = logged.version_id;
+  if (id.find(' ') != kFingerprintDigits) return {id, ""};
+  return {id.substr(kFingerprintDigits + 1), id.substr(0, kFingerprintDigits)};
+}
+
 PendingUpload::PendingUpload(const Context& context, uint64_t target, const v1::PendingKey& key)
     : context_(context), target_(target), key_(key) {
-  ReceiptText logged = ReceiptText::Parse(key.upload());
-  // The destination may be another store by now, where the id could be somebody else's.
-  if (logged.bucket_id != context.traits.bucket_id) return;
-  id_ = std::move(logged.version_id);
-  if (id_.find(' ') != kFingerprintDigits) return;
-  fingerprint_ = id_.substr(0, kFingerprintDigits);
-  id_.erase(0, kFingerprintDigits + 1);
+  LoggedUpload logged = LoggedUpload::Parse(key.upload(), context.traits.bucket_id);
+  id_ = std::move(logged.id);
+  fingerprint_ = std::move(logged.fingerprint);
 }
 
 absl::StatusOr<s3::importer::Uploaded> PendingUpload::Send(s3::importer::Upload upload) {

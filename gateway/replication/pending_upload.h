@@ -15,6 +15,14 @@
 
 namespace ballast::replication {
 
+// What a pending key's `upload` says (docs/internals/protocols/delivery.md). Empty if it is of another remote bucket.
+struct LoggedUpload {
+  static LoggedUpload Parse(const std::string& text, const std::string& bucket_id);
+
+  std::string id;
+  std::string fingerprint;
+};
+
 // The one multipart upload that a pending key may have at the destination. It is logged with the key,
 // so any endpoint can continue or abort it. For one thread.
 class PendingUpload {

@@ -37,19 +37,28 @@ void CountKey(const CheckedKey& key, VerifyProgress& progress) {
                                   key.difference.detail});
 }
 
-// Ends the findings of the background check that no longer hold, and tells it of damaged data.
+// Ends the findings of the background check that no longer hold, and tells it of the new ones.
 absl::Status UpdateCheck(const CheckRecords& records, const s3::ReplicationTarget& target,
                          const std::map<std::string, CheckedKey>& keys,
-                         const VerifyProgress& progress) {
+                         const VerifyProgress& progress, bool records_losses) {
   ASSIGN_OR_RETURN(StoredCheck check, records.Read(target.uuid));
   CheckState& state = check.state;
-  if (check.generation == 0) return absl::OkStatus();
+  if (check.generation == 0 && keys.empty()) return absl::OkStatus();
   const std::string before = EncodeCheckState(state);
+  if (state.target != target.id && !keys.empty()) {
+    state.target = target.id;
+    state.running = false;
+  }
   for (const auto& [name, key] : keys) state.Remember(key);
   const uint64_t lost_keys = progress.missing_keys + progress.different_keys;
   for (PassCounts* const counts : {&state.current, &state.last}) {
     counts->unnamed_keys = std::min(counts->unnamed_keys, lost_keys - progress.repaired_keys);
     if (lost_keys == 0) *counts = {.keys = counts->keys, .read_bytes = counts->read_bytes};
+  }
+  if (const uint64_t left = lost_keys - progress.repaired_keys;
+      records_losses && left > state.DifferingKeys()) {
+    state.last.unnamed_keys = std::max(state.last.unnamed_keys, state.current.unnamed_keys) + left -
+                              state.DifferingKeys();
   }
   state.failures = 0;
   state.error.clear();
@@ -80,14 +89,15 @@ absl::Status VerifyCopy(client::Client& client, const std::string& bucket,
   CopyComparison comparison(
       {client, options.ring == nullptr ? keyless : *options.ring, source, target, link, cancel},
       traits, {.sample = sample});
+  // A withdrawn time returns only with a whole copy.
+  const bool records_losses = !options.keep_complete || known.state.DifferingKeys() > 0;
   VerifyProgress progress;
   for (uint64_t count = 1;; ++count) {
     ASSIGN_OR_RETURN(std::optional<CheckedKey> key, comparison.Next());
     if (!key.has_value()) break;
     if (options.repair) RETURN_IF_ERROR(comparison.Repair(*key));
     CountKey(*key, progress);
-    // A withdrawn time returns only with a whole copy.
-    const bool still_differs = key->difference.is_loss() && known.state.DifferingKeys() > 0;
+    const bool still_differs = records_losses && key->difference.is_loss() && !key->repaired();
     if (noted.contains(key->name) ||
         ((key->damage.size != 0 || still_differs) && noted.size() < CheckState::kDifferencesMax)) {
       noted[key->name] = *key;
@@ -96,8 +106,8 @@ absl::Status VerifyCopy(client::Client& client, const std::string& bucket,
     RETURN_IF_ERROR(report(progress));
     progress.differences.clear();
   }
-  RETURN_IF_ERROR(
-      client::RepeatOnConflict([&] { return UpdateCheck(records, target, noted, progress); }));
+  RETURN_IF_ERROR(client::RepeatOnConflict(
+      [&] { return UpdateCheck(records, target, noted, progress, records_losses); }));
   progress.done = true;
   return report(progress);
 }

@@ -37,6 +37,7 @@ struct VerifyOptions {
   bool repair = false;
   bool read_data = false;  // all; otherwise only where the background check has found damage
   s3::KeyRingStore* ring = nullptr;  // null: without the master keys of an endpoint
+  bool keep_complete = false;  // a loss does not withdraw the time up to which the copy is complete
 };
 
 // Compares the listings of a bucket and of one of its targets, which has rules. With `repair`, entries that are missing or

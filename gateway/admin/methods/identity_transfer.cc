@@ -154,9 +154,11 @@ absl::Status WriteIdentities(client::Client& client, const api::Identities& chan
                              const StoredIdentities& stored,
                              absl::FunctionRef<absl::Status()> go_on) {
   for (const auto& entry : changes.policies()) {
+    RETURN_IF_ERROR(go_on());
     RETURN_IF_ERROR(client::NamedPolicies(client).Put(entry.name(), entry.policy()).status());
   }
   for (const auto& entry : changes.groups()) {
+    RETURN_IF_ERROR(go_on());
     const auto change = [&entry](client::UserGroup& group) { ApplyEntry(entry, group); };
     RETURN_IF_ERROR(
         client::UserGroups(client).Change(entry.name(), /*create=*/true, change).status());

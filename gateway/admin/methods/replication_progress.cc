@@ -212,7 +212,8 @@ absl::Status VerifyReplication(Call& call, const api::VerifyReplicationRequest& 
   ASSIGN_OR_RETURN(const s3::BoundTargets found,
                    FindActiveTargets(call, request.bucket(), request.destination()));
   if (found.targets.empty()) return NoActiveRule();
-  const replication::VerifyOptions options{request.repair(), request.read_data(), call.key_ring};
+  const replication::VerifyOptions options{request.repair(), request.read_data(), call.key_ring,
+                                           request.keep_complete()};
   // A target that cannot be verified does not keep the others from it.
   absl::Status first;
   for (const s3::BoundTarget& bound : found.targets) {
@@ -228,7 +229,9 @@ absl::Status VerifyReplication(Call& call, const api::VerifyReplicationRequest& 
     if (call.cancel.cancelled()) return absl::CancelledError("interrupted");
     if (!status.ok()) first.Update(BlameDestination(client::Annotate(status, bound.Name() + ": ")));
   }
-  if (request.repair()) ReportToCopies(call, {.destination = request.destination()});
+  if (request.repair() || !request.keep_complete()) {
+    ReportToCopies(call, {.destination = request.destination()});
+  }
   return first;
 }
 

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -23,16 +22,15 @@
 #include "gateway/admin/ldap/stored_mappings.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/identity_transfer.h"
-#include "gateway/admin/standby/bucket_deletions.h"
 #include "gateway/admin/standby/bucket_settings.h"
 #include "gateway/admin/standby/entries.h"
 #include "gateway/admin/standby/entry_records.h"
 #include "gateway/admin/standby/lease.h"
 #include "gateway/admin/standby/mappings.h"
 #include "gateway/admin/standby/namesakes.h"
-#include "gateway/admin/standby/open_transfers.h"
 #include "gateway/admin/standby/own_settings.h"
 #include "gateway/admin/standby/receive_plan.h"
+#include "gateway/admin/standby/receiver.h"
 #include "gateway/admin/switchover/steps.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/copy_sources.h"
@@ -40,6 +38,7 @@
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/key_ring_store.h"
+#include "gateway/s3/model/reached_level.h"
 #include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/stored_config.h"
@@ -54,97 +53,19 @@ namespace {
 using standby::Entries;
 using standby::Entry;
 using standby::EntryName;
-using standby::kOwnSettingsDirectory;
+using standby::GoOn;
 using standby::Lease;
 using standby::ReadEntries;
-using standby::ReturnToOwnSettings;
 using standby::SaveOwnSettings;
+using standby::WithState;
+using standby::WriteEntries;
 using standby::WriteEntry;
 
 constexpr size_t kSampledObjects = 1000;
 constexpr size_t kSourceBytesMax = 128;
 
-absl::Status GoOn(Call& call, Lease& lease) {
-  return call.cancel.cancelled() ? absl::CancelledError("interrupted; the same request continues")
-                                 : lease.Renew();
-}
-
-absl::Status WriteEntries(Call& call, Lease& lease, const Entries& entries) {
-  for (const auto& [name, entry] : entries) {
-    RETURN_IF_ERROR(GoOn(call, lease));
-    RETURN_IF_ERROR(WriteEntry(call.client, name, entry));
-  }
-  return absl::OkStatus();
-}
-
-// The three methods exclude each other, on all endpoints. The lease's record says whether the store is promoted.
-absl::Status WithLease(Call& call, absl::FunctionRef<absl::Status(Lease&)> work) {
-  Lease lease(call.client, "s3/standby", "state");
-  RETURN_IF_ERROR(call.Await(call.timeout, [&] { return lease.Acquire(); }));
-  absl::Status status = work(lease);
-  status.Update(lease.Release());
-  return status;
-}
-
 bool IsNoSuchBucket(const absl::Status& status) {
   return s3::ErrorOf(status).name == s3::kNoSuchBucket.name;
-}
-
-absl::Status ReceiveBucket(s3::Buckets& buckets, const api::BucketSettings& settings) {
-  ASSIGN_OR_RETURN(s3::Bucket bucket, buckets.FindCurrent(settings.name()));
-  if (!bucket.view.empty()) return absl::OkStatus();
-  if (!standby::ApplyHarmlessRules(settings, bucket).empty()) {
-    const absl::Status status = buckets.ChangeRules(settings.name(), [&](s3::Bucket& current) {
-      standby::ApplyHarmlessRules(settings, current);
-      return absl::OkStatus();
-    });
-    // An upgrade of this store must not hold up the other settings.
-    if (ReasonOf(status) != v1::REASON_NOT_SUPPORTED_YET) RETURN_IF_ERROR(status);
-  }
-  if (standby::ApplyHarmless(settings, bucket).empty()) return absl::OkStatus();
-  return buckets.Change(settings.name(),
-                        [&](s3::Bucket& current) { standby::ApplyHarmless(settings, current); });
-}
-
-absl::Status Receive(Call& call, Lease& lease, const api::ReceiveSettingsRequest& request,
-                     api::ReceiveSettingsResponse& response) {
-  if (lease.content()["promoted"] == true) {
-    return absl::FailedPreconditionError(
-        "the destination has been promoted; remove this rule, or run 'ballast replicate demote' "
-        "there");
-  }
-  const auto go_on = [&] { return GoOn(call, lease); };
-  if (request.has_bucket_deletion()) {
-    ASSIGN_OR_RETURN(const bool finished,
-                     standby::ApplyBucketDeletion(call.client, request.bucket_deletion(), go_on));
-    response.set_deletion_unfinished(!finished);
-    return absl::OkStatus();
-  }
-  ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
-  ASSIGN_OR_RETURN(const Entries entries, ReadEntries(call.client));
-  ASSIGN_OR_RETURN(standby::ReceivePlan plan,
-                   standby::PlanReceive(request, stored, entries, call.access_key_id));
-  if (!request.has_after()) RETURN_IF_ERROR(standby::BeginTransfer(lease, request.source()));
-  RETURN_IF_ERROR(WriteIdentities(call.client, plan.revocations, stored, go_on));
-  for (const Entries& records : standby::OrderByDenies(plan.records, entries, stored))
-    RETURN_IF_ERROR(WriteEntries(call, lease, records));
-  RETURN_IF_ERROR(WriteIdentities(call.client, plan.changes, stored, go_on));
-  if (!request.has_through())
-    RETURN_IF_ERROR(standby::WithdrawMappings(call.client, plan.withdrawn, entries, go_on));
-  if (!request.has_through()) standby::EndTransfer(lease, request.source());
-  response = std::move(plan.response);
-  s3::Buckets buckets(call.client);
-  ASSIGN_OR_RETURN(const auto saved, client::Records(call.client, kOwnSettingsDirectory).ReadAll());
-  for (const api::BucketSettings& settings : plan.buckets) {
-    RETURN_IF_ERROR(go_on());
-    if (const auto own = saved.find(settings.name()); own != saved.end()) {
-      RETURN_IF_ERROR(ReturnToOwnSettings(call.client, buckets, own->first, own->second.text));
-    }
-    const absl::Status status = ReceiveBucket(buckets, settings);
-    if (!IsNoSuchBucket(status)) RETURN_IF_ERROR(status);
-    if (!status.ok()) response.add_missing_buckets(settings.name());
-  }
-  return absl::OkStatus();
 }
 
 absl::StatusOr<api::ReceiveSettingsResponse> ReceiveSettings(
@@ -156,24 +77,29 @@ absl::StatusOr<api::ReceiveSettingsResponse> ReceiveSettings(
   if (source.empty()) {
     ASSIGN_OR_RETURN(const auto names, s3::config::ReadIntegrationNames(call.client));
     response.mutable_integrations()->Assign(names.begin(), names.end());
+    response.set_atomic(s3::CheckReachedLevel(call.client, standby::kStagedTransfersLevel).ok());
     return response;
   }
   if (source == call.cluster_id() || !client::IsOneLine(source, kSourceBytesMax)) {
     return absl::InvalidArgumentError("'source' must be the id of another cluster");
   }
-  RETURN_IF_ERROR(
-      WithLease(call, [&](Lease& lease) { return Receive(call, lease, request, response); }));
+  RETURN_IF_ERROR(WithState(call, [&](Lease& lease) -> absl::Status {
+    ASSIGN_OR_RETURN(response, standby::Receiver(call, lease).Receive(request));
+    return absl::OkStatus();
+  }));
   return response;
 }
 
 // Makes the changes of one PromoteCopy, or only lists them.
 class Promotion {
  public:
-  Promotion(Call& call, const StoredIdentities& stored, const Entries& entries, bool dry_run)
+  Promotion(Call& call, const StoredIdentities& stored, const Entries& entries, bool dry_run,
+            bool resumes)
       : call_(call),
         stored_(stored),
         entries_(entries),
         dry_run_(dry_run),
+        has_new_deny_(resumes),
         keys_(call.client),
         buckets_(call.client) {}
 
@@ -407,7 +333,7 @@ class Promotion {
   const StoredIdentities& stored_;
   const Entries& entries_;
   const bool dry_run_;
-  bool has_new_deny_ = false;
+  bool has_new_deny_;
   const bool lacks_deny_ = !standby::FindLackingDeny(stored_, entries_).empty();
   bool has_mappings_ = false;
   std::map<std::string, standby::Namesakes> namesakes_;  // by source
@@ -419,7 +345,8 @@ absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
                                                      const api::PromoteCopyRequest& request) {
   if (call.reach != Reach::kStore) return StoreKeyDenied();
   api::PromoteCopyResponse response;
-  RETURN_IF_ERROR(WithLease(call, [&](Lease& lease) -> absl::Status {
+  RETURN_IF_ERROR(WithState(call, [&](Lease& lease) -> absl::Status {
+    ASSIGN_OR_RETURN(const auto warnings, standby::Receiver(call, lease).Settle(request.dry_run()));
     ASSIGN_OR_RETURN(const Entries entries, ReadEntries(call.client));
     if (entries.empty()) {
       return absl::FailedPreconditionError(
@@ -427,8 +354,9 @@ absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
           "needs a promotion");
     }
     ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
-    Promotion promotion(call, stored, entries, request.dry_run());
-    standby::WarnOfOpenTransfers(lease, promotion.response);
+    Promotion promotion(call, stored, entries, request.dry_run(),
+                        /*resumes=*/lease.content()["promoted"] == true);
+    promotion.response.mutable_warnings()->Add(warnings.begin(), warnings.end());
     if (lease.content()["promoted"] != true)
       RETURN_IF_ERROR(promotion.CloseBucketsWithoutSettings(lease));
     if (!request.dry_run() && lease.content()["promoted"] != true) {
@@ -444,7 +372,9 @@ absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
     response = std::move(promotion.response);
     return s3::Buckets(call.client).InvalidateReads();
   }));
-  if (!request.dry_run()) RETURN_IF_ERROR(switchover::OpenAfterPromotion(call));
+  if (request.dry_run()) return response;
+  client::CacheAge::AwaitExpiry();  // endpoints may still have the keys and settings of the standby
+  RETURN_IF_ERROR(switchover::OpenAfterPromotion(call));
   return response;
 }
 
@@ -470,7 +400,8 @@ absl::StatusOr<api::DemoteCopyResponse> DemoteCopy(Call& call,
                                                    const api::DemoteCopyRequest& /*request*/) {
   if (call.reach != Reach::kStore) return StoreKeyDenied();
   api::DemoteCopyResponse response;
-  RETURN_IF_ERROR(WithLease(call, [&](Lease& lease) -> absl::Status {
+  RETURN_IF_ERROR(WithState(call, [&](Lease& lease) -> absl::Status {
+    RETURN_IF_ERROR(standby::Receiver(call, lease).Settle(/*dry_run=*/false).status());
     ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
     ASSIGN_OR_RETURN(const Entries entries, ReadEntries(call.client));
     RETURN_IF_ERROR(SaveEmptySettings(call, lease, entries));

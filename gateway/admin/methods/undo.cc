@@ -167,7 +167,7 @@ absl::StatusOr<api::ListDeletedBucketsResponse> ListDeletedBuckets(
       message.set_name_taken(found->current.has_value());
       if (store.retained_objects() == 0) continue;
       ASSIGN_OR_RETURN(const bool is_retained, HasRetainedObjects(call, deleted.bucket));
-      if (is_retained) message.set_expires_unix_ms(kUnixMsEnd - 1);
+      message.set_retained(is_retained);
     }
   }
   return response;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/admin/standby/mappings.h"
 
-#include <set>
 #include <string>
 #include <utility>
 
@@ -54,53 +53,10 @@ void WarnOfOtherDenies(const StoredIdentities& stored, const Entry& entry,
   }
 }
 
-bool HasDenyingMapping(const Entry& entry) {
-  return !entry.other_denies.empty() ||
-         (entry.state == Entry::State::kReceived && entry.mapping.has_value() &&
-          !entry.mapping->only_allows());
-}
-
-// What an interrupted transfer has yet to withdraw, of the mappings that the source lacks.
-api::Identities PlanAbsentMappings(const StoredIdentities& stored, const Entries& entries) {
-  api::Identities changes;
-  for (const auto& [name, entry] : entries) {
-    if (entry.offered && entry.state == Entry::State::kAbsent &&
-        stored.mappings.contains(name.name))
-      (*changes.mutable_ldap()->add_mappings() = stored.mappings.at(name.name)).clear_policies();
-  }
-  return changes;
-}
-
-api::Identities::Mapping WithDenies(api::Identities::Mapping mapping,
-                                    const api::Identities::Mapping& denies) {
-  std::set<std::string> names(denies.policies().names().begin(), denies.policies().names().end());
-  names.insert(mapping.policies().names().begin(), mapping.policies().names().end());
-  mapping.mutable_policies()->mutable_names()->Assign(names.begin(), names.end());
-  mapping.set_only_allows(false);
-  return mapping;
-}
-
 }  // namespace
 
-std::array<Entries, 3> OrderByDenies(const Entries& records, const Entries& before,
-                                     const StoredIdentities& stored) {
-  std::array<Entries, 3> steps;
-  for (const auto& [name, entry] : records) {
-    const auto old = before.find(name);
-    const auto in_force = stored.mappings.find(name.name);
-    const bool denied = (old != before.end() && HasDenyingMapping(old->second)) ||
-                        (in_force != stored.mappings.end() && !in_force->second.only_allows());
-    const size_t step = denied || name.kind > Kind::kMapping ? 2 : 1;
-    steps[HasDenyingMapping(entry) ? 0 : step][name] = entry;
-  }
-  return steps;
-}
-
 absl::Status WithdrawMappings(client::Client& client, const api::Identities::Mappings& withdrawn,
-                              const Entries& before, absl::FunctionRef<absl::Status()> go_on) {
-  if (absl::c_none_of(before, [](const auto& one) { return one.second.offered; }))
-    return absl::OkStatus();
-  client::CacheAge::AwaitExpiry();
+                              absl::FunctionRef<absl::Status()> go_on) {
   RETURN_IF_ERROR(go_on());
   RETURN_IF_ERROR(WriteMappingEntries(client, withdrawn));
   ASSIGN_OR_RETURN(Entries entries, ReadEntries(client));
@@ -110,29 +66,6 @@ absl::Status WithdrawMappings(client::Client& client, const api::Identities::Map
     RETURN_IF_ERROR(WriteEntry(client, name, entry));
   }
   return absl::OkStatus();
-}
-
-Entry AddDenies(Entry entry, const api::Identities::Mapping& denies, const std::string& source,
-                const StoredIdentities& stored, const std::set<EntryName>& left_out) {
-  const bool lacks_policy = absl::c_any_of(denies.policies().names(), [&](const std::string& name) {
-    return left_out.contains({Kind::kPolicy, name});
-  });
-  if (entry.source.empty()) entry.other_denies.clear();  // those from before a demotion
-  if (entry.state != Entry::State::kReceived)
-    entry = Entry{.offered = entry.offered, .other_denies = entry.other_denies};
-  if (!entry.source.empty() && entry.source != source) {
-    auto& kept = entry.other_denies.try_emplace(source, denies).first->second;
-    if (lacks_policy) kept.clear_policies();
-    if (kept.has_policies()) kept = WithDenies(kept, denies);
-    return entry;
-  }
-  const auto in_force = stored.mappings.find(MappingName(denies));
-  entry.source = source;
-  entry.offered &= in_force != stored.mappings.end();
-  entry.conflicts |= lacks_policy;
-  entry.mapping =
-      WithDenies(entry.mapping.value_or(entry.offered ? in_force->second : denies), denies);
-  return entry;
 }
 
 std::string FindLackingDeny(const StoredIdentities& stored, const Entries& entries) {
@@ -166,7 +99,6 @@ api::Identities PlanLdapPromotion(const StoredIdentities& stored, const Entries&
                                   api::PromoteCopyResponse& response) {
   api::Identities changes;
   const std::string lacking = FindLackingDeny(stored, entries);
-  if (lacking.empty()) changes = PlanAbsentMappings(stored, entries);
   for (const auto& [name, entry] : entries) {
     WarnOfOtherDenies(stored, entry, response);
     if (entry.state != Entry::State::kReceived) continue;

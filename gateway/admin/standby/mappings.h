@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <array>
-#include <set>
 #include <string>
 
 #include "absl/functional/function_ref.h"
@@ -17,19 +15,9 @@
 
 namespace ballast::admin::standby {
 
-// Splits the records of a transfer so that a Deny is written first and removed last. Pure.
-std::array<Entries, 3> OrderByDenies(const Entries& records, const Entries& before,
-                                     const StoredIdentities& stored);
-
-// The entry with the policies that a page with an empty range sends ahead. A later page brings the
-// whole mapping, and reports its problems. Pure.
-Entry AddDenies(Entry entry, const api::Identities::Mapping& denies, const std::string& source,
-                const StoredIdentities& stored, const std::set<EntryName>& left_out);
-
-// Ends a transfer that began with the entries `before`. The mappings go in one step, and after the
-// keys are disabled, so that no Allow outlasts a Deny. A repetition completes it.
+// Takes the offered mappings out of force, in one step. A repetition completes it.
 absl::Status WithdrawMappings(client::Client& client, const api::Identities::Mappings& withdrawn,
-                              const Entries& before, absl::FunctionRef<absl::Status()> go_on);
+                              absl::FunctionRef<absl::Status()> go_on);
 
 // What a promotion puts in force. Adds the changes and warnings to `response`. Pure.
 api::Identities PlanLdapPromotion(const StoredIdentities& stored, const Entries& entries,

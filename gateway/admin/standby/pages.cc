@@ -6,13 +6,11 @@
 #include <set>
 #include <utility>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "common/base/byte_units.h"
 #include "common/types/key.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/standby/entries.h"
-#include "gateway/s3/model/interim_policy.h"
 #include "protos/admin_identities.pb.h"
 
 namespace ballast::admin::standby {
@@ -21,47 +19,6 @@ namespace {
 constexpr size_t kPageBytesMax =
     KiB(512);  // as JSON; the other half of a request is for `left_out`
 constexpr size_t kPageEntriesMax = 1000;
-
-// Pages with an empty range, which only add the policies that may deny to their mappings.
-std::vector<api::ReceiveSettingsRequest> PlanDenyPages(const StoredIdentities& stored) {
-  std::vector<api::ReceiveSettingsRequest> pages;
-  size_t bytes = 0;
-  size_t entries = 0;
-  for (const auto& [name, mapping] : stored.mappings) {
-    if (mapping.only_allows()) continue;
-    api::Identities::Mapping denies = mapping;
-    denies.clear_policies();
-    for (const std::string& policy : mapping.policies().names()) {
-      if (!stored.policies.contains(policy) || s3::MayDeny(stored.policies.at(policy).text))
-        denies.mutable_policies()->add_names(policy);
-    }
-    const size_t size = JsonText(ToJson(denies)).size();
-    if (pages.empty() || entries == kPageEntriesMax || bytes + size > kPageBytesMax) {
-      api::ReceiveSettingsRequest& page = pages.emplace_back();
-      *page.mutable_after() = *page.mutable_through() = EntryMessage({Kind::kMapping, ""});
-      bytes = entries = 0;
-    }
-    bytes += size;
-    ++entries;
-    *pages.back().mutable_identities()->mutable_ldap()->add_mappings() = std::move(denies);
-  }
-  return pages;
-}
-
-// If the mappings take several pages, their Denies go between the policies and the first mapping.
-void SendDeniesFirst(const StoredIdentities& stored,
-                     std::vector<api::ReceiveSettingsRequest>& pages) {
-  const auto has_mappings = [](const auto& page) { return page.identities().has_ldap(); };
-  if (absl::c_count_if(pages, has_mappings) < 2) return;
-  std::vector<api::ReceiveSettingsRequest> added = PlanDenyPages(stored);
-  const auto first = absl::c_find_if(pages, has_mappings);
-  api::ReceiveSettingsRequest& rest = added.emplace_back();
-  *rest.mutable_identities()->mutable_ldap() = first->identities().ldap();
-  first->mutable_identities()->clear_ldap();
-  *rest.mutable_through() = first->through();
-  *rest.mutable_after() = *first->mutable_through() = EntryMessage({Kind::kMapping, ""});
-  pages.insert(first + 1, added.begin(), added.end());
-}
 
 }  // namespace
 
@@ -124,7 +81,6 @@ std::vector<api::ReceiveSettingsRequest> PlanPages(const std::string& source,
     *page_for({Kind::kBucket, bucket.name()}, bucket).add_buckets() = bucket;
   }
   while (!skipped.empty()) skip_next();
-  SendDeniesFirst(stored, pages);
   // Version 1.0 refuses these, so they come last, in pages whose range is empty.
   size_t removed = 0;
   for (const std::string& id : all.removed_users().names()) {

@@ -11,6 +11,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/admin/rate_limits.h"
 #include "gateway/admin/standby/bucket_settings.h"
+#include "gateway/admin/standby/closures.h"
 #include "gateway/admin/standby/mappings.h"
 #include "gateway/admin/standby/namesakes.h"
 #include "gateway/s3/ldap/person.h"
@@ -31,11 +32,15 @@ EntryName NameOf(const Identities::Key& key) { return {Kind::kKey, key.id()}; }
 void Append(const Identities::Policy& policy, Identities& to) { *to.add_policies() = policy; }
 // Members and secrets would reach entries other than the named one.
 void Append(const Identities::Group& group, Identities& to) {
-  (*to.add_groups() = group).clear_members();
+  Identities::Group& added = *to.add_groups() = group;
+  added.clear_members();
+  added.set_disabled(group.disabled());  // an omitted field would keep its closure
+  added.mutable_policies();
 }
 void Append(const Identities::User& user, Identities& to) {
   Identities::User& added = *to.add_users() = user;
   added.clear_secret();
+  added.set_disabled(user.disabled());
   if (user.has_ldap()) {  // so that HasRightsWithoutMapping sees all that the user will have
     added.set_policy(user.policy());
     added.set_create_buckets(user.create_buckets());
@@ -80,9 +85,11 @@ void ForEachEntry(const Identities& identities, const Visit& visit) {
 
 class ReceivePlanner {
  public:
-  ReceivePlanner(const api::ReceiveSettingsRequest& request, const StoredIdentities& stored,
-                 const Entries& entries)
-      : request_(request), stored_(stored), entries_(entries) {}
+  ReceivePlanner(const std::vector<api::ReceiveSettingsRequest>& pages,
+                 const StoredIdentities& stored, const Entries& entries)
+      : pages_(pages), stored_(stored), entries_(entries) {
+    for (const api::ReceiveSettingsRequest& page : pages) request_.MergeFrom(page);
+  }
 
   absl::StatusOr<ReceivePlan> Plan(const std::string& caller_key) && {
     for (const api::StandbyEntry& entry : request_.left_out()) {
@@ -94,7 +101,8 @@ class ReceivePlanner {
     PlanMappings();
     RETURN_IF_ERROR(PlanOthers());
     for (const api::BucketSettings& settings : request_.buckets()) PlanBucket(settings);
-    RETURN_IF_ERROR(PlanAbsent());
+    for (const api::ReceiveSettingsRequest& page : pages_) RETURN_IF_ERROR(PlanAbsent(page));
+    if (!offered_.empty()) PlanWithdrawal();
     ReportKeysOfNamesakes();
     return std::move(plan_);
   }
@@ -166,15 +174,6 @@ class ReceivePlanner {
   // Records even those that are left out, because a promotion must know whether they deny.
   void PlanMappings() {
     if (!request_.identities().has_ldap()) return;
-    if (request_.after().kind() == "mapping" && request_.through().kind() == "mapping" &&
-        request_.after().name() == request_.through().name()) {
-      for (const auto& denies : request_.identities().ldap().mappings()) {
-        const EntryName name{Kind::kMapping, MappingName(denies)};
-        const Entry before = entries_.contains(name) ? entries_.at(name) : Entry();
-        Accept(name, AddDenies(before, denies, request_.source(), stored_, left_out_));
-      }
-      return;
-    }
     Identities checked;
     *checked.mutable_policies() = request_.identities().policies();
     *checked.mutable_ldap() = request_.identities().ldap();
@@ -376,17 +375,16 @@ class ReceivePlanner {
   }
 
   // One that was left out counts as absent: its old form may have rights that the source has taken away.
-  absl::Status PlanAbsent() {
+  absl::Status PlanAbsent(const api::ReceiveSettingsRequest& page) {
     auto next = entries_.begin();
-    if (request_.has_after()) {
+    if (page.has_after()) {
       ASSIGN_OR_RETURN(const EntryName after,
-                       ParseEntryName(request_.after().kind(), request_.after().name()));
+                       ParseEntryName(page.after().kind(), page.after().name()));
       next = entries_.upper_bound(after);
     }
     std::optional<EntryName> through;
-    if (request_.has_through()) {
-      ASSIGN_OR_RETURN(through,
-                       ParseEntryName(request_.through().kind(), request_.through().name()));
+    if (page.has_through()) {
+      ASSIGN_OR_RETURN(through, ParseEntryName(page.through().kind(), page.through().name()));
     }
     for (; next != entries_.end() && (!through.has_value() || next->first <= *through); ++next) {
       const auto& [name, entry] = *next;
@@ -404,11 +402,27 @@ class ReceivePlanner {
     return absl::OkStatus();
   }
 
+  // A promotion restores the offered mappings that no page covers.
+  void PlanWithdrawal() {
+    for (const EntryName& name : offered_) {
+      if (accepted_.contains(name) || plan_.records.contains(name)) continue;
+      (plan_.records[name] = entries_.at(name)).mapping = stored_.mappings.at(name.name);
+    }
+    for (const auto& [name, user] : stored_.users) {
+      if (!s3::ldap::IsDirectoryUser(user) || own_.contains({Kind::kUser, name})) continue;
+      plan_.unmapped_users.push_back(name);
+    }
+  }
+
   void Revoke(const EntryName& name) {
     if (name.kind == Kind::kGroup && stored_.groups.contains(name.name)) {
       Identities::Group& group = *plan_.revocations.add_groups();
       group.set_name(name.name);
       group.set_disabled(true);
+      Identities::Names& kept = *group.mutable_policies();
+      for (const std::string& policy : stored_.groups.at(name.name).policies) {
+        if (policy != kClosedGroupPolicy) kept.add_names(policy);
+      }
     } else if (name.kind == Kind::kUser && stored_.users.contains(name.name)) {
       Identities::User& user = *plan_.revocations.add_users();
       user.set_name(name.name);
@@ -421,7 +435,8 @@ class ReceivePlanner {
     }
   }
 
-  const api::ReceiveSettingsRequest& request_;
+  const std::vector<api::ReceiveSettingsRequest>& pages_;
+  api::ReceiveSettingsRequest request_;  // their contents
   const StoredIdentities& stored_;
   const Entries& entries_;
   std::string caller_user_;
@@ -432,64 +447,18 @@ class ReceivePlanner {
   ReceivePlan plan_;
 };
 
-// Empty records for all but the built-in policies and the users of OpenID providers.
-Entries EntriesExceptKeys(const StoredIdentities& stored) {
-  Entries all;
-  for (const auto& [name, policy] : stored.policies) {
-    if (!policy.built_in) all[{Kind::kPolicy, name}];
-  }
-  for (const auto& [name, group] : stored.groups) all[{Kind::kGroup, name}];
-  for (const auto& [name, mapping] : stored.mappings) all[{Kind::kMapping, name}];
-  for (const auto& [name, user] : stored.users) {
-    if (IsTransferred(user)) all[{Kind::kUser, name}];
-  }
-  return all;
-}
-
 }  // namespace
 
 absl::StatusOr<ReceivePlan> PlanReceive(const api::ReceiveSettingsRequest& request,
                                         const StoredIdentities& stored, const Entries& entries,
                                         const std::string& caller_key) {
-  return ReceivePlanner(request, stored, entries).Plan(caller_key);
+  return PlanTransfer({request}, stored, entries, caller_key);
 }
 
-Entries PlanLocal(const StoredIdentities& stored, const Entries& entries) {
-  Entries local = EntriesExceptKeys(stored);
-  for (const auto& [id, key] : stored.keys) local[{Kind::kKey, id}];
-  for (const auto& [name, entry] : entries) local.erase(name);
-  for (const std::string& user : FindNamesakes(stored, entries, "").users) {
-    const auto found = entries.find({Kind::kUser, user});
-    if (found != entries.end() && found->second.is_own())
-      local[found->first] = {.generation = found->second.generation, .conflicts = true};
-  }
-  for (auto& [name, entry] : local) entry.state = Entry::State::kLocal;
-  return local;
-}
-
-Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries) {
-  Entries offered = EntriesExceptKeys(stored);
-  for (const auto& [id, key] : stored.keys) {
-    const bool is_restricted = key.read_only || !key.buckets.empty() || !key.policy.empty();
-    if (key.user.empty() ? is_restricted : IsTransferred(key, stored)) {
-      offered[{Kind::kKey, id}];
-    }
-  }
-  for (const auto& [name, entry] : entries) {
-    if (entry.state == Entry::State::kLocal) offered.erase(name);
-    if (entry.state == Entry::State::kLocal ||
-        (entry.state == Entry::State::kShared && !offered.contains(name))) {
-      continue;
-    }
-    Entry& record = offered[name] = entry.is_own() ? Entry() : entry;
-    record.source.clear();
-    record.generation = entry.generation;
-  }
-  for (auto& [name, entry] : offered) {
-    entry.offered = name.kind == Kind::kMapping && stored.mappings.contains(name.name) &&
-                    !HasOwnMapping(stored, entry);
-  }
-  return offered;
+absl::StatusOr<ReceivePlan> PlanTransfer(const std::vector<api::ReceiveSettingsRequest>& pages,
+                                         const StoredIdentities& stored, const Entries& entries,
+                                         const std::string& caller_key) {
+  return ReceivePlanner(pages, stored, entries).Plan(caller_key);
 }
 
 }  // namespace ballast::admin::standby

@@ -25,14 +25,19 @@ struct ReceivePlan {
   api::Identities changes;      // as in IdentityPlan
   std::vector<api::BucketSettings> buckets;
   api::ReceiveSettingsResponse response;
-  // Offered mappings, to take out of force when the transfer is complete.
+  // Offered mappings, to take out of force before the above, and the directory users who lose them.
   api::Identities::Mappings withdrawn = {};
+  std::vector<std::string> unmapped_users = {};
 };
 
 // `caller_key` may be empty. It, its user, and their groups and policies are never changed. INVALID_ARGUMENT.
 absl::StatusOr<ReceivePlan> PlanReceive(const api::ReceiveSettingsRequest& request,
                                         const StoredIdentities& stored, const Entries& entries,
                                         const std::string& caller_key);
+// The same for all pages of a transfer.
+absl::StatusOr<ReceivePlan> PlanTransfer(const std::vector<api::ReceiveSettingsRequest>& pages,
+                                         const StoredIdentities& stored, const Entries& entries,
+                                         const std::string& caller_key);
 
 // The records that mark, at a promotion, the identities that only this store has.
 Entries PlanLocal(const StoredIdentities& stored, const Entries& entries);

@@ -14,7 +14,10 @@
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
 #include "client/admin/records.h"
+#include "client/records/kinds.h"
 #include "common/base/status_macros.h"
+#include "common/base/uuid.h"
+#include "common/types/reserved_keys.h"
 #include "gateway/admin/contract.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/identity_transfer.h"
@@ -24,6 +27,7 @@
 #include "gateway/admin/standby/entry_records.h"
 #include "gateway/admin/standby/pages.h"
 #include "gateway/replication/bucket_claims.h"
+#include "gateway/replication/recovery/consistent_rights.h"
 #include "gateway/replication/remote_bucket.h"
 #include "gateway/s3/ldap/person.h"
 #include "gateway/s3/model/buckets.h"
@@ -75,13 +79,57 @@ absl::StatusOr<std::optional<api::ReceiveSettingsResponse>> Post(
   return response;
 }
 
-absl::StatusOr<std::vector<api::BucketSettings>> ReadBuckets(client::Client& client,
-                                                             const std::string& destination,
-                                                             s3::importer::Store& remote,
-                                                             std::set<EntryName>& unreadable,
-                                                             std::set<std::string>& incomplete,
-                                                             std::vector<std::string>& warnings) {
-  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(client).List());
+struct SourceRecords {
+  StoredIdentities identities;
+  UnreadableIdentities lacking;
+  std::vector<s3::Bucket> buckets;
+};
+
+absl::StatusOr<SourceRecords> ReadSourceRecords(client::Client& client,
+                                                absl::FunctionRef<absl::Status()> go_on,
+                                                std::vector<std::string>& warnings) {
+  SourceRecords records;
+  StoredIdentities& stored = records.identities;
+  const auto read = [&]() -> absl::Status {
+    RETURN_IF_ERROR(go_on());
+    ASSIGN_OR_RETURN(stored, ReadIdentities(client));
+    ASSIGN_OR_RETURN(records.lacking, DisableUsersOfUnreadable(client, stored));
+    ASSIGN_OR_RETURN(records.buckets, s3::Buckets(client).List());
+    return absl::OkStatus();
+  };
+  ASSIGN_OR_RETURN(const auto changing, recovery::ReadRightsConsistently(client, read));
+  for (const std::string& key : changing) {
+    const std::string name = key.substr(client::KindOfRecord(key)->prefix().size());
+    const bool is_key = absl::StartsWith(key, kAccessKeysPrefix);
+    if (is_key ? !stored.keys.contains(name) : !stored.users.contains(name)) continue;
+    (is_key ? stored.keys[name].disabled : stored.users[name].disabled) = true;
+    warnings.push_back(absl::StrCat(client::RecordSubject(key),
+                                    " was being changed, and is disabled until the next transfer"));
+  }
+  // A promoted copy's own keys would work at the old source after the switch back.
+  ASSIGN_OR_RETURN(const Entries entries, ReadEntries(client));
+  for (const auto& [name, entry] : entries) {
+    if (name.kind == Kind::kKey && entry.state == Entry::State::kLocal) {
+      stored.keys.erase(name.name);
+    }
+  }
+  return records;
+}
+
+void NumberPages(std::vector<api::ReceiveSettingsRequest>& pages) {
+  api::ReceiveSettingsRequest::Position position;
+  position.set_transfer(static_cast<uint32_t>(MakeSeed()));
+  position.set_count(static_cast<uint32_t>(pages.size()));
+  for (api::ReceiveSettingsRequest& page : pages) {
+    *page.mutable_position() = position;
+    position.set_index(position.index() + 1);
+  }
+}
+
+absl::StatusOr<std::vector<api::BucketSettings>> ClaimBuckets(
+    client::Client& client, const std::vector<s3::Bucket>& buckets, const std::string& destination,
+    s3::importer::Store& remote, std::set<EntryName>& unreadable, std::set<std::string>& incomplete,
+    std::vector<std::string>& warnings) {
   const auto follows_rule = [&](const s3::ReplicationTarget& target) {
     return target.from_all && target.destination == destination && !target.rules.empty();
   };
@@ -216,29 +264,25 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
         "--allow-plaintext'");
   }
   RETURN_IF_ERROR(CompareIntegrations(client, *probe, result.warnings));
-  ASSIGN_OR_RETURN(StoredIdentities stored, ReadIdentities(client));
-  // A promoted copy's own keys would work at the old source after the switch back.
-  ASSIGN_OR_RETURN(const Entries entries, ReadEntries(client));
-  for (const auto& [name, entry] : entries) {
-    if (name.kind == Kind::kKey && entry.state == Entry::State::kLocal)
-      stored.keys.erase(name.name);
-  }
-  ASSIGN_OR_RETURN(const UnreadableIdentities lacking, DisableUsersOfUnreadable(client, stored));
+  ASSIGN_OR_RETURN(SourceRecords records, ReadSourceRecords(client, go_on, result.warnings));
+  auto& [stored, lacking, all_buckets] = records;
   RETURN_IF_ERROR(RemoveRefusedLdap(store, stored, result.warnings));
   std::set<EntryName> unreadable;
   for (const std::string& name : lacking.policies) unreadable.insert({Kind::kPolicy, name});
   for (const std::string& name : lacking.groups) unreadable.insert({Kind::kGroup, name});
   std::set<std::string> incomplete;
-  ASSIGN_OR_RETURN(const auto buckets, ReadBuckets(client, destination_name, store, unreadable,
-                                                   incomplete, result.warnings));
+  ASSIGN_OR_RETURN(const auto buckets, ClaimBuckets(client, all_buckets, destination_name, store,
+                                                    unreadable, incomplete, result.warnings));
   for (const EntryName& name : unreadable) {
     result.warnings.push_back(absl::StrCat(KindText(name.kind), " '", name.name,
                                            "' is left out: its record cannot be read"));
   }
   std::vector<api::StandbyEntry> left_out;
   absl::Status missing;
-  for (api::ReceiveSettingsRequest& page : PlanPages(
-           destination.SourceId(client.cluster().cluster_id()), stored, buckets, unreadable)) {
+  std::vector<api::ReceiveSettingsRequest> pages =
+      PlanPages(destination.SourceId(client.cluster().cluster_id()), stored, buckets, unreadable);
+  if (probe->atomic()) NumberPages(pages);
+  for (api::ReceiveSettingsRequest& page : pages) {
     RETURN_IF_ERROR(go_on());
     page.mutable_left_out()->Add(left_out.begin(), left_out.end());
     auto posted = Post(store, page);
@@ -272,9 +316,8 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
           absl::StrCat("key '", id, "' is also the destination's own, and can write there"));
     }
     for (const std::string& name : response->missing_buckets()) {
-      missing.Update(
-          absl::NotFoundError(absl::StrCat("the destination does not have the bucket '",
-                                           name.substr(0, kQuotedNameBytesMax), "' yet")));
+      missing.Update(absl::NotFoundError(
+          absl::StrCat(kLacksBucket, " '", name.substr(0, kQuotedNameBytesMax), "' yet")));
     }
   }
   RETURN_IF_ERROR(deleted);

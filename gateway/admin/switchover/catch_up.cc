@@ -9,6 +9,7 @@
 #include "common/base/printable.h"
 #include "common/env/clock.h"
 #include "gateway/admin/standby/progress.h"
+#include "gateway/admin/standby/transfer.h"
 #include "gateway/replication/progress.h"
 #include "gateway/s3/model/integration_rules.h"
 
@@ -18,6 +19,8 @@ namespace {
 constexpr uint32_t kChangesPollMs = 1000;
 // Keys can fail until the peer has received the settings.
 constexpr absl::Duration kObstacleTimeout = absl::Seconds(30);
+constexpr absl::Duration kNewBucketTimeout = absl::Seconds(15);
+constexpr absl::Duration kNewBucketPoll = absl::Milliseconds(200);
 
 absl::Status IncompleteCopy(const std::string& reason, const char* command) {
   return absl::FailedPreconditionError(
@@ -41,11 +44,44 @@ absl::StatusOr<api::ReplicationStatus> StatusWithErrors(Call& call,
   return CallHere<api::ReplicationStatus>(call, request);
 }
 
+// Whether something has yet to arrive, and nothing fails for another reason than a new bucket.
+bool IsStillArriving(api::ReplicationStatus status) {
+  bool is_arriving = false;
+  for (api::ReplicationProgress& target : *status.mutable_targets()) {
+    const std::string& error =
+        target.failures().empty() ? target.destination_error() : target.failures(0).error();
+    if (absl::StrContains(error, "NoSuchBucket")) {
+      target.Clear();
+      target.set_state("first_copy");
+    }
+    is_arriving |= target.state() == "first_copy";
+  }
+  for (api::SettingsProgress& settings : *status.mutable_settings()) {
+    if (absl::StrContains(settings.error(), standby::kLacksBucket)) settings.set_state("pending");
+    is_arriving |= settings.state() == "pending";
+  }
+  status.clear_warnings();
+  return is_arriving && ObstacleOf(status).empty();
+}
+
+// A bucket that was just created takes a moment to reach the copy.
+absl::StatusOr<api::ReplicationStatus> AwaitNewBuckets(Call& call, const std::string& destination,
+                                                       Report report) {
+  const SteadyTime end = RealClock().SteadyNow() + std::min(call.timeout / 2, kNewBucketTimeout);
+  while (true) {
+    ASSIGN_OR_RETURN(api::ReplicationStatus status, StatusWithErrors(call, destination));
+    if (!IsStillArriving(status) || RealClock().SteadyNow() >= end) return status;
+    RETURN_IF_ERROR(report(api::SwitchProgress()));
+    if (call.cancel.WaitFor(kNewBucketPoll)) return absl::CancelledError("interrupted");
+  }
+}
+
 // What cannot be repaired is mostly an older version that the peer had deleted. It stays in this store.
 absl::Status RepairCopy(Session& session) {
   api::VerifyReplicationRequest request;
   request.set_destination(session.record.destination());
   request.set_repair(true);
+  request.set_keep_complete(true);
   return FollowHere<api::VerifyReplicationResponse>(
       session.call, request, [&](const api::VerifyReplicationResponse& one) {
         const uint64_t left = one.missing_keys() + one.different_keys() - one.repaired_keys();
@@ -61,7 +97,7 @@ absl::Status RepairCopy(Session& session) {
 }  // namespace
 
 absl::Status CheckCopy(Call& call, const std::string& destination, Report report) {
-  ASSIGN_OR_RETURN(const api::ReplicationStatus status, StatusWithErrors(call, destination));
+  ASSIGN_OR_RETURN(const api::ReplicationStatus status, AwaitNewBuckets(call, destination, report));
   if (const std::string obstacle = ObstacleOf(status); !obstacle.empty())
     return IncompleteCopy(obstacle, "status");
   for (const api::SettingsProgress& settings : status.settings()) {
@@ -76,6 +112,7 @@ absl::Status CheckCopy(Call& call, const std::string& destination, Report report
     return IncompleteCopy("the first copy or a repair is still running", "wait");
   api::VerifyReplicationRequest request;
   request.set_destination(destination);
+  request.set_keep_complete(true);  // a refused switch changes nothing
   return FollowHere<api::VerifyReplicationResponse>(
       call, request, [&](const api::VerifyReplicationResponse& one) {
         for (const auto& difference : one.differences()) {

@@ -4,7 +4,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/write_fence.h"
-#include "client/master/cache_age.h"
 #include "common/base/log.h"
 #include "common/env/clock.h"
 #include "common/types/unbucketed.h"
@@ -138,6 +137,7 @@ absl::Status WithdrawPeersPolicies(Session& session) {
                      s3::Destinations(call.client).Open(session.record.destination()));
     api::ReceiveSettingsRequest request;
     request.set_source(peer.SourceId(call.cluster_id()));
+    request.mutable_position()->set_count(1);
     *request.add_buckets() = *entry.bucket;
     // This range disables the users' keys, also those of the bucket's owner, until that transfer.
     *request.mutable_after() = standby::EntryMessage({standby::Kind::kKey, ""});
@@ -159,7 +159,6 @@ absl::Status Promote(Session& session, const api::SwitchRule& rule) {
   ASSIGN_OR_RETURN(const api::SwitchProgress progress,
                    PromoteHere(session.call, /*dry_run=*/false));
   RETURN_IF_ERROR(StartRule(session, rule));
-  client::CacheAge::AwaitExpiry();  // endpoints may still have the keys and settings of the standby
   RETURN_IF_ERROR(Lift(session));
   session.report(progress).IgnoreError();  // the step is done, even if its caller has left
   return absl::OkStatus();

@@ -8,10 +8,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/write_fence.h"
-#include "client/master/cache_age.h"
 #include "common/base/printable.h"
 #include "common/env/clock.h"
 #include "gateway/admin/standby/entry_records.h"
+#include "gateway/admin/standby/receiver.h"
 #include "gateway/admin/switchover/link.h"
 #include "gateway/admin/switchover/steps.h"
 #include "gateway/replication/progress.h"
@@ -89,17 +89,30 @@ absl::StatusOr<Record> PlanTakeover(const api::SwitchState& state, const standby
 
 // PromoteCopy refuses a store that has received no settings.
 absl::Status MarkPromoted(Call& call) {
-  standby::Lease lease(call.client, s3::kStandbyDirectory, "state");
-  RETURN_IF_ERROR(call.Await(call.timeout, [&] { return lease.Acquire(); }));
-  lease.content()["promoted"] = true;
-  return lease.Release();
+  return standby::WithState(call, [&call](standby::Lease& state) -> absl::Status {
+    RETURN_IF_ERROR(standby::Receiver(call, state).Settle(/*dry_run=*/false).status());
+    state.content()["promoted"] = true;
+    return absl::OkStatus();
+  });
+}
+
+// With those of a committed transfer that was interrupted.
+absl::StatusOr<standby::Entries> ReadSettledEntries(Call& call) {
+  standby::Lease seen(call.client, s3::kStandbyDirectory, "state");
+  RETURN_IF_ERROR(seen.Read(&call.cancel));
+  if (!standby::StagedTransfers(call.client, seen).CommittedSources().empty()) {
+    RETURN_IF_ERROR(standby::WithState(call, [&call](standby::Lease& state) {
+      return standby::Receiver(call, state).Settle(/*dry_run=*/true).status();
+    }));
+  }
+  return standby::ReadEntries(call.client);
 }
 
 }  // namespace
 
 absl::Status TakeOver(Call& call, const api::TakeOverRequest& request, Report report) {
   ASSIGN_OR_RETURN(const api::SwitchState state, ReadState(call, {}));
-  ASSIGN_OR_RETURN(const standby::Entries entries, standby::ReadEntries(call.client));
+  ASSIGN_OR_RETURN(const standby::Entries entries, ReadSettledEntries(call));
   ASSIGN_OR_RETURN(const v1::WriteFence fence, client::ReadWriteFence(call.client, &call.cancel));
   const bool is_fenced = fence.state() != v1::WriteFence::STATE_UNSPECIFIED;
   api::ReplicationStatus status;
@@ -115,7 +128,6 @@ absl::Status TakeOver(Call& call, const api::TakeOverRequest& request, Report re
   const auto promote = [&]() -> absl::Status {
     if (entries.empty()) return absl::OkStatus();
     ASSIGN_OR_RETURN(progress, PromoteHere(call, request.dry_run()));
-    if (!request.dry_run()) client::CacheAge::AwaitExpiry();
     return absl::OkStatus();
   };
   const auto take_over = [&](Session& session) -> absl::Status {

@@ -16,6 +16,7 @@
 #include "client/records/legacy_forms.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
+#include "gateway/replication/recovery/consistent_rights.h"
 
 namespace ballast::recovery {
 namespace {
@@ -67,9 +68,17 @@ absl::Status DescribeRecords(client::Client& client, client::Cancellation& cance
     listed.erase(key);
     return true;
   };
-  RETURN_IF_ERROR(ScanRestoredKinds(client, cancel, list, add));
+  const auto read = [&] {
+    description.clear_records();
+    return ScanRestoredKinds(client, cancel, list, add);
+  };
+  ASSIGN_OR_RETURN(const auto changing, ReadRightsConsistently(client, read));
   client::SealingKeys keys(client);
   for (Description::Record& record : *description.mutable_records()) {
+    if (changing.contains(record.key())) {
+      record.clear_text();
+      record.set_unreadable(true);
+    }
     const std::optional<client::SealedSecret> sealed =
         client::SealedSecretIn(record.key(), record.text());
     if (!sealed.has_value()) continue;

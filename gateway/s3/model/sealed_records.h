@@ -35,7 +35,7 @@ class SealedRecords {
   struct Kind {
     absl::string_view prefix;
     absl::string_view noun;
-    size_t count_max = 0;            // at most kListPageMax
+    size_t count_max = 0;
     absl::string_view replace_hint;  // what to do if a name is in use
     absl::string_view repair_hint;   // and if a record cannot be read
   };

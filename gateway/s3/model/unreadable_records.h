@@ -10,6 +10,10 @@
 
 namespace ballast::s3 {
 
+// The text of a named policy.
+inline constexpr char kDenyAllPolicy[] =
+    R"({"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]})";
+
 // A finding for each of the first few system records that cannot be read, or that no backup holds. Empty if the
 // masters do not respond.
 std::vector<v1::Finding> FindUnreadableRecords(client::Client& client,

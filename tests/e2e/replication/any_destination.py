@@ -307,7 +307,7 @@ class Faults:
         self.assertIn("1 different", self.source.run("replicate", "verify", self.bucket, status=1))
         self.assertRegex(self.source.run("replicate", "verify", self.bucket, "--repair", status=1),
                          r"somebody else wrote.*\n.*0 extra; 1 cannot be repaired")
-        self.wait()
+        self.assertEqual(self.progress()["state"], "differs")
 
     def test_an_object_that_somebody_else_wrote_is_kept_and_reported(self):
         self.begin(versioned=False)

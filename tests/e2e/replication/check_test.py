@@ -138,6 +138,16 @@ class CloudTest(CheckCase):
         self.copy.before = lambda request: request.operation == "GetBucketLifecycle" and Response(200, rules)
         self.assertIn("0 missing", self.verify())
 
+    def test_what_verify_finds_withdraws_the_time_until_it_is_repaired(self):
+        self.fill(*map(str, range(34)))
+        self.stored.clear()
+        self.verify(status=1)
+        progress = self.progress()
+        self.assertEqual((progress["state"], progress.get("complete_unix_ms")), ("differs", None))
+        self.assertEqual(progress["check"]["differing_keys"], 34)
+        self.verify("--repair")
+        self.wait()
+
     def test_verify_counts_an_unlisted_key_as_missing(self):
         self.fill("hidden", versioned=False)
         self.copy.unlisted.add("hidden")

@@ -123,13 +123,12 @@ class LdapTest(WholeStoreCase):
             "policies": [{"name": "barred", "policy": policy({"Effect": "Deny", "Action": "s3:*"})}],
             "ldap": {"mappings": mappings}})
         poll_until(lambda: refused, CALL_SECONDS, "the second page of mappings")
-        self.assertIn("was interrupted", str(self.admin(self.away, "PromoteCopy")["warnings"]))
-        self.assertEqual(list(map(self.mappings(self.away).get, ("cn=g000", self.bob, self.carol))),
-                         [["readwrite"], ["barred", "readonly"], ["barred"]])
+        self.admin(self.away, "PromoteCopy")
+        self.assertEqual(self.mappings(self.away), {self.staff: ["readwrite"], self.bob: ["readonly"]})
         self.admin(self.away, "DemoteCopy")
         proxy.intercept = lambda exchange: None
         poll_until(lambda: self.settings(self.home)["state"] == "complete", CALL_SECONDS, "a complete transfer")
-        self.assertNotIn("was interrupted", str(self.admin(self.away, "PromoteCopy")))
+        self.admin(self.away, "PromoteCopy")
         self.assertEqual(self.mappings(self.away), self.mappings(self.home))
 
     @full_only
@@ -144,8 +143,7 @@ class LdapTest(WholeStoreCase):
         self.send(self.home, "next", sent, through={"kind": "mapping", "name": f"user {self.bob}"})
         self.assertEqual(self.mappings(self.home), before)
         self.admin(self.home, "PromoteCopy")
-        self.assertEqual(self.mappings(self.home),
-                         {self.staff: ["readonly"], self.bob: ["barred"], self.carol: ["barred"]})
+        self.assertEqual(self.mappings(self.home), before)
         self.admin(self.home, "DemoteCopy")
         self.send(self.home, "next", sent)
         self.assertEqual(self.mappings(self.home), {})

@@ -166,6 +166,22 @@ class SwitchTest(WholeStoreCase):
                 self.assertEqual(target.listing("plain").count(key), len(writers))
             self.home.wait()
 
+    @full_only
+    def test_a_switch_waits_for_a_bucket_that_was_just_created(self):
+        transfers = []
+
+        def delay(exchange):
+            if b'"fresh"' in exchange.request_body and "ReceiveSettings" in exchange.path:
+                transfers.append(exchange)
+            if exchange.path.rstrip("/") == "/fresh" and exchange.method == "PUT":
+                poll_until(lambda: len(transfers) > 2, 30, "the settings overtake the bucket")
+        self.proxy.intercept = delay
+        self.home.create_bucket("fresh")
+        self.home.s3.put_object(Bucket="fresh", Key="key", Body=b"new")
+        poll_until(lambda: transfers, 30, "the settings are sent")
+        self.assertTrue(self.step("switch", steps=0))
+        self.assertEqual(self.away.bodies("fresh"), {"key": b"new"})
+
     def test_errors_a_dry_run_and_a_cancellation_change_nothing(self):
         home, away = self.home, self.away
         before = self.configuration()

@@ -9,7 +9,9 @@ ballast_test(s3_rules_test LABEL integration
     bucket_creation_test.cc
     bucket_pages_test.cc
     bucket_settings_test.cc
+    copy_records_test.cc
     failing_items_test.cc
+    interrupted_transfer_test.cc
     limited_rights_test.cc
     object_attributes_test.cc
     rate_limits_test.cc

@@ -14,3 +14,6 @@ ballast_test(reservation_test LABEL unit SOURCES fetch_cursors_test.cc reservati
 if(BALLAST_GRPC)
   ballast_test(limitations_test LABEL unit SOURCES limitations_test.cc DEPS replication_progress)
 endif()
+if(BALLAST_GRPC)
+  ballast_test(settings_diff_test LABEL unit SOURCES settings_diff_test.cc DEPS admin_switchover)
+endif()

@@ -6,6 +6,7 @@
 #include <iostream>
 #include <utility>
 
+#include "client/admin/records.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "tests/integration/s3/same_answers/answers.h"
@@ -114,6 +115,10 @@ class SameAnswersTest : public ::testing::TestWithParam<uint64_t> {
   }
 
   void CheckRestore() {
+    // Not earlier, because every transfer removes such a remainder of an interrupted one.
+    ASSERT_TRUE(client::Records(store_.client(), "s3/standby/pages")
+                    .Write("0123456789abcdef-0", {{"secrets", "CgRob21l"}}, 0)
+                    .ok());
     // The lifecycle job writes the last kind.
     ASSERT_TRUE(Eventually([this] {
       NoteRecordSizes(store_, restored_);

@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/standby/receiver.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "client/admin/records.h"
+#include "client/master/cache_age.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "gateway/admin/methods/identity_transfer.h"
+#include "gateway/admin/standby/bucket_deletions.h"
+#include "gateway/admin/standby/bucket_settings.h"
+#include "gateway/admin/standby/closures.h"
+#include "gateway/admin/standby/entry_records.h"
+#include "gateway/admin/standby/mappings.h"
+#include "gateway/admin/standby/own_settings.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/reached_level.h"
+#include "gateway/s3/model/standby_role.h"
+
+namespace ballast::admin::standby {
+namespace {
+
+absl::Status CheckPage(const api::ReceiveSettingsRequest& page) {
+  std::vector<api::StandbyEntry> names(page.left_out().begin(), page.left_out().end());
+  if (page.has_after()) names.push_back(page.after());
+  if (page.has_through()) names.push_back(page.through());
+  for (const api::StandbyEntry& name : names) {
+    RETURN_IF_ERROR(ParseEntryName(name.kind(), name.name()).status());
+  }
+  return page.has_position() && page.position().index() >= page.position().count()
+             ? absl::InvalidArgumentError("a page's 'index' must be less than its 'count'")
+             : absl::OkStatus();
+}
+
+absl::Status ReceiveBucket(s3::Buckets& buckets, const api::BucketSettings& settings) {
+  ASSIGN_OR_RETURN(s3::Bucket bucket, buckets.FindCurrent(settings.name()));
+  if (!bucket.view.empty()) return absl::OkStatus();
+  if (!ApplyHarmlessRules(settings, bucket).empty()) {
+    const absl::Status status = buckets.ChangeRules(settings.name(), [&](s3::Bucket& current) {
+      ApplyHarmlessRules(settings, current);
+      return absl::OkStatus();
+    });
+    // An upgrade of this store must not hold up the other settings.
+    if (ReasonOf(status) != v1::REASON_NOT_SUPPORTED_YET) RETURN_IF_ERROR(status);
+  }
+  if (ApplyHarmless(settings, bucket).empty()) return absl::OkStatus();
+  return buckets.Change(settings.name(),
+                        [&](s3::Bucket& current) { ApplyHarmless(settings, current); });
+}
+
+absl::Status RemoveClosedGroupPolicy(client::Client& client) {
+  ASSIGN_OR_RETURN(const auto groups, client::UserGroups(client).List());
+  const bool is_used = absl::c_any_of(groups, [](const client::UserGroup& group) {
+    return absl::c_linear_search(group.policies, kClosedGroupPolicy);
+  });
+  return is_used ? absl::OkStatus() : client::NamedPolicies(client).Remove(kClosedGroupPolicy);
+}
+
+// Says that the source has no mappings, users and keys.
+WholeTransfer RevocationOfAll(const std::string& source, const std::string& caller_key) {
+  api::ReceiveSettingsRequest page;
+  page.set_source(source);
+  *page.mutable_after() = EntryMessage({Kind::kMapping, ""});
+  *page.mutable_through() = EntryMessage({Kind::kBucket, ""});
+  return {.pages = {page}, .caller_key = caller_key};
+}
+
+}  // namespace
+
+absl::Status WithState(Call& call, absl::FunctionRef<absl::Status(Lease&)> work) {
+  Lease state(call.client, s3::kStandbyDirectory, "state");
+  RETURN_IF_ERROR(call.Await(call.timeout, [&] { return state.Acquire(); }));
+  absl::Status status = work(state);
+  status.Update(state.Release());
+  return status;
+}
+
+absl::Status GoOn(Call& call, Lease& state) {
+  return call.cancel.cancelled() ? absl::CancelledError("interrupted; the same request continues")
+                                 : state.Renew();
+}
+
+absl::Status WriteEntries(Call& call, Lease& state, const Entries& entries) {
+  for (const auto& [name, entry] : entries) {
+    RETURN_IF_ERROR(GoOn(call, state));
+    RETURN_IF_ERROR(WriteEntry(call.client, name, entry));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<api::ReceiveSettingsResponse> Receiver::Receive(
+    const api::ReceiveSettingsRequest& page) {
+  if (state_.content()["promoted"] == true) {
+    return absl::FailedPreconditionError(
+        "the destination has been promoted; remove this rule, or run 'ballast replicate demote' "
+        "there");
+  }
+  api::ReceiveSettingsResponse response;
+  if (page.has_bucket_deletion()) {
+    RETURN_IF_ERROR(CompleteInterrupted()[page.bucket_deletion().source()]);
+    const auto go_on = [this] { return GoOn(call_, state_); };
+    ASSIGN_OR_RETURN(const bool finished,
+                     ApplyBucketDeletion(call_.client, page.bucket_deletion(), go_on));
+    response.set_deletion_unfinished(!finished);
+    return response;
+  }
+  RETURN_IF_ERROR(CheckPage(page));
+  const absl::Status level = s3::CheckReachedLevel(call_.client, kStagedTransfersLevel);
+  if (ReasonOf(level) == v1::REASON_NOT_SUPPORTED_YET) {
+    is_staged_ = false;
+    const WholeTransfer alone{.pages = {page}, .caller_key = call_.access_key_id};
+    ASSIGN_OR_RETURN(ReceivePlan plan, Apply(alone, /*resumes=*/false));
+    return ApplyHarmlessSettings(std::move(plan));
+  }
+  RETURN_IF_ERROR(level);
+  ASSIGN_OR_RETURN(const bool is_whole, staged_.Stage(page));
+  if (!is_whole) return response;
+  // A transfer that keeps failing must not hold up the next, unless that covers only one range.
+  const absl::Status earlier = CompleteInterrupted()[page.source()];
+  if (page.position().count() == 1 && page.has_through()) RETURN_IF_ERROR(earlier);
+  RETURN_IF_ERROR(staged_.Commit(page.source(), call_.access_key_id));
+  ASSIGN_OR_RETURN(ReceivePlan plan, Complete(page.source(), /*resumes=*/!earlier.ok()));
+  return ApplyHarmlessSettings(std::move(plan));
+}
+
+absl::StatusOr<std::vector<std::string>> Receiver::Settle(bool dry_run) {
+  std::vector<std::string> warnings;
+  for (const auto& [source, error] : CompleteInterrupted()) {
+    const std::string problem =
+        absl::StrCat("the last transfer of settings from the source ", source,
+                     " cannot be completed (", error.message(), ")");
+    if (!absl::IsInvalidArgument(error) && !absl::IsAlreadyExists(error)) {
+      return absl::Status(error.code(), problem + "; follow 'ballast status', and try again");
+    }
+    warnings.push_back(absl::StrCat(
+        problem, ", so its users, keys and LDAP mappings stay disabled. Review its policies, of ",
+        "which the last changed may deny everything, and detach '", kClosedGroupPolicy,
+        "' from its groups"));
+    if (dry_run) continue;
+    RETURN_IF_ERROR(
+        Apply(RevocationOfAll(source, call_.access_key_id), /*resumes=*/false).status());
+    RETURN_IF_ERROR(staged_.RemoveCommitted(source));
+  }
+  if (!dry_run) RETURN_IF_ERROR(staged_.DiscardStaged());
+  return warnings;
+}
+
+std::map<std::string, absl::Status> Receiver::CompleteInterrupted() {
+  std::map<std::string, absl::Status> errors;
+  for (const std::string& source : staged_.CommittedSources()) {
+    const absl::Status status = Complete(source, /*resumes=*/true).status();
+    if (!status.ok()) errors[source] = status;
+  }
+  return errors;
+}
+
+absl::StatusOr<ReceivePlan> Receiver::Complete(const std::string& source, bool resumes) {
+  ASSIGN_OR_RETURN(const WholeTransfer transfer, staged_.ReadCommitted(source));
+  ASSIGN_OR_RETURN(ReceivePlan plan, Apply(transfer, resumes));
+  RETURN_IF_ERROR(staged_.RemoveCommitted(source));
+  return plan;
+}
+
+absl::StatusOr<Receiver::Planned> Receiver::Plan(const WholeTransfer& transfer) {
+  Planned planned;
+  ASSIGN_OR_RETURN(planned.stored, ReadIdentities(call_.client));
+  RETURN_IF_ERROR(GoOn(call_, state_));
+  ASSIGN_OR_RETURN(planned.entries, ReadEntries(call_.client));
+  ASSIGN_OR_RETURN(planned.plan, PlanTransfer(transfer.pages, planned.stored, planned.entries,
+                                              transfer.caller_key));
+  return planned;
+}
+
+absl::StatusOr<ReceivePlan> Receiver::Apply(const WholeTransfer& transfer, bool resumes) {
+  ASSIGN_OR_RETURN(Planned planned, Plan(transfer));
+  ASSIGN_OR_RETURN(const bool has_closed, Close(planned, resumes));
+  if (has_closed) {
+    ASSIGN_OR_RETURN(planned, Plan(transfer));
+  }
+  const auto go_on = [this] { return GoOn(call_, state_); };
+  RETURN_IF_ERROR(WriteIdentities(call_.client, planned.plan.revocations, planned.stored, go_on));
+  RETURN_IF_ERROR(WriteEntries(call_, state_, planned.plan.records));
+  RETURN_IF_ERROR(WriteIdentities(call_.client, planned.plan.changes, planned.stored, go_on));
+  if (planned.stored.policies.contains(kClosedGroupPolicy)) {
+    client::CacheAge::AwaitExpiry();  // an endpoint may still have a closed group
+    RETURN_IF_ERROR(go_on());
+    RETURN_IF_ERROR(RemoveClosedGroupPolicy(call_.client));
+  }
+  return std::move(planned.plan);
+}
+
+absl::StatusOr<bool> Receiver::Close(const Planned& planned, bool resumes) {
+  const ReceivePlan& plan = planned.plan;
+  ASSIGN_OR_RETURN(const auto saved,
+                   client::Records(call_.client, kOwnSettingsDirectory).ReadAll());
+  const auto is_promoted = [&saved](const auto& bucket) { return saved.contains(bucket.name()); };
+  const bool is_demoted =
+      absl::c_any_of(plan.buckets, is_promoted) ||
+      absl::c_any_of(planned.entries, [](const auto& one) { return one.second.offered; });
+  if (!resumes && !is_demoted && !NeedsClosures(plan, planned.stored)) return false;
+  // An identity without its entry would be the store's own, and an absent one is not revoked again.
+  Entries received = plan.records;
+  std::erase_if(received, [](const auto& one) {
+    return one.first.kind == Kind::kBucket || one.second.state != Entry::State::kReceived;
+  });
+  const auto go_on = [this] { return GoOn(call_, state_); };
+  RETURN_IF_ERROR(WriteEntries(call_, state_, received));
+  api::Identities closures = PlanClosures(plan, planned.stored);
+  if (!is_staged_) {
+    closures.clear_policies();
+    closures.clear_groups();
+    closures.clear_users();
+  }
+  RETURN_IF_ERROR(WriteIdentities(call_.client, closures, planned.stored, go_on));
+  client::CacheAge::AwaitExpiry();
+  if (!is_demoted) return true;
+  RETURN_IF_ERROR(WithdrawMappings(call_.client, plan.withdrawn, go_on));
+  if (!plan.withdrawn.mappings().empty()) client::CacheAge::AwaitExpiry();
+  s3::Buckets buckets(call_.client);
+  for (const api::BucketSettings& bucket : plan.buckets) {
+    if (!is_promoted(bucket)) continue;
+    RETURN_IF_ERROR(go_on());
+    RETURN_IF_ERROR(
+        ReturnToOwnSettings(call_.client, buckets, bucket.name(), saved.at(bucket.name()).text));
+  }
+  client::CacheAge::AwaitExpiry();
+  return true;
+}
+
+// They give no rights, and a promotion applies them too.
+absl::StatusOr<api::ReceiveSettingsResponse> Receiver::ApplyHarmlessSettings(ReceivePlan plan) {
+  s3::Buckets buckets(call_.client);
+  for (const api::BucketSettings& settings : plan.buckets) {
+    RETURN_IF_ERROR(GoOn(call_, state_));
+    const absl::Status status = ReceiveBucket(buckets, settings);
+    if (s3::ErrorOf(status).name != s3::kNoSuchBucket.name) RETURN_IF_ERROR(status);
+    if (!status.ok()) plan.response.add_missing_buckets(settings.name());
+  }
+  return std::move(plan.response);
+}
+
+}  // namespace ballast::admin::standby
