@@ -1,17 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Usage: screenshots.py DIRECTORY, normally through ./dev screenshots.
 
-Starts three machines with four small disks each, in network namespaces and in memory. Under a light load one disk
+Starts three machines with four small disks each, in network namespaces and in memory. One disk
 fails and another is drained, and Chromium takes the pictures of the console that the README shows."""
 
 import json
-import math
 import os
 import random
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 from pathlib import Path
 from typing import Any
@@ -28,7 +26,7 @@ BINARIES = Path(os.environ.get("BALLAST_BIN", TOP / "build/release/bin"))
 KEYS = {"AWS_ACCESS_KEY_ID": "admin", "AWS_SECRET_ACCESS_KEY": "screenshots-only"}
 DISK_MIB = (384, 384, 512, 448)
 PHOTOS = [f"2026/lisbon/IMG_{4100 + 3 * number}.jpg" for number in range(110)]
-LOAD_SECONDS = 185  # fills the charts
+REPORT_SECONDS = 12  # until the disks have reported their use
 PROGRESS_SECONDS = 20  # of repair and draining before their picture
 
 
@@ -56,19 +54,13 @@ def store_objects(s3: Any, rng: random.Random) -> None:
         s3.put_object(Bucket="photos", Key=key, Body=rng.randbytes(4 << 20))
     for number in range(40):
         s3.put_object(Bucket="documents", Key=f"report-{number}.csv", Body=rng.randbytes(700_000).hex())
+    for number in range(14):
+        s3.put_object(Bucket="backups", Key=f"day-{number % 10}.tar.zst", Body=rng.randbytes(8 << 20))
     for number in range(6):
         s3.put_object(Bucket="videos", Key=f"clip-{number}.mp4", Body=rng.randbytes(30 << 20))
     s3.delete_object(Bucket="videos", Key="clip-0.mp4")
     upload = s3.create_multipart_upload(Bucket="videos", Key="film.mp4")["UploadId"]
     s3.upload_part(Bucket="videos", Key="film.mp4", UploadId=upload, PartNumber=1, Body=rng.randbytes(24 << 20))
-
-
-def make_requests(s3: Any, rng: random.Random, stop: threading.Event) -> None:
-    while not stop.wait(0.2 + 0.12 * math.sin(time.monotonic() / 9)):
-        if rng.random() < 0.3:
-            s3.put_object(Bucket="backups", Key=f"log/{rng.randrange(1000)}", Body=rng.randbytes(400_000))
-        else:
-            s3.get_object(Bucket="photos", Key=rng.choice(PHOTOS), Range="bytes=0-499999")["Body"].read()
 
 
 def take_pictures(machine: Machine, directory: Path, shots: dict[str, tuple[str, str, str, int]]) -> None:
@@ -83,26 +75,18 @@ def show_cluster(machines: list[Machine], directory: Path) -> None:
     first = machines[0]
     s3 = boto3.client("s3", endpoint_url=first.url, region_name="us-east-1", config=Config(proxies={}),
                       **{name.lower(): value for name, value in KEYS.items()})
-    rng = random.Random(1)
-    store_objects(s3, rng)
-    stop = threading.Event()
-    load = threading.Thread(target=make_requests, args=(s3, rng, stop))
-    load.start()
-    try:
-        time.sleep(LOAD_SECONDS)
-        take_pictures(first, directory, {
-            "overview": ("/overview", ".recharts-area", "light", 790),
-            "bucket": ("/buckets/photos?prefix=2026/lisbon/", "text=IMG_4112", "light", 650)})
-        # Slow enough for the work to last until the picture is taken.
-        first.output("ballast", "settings", "--repair-mbps-total", "1", "--rebalance-mbps-total", "1")
-        run("umount", "--lazy", machines[1].disks[2])
-        first.output("ballast", "drain", machines[2].disks[0])
-        time.sleep(PROGRESS_SECONDS)
-        repairing = "main:has-text('Repairing'):has(.tank[data-flow=in]):not(:has-text('unknown'))"
-        take_pictures(first, directory, {"disks": ("/disks", repairing, "dark", 650)})
-    finally:
-        stop.set()
-        load.join()
+    store_objects(s3, random.Random(1))
+    time.sleep(REPORT_SECONDS)
+    take_pictures(first, directory, {
+        "overview": ("/overview", "body:has([data-tone=good]) li .space-bar", "light", 885),
+        "bucket": ("/buckets/photos?prefix=2026/lisbon/", "text=IMG_4112", "light", 650)})
+    # Slow enough for the work to last until the picture is taken.
+    first.output("ballast", "settings", "--repair-mbps-total", "1", "--rebalance-mbps-total", "1")
+    run("umount", "--lazy", machines[1].disks[2])
+    first.output("ballast", "drain", machines[2].disks[0])
+    time.sleep(PROGRESS_SECONDS)
+    repairing = "main:has-text('Repairing'):has(.tank[data-flow=in]):not(:has-text('unknown'))"
+    take_pictures(first, directory, {"disks": ("/disks", repairing, "dark", 710)})
 
 
 def main() -> None:
