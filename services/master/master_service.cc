@@ -322,6 +322,7 @@ v1::NodeStorageStatus MasterService::DescribeNodeStorage() const {
     Disk& out = *status.add_disks();
     out.set_path(IsValidUtf8(disk.path) ? disk.path : PrintableText(disk.path));
     out.set_server_id(disk.server_id);
+    out.set_metadata_bytes(disk.metadata_bytes);
     for (const std::string& lack : disk.lacks) out.add_lacks(PrintableText(lack));
     out.set_device_id(DeviceId(disk.device));
     out.set_metadata(disk.metadata == NodeDisk::Metadata::kCurrent   ? Disk::METADATA_CURRENT

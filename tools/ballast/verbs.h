@@ -62,6 +62,7 @@ void AddDrainVerbs(Verbs& verbs);
 void AddCheckVerbs(Verbs& verbs);
 void AddSettingsVerb(Verbs& verbs);
 void AddProtectionVerb(Verbs& verbs);
+void AddSpaceVerb(Verbs& verbs);
 void AddPoolVerbs(Verbs& verbs);
 void AddKeyVerbs(Verbs& verbs);
 // `key create`, or `ldap create-key` with the same flags.

@@ -13,6 +13,14 @@ export interface AdminMethods {
    * nothing; other records are removed. NOT_FOUND. FAILED_PRECONDITION if it is readable, or needs a newer release.
    */
   ResetRecord: { request: ResetRecordRequest; response: ResetRecordResponse; streams: false };
+  /** The store's clock, and what expires late because downtime was not counted. */
+  GetClock: { request: GetClockRequest; response: ClockState; streams: false };
+  /**
+   * Declares that the clock is and was correct, so that everything expires by its recorded date. This can end
+   * object locks, but none before its date. Returns the state before the change. FAILED_PRECONDITION if the clock
+   * of a leader differs from the caller's by more than five minutes.
+   */
+  ConfirmClock: { request: ConfirmClockRequest; response: ClockState; streams: false };
   /** The cluster's settings. */
   GetSettings: { request: GetSettingsRequest; response: Settings; streams: false };
   /** Changes the settings that are present in the request, and returns all. */
@@ -261,6 +269,15 @@ export interface AdminMethods {
    * lock.
    */
   CreateBucket: { request: CreateBucketRequest; response: CreateBucketResponse; streams: false };
+  /** Removes an empty bucket, as S3's DeleteBucket does. NOT_FOUND; FAILED_PRECONDITION. */
+  RemoveBucket: { request: RemoveBucketRequest; response: RemoveBucketResponse; streams: false };
+  /** The S3 document of a bucket's setting. NOT_FOUND if there is no such bucket. */
+  GetBucketSetting: { request: GetBucketSettingRequest; response: BucketSetting; streams: false };
+  /**
+   * Replaces or removes the S3 document of a bucket's setting, with the checks of S3. Users send the S3 request
+   * instead.
+   */
+  SetBucketSetting: { request: SetBucketSettingRequest; response: BucketSetting; streams: false };
   /** The buckets with their usage and settings. */
   ListBuckets: { request: ListBucketsRequest; response: ListBucketsResponse; streams: false };
   /** One bucket with its usage and settings. NOT_FOUND. */
@@ -594,6 +611,15 @@ export interface BucketRights {
   some_keys: string[];
 }
 
+/** A setting that S3 has a document for. */
+export interface BucketSetting {
+  bucket: string;
+  /** S3's subresource, such as "cors" or "object-lock" */
+  setting: string;
+  /** JSON for "policy", otherwise XML; empty: the bucket has none */
+  document: string;
+}
+
 /** As in the bucket's record. Documents are XML unless noted; empty: none. */
 export interface BucketSettings {
   name?: string;
@@ -759,12 +785,35 @@ export interface ChunkExplanationReplica {
   standing: string;
 }
 
+/** The store's wall clock, and the expiry that waits for it (docs/operations/clock.md). */
+export interface ClockState {
+  /** of the masters' leader whose clock is furthest ahead */
+  unix_ms: number;
+  /** by how much that of another leader is behind */
+  spread_ms: number;
+  /** according to the kernels of all leaders */
+  synchronized: boolean;
+  /** the longest of any group */
+  delays?: ExpiryDelays;
+  /** likewise, for lifecycle rules */
+  lifecycle_delay_ms: number;
+  /** whose rules are delayed */
+  lifecycle_buckets: string[];
+  /** until the upgrade ends, only lifecycle rules are covered */
+  upgrading: boolean;
+}
+
 /** Whether new chunks are compressed. Requires feature level 13. */
 export type Compression =
   /** of a bucket: as the store; of a store: off */
   | "COMPRESSION_UNSPECIFIED"
   | "COMPRESSION_OFF"
   | "COMPRESSION_ON";
+
+export interface ConfirmClockRequest {
+  /** the present time, according to the caller; required */
+  unix_ms?: number;
+}
 
 export interface Controller {
   address: string;
@@ -987,6 +1036,8 @@ export interface DeletedBucket {
   expires_unix_ms: number;
   /** it cannot be restored while another bucket has the name */
   name_taken: boolean;
+  /** it stays beyond its window, until its retained objects are freed */
+  retained: boolean;
 }
 
 /** An object or version that was deleted or replaced. */
@@ -1081,6 +1132,30 @@ export interface DestinationSettings {
   check_bytes?: number;
 }
 
+/**
+ * The space of the disks that respond, draining ones included. A file system counts once. Of a device without
+ * chunks only the metadata counts. store_bytes = the four sizes of Space + freeing_bytes + redundancy_bytes +
+ * metadata_bytes - compression_saved_bytes - missing_bytes total_bytes = store_bytes + other_bytes + free_bytes
+ */
+export interface DiskUse {
+  total_bytes: number;
+  store_bytes: number;
+  /** other programs' files, and what the file systems reserve */
+  other_bytes: number;
+  free_bytes: number;
+  /** deleted data that cannot be restored, and whose space has yet to return */
+  freeing_bytes: number;
+  /** further copies, parity and checksums */
+  redundancy_bytes: number;
+  /** all copies, with logs and automatic backups */
+  metadata_bytes: number;
+  compression_saved_bytes: number;
+  /** by which the disks that respond hold less than one copy of the data */
+  missing_bytes: number;
+  /** that have failed or do not respond, and are not counted */
+  missing_disks: number;
+}
+
 export interface DrainPoolServersRequest {
   pool?: string;
   servers?: string[];
@@ -1122,6 +1197,13 @@ export type ErasureMode =
   | "ERASURE_MODE_FIXED"
   /** The profile that stores most and survives as much as the store's metadata does; at least as compact as AUTO. */
   | "ERASURE_MODE_COMPACT";
+
+/** Downtime that has not been counted for something that waits to expire. Each is 0 or at least an hour. */
+export interface ExpiryDelays {
+  retention_ms: number;
+  undo_ms: number;
+  uploads_ms: number;
+}
 
 export interface ExplainAccessRequest {
   /** an operation such as "HeadObject", or an action such as "s3:GetObject" */
@@ -1262,7 +1344,8 @@ export type FindingCode =
   | "CODE_SWITCH_UNFINISHED"
   | "CODE_KEY_SERVICE_UNAVAILABLE"
   | "CODE_DIRECTORY_UNAVAILABLE"
-  | "CODE_SEALING_KEY_UNWRAPPED";
+  | "CODE_SEALING_KEY_UNWRAPPED"
+  | "CODE_EXPIRY_DELAYED";
 
 export interface FindingRemedy {
   /** what to do; it leads up to the command, if there is one */
@@ -1310,9 +1393,11 @@ export type FindingSubjectKind =
 export interface FollowLogRequest {
   /** earlier lines to send first; 0: all that are kept */
   last?: number;
+  /** As in TraceRequest. After a `node_error`, that node sends its earlier lines again. */
+  all_nodes?: boolean;
 }
 
-/** All fields are empty in a keepalive. */
+/** A keepalive has no `time`. */
 export interface FollowLogResponse {
   /** RFC 3339 */
   time: string;
@@ -1320,6 +1405,10 @@ export interface FollowLogResponse {
   level: string;
   text: string;
   cluster_id: string;
+  /** as in TraceResponse */
+  node: string;
+  /** likewise */
+  node_error: string;
 }
 
 export interface ForgetSourceRequest {
@@ -1395,6 +1484,14 @@ export type FsckResponseFindingKind =
 export interface GetBucketRequest {
   bucket?: string;
 }
+
+export interface GetBucketSettingRequest {
+  bucket?: string;
+  /** as in BucketSetting */
+  setting?: string;
+}
+
+export type GetClockRequest = Record<string, never>;
 
 /** Fields of the same names mean what they do in GetGroupStatusResponse of the masters. */
 export interface GetControllerStatusResponse {
@@ -1590,6 +1687,8 @@ export interface GetStatusResponse {
   snapshots: BucketSnapshots[];
   /** absent without registered machines, or if no controller leads */
   master_groups?: MasterGroups;
+  /** absent unless every group has reported its totals */
+  space?: Space;
 }
 
 export interface GetSwitchStateRequest {
@@ -2534,6 +2633,8 @@ export interface NodeRemoval {
   name: string;
   /** "leaving" or "removed" */
   state: string;
+  /** From WatchNodeRemoval: what holds it up, for people. It is updated every few seconds. */
+  waits_for?: string;
 }
 
 /** The directories of a ballastd process. */
@@ -2559,6 +2660,8 @@ export interface NodeStorageStatusDisk {
   problem: string;
   /** What it needs besides the metadata to start the store alone, and does not have; for people. */
   lacks: string[];
+  /** of the store's files other than chunks; 0: unknown */
+  metadata_bytes: number;
 }
 
 export type NodeStorageStatusDiskMetadata =
@@ -2696,6 +2799,7 @@ export interface PoolServer {
 }
 
 export interface PromoteCopyRequest {
+  /** it only completes a transfer that was interrupted after its last page */
   dry_run?: boolean;
 }
 
@@ -2994,7 +3098,10 @@ export interface Receipt {
   repairs: number;
 }
 
-/** All that the source has in a range of entries. */
+/**
+ * One page of a transfer: all that the source has in a range of entries. The pages take effect together with the
+ * last one, whose response covers them all. ABORTED if a page does not continue the previous one.
+ */
 export interface ReceiveSettingsRequest {
   /** its cluster id. Empty: only asks whether the method may be called */
   source?: string;
@@ -3007,6 +3114,8 @@ export interface ReceiveSettingsRequest {
   buckets?: BucketSettings[];
   /** the policies, groups and users that earlier ranges have left out */
   left_out?: StandbyEntryInput[];
+  /** Absent: the first page has no `after`, the last no `through`, and each `after` is the previous `through`. */
+  position?: ReceiveSettingsRequestPosition;
   /** instead of all the above */
   bucket_deletion?: ReceiveSettingsRequestBucketDeletion;
 }
@@ -3025,6 +3134,14 @@ export interface ReceiveSettingsRequestBucketDeletion {
   keeps_bucket?: boolean;
 }
 
+export interface ReceiveSettingsRequestPosition {
+  /** random, and the same in all its pages */
+  transfer?: number;
+  /** from 0 */
+  index?: number;
+  count?: number;
+}
+
 export interface ReceiveSettingsResponse {
   /** with the reason */
   left_out: StandbyEntry[];
@@ -3032,6 +3149,8 @@ export interface ReceiveSettingsResponse {
   shared_keys: string[];
   /** send them again when they exist */
   missing_buckets: string[];
+  /** if `source` was empty: false if each page takes effect by itself */
+  atomic: boolean;
   /** those in use; only if `source` was empty */
   integrations: string[];
   /** send bucket_deletion again */
@@ -3095,6 +3214,14 @@ export interface RegisteredServer {
   no_placement: boolean;
 }
 
+export interface RemoveBucketRequest {
+  bucket?: string;
+}
+
+export interface RemoveBucketResponse {
+  bucket: string;
+}
+
 export interface RemoveDestinationRequest {
   name?: string;
 }
@@ -3123,9 +3250,22 @@ export interface RemoveIntegrationResponse {
 
 export interface RemoveKeyRequest {
   id?: string;
+  /**
+   * After a leak: also disables the keys that were created with it, directly or not, except the caller's. The key
+   * itself may be gone already.
+   */
+  disable_created?: boolean;
 }
 
-export type RemoveKeyResponse = Record<string, never>;
+export interface RemoveKeyResponse {
+  /** only with disable_created */
+  created?: RemoveKeyResponseCreated;
+}
+
+export interface RemoveKeyResponseCreated {
+  /** ids */
+  disabled: string[];
+}
 
 export interface RemoveNamedPolicyRequest {
   name?: string;
@@ -3644,6 +3784,10 @@ export interface ServerStatus {
   deleted_bytes: number;
   /** as in Heartbeat */
   compacting_bytes: number;
+  /** as in Heartbeat */
+  chunk_bytes?: number;
+  /** as in Heartbeat */
+  garbage_bytes: number;
 }
 
 export interface ServerUtilization {
@@ -3663,6 +3807,16 @@ export interface SetBucketLimitsRequest {
   bucket?: string;
   /** at least one of its fields is required */
   limits?: RateLimitsInput;
+}
+
+export interface SetBucketSettingRequest {
+  bucket?: string;
+  /** as in BucketSetting */
+  setting?: string;
+  /** replaces the stored one. One is required. Excludes `remove`. */
+  document?: string;
+  /** One is required. Excludes `document`. */
+  remove?: boolean;
 }
 
 export interface SetDestinationRequest {
@@ -3857,6 +4011,31 @@ export interface Snapshot {
   held_bytes: number;
 }
 
+/**
+ * What the store holds (docs/operations/space.md). Sizes are those of one copy before compression, as in Bucket.
+ * The store's own records are not counted.
+ */
+export interface Space {
+  /** absent if they could not be listed in time */
+  buckets?: number;
+  /** current versions, also of keys outside buckets */
+  objects: number;
+  object_bytes: number;
+  noncurrent_versions: number;
+  noncurrent_bytes: number;
+  /** deleted or replaced, and restorable; also those of deleted buckets */
+  undo_objects: number;
+  undo_bytes: number;
+  /** multipart uploads that are not completed */
+  uploads: number;
+  /** of those, and of other unfinished writes */
+  upload_bytes: number;
+  /** Of `objects`: those whose key has no slash. If there are any, object_bytes is a lower bound. */
+  unsized_objects: number;
+  /** absent until every disk in service has reported its chunks' size */
+  disks?: DiskUse;
+}
+
 /** Entries are ordered by kind, in the order given here, and then by name. */
 export interface StandbyEntry {
   /** "policy", "group", "mapping", "user", "key" or "bucket" */
@@ -4045,6 +4224,8 @@ export interface TraceRequest {
   /** only requests that failed */
   errors?: boolean;
   slower_than_ms?: number;
+  /** also the requests of the other nodes that the cluster has at the start */
+  all_nodes?: boolean;
 }
 
 /** A line of the access log (docs/operations/logging.md). */
@@ -4071,6 +4252,11 @@ export interface TraceResponse {
   user_agent: string;
   truncated: boolean;
   count: number;
+  admin_method: string;
+  /** with `all_nodes`, the name of the sender; empty: the called server */
+  node: string;
+  /** in a keepalive: why `node` cannot be followed; it is retried */
+  node_error: string;
 }
 
 export interface UndeleteRequest {
@@ -4256,6 +4442,8 @@ export interface VerifyReplicationRequest {
   repair?: boolean;
   /** also compares the data of every version */
   read_data?: boolean;
+  /** a missing or different key does not withdraw complete_unix_ms */
+  keep_complete?: boolean;
 }
 
 /** Counts are of one target, so far. Its last message has `done`. */

@@ -62,6 +62,8 @@ class Buckets {
   // The same, but it may omit plain buckets, which it then does not read: those without lifecycle, policy,
   // replication, snapshots and rules_pending.
   absl::StatusOr<std::vector<Bucket>> SelectUnlessPlain(Filter wanted);
+  // The size of List. It does not read plain buckets.
+  absl::StatusOr<uint64_t> Count();
   // For names that no new record can take. Its absence is cached, too.
   absl::StatusOr<bool> HasRecord(const std::string& name);
   // OK also if it exists; it is then unchanged.

@@ -23,6 +23,17 @@ class AdminMethods(AdminCalls):
         `key`: as the finding names it, such as ".ballast/s3/buckets/photos"."""
         return self._call("ResetRecord", "EFFECT_CHANGE", m.ResetRecordRequest, m.ResetRecordResponse, key=key)
 
+    def get_clock(self) -> m.ClockState:
+        """The store's clock, and what expires late because downtime was not counted."""
+        return self._call("GetClock", "EFFECT_READ", m.GetClockRequest, m.ClockState)
+
+    def confirm_clock(self, *, unix_ms: int | None = None) -> m.ClockState:
+        """Declares that the clock is and was correct, so that everything expires by its recorded date. This can end
+        object locks, but none before its date. Returns the state before the change. FAILED_PRECONDITION if the clock of
+        a leader differs from the caller's by more than five minutes. `unix_ms`: the present time, according to the
+        caller; required."""
+        return self._call("ConfirmClock", "EFFECT_IDEMPOTENT", m.ConfirmClockRequest, m.ClockState, unix_ms=unix_ms)
+
     def get_settings(self) -> m.Settings:
         """The cluster's settings."""
         return self._call("GetSettings", "EFFECT_READ", m.GetSettingsRequest, m.Settings)
@@ -81,16 +92,21 @@ class AdminMethods(AdminCalls):
 
     def trace(
             self, *, bucket: str | None = None, prefix: bytes | str | None = None, errors: bool | None = None,
-            slower_than_ms: int | None = None) -> Generator[m.TraceResponse, None, None]:
+            slower_than_ms: int | None = None, all_nodes: bool | None = None) -> Generator[m.TraceResponse, None, None]:
         """The S3 and console requests of this server as they finish, until the caller leaves. `bucket`: empty: any.
-        `prefix`: of the key. `errors`: only requests that failed."""
+        `prefix`: of the key. `errors`: only requests that failed. `all_nodes`: also the requests of the other nodes
+        that the cluster has at the start."""
         return self._stream("Trace", "EFFECT_READ_SECRETS", m.TraceRequest, m.TraceResponse, bucket=bucket,
-                            prefix=prefix, errors=errors, slower_than_ms=slower_than_ms)
+                            prefix=prefix, errors=errors, slower_than_ms=slower_than_ms, all_nodes=all_nodes)
 
-    def follow_log(self, *, last: int | None = None) -> Generator[m.FollowLogResponse, None, None]:
+    def follow_log(
+            self, *, last: int | None = None,
+            all_nodes: bool | None = None) -> Generator[m.FollowLogResponse, None, None]:
         """The latest lines of this server's log, and then new ones, until the caller leaves. `last`: earlier lines to
-        send first; 0: all that are kept."""
-        return self._stream("FollowLog", "EFFECT_READ_SECRETS", m.FollowLogRequest, m.FollowLogResponse, last=last)
+        send first; 0: all that are kept. `all_nodes`: As in TraceRequest. After a `node_error`, that node sends its
+        earlier lines again."""
+        return self._stream("FollowLog", "EFFECT_READ_SECRETS", m.FollowLogRequest, m.FollowLogResponse, last=last,
+                            all_nodes=all_nodes)
 
     def show_config(self, *, entry: str | None = None, with_secrets: bool | None = None) -> m.ShowConfigResponse:
         """The settings of `mc admin config`. `entry`: SUBSYSTEM or SUBSYSTEM:TARGET; empty: all."""
@@ -439,9 +455,11 @@ class AdminMethods(AdminCalls):
                           secret=secret, name=name, description=description, policy=policy,
                           expires_unix_ms=expires_unix_ms, expires=expires)
 
-    def remove_key(self, *, id: str | None = None) -> m.RemoveKeyResponse:
-        """Removes an access key. NOT_FOUND."""
-        return self._call("RemoveKey", "EFFECT_CHANGE", m.RemoveKeyRequest, m.RemoveKeyResponse, id=id)
+    def remove_key(self, *, id: str | None = None, disable_created: bool | None = None) -> m.RemoveKeyResponse:
+        """Removes an access key. NOT_FOUND. `disable_created`: After a leak: also disables the keys that were created
+        with it, directly or not, except the caller's. The key itself may be gone already."""
+        return self._call("RemoveKey", "EFFECT_CHANGE", m.RemoveKeyRequest, m.RemoveKeyResponse, id=id,
+                          disable_created=disable_created)
 
     def create_user(
             self, *, name: str | None = None, display_name: str | None = None, email: str | None = None,
@@ -576,19 +594,22 @@ class AdminMethods(AdminCalls):
             identities: m.Identities | dict[str, Any] | None = None,
             buckets: Sequence[m.BucketSettings | dict[str, Any]] | None = None,
             left_out: Sequence[m.StandbyEntry | dict[str, Any]] | None = None,
+            position: m.ReceiveSettingsRequest.Position | dict[str, Any] | None = None,
             bucket_deletion: m.ReceiveSettingsRequest.BucketDeletion | dict[str, Any] | None = None,
     ) -> m.ReceiveSettingsResponse:
         """Stores the identities and bucket settings of a store that replicates to this one, with rights that cannot
         change anything here. It removes nothing. FAILED_PRECONDITION after PromoteCopy. `source`: its cluster id.
         Empty: only asks whether the method may be called. `after`: absent: from the first. `through`: absent: to the
         last. `identities`: primary keys are among the keys, and only users name their groups. `left_out`: the policies,
-        groups and users that earlier ranges have left out. `bucket_deletion`: instead of all the above."""
+        groups and users that earlier ranges have left out. `position`: Absent: the first page has no `after`, the last
+        no `through`, and each `after` is the previous `through`. `bucket_deletion`: instead of all the above."""
         return self._call("ReceiveSettings", "EFFECT_IDEMPOTENT", m.ReceiveSettingsRequest, m.ReceiveSettingsResponse,
                           source=source, after=after, through=through, identities=identities, buckets=buckets,
-                          left_out=left_out, bucket_deletion=bucket_deletion)
+                          left_out=left_out, position=position, bucket_deletion=bucket_deletion)
 
     def promote_copy(self, *, dry_run: bool | None = None) -> m.PromoteCopyResponse:
-        """Gives received keys their rights, puts received bucket settings in force, and refuses further ones."""
+        """Gives received keys their rights, puts received bucket settings in force, and refuses further ones.
+        `dry_run`: it only completes a transfer that was interrupted after its last page."""
         return self._call("PromoteCopy", "EFFECT_IDEMPOTENT", m.PromoteCopyRequest, m.PromoteCopyResponse,
                           dry_run=dry_run)
 
@@ -728,6 +749,24 @@ class AdminMethods(AdminCalls):
         lock. `object_lock`: with versioning; neither can be turned off."""
         return self._call("CreateBucket", "EFFECT_IDEMPOTENT", m.CreateBucketRequest, m.CreateBucketResponse,
                           bucket=bucket, object_lock=object_lock)
+
+    def remove_bucket(self, *, bucket: str | None = None) -> m.RemoveBucketResponse:
+        """Removes an empty bucket, as S3's DeleteBucket does. NOT_FOUND; FAILED_PRECONDITION."""
+        return self._call("RemoveBucket", "EFFECT_CHANGE", m.RemoveBucketRequest, m.RemoveBucketResponse, bucket=bucket)
+
+    def get_bucket_setting(self, *, bucket: str | None = None, setting: str | None = None) -> m.BucketSetting:
+        """The S3 document of a bucket's setting. NOT_FOUND if there is no such bucket. `setting`: as in
+        BucketSetting."""
+        return self._call("GetBucketSetting", "EFFECT_READ", m.GetBucketSettingRequest, m.BucketSetting, bucket=bucket,
+                          setting=setting)
+
+    def set_bucket_setting(
+            self, *, bucket: str | None = None, setting: str | None = None, document: str | None = None,
+            remove: bool | None = None) -> m.BucketSetting:
+        """Replaces or removes the S3 document of a bucket's setting, with the checks of S3. Users send the S3 request
+        instead. `setting`: as in BucketSetting. `document`: replaces the stored one."""
+        return self._call("SetBucketSetting", "EFFECT_IDEMPOTENT", m.SetBucketSettingRequest, m.BucketSetting,
+                          bucket=bucket, setting=setting, document=document, remove=remove)
 
     def list_buckets(self, *, bucket: str | None = None) -> m.ListBucketsResponse:
         """The buckets with their usage and settings. `bucket`: empty: all."""
@@ -935,13 +974,15 @@ class AdminMethods(AdminCalls):
 
     def verify_replication(
             self, *, bucket: str | None = None, destination: str | None = None, repair: bool | None = None,
-            read_data: bool | None = None) -> Generator[m.VerifyReplicationResponse, None, None]:
+            read_data: bool | None = None,
+            keep_complete: bool | None = None) -> Generator[m.VerifyReplicationResponse, None, None]:
         """Compares the listings of buckets and their copies, and can have what is missing sent again. `bucket`: empty:
         all. `destination`: empty: all. `repair`: what is missing or differs is sent again; nothing is deleted.
-        `read_data`: also compares the data of every version."""
+        `read_data`: also compares the data of every version. `keep_complete`: a missing or different key does not
+        withdraw complete_unix_ms."""
         return self._stream("VerifyReplication", "EFFECT_IDEMPOTENT", m.VerifyReplicationRequest,
                             m.VerifyReplicationResponse, bucket=bucket, destination=destination, repair=repair,
-                            read_data=read_data)
+                            read_data=read_data, keep_complete=keep_complete)
 
     def prune_copy(
             self, *, bucket: str | None = None, destination: str | None = None,

@@ -174,6 +174,12 @@ class ErrorDetail(_Message):
     delete_marker_id: int
     def __init__(self, *, reason: int | str | None = ..., leader_address: str | None = ..., config_version: int | None = ..., retry_after_ms: int | None = ..., server_id: str | None = ..., write_epoch: int | None = ..., serving_group: int | None = ..., delete_marker_id: int | None = ...) -> None: ...
 
+class ExpiryDelays(_Message):
+    retention_ms: int
+    undo_ms: int
+    uploads_ms: int
+    def __init__(self, *, retention_ms: int | None = ..., undo_ms: int | None = ..., uploads_ms: int | None = ...) -> None: ...
+
 class ExplainResponse(_Message):
     object: ObjectInfo
     chunks: Sequence[ChunkExplanation]
@@ -241,6 +247,7 @@ class Finding(_Message):
         CODE_KEY_SERVICE_UNAVAILABLE: int
         CODE_DIRECTORY_UNAVAILABLE: int
         CODE_SEALING_KEY_UNWRAPPED: int
+        CODE_EXPIRY_DELAYED: int
     class Severity(_Enum):
         SEVERITY_UNSPECIFIED: int
         SEVERITY_NOTICE: int
@@ -329,6 +336,7 @@ class Finding(_Message):
     CODE_KEY_SERVICE_UNAVAILABLE: int
     CODE_DIRECTORY_UNAVAILABLE: int
     CODE_SEALING_KEY_UNWRAPPED: int
+    CODE_EXPIRY_DELAYED: int
     SEVERITY_UNSPECIFIED: int
     SEVERITY_NOTICE: int
     SEVERITY_WARNING: int
@@ -550,7 +558,8 @@ class NodeStorageStatus(_Message):
         metadata: int
         problem: str
         lacks: Sequence[str]
-        def __init__(self, *, path: str | None = ..., server_id: str | None = ..., device_id: int | None = ..., metadata: int | str | None = ..., problem: str | None = ..., lacks: Sequence[str] | None = ...) -> None: ...
+        metadata_bytes: int
+        def __init__(self, *, path: str | None = ..., server_id: str | None = ..., device_id: int | None = ..., metadata: int | str | None = ..., problem: str | None = ..., lacks: Sequence[str] | None = ..., metadata_bytes: int | None = ...) -> None: ...
     class Report(_Message):
         code: int
         severity: int
@@ -843,7 +852,9 @@ class ServerStatus(_Message):
     fails_writes: bool
     deleted_bytes: int
     compacting_bytes: int
-    def __init__(self, *, server_id: str | None = ..., server_index: int | None = ..., address: str | None = ..., zone: str | None = ..., liveness: int | str | None = ..., admin_state: int | None = ..., capacity_bytes: int | None = ..., used_bytes: int | None = ..., utilization_pct: float | None = ..., chunk_count: int | None = ..., last_heartbeat_ms_ago: int | None = ..., health: str | None = ..., boot_epoch: int | None = ..., loading: bool | None = ..., quarantined_count: int | None = ..., name: str | None = ..., no_placement: bool | None = ..., device_id: int | None = ..., available_bytes: int | None = ..., fails_writes: bool | None = ..., deleted_bytes: int | None = ..., compacting_bytes: int | None = ...) -> None: ...
+    chunk_bytes: int
+    garbage_bytes: int
+    def __init__(self, *, server_id: str | None = ..., server_index: int | None = ..., address: str | None = ..., zone: str | None = ..., liveness: int | str | None = ..., admin_state: int | None = ..., capacity_bytes: int | None = ..., used_bytes: int | None = ..., utilization_pct: float | None = ..., chunk_count: int | None = ..., last_heartbeat_ms_ago: int | None = ..., health: str | None = ..., boot_epoch: int | None = ..., loading: bool | None = ..., quarantined_count: int | None = ..., name: str | None = ..., no_placement: bool | None = ..., device_id: int | None = ..., available_bytes: int | None = ..., fails_writes: bool | None = ..., deleted_bytes: int | None = ..., compacting_bytes: int | None = ..., chunk_bytes: int | None = ..., garbage_bytes: int | None = ...) -> None: ...
 
 class ServerUtilization(_Message):
     server_id: str
@@ -1071,6 +1082,12 @@ class BucketRights(_Message):
     some_keys: Sequence[str]
     def __init__(self, *, bucket: str | None = ..., all_keys: Sequence[str] | None = ..., some_keys: Sequence[str] | None = ...) -> None: ...
 
+class BucketSetting(_Message):
+    bucket: str
+    setting: str
+    document: str
+    def __init__(self, *, bucket: str | None = ..., setting: str | None = ..., document: str | None = ...) -> None: ...
+
 class BucketSettings(_Message):
     name: str
     tagging: builtins.bytes
@@ -1135,6 +1152,20 @@ class ChangedServers(_Message):
 
 class CheckBalanceRequest(_Message):
     def __init__(self) -> None: ...
+
+class ClockState(_Message):
+    unix_ms: int
+    spread_ms: int
+    synchronized: bool
+    delays: ExpiryDelays
+    lifecycle_delay_ms: int
+    lifecycle_buckets: Sequence[str]
+    upgrading: bool
+    def __init__(self, *, unix_ms: int | None = ..., spread_ms: int | None = ..., synchronized: bool | None = ..., delays: ExpiryDelays | dict[str, Any] | None = ..., lifecycle_delay_ms: int | None = ..., lifecycle_buckets: Sequence[str] | None = ..., upgrading: bool | None = ...) -> None: ...
+
+class ConfirmClockRequest(_Message):
+    unix_ms: int
+    def __init__(self, *, unix_ms: int | None = ...) -> None: ...
 
 class Controller(_Message):
     address: str
@@ -1256,7 +1287,8 @@ class DeletedBucket(_Message):
     deleted_unix_ms: int
     expires_unix_ms: int
     name_taken: bool
-    def __init__(self, *, name: str | None = ..., id: str | None = ..., owner: str | None = ..., created_unix_ms: int | None = ..., deleted_unix_ms: int | None = ..., expires_unix_ms: int | None = ..., name_taken: bool | None = ...) -> None: ...
+    retained: bool
+    def __init__(self, *, name: str | None = ..., id: str | None = ..., owner: str | None = ..., created_unix_ms: int | None = ..., deleted_unix_ms: int | None = ..., expires_unix_ms: int | None = ..., name_taken: bool | None = ..., retained: bool | None = ...) -> None: ...
 
 class DeletedObject(_Message):
     key: builtins.bytes
@@ -1321,6 +1353,19 @@ class DestinationSettings(_Message):
     check_requests: int
     check_bytes: int
     def __init__(self, *, url: builtins.bytes | None = ..., access_key_id: str | None = ..., secret_access_key: builtins.bytes | None = ..., region: str | None = ..., authorities: builtins.bytes | None = ..., bandwidth_bytes_per_second: int | None = ..., allow_plaintext: bool | None = ..., proxy: builtins.bytes | None = ..., proxy_credentials: builtins.bytes | None = ..., check_interval_ms: int | None = ..., check_requests: int | None = ..., check_bytes: int | None = ...) -> None: ...
+
+class DiskUse(_Message):
+    total_bytes: int
+    store_bytes: int
+    other_bytes: int
+    free_bytes: int
+    freeing_bytes: int
+    redundancy_bytes: int
+    metadata_bytes: int
+    compression_saved_bytes: int
+    missing_bytes: int
+    missing_disks: int
+    def __init__(self, *, total_bytes: int | None = ..., store_bytes: int | None = ..., other_bytes: int | None = ..., free_bytes: int | None = ..., freeing_bytes: int | None = ..., redundancy_bytes: int | None = ..., metadata_bytes: int | None = ..., compression_saved_bytes: int | None = ..., missing_bytes: int | None = ..., missing_disks: int | None = ...) -> None: ...
 
 class DrainPoolServersRequest(_Message):
     pool: str
@@ -1390,14 +1435,17 @@ class ExportIdentitiesRequest(_Message):
 
 class FollowLogRequest(_Message):
     last: int
-    def __init__(self, *, last: int | None = ...) -> None: ...
+    all_nodes: bool
+    def __init__(self, *, last: int | None = ..., all_nodes: bool | None = ...) -> None: ...
 
 class FollowLogResponse(_Message):
     time: str
     level: str
     text: str
     cluster_id: str
-    def __init__(self, *, time: str | None = ..., level: str | None = ..., text: str | None = ..., cluster_id: str | None = ...) -> None: ...
+    node: str
+    node_error: str
+    def __init__(self, *, time: str | None = ..., level: str | None = ..., text: str | None = ..., cluster_id: str | None = ..., node: str | None = ..., node_error: str | None = ...) -> None: ...
 
 class ForgetSourceRequest(_Message):
     source: str
@@ -1414,6 +1462,14 @@ class FsckRequest(_Message):
 class GetBucketRequest(_Message):
     bucket: str
     def __init__(self, *, bucket: str | None = ...) -> None: ...
+
+class GetBucketSettingRequest(_Message):
+    bucket: str
+    setting: str
+    def __init__(self, *, bucket: str | None = ..., setting: str | None = ...) -> None: ...
+
+class GetClockRequest(_Message):
+    def __init__(self) -> None: ...
 
 class GetEncryptionRequest(_Message):
     key_file: KeyFile
@@ -1484,7 +1540,8 @@ class GetStatusResponse(_Message):
     replication: ReplicationStatus
     snapshots: Sequence[BucketSnapshots]
     master_groups: MasterGroups
-    def __init__(self, *, cluster_id: str | None = ..., shard_count: int | None = ..., config_version: int | None = ..., controllers: Sequence[Controller | dict[str, Any]] | None = ..., members: Sequence[Master | dict[str, Any]] | None = ..., servers: Sequence[Server | dict[str, Any]] | None = ..., maintenance: Sequence[GroupMaintenance | dict[str, Any]] | None = ..., settings: Settings | dict[str, Any] | None = ..., controller_error: Error | dict[str, Any] | None = ..., servers_error: Error | dict[str, Any] | None = ..., redundancy: Redundancy | dict[str, Any] | None = ..., findings: Sequence[Finding | dict[str, Any]] | None = ..., capacity: Capacity | dict[str, Any] | None = ..., security: Security | dict[str, Any] | None = ..., outage: Error | dict[str, Any] | None = ..., replication: ReplicationStatus | dict[str, Any] | None = ..., snapshots: Sequence[BucketSnapshots | dict[str, Any]] | None = ..., master_groups: MasterGroups | dict[str, Any] | None = ...) -> None: ...
+    space: Space
+    def __init__(self, *, cluster_id: str | None = ..., shard_count: int | None = ..., config_version: int | None = ..., controllers: Sequence[Controller | dict[str, Any]] | None = ..., members: Sequence[Master | dict[str, Any]] | None = ..., servers: Sequence[Server | dict[str, Any]] | None = ..., maintenance: Sequence[GroupMaintenance | dict[str, Any]] | None = ..., settings: Settings | dict[str, Any] | None = ..., controller_error: Error | dict[str, Any] | None = ..., servers_error: Error | dict[str, Any] | None = ..., redundancy: Redundancy | dict[str, Any] | None = ..., findings: Sequence[Finding | dict[str, Any]] | None = ..., capacity: Capacity | dict[str, Any] | None = ..., security: Security | dict[str, Any] | None = ..., outage: Error | dict[str, Any] | None = ..., replication: ReplicationStatus | dict[str, Any] | None = ..., snapshots: Sequence[BucketSnapshots | dict[str, Any]] | None = ..., master_groups: MasterGroups | dict[str, Any] | None = ..., space: Space | dict[str, Any] | None = ...) -> None: ...
 
 class GetSwitchStateRequest(_Message):
     destination: str
@@ -2022,7 +2079,8 @@ class NodeRemoval(_Message):
     id: int
     name: str
     state: str
-    def __init__(self, *, id: int | None = ..., name: str | None = ..., state: str | None = ...) -> None: ...
+    waits_for: str
+    def __init__(self, *, id: int | None = ..., name: str | None = ..., state: str | None = ..., waits_for: str | None = ...) -> None: ...
 
 class OpenIdCondition(_Message):
     claim: str
@@ -2163,6 +2221,11 @@ class RebalanceReport(_Message):
     def __init__(self, *, groups: Sequence[RebalanceState | dict[str, Any]] | None = ...) -> None: ...
 
 class ReceiveSettingsRequest(_Message):
+    class Position(_Message):
+        transfer: int
+        index: int
+        count: int
+        def __init__(self, *, transfer: int | None = ..., index: int | None = ..., count: int | None = ...) -> None: ...
     class BucketDeletion(_Message):
         source: str
         name: str
@@ -2175,16 +2238,18 @@ class ReceiveSettingsRequest(_Message):
     identities: Identities
     buckets: Sequence[BucketSettings]
     left_out: Sequence[StandbyEntry]
+    position: ReceiveSettingsRequest.Position
     bucket_deletion: ReceiveSettingsRequest.BucketDeletion
-    def __init__(self, *, source: str | None = ..., after: StandbyEntry | dict[str, Any] | None = ..., through: StandbyEntry | dict[str, Any] | None = ..., identities: Identities | dict[str, Any] | None = ..., buckets: Sequence[BucketSettings | dict[str, Any]] | None = ..., left_out: Sequence[StandbyEntry | dict[str, Any]] | None = ..., bucket_deletion: ReceiveSettingsRequest.BucketDeletion | dict[str, Any] | None = ...) -> None: ...
+    def __init__(self, *, source: str | None = ..., after: StandbyEntry | dict[str, Any] | None = ..., through: StandbyEntry | dict[str, Any] | None = ..., identities: Identities | dict[str, Any] | None = ..., buckets: Sequence[BucketSettings | dict[str, Any]] | None = ..., left_out: Sequence[StandbyEntry | dict[str, Any]] | None = ..., position: ReceiveSettingsRequest.Position | dict[str, Any] | None = ..., bucket_deletion: ReceiveSettingsRequest.BucketDeletion | dict[str, Any] | None = ...) -> None: ...
 
 class ReceiveSettingsResponse(_Message):
     left_out: Sequence[StandbyEntry]
     shared_keys: Sequence[str]
     missing_buckets: Sequence[str]
+    atomic: bool
     integrations: Sequence[str]
     deletion_unfinished: bool
-    def __init__(self, *, left_out: Sequence[StandbyEntry | dict[str, Any]] | None = ..., shared_keys: Sequence[str] | None = ..., missing_buckets: Sequence[str] | None = ..., integrations: Sequence[str] | None = ..., deletion_unfinished: bool | None = ...) -> None: ...
+    def __init__(self, *, left_out: Sequence[StandbyEntry | dict[str, Any]] | None = ..., shared_keys: Sequence[str] | None = ..., missing_buckets: Sequence[str] | None = ..., atomic: bool | None = ..., integrations: Sequence[str] | None = ..., deletion_unfinished: bool | None = ...) -> None: ...
 
 class ReclaimSpaceRequest(_Message):
     retained: str
@@ -2210,6 +2275,14 @@ class Redundancy(_Message):
     failure_domain: str
     def __init__(self, *, summary: str | None = ..., known: bool | None = ..., degraded: bool | None = ..., disk_losses: int | None = ..., directory_losses: int | None = ..., objects_unavailable: int | None = ..., objects_with_one_copy: int | None = ..., objects_below_wanted: int | None = ..., metadata_disks: Sequence[builtins.bytes] | None = ..., warnings: Sequence[str] | None = ..., machine_losses: int | None = ..., objects_on_one_machine: int | None = ..., two_machines: str | None = ..., headline: str | None = ..., details: Sequence[str] | None = ..., failure_domain: str | None = ...) -> None: ...
 
+class RemoveBucketRequest(_Message):
+    bucket: str
+    def __init__(self, *, bucket: str | None = ...) -> None: ...
+
+class RemoveBucketResponse(_Message):
+    bucket: str
+    def __init__(self, *, bucket: str | None = ...) -> None: ...
+
 class RemoveDestinationRequest(_Message):
     name: str
     def __init__(self, *, name: str | None = ...) -> None: ...
@@ -2234,10 +2307,15 @@ class RemoveIntegrationResponse(_Message):
 
 class RemoveKeyRequest(_Message):
     id: str
-    def __init__(self, *, id: str | None = ...) -> None: ...
+    disable_created: bool
+    def __init__(self, *, id: str | None = ..., disable_created: bool | None = ...) -> None: ...
 
 class RemoveKeyResponse(_Message):
-    def __init__(self) -> None: ...
+    class Created(_Message):
+        disabled: Sequence[str]
+        def __init__(self, *, disabled: Sequence[str] | None = ...) -> None: ...
+    created: RemoveKeyResponse.Created
+    def __init__(self, *, created: RemoveKeyResponse.Created | dict[str, Any] | None = ...) -> None: ...
 
 class RemoveNamedPolicyRequest(_Message):
     name: str
@@ -2558,6 +2636,13 @@ class SetBucketLimitsRequest(_Message):
     limits: RateLimits
     def __init__(self, *, bucket: str | None = ..., limits: RateLimits | dict[str, Any] | None = ...) -> None: ...
 
+class SetBucketSettingRequest(_Message):
+    bucket: str
+    setting: str
+    document: str
+    remove: bool
+    def __init__(self, *, bucket: str | None = ..., setting: str | None = ..., document: str | None = ..., remove: bool | None = ...) -> None: ...
+
 class SetDestinationRequest(_Message):
     name: str
     settings: DestinationSettings
@@ -2663,6 +2748,20 @@ class Snapshot(_Message):
     held_versions: int
     held_bytes: int
     def __init__(self, *, bucket: str | None = ..., name: str | None = ..., created_unix_ms: int | None = ..., view: str | None = ..., held_versions: int | None = ..., held_bytes: int | None = ...) -> None: ...
+
+class Space(_Message):
+    buckets: int
+    objects: int
+    object_bytes: int
+    noncurrent_versions: int
+    noncurrent_bytes: int
+    undo_objects: int
+    undo_bytes: int
+    uploads: int
+    upload_bytes: int
+    unsized_objects: int
+    disks: DiskUse
+    def __init__(self, *, buckets: int | None = ..., objects: int | None = ..., object_bytes: int | None = ..., noncurrent_versions: int | None = ..., noncurrent_bytes: int | None = ..., undo_objects: int | None = ..., undo_bytes: int | None = ..., uploads: int | None = ..., upload_bytes: int | None = ..., unsized_objects: int | None = ..., disks: DiskUse | dict[str, Any] | None = ...) -> None: ...
 
 class StandbyEntry(_Message):
     kind: str
@@ -2788,7 +2887,8 @@ class TraceRequest(_Message):
     prefix: builtins.bytes
     errors: bool
     slower_than_ms: int
-    def __init__(self, *, bucket: str | None = ..., prefix: builtins.bytes | None = ..., errors: bool | None = ..., slower_than_ms: int | None = ...) -> None: ...
+    all_nodes: bool
+    def __init__(self, *, bucket: str | None = ..., prefix: builtins.bytes | None = ..., errors: bool | None = ..., slower_than_ms: int | None = ..., all_nodes: bool | None = ...) -> None: ...
 
 class TraceResponse(_Message):
     time: str
@@ -2812,7 +2912,10 @@ class TraceResponse(_Message):
     user_agent: str
     truncated: bool
     count: int
-    def __init__(self, *, time: str | None = ..., event: str | None = ..., id: str | None = ..., origin: str | None = ..., operation: str | None = ..., method: str | None = ..., bucket: str | None = ..., key: str | None = ..., version_id: str | None = ..., detail: str | None = ..., status: int | None = ..., error: str | None = ..., duration_us: int | None = ..., received_bytes: int | None = ..., sent_bytes: int | None = ..., peer: str | None = ..., access_key: str | None = ..., account: str | None = ..., user_agent: str | None = ..., truncated: bool | None = ..., count: int | None = ...) -> None: ...
+    admin_method: str
+    node: str
+    node_error: str
+    def __init__(self, *, time: str | None = ..., event: str | None = ..., id: str | None = ..., origin: str | None = ..., operation: str | None = ..., method: str | None = ..., bucket: str | None = ..., key: str | None = ..., version_id: str | None = ..., detail: str | None = ..., status: int | None = ..., error: str | None = ..., duration_us: int | None = ..., received_bytes: int | None = ..., sent_bytes: int | None = ..., peer: str | None = ..., access_key: str | None = ..., account: str | None = ..., user_agent: str | None = ..., truncated: bool | None = ..., count: int | None = ..., admin_method: str | None = ..., node: str | None = ..., node_error: str | None = ...) -> None: ...
 
 class UndeleteRequest(_Message):
     target: builtins.bytes
@@ -2918,7 +3021,8 @@ class VerifyReplicationRequest(_Message):
     destination: str
     repair: bool
     read_data: bool
-    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., repair: bool | None = ..., read_data: bool | None = ...) -> None: ...
+    keep_complete: bool
+    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., repair: bool | None = ..., read_data: bool | None = ..., keep_complete: bool | None = ...) -> None: ...
 
 class VerifyReplicationResponse(_Message):
     class Difference(_Message):
