@@ -53,6 +53,8 @@ int main(int argc, char** argv) {
   // The machine's configuration is for its own OpenSSL, and may require that version's providers.
   // ResetInheritedState() keeps only this value.
   setenv("OPENSSL_CONF", "/dev/null", /*replace=*/1);
+  // libldap and librdkafka would load the machine's SASL plugins, which need its C library.
+  setenv("SASL_PATH", "/dev/null", /*replace=*/1);
   execv(loader, arguments);
   Fail("run", loader);
 }

@@ -134,8 +134,10 @@ absl::StatusOr<pid_t> StartProgram(std::vector<std::string> words) {
   for (size_t i = 0; i < words.size(); ++i) arguments[i] = words[i].data();
   std::vector<char*> environment;
   for (char** entry = environ; *entry != nullptr; ++entry) {
-    // Set by packaging/launcher.c, for the bundled OpenSSL only.
-    if (absl::string_view(*entry) != "OPENSSL_CONF=/dev/null") environment.push_back(*entry);
+    // Set by packaging/launcher.c, for the bundled libraries only.
+    const absl::string_view text = *entry;
+    if (text == "OPENSSL_CONF=/dev/null" || text == "SASL_PATH=/dev/null") continue;
+    environment.push_back(*entry);
   }
   environment.push_back(nullptr);
   const std::string failure = absl::StrCat("ballast: hold: cannot run ", PrintableText(words[0]));
