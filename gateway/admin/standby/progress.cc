@@ -58,12 +58,17 @@ Transfer DecodeTransfer(const nlohmann::json& record, uint64_t rule) {
           .warnings = record["warnings"]};
 }
 
-absl::StatusOr<std::string> DigestSettings(client::Client& client, client::Cancellation* cancel) {
+namespace {
+
+// Removes the paths that it finds from `unseen`.
+absl::StatusOr<std::string> DigestListings(client::Client& client, std::set<std::string>& unseen,
+                                           client::Cancellation* cancel) {
   std::string digest;
   for (const client::RecordKind& kind : client::RecordKinds()) {
     if (!kind.standby) continue;
     ASSIGN_OR_RETURN(const auto records, client::Records(client, kind.path).List(cancel));
     for (const auto& [name, record] : records) {
+      unseen.erase(absl::StrCat(kind.path, name));
       // The time tells records apart that got the same generation before and after a restore.
       digest = s3::Sha256(absl::StrCat(digest, record.generation(), " ", record.modified_unix_ms(),
                                        " ", record.key()));
@@ -73,6 +78,19 @@ absl::StatusOr<std::string> DigestSettings(client::Client& client, client::Cance
   ASSIGN_OR_RETURN(const uint64_t configuration, s3::config::ReadGeneration(client, cancel));
   if (configuration != 0) digest = s3::Sha256(absl::StrCat(digest, configuration));
   return absl::BytesToHexString(digest);
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> DigestSettings(client::Client& client, client::Cancellation* cancel) {
+  std::set<std::string> none;
+  return DigestListings(client, none, cancel);
+}
+
+bool SentCurrentSettings(client::Client& client, const std::string& digest,
+                         std::set<std::string> read, client::Cancellation* cancel) {
+  const absl::StatusOr<std::string> now = DigestListings(client, read, cancel);
+  return now.ok() && *now == digest && read.empty();
 }
 
 absl::StatusOr<bool> AddProgress(client::Client& client, const std::string& destination,

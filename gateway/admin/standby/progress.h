@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,11 @@ Transfer DecodeTransfer(const nlohmann::json& record, uint64_t rule);
 // Changes whenever an identity, a bucket's record or a destination does. It lists them, and reads none.
 absl::StatusOr<std::string> DigestSettings(client::Client& client,
                                            client::Cancellation* cancel = nullptr);
+
+// Whether a transfer that began at `digest` and read the records at these paths sent today's settings. The digest
+// alone does not show a record that was created, read and removed since. False if that cannot be checked.
+bool SentCurrentSettings(client::Client& client, const std::string& digest,
+                         std::set<std::string> read, client::Cancellation* cancel = nullptr);
 
 // Sets `status.settings`, for all destinations or only the named one. With `unix_ms`, changes after that time need not have
 // arrived. Returns whether nothing remains to be sent.

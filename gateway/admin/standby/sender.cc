@@ -133,8 +133,10 @@ absl::Status Sender::Send(const s3::StoreRule& rule, const std::string& digest, 
   peer.backoff =
       result.ok() ? absl::ZeroDuration() : std::clamp(2 * peer.backoff, kPollMin, kBackoffMax);
   if (result.ok()) {
+    const bool current =
+        SentCurrentSettings(client_, digest, std::move(result->identities), &stop_);
     transfer = {.rule = rule.id,
-                .digest = digest,
+                .digest = current ? digest : "outdated",
                 .read_unix_ms = acquired->modified_unix_ms(),
                 .unsupported = result->unsupported,
                 .warnings = std::move(result->warnings)};

@@ -116,6 +116,15 @@ absl::StatusOr<SourceRecords> ReadSourceRecords(client::Client& client,
   return records;
 }
 
+std::set<std::string> RecordPathsOf(const StoredIdentities& stored) {
+  std::set<std::string> paths;
+  for (const auto& [name, policy] : stored.policies) paths.insert("s3/policies/" + name);
+  for (const auto& [name, group] : stored.groups) paths.insert("s3/groups/" + name);
+  for (const auto& [name, user] : stored.users) paths.insert("s3/users/" + name);
+  for (const auto& [id, key] : stored.keys) paths.insert("access_keys/" + id);
+  return paths;
+}
+
 void NumberPages(std::vector<api::ReceiveSettingsRequest>& pages) {
   api::ReceiveSettingsRequest::Position position;
   position.set_transfer(static_cast<uint32_t>(MakeSeed()));
@@ -266,6 +275,7 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
   RETURN_IF_ERROR(CompareIntegrations(client, *probe, result.warnings));
   ASSIGN_OR_RETURN(SourceRecords records, ReadSourceRecords(client, go_on, result.warnings));
   auto& [stored, lacking, all_buckets] = records;
+  result.identities = RecordPathsOf(stored);
   RETURN_IF_ERROR(RemoveRefusedLdap(store, stored, result.warnings));
   std::set<EntryName> unreadable;
   for (const std::string& name : lacking.policies) unreadable.insert({Kind::kPolicy, name});

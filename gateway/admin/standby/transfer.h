@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,7 @@ inline constexpr char kLacksBucket[] = "the destination does not have the bucket
 struct TransferResult {
   bool unsupported = false;  // the destination is not a Ballast, and got nothing
   std::vector<std::string> warnings = {};
+  std::set<std::string> identities = {};  // the paths of the records that were read
 };
 
 // Whether secret keys may be sent there.

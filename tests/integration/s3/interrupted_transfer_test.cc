@@ -16,6 +16,7 @@
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/standby/lease.h"
+#include "gateway/admin/standby/progress.h"
 #include "gateway/replication/recovery/consistent_rights.h"
 #include "protos/admin_standby.pb.h"
 #include "tests/integration/s3/store_harness.h"
@@ -162,6 +163,20 @@ TEST_P(InterruptedTransferTest, NoWriteMixesTwoStates) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Demoted, InterruptedTransferTest, ::testing::Bool());
+
+TEST(ConsistentRightsTest, ATransferIsOutdatedIfItReadARecordThatIsGone) {
+  TestStore store;
+  client::Records records(store.client(), "s3");
+  ASSERT_TRUE(records.Store("users/alice", "{}", std::nullopt).ok());
+  const std::string digest = admin::standby::DigestSettings(store.client()).value();
+  const auto current = [&](const std::set<std::string>& read) {
+    return admin::standby::SentCurrentSettings(store.client(), digest, read);
+  };
+  EXPECT_TRUE(current({"s3/users/alice"}));
+  EXPECT_FALSE(current({"s3/users/alice", "access_keys/BRIEF"}));
+  ASSERT_TRUE(records.Store("users/bob", "{}", std::nullopt).ok());
+  EXPECT_FALSE(current({"s3/users/alice", "s3/users/bob"}));
+}
 
 TEST(ConsistentRightsTest, OnlyRelatedChangesRepeatAReadAndNoUserHoldsItUp) {
   TestStore store;
