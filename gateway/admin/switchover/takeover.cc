@@ -69,10 +69,12 @@ absl::StatusOr<Record> PlanTakeover(const api::SwitchState& state, const standby
   const bool has_all = phase == Record::PHASE_READY || phase == Record::PHASE_PAUSED ||
                        phase == Record::PHASE_RELEASED || phase == Record::PHASE_PROMOTING;
   if (!has_all && !allow_incomplete && (complete.value_or(0) == 0 || entries.empty())) {
-    return absl::FailedPreconditionError(
-        "the copy is incomplete, or its source has not reported that it is complete; nothing was "
-        "changed. "
-        "To continue with what is here, add --allow-incomplete");
+    return absl::FailedPreconditionError(absl::StrCat(
+        complete.value_or(0) == 0
+            ? "the copy is incomplete, or its source has not reported that it is complete"
+            : "the copy is incomplete: it has the objects, but has received no users, keys or "
+              "bucket settings, which need its admin API",
+        "; nothing was changed. To continue with what is here, add --allow-incomplete"));
   }
   record.clear_complete_unix_ms();
   if (complete.value_or(0) != 0) record.set_complete_unix_ms(*complete);

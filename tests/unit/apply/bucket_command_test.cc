@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
 #include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/setting_table.h"
@@ -35,6 +36,14 @@ TEST(BucketCommandTest, ExpiryDoesNotEditARuleWhoseFilterWasChanged) {
   EXPECT_TRUE(absl::IsFailedPrecondition(EditExpiry(widened, {"tmp/", 1U}).status()));
 }
 
+TEST(BucketCommandTest, ExpiryTakesPrefixesThatDoNotFitAnId) {
+  for (const std::string& prefix : {std::string(" "), std::string(250, 'p')}) {
+    const std::string stored = EditExpiry("", {prefix, 3U}).value();
+    EXPECT_TRUE(absl::StrContains(stored, "<ID>ballast-expiry#"));
+    EXPECT_EQ(EditExpiry(stored, {prefix, 0U}).value(), "");
+  }
+}
+
 TEST(BucketCommandTest, EncryptionKeepsWhatTheModeDoesNotName) {
   const std::string stored = s3::EncryptionSetting{true, "main", true}.Document();
   EXPECT_EQ(EditEncryption(stored, "on", ""), stored);
@@ -43,7 +52,8 @@ TEST(BucketCommandTest, EncryptionKeepsWhatTheModeDoesNotName) {
 }
 
 TEST(BucketCommandTest, AFilterInAFileNeverVanishes) {
-  for (const std::string filter : {"null", "[]", R"({"Prefix": null})", R"({"Tag": []})"}) {
+  for (const std::string filter : {"null", "[]", R"({"Prefix": null})", R"({"Prefix": {}})",
+                                   R"({"Prefix": "\u0000a"})", R"({"Tag": []})"}) {
     const auto document =
         DocumentOfFile(*FindSetting("lifecycle"), "{\"Rules\": [{\n\"Filter\": " + filter + "}]}");
     EXPECT_THAT(std::string(document.status().message()), testing::StartsWith("line 2: "));

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/xml.h"
@@ -14,6 +15,13 @@
 
 namespace ballast::bucket_cli {
 namespace {
+
+// An id has at most 255 bytes, and is compared without the white space at its end.
+std::string ExpiryRuleId(const std::string& prefix) {
+  const std::string id = absl::StrCat("ballast-expiry", prefix.empty() ? "" : ":", prefix);
+  const bool fits = id.size() <= 255 && absl::StripTrailingAsciiWhitespace(id) == id;
+  return fits ? id : absl::StrCat("ballast-expiry#", absl::Hex(ComputeCrc32c(prefix).value));
+}
 
 void EditAction(pugi::xml_node rule, const char* name, const char* element,
                 std::optional<uint64_t> days) {
@@ -82,8 +90,7 @@ absl::StatusOr<std::string> EditExpiry(const std::string& stored, const ExpiryCh
   pugi::xml_document document;
   pugi::xml_node root = stored.empty() ? s3::AddRoot(document, "LifecycleConfiguration")
                                        : apply::LoadXml(document, stored);
-  const std::string id =
-      absl::StrCat("ballast-expiry", change.prefix.empty() ? "" : ":", change.prefix);
+  const std::string id = ExpiryRuleId(change.prefix);
   pugi::xml_node rule =
       root.find_child([&id](pugi::xml_node one) { return one.child_value("ID") == id; });
   if (rule.empty()) {

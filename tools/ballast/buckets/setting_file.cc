@@ -53,10 +53,12 @@ absl::Status AddMember(const Node::Entry& member, pugi::xml_node parent) {
     return ProblemInLine(member.line, "a name consists of letters and digits, as in 'aws s3api'");
   }
   const absl::string_view within = parent.name();
+  if (member.key == "Prefix" && member.value->kind != Node::Kind::kScalar) {
+    return ProblemInLine(member.line, "a prefix is a string");
+  }
   if (member.value->kind == Node::Kind::kList) {
     // It would vanish, and leave a rule that applies to all objects.
-    if (member.value->items.empty() &&
-        (member.key == "Filter" || member.key == "Prefix" || within == "Filter")) {
+    if (member.value->items.empty() && (member.key == "Filter" || within == "Filter")) {
       return ProblemInLine(member.line, "a filter cannot be an empty list");
     }
     return AddList(member, parent);
@@ -73,6 +75,9 @@ absl::Status AddMember(const Node::Entry& member, pugi::xml_node parent) {
 absl::Status FillElement(const Node& value, pugi::xml_node element) {
   if (value.kind == Node::Kind::kNull || value.kind == Node::Kind::kList) {
     return ProblemInLine(value.line, "expected an object, a string, a number, true or false");
+  }
+  if (absl::StrContains(value.text, '\0')) {
+    return ProblemInLine(value.line, "a string cannot contain the character U+0000");
   }
   if (value.kind == Node::Kind::kScalar) element.text().set(value.text.c_str());
   for (const Node::Entry& member : value.entries) RETURN_IF_ERROR(AddMember(member, element));
