@@ -118,7 +118,9 @@ absl::StatusOr<SourceRecords> ReadSourceRecords(client::Client& client,
 
 std::set<std::string> RecordPathsOf(const StoredIdentities& stored) {
   std::set<std::string> paths;
-  for (const auto& [name, policy] : stored.policies) paths.insert("s3/policies/" + name);
+  for (const auto& [name, policy] : stored.policies) {
+    if (policy.generation != 0) paths.insert("s3/policies/" + name);  // not a built-in one
+  }
   for (const auto& [name, group] : stored.groups) paths.insert("s3/groups/" + name);
   for (const auto& [name, user] : stored.users) paths.insert("s3/users/" + name);
   for (const auto& [id, key] : stored.keys) paths.insert("access_keys/" + id);
