@@ -22,7 +22,8 @@ class Cases:
     def test_every_report_can_be_read(self):
         names = [name for name in dir(self.admin) if name.startswith(("get_", "list_", "check_", "plan_"))]
         arguments = {"get_bucket": {"bucket": "files"}, "get_named_policy": {"name": "readonly"},
-                     "list_deleted_objects": {"target": "files"}}
+                     "list_deleted_objects": {"target": "files"},
+                     "get_bucket_setting": {"bucket": "files", "setting": "versioning"}}
         for name in set(names) - {"get_key", "get_policy", "get_pool", "get_user", "get_user_group"}:
             self.assertIsNotNone(getattr(self.admin, name)(**arguments.get(name, {})).DESCRIPTOR, name)
 
