@@ -127,7 +127,8 @@ class RemoteCliTest(AdminCase):
             ["active", "active", "removed"],
         )
         self.assertRegex(
-            self.call("ballast", "--help"), r"Subcommands for everyday use:\n  status .*\n  disk .*\n  machine "
+            self.call("ballast", "--help"),
+            r"Subcommands for everyday use:\n  status .*\n  space .*\n  disk .*\n  machine "
         )
         self.assertNotIn("Subcommands:", self.call("ballast", "--help"))
 

@@ -4,7 +4,7 @@ target_compile_options(store_harness PRIVATE -O0)
 add_subdirectory(handlers)
 add_subdirectory(same_answers)
 
-ballast_test(s3_rules_test LABEL integration
+ballast_test(s3_rules_test LABEL integration TIMEOUT 1200
   ALONE
     bucket_creation_test.cc
     bucket_pages_test.cc

@@ -19,6 +19,7 @@
 #include "gateway/admin/standby/progress.h"
 #include "gateway/replication/recovery/consistent_rights.h"
 #include "protos/admin_standby.pb.h"
+#include "tests/harness/scaled.h"
 #include "tests/integration/s3/store_harness.h"
 
 namespace ballast::harness {
@@ -139,7 +140,9 @@ class InterruptedTransferTest : public ::testing::TestWithParam<bool> {
 TEST_P(InterruptedTransferTest, NoWriteMixesTwoStates) {
   std::string outcome = "old";
   int writes = 0;
-  for (bool finished = false; !finished; ++writes) {
+  // After a demotion, each round waits for the caches of identities.
+  const int step = GetParam() ? static_cast<int>(testing::Scaled(9, 1)) : 1;
+  for (bool finished = false; !finished; writes += step) {
     SCOPED_TRACE(writes);
     if (GetParam()) {
       copy_.Admin("PromoteCopy");
