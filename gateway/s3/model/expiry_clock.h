@@ -113,7 +113,7 @@ class ClockWatch {
   SteadyTime now_;
   bool trusted_ = false;                // the last reading
   std::optional<bool> stored_trusted_;  // at the last OnStored
-  std::optional<Anchor> anchor_;  // of the last Merge
+  std::optional<Anchor> anchor_;        // of the last Merge
 };
 
 }  // namespace ballast::s3

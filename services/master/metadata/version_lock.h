@@ -13,8 +13,8 @@ namespace ballast::master {
 
 // The time of a command on both clocks. A retention ends only when it has passed on both.
 struct LockTime {
-  uint64_t unix_ms = 0;   // the leader's wall clock, which anybody may have set
-  uint64_t clock_ms = 0;  // the shard's lock clock, which advances only as time passes
+  uint64_t unix_ms = 0;      // the leader's wall clock, which anybody may have set
+  uint64_t clock_ms = 0;     // the shard's lock clock, which advances only as time passes
   uint64_t downtime_ms = 0;  // counts toward the present retention, but not toward a new one
 };
 
