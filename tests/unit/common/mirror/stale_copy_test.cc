@@ -68,6 +68,12 @@ class StaleCopyTest : public ::testing::Test {
   MirroredStore store_;
 };
 
+TEST_F(StaleCopyTest, TheMarkerHasTheDocumentedForm) {
+  StallWithoutSpace();
+  EXPECT_THAT(ReadFile(store_.fs, "/b/master/stale").value_or(""),
+              ::testing::MatchesRegex("[0-9a-f]{16}\n"));
+}
+
 TEST_F(StaleCopyTest, SurvivesACrashAndTheLossOfTheSourceAtEveryStep) {
   const Action restart = [&](MirroredStore& store) {
     if (store.Start(both_).ok()) Rounds(store);
