@@ -207,7 +207,8 @@ class HelmVolumesTest(MachinesCase):
                           '--clear-groups --pdeathsig=KILL -- "$@"')
             pod.spawn("ballastd", "unshare", "--mount", "sh", "-ec", "\n".join(script), "sh",
                       *(word.replace("/data", str(pod.disks[0])) for word in container["args"]),
-                      env={**self.programs_for_all_users(), **pod_environment(objects, pod.name)})
+                      env={**self.programs_for_all_users(), **pod_environment(objects, pod.name),
+                           "BALLASTD_MEMORY_BYTES": "256MiB"})  # in place of a container's limit
         for pod in pods:
             pod.wait_serving()
             for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
