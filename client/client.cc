@@ -288,7 +288,8 @@ absl::StatusOr<ClusterStatus> Client::Status(Cancellation* cancel) {
   DropAliases(status.cluster_id, status.controllers);
   if (absl::IsDeadlineExceeded(registry.status()) && configuration.ok() &&
       LeaderOf(absl::MakeConstSpan(status.controllers)) != nullptr) {  // it is only slow
-    if (const auto known = state_->controller->Watch(v1::WatchRequest(), 3 * StatusWait()); known.ok()) {
+    if (const auto known = state_->controller->Watch(v1::WatchRequest(), 3 * StatusWait());
+        known.ok()) {
       registry = known->registry();
       status.controller = absl::OkStatus();
       AskNodesAndSecurity(*state_->controller, status);

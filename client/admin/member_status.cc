@@ -19,7 +19,8 @@ constexpr absl::Duration kAskAgainTimeout = absl::Seconds(8);
 
 // Fills in the status of each, all at the same time.
 template <typename Request, typename Member>
-void AskEach(MasterApi& api, std::vector<Member>& members, Cancellation* cancel, absl::Duration timeout = AdaptedTimeout(kAskTimeout)) {
+void AskEach(MasterApi& api, std::vector<Member>& members, Cancellation* cancel,
+             absl::Duration timeout = AdaptedTimeout(kAskTimeout)) {
   std::vector<std::thread> threads;
   threads.reserve(members.size());
   for (Member& member : members) {

@@ -64,7 +64,7 @@ class StringChunkSource {
 // Writes that one thread keeps open together. The first one waits for the connections of all, so that no
 // two groups wait for each other.
 struct WriteGroup {
-  std::vector<v1::ReplicaLocation> servers;  // the first of each write's chain
+  std::vector<v1::ReplicaLocation> servers;     // the first of each write's chain
   std::shared_ptr<void> connections = nullptr;  // set by the transport
 };
 

@@ -140,7 +140,9 @@ absl::Status MetadataClient::CallUntilDone(RetryLoop& loop, const Target& target
     }
     if (IsRefusedSeal(call.request, status) || !loop.Again(status)) {
       if (absl::IsDeadlineExceeded(status) && route->address == named_leader) {
-        return loop.Explain(Annotate(status, absl::StrCat("the leader of group ", route->group.value(), " is slow or unreachable: ")));
+        return loop.Explain(
+            Annotate(status, absl::StrCat("the leader of group ", route->group.value(),
+                                          " is slow or unreachable: ")));
       }
       return loop.Explain(route->alone ? status : SayIfNobodyLeads(route->group, status));
     }

@@ -95,7 +95,8 @@ class ChunkReader {
   // One round over a stripe (chunk_reader_stripes.cc).
   void TryStripe(const Piece& piece, Leave leave, Rng& rng, Deliver deliver, Attempt& attempt);
 
-  bool AllFailedLately(const google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& servers) const;
+  bool AllFailedLately(
+      const google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& servers) const;
   std::vector<v1::ReplicaLocation> InOrder(const v1::ChunkInfo& chunk, Rng& rng) const;
   // One replica; adds what it delivered to `attempt`.
   void TryReplica(const Piece& piece, const v1::ReplicaLocation& replica, Deliver deliver,

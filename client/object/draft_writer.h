@@ -74,7 +74,8 @@ class DraftWriter {
     v1::CopyChunkRequest copy;            // if it has sources, servers fetch the bytes
     const ChunkBuffer* buffer = nullptr;  // null: reread from the source
     bool is_last = false;                 // known to end the object
-    std::optional<v1::ByteFacts> content;  // if compressed; the rest then describes the stored bytes
+    std::optional<v1::ByteFacts>
+        content;  // if compressed; the rest then describes the stored bytes
   };
   // A chunk's stream is ended by its stall timeout; this only bounds a server that trickles.
   static constexpr absl::Duration kChunkTimeout = absl::Minutes(10);

@@ -289,8 +289,8 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
 
  private:
   struct Shared {
-    Receiver receiver;                  // on the executor only
-    std::map<NodeId, uint64_t> newest;  // on the executor only: a sender's newest stream
+    Receiver receiver;                           // on the executor only
+    std::map<NodeId, uint64_t> newest;           // on the executor only: a sender's newest stream
     std::map<NodeId, std::weak_ptr<void>> open;  // likewise: expires with that stream
   };
 

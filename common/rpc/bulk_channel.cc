@@ -60,7 +60,8 @@ std::shared_ptr<grpc::Channel> MakeBulkChannel(const std::string& address,
   args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, static_cast<int>(kPingTimeoutMs * PatienceFactor()));
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   // The least back-off is also what a connection attempt may take.
-  const int connect_ms = static_cast<int>(absl::ToInt64Milliseconds(AdaptedTimeout(connect_timeout)));
+  const int connect_ms =
+      static_cast<int>(absl::ToInt64Milliseconds(AdaptedTimeout(connect_timeout)));
   args.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, connect_ms);
   args.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, connect_ms);
   args.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, connect_ms);

@@ -186,8 +186,8 @@ struct ShardctlClient::State {
     const absl::Duration total = std::min(options.total_timeout, limit);
     const SteadyTime end = clock.SteadyNow() + total + held;
     // One that is silent must leave time for the others.
-    const absl::Duration attempt =
-        std::min(AdaptedTimeout(options.attempt_timeout), total / static_cast<double>(AddressCount()));
+    const absl::Duration attempt = std::min(AdaptedTimeout(options.attempt_timeout),
+                                            total / static_cast<double>(AddressCount()));
     Backoff backoff(options.backoff_min, options.backoff_max,
                     static_cast<uint64_t>(absl::ToInt64Nanoseconds(end.SinceOrigin())));
     const auto within = [&](absl::Duration timeout) {

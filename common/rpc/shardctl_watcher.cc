@@ -128,10 +128,10 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
           static_cast<uint32_t>(absl::ToInt64Milliseconds(options_.wait)));
       const bool probe = route_.needs_probe() || !not_leader_.ok();
       identify = !identified_ || probe;
-      PrepareContext(
-          call->context, identify ? "" : cluster_id_,
-          probe ? AdaptedTimeout(route_.probe_timeout())
-                : AdaptedTimeout(options_.answer_timeout) + (identify ? absl::ZeroDuration() : options_.wait));
+      PrepareContext(call->context, identify ? "" : cluster_id_,
+                     probe ? AdaptedTimeout(route_.probe_timeout())
+                           : AdaptedTimeout(options_.answer_timeout) +
+                                 (identify ? absl::ZeroDuration() : options_.wait));
       call->address = route_.current();
       if (WithKnownControllers(options_.addresses, cluster_id_).size() > 1) {
         const auto cancel = [weak = std::weak_ptr<Call>(call)](size_t) {

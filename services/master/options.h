@@ -45,8 +45,8 @@ struct Options {
   std::string credentials;  // a directory; empty: the default
   absl::Duration election_timeout = kElectionTimeoutDefault;
   std::vector<std::string> shardctl = {"127.0.0.1:7400"};
-  NodeStorageSource node_storage;  // set by ballastd only; valid until the server is destroyed
-  uint64_t cache_bytes = 0;        // 0: from the memory budget
+  NodeStorageSource node_storage;     // set by ballastd only; valid until the server is destroyed
+  uint64_t cache_bytes = 0;           // 0: from the memory budget
   store::TableRepairer repair_table;  // set by ballastd only, likewise
   // Likewise: whether a scrub has found damage in every copy, and that the database is intact again.
   std::function<bool()> scrub_failed;

@@ -269,7 +269,8 @@ void RaftCluster::HealNetwork() {
 
 void RaftCluster::Delay(size_t member, absl::Duration span) {
   for (auto& [link, until] : link_busy_until_) {
-    if (link.first == member || link.second == member) until = std::max(until, sim_.SteadyNow() + span);
+    if (link.first == member || link.second == member)
+      until = std::max(until, sim_.SteadyNow() + span);
   }
 }
 
@@ -288,7 +289,8 @@ void RaftCluster::Deliver(size_t from, size_t to, const std::string& bytes) {
   }
   if (profile_.link_bytes_per_second != 0) {
     SteadyTime& until = link_busy_until_[{from, to}];
-    until = std::max(until, sim_.SteadyNow()) + absl::Seconds(bytes.size()) / profile_.link_bytes_per_second;
+    until = std::max(until, sim_.SteadyNow()) +
+            absl::Seconds(bytes.size()) / profile_.link_bytes_per_second;
     sim_.At(until - sim_.SteadyNow() + profile_.delay_max, [this, from, to, bytes] {
       if (Running(to)) Arrive(from, to, bytes);
     });

@@ -106,7 +106,9 @@ class RaftCluster {
   // Its connections deliver nothing new for so long, and lose nothing.
   void Delay(size_t member, absl::Duration span);
   // How long the connection needs for what is queued on it.
-  absl::Duration Backlog(size_t from, size_t to) { return link_busy_until_[{from, to}] - sim_.SteadyNow(); }
+  absl::Duration Backlog(size_t from, size_t to) {
+    return link_busy_until_[{from, to}] - sim_.SteadyNow();
+  }
   Profile& profile() { return profile_; }
 
   // --- clients ----------------------------------------------------------------------------------

@@ -33,10 +33,10 @@
 #include "tools/ballast/connection/admin_clients.h"
 #include "tools/ballast/connection/endpoint_settings.h"
 #include "tools/ballast/ignored_variables.h"
+#include "tools/ballast/objects/encrypting_path.h"
 #include "tools/ballast/objects/endpoint_objects.h"
 #include "tools/ballast/objects/s3_names.h"
 #include "tools/ballast/objects/view_urls.h"
-#include "tools/ballast/objects/encrypting_path.h"
 #include "tools/ballast/output/json_output.h"
 #include "tools/ballast/output/text_output.h"
 

@@ -18,7 +18,8 @@ namespace {
 constexpr size_t kBatchContainersMax = 32;
 constexpr size_t kBatchFilesMax = 128;
 
-std::vector<absl::Status> DeleteUnexpired(ChunkStore& store, const std::vector<QueuedCommand>& batch,
+std::vector<absl::Status> DeleteUnexpired(ChunkStore& store,
+                                          const std::vector<QueuedCommand>& batch,
                                           SteadyTime oldest) {
   std::vector<size_t> positions;
   std::vector<ChunkStore::Deletion> deletions;
@@ -36,8 +37,8 @@ std::vector<absl::Status> DeleteUnexpired(ChunkStore& store, const std::vector<Q
     if (!deleted[i].ok()) continue;
     const auto cause = batch[positions[i]].command.delete_replica().cause();
     // Forming a bundle trims two replicas of every small chunk.
-    const bool is_routine = cause == v1::Command::Delete::CAUSE_TRIM &&
-                            deletions[i].length_bytes < kCodedChunkBytesMin;
+    const bool is_routine =
+        cause == v1::Command::Delete::CAUSE_TRIM && deletions[i].length_bytes < kCodedChunkBytesMin;
     Log(is_routine ? LogLevel::kDebug : LogLevel::kInfo, "command_runner.deleted",
         {{"chunk", deletions[i].handle.ToString()},
          {"cause", v1::Command::Delete::Cause_Name(cause)}});
@@ -184,16 +185,16 @@ void CommandRunner::Run(QueuedCommand queued) {
 }
 
 void CommandRunner::RunLabel(QueuedCommand queued) {
-  post_blocking_([this, gate = gate_, &store = store_, labels = labels_,
-                  queued = std::move(queued)] {
-    const v1::Command& command = queued.command;
-    const ChunkHandle handle(command.handle());
-    const v1::CommandResult result =
-        command.label().has_label()
-            ? MakeCommandResult(command, labels->Put(handle, command.label().label()))
-            : ReadLabel(store, *labels, command);
-    gate->Post([this, queued, result] { OnDone(queued, result); });
-  });
+  post_blocking_(
+      [this, gate = gate_, &store = store_, labels = labels_, queued = std::move(queued)] {
+        const v1::Command& command = queued.command;
+        const ChunkHandle handle(command.handle());
+        const v1::CommandResult result =
+            command.label().has_label()
+                ? MakeCommandResult(command, labels->Put(handle, command.label().label()))
+                : ReadLabel(store, *labels, command);
+        gate->Post([this, queued, result] { OnDone(queued, result); });
+      });
 }
 
 void CommandRunner::RunCopy(QueuedCommand queued) {

@@ -475,11 +475,12 @@ void CopyTask::End() {
   if (result_.status.ok()) {
     const bool is_routine =
         order_.source_handle.has_value() || IsBundlePiece(order_) || order_.uses_reserve;
-    Log(is_routine ? LogLevel::kDebug : LogLevel::kInfo,
-        "chunk_copier.copied", {{"chunk", order_.handle.ToString()}, {"bytes", result_.bytes}});
+    Log(is_routine ? LogLevel::kDebug : LogLevel::kInfo, "chunk_copier.copied",
+        {{"chunk", order_.handle.ToString()}, {"bytes", result_.bytes}});
   } else {
     // A member may be deleted while its bundle forms. A replica that is lost is reported by its server.
-    const bool is_routine = (IsBundlePiece(order_) || order_.uses_reserve) && plan_.NoSourceHasChunk();
+    const bool is_routine =
+        (IsBundlePiece(order_) || order_.uses_reserve) && plan_.NoSourceHasChunk();
     Log(is_routine ? LogLevel::kDebug : LogLevel::kWarning, "chunk_copier.failed",
         {{"chunk", order_.handle.ToString()}, {"error", result_.status.message()}});
   }

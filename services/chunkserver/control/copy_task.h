@@ -77,11 +77,11 @@ class CopyTask final : public std::enable_shared_from_this<CopyTask> {
   // Used by Work alone, which runs once at a time.
   ChunkCopier::OnDone on_done_;
   SourcePlan plan_;
-  std::unique_ptr<ChunkWriter> writer_;  // null in a trial run, which only computes the checksum
-  Crc32c written_crc_;                   // of what writer_ has got
+  std::unique_ptr<ChunkWriter> writer_;   // null in a trial run, which only computes the checksum
+  Crc32c written_crc_;                    // of what writer_ has got
   std::optional<std::string> collected_;  // of a copy for a batch; writer_ then only reserves
-  absl::Status fatal_;                   // no other source would do better
-  bool verifies_inputs_ = false;         // a derivation from the first choice of inputs was wrong
+  absl::Status fatal_;                    // no other source would do better
+  bool verifies_inputs_ = false;          // a derivation from the first choice of inputs was wrong
   CopyResult result_;
 
   absl::Mutex mu_;

@@ -42,10 +42,8 @@ struct GrpcMasterStreams::Shared {
   std::atomic<size_t> server_count = 0;
   // The search for a leader asks each member ten times a second. With a TLS handshake for each
   // attempt of each server, the members could be too busy to elect one.
-  const std::shared_ptr<ChannelPool> channels =
-      std::make_shared<ChannelPool>([](const std::string& address) {
-        return MakeChannel(address, ControlSilenceMax());
-      });
+  const std::shared_ptr<ChannelPool> channels = std::make_shared<ChannelPool>(
+      [](const std::string& address) { return MakeChannel(address, ControlSilenceMax()); });
   absl::Mutex mu;
   uint64_t next_call ABSL_GUARDED_BY(mu) = 1;
   std::map<uint64_t, std::function<void()>> calls ABSL_GUARDED_BY(mu);  // how to cancel each

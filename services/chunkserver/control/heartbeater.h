@@ -109,7 +109,8 @@ class Heartbeater {
   absl::Duration interval_;
   DiskWatch disk_;
   v1::ServerHealth told_health_ = v1::SERVER_HEALTH_UNSPECIFIED;
-  uint64_t least_reported_bytes_ = UINT64_MAX;  // available, since all sessions last reported at once
+  uint64_t least_reported_bytes_ =
+      UINT64_MAX;       // available, since all sessions last reported at once
   ShardConfig config_;  // version 0: none yet
   uint64_t config_version_ = 0;
   // Who has this server's id, and cannot be this process, is registered with this boot epoch.

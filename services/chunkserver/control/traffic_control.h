@@ -113,8 +113,8 @@ class TrafficControl {
   Meter received_ ABSL_GUARDED_BY(mu_);  // of rebalancing
   Meter sent_ ABSL_GUARDED_BY(mu_);
   std::array<Yield, kClasses> receive_yields_ ABSL_GUARDED_BY(mu_);
-  Yield send_yield_ ABSL_GUARDED_BY(mu_);         // of rebalancing
-  bool congested_ ABSL_GUARDED_BY(mu_) = false;   // since the last decision
+  Yield send_yield_ ABSL_GUARDED_BY(mu_);        // of rebalancing
+  bool congested_ ABSL_GUARDED_BY(mu_) = false;  // since the last decision
   int client_periods_ ABSL_GUARDED_BY(mu_) = 0;  // until the server counts as idle
 
   // Used on the executor once it backs off.

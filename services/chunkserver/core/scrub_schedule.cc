@@ -155,7 +155,8 @@ ScrubPlan ScrubPlanner::Finish() {
                      plan_.wanted_rate > kRateFloor;
     for (const ScrubPlan::Item& item : bucket.items) {
       if (due && plan_.batch.size() < kBatchMax) {
-        for (; corrupt != first_.end() && corrupt_bytes <= other_bytes + kChunkBytesMax; ++corrupt) {
+        for (; corrupt != first_.end() && corrupt_bytes <= other_bytes + kChunkBytesMax;
+             ++corrupt) {
           corrupt_bytes += corrupt->bytes;
           plan_.batch.push_back(*corrupt);
         }

@@ -171,8 +171,8 @@ absl::StatusOr<std::unique_ptr<ChunkWriter>> ChunkStore::StartWrite(ChunkHandle 
       const bool delays = length_hint_bytes <= kDelayedAllocationBytesMax &&
                           fs_.Space(options_.folder).value_or(SpaceInfo()).free_bytes >=
                               kFreeBytesForDelayedAllocationMin;
-      RETURN_IF_ERROR(DiskError(delays ? writer->file_->Truncate(bytes)
-                                       : writer->file_->Allocate(bytes)));
+      RETURN_IF_ERROR(
+          DiskError(delays ? writer->file_->Truncate(bytes) : writer->file_->Allocate(bytes)));
     }
   }
   return writer;
@@ -366,9 +366,8 @@ absl::StatusOr<ChunkIndex::Chunk> ChunkStore::BeginRemoval(const Deletion& delet
   std::shared_ptr<const OpenChunk> dropped;  // closed outside the lock
   absl::MutexLock lock(&mu_);
   // During a move the disk has two copies, and one would outlive the delete.
-  const auto settled = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    return !moving_.contains(handle);
-  };
+  const auto settled = [&]()
+                           ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return !moving_.contains(handle); };
   mu_.Await(absl::Condition(&settled));
   if (!index_.Find(handle).has_value() || !deleting_.insert(handle).second) {
     return NoSuchChunk(handle);

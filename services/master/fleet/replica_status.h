@@ -109,11 +109,12 @@ struct StripeStatus {
   bool unbundling() const { return (dissolving() || broken) && is_member(); }
 
   ChunkHandle HandleOf(uint32_t fragment) const {
-    return ChunkHandle(chunk.shard(), bundled() ? bundle->piece(fragment) : layout.first + fragment);
+    return ChunkHandle(chunk.shard(),
+                       bundled() ? bundle->piece(fragment) : layout.first + fragment);
   }
   bool complete() const {
     return !wrong_parity && Fragments([](const ReplicaStatus& r) { return r.at_hand(); }) ==
-           static_cast<int>(layout.profile.fragments());
+                                static_cast<int>(layout.profile.fragments());
   }
   // Bit i: piece i of a bundle has several staying replicas, so its place is still open.
   uint32_t UnplacedMask() const {
@@ -328,8 +329,9 @@ inline ChunkStatus StatusOfChunk(const ClusterView& view, const ShardReports& sh
   const auto judge = [&](ChunkHandle one, const ChunkRecord& its) {
     return StatusOfRecord(view, shard, one, its);
   };
-  return shard.chunks == nullptr ? judge(handle, record)
-                                 : StatusWithStripe(*shard.chunks, handle, record, judge, shard.wrong_parity);
+  return shard.chunks == nullptr
+             ? judge(handle, record)
+             : StatusWithStripe(*shard.chunks, handle, record, judge, shard.wrong_parity);
 }
 
 }  // namespace ballast::master

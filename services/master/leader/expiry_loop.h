@@ -70,8 +70,8 @@ class ExpiryLoop {
   bool shortening_ = false;  // proposals are on their way
   Executor::TimerId timer_ = 0;
   bool running_ = false;
-  ShardId next_;            // to look at first in the next tick
-  size_t outstanding_ = 0;  // proposals without an answer
+  ShardId next_;               // to look at first in the next tick
+  size_t outstanding_ = 0;     // proposals without an answer
   uint32_t shards_left_ = 0;   // in this tick
   uint64_t handles_left_ = 0;  // likewise
   std::optional<uint64_t> removed_ms_;

@@ -317,8 +317,11 @@ absl::StatusOr<v1::ChunkExplanation> MaintenanceReport::ExplainChunk(ChunkHandle
     const StripeStatus& bundle = *chunk->stripe;
     const bool is_parity = bundle.index >= bundle.layout.profile.data;
     explanation.set_standing(absl::StrCat(
-        is_parity ? "parity" : bundle.is_member() ? "member" : "deleted member", " of the ",
-        bundle.layout.profile.ToString(), " bundle ", bundle.chunk.ToString(), ", which has ",
+        is_parity            ? "parity"
+        : bundle.is_member() ? "member"
+                             : "deleted member",
+        " of the ", bundle.layout.profile.ToString(), " bundle ", bundle.chunk.ToString(),
+        ", which has ",
         bundle.Fragments([](const ReplicaStatus& r) { return r.at_hand() && !r.missing; }), " of ",
         bundle.layout.profile.fragments(), " pieces"));
     for (uint32_t i = 0; i < bundle.layout.profile.fragments(); ++i) {
@@ -330,8 +333,9 @@ absl::StatusOr<v1::ChunkExplanation> MaintenanceReport::ExplainChunk(ChunkHandle
         absl::StrAppend(&places, places.empty() ? "on " : ", ", NameOf(replica.server));
       }
       if (places.empty()) places = "unavailable";
-      explanation.add_history(absl::StrCat("now: ", i < bundle.layout.profile.data ? "member " : "parity ",
-                                           piece->handle.ToString(), " is ", places));
+      explanation.add_history(
+          absl::StrCat("now: ", i < bundle.layout.profile.data ? "member " : "parity ",
+                       piece->handle.ToString(), " is ", places));
     }
   } else if (chunk->stripe.has_value()) {
     const StripeStatus& stripe = *chunk->stripe;

@@ -246,11 +246,10 @@ void Leader::CorrectLocations() {
   const auto heartbeat_count = [&](ServerIndex server) {
     return fleet.liveness.heartbeat_count(server);
   };
-  const std::vector<LocationChange> changes =
-      locations.Step(fleet.replicas, catalog_,
-                     {liveness, heartbeat_count, Now(), fleet.liveness.limits().interval * 2,
-                      &fleet.wrong_parity},
-                     kLocationsExaminedMax, kLocationChangesMax);
+  const std::vector<LocationChange> changes = locations.Step(
+      fleet.replicas, catalog_,
+      {liveness, heartbeat_count, Now(), fleet.liveness.limits().interval * 2, &fleet.wrong_parity},
+      kLocationsExaminedMax, kLocationChangesMax);
   std::vector<mlog::Command> corrections;  // one a shard
   for (const LocationChange& change : changes) {
     const uint32_t shard = change.handle.shard().value();

@@ -177,7 +177,8 @@ bool Member::IsDoubted(ServerIndex server) const {
 Placement Member::ViewServers(Placement servers) const {
   if (leader_ == nullptr || servers.empty()) return servers;
   const auto is_older = [&](const auto& server) {
-    const ServerReport* const report = leader_->fleet.FindReport(ServerIndex(server.server_index()));
+    const ServerReport* const report =
+        leader_->fleet.FindReport(ServerIndex(server.server_index()));
     return report != nullptr && !report->supports_views;
   };
   std::erase_if(servers, is_older);

@@ -224,12 +224,12 @@ void RebalanceLoop::MoveOn() {
       waiting.push_back(*move);
       continue;
     }
-    const absl::Status offered =
-        leader_.copies.OfferNow({move->handle, move->to, move->from, CopyPurpose::kRebalance},
-                                life_.Guard([this, handle = move->handle](const absl::StatusOr<CopyOutcome>& outcome) {
-                                  if (!outcome.ok()) return OnMoveEnded(handle, outcome.status(), 0);
-                                  OnMoveEnded(handle, outcome->status, outcome->bytes_copied);
-                                }));
+    const absl::Status offered = leader_.copies.OfferNow(
+        {move->handle, move->to, move->from, CopyPurpose::kRebalance},
+        life_.Guard([this, handle = move->handle](const absl::StatusOr<CopyOutcome>& outcome) {
+          if (!outcome.ok()) return OnMoveEnded(handle, outcome.status(), 0);
+          OnMoveEnded(handle, outcome->status, outcome->bytes_copied);
+        }));
     if (ReasonOf(offered) == v1::REASON_OVERLOADED) {
       waiting.push_back(*move);
     } else if (!offered.ok()) {
@@ -255,7 +255,8 @@ void RebalanceLoop::OnMoveEnded(ChunkHandle handle, const absl::Status& status, 
   if (status.ok()) {
     failing_.OnSuccess(handle);
   } else {
-    failing_.OnFailure(handle, status, leader_.fleet.liveness.limits().interval * kExcludedIntervals,
+    failing_.OnFailure(handle, status,
+                       leader_.fleet.liveness.limits().interval * kExcludedIntervals,
                        leader_.Now());
   }
   move_.Soon();

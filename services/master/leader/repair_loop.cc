@@ -319,7 +319,8 @@ RepairQueue::Verdict RepairLoop::Take(ChunkHandle handle) {
   }
   switch (need) {
     case ChunkNeed::kGather:
-      return leader_.rebalance.MayGather(handle) ? Copy(*chunk, need) : RepairQueue::Verdict::kBlocked;
+      return leader_.rebalance.MayGather(handle) ? Copy(*chunk, need)
+                                                 : RepairQueue::Verdict::kBlocked;
     case ChunkNeed::kCopy:
     case ChunkNeed::kDrain:
     case ChunkNeed::kSpread:

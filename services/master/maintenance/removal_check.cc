@@ -34,7 +34,8 @@ int CopiesOfMember(const ChunkStatus& member, Predicate remains) {
       }
     }
   }
-  return std::max({apart.Copies(remains), member.Count(remains), std::min(member.Copies(remains), 1)});
+  return std::max(
+      {apart.Copies(remains), member.Count(remains), std::min(member.Copies(remains), 1)});
 }
 
 std::optional<Copies> CopiesWithout(ServerIndex server, const ChunkStatus& chunk) {

@@ -145,7 +145,8 @@ bool IsCritical(const ChunkStatus& chunk) {
 // Within the chunk's copyset, unless only other servers have space or a new zone, or a free slot for
 // a critical chunk.
 TargetSearch FindNearTargets(const ClusterView& view, const CopyLoads& loads,
-                             const CopySlots& slots, const ChunkStatus& chunk, ServerIndex leaving) {
+                             const CopySlots& slots, const ChunkStatus& chunk,
+                             ServerIndex leaving) {
   const NearestSets sets(view, chunk, leaving);
   TargetSearch near =
       FindTargets(view, loads, slots, chunk, [&](ServerIndex s) { return sets.Contain(s); });
@@ -289,10 +290,9 @@ ServerIndex ChooseSurplus(const ClusterView& view, const ChunkStatus& chunk) {
             : HasZone(view, chunk, view.ZoneAt(static_cast<size_t>(replica.position)),
                       replica.server);
     // A sibling whose place is still open may need this server.
-    const bool shared =
-        chunk.bundled() && chunk.stripe->Fragments([&](const ReplicaStatus& r) {
-          return r.present() && r.server == replica.server;
-        }) > 1;
+    const bool shared = chunk.bundled() && chunk.stripe->Fragments([&](const ReplicaStatus& r) {
+      return r.present() && r.server == replica.server;
+    }) > 1;
     const Choice choice{spare_zone, shared, NearestSets(view, chunk, replica.server).held(),
                         server.fill_pct(), replica.server};
     best = std::max(best, choice);

@@ -16,15 +16,15 @@ namespace ballast::master {
 // What a chunk lacks.
 enum class ChunkNeed : uint8_t {
   kNone,
-  kLost,     // no replica counts or is expected: nothing can be done but wait for a server;
-             // of a fragment: and too few siblings are left to rebuild it
-  kCopy,     // fewer replicas are present than are wanted, or only one is at hand
-  kDrain,    // enough count, but too few on servers that are to stay
-  kLeave,    // enough on servers that are to stay, and one more on a server that drains
-  kTrim,     // more on staying servers than are wanted
-  kDamaged,  // just as many as are wanted, and a damaged one beside them
-  kSpread,   // just as many as are wanted, in fewer zones than could be
-  kGather,   // just as many as are wanted, but not in one copyset
+  kLost,      // no replica counts or is expected: nothing can be done but wait for a server;
+              // of a fragment: and too few siblings are left to rebuild it
+  kCopy,      // fewer replicas are present than are wanted, or only one is at hand
+  kDrain,     // enough count, but too few on servers that are to stay
+  kLeave,     // enough on servers that are to stay, and one more on a server that drains
+  kTrim,      // more on staying servers than are wanted
+  kDamaged,   // just as many as are wanted, and a damaged one beside them
+  kSpread,    // just as many as are wanted, in fewer zones than could be
+  kGather,    // just as many as are wanted, but not in one copyset
   kUnbundle,  // a member of a draining bundle lacks replicas, and the bundle still protects it
 };
 

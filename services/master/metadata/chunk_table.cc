@@ -59,7 +59,7 @@ struct ChunkTable::State {
   RecordPages pages;
   StripeTable stripes;
   BundleTable bundles;
-  PackedMap contents;  // length << 32 | checksum
+  PackedMap contents;     // length << 32 | checksum
   PackedMap heat_epochs;  // by sequence / kPageRecords, for the pages with any heat
   std::vector<ChunkCut*> cuts;
 };
@@ -219,7 +219,8 @@ uint64_t ChunkTable::content_bytes() const {
 
 void ChunkTable::SetContent(uint64_t sequence, ChunkContent content) {
   const auto record = GetChunk(sequence);
-  CHECK(record.has_value() && content.length_bytes > record->length_bytes()) << " sequence " << sequence;
+  CHECK(record.has_value() && content.length_bytes > record->length_bytes())
+      << " sequence " << sequence;
   compression_saved_bytes_ += content.length_bytes - record->length_bytes();
   state_->contents.PutNumber(sequence, uint64_t{content.length_bytes} << 32 | content.crc32c.value);
 }
@@ -228,7 +229,8 @@ const BundleTable& ChunkTable::bundles() const { return state_->bundles; }
 
 void ChunkTable::SetBundle(const Bundle& bundle) {
   CHECK(bundle.profile.coded() && bundle.members.size() == bundle.profile.data);
-  if (const std::optional<Bundle> before = KeepBundle(bundle.first_parity)) CountBundle(*before, -1);
+  if (const std::optional<Bundle> before = KeepBundle(bundle.first_parity))
+    CountBundle(*before, -1);
   state_->bundles.Put(bundle);
   CountBundle(bundle, 1);
 }
@@ -376,7 +378,8 @@ void ChunkTable::ClearMarks() {
 
 size_t ChunkTable::memory_bytes() const {
   return state_->pages.memory_bytes() + state_->stripes.memory_bytes() +
-         state_->heat_epochs.memory_bytes() + state_->bundles.memory_bytes() + state_->contents.memory_bytes();
+         state_->heat_epochs.memory_bytes() + state_->bundles.memory_bytes() +
+         state_->contents.memory_bytes();
 }
 
 void ChunkTable::Keep(uint64_t sequence, const ChunkRecord& before) {
@@ -428,7 +431,8 @@ std::optional<Bundle> ChunkCut::ReadBundle() {
   while (true) {
     std::optional<Bundle> bundle = state_->bundles.FirstFrom(next_parity_);
     uint64_t first = bundle.has_value() ? bundle->first_parity : end_;
-    if (const auto kept = kept_bundles_.begin(); kept != kept_bundles_.end() && kept->first <= first) {
+    if (const auto kept = kept_bundles_.begin();
+        kept != kept_bundles_.end() && kept->first <= first) {
       first = kept->first;
       bundle = std::move(kept->second);
       kept_bundles_.erase(kept);

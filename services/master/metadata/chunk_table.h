@@ -55,8 +55,9 @@ class ChunkTable {
 
   // All records.
   size_t size() const { return size_; }
-  size_t stored_count() const { return size_ - coded_count_; }    // without coded chunks
-  size_t chunk_count() const;  // without fragments, and without the parity and dead members of bundles
+  size_t stored_count() const { return size_ - coded_count_; }  // without coded chunks
+  size_t chunk_count()
+      const;  // without fragments, and without the parity and dead members of bundles
   // Of all that servers store, each counted once.
   uint64_t length_sum() const { return length_sum_; }
   // Of the chunks that chunk_count counts, before compression.

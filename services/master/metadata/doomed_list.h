@@ -62,7 +62,8 @@ class DoomedList {
   uint64_t handle_count() const { return handle_count_; }
   // The retained entries come last.
   Entries::const_iterator first_retained() const {
-    return retained_count_ == 0 ? entries().end() : entries().lower_bound({kNeverDue, Generation()});
+    return retained_count_ == 0 ? entries().end()
+                                : entries().lower_bound({kNeverDue, Generation()});
   }
   size_t retained_count() const { return retained_count_; }
   uint64_t retained_handles() const { return retained_handles_; }
@@ -71,7 +72,9 @@ class DoomedList {
   // What removing the entries will free on disks, about; less those whose removal has begun.
   uint64_t disk_bytes() const { return disk_bytes_; }
   static uint64_t DiskBytes(const DoomedEntry& entry) {
-    return entry.removing || entry.retained() ? 0 : entry.disk_bytes.value_or(entry.size_bytes * entry.wanted_replicas);
+    return entry.removing || entry.retained()
+               ? 0
+               : entry.disk_bytes.value_or(entry.size_bytes * entry.wanted_replicas);
   }
   // When the first and the last entry are due, without retained ones. Requires: size() > retained_count().
   uint64_t first_due_ms() const { return entries().begin()->first.first; }

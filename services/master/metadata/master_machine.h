@@ -159,7 +159,7 @@ class MasterMachine : public StateMachine {
     uint64_t position = 0;
     uint64_t offset_bytes = 0;
     const ChunkRecord* record = nullptr;
-    std::shared_ptr<const ChunkRecord> copy = nullptr;  // owns `record`
+    std::shared_ptr<const ChunkRecord> copy = nullptr;   // owns `record`
     std::optional<ChunkContent> content = std::nullopt;  // of a compressed chunk
   };
   // Where a page of chunks begins.

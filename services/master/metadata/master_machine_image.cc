@@ -61,8 +61,7 @@ StateMachine::NamedImages MasterMachine::BeginAllImages() const {
 }
 
 Shard::ImageStamp MasterMachine::StampOf(const Slot& slot, bool shares_rules) const {
-  return {std::max(slot.floor.applied, applied_),
-          std::max(slot.floor.group_time_ms, stamp_max_ms_),
+  return {std::max(slot.floor.applied, applied_), std::max(slot.floor.group_time_ms, stamp_max_ms_),
           shares_rules && slot.shard.rules().shares()};
 }
 
@@ -73,8 +72,8 @@ std::optional<MachineCheckpoint> MasterMachine::BeginCheckpoint() {
   checkpoint.images.emplace_back(kGroupImage, BeginGroupImage(shares_rules_));
   std::vector<ObjectDatabase::OwnedTable> tables;
   for (const auto& [id, slot] : shards_) {
-    checkpoint.images.emplace_back(ShardImageName(id),
-                                   slot->shard.BeginCheckpoint(StampOf(*slot, shares_rules_), tables));
+    checkpoint.images.emplace_back(
+        ShardImageName(id), slot->shard.BeginCheckpoint(StampOf(*slot, shares_rules_), tables));
   }
   checkpoint.write_tables = database_->BeginCheckpoint(tables);
   converted_ = false;

@@ -216,7 +216,8 @@ class Shard {
   // The same for an image that may refer to the rules in its group's image.
   static absl::StatusOr<Imported> Import(ShardId id, uint32_t shard_count, absl::string_view image,
                                          std::shared_ptr<ObjectDatabase> database,
-                                         bool of_checkpoint, std::shared_ptr<const SharedRules> rules);
+                                         bool of_checkpoint,
+                                         std::shared_ptr<const SharedRules> rules);
   // Moves the group times in one record of an image, for a group whose time differs by so much.
   static void ShiftTimes(mlog::ImageRecord& record, int64_t offset_ms);
 
@@ -326,7 +327,8 @@ class Shard {
   bool SetReceipt(absl::string_view key, Generation generation, uint64_t target,
                   const mlog::EntryNotes::Receipt* receipt);
   // Applies `counts_repair` and `damaged` to an entry that has a receipt.
-  void NoteRepair(const mlog::AcknowledgePending::Key& done, Generation generation, uint64_t target);
+  void NoteRepair(const mlog::AcknowledgePending::Key& done, Generation generation,
+                  uint64_t target);
   // Sets the record's lowest generation and bytes from the key's entries. False if none is undelivered.
   bool FindUndelivered(absl::string_view key, const mlog::TargetState& target,
                        mlog::PendingRecord& record) const;

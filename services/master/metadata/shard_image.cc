@@ -156,9 +156,11 @@ absl::StatusOr<Shard::ImageStamp> Shard::Importer::ImportHeader(const mlog::Imag
                   .kept = header.kept()};
   shard_.digest_ = header.digest();
   shard_.time_offset_ms_ = header.time_offset_ms();
-  if (header.shares_rules() && !shard_.rules_.shares()) return Damaged("its group's rules are missing");
+  if (header.shares_rules() && !shard_.rules_.shares())
+    return Damaged("its group's rules are missing");
   if (!header.shares_rules()) shard_.rules_ = RuleTable();
-  return ImageStamp{RaftIndex(header.applied_index()), header.group_time_ms(), header.shares_rules()};
+  return ImageStamp{RaftIndex(header.applied_index()), header.group_time_ms(),
+                    header.shares_rules()};
 }
 
 bool Shard::Importer::FollowsInHistory(const mlog::Object& proto) const {

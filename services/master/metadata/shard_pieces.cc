@@ -17,18 +17,19 @@ namespace {
 constexpr uint64_t kChunkBytes = 16;  // of an image, about
 
 ObjectCut::Encoder ImageEncoderOf(TableKind kind) {
-  return [kind, record = mlog::ImageRecord()](const ObjectRecord& object, ImageWriter& out) mutable {
-    if (IsListed(kind)) {
-      ExportObject(object,
-                   object.in_history() ? *record.mutable_version() : *record.mutable_object());
-    } else if (kind == TableKind::kReceived) {
-      record.mutable_received()->set_data(std::string(object.inline_data()));
-    } else {
-      record.mutable_auxiliary()->set_position(std::string(object.position()));
-      record.mutable_auxiliary()->set_value(std::string(object.inline_data()));
-    }
-    out.Append(record);
-  };
+  return
+      [kind, record = mlog::ImageRecord()](const ObjectRecord& object, ImageWriter& out) mutable {
+        if (IsListed(kind)) {
+          ExportObject(object,
+                       object.in_history() ? *record.mutable_version() : *record.mutable_object());
+        } else if (kind == TableKind::kReceived) {
+          record.mutable_received()->set_data(std::string(object.inline_data()));
+        } else {
+          record.mutable_auxiliary()->set_position(std::string(object.position()));
+          record.mutable_auxiliary()->set_value(std::string(object.inline_data()));
+        }
+        out.Append(record);
+      };
 }
 
 ObjectTable TableOfPieces(const ReceivedPieces& pieces) {
@@ -132,9 +133,9 @@ absl::Status ShardPieces::Fill(size_t bytes, store::BlockingRead* pending) {
   if (filled_) return absl::OkStatus();
   mlog::ImageRecord record;
   const auto has_room = [&] { return writer_.size() < bytes; };
-  for (const auto& [cut, kind] : {std::pair(&objects_, TableKind::kObjects),
-                                  std::pair(&versions_, TableKind::kVersions),
-                                  std::pair(&auxiliary_, TableKind::kAuxiliary)}) {
+  for (const auto& [cut, kind] :
+       {std::pair(&objects_, TableKind::kObjects), std::pair(&versions_, TableKind::kVersions),
+        std::pair(&auxiliary_, TableKind::kAuxiliary)}) {
     if (!cut->has_value()) continue;
     ASSIGN_OR_RETURN(const bool all, FillFrom(**cut, kind, bytes, pending));
     if (!all) return absl::OkStatus();

@@ -83,7 +83,8 @@ absl::Status RunServersRemove(Command& command) {
 absl::Status RunFree(Command& command, const api::ReclaimSpaceRequest& request) {
   ASSIGN_OR_RETURN(const v1::FreeDoomedResponse freed,
                    command.Call<v1::FreeDoomedResponse>(request));
-  if (request.has_retained()) return PrintEither(command, freed, "retained objects of that age are being erased\n");
+  if (request.has_retained())
+    return PrintEither(command, freed, "retained objects of that age are being erased\n");
   return PrintEither(
       command, freed,
       freed.chunks() == 0
@@ -194,16 +195,19 @@ void AddServerVerbs(Verbs& verbs) {
           "server back with its data, run 'ballast undrain ID'; to bring it back empty, format its "
           "directory again.");
   const auto reclaim = std::make_shared<api::ReclaimSpaceRequest>();
-  verbs.Add("free",
-            "Reclaim the space of deleted and replaced objects, which then cannot be restored",
-            [reclaim](Command& command) { return RunFree(command, *reclaim); },
-            [reclaim](const std::set<std::string>& given) {
-              if (!given.contains("--retained")) reclaim->clear_retained();
-              if (!given.contains("--bucket")) reclaim->clear_bucket();
-              return absl::OkStatus();
-            })
-      .String("--retained", reclaim->mutable_retained(),
-              "At a copy: instead erase what its source deleted at least this long ago, such as 30d")
+  verbs
+      .Add(
+          "free",
+          "Reclaim the space of deleted and replaced objects, which then cannot be restored",
+          [reclaim](Command& command) { return RunFree(command, *reclaim); },
+          [reclaim](const std::set<std::string>& given) {
+            if (!given.contains("--retained")) reclaim->clear_retained();
+            if (!given.contains("--bucket")) reclaim->clear_bucket();
+            return absl::OkStatus();
+          })
+      .String(
+          "--retained", reclaim->mutable_retained(),
+          "At a copy: instead erase what its source deleted at least this long ago, such as 30d")
       .Environment("")
       .String("--bucket", reclaim->mutable_bucket(), "With --retained: only in this bucket")
       .Environment("");

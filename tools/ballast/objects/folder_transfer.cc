@@ -232,7 +232,9 @@ absl::Status GetFolder(Command& command) {
     ObjectLister lister = command.client->Lister(list);
     while (true) {
       ASSIGN_OR_RETURN(const auto objects, lister.Next(kNamesAtOnce));
-      for (const v1::ObjectInfo& object : objects) { RETURN_IF_ERROR(visit(ObjectPathOf(command)->Shown(object))); }
+      for (const v1::ObjectInfo& object : objects) {
+        RETURN_IF_ERROR(visit(ObjectPathOf(command)->Shown(object)));
+      }
       if (objects.size() < kNamesAtOnce) return absl::OkStatus();
     }
   };

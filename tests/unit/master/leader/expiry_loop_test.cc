@@ -142,7 +142,8 @@ TEST_F(ExpiryLoopTest, OneTickReachesEveryShardAndCountsOnlyWhatIsDue) {
   ExpiryLoop narrow(*executor_, machine_, proposer_,
                     {absl::Seconds(1), /*commands_max=*/1, /*handles_max=*/20});
   for (int key = 0; key < 20; ++key) {
-    for (const uint64_t grace_ms : {0, 0, 600'000, 600'000}) PutChunk(std::to_string(key), grace_ms);
+    for (const uint64_t grace_ms : {0, 0, 600'000, 600'000})
+      PutChunk(std::to_string(key), grace_ms);
   }
   narrow.Start();
   scheduler_.RunFor(absl::Milliseconds(1900));

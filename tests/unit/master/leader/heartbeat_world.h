@@ -264,8 +264,9 @@ class HeartbeatWorld : public ::testing::Test {
       : executor_(sim_.MakeExecutor()),
         machine_(GroupId(1), kShards, database.opener),
         log_(*executor_, machine_),
-        member_(*executor_, sim_, machine_,
-                {.cluster_id = "cluster", .seed = 1, .repair = repair, .read_pool = database.pool}) {
+        member_(
+            *executor_, sim_, machine_,
+            {.cluster_id = "cluster", .seed = 1, .repair = repair, .read_pool = database.pool}) {
     machine_.UseTables(database.directory);
     settings_.set_rebalance_auto(2);
     member_.Attach(&log_);

@@ -107,8 +107,9 @@ TEST(GarbageOrderTest, TheOldestGarbageOfAllShardsComesFirst) {
   GarbagePlanner planner;
   std::set<ChunkHandle> found;
   for (const uint64_t newest : {32, 64}) {
-    planner.Step(replicas, catalog, {[](ServerIndex) { return true; }, [](ShardId) { return true; }},
-                 64, [&](const GarbageReplica& replica) {
+    planner.Step(replicas, catalog,
+                 {[](ServerIndex) { return true; }, [](ShardId) { return true; }}, 64,
+                 [&](const GarbageReplica& replica) {
                    EXPECT_LE(replica.handle.sequence(), newest);
                    found.insert(replica.handle);
                  });

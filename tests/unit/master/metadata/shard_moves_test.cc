@@ -114,7 +114,8 @@ TEST(ShardMovesTest, SharedRulesReachANewGroupWithTheChangesDuringEachMove) {
     command.mutable_set_group_rules()->set_versioning(versioning);
     return from.Apply(command).shards_size() + to.Apply(command).shards_size();
   };
-  for (const char* bucket : {"kept", "old1", "old2"}) EXPECT_EQ(set(bucket, mlog::VERSIONING_ENABLED), 3);
+  for (const char* bucket : {"kept", "old1", "old2"})
+    EXPECT_EQ(set(bucket, mlog::VERSIONING_ENABLED), 3);
   ASSERT_THAT(from.Configure({1, 2, 2}), Succeeded());
   ASSERT_THAT(to.Configure({1, 2, 2}), Succeeded());
   for (const uint32_t shard : {1U, 2U}) {
