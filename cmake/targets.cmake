@@ -16,6 +16,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
 else()
   # False positives of GCC: a nested RETURN_IF_ERROR, and std::optional::value_or.
   target_compile_options(ballast_flags INTERFACE $<$<COMPILE_LANGUAGE:CXX>:-Wno-shadow -Wno-maybe-uninitialized>)
+  # It takes the sources of a unity build for headers.
+  target_compile_options(ballast_flags INTERFACE $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
+endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 18)
+  # These also warn about the members that a designated initializer leaves out.
+  target_compile_options(ballast_flags INTERFACE -Wno-missing-field-initializers)
 endif()
 if(absl_VERSION VERSION_GREATER_EQUAL 20240722)
   # What replaces the deprecated functions, such as MutexLock(Mutex&), is missing from the oldest supported Abseil.

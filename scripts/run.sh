@@ -72,11 +72,12 @@ run_chaos() {
 
 # fuzz [SECONDS]: for each target; what it finds new stays in build/fuzz/corpus; a crash is kept as build/fuzz/crash-*.
 run_fuzz() {
-  local seconds="${1:-60}" target found
+  local seconds="${1:-60}" targets target found
   [[ "$seconds" =~ ^[1-9][0-9]*$ ]] || die "fuzz takes a number of seconds, not '$seconds'"
   setup
-  build fuzz admin_json_fuzz bulk_request_fuzz bundle_trailer_fuzz compressed_chunk_fuzz gateway_input_fuzz master_image_fuzz minio_content_fuzz minio_disk_fuzz s3_policy_fuzz s3_request_fuzz s3_xml_fuzz
-  for target in admin_json bulk_request bundle_trailer compressed_chunk gateway_input master_image minio_content minio_disk s3_policy s3_request s3_xml; do
+  mapfile -t targets < <(basename -s _fuzz.cc tests/fuzz/*_fuzz.cc)
+  build fuzz "${targets[@]/%/_fuzz}"
+  for target in "${targets[@]}"; do
     found="build/fuzz/corpus/$target"
     mkdir -p "$found"
     "build/fuzz/bin/${target}_fuzz" "-max_total_time=$seconds" -max_len=4096 -timeout=10 \

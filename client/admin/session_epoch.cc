@@ -34,8 +34,8 @@ absl::Status EndAllSessions(Client& client) {
       failure = status;
     return failure.ok();
   };
-  RETURN_IF_ERROR(records.Scan(
-      logins, [](const v1::ObjectInfo&) { return true; }, remove));
+  const auto all = [](const v1::ObjectInfo&) { return true; };
+  RETURN_IF_ERROR(records.Scan(logins, all, remove));
   return failure;
 }
 

@@ -19,6 +19,7 @@
 #include "common/base/uuid.h"
 #include "common/routing/shard_router.h"
 #include "common/types/shard_config.h"
+#include "protos/cluster_service.pb.h"
 
 namespace ballast::client {
 namespace {

@@ -10,6 +10,7 @@
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/http/uri_coding.h"
 #include "gateway/s3/model/errors.h"

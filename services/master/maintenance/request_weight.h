@@ -10,6 +10,7 @@
 #include "common/types/reserved_keys.h"
 #include "protos/master_log.pb.h"
 #include "protos/master_service.pb.h"
+#include "services/master/metadata/results.h"
 
 namespace ballast::master {
 

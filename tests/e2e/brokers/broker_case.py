@@ -106,6 +106,7 @@ class BrokerCase(StoreCase):
         """Writes NAME.crt, which it returns, and NAME.key."""
         self.call("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
                   "-subj", f"/CN={name}", "-addext", f"subjectAltName={host}", "-keyout", f"{name}.key",
+                  "-addext", "keyUsage=digitalSignature,keyCertSign",  # Python 3.13 requires it of an authority
                   "-out", f"{name}.crt", *(("-CA", f"{issuer}.crt", "-CAkey", f"{issuer}.key") if issuer else ()))
         return (self.scratch / f"{name}.crt").read_text()
 

@@ -12,6 +12,9 @@ from mock_store import MODE, SSE, MockStore, error
 KMS_KEY = SSE + "-aws-kms-key-id"
 CREATIONS = ("PutObject", "CreateMultipartUpload")
 
+# From version 1.36, boto3 would give every object a checksum, which B2 refuses.
+os.environ["AWS_REQUEST_CHECKSUM_CALCULATION"] = "when_required"
+
 
 def header_with(request, *prefixes):
     return next((name for name in request.headers if name.startswith(prefixes)), None)

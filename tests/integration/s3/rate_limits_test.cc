@@ -142,7 +142,8 @@ TEST_F(RateLimitsTest, EveryKindOfRequestCountsOnceForItsBucket) {
       {"view", [&] { return root_.Get(path_ + "-view/a"); }},
       {"website",
        [&] {
-         return anonymous_.Get("/open/", {{"host", name_ + ".web.test"}});
+         const std::string host = name_ + ".web.test";
+         return anonymous_.Get("/open/", {{"host", host}});
        }},
       {"form", [&] { return PostForm("open/form"); }},
       {"batch", [&] { return DeleteInBatch("open/b"); }},

@@ -279,8 +279,10 @@ TEST_F(ShardBundlesTest, SizesChecksumsAndOffsetsAreThoseOfTheContent) {
   ASSERT_EQ(views.value().size(), 2u);
   v1::ChunkInfo info;
   FillInfo(views->front(), info);
-  EXPECT_EQ(info.ShortDebugString(),
-            "handle: 6 position: 1 length_bytes: 3000000 crc32c: 9 offset_bytes: 4000");
+  // Newer versions of protobuf add a prefix.
+  EXPECT_THAT(info.ShortDebugString(),
+              ::testing::EndsWith(
+                  "handle: 6 position: 1 length_bytes: 3000000 crc32c: 9 offset_bytes: 4000"));
   m_.Delete("k");
   ExpectImageRoundTrips();
 }
