@@ -2,12 +2,16 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "common/types/error.h"
 #include "common/types/feature_level.h"
+#include "common/types/limits.h"
 
 // What masters and endpoints share of docs/internals/protocols/downtime.md.
 
@@ -16,6 +20,15 @@ namespace ballast {
 inline constexpr FeatureLevel kDowntimeLevel = 13;
 // Shorter delays are not reported.
 inline constexpr uint64_t kExpiryDelayMsMin = 3'600'000;
+
+inline constexpr absl::string_view kLifecycleClockKey = ".ballast/s3/lifecycle_clock";
+inline constexpr absl::string_view kOldCopyLine = "253402300802 0 0\n";
+
+// The text of that record, for a store that continues from an old copy of it.
+inline std::string MarkedAsOldCopy(absl::string_view text) {
+  const bool fits = text.size() + kOldCopyLine.size() <= kInlineBytesMax;  // else it is damaged
+  return absl::StrCat(text, fits && !absl::EndsWith(text, kOldCopyLine) ? kOldCopyLine : "");
+}
 
 inline absl::Status CheckClocksAgree(uint64_t store_unix_ms, uint64_t caller_unix_ms) {
   const absl::Time store = absl::FromUnixMillis(static_cast<int64_t>(store_unix_ms));

@@ -9,6 +9,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
+#include "client/client_parts.h"
 #include "client/object/uploads.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -151,6 +152,10 @@ absl::Status Lifecycle::RunRound(bool sweeps) {
 }
 
 absl::StatusOr<ClockHistory> Lifecycle::UpdateClockHistory() {
+  // The masters of an old copy respond only once the history is marked as one.
+  const auto masters = client_.metadata().AskGroups<v1::GetGroupClockResponse>(
+      v1::GetGroupClockRequest(), {&stop_, {}});
+  if (!absl::IsUnimplemented(masters.status())) RETURN_IF_ERROR(masters.status());
   for (int tries = 1;; ++tries) {
     const client::Records records(client_);
     auto read = records.Read(kClockHistoryKey, &stop_);
@@ -183,9 +188,10 @@ void Lifecycle::WarnIfDelayed(const std::vector<Bucket>& buckets, const Round& r
     return DelayOfRules(bucket, round.clocks, round.now) > absl::ZeroDuration();
   });
   if (std::exchange(delayed_, delayed) || !delayed) return;
-  LogWarning("s3.lifecycle_delayed",
-             {{"why", "the clock has made a step, or the store was stopped for more than a day"},
-              {"fix", "unless it ends when the clock is synchronized, see 'ballast clock'"}});
+  LogWarning(
+      "s3.lifecycle_delayed",
+      {{"why", "the clock has made a step, or the store was restored or stopped for over a day"},
+       {"fix", "unless it ends when the clock is synchronized, see 'ballast clock'"}});
 }
 
 // What was listed after a step may have a time that the round's history does not explain.

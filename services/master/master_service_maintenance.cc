@@ -9,6 +9,7 @@
 #include "services/master/leader/chunk_owners.h"
 #include "services/master/leader/move_call.h"
 #include "services/master/leader/object_reads.h"
+#include "services/master/leader/old_copy.h"
 #include "services/master/leader/shorten_grace.h"
 #include "services/master/master_service.h"
 #include "services/master/master_service_calls.h"
@@ -201,16 +202,18 @@ MasterService::Reactor* MasterService::PurgeQuarantined(Context* context,
   });
 }
 
-MasterService::Reactor* MasterService::FreeDoomed(Context* context, const v1::FreeDoomedRequest* request,
+MasterService::Reactor* MasterService::FreeDoomed(Context* context,
+                                                  const v1::FreeDoomedRequest* request,
                                                   v1::FreeDoomedResponse* response) {
   if (request->has_retained_age_ms()) {
-    return AsLeader(context, ValidatePrefix(request->retained_bucket()), [this, request](UnaryAnswer answer) {
-      leader().history.EndRetained(
-          request->retained_age_ms(), request->retained_bucket(),
-          [this, answer = std::move(answer)](const absl::Status& ended) mutable {
-            answer.Finish(rpcs_.WithHint(ended));
-          });
-    });
+    return AsLeader(context, ValidatePrefix(request->retained_bucket()),
+                    [this, request](UnaryAnswer answer) {
+                      leader().history.EndRetained(
+                          request->retained_age_ms(), request->retained_bucket(),
+                          [this, answer = std::move(answer)](const absl::Status& ended) mutable {
+                            answer.Finish(rpcs_.WithHint(ended));
+                          });
+                    });
   }
   return AsLeader(context, absl::OkStatus(), [this, response](UnaryAnswer answer) {
     const MasterMachine::Doomed doomed = machine_.SumDoomed();
@@ -232,6 +235,7 @@ MasterService::Reactor* MasterService::GetGroupClock(Context* context,
                                                      const v1::GetGroupClockRequest*,
                                                      v1::GetGroupClockResponse* response) {
   return AskLeader(context, absl::OkStatus(), [this, response] {
+    if (starts_on_old_copy) return NotReadyError("the node is starting", absl::Milliseconds(100));
     *response = leader().wall_clock.Describe(member_.directory().settings().grace_ms());
     return absl::OkStatus();
   });

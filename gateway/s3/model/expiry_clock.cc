@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "common/base/check.h"
 #include "common/security/wrong_clock.h"
+#include "common/types/downtime.h"
 
 namespace ballast::s3 {
 namespace {
@@ -20,6 +21,12 @@ constexpr absl::Duration kClockHistoryAgeMax = absl::Minutes(10);
 constexpr absl::Duration kSpanOverrun = kCountedStopMax;
 // The year 10000. To older releases, the trusted reading is a span that contains no time.
 constexpr absl::Time kTrustedFrom = absl::FromUnixSeconds(253'402'300'800);
+constexpr absl::Time kDateOffsetFrom = absl::FromUnixSeconds(253'402'300'801);
+constexpr absl::Time kOldCopyFrom = absl::FromUnixSeconds(253'402'300'802);  // of kOldCopyLine
+// A running store writes its history every hour, so a younger one may be current.
+constexpr absl::Duration kCurrentHistoryAgeMax = absl::Minutes(75);
+
+static_assert(kLifecycleClockKey == kClockHistoryKey);
 
 std::optional<std::array<absl::Time, 3>> ParseHistoryLine(absl::string_view line) {
   const std::vector<absl::string_view> words = absl::StrSplit(line, ' ');
@@ -47,16 +54,19 @@ std::string ClockHistory::Serialize() const {
                                   " ", absl::ToUnixSeconds(floor_), "\n");
   std::vector<Span> lines = spans_;
   if (trusted_.has_value() && lines.size() < kClockSpansMax) lines.push_back(*trusted_);
+  if (date_offset_.has_value()) {
+    lines.push_back({kDateOffsetFrom, absl::UnixEpoch(), *date_offset_});
+  }
   for (const Span& span : lines) {
     absl::StrAppend(&text, absl::ToUnixSeconds(span.from), " ", absl::ToUnixSeconds(span.to), " ",
                     absl::ToInt64Seconds(span.offset), "\n");
   }
-  return text;
+  return is_old_copy_ ? MarkedAsOldCopy(text) : text;
 }
 
 std::optional<ClockHistory> ClockHistory::Parse(absl::string_view text) {
   const std::vector<absl::string_view> lines = absl::StrSplit(text, '\n', absl::SkipEmpty());
-  if (lines.size() < 2 || lines.size() > kClockSpansMax + 1) return std::nullopt;
+  if (lines.size() < 2 || lines.size() > kClockSpansMax + 3) return std::nullopt;
   const auto head = ParseHistoryLine(lines.front());
   if (!head.has_value()) return std::nullopt;
   ClockHistory history;
@@ -69,11 +79,15 @@ std::optional<ClockHistory> ClockHistory::Parse(absl::string_view text) {
     const Span read{(*span)[0], (*span)[1], (*span)[2] - absl::UnixEpoch()};
     if (read.from == kTrustedFrom) {
       history.trusted_ = read;
+    } else if (read.from == kDateOffsetFrom) {
+      history.date_offset_ = read.offset;
+    } else if (read.from == kOldCopyFrom) {
+      history.is_old_copy_ = true;
     } else {
       history.spans_.push_back(read);
     }
   }
-  if (history.spans_.empty()) return std::nullopt;
+  if (history.spans_.empty() || history.spans_.size() > kClockSpansMax) return std::nullopt;
   return history;
 }
 
@@ -104,6 +118,7 @@ bool ClockHistory::HasReached(absl::Time date, absl::Time now) const {
 }
 
 absl::Time ClockHistory::Reached() const {
+  if (date_offset_.has_value()) return counted_ + *date_offset_;
   return trusted_.has_value() ? counted_ + trusted_->offset : counted_;
 }
 
@@ -130,7 +145,7 @@ bool ClockHistory::DelaysNothing(absl::Time now) const {
 bool ClockHistory::CatchUp(absl::Time now) {
   if (!trusted_.has_value()) return false;
   const Span last = *trusted_;
-  const absl::Duration missed = now - Reached();
+  const absl::Duration missed = now - (counted_ + last.offset);
   if (missed <= kClockTolerance) return false;
   // What clocks have shown since that reading may have been just now, so it keeps its age.
   const absl::Time since = last.to - last.offset;
@@ -147,6 +162,15 @@ bool ClockHistory::CatchUp(absl::Time now) {
   counted_ += missed;
   origin_ += absl::Seconds(1);  // other endpoints must not continue their own count
   return true;
+}
+
+void ClockHistory::SkipAge(absl::Time counted_now, absl::Time now) {
+  date_offset_ = Reached() - counted_;
+  trusted_.reset();
+  is_old_copy_ = false;
+  if (counted_now - counted_ <= kCurrentHistoryAgeMax) counted_ = counted_now;
+  // An endpoint that has kept running may know origins that followed this one.
+  origin_ = std::max(origin_ + absl::Seconds(1), absl::FromUnixSeconds(absl::ToUnixSeconds(now)));
 }
 
 bool ClockHistory::Add(const Span& span) {
@@ -209,9 +233,13 @@ ClockWatch::Merged ClockWatch::Merge(const std::optional<std::string>& stored) {
   const std::optional<ClockHistory> known = ClockHistory::Parse(stored.value_or(""));
   Merged merged{known.value_or(ClockHistory(Continued(unstored_.front())))};
   ClockHistory& history = merged.history;
-  if (known.has_value()) history.counted_ = CountedNow(history);
   // A step back to a known clock ends a span, whose last readings must not be lost.
-  merged.worth_storing = !known.has_value() || unstored_.size() > 1;
+  merged.worth_storing = !known.has_value() || unstored_.size() > 1 || history.is_old_copy_;
+  if (history.is_old_copy_) {
+    history.SkipAge(CountedNow(history), unstored_.back().last_wall);
+  } else if (known.has_value()) {
+    history.counted_ = CountedNow(history);
+  }
   if (trusted_) {
     const absl::Time wall = unstored_.back().last_wall;
     merged.worth_storing |= history.CatchUp(wall);

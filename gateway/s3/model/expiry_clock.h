@@ -67,6 +67,8 @@ class ClockHistory {
   // Counts the time that has passed since trusted_ according to this trusted reading of the present.
   // False if it was counted already.
   bool CatchUp(absl::Time now);
+  // Continues an old copy at the wall time `now`, without counting its age.
+  void SkipAge(absl::Time counted_now, absl::Time now);
   // The present time, as far as it is certain.
   absl::Time Reached() const;
 
@@ -75,6 +77,9 @@ class ClockHistory {
   absl::Time floor_ = absl::UnixEpoch();  // what happened before it is forgotten
   std::vector<Span> spans_;
   std::optional<Span> trusted_;  // the last trusted reading is its `to`
+  bool is_old_copy_ = false;     // the time since counted_ was not downtime
+  std::optional<absl::Duration>
+      date_offset_;  // since an old copy, replaces that of trusted_ for dates
 };
 
 // Keeps one process's readings of its wall clock until they are in the stored history.

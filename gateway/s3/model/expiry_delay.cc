@@ -144,8 +144,9 @@ client::Findings FindExpiryDelay(client::Client& client, client::Cancellation* c
       v1::Finding::CODE_EXPIRY_DELAYED, v1::Finding::SEVERITY_WARNING, {},
       absl::StrCat("expiry is delayed by up to ", ExpiryDelayText(longest_ms), " (",
                    absl::StrJoin(delayed, ", "),
-                   "), because the store cannot tell downtime from a wrong clock"),
-      {"if the time that 'ballast clock' shows is correct, confirm it", "ballast clock --confirm",
+                   "), because the store was restored or cannot tell downtime from a wrong clock"),
+      {"if you need no expired data and 'ballast clock' shows the correct time, confirm it",
+       "ballast clock --confirm",
        /*destructive=*/true})};
 }
 

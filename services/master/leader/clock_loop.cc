@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "common/types/downtime.h"
 #include "common/types/error.h"
+#include "services/master/leader/old_copy.h"
 #include "services/master/leader/propose_all.h"
 
 namespace ballast::master {
@@ -98,7 +99,12 @@ void ClockLoop::Observe(bool confirmed, Done done) {
     reading.set_resumed(previous.resumed);
     reading.set_previous_clock_ms(previous.clock_ms);
     reading.set_previous_generation(previous.generation);
-    if (!shard.clock_periods().IsNews(reading)) {
+    mlog::ObserveClock withdrawal;
+    withdrawal.set_old_copy(true);
+    if (starts_on_old_copy && previous.resumed && shard.clock_periods().IsNews(withdrawal)) {
+      commands.emplace_back().set_shard(shard.id().value());
+      *commands.back().mutable_observe_clock() = std::move(withdrawal);
+    } else if (!shard.clock_periods().IsNews(reading)) {
       previous = present;
       return;
     }

@@ -22,6 +22,7 @@ uint64_t TimeBetweenOffsets(int64_t earlier_ms, int64_t later_ms) {
 }  // namespace
 
 bool ClockPeriods::IsNews(const mlog::ObserveClock& reading) const {
+  if (reading.old_copy()) return LastTrusted() != periods_.size();
   if (!IsValidClockOffset(reading.offset_ms())) return false;
   if (periods_.empty() || reading.confirmed()) return true;
   const mlog::ClockPeriod& last = periods_.back();
@@ -32,6 +33,10 @@ bool ClockPeriods::IsNews(const mlog::ObserveClock& reading) const {
 
 void ClockPeriods::Apply(const mlog::ObserveClock& reading, uint64_t retained_until_clock_ms) {
   if (!IsNews(reading)) return;
+  if (reading.old_copy()) {
+    for (mlog::ClockPeriod& period : periods_) period.set_trusted(false);
+    return;
+  }
   if (periods_.empty()) {
     periods_.emplace_back().set_offset_ms(reading.offset_ms());
     // Nothing is known about the dates of earlier versions.

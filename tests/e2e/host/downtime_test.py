@@ -9,7 +9,7 @@ import subprocess
 import unittest
 from unittest import mock
 
-from botocore.auth import SIGV4_TIMESTAMP, SigV4Auth
+from botocore.auth import AUTH_TYPE_MAPS, SIGV4_TIMESTAMP, S3SigV4Auth, SigV4Auth
 from botocore.exceptions import ClientError
 from cluster_case import full_only, poll_until
 from cluster_groups import ClusterGroups
@@ -57,6 +57,7 @@ class DowntimeTest(DiskCase):
             request.context["timestamp"] = (today + datetime.timedelta(days=self.day)).strftime(SIGV4_TIMESTAMP)
             prepare(signer, request)
         self.enterContext(mock.patch.object(SigV4Auth, "_modify_request_before_signing", prepare_on_that_day))
+        self.enterContext(mock.patch.dict(AUTH_TYPE_MAPS, s3v4=S3SigV4Auth))  # not that of awscrt, if it is installed
 
     def boot(self, day, *flags):
         self.day = day
@@ -144,6 +145,56 @@ class DowntimeTest(DiskCase):
                   AWS_ACCESS_KEY_ID=KEY, AWS_SECRET_ACCESS_KEY=SECRET, **shifted("+56d"))
         self.assert_only_the_old_expires()
         poll_until(lambda: "clock --confirm" in (self.scratch / "audit").read_text(), 10, "the audit entry")
+
+    def assert_waits_for_the_confirmation(self, undo=True):
+        """Starts an old copy twice. A rule that is due shows when a sweep has run."""
+        for _ in range(2):
+            self.boot(56, "--lifecycle-interval", "1s")
+            for _ in range(2):
+                self.client.put_object(Bucket="swept", Key="key")
+                poll_until(lambda: not self.client.list_objects_v2(Bucket="swept")["KeyCount"], 20, "a sweep")
+            self.assertEqual(self.remains("old"), [True, True, True, undo])
+            self.assertIn("56 days (lifecycle rules, object locks", json.dumps(self.delays()))
+            self.kill()
+        self.boot(56)
+        self.write("new")
+        self.call("ballast", "clock", "--confirm", **shifted("+56d"))
+        self.assert_only_the_old_expires()
+
+    def second_run(self, *command):
+        self.first_day()
+        self.boot(0)
+        self.client.create_bucket(Bucket="swept")
+        self.client.put_bucket_lifecycle_configuration(Bucket="swept", LifecycleConfiguration={"Rules": [
+            {"Status": "Enabled", "Filter": {}, "Expiration": {"Date": "2020-01-01T00:00:00Z"}}]})
+        if command:
+            self.call(*command)
+        self.stop()
+
+    def test_the_age_of_a_backup_is_not_downtime(self):
+        self.second_run("ballast", "backup", "backup")
+        self.call("ballast", "restore", "--force", "backup", "disk", **shifted("+56d"))
+        self.assert_waits_for_the_confirmation(undo=False)  # a restore ends that of large objects
+
+    def test_the_age_of_copied_files_is_not_downtime_but_a_later_stop_is(self):
+        self.second_run()
+        self.call("sh", "-ec", "mv disk original; cp -a original disk")
+        self.assert_waits_for_the_confirmation()
+        self.stop()
+        self.boot(63)
+        poll_until(lambda: not any(self.remains("new")), 10, "the expiry")
+
+    @full_only
+    def test_the_age_of_a_held_copy_is_not_downtime(self):
+        self.second_run("ballast", "hold", "--accept-status", "1", "--", "tar", "-cSf", "held.tar", "disk")
+        self.call("sh", "-ec", "mv disk original; tar -xf held.tar")
+        self.assert_waits_for_the_confirmation()
+
+    @full_only
+    def test_the_age_of_a_marked_snapshot_is_not_downtime(self):
+        self.second_run()
+        self.call("truncate", "-s", "0", "disk/chunkserver/origin")
+        self.assert_waits_for_the_confirmation()
 
     @full_only
     def test_a_short_run_aborts_uploads_frees_chunks_and_takes_the_overdue_backup(self):

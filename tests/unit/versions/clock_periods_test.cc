@@ -141,6 +141,22 @@ TEST_F(ClockPeriodsTest, AfterYearsOfDailyStopsLocksEndOnTimeAndNothingIsEarly) 
   }
 }
 
+TEST_F(ClockPeriodsTest, AnOldCopyCountsOnlyLaterDowntimeUntilItIsConfirmed) {
+  Observe(kSynchronized);
+  const Version version = Lock(30);
+  StartAfter(1, kSynchronized);
+  mlog::ObserveClock withdrawal;
+  ASSERT_TRUE(withdrawal.ParseFromString("\x38\x01"));
+  periods_.Apply(withdrawal, 0);
+  StartAfter(56, kSynchronized);
+  EXPECT_EQ(periods_.DowntimeSince(version.clock_ms), 0U);
+  StartAfter(7, kSynchronized);
+  EXPECT_EQ(periods_.DowntimeSince(version.clock_ms), 7 * kDay - kSlack);
+  EXPECT_TRUE(IsLocked(version));
+  Observe(kConfirmed);
+  EXPECT_FALSE(IsLocked(version));
+}
+
 TEST_F(ClockPeriodsTest, ReadsTheDocumentedBytesAndRefusesOthers) {
   mlog::ShardHeader header;
   ASSERT_TRUE(

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/security/wrong_clock.h"
+#include "common/types/downtime.h"
 #include "gateway/s3/model/expiry_planner.h"
 #include "gtest/gtest.h"
 
@@ -224,6 +225,42 @@ TEST_F(ExpiryClockTest, ADamagedOrOverflowingHistoryMakesNothingOlder) {
   EXPECT_TRUE(ClockHistory::Parse(*stored_).has_value());
   stored_ = "1 2 x\n";
   EXPECT_EQ(AgeOf(object), Days(0));
+}
+
+TEST_F(ExpiryClockTest, AnOldCopyCountsLaterDowntimeButNotItsAge) {
+  synchronized_ = true;
+  for (const absl::Duration age : {absl::Hours(20), Days(56)}) {
+    watch_ = {};
+    const uint64_t object = Begin();
+    const std::string copy = stored_.value_or("");
+    RunFor(age);
+    Round(watch_);
+    stored_ = MarkedAsOldCopy(copy);
+    ClockWatch restarted;
+    EXPECT_FALSE(Round(restarted).HasReached(Wall() - absl::Hours(1), Wall()));
+    EXPECT_EQ(AgeOf(object), Days(0));  // at an endpoint that has kept running
+    RunFor(Days(1));
+    StopFor(Days(7));
+    EXPECT_EQ(AgeOf(object), Days(8));
+    EXPECT_EQ(Round(watch_).DelayOfDate(Wall(), Wall()), age);
+  }
+}
+
+TEST_F(ExpiryClockTest, ACopyOfACurrentHistoryDelaysNothing) {
+  Begin();
+  StopFor(absl::Hours(1));
+  stored_ = MarkedAsOldCopy(stored_.value_or(""));
+  EXPECT_TRUE(Round(watch_).DelaysNothing(Wall()));
+}
+
+TEST_F(ExpiryClockTest, AnOldCopyHasTheDocumentedLines) {
+  const std::string text = "1800000000 1800000000 0\n0 1800000000 0\n253402300801 0 5\n";
+  const std::string marked = text + "253402300802 0 0\n";
+  EXPECT_EQ(MarkedAsOldCopy(MarkedAsOldCopy(text)), marked);
+  const ClockHistory history = ClockHistory::Parse(marked).value_or(ClockHistory());
+  EXPECT_EQ(history.Serialize(), marked);
+  const absl::Time now = absl::FromUnixSeconds(1'800'000'005) + Days(1);
+  EXPECT_EQ(history.DelayOfDate(now, now), Days(1));
 }
 
 TEST_F(ExpiryClockTest, EveryKindOfRuleUsesTheHistory) {

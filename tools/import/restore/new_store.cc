@@ -17,12 +17,14 @@
 #include "client/records/restore_record.h"
 #include "client/records/storage.h"
 #include "common/base/status_macros.h"
+#include "common/types/downtime.h"
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
 #include "common/types/unbucketed.h"
 #include "gateway/replication/recovery/described_records.h"
 #include "gateway/s3/model/bucket_record.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/expiry_clock.h"
 #include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/replication_store.h"
@@ -105,6 +107,17 @@ absl::Status InheritDestinations(const RestoreJob& job) {
     RETURN_IF_ERROR(destinations.Store(*destination));
   }
   return absl::OkStatus();
+}
+
+// Lifecycle rules continue at the time of the copy.
+absl::Status SetLifecycleClockBack(const RestoreJob& job, const StorePlan& plan) {
+  const uint64_t unix_ms =
+      plan.complete_unix_ms != 0 ? plan.complete_unix_ms : job.source.description.unix_ms();
+  const s3::ClockHistory history(absl::FromUnixMillis(static_cast<int64_t>(unix_ms)));
+  return client::Records(job.client)
+      .Store(kLifecycleClockKey, MarkedAsOldCopy(history.Serialize()), std::nullopt, {},
+             &job.cancel)
+      .status();
 }
 
 }  // namespace
@@ -218,6 +231,7 @@ absl::Status NewStore::ApplySettings(const BucketPlan& plan, Tally& tally) {
 
 absl::Status NewStore::Finish(const StorePlan& plan, Tally& tally) {
   RETURN_IF_ERROR(Record(Stage::kSettings));
+  RETURN_IF_ERROR(SetLifecycleClockBack(job_, plan));
   const auto store = [&](RecordStep step) -> absl::Status {
     for (const Description::Record* record : plan.records) {
       if (client::IsConsoleLoginRecord(record->key())) continue;
