@@ -93,6 +93,12 @@ class CopyTest(WholeStoreCase):
         copy.run("replicate", "promote")
         self.assertEqual(state_of(copy), state)
         self.assertEqual(copy.query("replicate", "status")["sources"], [])
+        copy.create_bucket("own", versioned=False)
+        copy.s3.put_object(Bucket="own", Key="key", Body=b"only in the undo window")
+        copy.s3.delete_object(Bucket="own", Key="key")
+        copy.s3.delete_bucket(Bucket="own")
+        self.assertEqual({one["name"]: one["retained"] for one in self.admin(copy, "ListDeletedBuckets")["buckets"]},
+                         {"gone": True, "own": False})
         self.assert_recovers(copy)
         self.assertEqual([self.rights(copy, "reader", bucket) for bucket in ("plain", "gone")], ["write", "none"])
 
