@@ -4,15 +4,19 @@
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
+#include <atomic>
 #include <memory>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "common/base/log_progress.h"
 #include "common/base/printable.h"
 
 namespace ballast {
 namespace {
+
+std::atomic<LogLevel> log_threshold = LogLevel::kInfo;
 
 spdlog::level::level_enum ToSpdlog(LogLevel level) {
   switch (level) {
@@ -33,7 +37,7 @@ spdlog::logger& Logger() {
   static spdlog::logger* logger = [] {
     auto* made = new spdlog::logger("ballast", std::make_shared<spdlog::sinks::stderr_sink_mt>());
     made->set_pattern("%Y-%m-%dT%H:%M:%S.%eZ %L %v", spdlog::pattern_time_type::utc);
-    made->set_level(spdlog::level::info);
+    made->set_level(spdlog::level::debug);
     made->flush_on(spdlog::level::debug);
     return made;
   }();
@@ -52,15 +56,7 @@ bool NeedsQuotes(absl::string_view value) {
   return PrintableText(value) != value;
 }
 
-}  // namespace
-
-LogField::LogField(absl::string_view k, const absl::AlphaNum& v) : key(k), value(v.Piece()) {}
-LogField::~LogField() = default;
-
-void Log(LogLevel level, absl::string_view event, std::initializer_list<LogField> fields) {
-  if (!Logger().should_log(ToSpdlog(level))) {
-    return;
-  }
+void WriteLogLine(LogLevel level, absl::string_view event, std::initializer_list<LogField> fields) {
   std::string line(event);
   for (const LogField& field : fields) {
     if (NeedsQuotes(field.value)) {
@@ -74,7 +70,20 @@ void Log(LogLevel level, absl::string_view event, std::initializer_list<LogField
   Logger().log(ToSpdlog(level), spdlog::string_view_t(line.data(), line.size()));
 }
 
-void SetLogLevel(LogLevel level) { Logger().set_level(ToSpdlog(level)); }
+}  // namespace
+
+LogField::LogField(absl::string_view k, const absl::AlphaNum& v) : key(k), value(v.Piece()) {}
+LogField::~LogField() = default;
+
+void Log(LogLevel level, absl::string_view event, std::initializer_list<LogField> fields) {
+  if (level >= log_threshold) WriteLogLine(level, event, fields);
+}
+
+void LogProgress(absl::string_view event, std::initializer_list<LogField> fields) {
+  if (log_threshold <= LogLevel::kWarning) WriteLogLine(LogLevel::kInfo, event, fields);
+}
+
+void SetLogLevel(LogLevel level) { log_threshold = level; }
 
 bool ParseLogLevel(absl::string_view text, LogLevel* level) {
   if (text == "debug") {

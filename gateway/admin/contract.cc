@@ -19,6 +19,29 @@ std::string RoleWord(api::Access::Role role) {
   return absl::AsciiStrToLower(absl::StripPrefix(api::Access::Role_Name(role), "ROLE_"));
 }
 
+std::string NeededKeyText(const Method& method) {
+  return method.name() +
+         (method.access().key() == api::Access::KEY_READ_ONLY
+              ? " needs a key of the store's own account with no limit other than read-only"
+              : " needs an unrestricted key of the store's own account");
+}
+
+// Names the limit of the key that is in the way, which is not always the first that `decision` found.
+absl::Status KeyDenied(const Method& method, const s3::iam::Principal& principal,
+                       const std::string& action, const s3::iam::Decision& decision) {
+  if (!principal.buckets.empty()) {
+    return absl::PermissionDeniedError(
+        absl::StrCat("the access key is limited to buckets, so it may not call ", method.name(),
+                     " (", action, "); use a key without that limit"));
+  }
+  const std::string needs =
+      absl::StrCat(NeededKeyText(method), ", or a policy that allows ", action);
+  if (principal.read_only && method.access().key() == api::Access::KEY_READ_ONLY) {
+    return absl::PermissionDeniedError(needs + " and a key that is not read-only");
+  }
+  return ActionDenied(needs, decision);
+}
+
 }  // namespace
 
 const google::protobuf::ServiceDescriptor& Method::Service() {
@@ -78,10 +101,7 @@ absl::StatusOr<Reach> ReachOf(const Method& method, const Grant& grant) {
                                                     " may not call ", method.name(),
                                                     "; use credentials with role administrator"));
   }
-  std::string text =
-      absl::StrCat(method.name(), " needs ",
-                   needed.key() == api::Access::KEY_READ_ONLY ? "a read-only or" : "an",
-                   " unrestricted key of the store's own account");
+  const std::string text = NeededKeyText(method);
   if (grant.principal == nullptr || needed.action().empty())
     return absl::PermissionDeniedError(text);
   // S3's handler authorizes such a method.
@@ -101,7 +121,7 @@ absl::StatusOr<Reach> ReachOf(const Method& method, const Grant& grant) {
     return Reach::kUsers;
   if (needed.own_keys() && principal.manages_keys && !principal.narrowed() && !decision.forbidden())
     return Reach::kOwnKeys;
-  return ActionDenied(absl::StrCat(text, ", or a policy that allows ", action), decision);
+  return KeyDenied(method, principal, action, decision);
 }
 
 }  // namespace ballast::admin

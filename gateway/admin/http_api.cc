@@ -149,7 +149,9 @@ void HandleHttpRequest(Service& service, bool enabled, const s3::Request& reques
   response.AddHeader("x-amz-request-id", requester.request_id);
   const absl::Status status =
       enabled ? DispatchHttp(service, request, requester, response)
-              : absl::PermissionDeniedError("this endpoint's admin API is off; see --admin-api");
+              : absl::PermissionDeniedError(
+                    "this endpoint's admin API is off; start its server with --admin-api on, or "
+                    "run 'ballast' on the store's machine without an endpoint");
   if (status.ok() || response.begun()) return;
   if (!enabled || absl::IsUnauthenticated(status)) {
     service.Audit(requester, "AdminRequest",

@@ -112,7 +112,7 @@ uint64_t KeptDataBytes(const v1::admin::Space& space) {
 }
 
 v1::admin::DiskUse DivideDiskUse(uint64_t data, const CountedSpace& counted,
-                                 const MeasuredSpace& measured) {
+                                 const MeasuredSpace& measured, uint64_t quarantined) {
   // Data that is in no chunk is inline. Chunks that nothing owns are being removed.
   const uint64_t owned = data + counted.expiring;
   const uint64_t inlined = ExcessOver(owned, counted.chunk_content);
@@ -128,7 +128,8 @@ v1::admin::DiskUse DivideDiskUse(uint64_t data, const CountedSpace& counted,
 
   v1::admin::DiskUse use;
   use.set_freeing_bytes(counted.expiring + unowned - records + dead);
-  use.set_redundancy_bytes(ExcessOver(measured.chunks, one_copy));
+  use.set_quarantined_bytes(std::min(quarantined, ExcessOver(measured.chunks, one_copy)));
+  use.set_redundancy_bytes(ExcessOver(measured.chunks, one_copy + use.quarantined_bytes()));
   use.set_metadata_bytes(ExcessOver(measured.metadata, inlined) + records);
   use.set_compression_saved_bytes(saved);
   use.set_missing_bytes(shortfall - unreported);
@@ -143,7 +144,8 @@ v1::admin::DiskUse DivideDiskUse(uint64_t data, const CountedSpace& counted,
 }  // namespace
 
 std::optional<v1::admin::Space> AccountSpace(const client::ClusterStatus& status,
-                                             absl::Span<const v1::UsageTotals> groups) {
+                                             absl::Span<const v1::UsageTotals> groups,
+                                             uint64_t quarantined_bytes) {
   v1::admin::Space space;
   CountedSpace counted;
   for (const v1::UsageTotals& group : groups) AddGroupSpace(group, space, counted);
@@ -153,7 +155,8 @@ std::optional<v1::admin::Space> AccountSpace(const client::ClusterStatus& status
     space.set_object_bytes(space.object_bytes() + ExcessOver(counted.chunk_content, sized));
   }
   if (const std::optional<MeasuredSpace> measured = MeasureSpace(status)) {
-    *space.mutable_disks() = DivideDiskUse(KeptDataBytes(space), counted, *measured);
+    *space.mutable_disks() =
+        DivideDiskUse(KeptDataBytes(space), counted, *measured, quarantined_bytes);
   }
   return space;
 }

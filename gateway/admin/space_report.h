@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <optional>
 
 #include "absl/types/span.h"
@@ -14,6 +15,7 @@ namespace ballast::admin {
 // `groups` cover all shards. The sums of DiskUse hold even if the inputs are of different moments.
 // Pure.
 std::optional<v1::admin::Space> AccountSpace(const client::ClusterStatus& status,
-                                             absl::Span<const v1::UsageTotals> groups);
+                                             absl::Span<const v1::UsageTotals> groups,
+                                             uint64_t quarantined_bytes = 0);
 
 }  // namespace ballast::admin

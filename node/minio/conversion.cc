@@ -14,6 +14,7 @@
 #include "client/admin/records.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
+#include "common/base/log_progress.h"
 #include "common/base/status_macros.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/clock.h"
@@ -282,8 +283,8 @@ absl::Status MinioConversion::TakeOverFromMinio() {
                         absl::StrCat(port.status().message(),
                                      "; nothing was converted. If MinIO still runs, stop it"));
   }
-  LogWarning("ballastd.conversion_begins",
-             {{"disks", absl::StrJoin(source_.paths, ",")}, {"port", *port}});
+  LogProgress("ballastd.conversion_begins",
+              {{"disks", absl::StrJoin(source_.paths, ",")}, {"port", *port}});
   return absl::OkStatus();
 }
 
@@ -459,7 +460,7 @@ void MinioConversion::OnProgress(const char* event, const std::string& text) {
   const SteadyTime now = RealClock().SteadyNow();
   if (next_log_.has_value() && now < *next_log_) return;
   next_log_ = now + kProgressLogInterval;
-  LogWarning(event, {{"progress", text}});
+  LogProgress(event, {{"progress", text}});
 }
 
 absl::Status MinioConversion::Explain(const absl::Status& status) const {

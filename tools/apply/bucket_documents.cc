@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/xml.h"
 #include "gateway/s3/policy/policy.h"
 
@@ -20,6 +21,18 @@ std::string VersioningDocument(absl::string_view status) {
   pugi::xml_document document;
   s3::AddText(s3::AddRoot(document, "VersioningConfiguration"), "Status", status);
   return s3::ToText(document);
+}
+
+std::string WithDefaultEncryption(const std::string& stored, bool uses_kms,
+                                  const std::string& key) {
+  pugi::xml_document before;
+  pugi::xml_document after;
+  pugi::xml_node rule =
+      LoadXml(after, s3::EncryptionSetting{uses_kms, key}.Document()).child("Rule");
+  for (const pugi::xml_node child : LoadXml(before, stored).child("Rule").children()) {
+    if (child.type() == pugi::node_element && !rule.child(child.name())) rule.append_copy(child);
+  }
+  return s3::ToText(after);
 }
 
 std::string AnonymousPolicy(const std::string& bucket, absl::string_view access) {

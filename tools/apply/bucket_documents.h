@@ -15,6 +15,9 @@ pugi::xml_node LoadXml(pugi::xml_document& document, const std::string& text);
 
 std::string VersioningDocument(absl::string_view status);
 
+// Changes the algorithm and the key, and keeps the rest of `stored`, which may be empty.
+std::string WithDefaultEncryption(const std::string& stored, bool uses_kms, const std::string& key);
+
 // `access` is "read", "download", "upload" or "public"; "none" gives an empty text.
 std::string AnonymousPolicy(const std::string& bucket, absl::string_view access);
 

@@ -111,11 +111,10 @@ class BucketPlanner {
     ASSIGN_OR_RETURN(const std::string stored, Read("encryption"));
     AtLine<std::string> document = *wanted_.encryption;
     const auto present = s3::EncryptionSetting::Load(stored);
-    auto wanted = s3::EncryptionSetting::Load(document.value);
+    const auto wanted = s3::EncryptionSetting::Load(document.value);
     if (wanted.uses_kms) {
       if (present.uses_kms && present.key_id == wanted.key_id) return absl::OkStatus();
-      wanted.blocks_customer_keys = present.blocks_customer_keys;
-      document.value = wanted.Document();
+      document.value = WithDefaultEncryption(stored, /*uses_kms=*/true, wanted.key_id);
     } else if (stored.empty() == document.value.empty()) {
       return absl::OkStatus();
     }

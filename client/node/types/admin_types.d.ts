@@ -275,7 +275,7 @@ export interface AdminMethods {
   GetBucketSetting: { request: GetBucketSettingRequest; response: BucketSetting; streams: false };
   /**
    * Replaces or removes the S3 document of a bucket's setting, with the checks of S3. Users send the S3 request
-   * instead.
+   * instead. A policy that replaces one for anonymous requests only keeps that scope; SetPolicy ends it.
    */
   SetBucketSetting: { request: SetBucketSettingRequest; response: BucketSetting; streams: false };
   /** The buckets with their usage and settings. */
@@ -1135,7 +1135,8 @@ export interface DestinationSettings {
 /**
  * The space of the disks that respond, draining ones included. A file system counts once. Of a device without
  * chunks only the metadata counts. store_bytes = the four sizes of Space + freeing_bytes + redundancy_bytes +
- * metadata_bytes - compression_saved_bytes - missing_bytes total_bytes = store_bytes + other_bytes + free_bytes
+ * metadata_bytes + quarantined_bytes - compression_saved_bytes - missing_bytes total_bytes = store_bytes +
+ * other_bytes + free_bytes
  */
 export interface DiskUse {
   total_bytes: number;
@@ -1154,6 +1155,8 @@ export interface DiskUse {
   missing_bytes: number;
   /** that have failed or do not respond, and are not counted */
   missing_disks: number;
+  /** all copies of the chunks that restored metadata does not know */
+  quarantined_bytes: number;
 }
 
 export interface DrainPoolServersRequest {
@@ -3416,6 +3419,8 @@ export interface RepairState {
   chunks_misplaced: number;
   /** What is kept since an old copy of this group's metadata was brought back, for people; empty: nothing. */
   quarantined: string;
+  /** of those replicas, on live servers */
+  quarantined_bytes: number;
 }
 
 export interface ReplicationProgress {
@@ -4416,6 +4421,11 @@ export interface User {
   subject?: string;
   /** absent: none */
   limits?: RateLimits;
+  /**
+   * Whether creates_buckets or a policy lets the user create a bucket of some name. Only from GetUser, UpdateUser,
+   * and ListUsers with rights.
+   */
+  may_create_buckets?: boolean;
 }
 
 export interface UserGroup {

@@ -61,6 +61,12 @@ export function storeParts(space: Space, use: DiskUse): Part[] {
     color: color("pink-2"),
     hint: "Deleted data whose space has yet to return",
   };
+  const quarantine = {
+    label: "Quarantine",
+    bytes: use.quarantined_bytes,
+    color: color("orange-5"),
+    hint: "Data that is not in the restored metadata, kept until it is purged",
+  };
   const data = [...dataParts(space), freeing];
   const deductions = [
     { label: "Saved by compression", bytes: -use.compression_saved_bytes },
@@ -81,6 +87,7 @@ export function storeParts(space: Space, use: DiskUse): Part[] {
       color: color("gray-6"),
       hint: "The index of objects, with its logs, reserved space and automatic backups",
     },
+    ...(quarantine.bytes > 0 ? [quarantine] : []),
     ...deductions,
   ];
 }

@@ -11,6 +11,7 @@
 #include "common/env/clock.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/s3/local_operations.h"
+#include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/setting_table.h"
 #include "protos/admin_s3.pb.h"
@@ -127,13 +128,20 @@ absl::StatusOr<api::BucketSetting> SetBucketSetting(Call& call,
   RETURN_IF_ERROR(CheckBucketSubresource(request.setting()));
   BucketOperation change{request.remove() ? "DELETE" : "PUT", request.bucket(), request.setting(),
                          request.document()};
+  s3::Bucket stored;  // outlives the headers
   if (!request.remove()) {
     if (request.document().empty()) {
       return absl::InvalidArgumentError("either 'document' or 'remove' is required");
     }
     if (request.setting() == "encryption") RETURN_IF_ERROR(CheckMasterKeyIsKnown(call));
-    // As with SetPolicy, it binds signed requests even in a bucket from MinIO.
-    if (request.setting() == "policy") {
+    if (request.setting() == "lifecycle" || request.setting() == "policy") {
+      ASSIGN_OR_RETURN(stored, s3::Buckets(call.client).FindCurrent(request.bucket()));
+    }
+    if (request.setting() == "lifecycle" && !stored.transition_minimum.empty()) {
+      change.headers.push_back({s3::param::kTransitionMinimum.name, stored.transition_minimum});
+    }
+    // An edited policy keeps its scope. A new one binds signed requests even in a bucket from MinIO.
+    if (request.setting() == "policy" && stored.policy.empty()) {
       change.headers.push_back({s3::param::kPolicyScope.name, "all"});
     }
   }

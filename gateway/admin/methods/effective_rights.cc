@@ -28,21 +28,34 @@ constexpr std::array<std::pair<const char*, const char*>, 4> kSummarizedActions 
 // Stands for the keys that no policy names.
 constexpr char kUnnamedKey[] = "\x01";
 
-// Adds one key that matches each resource of the policy.
-void AddSampleKeys(const std::string& policy, const std::string& account,
-                   std::set<std::string>& keys) {
+// One BUCKET or BUCKET/KEY that matches each resource of the policy.
+std::vector<std::string> SampleResources(const std::string& policy, const std::string& account) {
   const auto document = nlohmann::json::parse(policy, nullptr, /*allow_exceptions=*/false);
-  if (!document.is_object()) return;
+  std::vector<std::string> samples;
+  if (!document.is_object()) return samples;
   for (const nlohmann::json& value : document.flatten()) {
     if (!value.is_string()) continue;
     absl::string_view resource = value.get_ref<const std::string&>();
     if (!absl::ConsumePrefix(&resource, iam::kArnPrefix)) continue;
-    const size_t slash = resource.find('/');
-    if (slash == absl::string_view::npos) continue;
-    keys.insert(absl::StrReplaceAll(
-        resource.substr(slash + 1),
+    samples.push_back(absl::StrReplaceAll(
+        resource,
         {{"${aws:username}", account}, {"${aws:userid}", account}, {"*", "x"}, {"?", "x"}}));
   }
+  return samples;
+}
+
+void AddSampleKeys(const std::string& policy, const std::string& account,
+                   std::set<std::string>& keys) {
+  for (const std::string& resource : SampleResources(policy, account)) {
+    const size_t slash = resource.find('/');
+    if (slash != std::string::npos) keys.insert(resource.substr(slash + 1));
+  }
+}
+
+iam::Context PlainRequestContext(absl::Time now) {
+  iam::Context context = {{"aws:securetransport", {"false"}}};
+  iam::AddTimeKeys(now, context);
+  return context;
 }
 
 BucketRights RightsIn(const iam::Principal& principal, const Bucket& bucket,
@@ -76,8 +89,7 @@ BucketRights RightsIn(const iam::Principal& principal, const Bucket& bucket,
 std::vector<BucketRights> EffectiveRights(const iam::Principal& principal,
                                           const std::string& policy,
                                           const std::vector<Bucket>& buckets, absl::Time now) {
-  iam::Context context = {{"aws:securetransport", {"false"}}};
-  iam::AddTimeKeys(now, context);
+  const iam::Context context = PlainRequestContext(now);
   std::set<std::string> keys = {kUnnamedKey};
   AddSampleKeys(policy, principal.account, keys);
   if (principal.key_policy != nullptr)
@@ -103,6 +115,24 @@ void AddRightsMessages(const iam::Principal& principal, const std::vector<Bucket
     message.mutable_all_keys()->Add(one.everywhere.begin(), one.everywhere.end());
     message.mutable_some_keys()->Add(one.in_part.begin(), one.in_part.end());
   }
+}
+
+bool MayCreateBuckets(const iam::Principal& principal, absl::Time now) {
+  std::set<std::string> names = {kUnnamedKey};
+  const auto add_names = [&](const iam::Policy& policy) {
+    for (const std::string& resource : SampleResources(policy.text, principal.account)) {
+      names.insert(resource.substr(0, resource.find('/')));
+    }
+  };
+  if (principal.policy != nullptr) add_names(*principal.policy);
+  for (const iam::AttachedPolicy& one : principal.attached) add_names(*one.policy);
+  const iam::BucketAccess no_bucket;
+  for (const std::string& name : names) {
+    iam::AccessRequest request{principal, *iam::FindAction("s3:CreateBucket"), no_bucket, name};
+    request.context = PlainRequestContext(now);
+    if (iam::Evaluate(std::move(request)).allowed) return true;
+  }
+  return false;
 }
 
 bool IsPublicBucket(const Bucket& bucket, absl::Time now) {

@@ -26,6 +26,9 @@ std::vector<BucketRights> EffectiveRights(const iam::Principal& principal,
                                           const std::string& policy,
                                           const std::vector<Bucket>& buckets, absl::Time now);
 
+// Whether it may create a bucket of some name.
+bool MayCreateBuckets(const iam::Principal& principal, absl::Time now);
+
 // Whether anonymous clients may do something in it, possibly under a condition.
 bool IsPublicBucket(const Bucket& bucket, absl::Time now);
 

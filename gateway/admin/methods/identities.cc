@@ -82,6 +82,16 @@ api::User UserMessage(const client::User& user) {
   return message;
 }
 
+// A user whose policies cannot be read is still shown.
+api::User EvaluatedUserMessage(Call& call, const client::User& user) {
+  api::User message = UserMessage(user);
+  if (user.disabled) return message;
+  if (const auto principal = s3::Rights(call.client).PrincipalOf(user); principal.ok()) {
+    message.set_may_create_buckets(s3::MayCreateBuckets(*principal, RealClock().WallNow()));
+  }
+  return message;
+}
+
 absl::StatusOr<api::User> CreateUser(Call& call, const api::CreateUserRequest& request) {
   client::User wanted;
   wanted.name = request.name();
@@ -100,7 +110,7 @@ absl::StatusOr<api::User> CreateUser(Call& call, const api::CreateUserRequest& r
 absl::StatusOr<api::User> GetUser(Call& call, const api::GetUserRequest& request) {
   ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Find(request.name()));
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
-  api::User message = UserMessage(user);
+  api::User message = EvaluatedUserMessage(call, user);
   for (const std::string& name : BucketsOf(buckets, user)) message.add_buckets(name);
   return message;
 }
@@ -121,7 +131,7 @@ absl::StatusOr<api::User> UpdateUser(Call& call, const api::UpdateUserRequest& r
   ASSIGN_OR_RETURN(const client::User user,
                    client::Users(call.client).Change(request.name(), change));
   if (request.has_secret()) RETURN_IF_ERROR(SetPrimaryKey(call, user.name, request.secret()));
-  return UserMessage(user);
+  return EvaluatedUserMessage(call, user);
 }
 
 absl::StatusOr<api::User> SetUserLimits(Call& call, const api::SetUserLimitsRequest& request) {
@@ -148,6 +158,7 @@ absl::StatusOr<api::ListUsersResponse> ListUsers(Call& call, const api::ListUser
     const absl::StatusOr<s3::iam::Principal> principal = accounts.PrincipalOf(user);
     if (client::IsUnreadableRecord(principal.status())) continue;
     RETURN_IF_ERROR(principal.status());
+    message.set_may_create_buckets(s3::MayCreateBuckets(*principal, RealClock().WallNow()));
     s3::AddRightsMessages(*principal, buckets, RealClock().WallNow(), *message.mutable_rights());
   }
   return response;
@@ -231,11 +242,18 @@ absl::StatusOr<api::ChangedPolicy> StorePolicy(Call& call, const Request& reques
   RETURN_IF_ERROR(CheckPolicyHolder(request));
   api::ChangedPolicy changed;
   if (request.has_bucket()) {
+    bool widens = false;
     RETURN_IF_ERROR(s3::Buckets(call.client).TryChange(request.bucket(), [&](s3::Bucket& bucket) {
+      widens = bucket.policy_for_anonymous && !bucket.policy.empty() && !text.empty();
       bucket.policy_for_anonymous = false;
       return s3::SetPolicy(bucket, text);
     }));
     changed.set_bucket(request.bucket());
+    if (widens) {
+      changed.add_warnings(
+          "warning: the previous policy applied to anonymous requests only, as in MinIO; this one "
+          "applies to signed requests too");
+    }
   } else {
     if (!text.empty()) RETURN_IF_ERROR(s3::iam::ParsePolicy(text).status());
     RETURN_IF_ERROR(client::Users(call.client).SetPolicy(request.user(), text));

@@ -218,7 +218,11 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   }
   MergeStatusParts(parts, response);
   if (redundancy.known) MergeStatusParts(checks, response);
-  if (const auto space = AccountSpace(status, totals)) {
+  uint64_t quarantined_bytes = 0;
+  for (const api::GroupMaintenance& group : response.maintenance()) {
+    quarantined_bytes += group.state().repair().quarantined_bytes();
+  }
+  if (const auto space = AccountSpace(status, totals, quarantined_bytes)) {
     response.mutable_space()->MergeFrom(*space);
   } else {
     response.clear_space();

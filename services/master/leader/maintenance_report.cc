@@ -103,6 +103,11 @@ v1::RepairState MaintenanceReport::Repair() {
     state.add_blocked(absl::StrCat(count, count == 1 ? " chunk: " : " chunks: ", why));
   }
   state.set_quarantined(Quarantined());
+  for (const ServerView& server : leader_.fleet.Servers().servers()) {
+    if (state.quarantined().empty() || !server.managed || !server.live) continue;
+    state.set_quarantined_bytes(state.quarantined_bytes() +
+                                leader_.garbage.QuarantinedBytes(server.server));
+  }
   const size_t old_shards = leader_.fleet.replicas.ChunksAbove().size();
   if (old_shards > 0) {
     state.add_blocked(absl::StrCat("nothing is levelled or deleted in ", old_shards,
@@ -267,7 +272,8 @@ v1::RebalanceState MaintenanceReport::Describe(const RebalanceEpisode& episode,
   if (episode.view().copysets() != nullptr) {
     // One side offers more than will move, so each of its servers is shown with its proportion.
     const auto expected = [&goal](uint64_t own, uint64_t all) {
-      const double part = static_cast<double>(goal.bytes()) / std::max(static_cast<double>(all), 1.0);
+      const double part =
+          static_cast<double>(goal.bytes()) / std::max(static_cast<double>(all), 1.0);
       return static_cast<uint64_t>(static_cast<double>(own) * part);
     };
     for (ServerGoal& server : goal.servers) {

@@ -43,7 +43,8 @@ void GarbagePlanner::Step(ReplicaMap& replicas, const ChunkCatalog& catalog, con
         }
         break;
       case HandleStanding::kUnaccounted:
-        ++counting_[special.server];
+        ++counting_[special.server].count;
+        counting_[special.server].bytes += special.facts.length_bytes;
         digesting_.Add(special.handle, special.facts);
         break;
       case HandleStanding::kReferenced:
@@ -66,7 +67,12 @@ void GarbagePlanner::Step(ReplicaMap& replicas, const ChunkCatalog& catalog, con
 
 uint64_t GarbagePlanner::QuarantinedCount(ServerIndex server) const {
   const auto it = quarantined_.find(server);
-  return it == quarantined_.end() ? 0 : it->second;
+  return it == quarantined_.end() ? 0 : it->second.count;
+}
+
+uint64_t GarbagePlanner::QuarantinedBytes(ServerIndex server) const {
+  const auto it = quarantined_.find(server);
+  return it == quarantined_.end() ? 0 : it->second.bytes;
 }
 
 }  // namespace ballast::master

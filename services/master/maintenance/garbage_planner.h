@@ -55,6 +55,7 @@ class GarbagePlanner {
 
   // Handles on that server that this group cannot account for, as of the last full round.
   uint64_t QuarantinedCount(ServerIndex server) const;
+  uint64_t QuarantinedBytes(ServerIndex server) const;
   // Of those handles on all servers; 0 if there are none.
   uint64_t quarantine_digest() const { return digest_.value(); }
   // Full rounds that have ended.
@@ -65,14 +66,18 @@ class GarbagePlanner {
     ChunkHandle handle;
     ServerIndex server;
   };
+  struct Tally {
+    uint64_t count = 0;
+    uint64_t bytes = 0;
+  };
   void BeginRound(const ReplicaMap& replicas);
 
   std::deque<Cursor> turns_;  // one for each shard that this round has not finished
   uint64_t rounds_ = 0;
-  std::map<ServerIndex, uint64_t> counting_;     // of the round under way
-  std::map<ServerIndex, uint64_t> quarantined_;  // of the last one
-  ReplicaDigest digesting_;                      // of the round under way
-  ReplicaDigest digest_;                         // of the last one
+  std::map<ServerIndex, Tally> counting_;     // of the round under way
+  std::map<ServerIndex, Tally> quarantined_;  // of the last one
+  ReplicaDigest digesting_;                   // of the round under way
+  ReplicaDigest digest_;                      // of the last one
 };
 
 }  // namespace ballast::master

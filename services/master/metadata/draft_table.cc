@@ -5,11 +5,17 @@
 #include <limits>
 
 #include "common/base/check.h"
+#include "common/types/buckets.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/commands.h"
 
 namespace ballast::master {
+namespace {
+
+std::string BucketOfDraft(const Draft& draft) { return std::string(BucketOfKey(draft.key)); }
+
+}  // namespace
 
 uint64_t Draft::due_ms() const {
   if (finished_) return std::numeric_limits<uint64_t>::max();
@@ -105,11 +111,19 @@ Draft* DraftTable::Find(DraftId id) {
   return const_cast<Draft*>(static_cast<const DraftTable*>(this)->Find(id));
 }
 
+DraftTable::UploadUsage DraftTable::UploadsOf(const std::string& bucket) const {
+  const auto it = by_bucket_.find(bucket);
+  return it == by_bucket_.end() ? UploadUsage() : it->second;
+}
+
 Draft& DraftTable::Insert(Draft draft) {
   CHECK_EQ(draft.allocated_count_, 0u);
   const DraftId id = draft.id;
   by_due_.emplace(draft.due_ms(), id);
-  if (draft.is_upload()) uploads_.emplace(draft.key, id);
+  if (draft.is_upload()) {
+    uploads_.emplace(draft.key, id);
+    ++by_bucket_[BucketOfDraft(draft)].uploads;
+  }
   if (draft.is_part()) parts_.emplace(draft.upload, draft.part_number, id);
   const auto [it, inserted] = drafts_.emplace(id, std::make_unique<Draft>(std::move(draft)));
   CHECK(inserted) << " draft " << id;
@@ -122,12 +136,18 @@ void DraftTable::Erase(DraftId id) {
   const Draft& draft = *it->second;
   for (const Run& run : draft.allocated_) owned_.erase(run.first);
   by_due_.erase({draft.due_ms(), id});
-  if (draft.is_upload()) uploads_.erase({draft.key, id});
+  if (draft.is_upload()) {
+    uploads_.erase({draft.key, id});
+    const auto usage = by_bucket_.find(BucketOfDraft(draft));
+    if (--usage->second.uploads == 0) by_bucket_.erase(usage);
+  }
   if (draft.is_part()) parts_.erase({draft.upload, draft.part_number, id});
   if (draft.finished()) {
     Find(draft.upload)->part_chunks_ -= draft.sealed_count();
     Find(draft.upload)->part_bytes_ -= draft.prefix_bytes();
+    by_bucket_[BucketOfDraft(draft)].part_bytes -= draft.prefix_bytes();
   }
+  prefix_bytes_ -= draft.prefix_bytes();
   drafts_.erase(it);
 }
 
@@ -142,6 +162,7 @@ void DraftTable::Finish(Draft& part) {
   part.allocated_count_ = 0;
   Find(part.upload)->part_chunks_ += part.prefix_count();
   Find(part.upload)->part_bytes_ += part.prefix_bytes();
+  by_bucket_[BucketOfDraft(part)].part_bytes += part.prefix_bytes();
 }
 
 const Draft* DraftTable::FinishedPart(DraftId upload, uint32_t number) const {
@@ -167,6 +188,12 @@ void DraftTable::Allocate(Draft& draft, Run run) {
   draft.allocated_count_ += run.count;
   const Run& last = draft.allocated_.back();
   owned_[last.first] = OwnedRun{last.end(), draft.id};
+}
+
+void DraftTable::Seal(Draft& draft, uint64_t position, uint64_t sequence, const ChunkTable& table) {
+  prefix_bytes_ -= draft.prefix_bytes();
+  draft.Seal(position, sequence, table);
+  prefix_bytes_ += draft.prefix_bytes();
 }
 
 bool DraftTable::Owns(uint64_t sequence) const {
@@ -336,7 +363,7 @@ bool DraftTable::Import(const mlog::Draft& proto, uint64_t allocated_mark, Chunk
     for (uint64_t i = 0; i < part.count(); ++i) {
       const uint64_t sequence = part.sequence() + i;
       if ((!proto.finished() && !draft.Owns(sequence)) || !table.Mark(sequence)) return false;
-      draft.Seal(part.position() + i, sequence, table);
+      Seal(draft, part.position() + i, sequence, table);
     }
   }
   if (!proto.finished()) return true;

@@ -112,6 +112,15 @@ class Draft {
 class DraftTable {
  public:
   size_t size() const { return drafts_.size(); }
+  size_t upload_count() const { return uploads_.size(); }
+  // The sum of all drafts' prefix_bytes.
+  uint64_t prefix_bytes() const { return prefix_bytes_; }
+
+  struct UploadUsage {
+    uint64_t uploads = 0;
+    uint64_t part_bytes = 0;
+  };
+  UploadUsage UploadsOf(const std::string& bucket) const;
 
   // Null if it has ended or never was.
   const Draft* Find(DraftId id) const;
@@ -124,6 +133,8 @@ class DraftTable {
   void Renew(Draft& draft, uint64_t now_ms);
   // Gives the draft a run of handles above all that any draft has. Requires: count > 0.
   void Allocate(Draft& draft, Run run);
+  // Draft::Seal for a draft of this table.
+  void Seal(Draft& draft, uint64_t position, uint64_t sequence, const ChunkTable& table);
 
   // Requires: a part that is being written, all that is sealed in its prefix, and no finished part of its
   // number.
@@ -203,6 +214,8 @@ class DraftTable {
   std::map<uint64_t, OwnedRun> owned_;                      // by first sequence; disjoint
   std::set<std::pair<std::string, DraftId>> uploads_;       // by key
   std::set<std::tuple<DraftId, uint32_t, DraftId>> parts_;  // (upload, number, part)
+  std::map<std::string, UploadUsage> by_bucket_;            // of the buckets with uploads
+  uint64_t prefix_bytes_ = 0;
 };
 
 }  // namespace ballast::master

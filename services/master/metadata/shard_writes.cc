@@ -54,7 +54,8 @@ void SetDraftRule(DraftId whole, const ReplicaRule& rule, DraftTable& drafts, Ch
 }
 
 // The writes and uploads that the command names.
-std::vector<const Draft*> DraftsNamedBy(const mlog::Command::FollowDefaultReplicas& op, const DraftTable& drafts) {
+std::vector<const Draft*> DraftsNamedBy(const mlog::Command::FollowDefaultReplicas& op,
+                                        const DraftTable& drafts) {
   std::set<absl::string_view> keys;
   for (absl::string_view position : op.versions()) {
     if (absl::ConsumeSuffix(&position, kDraftsPositionSuffix)) keys.insert(position);
@@ -82,9 +83,7 @@ Draft* Shard::FindWriting(uint64_t draft_id) {
   return draft == nullptr || draft->is_upload() || draft->finished() ? nullptr : draft;
 }
 
-bool Shard::CanAllocate(uint64_t count) const {
-  return allocated_mark_ + count < kViewBit;
-}
+bool Shard::CanAllocate(uint64_t count) const { return allocated_mark_ + count < kViewBit; }
 
 mlog::Run Shard::AllocateFor(Draft& draft, uint64_t count) {
   mlog::Run out;
@@ -258,7 +257,7 @@ mlog::Result Shard::SealChunks(const mlog::Command::SealChunks& op, uint64_t now
     const ServerList servers(chunk->server_indexes().begin(), chunk->server_indexes().end());
     ChunkRecord& record = chunks_.Insert(handle.sequence(), facts, servers);
     if (const auto content = SealedContent(*chunk)) chunks_.SetContent(handle.sequence(), *content);
-    draft->Seal(position, handle.sequence(), chunks_);
+    drafts_.Seal(*draft, position, handle.sequence(), chunks_);
     if (chunk->has_stripe()) {
       AddFragments(handle.sequence(), chunk->stripe());
     } else if (observer_ != nullptr) {
@@ -363,7 +362,8 @@ mlog::Result Shard::FollowDefaultReplicas(const mlog::Command::FollowDefaultRepl
   for (const std::string& key : op.keys()) follow(objects_.Find(key));
   for (const std::string& position : op.versions()) follow(versions_.records().Find(position));
   for (const Draft* const draft : DraftsNamedBy(op, drafts_)) {
-    SetDraftRule(draft->id, RebindDraft(drafts_, *draft, setting, op.new_source()), drafts_, chunks_);
+    SetDraftRule(draft->id, RebindDraft(drafts_, *draft, setting, op.new_source()), drafts_,
+                 chunks_);
     if (observer_ != nullptr) observer_->OnObjectChanged(id_, draft->key, Generation(0));
   }
   for (const uint64_t generation : op.deleted()) {

@@ -97,17 +97,8 @@ uint64_t PartlyRemovedBytes(const Shard& shard) {
 
 void AddChunkTotals(const Shard& shard, v1::UsageTotals& totals) {
   v1::BucketUsage& sum = *totals.mutable_usage();
-  const DraftTable& drafts = shard.drafts();
-  drafts.ForEachUpload("", DraftId(), [&sum](const Draft& upload) {
-    sum.set_uploads(sum.uploads() + 1);
-    sum.set_upload_bytes(sum.upload_bytes() + upload.part_bytes());
-    return true;
-  });
-  // The writes in flight. Finished parts, which can be many, are never due.
-  for (const DraftId id : drafts.Due(UINT64_MAX - 1, SIZE_MAX)) {
-    const Draft* const draft = drafts.Find(id);
-    if (draft != nullptr) sum.set_upload_bytes(sum.upload_bytes() + draft->prefix_bytes());
-  }
+  sum.set_uploads(sum.uploads() + shard.drafts().upload_count());
+  sum.set_upload_bytes(sum.upload_bytes() + shard.drafts().prefix_bytes());
   const ChunkTable& chunks = shard.chunks();
   totals.set_expiring_bytes(totals.expiring_bytes() + shard.doomed().expiring_bytes() +
                             PartlyRemovedBytes(shard));
@@ -157,7 +148,6 @@ PageReader PlanVersionPages(const MasterMachine& machine, const v1::ListVersions
 }
 
 v1::BucketUsage UsageOf(const MasterMachine& machine, const std::string& bucket) {
-  const std::string prefix = bucket + "/";
   v1::BucketUsage sum;
   machine.ForEachShard([&](const Shard& shard) {
     if (!shard.serving()) return;
@@ -168,12 +158,9 @@ v1::BucketUsage UsageOf(const MasterMachine& machine, const std::string& bucket)
     sum.set_noncurrent_versions(sum.noncurrent_versions() + versions.records - versions.markers);
     sum.set_noncurrent_bytes(sum.noncurrent_bytes() + versions.bytes);
     sum.set_delete_markers(sum.delete_markers() + versions.markers);
-    shard.drafts().ForEachUpload(prefix, DraftId(), [&](const Draft& upload) {
-      if (!absl::StartsWith(upload.key, prefix)) return false;
-      sum.set_uploads(sum.uploads() + 1);
-      sum.set_upload_bytes(sum.upload_bytes() + upload.part_bytes());
-      return true;
-    });
+    const DraftTable::UploadUsage open = shard.drafts().UploadsOf(bucket);
+    sum.set_uploads(sum.uploads() + open.uploads);
+    sum.set_upload_bytes(sum.upload_bytes() + open.part_bytes);
   });
   return sum;
 }

@@ -7,7 +7,7 @@ import re
 import unittest
 
 from admin_case import AdminCase
-from cluster_case import TOP, full_only
+from cluster_case import TOP, full_only, poll_until
 from raw_client import RawClient
 
 TAGS = [{"Key": "a", "Value": "<1> & ü"}, {"Key": "b", "Value": "2"}]
@@ -48,6 +48,12 @@ class BucketCommandTest(AdminCase):
         flags = ["--endpoint", self.url] if self.key else []
         key = dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), self.key or ()))
         return self.call("ballast", *flags, "bucket", *words.split(" "), status=status, **key)
+
+    def notes(self, words):
+        """Runs a subcommand, and returns its standard error."""
+        flags = f"--endpoint {self.url}" if self.key else ""
+        key = dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), self.key or ()))
+        return self.call("sh", "-c", f"ballast {flags} {words} 2>&1 >/dev/null", **key)
 
     def set(self, setting, text, status=0):
         (self.scratch / "file").write_text(text)
@@ -133,6 +139,58 @@ class BucketCommandTest(AdminCase):
         self.key = self.new_key()
         self.assertLess({"PutBucketVersioning", "DeleteBucket"}, self.run_scenario())
 
+    def test_an_edited_policy_from_minio_stays_for_anonymous_requests(self):
+        self.bucket("create data")
+        denial = policy("Deny", "s3:PutObject", Principal="*")
+        send = self.root.client.send
+        for self.key in (None, self.new_key()):
+            send("PUT", "/data", {"policy": ""}, headers={"x-amz-ballast-policy-scope": "anonymous"}, body=denial)
+            self.set("policy", self.bucket("get data policy"))
+            self.assertEqual(send("PUT", "/data/key", body="x").status, 200)
+            self.assertIn("anonymous requests only", self.notes("bucket set data policy file"))
+            self.bucket("unset data policy")
+            self.set("policy", denial)
+            poll_until(lambda: send("PUT", "/data/key", body="x").status == 403, 5, "a new policy binds everybody")
+        send("PUT", "/data", {"policy": ""}, headers={"x-amz-ballast-policy-scope": "anonymous"}, body=denial)
+        self.assertIn("signed requests too", self.notes("policy set --bucket data file"))
+
+    def test_edits_keep_the_transition_minimum_and_the_bucket_key(self):
+        self.bucket("create data")
+        (self.scratch / "store.yaml").write_text(json.dumps(
+            {"buckets": [{"name": "data", "lifecycle": [{"expire_days": 3}]}]}))
+        minimum = {"x-amz-transition-default-minimum-object-size": "varies_by_storage_class"}
+        rules = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"},
+                            "BucketKeyEnabled": True}]}
+        self.bucket("expiry data 1d")
+        self.root.client.send("PUT", "/data", {"lifecycle": ""}, headers=minimum,
+                              body=self.bucket("get data lifecycle"))
+        self.client.put_bucket_encryption(Bucket="data", ServerSideEncryptionConfiguration=rules)
+        for self.key in (None, self.new_key()):
+            for words in ("expiry data 30d", "encryption data sse-s3"):
+                self.bucket(words)
+            self.notes("apply store.yaml")
+            headers = self.client.get_bucket_lifecycle_configuration(Bucket="data")["ResponseMetadata"]["HTTPHeaders"]
+            encryption = self.client.get_bucket_encryption(Bucket="data")["ServerSideEncryptionConfiguration"]
+            self.assertEqual(({name: headers[name] for name in minimum}, encryption), (minimum, rules))
+
+    def test_a_refusal_names_the_limit_of_the_key(self):
+        self.key = self.new_key("--read-only", "--bucket", "data")
+        refusal = self.bucket("list", status=1)
+        self.assertIn("is limited to buckets", refusal)
+        self.assertNotIn("read-only", refusal)
+
+    def test_the_list_of_users_says_who_creates_buckets(self):
+        for name in ("writer", "reader", "named", "plain", "denied"):
+            self.root.admin("CreateUser", {"name": name, "create_buckets": name in ("plain", "denied")})
+        self.call("ballast", "policy", "attach", "readwrite", "--user", "writer")
+        self.call("ballast", "policy", "attach", "readonly", "--user", "reader")
+        self.root.admin("SetPolicy", {"user": "named", "policy": policy("Allow", "s3:CreateBucket")})
+        self.root.admin("SetPolicy", {"user": "denied", "policy": policy("Deny", "s3:*", Resource="*")})
+        rows = [re.split("  +", line) for line in self.call("ballast", "user", "list").splitlines()[1:]]
+        self.assertEqual({row[0]: row[4] for row in rows}, {
+            "writer": "yes (policy)", "reader": "no", "named": "yes (policy)", "plain": "yes", "denied": "no (policy)"})
+        self.assertRegex(self.call("ballast", "user", "show", "writer"), "creates buckets +yes")
+
     def test_a_user_has_the_rights_of_s3(self):
         self.bucket("create data")
         self.root.admin("CreateUser", {"name": "alice"})
@@ -160,6 +218,15 @@ class BucketCommandTest(AdminCase):
             self.bucket(words, status=2)
         blocks = re.findall(r"```sh\n(.*?)```", (TOP / "docs/s3/buckets.md").read_text(), re.S)
         self.assertIn("bucket photos is removed", self.call("sh", "-ec", "".join(blocks)))
+
+
+class WithoutAdminApiTest(AdminCase):
+    def test_create_says_what_to_do(self):
+        self.start_store("--admin-api", "off")
+        key = dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), self.new_key()))
+        self.assertRegex(self.call("ballast", "--endpoint", self.url, "bucket", "create", "data", status=1, **key),
+                         "with --admin-api on, or run 'ballast' on the store's machine")
+        self.call("ballast", "bucket", "create", "data")
 
 
 if __name__ == "__main__":

@@ -112,6 +112,26 @@ class StoreCase(unittest.TestCase):
 
 class BallastdTest(StoreCase):
 
+    def test_space_tells_quarantine_from_redundancy(self):
+        def await_mib(*expected):
+            def holds():
+                use = json.loads(self.ballast("space", "--json", code=None).stdout or "{}").get("disks", {})
+                return tuple(use.get(name, 0) >> 20 for name in ("redundancy_bytes", "quarantined_bytes")) == expected
+            poll_until(holds, 30, f"redundancy and quarantine take {expected} MiB")
+
+        self.create()
+        self.ballast("protection", "--erasure", "off")
+        self.put("older", 2 << 20)
+        self.ballast("backup", self.file)
+        self.put("newer", 3 << 20)
+        self.lose_metadata()
+        self.restore()
+        self.start()
+        await_mib(2, 6)
+        self.assertRegex(self.ballast("space").stdout, r"\nquarantine +6(\.0+)? MiB")
+        self.ballast("fsck", "--purge", "all")
+        await_mib(2, 0)
+
     def back_up_under_load(self):
         """Returns the keys that were acknowledged before the backup began."""
         stop = threading.Event()

@@ -135,7 +135,7 @@ class NotifyTest(DiskCase):
                           MINIO_ROOT_PASSWORD="correct horse battery", MINIO_BROWSER="off")
         service.expect(r"STATUS=Converting the data of MinIO: \d+ of \d+ versions")
         service.ready()
-        service.await_line(r"^<4>\S+ W ballastd.converting")
+        service.await_line(r"^<6>\S+ I ballastd.converting")
 
     def test_the_timeout_is_extended_in_a_silent_step_and_in_a_wait_after_a_re_execution(self):
         first, second = self.paths(2)

@@ -19,7 +19,7 @@ namespace ballast::bucket_cli {
 BucketClient::BucketClient(client::Command& command, std::string name)
     : command_(command),
       name_(std::move(name)),
-      endpoint_(command.endpoint != nullptr ? apply::MakeEndpointBuckets(command) : nullptr) {}
+      endpoint_(command.endpoint != nullptr ? apply::MakeEndpointBucketEditor(command) : nullptr) {}
 
 absl::StatusOr<std::string> BucketClient::Read(const std::string& subresource) {
   if (endpoint_ != nullptr) {
@@ -51,7 +51,14 @@ absl::Status BucketClient::Write(const std::string& subresource, const std::stri
   } else {
     request.set_document(document);
   }
-  return command_.Call<api::BucketSetting>(request).status();
+  RETURN_IF_ERROR(command_.Call<api::BucketSetting>(request).status());
+  if (subresource == "policy" && !document.empty()) {
+    // Its warnings tell of a policy that is only for anonymous requests.
+    api::GetPolicyRequest policy;
+    policy.set_bucket(name_);
+    command_.Call<api::GetPolicyResponse>(policy).IgnoreError();
+  }
+  return absl::OkStatus();
 }
 
 absl::Status BucketClient::Remove() {

@@ -9,7 +9,6 @@
 #include "absl/strings/strip.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
-#include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/xml.h"
 #include "tools/apply/bucket_documents.h"
 
@@ -68,10 +67,7 @@ std::string EditEncryption(const std::string& stored, absl::string_view mode,
                            const std::string& key) {
   if (mode == "off") return "";
   if (mode == "on" && !stored.empty()) return stored;
-  s3::EncryptionSetting setting = s3::EncryptionSetting::Load(stored);
-  setting.uses_kms = mode == "sse-kms";
-  setting.key_id = key;
-  return setting.Document();
+  return apply::WithDefaultEncryption(stored, mode == "sse-kms", key);
 }
 
 absl::StatusOr<std::string> EditTags(const std::string& stored, const s3::Tags& add,

@@ -30,6 +30,10 @@ void AddDiskUseRows(const api::DiskUse& use, const v1::Capacity& capacity, Table
   table.Row({"being freed", FormatBytes(use.freeing_bytes())});
   table.Row({"redundancy", FormatBytes(use.redundancy_bytes())});
   table.Row({"metadata", FormatBytes(use.metadata_bytes())});
+  if (use.quarantined_bytes() > 0) {
+    table.Row({"quarantine", FormatBytes(use.quarantined_bytes()),
+               "not in the restored metadata; see 'ballast status'"});
+  }
   if (use.compression_saved_bytes() > 0) {
     table.Row({"saved by compression", "-" + FormatBytes(use.compression_saved_bytes())});
   }

@@ -123,7 +123,7 @@ absl::Status RunUserList(client::Command& command) {
   table.Row({"user", "display name", "email", "policy", "creates buckets", "owns", "may"});
   for (const api::User& user : response.users()) {
     table.Row({user.name(), user.display_name(), user.email().empty() ? "-" : user.email(),
-               PoliciesText(user), user.creates_buckets() ? "yes" : "no",
+               PoliciesText(user), CreatesBucketsText(user),
                user.buckets().empty() ? "-" : absl::StrJoin(user.buckets(), " "),
                user.disabled() ? "nothing (disabled)"
                                : RightsText(user.rights(), response.bucket_count())});

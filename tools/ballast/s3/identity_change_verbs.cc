@@ -57,7 +57,7 @@ std::string UserText(const api::User& user) {
   table.Row({"own policy", answer(user.has_policy())});
   table.Row({"policies", NamesText(user.policies())});
   table.Row({"groups", NamesText(user.groups())});
-  table.Row({"creates buckets", answer(user.creates_buckets())});
+  table.Row({"creates buckets", CreatesBucketsText(user)});
   table.Row({"manages keys", answer(user.manages_keys())});
   table.Row({"MinIO's rules", answer(user.minio_rules())});
   table.Row({"owns", NamesText(user.buckets())});

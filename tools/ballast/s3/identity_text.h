@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_join.h"
+#include "protos/admin_s3.pb.h"
 
 // What the subcommands for users, groups, policies and keys share.
 
@@ -13,6 +14,13 @@ namespace ballast::s3 {
 template <typename Names>
 std::string NamesText(const Names& names) {
   return names.empty() ? "-" : absl::StrJoin(names, " ");
+}
+
+inline const char* CreatesBucketsText(const v1::admin::User& user) {
+  if (!user.has_may_create_buckets() || user.may_create_buckets() == user.creates_buckets()) {
+    return user.creates_buckets() ? "yes" : "no";
+  }
+  return user.may_create_buckets() ? "yes (policy)" : "no (policy)";
 }
 
 }  // namespace ballast::s3

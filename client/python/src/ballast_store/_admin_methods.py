@@ -764,7 +764,8 @@ class AdminMethods(AdminCalls):
             self, *, bucket: str | None = None, setting: str | None = None, document: str | None = None,
             remove: bool | None = None) -> m.BucketSetting:
         """Replaces or removes the S3 document of a bucket's setting, with the checks of S3. Users send the S3 request
-        instead. `setting`: as in BucketSetting. `document`: replaces the stored one."""
+        instead. A policy that replaces one for anonymous requests only keeps that scope; SetPolicy ends it. `setting`:
+        as in BucketSetting. `document`: replaces the stored one."""
         return self._call("SetBucketSetting", "EFFECT_IDEMPOTENT", m.SetBucketSettingRequest, m.BucketSetting,
                           bucket=bucket, setting=setting, document=document, remove=remove)
 

@@ -785,7 +785,8 @@ class RepairState(_Message):
     chunks_damaged: int
     chunks_misplaced: int
     quarantined: str
-    def __init__(self, *, chunks_lost: int | None = ..., chunks_one_left: int | None = ..., chunks_two_left: int | None = ..., chunks_more_left: int | None = ..., bytes_short: int | None = ..., chunks_surplus: int | None = ..., copies_under_way: int | None = ..., copies_done: int | None = ..., copies_failed: int | None = ..., bytes_copied: int | None = ..., bytes_per_second: int | None = ..., eta_ms: int | None = ..., shards_unsettled: int | None = ..., only_last_copies: bool | None = ..., only_last_copies_ends_ms: int | None = ..., blocked: Sequence[str] | None = ..., chunks_damaged: int | None = ..., chunks_misplaced: int | None = ..., quarantined: str | None = ...) -> None: ...
+    quarantined_bytes: int
+    def __init__(self, *, chunks_lost: int | None = ..., chunks_one_left: int | None = ..., chunks_two_left: int | None = ..., chunks_more_left: int | None = ..., bytes_short: int | None = ..., chunks_surplus: int | None = ..., copies_under_way: int | None = ..., copies_done: int | None = ..., copies_failed: int | None = ..., bytes_copied: int | None = ..., bytes_per_second: int | None = ..., eta_ms: int | None = ..., shards_unsettled: int | None = ..., only_last_copies: bool | None = ..., only_last_copies_ends_ms: int | None = ..., blocked: Sequence[str] | None = ..., chunks_damaged: int | None = ..., chunks_misplaced: int | None = ..., quarantined: str | None = ..., quarantined_bytes: int | None = ...) -> None: ...
 
 class ReplicationState(_Enum):
     REPLICATION_STATE_UNSPECIFIED: int
@@ -1365,7 +1366,8 @@ class DiskUse(_Message):
     compression_saved_bytes: int
     missing_bytes: int
     missing_disks: int
-    def __init__(self, *, total_bytes: int | None = ..., store_bytes: int | None = ..., other_bytes: int | None = ..., free_bytes: int | None = ..., freeing_bytes: int | None = ..., redundancy_bytes: int | None = ..., metadata_bytes: int | None = ..., compression_saved_bytes: int | None = ..., missing_bytes: int | None = ..., missing_disks: int | None = ...) -> None: ...
+    quarantined_bytes: int
+    def __init__(self, *, total_bytes: int | None = ..., store_bytes: int | None = ..., other_bytes: int | None = ..., free_bytes: int | None = ..., freeing_bytes: int | None = ..., redundancy_bytes: int | None = ..., metadata_bytes: int | None = ..., compression_saved_bytes: int | None = ..., missing_bytes: int | None = ..., missing_disks: int | None = ..., quarantined_bytes: int | None = ...) -> None: ...
 
 class DrainPoolServersRequest(_Message):
     pool: str
@@ -3006,7 +3008,8 @@ class User(_Message):
     provider: str
     subject: str
     limits: RateLimits
-    def __init__(self, *, name: str | None = ..., display_name: str | None = ..., email: str | None = ..., creates_buckets: bool | None = ..., has_policy: bool | None = ..., created_unix_ms: int | None = ..., buckets: Sequence[str] | None = ..., rights: Sequence[BucketRights | dict[str, Any]] | None = ..., disabled: bool | None = ..., policies: Sequence[str] | None = ..., groups: Sequence[str] | None = ..., manages_keys: bool | None = ..., minio_rules: bool | None = ..., provider: str | None = ..., subject: str | None = ..., limits: RateLimits | dict[str, Any] | None = ...) -> None: ...
+    may_create_buckets: bool
+    def __init__(self, *, name: str | None = ..., display_name: str | None = ..., email: str | None = ..., creates_buckets: bool | None = ..., has_policy: bool | None = ..., created_unix_ms: int | None = ..., buckets: Sequence[str] | None = ..., rights: Sequence[BucketRights | dict[str, Any]] | None = ..., disabled: bool | None = ..., policies: Sequence[str] | None = ..., groups: Sequence[str] | None = ..., manages_keys: bool | None = ..., minio_rules: bool | None = ..., provider: str | None = ..., subject: str | None = ..., limits: RateLimits | dict[str, Any] | None = ..., may_create_buckets: bool | None = ...) -> None: ...
 
 class UserGroup(_Message):
     name: str

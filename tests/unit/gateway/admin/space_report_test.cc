@@ -65,6 +65,15 @@ TEST_F(SpaceReportTest, CountsASharedFileSystemOnce) {
   EXPECT_EQ(use.other_bytes(), 8650U);
 }
 
+TEST_F(SpaceReportTest, QuarantineIsNotRedundancy) {
+  for (int i = 0; i < 3; ++i) AddDisk(1, 9000, 150);
+  Store(100);
+  const v1::admin::DiskUse use = AccountSpace(status_, {totals_}, 150)->disks();
+  EXPECT_EQ(use.quarantined_bytes(), 150U);
+  EXPECT_EQ(use.redundancy_bytes(), 200U);
+  EXPECT_EQ(AccountSpace(status_, {totals_}, 999)->disks().quarantined_bytes(), 350U);
+}
+
 TEST_F(SpaceReportTest, AddsUpServersWithCapacitiesOfTheirOwn) {
   for (int i = 0; i < 2; ++i) AddDisk(1, 100, 100);
   EXPECT_EQ(Account().disks().total_bytes(), 20'000U);

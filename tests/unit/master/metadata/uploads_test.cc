@@ -204,6 +204,26 @@ TEST_F(UploadsTest, WhatDoesNotFitChangesNothing) {
   EXPECT_THAT(m_.Apply(CommitCommand(upload, {part})), Succeeded());
 }
 
+TEST_F(UploadsTest, TheCountersFollowPartsImagesAndCommits) {
+  const auto counters = [](const DraftTable& drafts) {
+    return std::vector<uint64_t>{drafts.upload_count(), drafts.prefix_bytes(),
+                                 drafts.UploadsOf("").uploads, drafts.UploadsOf("").part_bytes};
+  };
+  BeginUpload("other/k");
+  const uint64_t upload = BeginUpload();
+  PutPart(upload, 1, {10});
+  const uint64_t part = PutPart(upload, 1, {100, 7});
+  const mlog::Result open = BeginPart(upload, 2, 1);
+  ASSERT_THAT(m_.Seal(open.draft_id(), {{open.allocated().first_sequence(), 0, 50, 7}}),
+              Succeeded());
+  EXPECT_THAT(counters(m_.shard().drafts()), ElementsAre(2, 157, 1, 107));
+  TestMachine copy;
+  ASSERT_OK(copy.machine.RestoreImage("shard-00000", m_.machine.TakeImage("shard-00000")));
+  EXPECT_THAT(counters(copy.shard().drafts()), ElementsAre(2, 157, 1, 107));
+  ASSERT_THAT(m_.Apply(CommitCommand(upload, {part})), Succeeded());
+  EXPECT_THAT(counters(m_.shard().drafts()), ElementsAre(1, 0, 0, 0));
+}
+
 TEST_F(UploadsTest, AnImageCarriesUploadsWhole) {
   const uint64_t upload = BeginUpload();
   const uint64_t part = PutPart(upload, 1, {10, 3, 20});
