@@ -4,17 +4,35 @@
 #include <thread>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/time/time.h"
+#include "client/admin/findings.h"
 #include "client/public/cancellation.h"
 #include "common/env/optional_thread.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/destination_features.h"
 #include "gateway/admin/methods/snapshots.h"
 #include "gateway/admin/replication_report.h"
+#include "gateway/admin/standby/entry_records.h"
 #include "gateway/admin/standby/progress.h"
 #include "gateway/replication/progress.h"
+#include "protos/findings.pb.h"
 
 namespace ballast::admin {
+namespace {
+
+void AddLackOfSettings(Call& call, const api::ReplicationStatus& replication,
+                       api::GetStatusResponse& response) {
+  const auto sends_all = [](const api::CopySource& source) { return source.bucket().empty(); };
+  if (absl::c_none_of(replication.sources(), sends_all)) return;
+  if (standby::HasEntries(call.client, &call.cancel).value_or(true)) return;
+  *response.add_findings() = client::MakeFinding(
+      v1::Finding::CODE_COPY_LIMITED, v1::Finding::SEVERITY_NOTICE, {},
+      "this copy lacks the source's users, keys and bucket settings, which need its admin API",
+      client::Remedy{"see why at the source", "ballast replicate status"});
+}
+
+}  // namespace
 
 void RunBriefly(Call& call, absl::Duration timeout, absl::FunctionRef<void(Call&)> run) {
   client::Cancellation limit;
@@ -38,6 +56,7 @@ void AddBucketStatus(Call& call, absl::Duration timeout, api::GetStatusResponse&
     if (replication.ok() && replication->has_value()) {
       standby::AddProgress(call.client, "", 0, **replication, &brief.cancel).IgnoreError();
       AddLimitations(brief, **replication);
+      AddLackOfSettings(brief, **replication, response);
       AddReplicationStatus(**replication, response);
     }
   });

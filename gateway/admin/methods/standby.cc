@@ -118,7 +118,9 @@ class Promotion {
       status = ApplyDenies(name, OfAllSources(standby::OnlyPolicy(*entry.bucket), entry),
                            "gets only the Denies of the source's policy");
     }
-    if (absl::IsNotFound(status) || IsNoSuchBucket(status)) {
+    const bool stays_disabled = entry.key.has_value() && entry.key->disabled;
+    if (absl::IsNotFound(status) || IsNoSuchBucket(status) ||
+        (stays_disabled && client::IsUnreadableRecord(status))) {
       response.add_warnings(absl::StrCat(standby::KindText(name.kind), " '", name.name,
                                          "' is skipped: ", status.message()));
     } else {
@@ -370,7 +372,9 @@ absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
       RETURN_IF_ERROR(promotion.Apply(entry->first, entry->second));
     }
     response = std::move(promotion.response);
-    return s3::Buckets(call.client).InvalidateReads();
+    RETURN_IF_ERROR(s3::Buckets(call.client).InvalidateReads());
+    standby::WarnOfPartialTransfers(lease, request.dry_run(), response);
+    return absl::OkStatus();
   }));
   if (request.dry_run()) return response;
   client::CacheAge::AwaitExpiry();  // endpoints may still have the keys and settings of the standby

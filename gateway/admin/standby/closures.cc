@@ -30,7 +30,11 @@ api::Identities ChangesInUse(const ReceivePlan& plan, const StoredIdentities& st
 bool NeedsClosures(const ReceivePlan& plan, const StoredIdentities& stored) {
   const api::Identities used = ChangesInUse(plan, stored);
   const int of_users = used.users().empty() ? 0 : 1;  // a request has one
-  return !used.keys().empty() || used.policies_size() + used.groups_size() + of_users > 1;
+  const int shared = used.policies_size() + used.groups_size();
+  // A promotion that abandons the transfer still puts the buckets' entries in force.
+  const bool has_bucket =
+      !plan.records.empty() && plan.records.rbegin()->first.kind == Kind::kBucket;
+  return !used.keys().empty() || shared + of_users > 1 || (shared > 0 && has_bucket);
 }
 
 api::Identities PlanClosures(const ReceivePlan& plan, const StoredIdentities& stored) {

@@ -116,6 +116,8 @@ absl::Status Describer::Write(const s3::StoreRule& rule, const std::string& requ
     last.state = described->complete_unix_ms == 0 ? "pending" : "complete";
     last.complete_unix_ms = described->complete_unix_ms;
     last.has_more_work = described->has_more_work;
+    // The next digest would not show a record that was created, described and removed since the first.
+    if (described->digest != last.digest) last.digest = "outdated";
   } else if (ReasonOf(described.status()) == v1::REASON_NOT_SUPPORTED_YET) {
     last.state = "unsupported";
   } else if (std::exchange(last.state, "failing") != "failing") {

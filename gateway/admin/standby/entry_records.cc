@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "client/admin/records.h"
 #include "common/base/status_macros.h"
+#include "common/types/reserved_keys.h"
 #include "gateway/s3/model/unreadable_records.h"
 
 namespace ballast::admin::standby {
@@ -52,6 +53,15 @@ absl::StatusOr<Entries> ReadEntries(client::Client& client) {
     entries[name].generation = generation;
   }
   return entries;
+}
+
+absl::StatusOr<bool> HasEntries(client::Client& client, client::Cancellation* cancel) {
+  client::ListOptions list;
+  list.prefix = absl::StrCat(kReservedPrefix, kEntryDirectory, "/");
+  list.limit = 1;
+  list.cancel = cancel;
+  ASSIGN_OR_RETURN(const client::ListResult page, client.List(list));
+  return !page.objects.empty();
 }
 
 absl::Status WriteEntry(client::Client& client, const EntryName& name, const Entry& entry) {

@@ -9,6 +9,8 @@
 namespace ballast::admin::standby {
 
 absl::StatusOr<Entries> ReadEntries(client::Client& client);
+// Whether there is any. It reads none.
+absl::StatusOr<bool> HasEntries(client::Client& client, client::Cancellation* cancel);
 // Replaces the record of `entry.generation`.
 absl::Status WriteEntry(client::Client& client, const EntryName& name, const Entry& entry);
 

@@ -24,6 +24,23 @@
 namespace ballast::admin::standby {
 namespace {
 
+constexpr char kPartialField[] = "partial";
+
+// It is stored when the lease is released.
+void ForgetPartialTransfer(Lease& state, const std::string& source) {
+  nlohmann::json& sources = state.content()[kPartialField];
+  if (sources.is_object()) sources.erase(source);
+  if (sources.empty()) state.content().erase(kPartialField);
+}
+
+// Whether the store as a whole is failing. To abandon a transfer needs writes too, so that would not help.
+bool IsStoreOutage(const absl::Status& error) {
+  if (client::IsUnreadableRecord(error)) return false;
+  return absl::IsUnavailable(error) || absl::IsDeadlineExceeded(error) ||
+         absl::IsCancelled(error) || absl::IsAborted(error) ||
+         ReasonOf(error) == v1::REASON_OVERLOADED || ReasonOf(error) == v1::REASON_METADATA_FULL;
+}
+
 absl::Status CheckPage(const api::ReceiveSettingsRequest& page) {
   std::vector<api::StandbyEntry> names(page.left_out().begin(), page.left_out().end());
   if (page.has_after()) names.push_back(page.after());
@@ -92,6 +109,17 @@ absl::Status WriteEntries(Call& call, Lease& state, const Entries& entries) {
   return absl::OkStatus();
 }
 
+void WarnOfPartialTransfers(Lease& state, bool dry_run, api::PromoteCopyResponse& response) {
+  const nlohmann::json sources = state.content().value(kPartialField, nlohmann::json::object());
+  for (const auto& source : sources.items()) {
+    response.add_warnings(absl::StrCat(
+        "the last transfer of settings from the source ", source.key(),
+        " was interrupted before this store was fully upgraded, so an Allow may lack its Deny; "
+        "review the policies that were changed last"));
+  }
+  if (!dry_run) state.content().erase(kPartialField);
+}
+
 absl::StatusOr<api::ReceiveSettingsResponse> Receiver::Receive(
     const api::ReceiveSettingsRequest& page) {
   if (state_.content()["promoted"] == true) {
@@ -111,9 +139,7 @@ absl::StatusOr<api::ReceiveSettingsResponse> Receiver::Receive(
   RETURN_IF_ERROR(CheckPage(page));
   const absl::Status level = s3::CheckReachedLevel(call_.client, kStagedTransfersLevel);
   if (ReasonOf(level) == v1::REASON_NOT_SUPPORTED_YET) {
-    is_staged_ = false;
-    const WholeTransfer alone{.pages = {page}, .caller_key = call_.access_key_id};
-    ASSIGN_OR_RETURN(ReceivePlan plan, Apply(alone, /*resumes=*/false));
+    ASSIGN_OR_RETURN(ReceivePlan plan, ApplyUnstaged(page));
     return ApplyHarmlessSettings(std::move(plan));
   }
   RETURN_IF_ERROR(level);
@@ -127,14 +153,37 @@ absl::StatusOr<api::ReceiveSettingsResponse> Receiver::Receive(
   return ApplyHarmlessSettings(std::move(plan));
 }
 
-absl::StatusOr<std::vector<std::string>> Receiver::Settle(bool dry_run) {
+absl::StatusOr<ReceivePlan> Receiver::ApplyUnstaged(const api::ReceiveSettingsRequest& page) {
+  is_staged_ = false;
+  if (!page.identities().has_removed_users()) {  // those follow the last range
+    nlohmann::json& sources = state_.content()[kPartialField];
+    if (!sources.is_object()) sources = nlohmann::json::object();
+    if (sources.emplace(page.source(), true).second) {
+      const absl::Status stored = state_.Store();
+      // If it is too large, the lease could not be released.
+      if (!stored.ok()) ForgetPartialTransfer(state_, page.source());
+      RETURN_IF_ERROR(stored);
+    }
+  }
+  const WholeTransfer alone{.pages = {page}, .caller_key = call_.access_key_id};
+  ASSIGN_OR_RETURN(ReceivePlan plan, Apply(alone, /*resumes=*/false));
+  if (!page.has_through()) ForgetPartialTransfer(state_, page.source());
+  return plan;
+}
+
+absl::StatusOr<std::vector<std::string>> Receiver::Settle(bool dry_run, bool allow_incomplete) {
   std::vector<std::string> warnings;
   for (const auto& [source, error] : CompleteInterrupted()) {
     const std::string problem =
         absl::StrCat("the last transfer of settings from the source ", source,
                      " cannot be completed (", error.message(), ")");
-    if (!absl::IsInvalidArgument(error) && !absl::IsAlreadyExists(error)) {
-      return absl::Status(error.code(), problem + "; follow 'ballast status', and try again");
+    const std::string advice = problem + "; follow 'ballast status', and try again";
+    if (IsStoreOutage(error)) return absl::Status(error.code(), advice);
+    if (!allow_incomplete && !absl::IsInvalidArgument(error) && !absl::IsAlreadyExists(error)) {
+      return absl::FailedPreconditionError(
+          advice +
+          ". To continue with that source's users and keys disabled, run 'ballast replicate "
+          "takeover --allow-incomplete'");
     }
     warnings.push_back(absl::StrCat(
         problem, ", so its users, keys and LDAP mappings stay disabled. Review its policies, of ",
@@ -161,6 +210,7 @@ std::map<std::string, absl::Status> Receiver::CompleteInterrupted() {
 absl::StatusOr<ReceivePlan> Receiver::Complete(const std::string& source, bool resumes) {
   ASSIGN_OR_RETURN(const WholeTransfer transfer, staged_.ReadCommitted(source));
   ASSIGN_OR_RETURN(ReceivePlan plan, Apply(transfer, resumes));
+  if (!transfer.pages.front().has_after()) ForgetPartialTransfer(state_, source);
   RETURN_IF_ERROR(staged_.RemoveCommitted(source));
   return plan;
 }

@@ -20,6 +20,8 @@ absl::Status WithState(Call& call, absl::FunctionRef<absl::Status(Lease&)> work)
 // Renews the lease, unless the call was cancelled.
 absl::Status GoOn(Call& call, Lease& state);
 absl::Status WriteEntries(Call& call, Lease& state, const Entries& entries);
+// Of those that were applied page by page, below kStagedTransfersLevel. Unless `dry_run`, `state` forgets them.
+void WarnOfPartialTransfers(Lease& state, bool dry_run, api::PromoteCopyResponse& response);
 
 // Applies each transfer of settings entirely or not at all (docs/internals/decisions/0062-atomic-transfers.md). After
 // any failure, every caller has its old rights, its new ones, or none. `state` is held. For one thread.
@@ -30,8 +32,9 @@ class Receiver {
   absl::StatusOr<api::ReceiveSettingsResponse> Receive(const api::ReceiveSettingsRequest& page);
 
   // Before a change of role: completes the committed transfers. Unless `dry_run`, it discards the staged ones, and disables
-  // the identities of a source whose transfer can never be completed. Returns warnings of those.
-  absl::StatusOr<std::vector<std::string>> Settle(bool dry_run);
+  // the identities of a source whose transfer can never be completed or, with `allow_incomplete`, keeps failing. Returns
+  // warnings of those.
+  absl::StatusOr<std::vector<std::string>> Settle(bool dry_run, bool allow_incomplete = false);
 
  private:
   struct Planned {
@@ -40,6 +43,7 @@ class Receiver {
     ReceivePlan plan;
   };
 
+  absl::StatusOr<ReceivePlan> ApplyUnstaged(const api::ReceiveSettingsRequest& page);
   // Returns the errors, by source.
   std::map<std::string, absl::Status> CompleteInterrupted();
   absl::StatusOr<ReceivePlan> Complete(const std::string& source, bool resumes);

@@ -98,23 +98,30 @@ absl::Status MarkPromoted(Call& call) {
   });
 }
 
-// With those of a committed transfer that was interrupted.
-absl::StatusOr<standby::Entries> ReadSettledEntries(Call& call) {
+// Completes the committed transfers. Returns a warning for each that is, or would be, abandoned instead.
+absl::StatusOr<api::SwitchProgress> SettleTransfers(Call& call, bool dry_run,
+                                                    bool allow_incomplete) {
+  api::SwitchProgress progress;
   standby::Lease seen(call.client, s3::kStandbyDirectory, "state");
   RETURN_IF_ERROR(seen.Read(&call.cancel));
-  if (!standby::StagedTransfers(call.client, seen).CommittedSources().empty()) {
-    RETURN_IF_ERROR(standby::WithState(call, [&call](standby::Lease& state) {
-      return standby::Receiver(call, state).Settle(/*dry_run=*/true).status();
-    }));
-  }
-  return standby::ReadEntries(call.client);
+  if (standby::StagedTransfers(call.client, seen).CommittedSources().empty()) return progress;
+  const auto settle = [&](standby::Lease& state) -> absl::Status {
+    ASSIGN_OR_RETURN(const auto warnings,
+                     standby::Receiver(call, state).Settle(dry_run, allow_incomplete));
+    progress.mutable_warnings()->Add(warnings.begin(), warnings.end());
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(standby::WithState(call, settle));
+  return progress;
 }
 
 }  // namespace
 
 absl::Status TakeOver(Call& call, const api::TakeOverRequest& request, Report report) {
   ASSIGN_OR_RETURN(const api::SwitchState state, ReadState(call, {}));
-  ASSIGN_OR_RETURN(const standby::Entries entries, ReadSettledEntries(call));
+  ASSIGN_OR_RETURN(api::SwitchProgress abandoned,
+                   SettleTransfers(call, /*dry_run=*/true, request.allow_incomplete()));
+  ASSIGN_OR_RETURN(standby::Entries entries, standby::ReadEntries(call.client));
   ASSIGN_OR_RETURN(const v1::WriteFence fence, client::ReadWriteFence(call.client, &call.cancel));
   const bool is_fenced = fence.state() != v1::WriteFence::STATE_UNSPECIFIED;
   api::ReplicationStatus status;
@@ -128,6 +135,13 @@ absl::Status TakeOver(Call& call, const api::TakeOverRequest& request, Report re
   }
   api::SwitchProgress progress;
   const auto promote = [&]() -> absl::Status {
+    if (!abandoned.warnings().empty()) {
+      if (request.dry_run()) return report(abandoned);  // the entries do not show the outcome yet
+      ASSIGN_OR_RETURN(abandoned,
+                       SettleTransfers(call, /*dry_run=*/false, request.allow_incomplete()));
+      RETURN_IF_ERROR(report(abandoned));
+      ASSIGN_OR_RETURN(entries, standby::ReadEntries(call.client));
+    }
     if (entries.empty()) return absl::OkStatus();
     ASSIGN_OR_RETURN(progress, PromoteHere(call, request.dry_run()));
     return absl::OkStatus();

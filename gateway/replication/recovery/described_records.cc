@@ -38,23 +38,29 @@ absl::Status ScanRestoredKinds(
   return absl::OkStatus();
 }
 
+void AddToRecordDigest(const v1::ObjectInfo& object, std::string& digest) {
+  digest = security::Sha256(
+      absl::StrCat(digest, object.generation(), " ", object.modified_unix_ms(), " ", object.key()));
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> DigestRecords(client::Client& client, client::Cancellation& cancel) {
   std::string digest;
   const auto add = [&digest](const v1::ObjectInfo& object) {
-    digest = security::Sha256(absl::StrCat(digest, object.generation(), " ",
-                                           object.modified_unix_ms(), " ", object.key()));
+    AddToRecordDigest(object, digest);
     return false;
   };
   RETURN_IF_ERROR(ScanRestoredKinds(client, cancel, add, [](const auto&, auto&&) { return true; }));
   return absl::BytesToHexString(digest);
 }
 
-absl::Status DescribeRecords(client::Client& client, client::Cancellation& cancel,
-                             Description& description) {
+absl::StatusOr<std::string> DescribeRecords(client::Client& client, client::Cancellation& cancel,
+                                            Description& description) {
   std::map<std::string, v1::ObjectInfo> listed;
-  const auto list = [&listed](const v1::ObjectInfo& object) {
+  std::string digest;
+  const auto list = [&](const v1::ObjectInfo& object) {
+    AddToRecordDigest(object, digest);
     listed[object.key()] = object;
     return true;
   };
@@ -70,6 +76,7 @@ absl::Status DescribeRecords(client::Client& client, client::Cancellation& cance
   };
   const auto read = [&] {
     description.clear_records();
+    digest.clear();
     return ScanRestoredKinds(client, cancel, list, add);
   };
   ASSIGN_OR_RETURN(const auto changing, ReadRightsConsistently(client, read));
@@ -86,7 +93,7 @@ absl::Status DescribeRecords(client::Client& client, client::Cancellation& cance
     record.set_unreadable(!opened.has_value());
     if (opened.has_value()) record.set_secret(opened->plain);
   }
-  return absl::OkStatus();
+  return absl::BytesToHexString(digest);
 }
 
 std::string ResealedText(const Description::Record& record, const std::string& sealing_key) {

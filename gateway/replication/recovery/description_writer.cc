@@ -64,7 +64,7 @@ class DescriptionWriter {
       described.complete_unix_ms =
           std::min(described.complete_unix_ms, copy.stale() ? 0 : copy.complete_unix_ms());
     }
-    RETURN_IF_ERROR(Describe(sealing_key));
+    RETURN_IF_ERROR(Describe(sealing_key, described));
     described.has_more_work |= !RemoveUnused();
     return described;
   }
@@ -219,7 +219,7 @@ class DescriptionWriter {
         std::max(copy.complete_unix_ms(), targets_[copy.target()].complete_unix_ms));
   }
 
-  absl::Status Describe(const std::string& sealing_key) {
+  absl::Status Describe(const std::string& sealing_key, Described& described) {
     catalog_.set_generation(NextGeneration(unix_ms_, newest_));
     Description description;
     description.set_feature_level(kFeatureLevelSupported);
@@ -230,7 +230,7 @@ class DescriptionWriter {
     description.set_unix_ms(unix_ms_);
     description.set_page_key(journal_.page_key);
     *description.mutable_catalog() = catalog_;
-    RETURN_IF_ERROR(DescribeRecords(client_, cancel_, description));
+    ASSIGN_OR_RETURN(described.digest, DescribeRecords(client_, cancel_, description));
     RETURN_IF_ERROR(go_on_());
     RETURN_IF_ERROR(files().Write(sealing_key, kDescriptions + catalog_.generation(), description));
     generations_.insert(catalog_.generation());

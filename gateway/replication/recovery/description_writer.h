@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
@@ -13,6 +14,7 @@ namespace ballast::recovery {
 struct Described {
   uint64_t complete_unix_ms = 0;  // a restore would have every earlier change; 0: not yet
   bool has_more_work = false;
+  std::string digest = "";  // of the described records, as by DigestRecords
 };
 
 // Checks the recovery files at the rule's destination, continues the inventories for some seconds,

@@ -5,7 +5,7 @@ import re
 import unittest
 from pathlib import Path
 
-from cluster_case import full_only
+from cluster_case import full_only, poll_until
 from raw_client import RawClient
 from whole_store import SECRET, WholeStoreCase, policy
 
@@ -59,13 +59,16 @@ class InterruptedTransferTest(WholeStoreCase):
         (self.copy.directory / "record").write_text(text)
         self.copy.run("put", "record", key)
 
-    def crash_at(self, directory):
+    def fail_at(self, directory):
         """The copy cannot replace a record of a later release, so the new state stops there."""
         obstacle = f".ballast/{directory}/m-new"
         self.put_record(obstacle, "ballast-record 999\n{}")
         with self.assertRaises(AssertionError):
             self.send(pages_of("new"))
-        self.copy.run("rm", obstacle)
+        return obstacle
+
+    def crash_at(self, directory):
+        self.copy.run("rm", self.fail_at(directory))
         self.copy.kill()
         self.copy.start()
         self.assertLessEqual(self.readable(), {"", "old", "new"})
@@ -97,6 +100,38 @@ class InterruptedTransferTest(WholeStoreCase):
                 with self.subTest(directory, demoted=demoted):
                     self.begin(f"copy-{demoted}-{number}", demoted)
                     self.crash_at(directory)
+                    self.assert_promoted("new")
+                    self.copy.kill()
+
+    def abandon_at(self, directory):
+        obstacle = self.fail_at(directory)
+        if directory != "s3/users":  # a name that is taken is a permanent failure, which needs no consent
+            for command in ("promote", "takeover"):
+                self.assertIn("takeover --allow-incomplete", self.copy.run("replicate", command, status=1))
+        for flags in (["--dry-run"], []):
+            self.assertIn("pages/", self.copy.run("ls", ".ballast/s3/standby/"))
+            self.assertIn("stay disabled", self.copy.run("replicate", "takeover", "--allow-incomplete", *flags))
+        self.assertTrue(self.copy.query("replicate", "status")["promoted"])
+        self.assertEqual(self.readable(["alice", "m-old"]), {""})
+        self.assertLessEqual(self.readable(), {"", "old", "new"})
+        return obstacle
+
+    def test_a_takeover_can_abandon_a_transfer_that_keeps_failing(self):
+        self.begin()
+        self.abandon_at("access_keys")
+        for kind in ("user", "key"):
+            self.copy.run(kind, "enable", "alice")
+        poll_until(lambda: self.readable(["alice"]) == {"new"}, 10, "the user has access")
+
+    @full_only
+    def test_abandoning_at_each_kind_of_record(self):
+        for demoted in (False, True):
+            for number, directory in enumerate(("s3/policies", "s3/groups", "s3/users", "access_keys")):
+                with self.subTest(directory, demoted=demoted):
+                    self.begin(f"copy-{demoted}-{number}", demoted)
+                    self.copy.run("rm", self.abandon_at(directory))
+                    self.admin(self.copy, "DemoteCopy")
+                    self.send(pages_of("new"))
                     self.assert_promoted("new")
                     self.copy.kill()
 

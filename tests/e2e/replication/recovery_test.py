@@ -4,10 +4,11 @@
 import os
 import unittest
 
-from cluster_case import poll_until
+from cluster_case import full_only, poll_until
 from faulty_proxy import FaultyProxy
 from raw_client import RawClient
 from replication_case import outcome
+from s3_stores import Ballast
 from whole_store import SECRET, WholeStoreCase, policy
 
 FEATURES = {"tags", "parts"}
@@ -69,6 +70,31 @@ class RecoveryTest(WholeStoreCase):
 
         poll_until(lambda: all(is_public(store) == (store is only) for store in (self.home, self.copy)), 30,
                    "the policy is not in force at that store alone")
+
+    @full_only
+    def test_a_description_is_replaced_if_a_key_existed_only_while_it_was_read(self):
+        steps = []
+
+        def intercept(exchange):
+            if not steps and exchange.method == "GET" and "recovery" in exchange.path:
+                steps.append(self.admin(self.home, "CreateKey", id="brief", secret=SECRET))
+            elif steps and exchange.method == "PUT" and "/descriptions/" in exchange.key:
+                steps.append(len(steps) == 1 and self.admin(self.home, "RemoveKey", id="brief"))
+        self.home.wait()
+        self.proxy.intercept = intercept
+        self.home.s3.put_bucket_cors(Bucket="photos", **SETTINGS["cors"])
+        poll_until(lambda: len(steps) >= 3, 15, "a description without the key is written")
+
+    @full_only
+    def test_a_copy_without_the_admin_api_says_that_it_lacks_the_users(self):
+        lack = "this copy lacks the source's users"
+        self.home.wait()
+        self.assertNotIn(lack, self.copy.run("status"))
+        closed = self.new_store(Ballast, "closed", "--admin-api", "off")
+        self.addCleanup(closed.kill)
+        self.assertNotIn(lack, closed.run("status"))
+        self.connect(self.home, closed)
+        poll_until(lambda: lack in closed.run("status"), 20, "the copy reports it", pause_seconds=1)
 
     def test_switching_over_and_back(self):
         home, copy = self.home, self.copy

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Brokers and LDAP beside the programs of version 1.0, from BALLAST_PREVIOUS_BIN. Part of ./dev test --full."""
+"""Brokers, LDAP and a standby beside version 1.0, from BALLAST_PREVIOUS_BIN. Part of ./dev test --full."""
 
 import json
 import os
@@ -78,6 +78,24 @@ class BrokerUpgradeTest(UpgradeCase):
         self.assertEqual({message.key for message in kafka.messages("events")}, set(keys))
         self.ballast("integration", "remove", "notify_kafka:main", "--force")
         self.old.put_object(Bucket="files", Key="d", Body=b"x")
+
+
+class StandbyUpgradeTest(UpgradeCase):
+
+    def test_a_promotion_warns_of_a_transfer_that_was_applied_in_part(self):
+        endpoint = self.cluster.start_s3(NEW)
+        caller = HttpCaller(endpoint["endpoint_url"], endpoint["access_key"], endpoint["secret_key"])
+        middle = {"kind": "user", "name": "alice"}
+        first, last = {"through": middle, "identities": {"users": [{"name": "alice"}]}}, {"after": middle}
+
+        def warns_after(page):
+            done = caller.admin("ReceiveSettings", {"source": "home", **page})
+            self.assertEqual(done.code, "OK", done.text)
+            return "was interrupted" in str(caller.admin("PromoteCopy", {"dry_run": True}).responses[0])
+        self.assertEqual(list(map(warns_after, (first, last, first))), [True, False, True])
+        self.assertIn('"partial":{"home":true}', self.cluster.ballast("get", ".ballast/s3/standby/state", "-").stdout)
+        self.upgrade_all_but_one_endpoint()
+        self.assertEqual(list(map(warns_after, (first, last, first))), [True, False, False])
 
 
 class LdapUpgradeTest(UpgradeCase):
