@@ -42,8 +42,10 @@ upgrade_from() {
 }
 
 run_rolling_upgrade() {
+  install_node_package_modules
   upgrade_from a0fa220 "${BALLAST_PREVIOUS_BIN:-}" ClientsOf02Test From02Test BallastdBackTo02Test
   upgrade_from bc812f6 "${BALLAST_RELEASE_03_BIN:-}" ClientsOf03Test From03Test
   upgrade_from 66f5f9d6 "${BALLAST_RELEASE_10_BIN:-}" ClientsOf10Test From10Test
   released_clients ClientsOf01Test CodedDataFor01Test CppExamplesTest
+  watched released_packages 600 "$PYTHON" -B tests/e2e/upgrade/released_packages.py
 }

@@ -171,7 +171,8 @@ class FixtureStore(Cluster):
                        check=True)
         if not exact:
             for segment in self.folder.glob("**/log/wal/*.log"):
-                trim_preallocation(segment)
+                if "file-holds" not in segment.parts:  # a hold's manifest has their lengths
+                    trim_preallocation(segment)
         self.state = json.loads(self.path("layout.json").read_text().replace("@ROOT@", str(self.folder)))
         self._save()
         return json.loads((FIXTURES / f"{name}.json").read_text())

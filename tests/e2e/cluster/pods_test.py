@@ -196,6 +196,8 @@ class RemovalTest(PodsCase):
         first.output("ballast", "settings", "--default-replicas", "2", "--min-replicas", "1")
         first.output("ballast", "machine", "remove", last.name)
         self.assertEqual((last.wait_exit(), "ballastd.removal_complete" in last.log()), (2, True))
+        security = last.disks[0] / "disk/security"  # later releases must read this form
+        self.assertEqual((security / "removed.pem").read_text(), (security / "cert.pem").read_text())
         self.launch(last)
         self.assertEqual((last.wait_exit(), "ballastd.removal_complete" in last.log()), (2, True))
 

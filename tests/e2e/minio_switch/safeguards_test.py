@@ -22,6 +22,8 @@ INVITATION = "Ballast needs only"
 SKIPPED_RECORD = '{"item 1":"1700000000123 files/a b","item 2":"0 .ballast/s3/users/alice",' \
                  '"origin":"conversion","unlisted":"0"}'
 ROOT_RECORD = '{"keys":"of-root storage-admin","reason":"MinIO had root_access=off","state":"disabling"}'
+PREPARED_RECORD = '{"last_write_unix_ns":"0","prepared":"true","state":"copying"}'
+MACHINES_RECORD = '{"converting":"127.0.0.1:7400,127.0.0.2:7400"}'
 
 
 class SafeguardCase(SwitchCase):
@@ -66,6 +68,15 @@ class ConversionRecordTest(SafeguardCase):
         self.put_record("minio_conversion", "damaged")
         self.call("ballast", "put", "record", ".ballast/access_keys/ballastd-minio-conversion")  # damaged too
         self.assertNotIn("their conversion was lost", self.restart("--minio-data", "ignore"))
+
+    def test_the_stored_records_of_an_unfinished_conversion_stop_a_start(self):
+        self.use("closed")
+        self.run_ballastd(*self.command)
+        self.put_record("minio_machines", MACHINES_RECORD)
+        self.put_record("minio_conversion", PREPARED_RECORD)
+        self.stop()
+        self.assertIn("on 127.0.0.1:7400,127.0.0.2:7400 is incomplete", self.call(BALLASTD, *self.command, status=1))
+        self.assertIn("only prepared", self.call(BALLASTD, *self.command, "--minio-data", "ignore", status=1))
 
 
 class RootAccessTest(SafeguardCase):

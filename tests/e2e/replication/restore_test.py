@@ -15,6 +15,7 @@ from replication_case import PART, now_ms, outcome, put_in_parts
 from restore_case import RestoreCase
 from s3_stores import Ballast, Minio
 from vault_server import VaultServer
+from wrong_clock import needs_wrong_clock, shifted
 
 FIXTURE = TOP / "tests/e2e/upgrade/fixtures/records/recovery_copy.json"
 JWKS = """{"keys": [{"kty": "EC", "crv": "P-256", "x": "axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY",
@@ -267,6 +268,8 @@ class StoredCopyTest(RestoreCase):
         site["tagged-later"][0].body = b"TAGGED-LATER"
         self.assertIn("site/tagged-later: its bytes at the copy are damaged", self.restore(new, copy, status=1))
         self.assertIn("open", new.listing("site"))
+        self.assertRegex(new.run("get", ".ballast/s3/recovery/restore", "-"),  # later releases must resume from it
+                         r'^{"generation":"[^"]+","source":"[^"]+","stage":1,"with_deleted":false}$')
         self.assertEqual((set(self.anonymous(new).values()), self.rights(new, "alice", "site")), ({403}, "none"))
         self.assertEqual(outcome(new.s3.get_bucket_lifecycle_configuration, Bucket="site"),
                          "NoSuchLifecycleConfiguration")
@@ -320,6 +323,30 @@ class StoredCopyTest(RestoreCase):
             del files[name]
         self.restore(self.new, self.copy, "--allow-incomplete")
         self.assertEqual(set(self.anonymous(self.new).values()), {403})
+
+
+@full_only
+@needs_wrong_clock
+class OldCopyTest(RestoreCase):
+
+    def test_its_age_counts_only_after_a_confirmation(self):
+        source, copy, new = (self.new_ballast(name) for name in ("source", "copy", "new"))
+        source.create_bucket("logs", versioned=False)
+        source.s3.put_bucket_lifecycle_configuration(Bucket="logs", LifecycleConfiguration={"Rules": [
+            {"Status": "Enabled", "Filter": {}, "Expiration": {"Days": 9}}]})
+        source.s3.put_object(Bucket="logs", Key="key", Body=b"needed")
+        self.replicate(source, copy)
+        source.kill()
+        for store in (copy, new):
+            store.kill()
+            store.environment.update(shifted("+56d"))
+            store.spawn("ballastd", "disk", "--lifecycle-interval", "1s")
+            store.wait_until(lambda: outcome(store.s3.list_buckets) == "RequestTimeTooSkewed")
+        self.restore(new, copy)
+        self.assertIn("in logs (delayed by up to 56 days)", new.run("clock"))
+        self.assertIn("logs/key", new.run("ls"))
+        new.run("clock", "--confirm")
+        poll_until(lambda: "logs/key" not in new.run("ls"), 20, "the expiry")
 
 
 if __name__ == "__main__":

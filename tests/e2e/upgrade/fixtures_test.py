@@ -14,6 +14,7 @@ from botocore.exceptions import ClientError
 
 import bundle_records
 import copy_records
+import held_records
 import index_records
 import large_records
 import level3_records
@@ -264,6 +265,10 @@ class FixturesTest(unittest.TestCase):
 
     def test_level13_switches(self) -> None:
         copy_records.check(self, self.check("level13-switches"))
+
+    def test_level13_held(self) -> None:
+        self.enterContext(mock.patch.dict(os.environ, minio_records.KMS))
+        held_records.check(self, self.check("level13-held"))
 
     def restore_bundles(self, backup: str) -> None:
         store = self.new_store()

@@ -9,6 +9,7 @@ import tempfile
 
 import bundle_records
 import copy_records
+import held_records
 import index_records
 import large_records
 import level3_records
@@ -325,13 +326,25 @@ def write_switches(store: FixtureStore, writer: Writer) -> None:
         copy_records.write(store, copy_records.NAMES[1])
 
 
+def write_held(store: FixtureStore, writer: Writer) -> None:
+    os.environ.update(minio_records.KMS, MINIO_KMS_AUTO_ENCRYPTION="on")
+    start_ballastd(store, writer)
+    writer.s3_records()
+    before, after = held_records.NAMES
+    held_records.write(store, before)
+    snapshot_by_restore(store)
+    held_records.write(store, after)
+    held_records.promote(store, before)
+    held_records.promote(store, after, namesakes=after, policy_strangers=after)
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
              "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata,
              "history": write_history, "copies": write_copies, "rotation": write_rotation,
              "survivors": write_survivors, "records": write_records, "queues": write_queues, "rules": write_rules,
-             "bundles": write_bundles, "minio": write_minio, "switches": write_switches}
+             "bundles": write_bundles, "minio": write_minio, "switches": write_switches, "held": write_held}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)
@@ -352,6 +365,8 @@ def main():
             content = store.describe()
             if arguments.kind == "index":
                 index_records.kill_with_markers(store)
+            if arguments.kind == "held":
+                held_records.replace_by_held_copy(store)
         finally:
             store.stop()
         read = {item["key"]: item["sha256"] for item in content["objects"]}

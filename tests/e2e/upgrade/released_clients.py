@@ -19,6 +19,8 @@ from coded_reads import BUCKET, CodedReads
 from raw_client import RawClient
 
 COMMITS = {"0.1": "fae2140", "0.2": "a0fa220", "0.3": "bc812f6", "1.0": "66f5f9d6"}
+INSTALLED_BY_10 = (r"(client(?!/cli/|.*/(secure|verbs)\.h)|protos|common/(base|env|routing|rpc|security|types))"
+                   r"/.*\.(h|proto)")
 SIZES = (0, 100, 5000, 200_000, (17 << 20) + 5)  # inline, packed, and more than one chunk of some clients
 
 
@@ -201,20 +203,32 @@ class ClientsOf10Test(AllClients, ReleasedCase):
 class CppExamplesTest(ReleasedCase):
     """Compiled against an installation of today's headers and library."""
 
-    def build(self, project):
+    def install(self):
         prefix = self.scratch / "installed"
         self.call("cmake", "--install", BINARIES.parent, "--component", "development", "--prefix", prefix)
+        return prefix
+
+    def build(self, project):
+        prefix = self.install()
         self.call("cmake", "-G", "Ninja", "-S", project, "-B", project / "build", f"-DCMAKE_PREFIX_PATH={prefix}")
         self.call("cmake", "--build", project / "build")
         return project / "build/round_trip"
 
-    def test_the_project_of_0_3_stores_and_reads_a_file(self):
-        program = self.build(self.sources("0.3") / "examples/cpp")
+    def test_the_project_of_0_3_and_1_0_stores_and_reads_a_file(self):
+        self.assertEqual(*((self.sources(release) / "examples/cpp/main.cc").read_text() for release in ("0.3", "1.0")))
+        program = self.build(self.sources("1.0") / "examples/cpp")
         data = self.random_bytes(SIZES[-1], 1)
         (self.scratch / "file").write_bytes(data)
         self.call(program, self.cluster.shardctl, "file", "project", "copy")
         self.assert_same((self.scratch / "copy").read_bytes(), data)
         self.assert_same(self.get("project"), data)
+
+    def test_the_installation_has_every_header_that_1_0_installed(self):
+        paths = self.call("git", "ls-tree", "-r", "--name-only", COMMITS["1.0"], directory=TOP).decode().splitlines()
+        released = [path for path in paths if re.fullmatch(INSTALLED_BY_10, path)]
+        self.assertIn("client/client.h", released)
+        headers = self.install() / "include/ballast"
+        self.assertEqual([path for path in released if not (headers / path).exists()], [])
 
     def test_the_example_in_the_readme_of_every_release_stores_a_file(self):
         [example] = {block for release in COMMITS for block in re.findall(
