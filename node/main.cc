@@ -9,8 +9,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/admin/session_epoch.h"
-#include "client/records/restore_record.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -52,6 +50,7 @@
 #include "node/process/health_metrics.h"
 #include "node/process/restart.h"
 #include "node/process/stop_watchdog.h"
+#include "node/start/earlier_state.h"
 #include "node/start/greeting.h"
 #include "node/start/key_wrapping.h"
 #include "node/start/provisioning.h"
@@ -284,17 +283,6 @@ void NoteCopy(const hold::CopiedStore& copy, const Store& store, Options& option
       copy.DefectNote(found.known ? std::optional(found.objects_unavailable) : std::nullopt));
 }
 
-// A full store must start all the same.
-void EndEarlierSessions(Store& store, Options& options) {
-  const absl::Status ended =
-      store.RunStartStep(nullptr, [&] { return client::EndAllSessions(store.client()); });
-  options.notes.push_back(
-      absl::StrCat("this may be an earlier state of the store; ", client::kRevivedAccessWarning));
-  options.notes.push_back(
-      ended.ok() ? "all temporary sessions and console logins have ended"
-                 : absl::StrCat("temporary sessions were NOT ended: ", ended.message()));
-}
-
 absl::StatusOr<int> Run(Options& options) {
   if (options.check_config) {
     RETURN_IF_ERROR(ValidateStoreOptions(options.store));
@@ -366,10 +354,12 @@ absl::StatusOr<int> Run(Options& options) {
   });
   if (!started.ok()) return copy.Explain(started.status());
   const std::unique_ptr<Store> store = *std::move(started);
+  // Before the holds start, which erases the traces of a copy.
+  const auto sessions_job =
+      EndEarlierSessions(*store, !copy.rolled_back.empty() || !copy.defect.empty(), options.notes);
   store->SetReporter("holds", [&holds](NodeStorage& storage) { holds.AddReports(storage); });
   holds.Start(store->cluster_id(), [&store] { return store->Directories(); });
   const absl::Cleanup stop_holds = [&holds] { holds.Stop(); };
-  if (store->rolled_back() || !copy.rolled_back.empty()) EndEarlierSessions(*store, options);
   NoteCopy(copy, *store, options);
   const absl::StatusOr<int> exit_code =
       Serve(*store, services, removal, options, s3, conversion, starting);

@@ -35,6 +35,8 @@
 #include "node/membership/recovery.h"
 #include "node/metadata/metadata_directories.h"
 #include "node/metadata/metadata_format.h"
+#include "node/start/earlier_state.h"
+#include "node/start/old_copy.h"
 #include "node/start/start_settings.h"
 #include "node/start/start_wait.h"
 
@@ -96,6 +98,7 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
                                peeked.ok() ? (*peeked)->Get().address : "", options.host));
   auto store = std::unique_ptr<Store>(new Store());
   RETURN_IF_ERROR(store->OpenDisks(fs, options, survey));
+  const bool is_old_copy = DetectOldCopy(survey, store->rolled_back_);
   store->keeper_ = std::make_unique<DiskKeeper>(fs, survey, options.unnamed, *store->mirror_,
                                                 store->trust_->store());
   store->disk_service_ = std::make_unique<DiskService>(*store->keeper_);
@@ -112,6 +115,7 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
   store->repair_->OnServing();
   store->StartBackups(fs, options.backups);
   store->StartMeter();
+  if (is_old_copy) RETURN_IF_ERROR(RecordOldCopy(*store, options.on_waiting));
   if (!store->formatted_as_spare_) {
     const std::vector<std::string> notes = NotesOn(survey, store->replicas_);
     store->notes_.insert(store->notes_.end(), notes.begin(), notes.end());
@@ -163,11 +167,12 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   }
   // A node of a cluster takes the other nodes' metadata instead of a stale copy.
   const bool alone = !repair_->has_peers() || !options.recover.empty();
+  rolled_back_ = DetectEarlierState(fs, survey, usable, /*accept_stale=*/options.degraded && alone);
   auto opened = OpenMirror(fs, survey, /*accept_stale=*/options.degraded && alone);
   if (!opened.ok()) RETURN_IF_ERROR(ExplainMissingMetadata(survey, opened.status()));
   RETURN_IF_ERROR(repair_->OnStartFailure(nullptr, opened.status()));
   mirror_ = *std::move(opened);
-  rolled_back_ = (alone && survey.may_be_stale) || !mirror_->stale_source().empty();
+  rolled_back_ |= !mirror_->stale_source().empty();
   if (!home.empty()) {  // cheaper before the logs allocate their segments
     const uint32_t at_first = ReplicasAtFirst(survey.disks.size());
     mirror_->Maintain(
@@ -182,7 +187,8 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
                                    [this] { return repair_->OthersHaveMajority(); });
   }
   ASSIGN_OR_RETURN(const Recovery recovery,
-                   RecoverNode(mirror_->file_system(), mirror_->root(), trust_->store()));
+                   RecoverNode(mirror_->file_system(), mirror_->root(), trust_->store(),
+                               [&usable] { RememberEarlierState(usable); }));
   rolled_back_ = true;
   recovered_alone_ = recovery.alone;
   notes_.push_back(recovery.note);
@@ -353,7 +359,6 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   }
   ASSIGN_OR_RETURN(shardctl_, std::move(started));
   const MemberIdentity& identity = shardctl_->identity();
-
   const auto add = [this](const std::string& address) {
     if (!absl::c_linear_search(controllers_, address)) controllers_.push_back(address);
   };

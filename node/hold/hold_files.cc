@@ -19,6 +19,7 @@ namespace {
 
 constexpr char kActiveName[] = "active";
 constexpr char kRunMarkPath[] = "chunkserver/lock";
+constexpr char kStartMarkPath[] = "chunkserver/origin";
 
 bool IsHexName(const std::string& name, size_t digits = 16) {
   return name.size() == digits && name.find_first_not_of("0123456789abcdef") == std::string::npos;
@@ -47,6 +48,22 @@ RunMark ReadMark(const std::string& path) {
   // Writing the mark has advanced the change time, together with the modification time.
   if (found->born_ns == 0 && info.st_ctime == info.st_mtime) return RunMark::kOwn;
   return JudgeOrigin(*recorded, *found) == Origin::kCopy ? RunMark::kCopied : RunMark::kOwn;
+}
+
+// A chunk server is formatted only in an empty directory.
+bool HasChunkServer(const std::string& directory) {
+  return PosixFileSystem().Exists(JoinPath(directory, "chunkserver/identity")).value_or(false);
+}
+
+// A new file each time, so that a copy is also found when it is written over the original.
+absl::Status ReplaceMark(FileSystem& fs, const std::string& path) {
+  const std::string next = path + ".tmp";
+  fs.Remove(next).IgnoreError();
+  ASSIGN_OR_RETURN(const auto file, fs.Open(next, OpenMode::kCreate));
+  ASSIGN_OR_RETURN(const FileIdentity identity, IdentityOf(next));
+  RETURN_IF_ERROR(file->WriteAt(0, EncodeIdentity(identity)));
+  RETURN_IF_ERROR(file->Sync());
+  return fs.Rename(next, path);
 }
 
 }  // namespace
@@ -127,6 +144,29 @@ void MarkRunning(const std::string& directory, bool running) {
 
 RunMark ReadRunMark(const std::string& directory) {
   return ReadMark(JoinPath(directory, kRunMarkPath));
+}
+
+void RenewStartMark(const std::string& directory) {
+  if (!HasChunkServer(directory)) return;
+  FileSystem& fs = PosixFileSystem();
+  const std::string path = JoinPath(directory, kStartMarkPath);
+  // Or a full disk would end the sessions at every start.
+  if (!ReplaceMark(fs, path).ok() && HasLostStartMark(directory)) fs.Remove(path).IgnoreError();
+  fs.SyncDir(ParentPath(path)).IgnoreError();
+}
+
+void ClearStartMark(const std::string& directory) {
+  if (!HasChunkServer(directory)) return;
+  FileSystem& fs = PosixFileSystem();
+  const std::string path = JoinPath(directory, kStartMarkPath);
+  const auto file = fs.Open(path, OpenMode::kCreate);
+  if (file.ok() && (*file)->Truncate(0).ok()) (*file)->Sync().IgnoreError();
+  fs.SyncDir(ParentPath(path)).IgnoreError();
+}
+
+bool HasLostStartMark(const std::string& directory) {
+  const std::string path = JoinPath(directory, kStartMarkPath);
+  return PosixFileSystem().Exists(path).value_or(false) && ReadMark(path) != RunMark::kOwn;
 }
 
 absl::StatusOr<std::unique_ptr<FileLock>> MarkOpen(const std::string& host,

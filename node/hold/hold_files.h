@@ -58,6 +58,13 @@ void MarkRunning(const std::string& directory, bool running);
 enum class RunMark { kNone, kOwn, kCopied };
 RunMark ReadRunMark(const std::string& directory);
 
+// The mark of a disk whose sessions are valid. A copy lacks it, because it names its own file. These
+// ignore errors, and directories that are no data disk. Clearing a mark is durable and needs no space.
+void RenewStartMark(const std::string& directory);
+void ClearStartMark(const std::string& directory);
+// False if the disk has never had one.
+bool HasLostStartMark(const std::string& directory);
+
 // The mark of a hold that has not ended, in the machine's state directory `host`, which may be empty.
 // The hold counts as interrupted once the lock is gone. Both changes are durable on return.
 absl::StatusOr<std::unique_ptr<FileLock>> MarkOpen(const std::string& host,

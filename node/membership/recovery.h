@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -30,6 +31,7 @@ struct Recovery {
 // several groups of masters, it follows recovery_plan.h instead. Repeatable after a crash.
 //   FAILED_PRECONDITION   this node holds no metadata, or a majority of the voters responds
 absl::StatusOr<Recovery> RecoverNode(FileSystem& fs, const std::string& root,
-                                     security::SecurityStore& security);
+                                     security::SecurityStore& security,
+                                     const std::function<void()>& before_change = nullptr);
 
 }  // namespace ballast::standalone

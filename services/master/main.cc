@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <iostream>
+
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock_sync.h"
@@ -30,6 +32,16 @@ absl::StatusOr<RunningServer> Start(const Options& options,
                        log_serving};
 }
 
+absl::Status RecoverIfNeeded(FileSystem& fs, const Options& options) {
+  RETURN_IF_ERROR(CheckRecoveryNeeded(fs, options.folder, kProgram, options.cluster_id));
+  RETURN_IF_ERROR(Recover(fs, options));
+  std::cout << "recovered; the latest changes may be lost, so check 'ballast key list' and "
+               "'ballast user list' after the start\n"
+               "if this is the only master group, all temporary sessions and console logins have "
+               "ended; otherwise run 'ballast key end-sessions'\n";
+  return absl::OkStatus();
+}
+
 int Main(const Options& options) {
   FileSystem& fs = PosixFileSystem();
   switch (options.verb) {
@@ -38,11 +50,8 @@ int Main(const Options& options) {
     case Options::Verb::kGrow:
       SetLogLevel(LogLevel::kError);  // what there is to say is one line
       return ExitCodeOf(kProgram, Grow(fs, options));
-    case Options::Verb::kRecover: {
-      const absl::Status needed =
-          CheckRecoveryNeeded(fs, options.folder, kProgram, options.cluster_id);
-      return ExitCodeOf(kProgram, needed.ok() ? Recover(fs, options) : needed);
-    }
+    case Options::Verb::kRecover:
+      return ExitCodeOf(kProgram, RecoverIfNeeded(fs, options));
     case Options::Verb::kRun:
       break;
   }

@@ -42,6 +42,7 @@
 #include "services/master/metadata/database_keys.h"
 #include "services/master/metadata/database_salvage.h"
 #include "services/master/metadata/master_machine.h"
+#include "services/master/metadata/restore_sessions.h"
 #include "services/master/metadata/shard_rebase.h"
 #include "services/master/migration_service.h"
 
@@ -95,10 +96,17 @@ absl::Status Grow(FileSystem& fs, const Options& options) {
 }
 
 absl::Status Recover(FileSystem& fs, const Options& options) {
-  return RecoverMember(fs, options.folder, kService, options.advertise, MakeOfflineMachine,
-                       [now = RealClock().WallNow()](std::string image) {
-                         return RebaseRecoveredImage(std::move(image), now);
-                       });
+  uint32_t shard_count = 0;
+  const auto make_machine = [&](const MemberIdentity& identity) {
+    shard_count = identity.shard_count;
+    return MakeOfflineMachine(identity);
+  };
+  const absl::Time now = RealClock().WallNow();
+  const auto rewrite = [&](std::string image) -> absl::StatusOr<std::string> {
+    ASSIGN_OR_RETURN(std::string rebased, RebaseRecoveredImage(std::move(image), now));
+    return EndSessionsInImage(std::move(rebased), shard_count, now);
+  };
+  return RecoverMember(fs, options.folder, kService, options.advertise, make_machine, rewrite);
 }
 
 struct Server::State {

@@ -121,14 +121,21 @@ std::string MissingObjectsAndRecordsText(const RestoreReport& report,
 }
 
 std::string CredentialsText(const RestoreReport& report) {
-  std::string text;
-  if (report.old_keys) {
-    text =
-        "the store is back at the authority and the sealing key of the backup, and refuses "
-        "credentials of a later authority; when all its machines have joined again, run "
-        "'ballast secure --rotate'\n";
+  if (!report.secured) return "";
+  if (report.new_authority) {
+    return "the store has a new certificate authority, and refuses all earlier credentials and "
+           "join "
+           "tokens; issue new ones with 'ballast credentials'\n"
+           "the sealing key is the backup's; when all machines have joined again, replace it with "
+           "'ballast secure --rotate'\n";
   }
-  if (!report.secured) return text;
+  const std::string text = absl::StrCat(
+      report.old_keys
+          ? "WARNING: the store is back at a certificate authority that a rotation was to retire, "
+            "so "
+          : "the certificate authority is the backup's; if you rotated the keys after the backup, ",
+      "whoever has an old disk is an administrator: before the start, put the sealing key in "
+      "DISK/security and restore again with --new-authority\n");
   return text +
          "credentials of any role that the backup's authority issued after the backup work, but "
          "are not listed; 'ballast credentials revoke --force ID' locks out one of them, and "
@@ -136,6 +143,7 @@ std::string CredentialsText(const RestoreReport& report) {
 }
 
 std::string RevocationsText(const RestoreReport& report) {
+  if (report.new_authority) return "";
   if (report.unrecorded_revocations > 0) {
     return absl::StrCat("the restored store has no room to record ",
                         Counted(report.unrecorded_revocations, "revocation"),
@@ -198,6 +206,9 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
   }
   if (!options.dry_run) text += RevivedAccessText(report);
   if (!options.dry_run) text += CredentialsText(report) + RevocationsText(report);
+  if (options.dry_run && report.new_authority) {
+    text += "a restore replaces the certificate authority, so clients will need new credentials\n";
+  }
   for (const std::string& server : report.absent_places) {
     absl::StrAppend(
         &text, "the disk that was ", PrintableKey(server),
@@ -223,6 +234,7 @@ std::string RestoreJson(const RestoreReport& report) {
   json["missing_sealing_keys"] = report.missing_sealing_keys;
   json["unrecorded_revocation_count"] = report.unrecorded_revocations;
   json["missing_objects"] = report.missing_objects;
+  json["new_authority"] = report.new_authority;
   json["access_keys"] = report.access_keys;
   return Dump(json);
 }

@@ -21,13 +21,14 @@
 #include "services/master/leader/registry_file.h"
 #include "services/master/metadata/group_image.h"
 #include "services/master/metadata/master_machine.h"
+#include "services/master/metadata/restore_sessions.h"
 #include "tools/backup/converted_chunks.h"
 #include "tools/backup/disk_survey.h"
 #include "tools/backup/install.h"
 #include "tools/backup/merged_groups.h"
+#include "tools/backup/restore_authority.h"
 #include "tools/backup/restore_host.h"
 #include "tools/backup/restore_keys.h"
-#include "tools/backup/restore_sessions.h"
 #include "tools/backup/shard_rebase.h"
 #include "tools/backup/verify.h"
 
@@ -57,7 +58,7 @@ std::set<uint64_t> MissingChunks(ConvertedChunks& search, const DiskSurvey& surv
 void NoteAccessKey(absl::string_view key, RestoreReport& report) {
   const client::RecordKind* const kind = client::KindOfRecord(key);
   if (kind != nullptr && kind->secrets == client::RecordKind::Secrets::kAccessKey &&
-      !IsReplacedByRestore(key)) {
+      !master::IsReplacedByRestore(key)) {
     report.access_keys.emplace(key.substr(kAccessKeysPrefix.size()));
   }
 }
@@ -134,6 +135,16 @@ bool HasOtherMachines(FileSystem& fs, const BackupContents& contents,
                fs, {JoinPath(disk, security::kSecurityDirectoryName)});
            return found.ok() && (*found)->Get().controllers.size() > 1;
          });
+}
+
+// Later steps take an unreadable directory for a damaged one, and would forget its revocations.
+absl::Status CheckKeysAreUnlocked(FileSystem& fs, const RestoreOptions& options) {
+  for (const std::string& disk : options.disks) {
+    const auto keys =
+        security::SecurityStore::Open(fs, {JoinPath(disk, security::kSecurityDirectoryName)});
+    if (security::IsLockedFileError(keys.status())) return keys.status();
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CheckRestorable(const BackupContents& contents, const std::vector<Disk>& disks,
@@ -309,12 +320,7 @@ absl::Status ValidateRestoreOptions(const RestoreOptions& options) {
 
 absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const RestoreOptions& options) {
   RETURN_IF_ERROR(ValidateRestoreOptions(options));
-  // Later steps take an unreadable directory for a damaged one, and would forget its revocations.
-  for (const std::string& disk : options.disks) {
-    const auto keys =
-        security::SecurityStore::Open(fs, {JoinPath(disk, security::kSecurityDirectoryName)});
-    if (security::IsLockedFileError(keys.status())) return keys.status();
-  }
+  RETURN_IF_ERROR(CheckKeysAreUnlocked(fs, options));
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(backup));
   ASSIGN_OR_RETURN(DiskSurvey survey,
                    SurveyDisks(fs, options.disks, reader.header(), !options.dry_run));
@@ -333,6 +339,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   if (compare) ReportAbsentServers(contents, survey.disks, report);
   report.has_other_machines = compare && HasOtherMachines(fs, contents, options.disks);
   report.missing_sealing_keys = MissingSealingKeys(fs, options.disks, contents.header);
+  ASSIGN_OR_RETURN(const std::string sealing_key, PlanAuthority(fs, contents, options, report));
   if (options.dry_run) return report;
 
   RETURN_IF_ERROR(CheckRestorable(contents, survey.disks, options));
@@ -341,7 +348,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   if (merges) report.groups = MergedGroups(contents.groups);
   ASSIGN_OR_RETURN(report.home, ChooseHome(survey.disks, options));
   const auto drop = [&](const std::string& key) {
-    if (IsReplacedByRestore(key)) return true;
+    if (master::IsReplacedByRestore(key)) return true;
     // Without its record, a bucket or a user would lose its denials.
     return options.drop_missing && report.missing_objects.contains(key) &&
            client::KindOfRecord(key) == nullptr;
@@ -350,7 +357,8 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
     const ShardHistory history{options.now, survey.chunks.HighestSequence(shard),
                                survey.highest_fence};
     ASSIGN_OR_RETURN(std::string rebased, RebaseShard(image, history, drop));
-    return EndSessionsInImage(std::move(rebased), contents.header.shard_count(), options.now);
+    return master::EndSessionsInImage(std::move(rebased), contents.header.shard_count(),
+                                      options.now);
   };
   ASSIGN_OR_RETURN(const Host host, PrepareHost(fs, contents, options, survey.disks, report));
   for (format::Group& group : report.groups) group = GroupOnHost(group, host);
@@ -358,7 +366,8 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
     ASSIGN_OR_RETURN(ControllerImage restored,
                      RestoredController(image, contents.header, host.node, host.revocations));
     report.unrecorded_revocations = restored.unrecorded_revocations;
-    return std::move(restored.image);
+    if (!report.new_authority) return std::move(restored.image);
+    return WithNewAuthority(restored.image, contents.header.cluster_id(), sealing_key, options.now);
   };
   const ImageChanges changes{rebase, controller, host};
   const auto build = [&](const std::string& staging) -> absl::Status {

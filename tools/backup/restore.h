@@ -20,6 +20,7 @@ struct RestoreOptions {
   bool drop_missing = false;       // delete the objects of RestoreReport::missing_objects
   bool separate = false;           // one directory, for a cluster whose chunk servers are elsewhere
   absl::Time now;
+  bool new_authority = false;  // replace the backup's even if the disks show no later rotation
 };
 
 struct RestoreReport {
@@ -45,6 +46,7 @@ struct RestoreReport {
   bool old_keys = false;  // the backup is from before the end of a rotation
   std::vector<std::string> missing_sealing_keys;  // ids that the backup names and no disk has
   std::set<std::string> access_keys;              // ids; any of them may have been revoked since
+  bool new_authority = false;                     // it replaces the backup's
 };
 
 // Recreates the metadata of a stopped store from a backup (docs/operations/backup.md). Everything is verified

@@ -71,7 +71,6 @@ absl::StatusOr<Host> PrepareHost(FileSystem& fs, const BackupContents& contents,
       !options.separate && !contents.secured && ReplaceCredentials(fs, disks, /*with_state=*/true);
   const security::StoredSecurity node =
       store.ok() && !report.unsecured ? (*store)->Get() : security::StoredSecurity();
-  report.old_keys = contents.rotating;
   report.knows_revocations = node.has_certificate() || node.node_id != 0;
 
   Host host;
@@ -92,8 +91,8 @@ absl::StatusOr<Host> PrepareHost(FileSystem& fs, const BackupContents& contents,
       node.has_certificate() ? HasOtherCredentials(contents, node) : node.node_id != 0;
   // The former cluster would accept its present credentials. New ones need the sealing key.
   const bool known_elsewhere = report.has_other_machines && !node.sealing_key.empty();
-  if ((outdated || known_elsewhere) && ReplaceCredentials(fs, disks, /*with_state=*/false)) {
-    report.old_keys |= node.credentials.authority != contents.authority;
+  if (outdated || known_elsewhere || report.new_authority) {
+    ReplaceCredentials(fs, disks, /*with_state=*/false);
   }
   return host;
 }

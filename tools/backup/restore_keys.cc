@@ -87,6 +87,13 @@ Revocations RevocationsOf(const security::StoredSecurity& node, absl::Time now) 
   return revocations;
 }
 
+std::set<std::string> SealingKeysOnDisks(FileSystem& fs, const std::vector<std::string>& disks) {
+  const KeysOnDisks found = ReadKeysOnDisks(fs, disks);
+  std::set<std::string> keys;
+  for (const auto& [id, key] : found.by_id) keys.insert(key);
+  return keys;
+}
+
 std::vector<std::string> MissingSealingKeys(FileSystem& fs, const std::vector<std::string>& disks,
                                             const format::Header& header) {
   const KeysOnDisks found = ReadKeysOnDisks(fs, disks);

@@ -21,6 +21,8 @@
 
 namespace ballast::backup {
 
+std::set<std::string> SealingKeysOnDisks(FileSystem& fs, const std::vector<std::string>& disks);
+
 // The sealing keys that the backup names and no disk has.
 std::vector<std::string> MissingSealingKeys(FileSystem& fs, const std::vector<std::string>& disks,
                                             const format::Header& header);

@@ -219,6 +219,9 @@ void AddBackupVerbs(client::Verbs& verbs) {
       .Bool("--drop-missing", &options->drop_missing,
             "Omit objects whose data is not on these disks")
       .Environment("")
+      .Bool("--new-authority", &options->new_authority,
+            "Replace the backup's certificate authority even if the disks show no later rotation")
+      .Environment("")
       .Bool("--separate", &options->separate,
             "For a cluster of the separate programs: write a directory for each group into DISK")
       .Environment("")

@@ -43,6 +43,7 @@ ballast_library(master_metadata
     replication_calls.cc
     requests.cc
     rule_table.cc
+    restore_sessions.cc
     results.cc
     session_table.cc
     shard.cc

@@ -6,10 +6,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/types/buckets.h"
+#include "common/types/downtime.h"
 #include "common/types/view_handle.h"
 #include "services/master/metadata/image_records.h"
+#include "services/master/metadata/restore_sessions.h"
 #include "services/master/metadata/shard.h"
 
 namespace ballast::master {
@@ -98,6 +101,14 @@ mlog::ImageRecord AsMarker(const mlog::Object& object) {
   return record;
 }
 
+void MarkIfLifecycleClock(mlog::ImageRecord& record) {
+  if (record.object().key() != kLifecycleClockKey || !record.object().is_inline()) return;
+  mlog::Object& object = *record.mutable_object();
+  object.set_inline_data(MarkedAsOldCopy(object.inline_data()));
+  object.set_size_bytes(object.inline_data().size());
+  object.set_crc32c(ComputeCrc32c(object.inline_data()).value);
+}
+
 }  // namespace
 
 std::string VersionLabel(absl::string_view key, uint64_t version_id) {
@@ -129,6 +140,7 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
   while (true) {
     ASSIGN_OR_RETURN(const bool more, reader.Next(record));
     if (!more) break;
+    MarkIfLifecycleClock(record);
     if (record.has_draft() && !record.draft().finished() &&
         record.draft().upload_id() != record.draft().draft_id()) {
       keep(record.draft().allocated());
@@ -178,7 +190,7 @@ absl::StatusOr<std::string> RebaseRecoveredImage(std::string image, absl::Time n
   RETURN_IF_ERROR(ImageReader(image).Next(head).status());
   const mlog::ShardState state = head.shard_header().state();
   if (state != mlog::SHARD_STATE_OWNED && state != mlog::SHARD_STATE_LEAVING) return image;
-  return RebaseShard(image, {.now = now}, [](const std::string&) { return false; });
+  return RebaseShard(image, {.now = now}, IsReplacedByRestore);
 }
 
 }  // namespace ballast::master

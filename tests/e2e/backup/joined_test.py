@@ -140,7 +140,7 @@ class LaterMachinesTest(OtherMachinesCase):
             self.assertIn("from before a rotation of the keys", done.stderr.splitlines()[-1])
             self.assertNotIn("is the store running", done.stderr)
         self.kill(a, b, c)
-        self.assertRegex(self.restore(a), "back at the authority.*\n.*work, but are not listed")
+        self.assertIn("has a new certificate authority", self.restore(a))
         a.start("--degraded")
         credentials = contents(b.disks[0] / "security")
         self.assert_exits([b, c], 2, "has other keys than this node")

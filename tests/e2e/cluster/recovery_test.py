@@ -4,6 +4,7 @@
 import uuid
 
 import machines_case
+from cluster_case import full_only
 from machines import health
 from machines_case import MachinesCase, contents
 
@@ -94,6 +95,23 @@ class RecoveryTest(MachinesCase):
         self.wait_for_redundancy(survivor)
         self.assertEqual(len(survivor.query("servers")), sum(len(machine.disks) for machine in self.named("abc")))
         self.assertNotIn("draining", survivor.output("ballast", "servers"))
+
+
+@full_only
+class FailedStartTest(MachinesCase):
+
+    def test_sessions_end_although_the_start_that_recovers_dies(self):
+        a = self.found("a")
+        cluster_id = a.query("status")["cluster_id"]
+        b = self.join("b", a)
+        self.wait_for_voters([a, b])
+        self.load.finish()
+        self.kill(a, b)
+        b.launch("--recover", cluster_id, env={"BALLAST_TEST_CRASH_AT": "started"})
+        self.assertEqual(b.wait_exit(), -9)
+        b.start()
+        self.assertIn("session_epoch", b.output("ballast", "get", ".ballast/start/restore", "-"))
+        self.assertIn("sessions and console logins have ended", b.greeting())
 
 
 if __name__ == "__main__":

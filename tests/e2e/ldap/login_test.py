@@ -185,7 +185,7 @@ class RestoreTest(DirectoryCase):
         self.store.stop()
         self.store.call("ballast", "restore", "--force", "backup", "disk1")
         self.start_store()
-        self.assertEqual(Caller(self.store.url, *session.credentials).put(), 400)
+        self.assertEqual(Caller(self.store.url, *session.credentials).put(), 403)
         self.assertEqual(self.session("leaver").put(), 200)
 
 

@@ -104,6 +104,9 @@ class MembersTest(ClusterCase):
         poll_until(lambda: cluster.log("master3").count("raft.caught_up") == 2 and self.voters("master") == [2, 3, 4],
                    10, "the wiped voter does not return")
 
+        logins = [".ballast/access_keys/openid-login.a", ".ballast/access_keys/ldap-sessions.a"]
+        for key in logins:
+            self.put(key, b"{}")
         confirmed = ["--cluster-id", cluster.state["cluster_id"]]
         cluster.stop_process("master2")
         self.assertIn(cluster.state["cluster_id"], self.recover("master2").stderr)
@@ -112,8 +115,13 @@ class MembersTest(ClusterCase):
         for name in ("master3", "master4", "shardctl2", "shardctl3", "shardctl4"):
             cluster.kill_process(name)
         for name in ("shardctl2", "master2"):
-            self.assertEqual(self.recover(name, *confirmed).stderr, "")
+            recovered = self.recover(name, *confirmed)
+            self.assertEqual(recovered.stderr, "")
             cluster.start_process(name)
+        self.assertIn(b"session_epoch", self.get(".ballast/start/restore"))
+        for key in logins:
+            self.assertNotEqual(cluster.ballast("stat", key, check=False).returncode, 0)
+        self.assertIn("ballast key end-sessions", recovered.stdout)
         self.assertEqual((self.voters("shardctl"), self.voters("master")), ([2], [2]))
         self.assertNotEqual(cluster.ballast("stat", "lost", check=False).returncode, 0)
         written["lost"] = self.random_bytes(200_000, 1001)

@@ -6,13 +6,24 @@ import shutil
 import unittest
 
 import boto3
-from openid_case import ROOT, Credentials, OpenIdCase
+from openid_case import ROOT, Credentials, OpenIdCase, eventually
 
+from cluster_case import full_only
 from console_case import console_url, fetch
 from local_cluster import free_ports
 
+ENDED = [400, 400, 403]
+
 
 class RestoreTest(OpenIdCase):
+
+    def setUp(self):
+        super().setUp()
+        self.s3_address, self.console_address = (f"127.0.0.1:{port}" for port in free_ports(2))
+        self.store.stop()
+        self.start()
+        self.add_provider()
+        self.assertEqual(self.root.status("PUT", self.bucket + "/a"), 200)
 
     def assume_role(self):
         sts = boto3.client("sts", endpoint_url=self.store.url, region_name="us-east-1",
@@ -37,7 +48,7 @@ class RestoreTest(OpenIdCase):
     def start(self):
         greeting = self.store.start_store("--listen", self.s3_address, "--console-address", self.console_address)
         self.console = console_url(greeting)
-        self.root = Credentials(self.store.url, *ROOT.values())
+        type(self).root = Credentials(self.store.url, *ROOT.values())
         return greeting
 
     def restore(self):
@@ -47,18 +58,12 @@ class RestoreTest(OpenIdCase):
         return output
 
     def test_sessions_end_with_each_restore_and_the_keys_are_named(self):
-        ended = [400, 400, 403]
-        self.s3_address, self.console_address = (f"127.0.0.1:{port}" for port in free_ports(2))
-        self.store.stop()
-        self.start()
-        self.add_provider()
-        self.assertEqual(self.root.status("PUT", self.bucket + "/a"), 200)
         self.admin("CreateKey", id="revoked")
         first = self.begin_sessions()
         self.store.call("ballast", "backup", "backup")
         self.admin("RemoveKey", id="revoked")
         output = self.restore()
-        self.assertEqual(first(), ended)
+        self.assertEqual(first(), ENDED)
         self.assertRegex(output, r"2 access keys:\n  revoked\n  root\n.* work again")
         report = json.loads(self.store.call("ballast", "--json", "restore", "--dry-run", "backup"))
         self.assertEqual(report["access_keys"], ["revoked", "root"])
@@ -66,7 +71,7 @@ class RestoreTest(OpenIdCase):
         second = self.begin_sessions()
         self.store.call("ballast", "backup", "backup")
         self.restore()
-        self.assertEqual((first(), second()), (ended, ended))
+        self.assertEqual((first(), second()), (ENDED, ENDED))
 
         third = self.begin_sessions()
         self.store.call("ballast", "hold", "--accept-status", "24", "--", "rsync", "-a", "disk1/", "copy")
@@ -77,7 +82,45 @@ class RestoreTest(OpenIdCase):
         shutil.rmtree(self.scratch / "disk1")
         (self.scratch / "copy").rename(self.scratch / "disk1")
         self.assertIn("work again", self.start())
-        self.assertEqual(third(), ended)
+        self.assertEqual(third(), ENDED)
+        self.begin_sessions()
+
+    def copy_disk(self):
+        self.store.stop()
+        shutil.rmtree(self.scratch / "stopped", ignore_errors=True)
+        self.store.call("cp", "-a", "disk1", "stopped")
+        self.assertNotIn("have ended", self.start())
+
+    def put_copy_back(self, *flags, host_record):
+        self.store.stop()
+        self.store.call("rsync", "-aI", "--delete", *flags, "stopped/", "disk1")
+        if not host_record:
+            shutil.rmtree(self.scratch / ".local/state/ballast")
+
+    def test_a_plain_copy_ends_them_although_its_first_start_dies(self):
+        sessions = self.begin_sessions()
+        self.copy_disk()
+        self.put_copy_back("--inplace", host_record=False)
+        self.store.call("ballastd", "disk1", status=-9, BALLAST_TEST_CRASH_AT="connected")
+        greeting = self.start()
+        self.assertEqual(sessions(), ENDED)
+        self.assertRegex(greeting, "ballast secure --rotate'\n.*have ended")
+        self.store.stop()
+        self.assertNotIn("have ended", self.start())
+
+    @full_only
+    def test_the_host_record_reveals_a_snapshot_although_its_first_start_dies(self):
+        sessions = self.begin_sessions()
+        self.copy_disk()
+        self.put_copy_back("--exclude=origin", host_record=True)  # a snapshot keeps the identity of files
+        self.store.call("ballastd", "disk1", status=-9, BALLAST_TEST_CRASH_AT="connected")
+        self.start()
+        self.assertEqual(sessions(), ENDED)
+
+    def test_one_command_ends_them_and_keeps_the_keys(self):
+        sessions = self.begin_sessions()
+        self.store.call("ballast", "key", "end-sessions")
+        eventually("the sessions end", lambda: sessions() == ENDED)
         self.begin_sessions()
 
 

@@ -7,6 +7,8 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/access_keys.h"
+#include "client/admin/session_epoch.h"
+#include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "gateway/admin/request_checks.h"
@@ -67,6 +69,19 @@ absl::Status RunKeyRemove(Command& command, const std::string& id, bool disable_
   }
   return PrintEither(command, response,
                      text.empty() ? "no other key names it as a creator\n" : text);
+}
+
+absl::Status RunEndSessions(Command& command) {
+  if (command.client == nullptr) {
+    return absl::FailedPreconditionError(
+        "run this on a machine of the store, or with --cluster and an administrator's "
+        "--credentials");
+  }
+  constexpr FeatureLevel kSessionEpochLevel = 13;  // older endpoints would keep their sessions
+  RETURN_IF_ERROR(CheckRecordLevel(*command.client, kSessionEpochLevel));
+  RETURN_IF_ERROR(EndAllSessions(*command.client));
+  return PrintEither(command, std::string("{}"),
+                     "all temporary sessions and console logins end within a second\n");
 }
 
 }  // namespace
@@ -134,6 +149,10 @@ void AddKeyVerbs(Verbs& verbs) {
             "After a leak: also disable the keys that were created with it")
       .Environment("")
       .Footer("Example: ballast key remove GZ3KQ5XN7M2DPA4RWT6B");
+  verbs
+      .Add("key end-sessions", "End all temporary credentials and console logins; access keys stay",
+           RunEndSessions)
+      .Footer("Example: ballast key end-sessions");
 }
 
 }  // namespace ballast::client

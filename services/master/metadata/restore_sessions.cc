@@ -1,26 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/backup/restore_sessions.h"
+#include "services/master/metadata/restore_sessions.h"
 
 #include <optional>
 
 #include "absl/strings/match.h"
-#include "client/records/restore_record.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
+#include "common/types/reserved_keys.h"
 #include "services/master/metadata/image_records.h"
 
-namespace ballast::backup {
+namespace ballast::master {
 namespace {
+
+// As specified in docs/internals/formats/start_records.md#restore.
+constexpr absl::string_view kRestoreRecordKey = ".ballast/start/restore";
+constexpr absl::string_view kConsoleLoginKeyPrefix = "openid-login.";
+constexpr absl::string_view kLdapLoginKeyPrefix = "ldap-sessions.";
 
 v1::master_log::ImageRecord NewRestoreRecord(uint64_t generation, absl::Time now) {
   v1::master_log::ImageRecord record;
   auto& object = *record.mutable_object();
-  object.set_key(std::string(client::kRestoreRecordKey));
+  object.set_key(std::string(kRestoreRecordKey));
   object.set_generation(generation);
   object.set_modified_unix_ms(static_cast<uint64_t>(absl::ToUnixMillis(now)));
   object.set_is_inline(true);
-  object.set_inline_data(client::RestoreRecordText(now));
+  object.set_inline_data(absl::StrCat(R"({"session_epoch":")", absl::ToUnixMicros(now), R"("})"));
   object.set_size_bytes(object.inline_data().size());
   object.set_crc32c(ComputeCrc32c(object.inline_data()).value);
   return record;
@@ -30,23 +37,28 @@ v1::master_log::ImageRecord NewRestoreRecord(uint64_t generation, absl::Time now
 
 absl::StatusOr<std::string> EndSessionsInImage(std::string image, uint32_t shard_count,
                                                absl::Time now) {
-  master::ImageReader reader(image);
+  ImageReader reader(image);
   v1::master_log::ImageRecord record;
   RETURN_IF_ERROR(reader.Next(record).status());
-  std::optional<v1::master_log::ImageRecord> added;
-  if (ShardOfKey(client::kRestoreRecordKey, shard_count).value() == record.shard_header().shard()) {
-    // The rebase has skipped this generation.
-    added = NewRestoreRecord(record.shard_header().last_generation(), now);
-  } else if (!absl::StrContains(image, client::kConsoleLoginKeyPrefix)) {
+  const auto state = record.shard_header().state();
+  if (state != v1::master_log::SHARD_STATE_OWNED && state != v1::master_log::SHARD_STATE_LEAVING) {
     return image;
   }
-  master::ImageWriter writer;
+  std::optional<v1::master_log::ImageRecord> added;
+  if (ShardOfKey(kRestoreRecordKey, shard_count).value() == record.shard_header().shard()) {
+    // The rebase has skipped this generation.
+    added = NewRestoreRecord(record.shard_header().last_generation(), now);
+  } else if (!absl::StrContains(image, kConsoleLoginKeyPrefix) &&
+             !absl::StrContains(image, kLdapLoginKeyPrefix)) {
+    return image;
+  }
+  ImageWriter writer;
   writer.Append(record);
   while (true) {
     ASSIGN_OR_RETURN(const bool more, reader.Next(record));
     const absl::string_view key = record.object().key();
     // Objects follow the header, in the order of their keys.
-    if (added.has_value() && (!more || !record.has_object() || key >= client::kRestoreRecordKey)) {
+    if (added.has_value() && (!more || !record.has_object() || key >= kRestoreRecordKey)) {
       writer.Append(*added);
       added.reset();
     }
@@ -56,7 +68,9 @@ absl::StatusOr<std::string> EndSessionsInImage(std::string image, uint32_t shard
 }
 
 bool IsReplacedByRestore(absl::string_view key) {
-  return key == client::kRestoreRecordKey || client::IsConsoleLoginRecord(key);
+  if (!absl::ConsumePrefix(&key, kAccessKeysPrefix)) return key == kRestoreRecordKey;
+  return absl::StartsWith(key, kConsoleLoginKeyPrefix) ||
+         absl::StartsWith(key, kLdapLoginKeyPrefix);
 }
 
-}  // namespace ballast::backup
+}  // namespace ballast::master
