@@ -42,6 +42,7 @@ download_test_tools() {
     unpack_server slapd slapd ldap-utils
     unpack_server rabbitmq rabbitmq-server
     [ -z "$BALLAST_FULL" ] || unpack_server samba samba-ad-dc samba-ad-provision
+    [ -z "$BALLAST_FULL" ] || unpack_server nftables nftables
     [ -z "$BALLAST_FULL" ] || unpack docker-registry docker-registry
     if needs_container_engine && ! command -v dockerd >/dev/null; then unpack docker docker.io containerd runc tini; fi
   fi

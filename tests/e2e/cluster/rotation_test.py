@@ -7,6 +7,7 @@ import re
 import shutil
 
 import cluster_keys as keys
+import firewall
 import machines_case
 from cluster_case import FULL, full_only, scaled
 from machines import run_separate_programs, start_s3gateway, start_separate_programs
@@ -266,17 +267,14 @@ class RecoveryTest(RotationCase):
         for machine in (a, b, c):
             machine.wait_serving()
 
+    @firewall.needs_firewall
     def test_2_a_member_whose_log_is_stalled_stops_the_rotation_and_can_be_recovered(self):
-        if not shutil.which("nft"):
-            self.skipTest("nft is not installed")
         leader = self.wait_for("the controllers have a leader", lambda: self.machines["a"].leader("controller"))
         stalled, other = (machine for machine in self.named("abc") if machine.name != leader)
-        stalled.output("nft", "-f", "-", stdin="table ip t { chain in { type filter hook input priority 0; "
-                                               "iifname eth0 tcp dport 7400 reject; }; }")
-        self.kill_when_it_says(other, f"(?s)step 3 of 5.*waiting for {stalled.name} ")
-        self.wait_for("it says why", lambda: "the rotation waits until" in stalled.log())
-        self.kill(*self.named("abc"))
-        stalled.output("nft", "flush", "ruleset")
+        with firewall.rejecting(stalled, "tcp dport 7400"):
+            self.kill_when_it_says(other, f"(?s)step 3 of 5.*waiting for {stalled.name} ")
+            self.wait_for("it says why", lambda: "the rotation waits until" in stalled.log())
+            self.kill(*self.named("abc"))
         stalled.start("--recover", self.cluster_id)
         d = self.machine("d")
         d.start("--join", stalled.invite())

@@ -6,6 +6,7 @@ import shutil
 import signal
 import sys
 
+import firewall
 import machines_case
 from cluster_case import full_only
 from hosts import run
@@ -35,12 +36,10 @@ class SickMemberTest(MachinesCase):
         a = self.found("a")
         self.join("b", a)
         c, token = self.machine("c"), a.invite()
-        if shutil.which("nft"):
-            c.output("nft", "-f", "-", stdin="table ip t { chain in { type filter hook input priority 0; "
-                                             "iifname eth0 tcp dport 7402 reject; }; }")
-            self.assert_one_line(c.run("ballastd", "--join", token, *c.disks), f"cannot connect to {c.host}:7402;")
-            self.assertEqual(set(a.nodes()), {"a", "b"})
-            c.output("nft", "flush", "ruleset")
+        if firewall.NFT:
+            with firewall.rejecting(c, "tcp dport 7402"):
+                self.assert_one_line(c.run("ballastd", "--join", token, *c.disks), f"cannot connect to {c.host}:7402;")
+                self.assertEqual(set(a.nodes()), {"a", "b"})
         else:
             print("[  OMITTED ] a firewalled join: nft is not installed")
         c.launch("--join", token)

@@ -3,8 +3,8 @@
 
 import json
 import re
-import shutil
 
+import firewall
 import machines_case
 from console_case import Page, fetch
 from machines_case import MachinesCase
@@ -47,16 +47,13 @@ class ClusterTest(MachinesCase):
             self.wait_for(f"{machine} has rotated its backups", lambda: backups(machine),
                           lambda paths: len(paths) == 2 and paths[0].name != "ballast-000001.backup")
 
+    @firewall.needs_firewall
     def test_2_a_port_that_a_firewall_closes_is_named(self):
-        if not shutil.which("nft"):
-            self.skipTest("nft is not installed")
         a, c = self.named("ac")
-        c.output("nft", "-f", "-", stdin="table ip t { chain in { type filter hook input priority 0; "
-                                         "iifname eth0 tcp dport 7402 tcp flags syn reject; }; }")
-        status = self.wait_for("the port is named", lambda: check(a), lambda status: machine_findings(status) == [
-            ("CODE_PORT_UNREACHABLE", "c", f"{c.host}:7402")])
-        self.assertFalse(status["passes"])
-        c.output("nft", "flush", "ruleset")
+        with firewall.rejecting(c, "tcp dport 7402 tcp flags syn"):
+            status = self.wait_for("the port is named", lambda: check(a), lambda status: machine_findings(status) == [
+                ("CODE_PORT_UNREACHABLE", "c", f"{c.host}:7402")])
+            self.assertFalse(status["passes"])
         self.wait_for_redundancy(a)
 
     def test_3_a_dead_leader_is_one_finding(self):
