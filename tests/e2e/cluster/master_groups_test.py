@@ -221,7 +221,8 @@ class MasterGroupsTest(MachinesCase):
         shutil.copy(survivor.disks[0] / "security/sealing.key", new.disks[0] / "security")
         for machine in (new, survivor):
             report = machine.output("ballast", "restore", "--force", self.scratch / "backup", *machine.disks)
-            self.assertRegex(report, r"the disk that was \S+ on \S+ is not among")
+            self.assertIn("keep the other machines stopped", report)
+            self.assertNotIn("is not among these disks", report)  # those machines join again with theirs
             if machine is survivor:
                 self.assertRegex(report, rf"shardctl: node \d+ at {machine.address}\n")
             machine.start("--degraded", "--cluster-address", machine.address)
