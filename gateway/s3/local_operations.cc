@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/local_operations.h"
 
+#include <vector>
+
 #include "absl/strings/str_cat.h"
 #include "client/master/writer_scope.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/api/parameters.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/operations.h"
@@ -65,6 +68,12 @@ absl::StatusOr<std::string> LocalOperations::Run(const iam::Principal& principal
     bucket.owner = std::string(iam::OwnerOfNewBucket(principal));
   } else {
     ASSIGN_OR_RETURN(bucket, buckets_.FindCurrent(bucket_name));
+  }
+  std::vector<HeaderField> headers(request.headers.begin(), request.headers.end());
+  const std::string minimum = bucket.transition_minimum;
+  if (request.method == "PUT" && subresource == "lifecycle" && !minimum.empty()) {
+    headers.push_back({param::kTransitionMinimum.name, minimum});
+    request.headers = headers;
   }
   ASSIGN_OR_RETURN(const Arguments arguments,
                    Arguments::Parse(operation->parameters, request, query, operation->subresource,

@@ -23,6 +23,7 @@ class LocalOperations {
         encryption_(options_, client) {}
 
   // `request` has the method, the headers and the connection. Returns the response's body, or an S3 error.
+  // New lifecycle rules keep the bucket's minimum size for transitions, which no document can express.
   absl::StatusOr<std::string> Run(const iam::Principal& principal, const Caller& caller,
                                   Request request, const std::string& bucket_name,
                                   const std::string& subresource, const std::string& body);

@@ -5,7 +5,6 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/parameters.h"
 #include "gateway/s3/local_operations.h"
-#include "gateway/s3/model/buckets.h"
 #include "tools/apply/store.h"
 
 namespace ballast::apply {
@@ -14,7 +13,7 @@ namespace {
 class LocalBuckets final : public BucketApi {
  public:
   LocalBuckets(client::Client& client, const s3::EndpointOptions& options)
-      : client_(client), operations_(client, options) {
+      : operations_(client, options) {
     principal_.account = s3::iam::kStoreAccount;
   }
 
@@ -25,13 +24,6 @@ class LocalBuckets final : public BucketApi {
     request.method = method;
     const s3::HeaderField scope[] = {{s3::param::kPolicyScope.name, "all"}};
     if (method == "PUT" && subresource == "policy") request.headers = scope;
-    s3::Bucket stored;
-    if (method == "PUT" && subresource == "lifecycle") {
-      ASSIGN_OR_RETURN(stored, s3::Buckets(client_).FindCurrent(bucket));
-    }
-    const s3::HeaderField minimum[] = {
-        {s3::param::kTransitionMinimum.name, stored.transition_minimum}};
-    if (!stored.transition_minimum.empty()) request.headers = minimum;
     return operations_.Run(principal_, s3::Caller(), request, bucket, subresource, body);
   }
 
@@ -44,7 +36,6 @@ class LocalBuckets final : public BucketApi {
   }
 
  private:
-  client::Client& client_;
   s3::LocalOperations operations_;
   s3::iam::Principal principal_;
 };

@@ -128,21 +128,16 @@ absl::StatusOr<api::BucketSetting> SetBucketSetting(Call& call,
   RETURN_IF_ERROR(CheckBucketSubresource(request.setting()));
   BucketOperation change{request.remove() ? "DELETE" : "PUT", request.bucket(), request.setting(),
                          request.document()};
-  s3::Bucket stored;  // outlives the headers
   if (!request.remove()) {
     if (request.document().empty()) {
       return absl::InvalidArgumentError("either 'document' or 'remove' is required");
     }
     if (request.setting() == "encryption") RETURN_IF_ERROR(CheckMasterKeyIsKnown(call));
-    if (request.setting() == "lifecycle" || request.setting() == "policy") {
-      ASSIGN_OR_RETURN(stored, s3::Buckets(call.client).FindCurrent(request.bucket()));
-    }
-    if (request.setting() == "lifecycle" && !stored.transition_minimum.empty()) {
-      change.headers.push_back({s3::param::kTransitionMinimum.name, stored.transition_minimum});
-    }
-    // An edited policy keeps its scope. A new one binds signed requests even in a bucket from MinIO.
-    if (request.setting() == "policy" && stored.policy.empty()) {
-      change.headers.push_back({s3::param::kPolicyScope.name, "all"});
+    if (request.setting() == "policy") {
+      ASSIGN_OR_RETURN(const s3::Bucket stored,
+                       s3::Buckets(call.client).FindCurrent(request.bucket()));
+      // An edited policy keeps its scope. A new one binds signed requests even in a bucket from MinIO.
+      if (stored.policy.empty()) change.headers.push_back({s3::param::kPolicyScope.name, "all"});
     }
   }
   RETURN_IF_ERROR(RunBucketChange(call, std::move(change)));
