@@ -17,4 +17,7 @@ absl::StatusOr<std::string> ReadSessionEpoch(Client& client);
 // Ends all temporary credentials and logins to the console, within a second. Repeatable.
 absl::Status EndAllSessions(Client& client);
 
+// Fails while the cluster may have endpoints that ignore the epoch, and so keep their sessions.
+absl::Status CheckSessionsCanEnd(Client& client);
+
 }  // namespace ballast::client

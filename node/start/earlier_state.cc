@@ -6,10 +6,10 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/session_epoch.h"
-#include "client/records/restore_record.h"
 #include "common/base/status_macros.h"
 #include "common/mirror/copy_check.h"
 #include "common/mirror/lineage.h"
+#include "common/types/restore_record.h"
 #include "node/hold/hold_files.h"
 #include "node/start/old_copy.h"
 
@@ -80,10 +80,14 @@ std::unique_ptr<PeriodicJob> EndEarlierSessions(Store& store, bool is_copy,
   RememberEarlierState(paths);
   const absl::Status ended = store.RunStartStep(nullptr, [&] { return EndSessionsOf(store); });
   notes.push_back(
-      absl::StrCat("this may be an earlier state of the store; ", client::kRevivedAccessWarning,
+      absl::StrCat("this may be an earlier state of the store; ", kRevivedAccessWarning,
                    ". If you have rotated the keys since then, repeat 'ballast secure --rotate'"));
   if (ended.ok()) {
-    notes.emplace_back("all temporary sessions and console logins have ended");
+    notes.emplace_back(
+        client::CheckSessionsCanEnd(store.client()).ok()
+            ? "all temporary sessions and console logins have ended"
+            : "temporary sessions and console logins have ended on upgraded machines; one that "
+              "runs an older release accepts them until it is upgraded or stopped");
     return nullptr;
   }
   notes.push_back(absl::StrCat("temporary sessions were NOT ended yet; the store keeps trying: ",

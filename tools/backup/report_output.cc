@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/records/kinds.h"
-#include "client/records/restore_record.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
+#include "common/types/restore_record.h"
 #include "tools/backup/disk_survey.h"
 
 namespace ballast::backup {
@@ -99,7 +99,7 @@ std::string RevivedAccessText(const RestoreReport& report) {
   return absl::StrCat("all temporary sessions and console logins have ended\nthe backup has ",
                       Counted(report.access_keys.size(), "access key"),
                       report.access_keys.empty() ? "\n" : ":\n", FirstKeysText(report.access_keys),
-                      client::kRevivedAccessWarning, "\n");
+                      kRevivedAccessWarning, "\n");
 }
 
 std::string MissingObjectsAndRecordsText(const RestoreReport& report,

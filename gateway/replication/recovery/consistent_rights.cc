@@ -7,8 +7,8 @@
 
 #include "client/admin/records.h"
 #include "client/records/kinds.h"
-#include "client/records/restore_record.h"
 #include "common/base/status_macros.h"
+#include "common/types/restore_record.h"
 
 namespace ballast::recovery {
 namespace {
@@ -24,7 +24,7 @@ absl::StatusOr<RightsListing> ListRights(client::Client& client) {
        {"s3/policies", "s3/groups", "s3/ldap", "s3/users", "access_keys", "s3/buckets"}) {
     ASSIGN_OR_RETURN(const auto records, client::Records(client, directory).List());
     for (const auto& [name, record] : records) {
-      if (client::IsConsoleLoginRecord(record.key())) continue;  // no other store gets it
+      if (IsConsoleLoginRecord(record.key())) continue;  // no other store gets it
       listing.emplace(record.key(), record.generation());
     }
   }

@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "client/records/restore_record.h"
+#include "common/types/restore_record.h"
 #include "gateway/s3/http/s3_error.h"
 
 // Temporary credentials. Nothing is stored: the token holds the session, and its tag and the session's
@@ -21,10 +21,8 @@ inline constexpr ErrorCode kInvalidToken{"InvalidToken", 400};
 inline constexpr uint64_t kSessionSecondsMax = 7 * 24 * 3600;
 // No access key's id starts with this.
 inline constexpr absl::string_view kProviderParent = "openid:";
-// The key that the sessions of an LDAP user derive from has this id, followed by a hash.
-inline constexpr absl::string_view kLdapSessionKeyPrefix = "ldap-sessions.";
 inline constexpr uint64_t kLdapSessionSecondsMax = 365 * 24 * 3600;
-inline constexpr absl::string_view kConsoleKeyPrefix = client::kConsoleLoginKeyPrefix;
+inline constexpr absl::string_view kConsoleKeyPrefix = kConsoleLoginKeyPrefix;
 
 // Whether the store made this key for logins, so that nobody knows its secret.
 bool IsLoginKey(absl::string_view access_key_id);

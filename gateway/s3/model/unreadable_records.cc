@@ -16,12 +16,12 @@
 #include "client/object/versions.h"
 #include "client/records/identity_checks.h"
 #include "client/records/kinds.h"
-#include "client/records/restore_record.h"
 #include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "common/types/inline_records.h"
+#include "common/types/restore_record.h"
 #include "gateway/s3/model/auto_encryption.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/key_ring_store.h"
@@ -119,7 +119,7 @@ absl::StatusOr<std::string> ResetLostRemoval(const LostRecord& lost) {
 
 // Without its record, a store that has been emptied would convert MinIO's files again.
 absl::StatusOr<std::string> ResetLostStartStep(const LostRecord& lost) {
-  if (lost.key == client::kRestoreRecordKey) {
+  if (lost.key == kRestoreRecordKey) {
     RETURN_IF_ERROR(client::EndAllSessions(lost.client));
     return "is replaced, which ends all sessions";
   }

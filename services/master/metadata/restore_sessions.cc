@@ -4,21 +4,16 @@
 #include <optional>
 
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
 #include "common/types/reserved_keys.h"
+#include "common/types/restore_record.h"
 #include "services/master/metadata/image_records.h"
 
 namespace ballast::master {
 namespace {
-
-// As specified in docs/internals/formats/start_records.md#restore.
-constexpr absl::string_view kRestoreRecordKey = ".ballast/start/restore";
-constexpr absl::string_view kConsoleLoginKeyPrefix = "openid-login.";
-constexpr absl::string_view kLdapLoginKeyPrefix = "ldap-sessions.";
 
 v1::master_log::ImageRecord NewRestoreRecord(uint64_t generation, absl::Time now) {
   v1::master_log::ImageRecord record;
@@ -27,7 +22,7 @@ v1::master_log::ImageRecord NewRestoreRecord(uint64_t generation, absl::Time now
   object.set_generation(generation);
   object.set_modified_unix_ms(static_cast<uint64_t>(absl::ToUnixMillis(now)));
   object.set_is_inline(true);
-  object.set_inline_data(absl::StrCat(R"({"session_epoch":")", absl::ToUnixMicros(now), R"("})"));
+  object.set_inline_data(RestoreRecordText(now));
   object.set_size_bytes(object.inline_data().size());
   object.set_crc32c(ComputeCrc32c(object.inline_data()).value);
   return record;
@@ -49,7 +44,7 @@ absl::StatusOr<std::string> EndSessionsInImage(std::string image, uint32_t shard
     // The rebase has skipped this generation.
     added = NewRestoreRecord(record.shard_header().last_generation(), now);
   } else if (!absl::StrContains(image, kConsoleLoginKeyPrefix) &&
-             !absl::StrContains(image, kLdapLoginKeyPrefix)) {
+             !absl::StrContains(image, kLdapSessionKeyPrefix)) {
     return image;
   }
   ImageWriter writer;
@@ -70,7 +65,7 @@ absl::StatusOr<std::string> EndSessionsInImage(std::string image, uint32_t shard
 bool IsReplacedByRestore(absl::string_view key) {
   if (!absl::ConsumePrefix(&key, kAccessKeysPrefix)) return key == kRestoreRecordKey;
   return absl::StartsWith(key, kConsoleLoginKeyPrefix) ||
-         absl::StartsWith(key, kLdapLoginKeyPrefix);
+         absl::StartsWith(key, kLdapSessionKeyPrefix);
 }
 
 }  // namespace ballast::master

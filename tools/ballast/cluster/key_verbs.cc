@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/access_keys.h"
 #include "client/admin/session_epoch.h"
-#include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "gateway/admin/request_checks.h"
@@ -77,8 +76,7 @@ absl::Status RunEndSessions(Command& command) {
         "run this on a machine of the store, or with --cluster and an administrator's "
         "--credentials");
   }
-  constexpr FeatureLevel kSessionEpochLevel = 13;  // older endpoints would keep their sessions
-  RETURN_IF_ERROR(CheckRecordLevel(*command.client, kSessionEpochLevel));
+  RETURN_IF_ERROR(CheckSessionsCanEnd(*command.client));
   RETURN_IF_ERROR(EndAllSessions(*command.client));
   return PrintEither(command, std::string("{}"),
                      "all temporary sessions and console logins end within a second\n");

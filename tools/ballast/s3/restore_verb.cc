@@ -11,11 +11,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/records/envelope.h"
-#include "client/records/restore_record.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/cli/text_file.h"
 #include "common/security/security_directory.h"
+#include "common/types/restore_record.h"
 #include "common/types/unbucketed.h"
 #include "gateway/replication/remote_bucket.h"
 #include "gateway/s3/model/encryption_setting.h"
@@ -135,8 +135,8 @@ absl::Status PrintResult(client::Command& command, const RestoreJob& job, const 
     absl::StrAppend(&text, "generations: ", absl::StrJoin(job.source.generations, ", "), "\n");
   } else {
     absl::StrAppend(
-        &text, "This is the state of the copy, without sessions; ", client::kRevivedAccessWarning,
-        "\n", "This store has its own sealing key; save it: ballast sealing-key export FILE\n",
+        &text, "This is the state of the copy, without sessions; ", kRevivedAccessWarning, "\n",
+        "This store has its own sealing key; save it: ballast sealing-key export FILE\n",
         "If the source is gone for good, continue its copy: ", plan.resume_command, "\n");
   }
   return client::PrintEither(command, client::RecordText(json), text);

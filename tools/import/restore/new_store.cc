@@ -14,12 +14,12 @@
 #include "client/admin/session_epoch.h"
 #include "client/master/cache_age.h"
 #include "client/records/kinds.h"
-#include "client/records/restore_record.h"
 #include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/types/downtime.h"
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
+#include "common/types/restore_record.h"
 #include "common/types/unbucketed.h"
 #include "gateway/replication/recovery/described_records.h"
 #include "gateway/s3/model/bucket_record.h"
@@ -234,7 +234,7 @@ absl::Status NewStore::Finish(const StorePlan& plan, Tally& tally) {
   RETURN_IF_ERROR(SetLifecycleClockBack(job_, plan));
   const auto store = [&](RecordStep step) -> absl::Status {
     for (const Description::Record* record : plan.records) {
-      if (client::IsConsoleLoginRecord(record->key())) continue;
+      if (IsConsoleLoginRecord(record->key())) continue;
       if (StepOfRecord(record->key()) == step) RETURN_IF_ERROR(StoreRecord(*record, tally));
     }
     return absl::OkStatus();
