@@ -171,6 +171,7 @@ const BROKERS = [
 
 for (const { server, label, type, fields } of BROKERS) {
   test(`events wait for ${label}, and then arrive @full`, async ({ page, api, open, startService }) => {
+    test.slow(server === "rabbitmq", "this broker is slow to start, and starts twice");
     const broker = await startService(server);
     await broker("create", "uploads");
     await broker("stop");

@@ -78,6 +78,11 @@ export function useStatusOverdue(): boolean {
 
 const none: never[] = [];
 
+/** A response with a warning was slow because it waited for a group, not because the store is busy. */
+export function useMigrations() {
+  return useLiveCall("ListMigrations", {}, { slowdown: (data) => (data?.warnings.length ? 1 / pauseFactor : 1) });
+}
+
 export function useNodeList() {
   return useLiveCall("ListNodes");
 }

@@ -2,7 +2,7 @@
 
 import { Group, Progress, Stack, Text } from "@mantine/core";
 import type { MigrationInfo, MigrationInfoPhase } from "../api/admin_types";
-import { useLiveCall } from "../cluster/queries";
+import { useMigrations } from "../cluster/queries";
 import { ErrorAlert, formatBytes, formatDuration, Panel, WarningAlerts } from "../ui";
 import { ShortList } from "../ui/ShortList";
 
@@ -33,7 +33,7 @@ function MigrationRow({ migration }: { migration: MigrationInfo }) {
 }
 
 export function Migrations() {
-  const { data, error } = useLiveCall("ListMigrations");
+  const { data, error } = useMigrations();
   const isWaiting = (migration: MigrationInfo) => Number(!phases[migration.phase]);
   const migrations = [...(data?.migrations ?? [])].sort((a, b) => isWaiting(a) - isWaiting(b));
   return (
