@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
 #include "gateway/s3/model/destinations.h"
 #include "gateway/s3/model/webhooks.h"
 #include "gateway/s3/oidc/provider_store.h"
@@ -18,6 +19,14 @@ namespace {
 constexpr size_t kShownDifferencesMax = 25;
 // It may change: a copy gets the default encryption that its bucket has by then.
 constexpr char kPlaintext[] = "plaintext";
+constexpr absl::string_view kOfNullVersion = "of the version null: ";
+
+// Under MinIO's rules, s3:GetObject reaches the old version "null" without the right to list. A copy or
+// an undelete gives that version an id, so they may withdraw that access, and only that.
+bool DiffersOnlyById(absl::string_view as_null, absl::string_view with_id) {
+  return absl::ConsumePrefix(&as_null, kOfNullVersion) &&
+         (with_id == as_null || with_id == "AccessDenied");
+}
 
 std::string Brief(const std::string& text) {
   if (text.size() <= 100) return text;
@@ -187,7 +196,12 @@ class Survey {
       return answer == "MethodNotAllowed" ? "NoSuchKey" : answer;  // of a delete marker
     };
     for (const auto& [name, actor] : callers_) {
-      Note(name, "GET " + label, Content(actor.Get(target.substr(0, target.size() - 1))), topic);
+      const bool depends_on_id =
+          target.ends_with("versionId=null&") && (name == "carol" || name == "key with a policy");
+      Note(name, "GET " + label,
+           absl::StrCat(depends_on_id ? kOfNullVersion : "",
+                        Content(actor.Get(target.substr(0, target.size() - 1)))),
+           topic);
       if (!IsSampled(name, label)) continue;
       Note(name, "GET " + label + "?acl",
            unless_absent(Grants(actor.Get(target + "acl"), ignores_public_acls_)), topic);
@@ -255,6 +269,7 @@ std::string Differences(const Answers& before, const Answers& after,
     const std::string was = before.contains(question) ? before.at(question) : "(not there)";
     const std::string is = after.contains(question) ? after.at(question) : "(not there)";
     if (was == is || was == kPlaintext || ignored.contains(question.first)) continue;
+    if (DiffersOnlyById(was, is) || DiffersOnlyById(is, was)) continue;
     lines.push_back(absl::StrCat(question.second, ": ", was, " -> ", is));
   }
   if (lines.empty()) return "";
