@@ -17,5 +17,8 @@ TEST(HistorySimTest, KeepsItsPromisesUnderFaults) {
 // A marker is removed while its successor is being sent, and the acknowledgement is lost.
 TEST(HistorySimTest, SeedsWithRareEvents) { EXPECT_EQ(HistoryWorld(1913).Run(400), ""); }
 
+// The first of two adjacent markers is removed twice, and a late acknowledgement arrives in between.
+TEST(HistorySimTest, LateReceiptCostsNoMarker) { EXPECT_EQ(HistoryWorld(2294).Run(400), ""); }
+
 }  // namespace
 }  // namespace ballast::testing

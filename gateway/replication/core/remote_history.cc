@@ -171,6 +171,22 @@ bool RemoteHistory::NewestIsForeign() const {
          });
 }
 
+const SourceEntry* RemoteHistory::FindAdjacentMarkerWithoutReplica(uint64_t generation) const {
+  for (const SourceEntry& marker : source_) {
+    if (!marker.is_marker() || marker.remote_version_id.empty() || ReplicaOf(marker) != nullptr ||
+        marker.generation() == generation) {
+      continue;
+    }
+    const uint64_t low = std::min(generation, marker.generation());
+    const uint64_t high = std::max(generation, marker.generation());
+    const bool is_adjacent =
+        std::all_of(replicas_.upper_bound(low), replicas_.lower_bound(high),
+                    [&](const auto& replica) { return remote_[replica.second].is_marker; });
+    if (is_adjacent) return &marker;
+  }
+  return nullptr;
+}
+
 absl::StatusOr<std::string> RemoteHistory::Take(const v1::PendingKey::Removal& removal) {
   const ReplicaOrigin origin{rules_.source_id, removal.generation(), removal.modified_unix_ms()};
   const std::string id = RemoteVersionIn(removal.remote_version_id());
@@ -210,6 +226,14 @@ absl::StatusOr<std::string> RemoteHistory::Take(const v1::PendingKey::Removal& r
     if (removal.is_delete_marker()) found = FindMarker(origin, begin, end);
   }
   if (!found.has_value()) return "";
+  // An earlier attempt may have removed a neighbor's replica in place of this one, which then replaces it.
+  if (removal.is_delete_marker() && rules_.remote_id.empty()) {
+    if (const SourceEntry* const neighbor =
+            FindAdjacentMarkerWithoutReplica(removal.generation())) {
+      Pair(neighbor->generation(), *found);
+      return Take(removal);
+    }
+  }
   RETURN_IF_ERROR(Describe(*found));
   const RemoteEntry& remote = remote_[*found];
   // A destination that was set up again may have given the id to another version.

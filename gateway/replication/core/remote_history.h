@@ -57,6 +57,8 @@ class RemoteHistory {
   std::optional<size_t> FindMarker(const ReplicaOrigin& origin, size_t begin, size_t end) const;
   // Among the markers directly before `end`, one whose original has left the source.
   std::optional<size_t> FindRemovedMarker(size_t end) const;
+  // A marker whose receipt names nothing, with no replica of a version between it and `generation`.
+  const SourceEntry* FindAdjacentMarkerWithoutReplica(uint64_t generation) const;
   bool SourceHas(uint64_t generation) const;
 
   const KeyRules& rules_;
