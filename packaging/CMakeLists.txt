@@ -39,6 +39,7 @@ foreach(library IN LISTS libraries)
     target_sources(ballast_client PRIVATE $<TARGET_OBJECTS:${library}>)
     get_target_property(private ${library} INTERFACE_LINK_LIBRARIES)
     list(FILTER private INCLUDE REGEX "LINK_ONLY:.*::")
+    list(FILTER private EXCLUDE REGEX nlohmann_json)  # only headers, so there is nothing to link
     target_link_libraries(ballast_client INTERFACE ${private})
   endif()
 endforeach()

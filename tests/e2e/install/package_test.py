@@ -15,6 +15,11 @@ from store_case import FILES, StoreCase
 class PackageTest(StoreCase):
     TIMEOUT_SECONDS = 900
 
+    def test_the_cmake_package_finds_what_it_links(self):
+        self.call("cmake", "--install", BINARIES.parent, "--component", "development", "--prefix", "library")
+        self.call("cmake", "-G", "Ninja", "-S", TOP / "examples/cpp", "-B", "configured",
+                  f"-DCMAKE_PREFIX_PATH={self.scratch / 'library'}")
+
     @full_only
     def test_a_consumer_builds_against_a_moved_installation(self):
         self.call("cmake", "--install", BINARIES.parent, "--prefix", "first")
