@@ -225,6 +225,8 @@ class CppExamplesTest(ReleasedCase):
 
     def test_the_installation_has_every_header_that_1_0_installed(self):
         paths = self.call("git", "ls-tree", "-r", "--name-only", COMMITS["1.0"], directory=TOP).decode().splitlines()
+        moved = self.call("git", "show", f"{COMMITS['1.0']}:cmake/moved_headers.txt", directory=TOP).decode()
+        paths += re.findall(r"(?m)^client/\S+", moved)  # it generated these
         released = [path for path in paths if re.fullmatch(INSTALLED_BY_10, path)]
         self.assertIn("client/client.h", released)
         headers = self.install() / "include/ballast"
