@@ -38,7 +38,8 @@ absl::Status RecoverIfNeeded(FileSystem& fs, const Options& options) {
   std::cout << "recovered; the latest changes may be lost, so check 'ballast key list' and "
                "'ballast user list' after the start\n"
                "if this is the only master group, all temporary sessions and console logins have "
-               "ended; otherwise run 'ballast key end-sessions'\n";
+               "ended, except on an s3gateway that is not upgraded yet; with several groups, run "
+               "'ballast key end-sessions'\n";
   return absl::OkStatus();
 }
 

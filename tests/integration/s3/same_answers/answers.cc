@@ -22,7 +22,7 @@ constexpr char kPlaintext[] = "plaintext";
 constexpr absl::string_view kOfNullVersion = "of the version null: ";
 
 // Under MinIO's rules, s3:GetObject reaches the old version "null" without the right to list. A copy or
-// an undelete gives that version an id, so they may withdraw that access, and only that.
+// an undelete gives that version an id, which withdraws that access; a return to the source restores it.
 bool DiffersOnlyById(absl::string_view as_null, absl::string_view with_id) {
   return absl::ConsumePrefix(&as_null, kOfNullVersion) &&
          (with_id == as_null || with_id == "AccessDenied");
