@@ -256,10 +256,11 @@ absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetVersion(
 
 absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetStoredLayout(
     const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
-    uint64_t offset_bytes, const std::optional<v1::AsOf>& as_of) {
+    uint64_t offset_bytes, const std::optional<v1::AsOf>& as_of, uint64_t length_bytes) {
   v1::GetObjectRequest request;
   request.set_key(key);
   request.set_offset_bytes(offset_bytes);
+  request.set_length_bytes(length_bytes);
   request.set_with_stripes(true);
   request.set_with_content(true);
   return AskForVersion<v1::GetObjectResponse>(*this, request, version_id, as_of, control);

@@ -132,10 +132,12 @@ class MetadataClient {
   absl::StatusOr<v1::GetObjectResponse> GetVersion(
       const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
       uint64_t offset_bytes, const std::optional<v1::AsOf>& as_of = std::nullopt);
-  // As GetVersion, for a caller that understands ChunkInfo.stored and .assemblers.
+  // As GetVersion, for a caller that understands ChunkInfo.stored and .assemblers. Unless
+  // `length_bytes` is 0, chunks beyond that range may be left out.
   absl::StatusOr<v1::GetObjectResponse> GetStoredLayout(
       const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
-      uint64_t offset_bytes, const std::optional<v1::AsOf>& as_of = std::nullopt);
+      uint64_t offset_bytes, const std::optional<v1::AsOf>& as_of = std::nullopt,
+      uint64_t length_bytes = 0);
   // INVALID_ARGUMENT; RoutingCache::Find's.
   absl::StatusOr<ShardId> ShardOfKey(absl::string_view key);
 

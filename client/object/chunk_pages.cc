@@ -14,10 +14,11 @@
 namespace ballast::client {
 
 ChunkPages::ChunkPages(MetadataClient& metadata, const v1::GetObjectResponse& object,
-                       CallControl control)
+                       CallControl control, uint64_t end)
     : metadata_(metadata),
       object_(object.object()),
       control_(control),
+      end_(end),
       page_(object.chunks().begin(), object.chunks().end()) {}
 
 absl::Status ChunkPages::Check() const {
@@ -101,6 +102,7 @@ absl::StatusOr<v1::ChunkInfo> ChunkPages::Holding(uint64_t offset) {
   }
   v1::GetChunksRequest request;
   request.set_offset_bytes(offset);
+  if (offset < end_) request.set_length_bytes(end_ - offset);
   request.set_count(kChunkPageMax);
   ASSIGN_OR_RETURN(Page page, Fetch(std::move(request)));
   const v1::ChunkInfo* const chunk = Find(page, offset);

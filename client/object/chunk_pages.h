@@ -28,8 +28,9 @@ inline uint64_t StoredBytesOf(const v1::ChunkInfo& chunk) {
 // up; otherwise MetadataClient's.
 class ChunkPages {
  public:
-  // `object` as GetObject gave it, with chunks from any byte on.
-  ChunkPages(MetadataClient& metadata, const v1::GetObjectResponse& object, CallControl control);
+  // `object` as GetObject gave it, with chunks from any byte on. Further pages stop at byte `end`, if given.
+  ChunkPages(MetadataClient& metadata, const v1::GetObjectResponse& object, CallControl control,
+             uint64_t end = 0);
 
   // OK if the first page fits the object's facts. Must be OK before the rest is used.
   absl::Status Check() const;
@@ -59,6 +60,7 @@ class ChunkPages {
   MetadataClient& metadata_;
   const v1::ObjectInfo object_;
   const CallControl control_;
+  const uint64_t end_;
 
   absl::Mutex fetch_mu_;  // held over a page's fetch, so that others wait for it; before mu_
   mutable absl::Mutex mu_;

@@ -43,7 +43,7 @@ class RangeReader {
         sink_(sink),
         get_(get),
         end_(end),
-        pages_(metadata, object, CallControl{&stop_, {}}),
+        pages_(metadata, object, CallControl{&stop_, {}}, end),
         read_ahead_(pages_, end),
         reader_(metadata, transport, health, options, get.replica_choice, pages_, stop_,
                 &read_ahead_),
@@ -53,6 +53,7 @@ class RangeReader {
   absl::Status Run() {
     const Cancellation::Hook hook(get_.cancel, [this] { stop_.Cancel(); });
     RETURN_IF_ERROR(pages_.Check());
+    RETURN_IF_ERROR(pages_.Holding(begin_).status());  // the first page may be for another range
     std::vector<std::thread> threads;
     const uint64_t pieces = pages_.CountPieces(begin_, end_, PieceBytes());
     const uint64_t count = std::min(pieces, shape_.in_flight);
@@ -380,9 +381,10 @@ absl::Status DeliverInline(const v1::GetObjectResponse& object, uint64_t begin, 
 
 absl::StatusOr<GetResult> ObjectReader::Get(const std::string& key, Sink& sink,
                                             const GetOptions& get) {
-  ASSIGN_OR_RETURN(const auto object,
-                   metadata_.GetStoredLayout(key, get.version_id, CallControl{get.cancel, {}},
-                                             get.offset_bytes, get.as_of));
+  ASSIGN_OR_RETURN(
+      const auto object,
+      metadata_.GetStoredLayout(key, get.version_id, CallControl{get.cancel, {}}, get.offset_bytes,
+                                get.as_of, get.length_bytes.value_or(0)));
   const uint64_t size = object.object().size_bytes();
   ByteRange range{.offset_bytes = get.offset_bytes, .length_bytes = get.length_bytes};
   if (get.choose_range) {

@@ -70,7 +70,7 @@ struct GetOptions {
   uint64_t offset_bytes = 0;
   std::optional<uint64_t> length_bytes;  // absent: to the end; cut at the end
   // Asked, if set, when the object has been found and before a byte is read: which range it is to be. An error
-  // ends the Get. offset_bytes is then a guess that saves a call for very long objects.
+  // ends the Get. The range above is then a guess, which selects the chunks that are looked up first.
   std::function<absl::StatusOr<ByteRange>(const v1::ObjectInfo&)> choose_range;
   ReplicaChoice replica_choice = ReplicaChoice::kPreferred;
   Cancellation* cancel = nullptr;

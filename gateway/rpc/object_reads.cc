@@ -78,6 +78,7 @@ class Download {
     get_.version_id = version_id;
     get_.as_of = s3::AsOfOf(admitted.bucket);
     get_.offset_bytes = request.offset_bytes();
+    if (request.has_length_bytes()) get_.length_bytes = request.length_bytes();
     get_.cancel = &call.rpc.cancel();
     get_.choose_range = [this](const v1::ObjectInfo& object) { return Select(object); };
   }

@@ -79,6 +79,12 @@ class ObjectResponse {
     return absl::OkStatus();
   }
 
+  // Where a later part begins is unknown, so the first lookup asks for as few chunks as possible.
+  client::ByteRange LikelyRange() const {
+    if (part_.value_or(1) > 1) return {.offset_bytes = 0, .length_bytes = 1};
+    return GuessRange(call_.arguments.Text(param::kRange));
+  }
+
   // Chooses the bytes to send of the object that was found.
   absl::Status Select(const v1::ObjectInfo& object, KeyUse use) {
     object_ = object;
@@ -228,6 +234,9 @@ absl::Status GetObject(Call& call) {
   client::GetOptions get;
   get.version_id = call.version_id();
   get.as_of = AsOfOf(call.bucket);
+  const client::ByteRange likely = response.LikelyRange();
+  get.offset_bytes = likely.offset_bytes;
+  get.length_bytes = likely.length_bytes;
   get.choose_range = [&](const v1::ObjectInfo& object) { return response.SelectStored(object); };
   const auto sink =
       client::MakeCallbackSink([&](absl::string_view bytes) { return response.Write(bytes); });

@@ -2,6 +2,7 @@
 #include "gateway/s3/model/object_facts.h"
 
 #include <algorithm>
+#include <limits>
 #include <numeric>
 #include <vector>
 
@@ -268,6 +269,14 @@ absl::StatusOr<std::optional<client::ByteRange>> ParseRange(absl::string_view he
   return client::ByteRange{
       .offset_bytes = first,
       .length_bytes = (has_last ? std::min(last, size - 1) : size - 1) - first + 1};
+}
+
+client::ByteRange GuessRange(absl::string_view header) {
+  client::ByteRange range = ParseRange(header, std::numeric_limits<uint64_t>::max())
+                                .value_or(std::nullopt)
+                                .value_or(client::ByteRange{});
+  if (absl::StartsWith(header, "bytes=-")) range.offset_bytes = 0;
+  return range;
 }
 
 std::string PartSizes(absl::Span<const uint64_t> sizes) {

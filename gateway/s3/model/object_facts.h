@@ -147,6 +147,8 @@ bool MatchesIfRange(absl::string_view header, const v1::ObjectInfo& object);
 // are answered whole. InvalidRange.
 absl::StatusOr<std::optional<client::ByteRange>> ParseRange(absl::string_view header,
                                                             uint64_t size);
+// The same before the size is known, for GetOptions. A suffix gets its length, at the start.
+client::ByteRange GuessRange(absl::string_view header);
 
 // The value of part-sizes: "8388608*6,1234" are six parts of 8 MiB and a last one. Empty if it would be longer than
 // 1 KiB, as thousands of parts of different lengths are.

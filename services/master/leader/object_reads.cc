@@ -150,16 +150,18 @@ absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
   Describe(machine, *object, *response.mutable_object());
   response.set_inline_data(std::string(object->inline_data()));
   if (object->is_inline()) return absl::OkStatus();
+  const MasterMachine::ChunkPlace first{.offset_bytes = request.offset_bytes(),
+                                        .length_bytes = request.length_bytes()};
   ASSIGN_OR_RETURN(const auto chunks,
-                   machine.FindChunks(request.key(), object->generation(),
-                                      {.offset_bytes = request.offset_bytes()}, kChunkPageMax));
+                   machine.FindChunks(request.key(), object->generation(), first, kChunkPageMax));
   AddChunks(machine, chunks, view, request, response);
   return absl::OkStatus();
 }
 
 absl::Status ReadChunks(const MasterMachine& machine, const PlacementView& view,
                         const v1::GetChunksRequest& request, v1::GetChunksResponse& response) {
-  MasterMachine::ChunkPlace first{.position = request.first_position()};
+  MasterMachine::ChunkPlace first{.position = request.first_position(),
+                                  .length_bytes = request.length_bytes()};
   if (request.has_offset_bytes()) first.offset_bytes = request.offset_bytes();
   ASSIGN_OR_RETURN(
       const auto chunks,

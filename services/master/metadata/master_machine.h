@@ -166,6 +166,7 @@ class MasterMachine : public StateMachine {
   struct ChunkPlace {
     uint64_t position = 0;
     std::optional<uint64_t> offset_bytes = {};  // instead: at the chunk that holds this byte
+    uint64_t length_bytes = 0;  // unless 0: no chunk beyond so many bytes from there
   };
   // Up to `count` chunks of one generation of an object from `first` on; none if it is inline or ends
   // before.

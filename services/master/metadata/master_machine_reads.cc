@@ -108,6 +108,11 @@ std::vector<MasterMachine::ChunkView> MasterMachine::ViewChunks(const Shard& sha
   std::vector<ChunkView> views;
   uint64_t position = 0;
   uint64_t offset = 0;
+  const auto wants_more = [&] {
+    const bool has_range = first.offset_bytes.has_value() && first.length_bytes != 0 &&
+                           !views.empty() && offset - *first.offset_bytes >= first.length_bytes;
+    return views.size() < count && !has_range;
+  };
   const auto view = [&](uint64_t sequence, const ChunkRecord& record) {
     const std::optional<ChunkContent> content = shard.chunks().ContentOf(sequence);
     const uint64_t end = offset + (content ? content->length_bytes : record.length_bytes());
@@ -118,10 +123,10 @@ std::vector<MasterMachine::ChunkView> MasterMachine::ViewChunks(const Shard& sha
     }
     ++position;
     offset = end;
-    return views.size() < count;
+    return wants_more();
   };
   for (const Run& run : runs) {
-    if (views.size() < count) shard.chunks().ForEachChunk(run.first, run.end(), view);
+    if (wants_more()) shard.chunks().ForEachChunk(run.first, run.end(), view);
   }
   return views;
 }

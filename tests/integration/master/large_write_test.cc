@@ -127,6 +127,22 @@ TEST_F(LargeWriteTest, BeginsSealsCommitsAndIsRead) {
   EXPECT_EQ(page.chunks(0).SerializeAsString(), got.chunks(1).SerializeAsString());
   ASSERT_OK(Chunks("k", 1, 3, 5, &page));
   EXPECT_EQ(page.chunks_size(), 0);
+
+  v1::GetObjectRequest range;
+  range.set_key("k");
+  range.set_offset_bytes(150);
+  range.set_length_bytes(50);
+  ASSERT_OK(Call(&Stub::GetObject, range, &got));
+  ASSERT_EQ(got.chunks_size(), 1);
+  EXPECT_EQ(got.chunks(0).position(), 1u);
+  v1::GetChunksRequest further;
+  further.set_key("k");
+  further.set_generation(1);
+  further.set_count(5);
+  further.set_offset_bytes(50);
+  further.set_length_bytes(51);
+  ASSERT_OK(Call(&Stub::GetChunks, further, &page));
+  EXPECT_EQ(page.chunks_size(), 2);
 }
 
 TEST_F(LargeWriteTest, WithoutEnoughServersNothingIsBegun) {

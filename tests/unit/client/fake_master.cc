@@ -131,6 +131,11 @@ void FakeMaster::SetMigrations(const std::string& address,
   migrations_.insert_or_assign(address, std::move(answer));
 }
 
+int FakeMaster::chunks_listed() const {
+  absl::MutexLock lock(&mu_);
+  return chunks_listed_;
+}
+
 int FakeMaster::calls(const std::string& method) const {
   absl::MutexLock lock(&mu_);
   const auto it = calls_.find(method);
@@ -357,15 +362,21 @@ static uint64_t PositionOf(const v1::GetObjectResponse& object, uint64_t offset)
       object.chunks().begin());
 }
 
+template <typename Request>
 void FakeMaster::CopyChunks(const v1::GetObjectResponse& object, uint64_t first, uint32_t count,
-                            bool with_stripes,
-                            google::protobuf::RepeatedPtrField<v1::ChunkInfo>* out) const {
+                            const Request& request,
+                            google::protobuf::RepeatedPtrField<v1::ChunkInfo>* out) {
   for (uint64_t i = first; i < first + count && i < static_cast<uint64_t>(object.chunks_size());
        ++i) {
     const v1::ChunkInfo& chunk = object.chunks(static_cast<int>(i));
+    if (i > first && request.length_bytes() != 0 &&
+        chunk.offset_bytes() - request.offset_bytes() >= request.length_bytes()) {
+      return;
+    }
+    ++chunks_listed_;
     v1::ChunkInfo* const copy = out->Add();
     *copy = chunk;
-    if (!with_stripes) copy->clear_stripe();
+    if (!request.with_stripes()) copy->clear_stripe();
     copy->clear_replicas();
     for (const v1::ReplicaLocation& replica : chunk.replicas()) {
       if (!hidden_.contains(replica.server_id())) {
@@ -383,7 +394,7 @@ absl::Status FakeMaster::GetObject(const v1::GetObjectRequest& request,
   }
   *response = it->second;
   response->clear_chunks();
-  CopyChunks(it->second, PositionOf(it->second, request.offset_bytes()), 4, request.with_stripes(),
+  CopyChunks(it->second, PositionOf(it->second, request.offset_bytes()), 4, request,
              response->mutable_chunks());  // small pages, so that there are many
   return absl::OkStatus();
 }
@@ -404,8 +415,7 @@ absl::Status FakeMaster::GetChunks(const v1::GetChunksRequest& request,
   }
   const uint64_t first = request.has_offset_bytes() ? PositionOf(*object, request.offset_bytes())
                                                     : request.first_position();
-  CopyChunks(*object, first, std::min(request.count(), 4u), request.with_stripes(),
-             response->mutable_chunks());
+  CopyChunks(*object, first, std::min(request.count(), 4u), request, response->mutable_chunks());
   return absl::OkStatus();
 }
 

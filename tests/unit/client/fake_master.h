@@ -73,6 +73,7 @@ class FakeMaster final : public MasterApi {
 
   // --- what happened -------------------------------------------------------------------------
   int calls(const std::string& method) const;
+  int chunks_listed() const;                        // by GetObject and GetChunks
   int executions(const std::string& method) const;  // of mutations, retries not counted
   std::optional<v1::GetObjectResponse> Find(const std::string& key) const;
   int entries_listed() const;  // in all responses to ListObjects
@@ -121,8 +122,9 @@ class FakeMaster final : public MasterApi {
   absl::Status Check(const std::string& key, const v1::Precondition& precondition)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   uint64_t Store(v1::GetObjectResponse object) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  template <typename Request>
   void CopyChunks(const v1::GetObjectResponse& object, uint64_t first, uint32_t count,
-                  bool with_stripes, google::protobuf::RepeatedPtrField<v1::ChunkInfo>* out) const
+                  const Request& request, google::protobuf::RepeatedPtrField<v1::ChunkInfo>* out)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status OpenSessions(const v1::OpenSessionsRequest& request,
                             v1::OpenSessionsResponse* response) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -209,6 +211,7 @@ class FakeMaster final : public MasterApi {
   std::map<std::string, int> calls_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, int> executions_ ABSL_GUARDED_BY(mu_);
   int entries_listed_ ABSL_GUARDED_BY(mu_) = 0;
+  int chunks_listed_ ABSL_GUARDED_BY(mu_) = 0;
   std::vector<v1::ReportBadReplicaRequest> reports_ ABSL_GUARDED_BY(mu_);
   std::vector<v1::AllocateChunksRequest> allocations_ ABSL_GUARDED_BY(mu_);
   std::vector<v1::RequestId> requests_ ABSL_GUARDED_BY(mu_);

@@ -90,6 +90,28 @@ TEST_F(ObjectReaderTest, ARangeTakesTheMasterOneCallWhereverItBegins) {
   EXPECT_EQ(master_.calls("GetObject") + master_.calls("GetChunks"), before + 1);
 }
 
+TEST_F(ObjectReaderTest, ARangeLooksUpOnlyItsOwnChunks) {
+  GetOptions get;
+  get.offset_bytes = KiB(128) * 2 - 1;
+  get.length_bytes = 2;
+  EXPECT_EQ(*Get("k", get), bytes_.substr(get.offset_bytes, 2));
+  EXPECT_EQ(master_.chunks_listed(), 2);
+}
+
+TEST_F(ObjectReaderTest, AWrongGuessOfTheRangeCostsOneMoreCall) {
+  for (const uint64_t guess : {uint64_t{0}, KiB(128) * 7, uint64_t{1} << 40}) {
+    const int chunks = master_.chunks_listed();
+    const int calls = master_.calls("GetChunks");
+    GetOptions get;
+    get.offset_bytes = guess;
+    get.length_bytes = 1;
+    get.choose_range = [](const v1::ObjectInfo&) { return ByteRange{KiB(128) * 3 + 5, KiB(128)}; };
+    EXPECT_TRUE(*Get("k", get) == bytes_.substr(KiB(128) * 3 + 5, KiB(128))) << guess;
+    EXPECT_EQ(master_.calls("GetChunks"), calls + 1);
+    EXPECT_EQ(master_.chunks_listed(), chunks + 2 + (guess < bytes_.size() ? 1 : 0));
+  }
+}
+
 TEST_F(ObjectReaderTest, ARangePastTheEndIsRefused) {
   GetOptions get;
   get.offset_bytes = bytes_.size();

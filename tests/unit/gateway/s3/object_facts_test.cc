@@ -62,6 +62,20 @@ TEST(ObjectFactsTest, RangesAreCutAtTheEnd) {
   }
 }
 
+TEST(ObjectFactsTest, ARangeIsGuessedWithoutTheSize) {
+  EXPECT_EQ(GuessRange("bytes=3-5").offset_bytes, 3u);
+  EXPECT_EQ(GuessRange("bytes=3-5").length_bytes, 3u);
+  EXPECT_EQ(GuessRange("bytes=3-").offset_bytes, 3u);
+  EXPECT_GT(GuessRange("bytes=3-").length_bytes, uint64_t{1} << 60);
+  EXPECT_EQ(GuessRange("bytes=-4").offset_bytes, 0u);
+  EXPECT_EQ(GuessRange("bytes=-4").length_bytes, 4u);
+  for (const char* whole :
+       {"", "bytes=5-3", "bytes=1-2,4-5", "bytes=-0", "bytes=18446744073709551615-"}) {
+    EXPECT_EQ(GuessRange(whole).offset_bytes, 0u) << whole;
+    EXPECT_FALSE(GuessRange(whole).length_bytes.has_value()) << whole;
+  }
+}
+
 TEST(ObjectFactsTest, ConditionsAreThoseOfHttp) {
   const v1::ObjectInfo object = Object();
   const std::string etag = Quoted(EtagOf(object));

@@ -195,6 +195,11 @@ TEST(WritesTest, ChunksMayHaveAnyLengthsAndAreFoundByPositionAndByByte) {
   }
   EXPECT_THAT(found(Place{.offset_bytes = 401}), IsEmpty());
   EXPECT_THAT(found({4}), IsEmpty());
+  EXPECT_THAT(found(Place{.offset_bytes = 99, .length_bytes = 1}), ElementsAre(0));
+  EXPECT_THAT(found(Place{.offset_bytes = 99, .length_bytes = 2}), ElementsAre(0, 100));
+  EXPECT_THAT(found(Place{.offset_bytes = 101, .length_bytes = 250}), ElementsAre(101));
+  EXPECT_THAT(found(Place{.offset_bytes = 100, .length_bytes = UINT64_MAX}), ElementsAre(100, 101));
+  EXPECT_THAT(found(Place{.position = 1, .length_bytes = 1}), ElementsAre(100, 101));
   TestMachine copy;
   ASSERT_OK(copy.machine.RestoreImage("shard-00000", m.machine.TakeImage("shard-00000")));
 }
