@@ -140,7 +140,7 @@ class DistributedTest(machines_case.MachinesCase):
 
     @needs("minio")
     def test_an_empty_machine_stands_in_for_a_lost_one(self):
-        first, lost, _, _ = self.build("g", [4] * 4, "http://g{1...4}/run/minio/disk{1...4}")
+        first, lost, _, _ = self.build("h", [4] * 4, "http://h{1...4}/run/minio/disk{1...4}")
         objects = self.fill_minio(SIZES)
         self.kill(*self.hosts)
         self.launch(self.hosts, *CONSUME, BALLAST_TEST_CRASH_AT="conversion_consumes")

@@ -7,7 +7,7 @@ import unittest
 from cluster_case import CALL_SECONDS, full_only, poll_until
 from faulty_proxy import FaultyProxy
 from ldap_server import LdapServer, assume_role
-from whole_store import SECRET, WholeStoreCase, policy
+from whole_store import SECRET, WholeStoreCase, outcome, policy
 
 
 class LdapTest(WholeStoreCase):
@@ -178,8 +178,13 @@ class LdapTest(WholeStoreCase):
         secret.write_text(self.away.keys[1])
         flags = ("--key", self.away.keys[0], "--secret-file", secret, "--url", self.home.url)
         self.home.run("replicate", "switch", *flags)
+        # The fence holds at once, while the key works until it leaves the endpoint's cache.
+        alice = self.home.client("alice", SECRET)
+        self.addCleanup(alice.close)
+        self.assertIn(outcome(alice.put_object, Bucket="files", Key="late"),
+                      ("StoreMoved", "InvalidAccessKeyId", "AccessDenied"))
+        self.await_rights(self.home, alice="none")
         self.await_rights(self.away, alice="write", bob="write")
-        self.assertNotEqual(self.rights(self.home, "alice", "files"), "write")
         self.attach(self.away, user=self.carol)
         self.admin(self.away, "RemoveKey", id="bob")
         self.admin(self.away, "CreateLdapKey", user="bob", key={"id": "later", "secret": SECRET})
