@@ -15,7 +15,8 @@ Layouts:
 Rows:
   64MiB, 4MiB, 256KiB          PUT, GET and disk use, on 4, 8 and 32 connections. six-disks has no 256KiB.
   64MiB-single, 256KiB-single  One connection, on six-disks and on hard-disks respectively.
-  ranges    six-disks and cluster: GET of 4 KiB and of 1 MiB at random offsets of the 64 MiB objects, on 4 connections.
+  ranges    six-disks and cluster: GET of 4 KiB and of 1 MiB at random offsets of the 64 MiB objects, and of 4 KiB
+            in one object of 1 GiB, on 16 connections.
   degraded  six-disks: GET with two disks hidden under an empty read-only file system.
   rebuild   six-disks: the rate at which a replaced disk fills, from 5 % to 95 % of its former contents.
   start     hard-disks: from a start with empty caches, after kill -9, to the first GET. It is measured with --objects

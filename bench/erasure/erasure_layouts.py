@@ -4,6 +4,7 @@
 import argparse
 import contextlib
 import dataclasses
+import os
 import shutil
 import subprocess
 import sys
@@ -35,7 +36,7 @@ LOADS = {"64MiB": Load("64 MiB", 64 * MIB, 16, 4),
          "256KiB": Load("256 KiB", MIB // 4, 4096, 32),
          "64MiB-single": Load("64 MiB on one connection", 64 * MIB, 8, 1),
          "256KiB-single": Load("256 KiB on one connection", MIB // 4, 4096, 1)}
-RANGES = {"4 KiB": 4096, "1 MiB": MIB}
+RANGE_CONNECTIONS = 16
 WARM_UP_OBJECTS = 8
 GROWTH = 100
 REBUILT_OBJECTS = 5000
@@ -89,10 +90,21 @@ def put_and_get(store: Store, rows: list[str], report: Report) -> Stored:
             if not isinstance(store, Reference):
                 report.add(store.name, f"disk bytes per byte, {load.title}", used / (objects.count * load.size))
     if "ranges" in rows and not isinstance(store, Reference):
-        for title, length in RANGES.items():
-            report.add(store.name, f"GET a range of {title}, requests/s",
-                       stored[LOADS["64MiB"]].ranges_per_second(length, store.arguments.seconds / 2))
+        get_ranges(store, stored[LOADS["64MiB"]], report)
     return stored
+
+
+def get_ranges(store: Store, objects: LargeObjects, report: Report) -> None:
+    def measure(title: str, source: LargeObjects, length: int) -> None:
+        report.add(store.name, f"GET a range of {title}, requests/s",
+                   source.ranges_per_second(length, RANGE_CONNECTIONS, store.arguments.seconds / 2))
+
+    measure("4 KiB", objects, 4096)
+    measure("1 MiB", objects, MIB)
+    large = LargeObjects(store, 1024 * MIB, 1)
+    large.put_rate(1)
+    os.sync()
+    measure("4 KiB in 1 GiB", large, 4096)
 
 
 def get_degraded(store: Store, stored: Stored, report: Report) -> None:

@@ -55,7 +55,7 @@ class LargeObjects:
                 raise RuntimeError("the ETag is not the MD5 of the object")
 
         os.sync()
-        done, rate = self._run(put, count, seconds)
+        done, rate = self._run(put, count, seconds, self.connections)
         self.count += done
         return rate
 
@@ -69,9 +69,9 @@ class LargeObjects:
             connection.sendall(head)
             receive(connection, buffer, start, self.size)
 
-        return self._run(get, self.count if once else float("inf"), seconds)[1]
+        return self._run(get, self.count if once else float("inf"), seconds, self.connections)[1]
 
-    def ranges_per_second(self, length: int, seconds: float) -> float:
+    def ranges_per_second(self, length: int, connections: int, seconds: float) -> float:
         """Reads ranges at random offsets of random objects, and checks the first bytes of each."""
         heads = [self._head("GET", number, 0).removesuffix(b"\r\n") for number in range(self.count)]
         requests = [(random.choice(heads) + b"Range: bytes=%d-%d\r\n\r\n" % (first, first + length - 1),
@@ -83,7 +83,7 @@ class LargeObjects:
             connection.sendall(head)
             receive(connection, buffer, start, length, status=206)
 
-        return self._run(get, float("inf"), seconds)[1] * MIB / self.size
+        return self._run(get, float("inf"), seconds, connections)[1] * MIB / self.size
 
     def _head(self, method: str, number: int, length: int) -> bytes:
         address = self.store.address
@@ -97,10 +97,10 @@ class LargeObjects:
         connection.settimeout(None)  # a timeout would cost a poll for each call, and forbid MSG_WAITALL
         return self.store.tls.wrap_socket(connection, server_hostname=host) if self.store.tls else connection
 
-    def _run(self, request: Request, turns_max: float, seconds: float) -> tuple[int, float]:
+    def _run(self, request: Request, turns_max: float, seconds: float, connections: int) -> tuple[int, float]:
         """Makes the requests 0, 1, ... until either limit. Returns their number and their rate."""
         turns = PROCESSES.Value("q", 0)
-        ready = PROCESSES.Barrier(self.connections, timeout=TIMEOUT_SECONDS)
+        ready = PROCESSES.Barrier(connections, timeout=TIMEOUT_SECONDS)
 
         def started() -> int:
             return int(turns.get_obj().value)
@@ -123,7 +123,7 @@ class LargeObjects:
             ready.wait()  # an exit would take CPU time from the requests that still run
 
         with contextlib.ExitStack() as cleanup:
-            pipes = [start_worker(work, cleanup) for _ in range(self.connections)]
+            pipes = [start_worker(work, cleanup) for _ in range(connections)]
             begins, ends = zip(*collect(pipes, started))
         return started(), started() * self.size / MIB / (max(ends) - min(begins))
 
