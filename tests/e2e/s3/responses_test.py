@@ -2,6 +2,7 @@
 """Responses have the headers and elements that Amazon documents, and no others that a client chose."""
 
 import hashlib
+import os
 import unittest
 from unittest import mock
 
@@ -37,6 +38,22 @@ class ResponsesTest(RequestCase):
         self.put(f"{self.bucket}/k", b"old", "--meta", "set-cookie=a=1", "--meta", "content-length=1")
         response = self.ok("GET", "k")
         self.assertEqual((response.headers["Set-Cookie"], response.headers.get_all("Content-Length")), (None, ["3"]))
+
+    def test_ranges_in_chunks_that_the_first_lookup_leaves_out(self):
+        parts = [os.urandom(5 << 20), os.urandom(5 << 20), os.urandom(100_000)]
+        data, upload = b"".join(parts), self.begin("k")
+        self.assert_ok(self.complete("k", upload, [self.part("k", upload, *part) for part in enumerate(parts, 1)]))
+        last = len(data) - 1
+        for query, headers, wanted in (
+                (None, {"Range": "bytes=-8"}, data[-8:]),
+                (None, {"Range": "bytes=-100001"}, data[-100_001:]),
+                (None, {"Range": "bytes=5242879-5242880"}, data[5242879:5242881]),
+                (None, {"Range": "bytes=5242881-"}, data[5242881:]),
+                (None, {"Range": f"bytes={last}-{last}", "If-Range": OTHER_ETAG}, data),
+                (None, {"Range": f"bytes={last + 1}-", "If-Range": OTHER_ETAG}, data),
+                ({"partNumber": 2}, None, parts[1])):
+            self.assert_same(self.ok("GET", "k", query, headers).body, wanted, str(query or headers))
+        self.assert_error(self.send("GET", "k", headers={"Range": f"bytes={last + 1}-"}), 416, "InvalidRange")
 
     def test_not_modified_repeats_the_cache_headers(self):
         etag = self.store("k", headers={"Cache-Control": "max-age=60", "Expires": FUTURE})
