@@ -24,7 +24,7 @@ struct FrameLengths {
 
 absl::Status SendFrame(ByteStream& stream, const v1::BulkFrame& header, absl::string_view data) {
   std::string front(sizeof(FrameLengths), '\0');
-  header.AppendToString(&front);
+  if (!header.AppendToString(&front)) return absl::InternalError("a frame's header is invalid");
   const size_t header_bytes = front.size() - sizeof(FrameLengths);
   CHECK_LE(data.size(), kBulkPayloadBytesMax);
   if (header_bytes > kBulkHeaderBytesMax)
