@@ -146,7 +146,8 @@ class GroupLayoutTest : public ::testing::Test {
 
   absl::Status Apply(const v1::shardctl_log::Command& command) {
     v1::shardctl_log::Result result;
-    result.ParseFromString(machine_.Apply(RaftIndex(++index_), command.SerializeAsString()));
+    EXPECT_TRUE(
+        result.ParseFromString(machine_.Apply(RaftIndex(++index_), command.SerializeAsString())));
     return result.code() == 0 ? absl::OkStatus()
                               : MakeError(static_cast<v1::Reason>(result.reason()), result.text());
   }

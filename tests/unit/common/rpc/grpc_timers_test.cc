@@ -34,7 +34,13 @@ extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
   return static_cast<int>(result);
 }
 
-extern "C" int gettimeofday(timeval* time, void* /*zone*/) noexcept {
+#if __GLIBC_PREREQ(2, 31)
+using TimeZonePointer = void*;
+#else
+using TimeZonePointer = struct timezone*;
+#endif
+
+extern "C" int gettimeofday(timeval* time, TimeZonePointer /*zone*/) noexcept {
   timespec now = {};
   const int result = clock_gettime(CLOCK_REALTIME, &now);
   *time = {.tv_sec = now.tv_sec, .tv_usec = now.tv_nsec / 1000};

@@ -191,7 +191,8 @@ TEST(RawBlockCodecTest, ReadsUnpackedChecksumsAndSkipsUnknownFields) {
   fields.AddFixed32(3, 111);
   fields.AddVarint(1000, 5);
   fields.AddFixed64(1001, 5);
-  fields.AddLengthDelimited(1002)->assign(5000, 'x');
+  const std::string unknown(5000, 'x');
+  fields.AddLengthDelimited(1002, unknown);
   fields.AddFixed32(3, 222);
   fields.AddLengthDelimited(15, "data");
   std::string bytes;

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/shardctl/core/config_machine.h"
 
+#include <google/protobuf/stubs/common.h>
+#if GOOGLE_PROTOBUF_VERSION < 4022000
 #include <google/protobuf/stubs/logging.h>
+#endif
 
 #include <functional>
 #include <string>
@@ -320,7 +323,9 @@ TEST_F(ConfigMachineImageTest, DamagedImagesAreRefusedWhole) {
 }
 
 TEST_F(ConfigMachineImageTest, NoFlippedOrMissingByteBreaksAnInvariant) {
+#if GOOGLE_PROTOBUF_VERSION < 4022000
   const google::protobuf::LogSilencer quiet;  // damaged strings are the point here
+#endif
   constexpr uint64_t kSeed = 7;
   Rng rng(kSeed);
   for (int i = 0; i < 20'000; ++i) {
