@@ -11,10 +11,6 @@ if(BALLAST_GRPC)
     SOURCES connection.cc directory.cc login_gate.cc lookup.cc probe.cc stream.cc sync.cc
     ALONE resolver.cc
     DEPS s3_configuration s3_ldap_records OpenSSL::SSL PkgConfig::LDAP)
-  include(CheckCXXSymbolExists)
-  check_cxx_symbol_exists(res_nquery resolv.h BALLAST_LIBC_HAS_RESOLVER)
-  if(NOT BALLAST_LIBC_HAS_RESOLVER)  # before glibc 2.34
-    target_link_libraries(s3_ldap PUBLIC resolv)
-  endif()
+  target_link_libraries(s3_ldap PUBLIC resolv)  # needed before glibc 2.34; otherwise the linker drops it
   target_link_libraries(s3_endpoint PUBLIC s3_ldap)
 endif()
