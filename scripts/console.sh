@@ -26,6 +26,8 @@ test_console() {
     isolated=()
   fi
   [ -n "${BALLAST_FULL:-}" ] || echo "[  OMITTED ] the cases tagged @full: needs ./dev test --full"
+  # The default is a directory in /tmp for each user id, and in the namespace every user has the id 0.
+  local -x PWTEST_CACHE_DIR="$BALLAST_TOP/build/playwright"
   (cd console && "${isolated[@]}" npm run --silent test </dev/null)
 }
 

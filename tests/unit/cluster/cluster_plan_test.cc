@@ -8,6 +8,7 @@
 #include "common/base/rng.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/message_text.h"
 
 namespace ballast::standalone {
 namespace {
@@ -365,7 +366,7 @@ TEST(PlanAbsentServersTest, OnlyTheNodesOwnServersThatDoNotRunFollowIt) {
   const auto requests = PlanAbsentServers(registry, node, {"running"});
   ASSERT_EQ(requests.size(), 1U);
   EXPECT_EQ(
-      requests[0].ShortDebugString(),
+      testing::MessageText(requests[0]),
       R"(server_id: "replaced" address: "10.0.0.9:7403" zone: "b" boot_epoch: 5 name: "/disk")");
   node.set_zone("rack");
   EXPECT_EQ(PlanAbsentServers(registry, node, {"running"}).size(), 2U);

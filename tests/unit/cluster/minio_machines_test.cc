@@ -20,7 +20,7 @@ namespace {
 
 using s3::importer::minio::FileResult;
 using s3::importer::minio::FileStep;
-using testing::HasSubstr;
+using ::testing::HasSubstr;
 
 // As planned on the host h2.
 std::string Planned(const std::vector<std::string>& urls, const std::string& listen = ":9000",
@@ -37,7 +37,7 @@ TEST(ConversionNotesTest, ANoteOfManyBucketsDisplacesNoOther) {
   for (size_t i = 0; i < notes.size(); ++i) notes[i] = absl::StrCat("b", i, ": version ids: new");
   notes.emplace_back("z: notifications: left out");
   EXPECT_THAT(SelectConversionNotes(notes),
-              testing::ElementsAre(notes.front(), notes.back(), "the log has more notes"));
+              ::testing::ElementsAre(notes.front(), notes.back(), "the log has more notes"));
   notes.resize(3);
   EXPECT_EQ(SelectConversionNotes(notes), notes);
 }
@@ -87,7 +87,7 @@ TEST(MinioSafetyTest, WaitsForCopiesAndVotersButNotForSpace) {
   }
 }
 
-class MinioFilesTest : public testing::Test {
+class MinioFilesTest : public ::testing::Test {
  protected:
   MinioFilesTest() {
     Write("/files/key/xl.meta", "meta");
@@ -104,7 +104,7 @@ class MinioFilesTest : public testing::Test {
     return s3::importer::minio::RunStep(&disks_, {kind, Remote(path), MiB(8)});
   }
 
-  const std::string disk_ = absl::StrCat(testing::TempDir(), "minio-", MakeSeed());
+  const std::string disk_ = absl::StrCat(::testing::TempDir(), "minio-", MakeSeed());
   MinioFileService service_;
   const std::unique_ptr<GrpcServer> server_ = *GrpcServer::Start("127.0.0.1:0", {&service_});
   client::Cancellation cancel_;
@@ -123,7 +123,7 @@ TEST_F(MinioFilesTest, ReadsMoreThanFitsInAMessageOrACall) {
     EXPECT_EQ(read, bytes.substr(offset, 100));
   }
   const std::vector<FileStep> steps(600, FileStep{FileStep::kList, Remote("/files/key")});
-  EXPECT_THAT(disks_.Run(steps).back().directory.subdirectories, testing::ElementsAre("data"));
+  EXPECT_THAT(disks_.Run(steps).back().directory.subdirectories, ::testing::ElementsAre("data"));
   EXPECT_TRUE(absl::IsNotFound(Step(FileStep::kList, "/files/other").status));
 }
 

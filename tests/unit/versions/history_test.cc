@@ -5,6 +5,7 @@
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/shard_rebase.h"
 #include "services/master/metadata/version_commands.h"
+#include "tests/support/message_text.h"
 #include "tests/support/version_model.h"
 #include "tests/unit/versions/version_fixture.h"
 
@@ -314,7 +315,7 @@ TEST_F(HistoryTest, UsageCountsVersionsAndParts) {
   }
   for (int round = 0; round < 2; ++round, Reload()) {
     EXPECT_EQ(
-        UsageOf(machine, "b").ShortDebugString(),
+        testing::MessageText(UsageOf(machine, "b")),
         "objects: 1 object_bytes: 3 noncurrent_versions: 1 noncurrent_bytes: 2 delete_markers: 1 "
         "uploads: 1 upload_bytes: 70");
   }

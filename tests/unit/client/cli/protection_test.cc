@@ -2,6 +2,7 @@
 // The subcommand `protection`, and the updates of the settings that it makes.
 #include "client/admin/protection.h"
 
+#include "tests/support/message_text.h"
 #include "tests/support/status_matchers.h"
 #include "tools/ballast/cli_options.h"
 #include "tools/ballast/output/protection_text.h"
@@ -20,7 +21,7 @@ std::string PlannedUpdate(const std::string& bucket, const std::string& erasure,
   v1::Protection protection = ParseErasure(erasure).value();
   protection.set_bucket(bucket);
   const auto request = PlanProtection(now, protection, failures);
-  return request.ok() ? request->ShortDebugString() : std::string(request.status().message());
+  return request.ok() ? testing::MessageText(*request) : std::string(request.status().message());
 }
 
 TEST(PlanProtectionTest, TheStoresFailuresAreItsDefaultReplicas) {

@@ -2,7 +2,9 @@
 #include "common/cli/command_line.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
+#include <cstdlib>
 #include <fstream>
 
 #include "gmock/gmock.h"
@@ -13,6 +15,15 @@ namespace {
 
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+
+// Unique to the process, as other users may run this test too. The file is removed at the exit.
+const std::string& ConfigPath() {
+  static const auto* const path = [] {
+    std::atexit([] { unlink(ConfigPath().c_str()); });
+    return new std::string(::testing::TempDir() + "command_line_" + std::to_string(getpid()));
+  }();
+  return *path;
+}
 
 struct Program {
   CommandLine line{"tool", "A tool.", "BALLAST_TESTTOOL"};
@@ -167,7 +178,7 @@ TEST(CommandLineTest, OneArgumentIsOneValueByteForByte) {
 }
 
 TEST(CommandLineTest, VariablesAndFilesGiveValuesByteForByte) {
-  const std::string path = ::testing::TempDir() + "/command_line_texts.toml";
+  const std::string& path = ConfigPath();
   for (const std::string& text : FreeTexts()) {
     setenv("BALLAST_TESTTOOL_NOTE", text.c_str(), 1);
     setenv("BALLAST_TESTTOOL_LISTEN", text.c_str(), 1);
@@ -197,7 +208,7 @@ TEST(CommandLineTest, VariablesAndFilesGiveValuesByteForByte) {
 }
 
 TEST(CommandLineTest, AConfigFileThatSaysNothingKnownIsRefusedWithItsLine) {
-  const std::string path = ::testing::TempDir() + "/command_line_wrong.toml";
+  const std::string& path = ConfigPath();
   for (const char* text : {"\nlisten = h:1", "\n[run]x", "\n[dance]\nlisten = 1", "\njson = maybe",
                            "\n[run]\nlisten", "\n[run]\nlisten = \"a", "\n[run]\nlisten = [a, b]",
                            "\n[run]\nlisten =", "\n[run]\nlisten = 'a' b"}) {
@@ -239,7 +250,7 @@ TEST(CommandLineTest, ErrorsShowWhatWasGivenAndNothingThatATerminalObeys) {
 }
 
 TEST(CommandLineTest, ConfigFileThenEnvironmentFillWhatIsNotGiven) {
-  const std::string path = ::testing::TempDir() + "/command_line_test.toml";
+  const std::string& path = ConfigPath();
   std::ofstream(path) << "[run]\ncount = 9\n";
   setenv("BALLAST_TESTTOOL_LISTEN", "from-env:1", 1);
   setenv("BALLAST_TESTTOOL_COUNT", "4", 1);

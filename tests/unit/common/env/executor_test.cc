@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/env/executor.h"
 
+#include <dlfcn.h>
 #include <linux/futex.h>
 #include <pthread.h>
 #include <sys/syscall.h>
@@ -101,6 +102,7 @@ TEST(SteadyConditionTest, DoesNotWaitByTheWallClock) {
   if (!std::ifstream("/proc/self/syscall").good()) {
     GTEST_SKIP() << "the kernel does not tell what a thread waits for";
   }
+  if (dlsym(RTLD_DEFAULT, "pthread_cond_clockwait") == nullptr) GTEST_SKIP() << "needs glibc 2.30";
   absl::Mutex mu;
   SteadyCondition changed;
   bool over = false;
