@@ -8,6 +8,7 @@
 #include "common/rpc/bulk_limits.h"
 #include "common/rpc/dialing.h"
 #include "common/rpc/grpc_process.h"
+#include "common/rpc/keepalive.h"
 #include "common/rpc/patience.h"
 #include "common/types/limits.h"
 
@@ -56,9 +57,7 @@ std::shared_ptr<grpc::Channel> MakeBulkChannel(const std::string& address,
   args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   // Retries belong to those who know what a half-written chunk means; gRPC's would buffer for them.
   args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
-  args.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kPingAfterMs);
-  args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, static_cast<int>(kPingTimeoutMs * PatienceFactor()));
-  args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+  SetKeepalive(args, kPingAfterMs, static_cast<int>(kPingTimeoutMs * PatienceFactor()));
   // The least back-off is also what a connection attempt may take.
   const int connect_ms =
       static_cast<int>(absl::ToInt64Milliseconds(AdaptedTimeout(connect_timeout)));

@@ -8,6 +8,7 @@
 #include "common/rpc/grpc_log.h"
 #include "common/rpc/grpc_process.h"
 #include "common/rpc/grpc_server.h"
+#include "common/rpc/keepalive.h"
 #include "common/types/limits.h"
 
 namespace ballast {
@@ -20,10 +21,8 @@ grpc::ChannelArguments ControlChannelArguments(absl::Duration silence_max) {
   args.SetMaxReceiveMessageSize(static_cast<int>(kMessageBytesMax));
   args.SetMaxSendMessageSize(static_cast<int>(kMessageBytesMax));
   const int third_ms = static_cast<int>(absl::ToInt64Milliseconds(silence_max / 3));
-  args.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 2 * third_ms);
-  args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, third_ms);
+  SetKeepalive(args, 2 * third_ms, third_ms);
   args.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);  // see grpc_server.cc
-  args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // callers do that; gRPC would keep a copy of each call
   args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   // Servers come back within seconds; the default would wait up to two minutes.

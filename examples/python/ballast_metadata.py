@@ -31,6 +31,7 @@ _CHANNEL_OPTIONS = [
     ("grpc.min_reconnect_backoff_ms", 3000),     # in spite of its name: what one attempt may take
     ("grpc.keepalive_time_ms", 1200),            # a server that is stopped is given up after some 3 s
     ("grpc.keepalive_timeout_ms", 2000),
+    ("grpc.http2.ping_timeout_ms", 2000),        # the same for newer versions of gRPC
     ("grpc.http2.max_pings_without_data", 0),
 ]
 

@@ -13,6 +13,7 @@ is then asked for it. Needs Debian's python3-grpcio and python3-protobuf.
 """
 
 import argparse
+import inspect
 import os
 import sys
 
@@ -180,10 +181,12 @@ def run(arguments):
         metadata.append((CLUSTER_ID_METADATA, cluster.cluster_id))
     service, method = arguments.symbol.split("/", 1)
     reflection.learn(service)
+    with_defaults = "always_print_fields_with_no_presence"  # protobuf 5.26 and later
+    if with_defaults not in inspect.signature(json_format.MessageToJson).parameters:
+        with_defaults = "including_default_value_fields"
     for reply in reflection.call(service, method, arguments.json or ["{}"], metadata):
-        print(json_format.MessageToJson(reply, including_default_value_fields=True,
-                                        preserving_proto_field_name=True,
-                                        descriptor_pool=reflection.pool))
+        print(json_format.MessageToJson(reply, preserving_proto_field_name=True,
+                                        descriptor_pool=reflection.pool, **{with_defaults: True}))
 
 
 def main():
