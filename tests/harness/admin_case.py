@@ -62,7 +62,7 @@ def fill(message, fields):
             getattr(message, name).extend(one.encode() for one in value)
         elif field.type == field.TYPE_BYTES:
             setattr(message, name, value.encode() if isinstance(value, str) else value)
-        elif field.label != field.LABEL_REPEATED and isinstance(value, dict) and value:
+        elif isinstance(value, dict) and value and hasattr(getattr(message, name), "DESCRIPTOR"):  # not a map
             fill(getattr(message, name), value)
         else:
             json_format.ParseDict({name: value}, message)

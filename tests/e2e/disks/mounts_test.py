@@ -28,6 +28,11 @@ class MountsTest(DiskCase):
     def mount(disk):
         run("mount", "-t", "tmpfs", "-o", "size=200m", "none", disk)
 
+    @staticmethod
+    def remount(disk, option):
+        """Without a source, mount would repeat the present options, whose uid is invalid in a user namespace."""
+        run("mount", "-t", "tmpfs", "-o", f"remount,{option}", "none", disk)
+
     def test_an_empty_mount_point_is_not_taken_for_a_new_disk(self):
         self.assertEqual(self.redundancy()["summary"], "survives the loss of any 1 disk")
         run("umount", "--lazy", self.first)
@@ -75,7 +80,7 @@ class MountsTest(DiskCase):
 
     def test_a_read_only_disk_is_failed_and_named(self):
         self.stop()
-        run("mount", "-o", "remount,ro", self.first)
+        self.remount(self.first, "ro")
         self.assertIn(f"{self.first} has failed", self.run_on(*self.disks))
         self.assertIn("Read-only file system", self.ask("status", "-v"))
         self.assert_files(self.client)
@@ -85,7 +90,7 @@ class MountsTest(DiskCase):
         self.assert_suffice(self.first)
         self.put("late")
         self.stop()
-        run("mount", "-o", "remount,ro", self.first)
+        self.remount(self.first, "ro")
         self.run_on(*self.disks)
         self.assert_suffice(self.second)
         self.assertEqual(self.get("late"), b"value")
@@ -98,7 +103,7 @@ class MountsTest(DiskCase):
         self.stop()
         self.run_on(*self.disks, "--metadata", failed, other)
         self.stop()
-        run("mount", "-o", "remount,ro", failed)
+        self.remount(failed, "ro")
         self.assertIn(f"{failed} has failed", self.run_on(*self.disks))
         self.stop()
         self.run_on(*self.disks, "--degraded", "--metadata", other)
@@ -110,7 +115,7 @@ class MountsTest(DiskCase):
     def test_a_disk_without_free_inodes_does_not_prevent_the_start(self):
         self.stop()
         space = os.statvfs(self.first)
-        run("mount", "-o", f"remount,nr_inodes={space.f_files - space.f_ffree}", self.first)
+        self.remount(self.first, f"nr_inodes={space.f_files - space.f_ffree}")
         self.assertIn("DEGRADED", self.run_on(*self.disks))
         self.assert_files(self.client)
         self.put("late")

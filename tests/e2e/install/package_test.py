@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """cmake --install, the .deb and the tarball, without changing this machine. See also clean_root_test.py."""
 
+import os
 import re
 import shutil
 import unittest
@@ -10,10 +11,18 @@ from cluster_case import BINARIES, TOP, full_only, without_sanitizers
 from console_case import Page, console_url
 from store_case import FILES, StoreCase
 
+CONDA_VARIABLES = ("CMAKE_PREFIX_PATH", "PKG_CONFIG_LIBDIR", "CXXFLAGS", "LDFLAGS")
+
 
 @without_sanitizers
 class PackageTest(StoreCase):
     TIMEOUT_SECONDS = 900
+
+    def setUp(self):
+        super().setUp()
+        if "CMAKE_PREFIX_PATH" in os.environ:  # conda-forge's toolchain, which a consumer must use too
+            self.environment.update({name: os.environ[name] for name in CONDA_VARIABLES if name in os.environ},
+                                    PATH=f"{BINARIES}:{os.environ['PATH']}", CXX="clang++")
 
     def test_the_cmake_package_finds_what_it_links(self):
         self.call("cmake", "--install", BINARIES.parent, "--component", "development", "--prefix", "library")

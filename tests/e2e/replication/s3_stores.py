@@ -22,6 +22,9 @@ from local_cluster import free_ports
 COMPARED = ("ContentType", "CacheControl", "ContentEncoding", "ContentDisposition", "ContentLanguage", "ObjectLockMode",
             "ObjectLockRetainUntilDate")
 MARKER = "marker"
+# From version 1.36, boto3 sends checksum headers that some of these stores refuse.
+NO_DEFAULT_CHECKSUMS = {name: "when_required" for name in Config.OPTION_DEFAULTS
+                        if name in ("request_checksum_calculation", "response_checksum_validation")}
 WAIT_LIMIT = os.environ.get("BALLAST_WAIT_LIMIT", "5m")
 
 
@@ -44,7 +47,7 @@ class Store:
         s3 = boto3.client("s3", endpoint_url=self.url, region_name="us-east-1", aws_access_key_id=key,
                           aws_secret_access_key=secret,
                           config=Config(signature_version="s3v4", proxies={}, retries={"total_max_attempts": 1},
-                                        read_timeout=CALL_SECONDS))
+                                        read_timeout=CALL_SECONDS, **NO_DEFAULT_CHECKSUMS))
         s3.meta.events.unregister("before-call.s3", add_expect_header)  # stalls MinIO after an empty upload
         return s3
 
