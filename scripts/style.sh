@@ -7,9 +7,22 @@ sources() { git ls-files -z --cached --others --exclude-standard -- "$@"; }
 
 run_fmt() {
   install_packages scripts/packages/lint.txt
+  local obstacle
+  obstacle=$("$PYTHON" -B tests/lint/tool_versions.py clang-format)
   case "${1:-}" in
-    "") sources '*.cc' '*.h' '*.c' | xargs -0 -P "$(nproc)" -n 20 clang-format -i ;;
+    "")
+      if [ -n "$obstacle" ]; then
+        say "clang-format: $obstacle; formatting only the changed files"
+        changed_files | sed -zn '/\.\(cc\|h\|c\)$/p' | xargs -0 -r clang-format -i
+      else
+        sources '*.cc' '*.h' '*.c' | xargs -0 -P "$(nproc)" -n 20 clang-format -i
+      fi
+      ;;
     --check)
+      if [ -n "$obstacle" ]; then
+        say "clang-format: skipped: $obstacle"
+        return
+      fi
       sources '*.cc' '*.h' '*.c' | xargs -0 -P "$(nproc)" -n 20 clang-format --dry-run -Werror ||
         die "some files are not formatted: ./dev fmt"
       ;;

@@ -380,8 +380,9 @@ class DocumentTest(S3Case):
         """Every operation that boto3 knows, with the least that it needs, on a bucket of its own."""
         def least(shape):
             if shape.type_name == "structure":
-                return {name: least(shape.members[name]) for name in shape.required_members}
-            return {"list": [], "integer": 1, "boolean": False}.get(shape.type_name, "k")
+                names = list(shape.members)[:1] if shape.metadata.get("union") else shape.required_members
+                return {name: least(shape.members[name]) for name in names}
+            return {"list": [], "integer": 1, "boolean": False}.get(shape.type_name, "k" * shape.metadata.get("min", 1))
 
         answered = set()
         for method, name in self.client.meta.method_to_api_mapping.items():

@@ -7,6 +7,7 @@ if there are findings.
 """
 
 import hashlib
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -14,6 +15,7 @@ from typing import Callable
 
 from clang_tidy import ClangTidy, cache_directory
 from file_selection import EXEMPT, all_files, language, new_files
+from tool_versions import obstacle
 
 TOP = Path(__file__).resolve().parents[2]
 BUILD = TOP / "build/release"
@@ -79,6 +81,13 @@ def mypy(files: list[Path]) -> str:
                    for directory in sorted({file.parent for file in files}))
 
 
+def report_skipped(linter: str, reason: str) -> None:
+    print(f"{linter}: skipped: {reason}", flush=True)
+    if summary := os.environ.get("BALLAST_SKIPPED"):  # of ./dev test
+        with open(summary, "a") as file:
+            file.write(f"{linter}: {reason}\n")
+
+
 def main(names: list[str]) -> int:
     only_formatted = []
     if names[:1] == ["--changed"]:
@@ -105,7 +114,9 @@ def main(names: list[str]) -> int:
     ]
     failed = False
     for name, selected, linter in linters:
-        if selected:
+        if selected and (reason := obstacle(name)):
+            report_skipped(name, reason)
+        elif selected:
             findings = linter(selected)
             print(f"{findings}{name}: {'FAILED' if findings else 'passed'} (files: {len(selected)})", flush=True)
             failed |= bool(findings)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each linter finds a planted mistake. Not run by ctest, because linting builds in build/release."""
 
+import os
 import subprocess
 import sys
 import tempfile
@@ -9,9 +10,14 @@ from pathlib import Path
 
 from file_selection import new_files
 from lint import TOP
+from tool_versions import obstacle
 
 CLEAN_HEADER = "#pragma once\n\ninline bool Same(int a, int b) { return a == b; }\n"
 BAD_HEADER = CLEAN_HEADER.replace("a == b", "a == a")
+CXX_FINDINGS = {
+    "clang-format": ["clang-format-violations"],
+    "clang-tidy": ["misc-redundant-expression", "bugprone-use-after-move", "clang-analyzer-core.NullDereference"],
+}
 
 
 class LintTest(unittest.TestCase):
@@ -25,9 +31,9 @@ class LintTest(unittest.TestCase):
         path.write_text(text)
         return path
 
-    def lint(self, *files, finds=()):
-        done = subprocess.run([sys.executable, "-B", TOP / "tests/lint/lint.py", *files],
-                              capture_output=True, text=True)
+    def lint(self, *files, finds=(), **environment):
+        done = subprocess.run([sys.executable, "-B", TOP / "tests/lint/lint.py", *files], capture_output=True,
+                              text=True, env={**os.environ, "BALLAST_SKIPPED": "", **environment})
         self.assertEqual(done.returncode, 1 if finds else 0, done.stdout + done.stderr)
         for finding in finds:
             self.assertIn(finding, done.stdout)
@@ -45,12 +51,22 @@ class LintTest(unittest.TestCase):
                   self.write("source.cc", "#include <string>\n"
                              "int  Moved(std::string a) { auto b = std::move(a); return a.size(); }\n"
                              "int Null() { int* p = nullptr; return *p; }\n"),
-                  finds=["SC2086", "E501", "no-untyped-def", "clang-format-violations", "misc-redundant-expression",
-                         "bugprone-use-after-move", "clang-analyzer-core.NullDereference"])
+                  finds=["SC2086", "E501", "no-untyped-def",
+                         *(finding for linter, findings in CXX_FINDINGS.items() if not obstacle(linter)
+                           for finding in findings)])
+
+    def test_linters_of_another_version_are_reported_as_skipped(self):
+        for linter in CXX_FINDINGS:
+            self.write(f"bin/{linter}", "#!/bin/sh\necho version 3.0\n").chmod(0o755)
+        summary = self.write("skipped.txt", "")
+        self.lint(self.write("alone.h", BAD_HEADER), BALLAST_SKIPPED=str(summary),
+                  PATH=f"{self.directory / 'bin'}:{os.environ['PATH']}")
+        self.assertEqual([line.split(":")[0] for line in summary.read_text().splitlines()], list(CXX_FINDINGS))
 
     def test_exempt_modules_can_be_called(self):
         self.lint(self.write("module.py", "import local_cluster\n\nlocal_cluster.free_ports(1)\n"))
 
+    @unittest.skipIf(obstacle("clang-tidy"), "needs the clang-tidy of the compiler")
     def test_a_changed_header_is_checked_again_if_it_is_selected(self):
         header = self.write("header.h", CLEAN_HEADER)
         source = self.write("source.cc", '#include "header.h"\n')
