@@ -3,7 +3,10 @@
 include(CMakeFindDependencyMacro)
 find_dependency(Threads)
 find_dependency(absl)
-find_dependency(Protobuf)
+find_package(Protobuf CONFIG QUIET)  # from version 22, gRPC loads that file, which conflicts with CMake's module
+if(NOT Protobuf_FOUND)
+  find_dependency(Protobuf MODULE)
+endif()
 find_dependency(gRPC CONFIG)
 find_dependency(spdlog)
 find_dependency(OpenSSL)
