@@ -28,7 +28,7 @@ BANNED = [
      r"tests/.*/grpc_timers_test\.cc$"),  # it replaces the clock
     ("a clock behind common/env/clock.h's back", "steady_clock clock_gettime",
      r"\bsteady_clock\s*::\s*now\b|\bclock_gettime\b",
-     r"common/env/(clock\.cc|semaphore\.h)$|bench/|tests/.*/grpc_timers_test\.cc$"),
+     r"common/env/(clock\.cc|semaphore\.h|steady_waits\.cc)$|bench/|tests/.*/grpc_timers_test\.cc$"),
     ("absl::Now(); deadlines are made by common/rpc/deadline.h", "absl::Now", r"\babsl::Now\s*\(",
      r"common/env/clock\.cc$|bench/|tests/"),
     ("a wait that ends by the wall clock; use common/env/steady_condition.h", "WithTimeout WithDeadline GPR_ Chrono system_clock",
