@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/machines.h"
 #include "client/admin/member_status.h"
 #include "common/base/printable.h"
 
@@ -50,7 +51,9 @@ void AssessRepair(const Groups& groups, bool all_readable, Findings& findings) {
   }
 }
 
-void AssessDisk(const DiskState& disk, const Groups& groups, bool all_groups, Findings& findings) {
+// `stays`: its machine is not being removed.
+void AssessDisk(const DiskState& disk, bool stays, const Groups& groups, bool all_groups,
+                Findings& findings) {
   const Subject subject{Finding::Subject::KIND_DISK, disk.name, disk.server_id};
   size_t drained = 0;
   std::string drain_blocked;
@@ -70,10 +73,11 @@ void AssessDisk(const DiskState& disk, const Groups& groups, bool all_groups, Fi
         Finding::CODE_DISK_DRAINED, Finding::SEVERITY_NOTICE, subject, disk.name + " is drained",
         {"return it to service, or remove it", "ballast servers remove " + ShellWord(disk.name)}));
   } else if (!drain_blocked.empty()) {
-    findings.push_back(
-        MakeFinding(Finding::CODE_DRAIN_BLOCKED, Finding::SEVERITY_NOTICE, subject,
-                    absl::StrCat(disk.name, " cannot finish draining: ", drain_blocked),
-                    {"to return it to service", "ballast undrain " + ShellWord(disk.name)}));
+    findings.push_back(MakeFinding(
+        Finding::CODE_DRAIN_BLOCKED, Finding::SEVERITY_NOTICE, subject,
+        absl::StrCat(disk.name, " cannot finish draining: ", drain_blocked),
+        stays ? Remedy{"to return it to service", "ballast undrain " + ShellWord(disk.name)}
+              : Remedy{}));
   }
   if (!rebalance_blocked.empty()) {
     findings.push_back(MakeFinding(Finding::CODE_REBALANCE_BLOCKED, Finding::SEVERITY_NOTICE,
@@ -91,8 +95,11 @@ Findings AssessMaintenance(const ClusterStatus& status, const std::vector<DiskSt
   Findings findings;
   AssessRepair(groups, all_readable, findings);
   const bool all_groups = groups.size() == ByGroup(status.members).size();
+  const Machines machines(status);
   for (const DiskState& disk : disks) {
-    if (!disk.lost()) AssessDisk(disk, groups, all_groups, findings);
+    const v1::Node* const node = machines.NodeOfServer(disk.server_id);
+    const bool stays = node == nullptr || IsStaying(*node);
+    if (!disk.lost()) AssessDisk(disk, stays, groups, all_groups, findings);
   }
   return findings;
 }

@@ -193,6 +193,10 @@ std::vector<ControllerStatus> AskControllers(MasterApi& api, const std::vector<s
       controllers.back().status = found->status;
     }
   }
+  // Without a voter, only a learner can name the members and their machines.
+  const auto responds = [](const ControllerStatus& one) { return one.status.ok(); };
+  if (absl::c_none_of(controllers, responds))
+    controllers.push_back(*absl::c_find_if(asked, responds));
   return controllers;
 }
 

@@ -90,6 +90,23 @@ std::optional<Finding> AssessSecurity(const ClusterStatus& status) {
                      {unfinished ? "to finish it, run" : "run", "ballast secure"});
 }
 
+Finding AssessLostControllers(const ClusterStatus& status, bool machines_are_silent) {
+  const Subject subject{Finding::Subject::KIND_GROUP, "shard controllers"};
+  if (!machines_are_silent) {
+    return MakeFinding(Finding::CODE_NO_LEADER, Finding::SEVERITY_CRITICAL, subject,
+                       "the shard controllers have no leader, so disks and settings cannot change",
+                       {"start or reconnect a majority of their machines"});
+  }
+  return MakeFinding(
+      Finding::CODE_NO_LEADER, Finding::SEVERITY_CRITICAL, subject,
+      "the voting machines have no majority, so settings cannot change and objects may be "
+      "unavailable",
+      {absl::StrCat(
+          "start or reconnect them; if they are permanently lost, stop a remaining machine "
+          "and run 'ballastd --recover ",
+          status.cluster_id, " DISK...' on it, which can lose the last writes")});
+}
+
 // Whether all objects were examined, and each can be read.
 bool AreAllReadable(const ClusterStatus& status, const GroupCopies& copies) {
   uint64_t shards = 0;
@@ -189,8 +206,8 @@ class Assessment {
     details_.push_back(finding.text());
     Add(finding);
   }
-  void Degraded(Finding::Code code, const std::string& text) {
-    Summarize(MakeFinding(code, Finding::SEVERITY_DEGRADED, {}, text));
+  void Degraded(Finding::Code code, const std::string& text, const Remedy& remedy = {}) {
+    Summarize(MakeFinding(code, Finding::SEVERITY_DEGRADED, {}, text, remedy));
   }
   // What seems lost may hold the only copies of objects that cannot be read.
   Remedy GiveUp(const std::string& first, const std::string& lead_in, std::string command) const {
@@ -205,12 +222,17 @@ class Assessment {
                       result_.two_machines, {"add a third machine to avoid this"}));
     } else if (result_.disk_losses == 0u && !result_.degraded) {
       const bool shared = result_.directory_losses > 0u;
+      std::set<uint64_t> devices;
+      for (const DiskState& disk : disks_) {
+        if (disk.kind == Kind::kWritable) devices.insert(disk.device_id);
+      }
+      const char* const lead_in =
+          devices.size() > 1 ? "run" : "use at least two disks, and then run";
       Add(MakeFinding(Finding::CODE_NOT_REDUNDANT, Finding::SEVERITY_NOTICE, {},
                       absl::StrCat(shared ? "copies share a device, so " : "",
                                    "one disk failure can lose data"),
                       shared ? Remedy{"put each directory on a disk of its own"}
-                             : Remedy{"use at least two disks, and then run",
-                                      "ballast protection --survive 1"}));
+                             : Remedy{lead_in, "ballast protection --survive 1"}));
     }
   }
   // Sharing a device matters only among directories with the same `role`: they hold copies of
@@ -258,7 +280,9 @@ class Assessment {
   }
 
   void AssessObjects(const GroupCopies& copies, const Groups& groups) {
-    if (status_.members.empty()) Unknown("no group of masters is known");
+    if (status_.members.empty()) {
+      Unknown(silent_nodes_.empty() ? "no group of masters is known" : "too few machines respond");
+    }
     uint64_t shards = 0;
     for (const absl::Span<const MemberStatus> members : ByGroup(status_.members)) {
       const uint32_t group = members.front().group;
@@ -343,25 +367,34 @@ class Assessment {
     return silent_nodes_.empty() ? text : std::string(absl::StripPrefix(text, "starting: "));
   }
 
+  // None if a disk or machine has a problem, since its own finding has the remedy.
+  Remedy RemedyForFewDisks(size_t copies) const {
+    const bool all_work = absl::c_all_of(disks_, [](const DiskState& disk) {
+      return disk.kind == Kind::kWritable && !disk.fails_writes;
+    });
+    if (!all_work || copies == 0) return {};
+    return {
+        "add a disk ('ballast disk add') or a machine ('ballast machine add'), or accept less "
+        "protection",
+        absl::StrCat("ballast protection --survive ", copies - 1)};
+  }
+
   // Requires: fatal_ covers the objects only.
   void AssessNewObjects(const NewObjects& new_objects) {
-    if (!status_.controller.ok()) {
-      Add(MakeFinding(Finding::CODE_NO_LEADER, Finding::SEVERITY_CRITICAL,
-                      {Finding::Subject::KIND_GROUP, "shard controllers"},
-                      "the shard controllers have no leader, so disks and settings cannot change",
-                      {"start or reconnect a majority of their machines"}));
-    }
+    if (!status_.controller.ok()) Add(AssessLostControllers(status_, !silent_nodes_.empty()));
     if (!status_.servers.ok()) return Unknown("no master has listed the disks");
     if (!status_.controller.ok()) return Unknown("the shard controllers are unavailable");
     const v1::Settings& settings = status_.registry.settings();
     if (const std::string waiting = WaitingText(); !waiting.empty()) return Unknown(waiting);
     const size_t copies = new_objects.copies;
     if (copies < settings.min_replicas()) {
-      Degraded(Finding::CODE_NEW_OBJECTS_LACK_COPIES, "too few disks can take new objects");
+      Degraded(Finding::CODE_NEW_OBJECTS_LACK_COPIES, "too few disks can take new objects",
+               RemedyForFewDisks(copies));
     } else if (copies < settings.default_replicas()) {
       Degraded(
           Finding::CODE_NEW_OBJECTS_LACK_COPIES,
-          absl::StrCat("new objects get ", copies, " of ", settings.default_replicas(), " copies"));
+          absl::StrCat("new objects get ", copies, " of ", settings.default_replicas(), " copies"),
+          RemedyForFewDisks(copies));
     }
     if (!new_objects.fatal.has_value()) return;
     if (fatal_.directories > 1 && new_objects.fatal->directories == 1 &&

@@ -163,7 +163,7 @@ client::Findings FindPlaintextInEncryptedBuckets(client::Client& client,
         absl::StrCat("the encrypted bucket '", name, "' has ", is_exact ? "" : "at least ",
                      client::Quantity(count.objects, "unencrypted object", "unencrypted objects"),
                      ", such as ", PrintableKey(count.last_key),
-                     ", written by the direct protocol or before the default was set"),
+                     ", written before encryption was turned on or by a client that bypasses S3"),
         {"encrypt the bucket's objects with", "ballast encryption apply " + name}));
   }
   return findings;

@@ -250,8 +250,8 @@ absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& l
     }
     if (!targets.any_may && chunk.placed_as_fragment()) {
       return MakeError(v1::REASON_TOO_FEW_SERVERS,
-                       "every disk holds another fragment of the stripe: add or replace a disk, or "
-                       "remove the lost one, and the stripe is converted to a shorter one");
+                       "every disk already holds a part of this data: add or replace a disk, or "
+                       "remove the lost one, and the data is spread over the remaining disks");
     }
     return targets.any_may
                ? MakeError(v1::REASON_NO_SPACE, "no eligible disk has enough space")

@@ -54,6 +54,9 @@ class RecoveryTest(MachinesCase):
         self.wait_for("b has the whole log", lambda: a.query("status")["members"],
                       lambda members: len({member["durable_index"] for member in members}) == 1)
         a.kill()
+        status = b.run("ballast", "status").stdout
+        self.assertRegex(status, f"(?s)FAILING.*ballastd --recover {self.cluster_id} .*machine a does not respond")
+        self.assertNotRegex(status, "shard|master")
         b.stop()
         b.start("--recover", self.cluster_id)
         self.load.verify(b)

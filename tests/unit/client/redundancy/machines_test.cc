@@ -41,6 +41,38 @@ TEST_F(MachinesStatusTest, ThreeVotersSurviveOneMachineAndLearnersAndSparesAreNo
   EXPECT_EQ(Assess().machine_losses, 1u) << "the role client cannot list nodes";
 }
 
+TEST_F(MachinesStatusTest, TooFewDisksForTheProtectionHaveARemedyUnlessOneIsOnlyAway) {
+  Start("vl", 3);
+  EXPECT_THAT(Assess().warnings,
+              Contains(ContainsRegex("^new objects get 2 of 3 copies; .*ballast disk add.*: "
+                                     "ballast protection --survive 1$")));
+  status_.registry.mutable_settings()->set_default_replicas(2);
+  (*status_.servers)[1].set_fails_writes(true);
+  EXPECT_THAT(Assess().warnings, Not(Contains(HasSubstr("--survive"))));
+}
+
+TEST_F(MachinesStatusTest, ASecondDiskIsAdvisedOnlyToAStoreThatHasNone) {
+  Start("vl", 1);
+  const auto advice = [this] { return FindingLine(Assess().findings.back()); };
+  EXPECT_EQ(advice(), "one disk failure can lose data; run: ballast protection --survive 1");
+  (*status_.servers)[1].set_device_id(1);
+  EXPECT_THAT(advice(), HasSubstr("use at least two disks"));
+}
+
+TEST_F(MachinesStatusTest, TheDiskOfALeavingMachineIsNotOfferedForService) {
+  Start("vvv", 2);
+  std::vector<MaintenanceClient::OfGroup> groups(1);
+  v1::DrainState& drain = *groups[0].maintenance.add_drains();
+  drain.set_server_id("id3");
+  drain.set_blocked("not all servers have reported yet");
+  const auto advice = [&] {
+    return FindingLine(AssessRedundancy(status_, {{1, counts_}}, groups).findings.back());
+  };
+  EXPECT_THAT(advice(), HasSubstr("ballast undrain n3:/d"));
+  status_.nodes[2].set_state(v1::NODE_STATE_LEAVING);
+  EXPECT_EQ(advice(), "n3:/d cannot finish draining: not all servers have reported yet");
+}
+
 TEST_F(MachinesStatusTest, AMachineWithoutADurableKeyDoesNotCount) {
   Start("vvv", 3);
   status_.members[2].status->mutable_node_storage()->mutable_disks(0)->add_lacks(
