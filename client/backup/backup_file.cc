@@ -113,7 +113,11 @@ absl::Status ReplaceBackupFile(FileSystem& fs, const std::string& path,
                                absl::FunctionRef<absl::Status(File&)> write) {
   RETURN_IF_ERROR(CheckReplaceable(fs, path));
   const std::string temporary = absl::StrCat(path, ".", absl::Hex(MakeSeed()), ".tmp");
-  ASSIGN_OR_RETURN(const auto file, fs.Open(temporary, OpenMode::kCreateExclusive));
+  auto created = fs.Open(temporary, OpenMode::kCreateExclusive);
+  if (absl::IsNotFound(created.status())) {
+    return absl::NotFoundError(absl::StrCat("the directory ", ParentPath(path), " does not exist"));
+  }
+  ASSIGN_OR_RETURN(const auto file, std::move(created));
   absl::Cleanup remove = [&] { fs.Remove(temporary).IgnoreError(); };
   RETURN_IF_ERROR(write(*file));
   if (IsCompleteBackup(fs, path) && !IsCompleteBackup(fs, temporary)) {

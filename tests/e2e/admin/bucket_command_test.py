@@ -91,6 +91,7 @@ class BucketCommandTest(AdminCase):
         for mode, expected in (("read", [403, 200]), ("download", [200, 200]), ("off", [403, 403])):
             self.assertIn(f"public {mode}", self.bucket(f"public data {mode}"))
             self.assertEqual(statuses(), expected)
+        self.assertIn("a public ACL of their own stay public", self.notes("bucket public data off"))
         for effect, mode, status in (("Allow", "off", 1), ("Deny", "read", 1), ("Deny", "off", 0)):
             custom = policy(effect, "s3:GetObjectTagging", Principal="*")
             self.set("policy", custom)
@@ -98,7 +99,7 @@ class BucketCommandTest(AdminCase):
             self.assertEqual(self.client.get_bucket_policy(Bucket="data")["Policy"], custom)
 
     def check_removal(self):
-        self.assertIn("still has objects", self.bucket("remove data", status=1))
+        self.assertRegex(self.bucket("remove data", status=1), "still has objects.*ballast bucket usage data")
         self.bucket("remove data/key", status=2)
         self.client.delete_object(Bucket="data", Key="key")
         self.bucket("remove data")

@@ -108,5 +108,10 @@ TEST(BackupFileTest, APowerLossLeavesTheOldOrTheNewFile) {
   }
 }
 
+TEST(BackupFileTest, AMissingDirectoryIsNamed) {
+  MemFileSystem fs;
+  EXPECT_EQ(WriteSampleBackup(fs, "/missing/b").message(), "the directory /missing does not exist");
+}
+
 }  // namespace
 }  // namespace ballast::backup

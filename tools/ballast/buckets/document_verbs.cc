@@ -10,6 +10,7 @@
 #include <string>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "client/master/retry_loop.h"
@@ -106,7 +107,13 @@ class Overview {
 };
 
 absl::Status RunRemove(BucketClient& bucket) {
-  RETURN_IF_ERROR(bucket.Remove());
+  const absl::Status removed = bucket.Remove();
+  if (absl::StrContains(removed.message(), "still has objects")) {
+    return absl::Status(removed.code(), absl::StrCat(removed.message(),
+                                                     "; delete them first ('ballast bucket usage ",
+                                                     bucket.name(), "' counts them)"));
+  }
+  RETURN_IF_ERROR(removed);
   return client::PrintEither(bucket.command(), admin::JsonText({{"bucket", bucket.name()}}),
                              absl::StrCat("bucket ", bucket.name(), " is removed\n"));
 }

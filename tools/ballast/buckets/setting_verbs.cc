@@ -182,6 +182,14 @@ absl::Status RunPublic(BucketClient& bucket, const SettingFlags& flags) {
     if (!acl.empty()) RETURN_IF_ERROR(bucket.Write("acl", acl));
   }
   const std::string block = bucket.Read("publicAccessBlock").value_or("");
+  pugi::xml_document xml;
+  if (flags.mode == "off" &&
+      !apply::LoadXml(xml, block).child("IgnorePublicAcls").text().as_bool()) {
+    client::Note(absl::StrCat(
+        "objects with a public ACL of their own stay public; to override such ACLs, set "
+        "IgnorePublicAcls with 'ballast bucket set ",
+        bucket.name(), " public-access-block FILE'"));
+  }
   return bucket.Print("public", SummarizePublic(bucket.name(), policy, acl, block));
 }
 

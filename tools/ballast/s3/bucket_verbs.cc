@@ -55,7 +55,7 @@ absl::Status RunBucketList(client::Command& command) {
   for (const api::Bucket& bucket : response.buckets()) {
     table.Row({bucket.name(), absl::StrCat(bucket.objects()), FormatBytes(bucket.used_bytes()),
                QuotaText(bucket), bucket.versioning(), LockText(bucket),
-               bucket.default_encryption() ? "default" : "on request", UndoText(bucket)});
+               bucket.default_encryption() ? "by default" : "on request", UndoText(bucket)});
   }
   return client::PrintEither(command, response, table.ToString());
 }
