@@ -39,7 +39,8 @@ def install(scratch):
     git = ["git", f"--git-dir={scratch}/ballast.git", f"--work-tree={TOP}", "-c", "user.name=test", "-c",
            "user.email=test@example.com", "-c", "commit.gpgsign=false"]
     output("git", "init", "--bare", "ballast.git", cwd=scratch)
-    output(*git, "add", ":(glob)*", "client/node", "examples/node", "protos", cwd=TOP)
+    # npm 9 also packs the README of each directory that it passes.
+    output(*git, "add", ":(glob)*", "client/README.md", "client/node", "examples/node", "protos", cwd=TOP)
     output(*git, "commit", "--no-verify", "-m", "snapshot", cwd=TOP)
     output("npm", "pack", "--pack-destination", scratch, cwd=TOP)
     for origin, package in zip(ORIGINS, (next(scratch.glob("*.tgz")), f"git+file://{scratch}/ballast.git")):
