@@ -230,8 +230,9 @@ absl::Status AmqpSession::OnChannelClosed(int code, absl::string_view text) {
     return absl::OkStatus();
   }
   return absl::UnavailableError(
-      absl::StrCat(open_ ? "cannot publish" : "cannot declare the exchange",
-                   "; check exchange and the user's rights (", PrintableText(text), ")"));
+      absl::StrCat(open_ ? "cannot publish; check exchange"
+                         : "cannot declare the exchange; check exchange, exchange_type",
+                   " and the user's rights (", PrintableText(text), ")"));
 }
 
 void AmqpSession::Publish(absl::Span<const BrokerMessage> messages) {
