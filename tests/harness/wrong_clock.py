@@ -39,4 +39,6 @@ def synchronized_while(flag: Path, offset: str) -> dict[str, str]:
         subprocess.run(["cc", "-shared", "-fPIC", f'-DFLAG="{flag}"', "-xc", "-", "-o", library],
                        input=KERNEL, text=True, check=True)
     environment = shifted(offset)
-    return {**environment, "LD_PRELOAD": f"{library} {environment['LD_PRELOAD']}", "BALLAST_IGNORE_CLOCK_SYNC": "0"}
+    # Newer versions of libfaketime also shift the birth times of files, so that the store would look like a copy.
+    return {**environment, "LD_PRELOAD": f"{library} {environment['LD_PRELOAD']}", "BALLAST_IGNORE_CLOCK_SYNC": "0",
+            "NO_FAKE_STAT": "1"}
