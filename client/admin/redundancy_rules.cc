@@ -92,7 +92,11 @@ std::optional<Finding> AssessSecurity(const ClusterStatus& status) {
 
 Finding AssessLostControllers(const ClusterStatus& status, bool machines_are_silent) {
   const Subject subject{Finding::Subject::KIND_GROUP, "shard controllers"};
-  if (!machines_are_silent) {
+  int lead = 0;  // of the voters that respond over those that do not
+  for (const ControllerStatus& controller : status.controllers) {
+    if (controller.role == MemberRole::kVoter) lead += controller.status.ok() ? 1 : -1;
+  }
+  if (!machines_are_silent || lead > 0) {
     return MakeFinding(Finding::CODE_NO_LEADER, Finding::SEVERITY_CRITICAL, subject,
                        "the shard controllers have no leader, so disks and settings cannot change",
                        {"start or reconnect a majority of their machines"});

@@ -51,6 +51,17 @@ TEST_F(MachinesStatusTest, TooFewDisksForTheProtectionHaveARemedyUnlessOneIsOnly
   EXPECT_THAT(Assess().warnings, Not(Contains(HasSubstr("--survive"))));
 }
 
+TEST_F(MachinesStatusTest, RecoveryIsSuggestedOnlyWithoutAMajority) {
+  Start("vvvl", 3);
+  status_.controller = absl::UnavailableError("no leader");
+  for (const size_t down : {0, 1}) {
+    EXPECT_THAT(Assess().warnings, Not(Contains(HasSubstr("--recover")))) << down;
+    status_.members[down].status = absl::UnavailableError("");
+    status_.controllers[down].status = absl::UnavailableError("");
+  }
+  EXPECT_THAT(Assess().warnings, Contains(HasSubstr("ballastd --recover ID DISK...")));
+}
+
 TEST_F(MachinesStatusTest, ASecondDiskIsAdvisedOnlyToAStoreThatHasNone) {
   Start("vl", 1);
   const auto advice = [this] { return FindingLine(Assess().findings.back()); };
