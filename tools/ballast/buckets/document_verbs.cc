@@ -109,9 +109,8 @@ class Overview {
 absl::Status RunRemove(BucketClient& bucket) {
   const absl::Status removed = bucket.Remove();
   if (absl::StrContains(removed.message(), "still has objects")) {
-    return absl::Status(removed.code(), absl::StrCat(removed.message(),
-                                                     "; delete them first ('ballast bucket usage ",
-                                                     bucket.name(), "' counts them)"));
+    client::Note(absl::StrCat("delete the bucket's contents first; 'ballast bucket usage ",
+                              bucket.name(), "' counts them"));
   }
   RETURN_IF_ERROR(removed);
   return client::PrintEither(bucket.command(), admin::JsonText({{"bucket", bucket.name()}}),
