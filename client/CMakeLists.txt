@@ -20,7 +20,7 @@ ballast_library(client_logic
           admin/key_findings.cc admin/node_findings.cc
           admin/compression.cc
           admin/protection.cc admin/new_objects.cc admin/savings.cc admin/server_names.cc admin/status_words.cc object/versions.cc
-          object/history.cc admin/survivor_findings.cc admin/may_stop.cc admin/readiness_gate.cc master/writer_scope.cc
+          object/history.cc admin/store_findings.cc admin/survivor_findings.cc admin/may_stop.cc admin/readiness_gate.cc master/writer_scope.cc
   DEPS client_record_format client_upload common_cli common_env common_retry common_routing common_security common_types)
 
 # How many groups of masters a cluster should have.

@@ -22,6 +22,7 @@
 #include "client/admin/new_objects.h"
 #include "client/admin/node_findings.h"
 #include "client/admin/savings.h"
+#include "client/admin/store_findings.h"
 #include "client/admin/survivor_findings.h"
 #include "common/base/printable.h"
 #include "common/types/metadata_disks.h"
@@ -73,42 +74,6 @@ std::string ListSubject(const std::vector<std::string>& names, absl::string_view
   if (names.size() > kNamesListedMax) return absl::StrCat(names.size(), " directories ", many);
   return absl::StrCat(absl::StrJoin(names.begin(), names.end() - 1, ", "), " and ", names.back(),
                       " ", many);
-}
-
-std::optional<Finding> AssessSecurity(const ClusterStatus& status) {
-  const bool unfinished = status.security_mode == v1::SECURITY_MODE_ENROLLING ||
-                          status.security_mode == v1::SECURITY_MODE_ENCRYPTING;
-  if (!unfinished && !status.accepts_anyone) return std::nullopt;
-  const std::string text =
-      unfinished
-          ? absl::StrCat(
-                "the conversion to a secured cluster is unfinished",
-                status.accepts_anyone ? ", and anyone who reaches its ports has full access" : "")
-          : "the cluster is not secured: anyone who reaches its ports can read and delete "
-            "everything";
-  return MakeFinding(Finding::CODE_NOT_SECURED, Finding::SEVERITY_WARNING, {}, text,
-                     {unfinished ? "to finish it, run" : "run", "ballast secure"});
-}
-
-Finding AssessLostControllers(const ClusterStatus& status, bool machines_are_silent) {
-  const Subject subject{Finding::Subject::KIND_GROUP, "shard controllers"};
-  int lead = 0;  // of the voters that respond over those that do not
-  for (const ControllerStatus& controller : status.controllers) {
-    if (controller.role == MemberRole::kVoter) lead += controller.status.ok() ? 1 : -1;
-  }
-  if (!machines_are_silent || lead > 0) {
-    return MakeFinding(Finding::CODE_NO_LEADER, Finding::SEVERITY_CRITICAL, subject,
-                       "the shard controllers have no leader, so disks and settings cannot change",
-                       {"start or reconnect a majority of their machines"});
-  }
-  return MakeFinding(
-      Finding::CODE_NO_LEADER, Finding::SEVERITY_CRITICAL, subject,
-      "the voting machines have no majority, so settings cannot change and objects may be "
-      "unavailable",
-      {absl::StrCat(
-          "start or reconnect them; if they are permanently lost, stop a remaining machine "
-          "and run 'ballastd --recover ",
-          status.cluster_id, " DISK...' on it, which can lose the last writes")});
 }
 
 // Whether all objects were examined, and each can be read.
@@ -225,18 +190,7 @@ class Assessment {
       Add(MakeFinding(Finding::CODE_TWO_MACHINES, Finding::SEVERITY_NOTICE, {},
                       result_.two_machines, {"add a third machine to avoid this"}));
     } else if (result_.disk_losses == 0u && !result_.degraded) {
-      const bool shared = result_.directory_losses > 0u;
-      std::set<uint64_t> devices;
-      for (const DiskState& disk : disks_) {
-        if (disk.kind == Kind::kWritable) devices.insert(disk.device_id);
-      }
-      const char* const lead_in =
-          devices.size() > 1 ? "run" : "use at least two disks, and then run";
-      Add(MakeFinding(Finding::CODE_NOT_REDUNDANT, Finding::SEVERITY_NOTICE, {},
-                      absl::StrCat(shared ? "copies share a device, so " : "",
-                                   "one disk failure can lose data"),
-                      shared ? Remedy{"put each directory on a disk of its own"}
-                             : Remedy{lead_in, "ballast protection --survive 1"}));
+      Add(AssessLackOfRedundancy(disks_, /*shared=*/result_.directory_losses > 0u));
     }
   }
   // Sharing a device matters only among directories with the same `role`: they hold copies of
@@ -371,18 +325,6 @@ class Assessment {
     return silent_nodes_.empty() ? text : std::string(absl::StripPrefix(text, "starting: "));
   }
 
-  // None if a disk or machine has a problem, since its own finding has the remedy.
-  Remedy RemedyForFewDisks(size_t copies) const {
-    const bool all_work = absl::c_all_of(disks_, [](const DiskState& disk) {
-      return disk.kind == Kind::kWritable && !disk.fails_writes;
-    });
-    if (!all_work || copies == 0) return {};
-    return {
-        "add a disk ('ballast disk add') or a machine ('ballast machine add'), or accept less "
-        "protection",
-        absl::StrCat("ballast protection --survive ", copies - 1)};
-  }
-
   // Requires: fatal_ covers the objects only.
   void AssessNewObjects(const NewObjects& new_objects) {
     if (!status_.controller.ok()) Add(AssessLostControllers(status_, !silent_nodes_.empty()));
@@ -393,12 +335,12 @@ class Assessment {
     const size_t copies = new_objects.copies;
     if (copies < settings.min_replicas()) {
       Degraded(Finding::CODE_NEW_OBJECTS_LACK_COPIES, "too few disks can take new objects",
-               RemedyForFewDisks(copies));
+               RemedyForFewDisks(disks_, copies));
     } else if (copies < settings.default_replicas()) {
       Degraded(
           Finding::CODE_NEW_OBJECTS_LACK_COPIES,
           absl::StrCat("new objects get ", copies, " of ", settings.default_replicas(), " copies"),
-          RemedyForFewDisks(copies));
+          RemedyForFewDisks(disks_, copies));
     }
     if (!new_objects.fatal.has_value()) return;
     if (fatal_.directories > 1 && new_objects.fatal->directories == 1 &&

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/admin/store_findings.h"
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+
+namespace ballast::client {
+
+using v1::Finding;
+
+std::optional<Finding> AssessSecurity(const ClusterStatus& status) {
+  const bool unfinished = status.security_mode == v1::SECURITY_MODE_ENROLLING ||
+                          status.security_mode == v1::SECURITY_MODE_ENCRYPTING;
+  if (!unfinished && !status.accepts_anyone) return std::nullopt;
+  const std::string text =
+      unfinished
+          ? absl::StrCat(
+                "the conversion to a secured cluster is unfinished",
+                status.accepts_anyone ? ", and anyone who reaches its ports has full access" : "")
+          : "the cluster is not secured: anyone who reaches its ports can read and delete "
+            "everything";
+  return MakeFinding(Finding::CODE_NOT_SECURED, Finding::SEVERITY_WARNING, {}, text,
+                     {unfinished ? "to finish it, run" : "run", "ballast secure"});
+}
+
+Finding AssessLostControllers(const ClusterStatus& status, bool machines_are_silent) {
+  const Subject subject{Finding::Subject::KIND_GROUP, "shard controllers"};
+  int lead = 0;  // of the voters that respond over those that do not
+  for (const ControllerStatus& controller : status.controllers) {
+    if (controller.role == MemberRole::kVoter) lead += controller.status.ok() ? 1 : -1;
+  }
+  if (!machines_are_silent || lead > 0) {
+    return MakeFinding(Finding::CODE_NO_LEADER, Finding::SEVERITY_CRITICAL, subject,
+                       "the shard controllers have no leader, so disks and settings cannot change",
+                       {"start or reconnect a majority of their machines"});
+  }
+  return MakeFinding(
+      Finding::CODE_NO_LEADER, Finding::SEVERITY_CRITICAL, subject,
+      "the voting machines have no majority, so settings cannot change and objects may be "
+      "unavailable",
+      {absl::StrCat(
+          "start or reconnect them; if they are permanently lost, stop a remaining machine "
+          "and run 'ballastd --recover ",
+          status.cluster_id, " DISK...' on it, which can lose the last writes")});
+}
+
+Finding AssessLackOfRedundancy(const std::vector<DiskState>& disks, bool shared) {
+  std::set<uint64_t> devices;
+  for (const DiskState& disk : disks) {
+    if (disk.kind == DiskState::Kind::kWritable) devices.insert(disk.device_id);
+  }
+  const char* const lead_in = devices.size() > 1 ? "run" : "use at least two disks, and then run";
+  return MakeFinding(
+      Finding::CODE_NOT_REDUNDANT, Finding::SEVERITY_NOTICE, {},
+      absl::StrCat(shared ? "copies share a device, so " : "", "one disk failure can lose data"),
+      shared ? Remedy{"put each directory on a disk of its own"}
+             : Remedy{lead_in, "ballast protection --survive 1"});
+}
+
+Remedy RemedyForFewDisks(const std::vector<DiskState>& disks, size_t copies) {
+  const bool all_work = absl::c_all_of(disks, [](const DiskState& disk) {
+    return disk.kind == DiskState::Kind::kWritable && !disk.fails_writes;
+  });
+  if (!all_work || copies == 0) return {};
+  return {
+      "add a disk ('ballast disk add') or a machine ('ballast machine add'), or accept less "
+      "protection",
+      absl::StrCat("ballast protection --survive ", copies - 1)};
+}
+
+}  // namespace ballast::client
