@@ -2,7 +2,9 @@
 #pragma once
 
 #include <algorithm>
-#include <condition_variable>
+#include <atomic>
+#include <cstdint>
+#include <mutex>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -11,9 +13,10 @@
 
 namespace ballast {
 
-// Waits with a time limit for something that an absl::Mutex guards. Abseil's own (AwaitWithTimeout,
+// Waits with a time limit for something that a mutex guards. Abseil's own (AwaitWithTimeout,
 // WaitForNotificationWithTimeout) end by the wall clock: one that is set back by an hour in the
-// meantime makes them an hour longer. This one ends by the steady clock.
+// meantime makes them an hour longer. So do those of std::condition_variable if libstdc++ was built
+// for glibc before 2.30, as conda-forge's is. This one ends by the steady clock.
 //
 // Unlike absl::Condition it does not notice changes by itself: whoever changes what is waited for
 // calls NotifyAll, with or without the lock. Waits without a limit are Abseil's business.
@@ -23,22 +26,29 @@ class SteadyCondition {
   template <typename Holds>
   bool WaitFor(absl::Mutex& mu, absl::Duration at_most, const Holds& holds)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu) ABSL_NO_THREAD_SAFETY_ANALYSIS {
-    const SteadyTime end = RealClock().SteadyNow() + std::min(at_most, kWaitMax);
     Lockable lock{mu};
-    while (!holds()) {
-      const absl::Duration left = end - RealClock().SteadyNow();
-      if (left <= absl::ZeroDuration()) {
-        return false;
-      }
-      condition_.wait_for(lock, absl::ToChronoNanoseconds(left));
-    }
-    return true;
+    return WaitUntilItHolds(lock, at_most, holds);
   }
 
-  void NotifyAll() { condition_.notify_all(); }
+  template <typename Holds>
+  bool WaitFor(std::unique_lock<std::mutex>& lock, absl::Duration at_most, const Holds& holds) {
+    return WaitUntilItHolds(lock, at_most, holds);
+  }
+
+  // Until NotifyAll or for `at_most`, with `lock` released. It may also return earlier.
+  template <typename Lock>
+  void WaitOnce(Lock& lock, absl::Duration at_most) {
+    const uint32_t seen = state_.fetch_or(kHasWaiters) | kHasWaiters;
+    lock.unlock();
+    SleepWhile(seen, at_most);
+    lock.lock();
+  }
+
+  void NotifyAll();
 
  private:
   static constexpr absl::Duration kWaitMax = absl::Hours(24 * 365);
+  static constexpr uint32_t kHasWaiters = 1;
 
   // An absl::Mutex as the standard library wants it.
   struct Lockable {
@@ -47,7 +57,24 @@ class SteadyCondition {
     void unlock() ABSL_NO_THREAD_SAFETY_ANALYSIS { mu.Unlock(); }
   };
 
-  std::condition_variable_any condition_;
+  template <typename Lock, typename Holds>
+  bool WaitUntilItHolds(Lock& lock, absl::Duration at_most,
+                        const Holds& holds) ABSL_NO_THREAD_SAFETY_ANALYSIS {
+    const SteadyTime end = RealClock().SteadyNow() + std::min(at_most, kWaitMax);
+    while (!holds()) {
+      const absl::Duration left = end - RealClock().SteadyNow();
+      if (left <= absl::ZeroDuration()) {
+        return false;
+      }
+      WaitOnce(lock, left);
+    }
+    return true;
+  }
+
+  void SleepWhile(uint32_t state, absl::Duration at_most);
+
+  // A futex: twice the number of notifications that found waiters, plus kHasWaiters.
+  std::atomic<uint32_t> state_ = 0;
 };
 
 }  // namespace ballast

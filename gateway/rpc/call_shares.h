@@ -2,8 +2,6 @@
 #pragma once
 
 #include <algorithm>
-#include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <list>
 #include <map>
@@ -11,6 +9,8 @@
 #include <string>
 
 #include "absl/functional/function_ref.h"
+#include "absl/time/time.h"
+#include "common/env/steady_condition.h"
 
 namespace ballast::gateway_rpc {
 
@@ -37,7 +37,7 @@ class CallShares {
       lock.unlock();
       gave_up = gives_up();
       lock.lock();
-      if (!gave_up) entry.woken.wait_for(lock, kPoll, [&entry] { return entry.admitted; });
+      if (!gave_up) entry.woken.WaitFor(lock, kPoll, [&entry] { return entry.admitted; });
     }
     waiting_.remove(&entry);
     return entry.admitted;
@@ -52,13 +52,13 @@ class CallShares {
   }
 
  private:
-  static constexpr std::chrono::milliseconds kPoll{500};
+  static constexpr absl::Duration kPoll = absl::Milliseconds(500);
 
   struct Entry {
     const std::string& share;
     bool is_transfer;
     bool admitted;
-    std::condition_variable woken;
+    SteadyCondition woken;
   };
 
   bool Fits(const Entry& entry) const {
@@ -93,7 +93,7 @@ class CallShares {
     if (entry.is_transfer) ++transfers_;
     ++running_[entry.share];
     entry.admitted = true;
-    entry.woken.notify_one();
+    entry.woken.NotifyAll();
   }
 
   const size_t calls_max_;

@@ -28,11 +28,13 @@ BANNED = [
      r"tests/.*/grpc_timers_test\.cc$"),  # it replaces the clock
     ("a clock behind common/env/clock.h's back", "steady_clock clock_gettime",
      r"\bsteady_clock\s*::\s*now\b|\bclock_gettime\b",
-     r"common/env/(clock\.cc|semaphore\.h|steady_waits\.cc)$|bench/|tests/.*/grpc_timers_test\.cc$"),
+     r"common/env/(clock\.cc|semaphore\.h)$|bench/|tests/.*/grpc_timers_test\.cc$"),
     ("absl::Now(); deadlines are made by common/rpc/deadline.h", "absl::Now", r"\babsl::Now\s*\(",
      r"common/env/clock\.cc$|bench/|tests/"),
-    ("a wait that ends by the wall clock; use common/env/steady_condition.h", "WithTimeout WithDeadline GPR_ Chrono system_clock",
+    ("a wait that ends by the wall clock; use common/env/steady_condition.h",
+     "WithTimeout WithDeadline GPR_ Chrono system_clock wait_for wait_until",
      r"\b(Await|Wait|WaitForNotification|LockWhen|ReaderLockWhen)With(Timeout|Deadline)\s*\(|"
+     r"\bwait_(for|until)\s*\((?!std::chrono::seconds\(0\))|"
      r"\bGPR_CLOCK_REALTIME\b|\b(To|From)Chrono(Time)?\b|\bsystem_clock\b", r"bench/|tests/"),
     ("unseeded chance", "rand BitGen mt19937",
      r"\b(random_device|BitGen|mt19937\w*)\b|(?<![\w.>:])s?rand\s*\(", r"$^"),

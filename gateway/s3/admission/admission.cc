@@ -5,7 +5,6 @@
 #include <array>
 #include <atomic>
 #include <cmath>
-#include <condition_variable>
 #include <list>
 #include <mutex>
 #include <utility>
@@ -14,6 +13,7 @@
 #include "common/env/clock.h"
 #include "common/env/congestion.h"
 #include "common/env/memory_budget.h"
+#include "common/env/steady_condition.h"
 #include "common/metrics/samples.h"
 #include "gateway/s3/admission/core/lane.h"
 #include "gateway/s3/model/errors.h"
@@ -111,7 +111,7 @@ struct AdmissionTicket::State : LaneEntry {
   std::function<size_t()> piece_bytes_max;
   Work work;
   client::TransferMemory buffers;
-  std::condition_variable woken;
+  SteadyCondition woken;
   MeteredLane* lane = nullptr;  // from admission to departure
   absl::Duration waited;
   bool is_open = false;
@@ -120,8 +120,7 @@ struct AdmissionTicket::State : LaneEntry {
   bool listens = false;
 };
 
-// There is no thread of its own: the waiter that is `timekeeper` ticks the lanes. The mutex is the
-// standard one because every request needs a timed wait on the steady clock that allocates nothing.
+// There is no thread of its own: the waiter that is `timekeeper` ticks the lanes.
 struct Admission::State {
   using Ticket = AdmissionTicket::State;
   using Lock = std::unique_lock<std::mutex>;
@@ -135,8 +134,7 @@ struct Admission::State {
   void Tick(Lock& lock);
   bool AwaitStop(absl::Duration timeout) {
     Lock lock(mu);
-    return stopping.wait_for(lock, absl::ToChronoNanoseconds(timeout),
-                             [this] { return stopped.load(); });
+    return stopping.WaitFor(lock, timeout, [this] { return stopped.load(); });
   }
   const AdmissionRefusal* Await(Ticket& ticket, Lock& lock);
 
@@ -147,7 +145,7 @@ struct Admission::State {
   const absl::Duration origin =
       RealClock().WallNow() - absl::UnixEpoch() - RealClock().SteadyNow().SinceOrigin();
   std::atomic<bool> stopped = false;
-  std::condition_variable stopping;
+  SteadyCondition stopping;
   std::atomic<size_t> listeners = 0;
 
   std::mutex mu;  // guards the rest, and the LaneEntry of every ticket that is in a lane
@@ -159,7 +157,7 @@ struct Admission::State {
 };
 
 void Admission::State::Wake(Lane& lane) {
-  for (LaneEntry* const entry : lane.TakeWoken()) static_cast<Ticket*>(entry)->woken.notify_one();
+  for (LaneEntry* const entry : lane.TakeWoken()) static_cast<Ticket*>(entry)->woken.NotifyAll();
 }
 
 void Admission::State::Tick(Lock& lock) {
@@ -210,14 +208,13 @@ const AdmissionRefusal* Admission::State::Await(Ticket& ticket, Lock& lock) {
       Tick(lock);
     } else {
       const SteadyTime until = timekeeper == &ticket ? next_tick : next_poll;
-      ticket.woken.wait_for(
-          lock, absl::ToChronoNanoseconds((queued ? std::min(until, deadline) : until) - now));
+      ticket.woken.WaitOnce(lock, (queued ? std::min(until, deadline) : until) - now);
     }
   }
   waiters.erase(place);
   if (timekeeper == &ticket) {
     timekeeper = waiters.empty() ? nullptr : waiters.back();
-    if (timekeeper != nullptr) timekeeper->woken.notify_one();
+    if (timekeeper != nullptr) timekeeper->woken.NotifyAll();
   }
   const absl::Duration waited = Now() - begun;
   NoteQueueDelay(waited);
@@ -234,8 +231,8 @@ Admission::~Admission() = default;
 void Admission::Stop() {
   const State::Lock lock(state_->mu);
   state_->stopped = true;
-  state_->stopping.notify_all();
-  for (State::Ticket* const ticket : state_->waiters) ticket->woken.notify_one();
+  state_->stopping.NotifyAll();
+  for (State::Ticket* const ticket : state_->waiters) ticket->woken.NotifyAll();
 }
 
 bool Admission::stopped() const { return state_->stopped; }

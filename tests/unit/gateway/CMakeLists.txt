@@ -55,4 +55,4 @@ if(BALLAST_GRPC)
     DEPS admin_methods test_support)
 endif()
 ballast_test(s3_admission_core_test LABEL unit
-  SOURCES s3/admission_lane_test.cc s3/admission_simulation_test.cc DEPS s3_admission_core)
+  SOURCES s3/admission_lane_test.cc s3/admission_simulation_test.cc DEPS common_env s3_admission_core)

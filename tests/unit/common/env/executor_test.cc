@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/env/executor.h"
 
-#include <dlfcn.h>
 #include <linux/futex.h>
 #include <pthread.h>
 #include <sys/syscall.h>
@@ -12,6 +11,7 @@
 #include <fstream>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
@@ -98,11 +98,33 @@ TEST(ThreadExecutorTest, TimersDoNotSleepByTheWallClock) {
       << "a wall clock that is set back would hold the timer up";
 }
 
+TEST(SteadyConditionTest, NoNotificationIsLostAmongWaitersThatTimeOut) {
+  constexpr int kThreads = 4;
+  constexpr int kTurnsEach = 2000;
+  std::mutex mu;
+  SteadyCondition changed;
+  int turn = 0;
+  std::vector<std::thread> threads(kThreads);
+  for (int i = 0; i < kThreads; ++i) {
+    threads[i] = std::thread([&, i] {
+      const absl::Duration limit = i == 0 ? absl::Microseconds(5) : absl::InfiniteDuration();
+      for (int left = kTurnsEach; left > 0; --left) {
+        std::unique_lock<std::mutex> lock(mu);
+        while (!changed.WaitFor(lock, limit, [&] { return turn % kThreads == i; })) continue;
+        ++turn;
+        if (left % 2 == 0) lock.unlock();
+        changed.NotifyAll();
+      }
+    });
+  }
+  for (std::thread& thread : threads) thread.join();
+  EXPECT_EQ(turn, kThreads * kTurnsEach);
+}
+
 TEST(SteadyConditionTest, DoesNotWaitByTheWallClock) {
   if (!std::ifstream("/proc/self/syscall").good()) {
     GTEST_SKIP() << "the kernel does not tell what a thread waits for";
   }
-  if (dlsym(RTLD_DEFAULT, "pthread_cond_clockwait") == nullptr) GTEST_SKIP() << "needs glibc 2.30";
   absl::Mutex mu;
   SteadyCondition changed;
   bool over = false;
