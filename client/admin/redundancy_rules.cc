@@ -369,7 +369,11 @@ class Assessment {
     }
     fatal_.LimitTo(
         AssessVoters(absl::MakeConstSpan(status_.controllers), "shardctl", "shard controllers"));
-    if (single_metadata_copy_) details_.push_back("the metadata has one copy");
+    if (single_metadata_copy_) {
+      details_.push_back("the metadata has one copy");
+    } else if (single_voter_disk_) {
+      details_.push_back("the only voter has its metadata on one disk");
+    }
     if (unknown_.empty() && of_objects > 1 && fatal_.directories > 0 && !at_majority_.empty()) {
       details_.push_back(absl::StrCat("the metadata sets this limit: the ",
                                       absl::StrJoin(at_majority_, " and the "),
@@ -451,8 +455,9 @@ class Assessment {
     if (working + absent < voters.size() && working == voters.size() / 2 + 1) {
       at_majority_.emplace_back(group);
     }
-    single_metadata_copy_ |=
-        voters.size() == 1 && voters.front().size() == 1 && !mirror_short_ && !has_learner;
+    if (voters.size() == 1 && voters.front().size() == 1 && !mirror_short_) {
+      (has_learner ? single_voter_disk_ : single_metadata_copy_) = true;
+    }
     if (working <= voters.size() / 2 && working + incomplete > voters.size() / 2) return {1, 1};
     return LossesOfVoters(voters, (voters.size() + 1) / 2, {});
   }
@@ -557,6 +562,7 @@ class Assessment {
   bool recovering_ = false;  // unreadable objects may still be decoded from quarantined parity
   bool mirror_short_ = false;
   bool single_metadata_copy_ = false;
+  bool single_voter_disk_ = false;  // a learner has a copy, but cannot take over by itself
 };
 
 }  // namespace

@@ -179,7 +179,7 @@ TEST_F(MachinesStatusTest, TwoMachinesAreDescribedOneByOne) {
   Start("vl", 2);
   EXPECT_EQ(Assess().text,
             "survives the loss of machine n2, but not of machine n1; does not survive the loss of "
-            "a disk");
+            "a disk; the only voter has its metadata on one disk");
   EXPECT_EQ(Assess().two_machines,
             "without machine n2, nothing stops; without machine n1, the store stops until it "
             "returns, or until you run 'ballastd --recover ID DISK...' on machine n2, which can "
