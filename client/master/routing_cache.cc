@@ -16,7 +16,8 @@ constexpr absl::Duration kUnownedRetry = absl::Milliseconds(500);
 
 absl::Status NoGroupYet() {
   return absl::FailedPreconditionError(
-      "the cluster has no master group yet; add one with 'ballast group join 1 HOST:PORT'");
+      "the cluster has no master group yet; wait until a new ballastd is ready, or add one with "
+      "'ballast group join 1 HOST:PORT'");
 }
 
 bool IsMember(const GroupMembers& group, absl::string_view address) {
