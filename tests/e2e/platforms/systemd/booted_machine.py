@@ -39,6 +39,7 @@ class BootedMachine(Enclosure):
             "console", ROOT / "usr/bin/systemd-nspawn", "--boot", f"--directory={self.root}", "--register=no",
             f"--machine={self.directory.name}", "--keep-unit", "--link-journal=no", "--resolv-conf=off",
             "--console=read-only", *(f"--bind={self.directory / disk}:/devices/{disk}" for disk in self._disks),
+            "--system-call-filter=adjtimex clock_adjtime",  # without CAP_SYS_TIME, these only read the clock's state
             "--", "systemd.mask=console-getty.service", env={"LD_LIBRARY_PATH": libraries})
 
         def booted():

@@ -169,6 +169,7 @@ class ServiceTest(unittest.TestCase):
         for _ in range(6):
             a.sh("systemctl reset-failed ballast; systemctl restart ballast; systemctl reload ballast")
             self.assert_serves(a)
+        self.assertNotIn("clock.sync_unknown", a.journal())
 
         self.assertEqual(a.sh(f"echo 'lisen = :443' >>{CONFIG}; systemctl reload ballast || echo refused"), "refused")
         poll_until(lambda: "lisen" in a.journal("err"), WAIT_SECONDS, "the error")
