@@ -6,6 +6,7 @@
 #include <numeric>
 #include <set>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/redundancy_rules.h"
 #include "common/base/log.h"
@@ -35,13 +36,14 @@ class ClaimRun {
     for (uint64_t faults = rng().Between(1, 3); faults > 0; --faults) PassingFault();
     client::Redundancy claim = Claim();
     const bool waits_for_health = rng().OneIn(2);
-    for (int polls = 0; polls < 300; ++polls, claim = Claim()) {
-      if (claim.directory_losses > 0u && !(waits_for_health && claim.degraded)) break;
-      cluster_.RunFor(absl::Milliseconds(100));
+    for (;; claim = Claim()) {
+      for (int polls = 0; polls < 300; ++polls, claim = Claim()) {
+        if (claim.directory_losses > 0u && !(waits_for_health && claim.degraded)) break;
+        cluster_.RunFor(absl::Milliseconds(100));
+      }
+      cluster_.Trace("status: " + claim.text);
+      if (WriteUnlessAFaultShows()) break;
     }
-    cluster_.Trace("status: " + claim.text);
-    const uint64_t puts = cluster_.puts() + rng().Between(1, 4);
-    cluster_.RunUntil([&] { return cluster_.puts() >= puts; }, absl::Minutes(1));
     const bool machines = claim.machine_losses > 0u && rng().OneIn(2);
     const std::vector<size_t> victims =
         Draw(machines ? *claim.machine_losses : claim.directory_losses.value_or(0), machines);
@@ -55,6 +57,32 @@ class ClaimRun {
 
  private:
   Rng& rng() { return cluster_.rng(); }
+
+  // The leader may learn of a fault after it has ended: a server misses its heartbeat while it
+  // reconnects, or a writer's report is late. The claim could not include that, and is read again.
+  bool WriteUnlessAFaultShows() {
+    const std::set<ServerIndex> known = FailingServers();
+    const auto shows = [&] { return !absl::c_includes(known, FailingServers()); };
+    const uint64_t puts = cluster_.puts() + rng().Between(1, 4);
+    cluster_.RunUntil([&] { return cluster_.puts() >= puts || shows(); }, absl::Minutes(1));
+    return !shows();
+  }
+
+  // As the leader sees them.
+  std::set<ServerIndex> FailingServers() {
+    std::set<ServerIndex> failing;
+    const master::Leader* const leader =
+        cluster_.master(cluster_.group_of(0).leader().value_or(0))->member().leader();
+    if (leader == nullptr) return failing;
+    for (const v1::RegisteredServer& entry : cluster_.shardctl().registry().servers()) {
+      const ServerIndex server(entry.server_index());
+      if (leader->fleet.liveness.state(server) == master::LivenessState::kSuspect ||
+          leader->safety.FailsWrites(server, leader->Now())) {
+        failing.insert(server);
+      }
+    }
+    return failing;
+  }
 
   // The servers of `count` machines, or so many servers.
   std::vector<size_t> Draw(size_t count, bool machines) {
