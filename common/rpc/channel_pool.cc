@@ -23,7 +23,7 @@ grpc::ChannelArguments ControlChannelArguments(absl::Duration silence_max) {
   const int third_ms = static_cast<int>(absl::ToInt64Milliseconds(silence_max / 3));
   SetKeepalive(args, 2 * third_ms, third_ms);
   args.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);  // see grpc_server.cc
-  args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // callers do that; gRPC would keep a copy of each call
+  args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);   // callers do that; gRPC would keep a copy of each call
   args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   // Servers come back within seconds; the default would wait up to two minutes.
   args.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
