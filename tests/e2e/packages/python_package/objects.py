@@ -5,16 +5,22 @@ import gzip
 import io
 import os
 import pickle
-import resource
+import re
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 import ballast_store as ballast
+from ballast_store import _connection
 from crc32c import crc32c
 
 MIB = 1 << 20
 DATA = os.urandom(3 * MIB + 5)
+
+
+def peak_memory():
+    return int(re.search(r"VmHWM:\s*(\d+) kB", Path("/proc/self/status").read_text())[1]) << 10
 
 
 class ObjectsTest(unittest.TestCase):
@@ -59,11 +65,14 @@ class ObjectsTest(unittest.TestCase):
         self.assertRaises(ballast.NotFound, self.client.stat, "failing")
 
     def test_a_large_transfer_takes_bounded_memory(self):
-        before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-        stored = self.client.put("large", (DATA for _ in range(40)), replicas=1)
-        self.assertEqual(sum(map(len, self.client.stream("large"))), stored.size)
-        self.assertLess((resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before) << 10, stored.size * 2 // 3)
-        self.client.delete("large")
+        # gRPC sizes its receive window by the round-trip time, so on a busy machine the window can exceed the limit.
+        fixed_window = (*_connection._CHANNEL_OPTIONS, ("grpc.http2.bdp_probe", 0))
+        with mock.patch.object(_connection, "_CHANNEL_OPTIONS", fixed_window), ballast.Client(timeout=120) as client:
+            before = peak_memory()
+            stored = client.put("large", (DATA for _ in range(40)), replicas=1)
+            self.assertEqual(sum(map(len, client.stream("large"))), stored.size)
+            self.assertLess(peak_memory() - before, stored.size // 2)
+            client.delete("large")
 
     def test_ranges(self):
         self.client.put("ranges", DATA)
