@@ -217,7 +217,7 @@ class ChunkChecker {
     Bytes whole;
     bool converted = false;  // by servers, and not written by a client
     bool logged = false;
-    // Fragments that have been sound and untrimmed on one disk since the stripe was logged.
+    // Fragments that have been sound, logged and untrimmed on one disk since the stripe was logged.
     std::map<ChunkHandle, DiskId> homes;
   };
   struct Disk {

@@ -119,7 +119,15 @@ void ChunkChecker::CheckNewStripes() {
   ForEachLoggedStripe(log_, [&](ChunkHandle chunk, const master::StripeLayout& layout) {
     const ChunkHandle first(chunk.shard(), layout.first);
     const auto known = stripes_.find(first);
-    if (known != stripes_.end() && known->second.logged) return;
+    if (known != stripes_.end() && known->second.logged) {
+      // The leader drops a location that stays unreported, and may then send a sibling there.
+      std::erase_if(known->second.homes, [&](const auto& home) {
+        const auto record = log_.FindChunk(home.first);
+        return record != nullptr &&
+               (record->FlagsOf(disks_[home.second]->server) & master::ChunkRecord::kLogged) == 0;
+      });
+      return;
+    }
     const auto coded = coded_inline_.find(chunk);
     const std::string* const whole =
         coded == coded_inline_.end() ? BytesOf(chunk) : coded->second.get();

@@ -43,9 +43,10 @@ class StripeSimTest : public ::testing::Test {
                         ::testing::UnitTest::GetInstance()->current_test_info()->name(), "'");
   }
 
-  static void RunUnderFaults(uint64_t seeds, bool real_logs, size_t groups, bool bundles = false) {
-    const auto [first, last] = StripeSeeds(seeds);
-    std::map<std::string, uint64_t> total;
+  using Totals = std::map<std::string, uint64_t>;
+
+  static void RunSeeds(uint64_t first, uint64_t last, bool real_logs, size_t groups, bool bundles,
+                       Totals& total) {
     for (uint64_t seed = first; seed <= last; ++seed) {
       Rng rng(seed * 7919);
       const size_t servers = rng.Between(5, 8);
@@ -82,6 +83,12 @@ class StripeSimTest : public ::testing::Test {
       total["shards migrated"] += cluster.checker().log().migrations();
       for (const auto& [kind, count] : faults.done()) total[kind] += count;
     }
+  }
+
+  static void RunUnderFaults(uint64_t seeds, bool real_logs, size_t groups, bool bundles = false) {
+    const auto [first, last] = StripeSeeds(seeds);
+    Totals total;
+    ASSERT_NO_FATAL_FAILURE(RunSeeds(first, last, real_logs, groups, bundles, total));
     std::cout << "seeds " << first << ".." << last << ":\n";
     for (const auto& [kind, count] : total) std::cout << "  " << count << " x " << kind << "\n";
     if (last - first + 1 < seeds) return;  // a single run may lack any of these
@@ -134,6 +141,12 @@ class StripeSimTest : public ::testing::Test {
 
 TEST_F(StripeSimTest, KeepsItsPromisesUnderFaults) {
   RunUnderFaults(/*seeds=*/Scaled(4, 12), /*real_logs=*/false, /*groups=*/1);
+}
+
+// A fragment is reported so late that its location is dropped, and a sibling is rebuilt beside it.
+TEST_F(StripeSimTest, SeparatesFragmentsThatMeetAfterALateReport) {
+  Totals total;
+  RunSeeds(1036, 1036, /*real_logs=*/false, /*groups=*/1, /*bundles=*/false, total);
 }
 
 TEST_F(StripeSimTest, KeepsItsPromisesWhileShardsMigrate) {
