@@ -17,6 +17,8 @@
 namespace ballast::testing {
 namespace {
 
+constexpr size_t kParityMax = 2;  // of the profiles that ChangeProtectionAtRandom chooses
+
 class StripeSimTest : public ::testing::Test {
  protected:
   StripeSimTest() { SetLogLevel(SimLogs() ? LogLevel::kInfo : LogLevel::kError); }
@@ -41,6 +43,12 @@ class StripeSimTest : public ::testing::Test {
     return absl::StrCat("again: BALLAST_SIM_SEEDS=", seed,
                         " build/release/tests/chunk_sim_test --gtest_filter='StripeSimTest.",
                         ::testing::UnitTest::GetInstance()->current_test_info()->name(), "'");
+  }
+
+  static size_t DisksLeft(const ChunkCluster& cluster) {
+    size_t left = 0;
+    for (size_t i = 0; i < cluster.server_count(); ++i) left += cluster.Lost(i) ? 0 : 1;
+    return left;
   }
 
   using Totals = std::map<std::string, uint64_t>;
@@ -70,6 +78,8 @@ class StripeSimTest : public ::testing::Test {
       cluster.RunFor(absl::Seconds(50));
       faults.Stop();
       total["conversions under faults"] += counts.conversions;
+      // A bundle keeps its parity until its members have as much redundancy in replicas.
+      while (bundles && DisksLeft(cluster) <= kParityMax) cluster.AddServer();
       cluster.RunFor(absl::Seconds(4));
       cluster.Converge();
       ASSERT_EQ(cluster.violation(), "") << Again(seed);
