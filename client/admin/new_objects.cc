@@ -33,6 +33,13 @@ size_t FewestPlaces(const std::vector<uint32_t>& directories, size_t pieces, siz
   return places;
 }
 
+bool IsWritable(const DiskState& disk) { return disk.kind == DiskState::Kind::kWritable; }
+
+bool MayBecomeWritable(const DiskState& disk) {
+  return disk.kind != DiskState::Kind::kDraining && disk.kind != DiskState::Kind::kReplaced &&
+         disk.kind != DiskState::Kind::kRetired;
+}
+
 }  // namespace
 
 NewObjects PredictNewObjects(const ClusterStatus& status, const std::vector<DiskState>& disks,
@@ -41,15 +48,19 @@ NewObjects PredictNewObjects(const ClusterStatus& status, const std::vector<Disk
   std::map<std::string, uint32_t> by_zone;
   std::set<std::pair<uint64_t, std::string>> zones_of_devices;
   std::set<std::string> zones;
-  size_t writable = 0;
+  std::map<std::string, uint32_t> targets_by_zone;
+  size_t targets = 0;
   size_t reliable = 0;
+  // If no disk takes writes, the next objects go to those that recover first.
+  const bool is_stopped = absl::c_none_of(disks, IsWritable);
   for (const DiskState& disk : disks) {
     if (!disk.lost() && disk.kind != DiskState::Kind::kDraining) ++by_zone[disk.zone];
-    if (disk.kind != DiskState::Kind::kWritable) continue;
-    ++writable;
+    if (!(is_stopped ? MayBecomeWritable(disk) : IsWritable(disk))) continue;
+    ++targets;
+    ++targets_by_zone[disk.zone];
     ++by_device[disk.device_id];
     zones_of_devices.emplace(disk.device_id, disk.zone);
-    if (disk.fails_writes) continue;
+    if (is_stopped || disk.fails_writes) continue;
     ++reliable;
     zones.insert(disk.zone);
   }
@@ -57,7 +68,7 @@ NewObjects PredictNewObjects(const ClusterStatus& status, const std::vector<Disk
   NewObjects result;
   result.copies = std::min<size_t>(reliable, settings.default_replicas());
   result.zones = std::min(result.copies, zones.size());
-  if (writable == 0 || settings.default_replicas() == 0) return result;
+  if (targets == 0 || settings.default_replicas() == 0) return result;
 
   // A write with fewer than min_replicas is refused.
   size_t copies = std::min<size_t>(std::max<size_t>({reliable, settings.min_replicas(), 1}),
@@ -75,13 +86,15 @@ NewObjects PredictNewObjects(const ClusterStatus& status, const std::vector<Disk
     fatal.devices = std::min(fatal.devices, std::max(FewestPlaces(devices, pieces, pieces),
                                                      zones_share_no_device ? in_zones : 0));
   };
-  limit(std::min(copies, writable), std::clamp<size_t>(zones.size(), 1, copies));
+  const size_t spread =
+      is_stopped ? FewestPlaces(DescendingCounts(targets_by_zone), copies, copies) : zones.size();
+  limit(std::min(copies, targets), std::clamp<size_t>(spread, 1, copies));
 
   const std::vector<uint32_t> zone_sizes = DescendingCounts(by_zone);
   for (const MaintenanceClient::OfGroup& group : groups) {
     for (const v1::ProtectionState::Profile& rule : group.maintenance.protection().profiles()) {
       const ErasureProfile profile = ErasureProfile::Of(rule);
-      if (!profile.coded() || profile.fragments() > writable) continue;
+      if (!profile.coded() || profile.fragments() > targets) continue;
       limit(profile.parity + 1, FewestPlaces(zone_sizes, profile.parity + 1,
                                              SpreadLimit(zone_sizes, profile.fragments())));
     }

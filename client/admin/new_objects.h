@@ -21,7 +21,7 @@ struct NewObjects {
 
   size_t copies = 0;                          // in a bucket without a protection of its own
   size_t zones = 0;                           // that these copies are in
-  std::optional<Fatal> fatal = std::nullopt;  // none: no disk is known to take writes
+  std::optional<Fatal> fatal = std::nullopt;  // none: no disk may ever take writes
 };
 
 // Without `groups`, erasure coding is not considered. Pure.

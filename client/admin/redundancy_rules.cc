@@ -343,10 +343,13 @@ class Assessment {
           RemedyForFewDisks(disks_, copies));
     }
     if (!new_objects.fatal.has_value()) return;
-    if (fatal_.directories > 1 && new_objects.fatal->directories == 1 &&
-        copies == settings.default_replicas()) {
-      details_.push_back(copies == 1 ? "new objects get one copy"
-                                     : "new objects of some buckets get one copy");
+    if (fatal_.directories > 1 && new_objects.fatal->directories == 1) {
+      if (copies == settings.default_replicas()) {
+        details_.push_back(copies == 1 ? "new objects get one copy"
+                                       : "new objects of some buckets get one copy");
+      } else if (copies == 0) {
+        details_.emplace_back("the next ones may get one copy");
+      }
     }
     fatal_.LimitTo({new_objects.fatal->directories, new_objects.fatal->devices});
   }

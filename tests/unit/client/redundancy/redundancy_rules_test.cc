@@ -258,6 +258,20 @@ TEST_F(RedundancyRulesTest, AFullDiskIsDegradedWhenNewObjectsLoseACopy) {
             "and /d3 are full");
 }
 
+// Disks regain space one at a time, and writes continue as soon as min_replicas of them have.
+TEST_F(RedundancyRulesTest, WithAllDisksFullTheClaimCoversTheFirstObjectsThatFitAgain) {
+  Standalone({1, 2, 3}, 3);
+  SetObjects({0, 0, 0, 7}, {0, 0, 0, 7}, 0);
+  for (v1::ServerStatus& server : *status_.servers) server.set_available_bytes(0);
+  EXPECT_EQ(Assess().text,
+            "DEGRADED: does not survive the loss of a disk; too few disks can take new objects; "
+            "the next ones may get one copy; /d1, /d2 and /d3 are full");
+  status_.registry.mutable_settings()->set_min_replicas(2);
+  EXPECT_EQ(Assess().text,
+            "DEGRADED: survives the loss of any 1 disk; too few disks can take new objects; /d1, "
+            "/d2 and /d3 are full");
+}
+
 TEST(IsDiskFullTest, ADiskIsFullBelowOneChunkOrAShareOfItsCapacity) {
   constexpr uint64_t kMiB = 1 << 20;
   v1::ServerStatus server;
