@@ -120,22 +120,28 @@ void BundleDrainer::Advance(ChunkHandle handle, const Bundle& bundle, Drain& dra
 }
 
 bool BundleDrainer::VerifyReplicas(ChunkHandle member, uint32_t replicas_max, Drain& drain) {
+  const ChunkStatus chunk = *leader_.fleet.FindChunk(member);
+  const uint32_t needed = std::min(chunk.wanted_replicas, replicas_max);
+  // Earlier checks do not justify erasing the parity. A new copy reads the member; otherwise it is verified.
+  if (chunk.replicas.size() < needed) drain.reread.insert(member);
   if (leader_.copies.scheduler.HasChunk(member) || leader_.copies.IsLoggingTrim(member))
     return false;
-  const ChunkStatus chunk = *leader_.fleet.FindChunk(member);
   if (IsLostMember(chunk)) drain.deadline = leader_.Now();
-  const uint32_t needed = std::min(chunk.wanted_replicas, replicas_max);
+  const bool is_reread = drain.reread.contains(member);
+  bool all_ordered = chunk.counting() > 0;
   uint32_t firm = 0;
   for (const ReplicaStatus& replica : chunk.replicas) {
-    if (!replica.counts) continue;
-    // Without a new copy, nothing else would read the replica that remains.
-    if (!replica.verified || (needed == 1 && !drain.reread.contains(member))) {
-      if (leader_.commands.Verify(replica.server, member) != 0) drain.reread.insert(member);
-    } else if (replica.logged && replica.firm() &&
-               !leader_.commands.ledger.IsUnderWay(replica.server, CommandKind::kVerify, member)) {
+    if (!replica.counts ||
+        leader_.commands.ledger.IsUnderWay(replica.server, CommandKind::kVerify, member)) {
+      continue;
+    }
+    if (!replica.verified || !is_reread) {
+      all_ordered &= leader_.commands.Verify(replica.server, member) != 0;
+    } else if (replica.logged && replica.firm()) {
       ++firm;
     }
   }
+  if (all_ordered) drain.reread.insert(member);
   return firm >= needed && ReplicasAreSpread(leader_.fleet.Servers(), chunk, needed);
 }
 

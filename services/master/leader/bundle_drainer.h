@@ -44,7 +44,7 @@ class BundleDrainer {
     SteadyTime deadline;
     uint64_t copy_bytes = 0;
     bool logging = false;
-    std::set<ChunkHandle> reread;  // members for which a Verify was sent
+    std::set<ChunkHandle> reread;  // members that a copy or a Verify reads during this drain
   };
 
   void Advance(ChunkHandle handle, const Bundle& bundle, Drain& drain);

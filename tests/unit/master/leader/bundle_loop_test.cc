@@ -229,6 +229,22 @@ TEST_F(BundleLoopTest, ADrainWithALostMemberWaitsForItWithoutCountingAsWork) {
   EXPECT_EQ(SettledReplicas(), 5u);
 }
 
+TEST_F(BundleLoopTest, AMemberThatNeedsNoCopyIsReadBeforeItsParityIsErased) {
+  Put(4);
+  ASSERT_EQ(SettledReplicas(), 6u);
+  const ChunkHandle member(ShardId(0), shard().chunks().bundles().FirstFrom(0)->piece(0));
+  for (uint32_t index = 1; Holders(member).size() < 3; ++index) server(index).Put(member);
+  Pass(1);
+  ASSERT_EQ(Holders(member).size(), 3u);
+  for (const uint32_t index : Holders(member)) server(index).rotten.insert(member);
+  settings_.mutable_protections(0)->Clear();
+  SetRegistry();
+  EXPECT_EQ(SettledReplicas(), 12u);
+  for (const uint32_t index : Holders(member)) {
+    EXPECT_FALSE(server(index).rotten.contains(member) || server(index).IsCorrupt(member)) << index;
+  }
+}
+
 TEST_F(BundleLoopTest, NothingIsTrimmedUntilParityDecodesAndAllServersAreUpgraded) {
   server(6).supports_views = false;
   Pass(5);
