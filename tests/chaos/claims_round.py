@@ -247,6 +247,8 @@ class Round:
                 self.start_operation(again=True)
             elif not claimed_loss(self.peek(), self.plan, moment):
                 return None
+            if self.plan.operation == "drain" and exit_status(self.spared, "operation") != 0:
+                return None  # a drain closes a disk to new objects, which withdraws an earlier claim
             return claimed_loss(self.store.status(self.spared), self.plan, moment)
         if not (found := wait(read_claim, pause_seconds=0.1)):
             status = self.store.status(self.spared)
