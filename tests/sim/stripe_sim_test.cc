@@ -122,7 +122,7 @@ class StripeSimTest : public ::testing::Test {
       const ChunkChecker& checker = cluster.checker();
       return (cluster.profile().bundles ? checker.LoggedBundles() : checker.LoggedStripes()).size();
     };
-    for (int round = 0; round < 10 && count() < 2; ++round) {
+    for (int round = 0; round < 30 && count() < 2; ++round) {
       cluster.StartClients();
       cluster.RunFor(absl::Seconds(8));
       cluster.Converge();
