@@ -177,6 +177,8 @@ TEST_F(ChunkSimTest, SeedsWithRareEvents) {
   LiveAll(1750, 1750, /*real_logs=*/true, /*groups=*/2);
   // A master on an old copy of its directory trims a replica that the real leader later counts.
   LiveAll(2872, 2872, /*real_logs=*/false);
+  // A receiver gives up an attempt whose InstallShard is applied nevertheless.
+  LiveAll(2275, 2275, /*real_logs=*/false, /*groups=*/3);
 }
 
 // Writes, repairs, trims and deletes that one group began end when another one has the shard.

@@ -40,7 +40,9 @@ void ShardReceiver::FindTasks() {
       return;
     }
     const auto known = tasks_.find(shard.id());
-    if (known != tasks_.end() && known->second.version == move.version) {
+    // An attempt can fail although its InstallShard is applied. The task then follows the shard.
+    if (known != tasks_.end() && known->second.version == move.version &&
+        (incoming || known->second.phase != Phase::kWaiting)) {
       return;
     }
     Task& task = tasks_[shard.id()] = Task();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "common/types/error.h"
 #include "gtest/gtest.h"
 #include "tests/unit/master/redundancy/object_world.h"
 
@@ -50,6 +51,8 @@ class ShardReceiverTest : public ObjectWorld, ShardPeers, Clock {
   }
 
   int images_ = 0;
+  int releases_ = 0;
+  bool fails_after_install_ = false;
   absl::Duration ahead_;
   MasterMachine receiver_machine_{GroupId(2), kShards};
   testing::LocalLog receiver_log_{*executor_, receiver_machine_};
@@ -70,6 +73,7 @@ class ShardReceiverTest : public ObjectWorld, ShardPeers, Clock {
   void FetchCommands(GroupId, const v1::FetchCommandsRequest& request,
                      Done<v1::FetchCommandsResponse> done) override {
     Task call = [this, request, done = std::move(done)]() mutable {
+      if (fails_after_install_ && request.freeze()) done = InstallAndFail(std::move(done));
       leader().sender.FetchCommands(request, std::move(done));
     };
     if (std::exchange(holds_, false)) {
@@ -78,9 +82,21 @@ class ShardReceiverTest : public ObjectWorld, ShardPeers, Clock {
       executor_->Post(std::move(call));
     }
   }
+  // For the receiver, this is like an InstallShard that is reported as failed and applied nevertheless.
+  Done<v1::FetchCommandsResponse> InstallAndFail(Done<v1::FetchCommandsResponse> done) {
+    return [this, done = std::move(done)](absl::StatusOr<v1::FetchCommandsResponse> last) mutable {
+      mlog::Command command;
+      command.mutable_install_shard()->set_version(2);
+      command.mutable_install_shard()->set_digest(last->digest());
+      receiver_.proposer().Propose(std::move(command), [](const auto&) {});
+      done(MakeError(v1::REASON_FETCH_ENDED, "lost"));
+    };
+  }
   // Without these the sender keeps its frozen shard, and so its lock clock.
   void ReleaseShard(GroupId, const v1::ReleaseShardRequest&,
-                    Done<v1::ReleaseShardResponse>) override {}
+                    Done<v1::ReleaseShardResponse>) override {
+    ++releases_;
+  }
   void FinishMigrations(const v1::FinishMigrationsRequest&,
                         Done<v1::FinishMigrationsResponse>) override {}
 
@@ -112,6 +128,13 @@ TEST_F(ShardReceiverTest, AFrozenShardWithoutNewCommandsIsInstalledAfterAPause) 
   PauseSender(25);
   FinishMigration();
   EXPECT_EQ(images_, 1);
+}
+
+TEST_F(ShardReceiverTest, AShardThatAFailedAttemptHasInstalledIsReleased) {
+  BeginMigration();
+  fails_after_install_ = true;
+  FinishMigration();
+  EXPECT_EQ(releases_, 1);
 }
 
 }  // namespace
