@@ -42,8 +42,8 @@ bool ReplicasAreSpread(const ClusterView& view, const ChunkStatus& member, uint3
 void BundleDrainer::Begin(ChunkHandle handle) {
   const std::optional<Bundle> bundle = FindDrainedBundle(leader_, handle);
   if (!bundle.has_value() || drains_.contains(handle)) return;
-  Drain& drain = drains_[handle];
-  drain.deadline = leader_.Now() + kBundleDrainTimeout;
+  Drain begun{leader_.Now() + kBundleDrainTimeout, FreshChecks(leader_.commands.ledger.last_id())};
+  Drain& drain = drains_.emplace(handle, std::move(begun)).first->second;
   for (uint32_t i = 0; i < bundle->profile.data; ++i) {
     const ChunkRecord member = *leader_.catalog().chunks(handle.shard())->Get(bundle->piece(i));
     if (bundle->IsLiveMember(i))
@@ -51,6 +51,18 @@ void BundleDrainer::Begin(ChunkHandle handle) {
   }
   leader_.repair.OnBundleChanged(handle.shard(), *bundle);
   Advance(handle, *bundle, drain);
+}
+
+void BundleDrainer::OnIntact(ServerIndex server, ChunkHandle member, uint64_t command_id) {
+  if (drains_.empty()) return;
+  const std::optional<Bundle> bundle = FindDrainedBundle(leader_, member);
+  if (!bundle.has_value()) return;
+  const auto drain = drains_.find(ChunkHandle(member.shard(), bundle->first_parity));
+  if (drain != drains_.end()) drain->second.checks.OnIntact(server, member, command_id);
+}
+
+void BundleDrainer::OnSessionEnded(ServerIndex server) {
+  for (auto& [handle, drain] : drains_) drain.checks.OnSessionEnded(server);
 }
 
 BundleDrainer::GivenUp BundleDrainer::Step() {
@@ -122,26 +134,23 @@ void BundleDrainer::Advance(ChunkHandle handle, const Bundle& bundle, Drain& dra
 bool BundleDrainer::VerifyReplicas(ChunkHandle member, uint32_t replicas_max, Drain& drain) {
   const ChunkStatus chunk = *leader_.fleet.FindChunk(member);
   const uint32_t needed = std::min(chunk.wanted_replicas, replicas_max);
-  // Earlier checks do not justify erasing the parity. A new copy reads the member; otherwise it is verified.
-  if (chunk.replicas.size() < needed) drain.reread.insert(member);
-  if (leader_.copies.scheduler.HasChunk(member) || leader_.copies.IsLoggingTrim(member))
-    return false;
-  if (IsLostMember(chunk)) drain.deadline = leader_.Now();
-  const bool is_reread = drain.reread.contains(member);
-  bool all_ordered = chunk.counting() > 0;
   uint32_t firm = 0;
   for (const ReplicaStatus& replica : chunk.replicas) {
     if (!replica.counts ||
         leader_.commands.ledger.IsUnderWay(replica.server, CommandKind::kVerify, member)) {
       continue;
     }
-    if (!replica.verified || !is_reread) {
-      all_ordered &= leader_.commands.Verify(replica.server, member) != 0;
+    if (!replica.verified || !drain.checks.IsIntact(replica.server, member)) {
+      // A drain that lacks replicas may time out again and again.
+      if (!replica.verified || chunk.counting() >= static_cast<int>(needed))
+        leader_.commands.Verify(replica.server, member);
     } else if (replica.logged && replica.firm()) {
       ++firm;
     }
   }
-  if (all_ordered) drain.reread.insert(member);
+  if (leader_.copies.scheduler.HasChunk(member) || leader_.copies.IsLoggingTrim(member))
+    return false;
+  if (IsLostMember(chunk)) drain.deadline = leader_.Now();
   return firm >= needed && ReplicasAreSpread(leader_.fleet.Servers(), chunk, needed);
 }
 

@@ -11,6 +11,7 @@
 #include "common/base/steady_time.h"
 #include "common/env/later.h"
 #include "common/types/ids.h"
+#include "services/master/maintenance/fresh_checks.h"
 #include "services/master/metadata/bundle_table.h"
 
 namespace ballast::master {
@@ -26,6 +27,9 @@ class BundleDrainer {
       : leader_(leader), wake_(std::move(wake)) {}
 
   void Begin(ChunkHandle bundle);
+  // The server has read or written its whole replica for this command.
+  void OnIntact(ServerIndex server, ChunkHandle member, uint64_t command_id);
+  void OnSessionEnded(ServerIndex server);
   // Drains that it has given up. Their bundles may still be draining.
   struct GivenUp {
     std::vector<ChunkHandle> stalled;  // they failed or took too long
@@ -42,9 +46,9 @@ class BundleDrainer {
  private:
   struct Drain {
     SteadyTime deadline;
+    FreshChecks checks;
     uint64_t copy_bytes = 0;
     bool logging = false;
-    std::set<ChunkHandle> reread;  // members that a copy or a Verify reads during this drain
   };
 
   void Advance(ChunkHandle handle, const Bundle& bundle, Drain& drain);

@@ -37,7 +37,13 @@ class BundleLoop {
   void OnClientRequest(uint64_t weight);  // request_weight.h
   void OnClientReads(uint64_t count);
   void OnCommandResult(ServerIndex server, uint64_t command_id, const absl::Status& status);
-  void OnSessionEnded(ServerIndex server) { former_.OnSessionEnded(server); }
+  void OnIntact(ServerIndex server, ChunkHandle handle, uint64_t command_id) {
+    drainer_.OnIntact(server, handle, command_id);
+  }
+  void OnSessionEnded(ServerIndex server) {
+    former_.OnSessionEnded(server);
+    drainer_.OnSessionEnded(server);
+  }
   void OnReport();
   // The parity of this piece's bundle cannot be relied on, so its members get their replicas back.
   void Recode(ChunkHandle piece);

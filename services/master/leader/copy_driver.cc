@@ -233,11 +233,17 @@ void CopyDriver::OnCommandResult(ServerIndex server, const v1::CommandResult& re
     if (status.ok()) {
       leader_.fleet.replicas.OnVerified(server, command->handle);
       trims.OnChecked(server, command->handle, result.command_id());
+      leader_.bundles.OnIntact(server, command->handle, result.command_id());
+      leader_.inherited_spares.OnIntact(server, command->handle, result.command_id());
     } else {
       trims.OnUnsound(server, command->handle);
     }
     leader_.checks.OnChecked(server, command->handle, status);
+    leader_.adoption.OnChecked(server, result);
   } else if (command.has_value() && command->kind == CommandKind::kReplicate) {
+    if (status.ok() && result.bytes() > 0) {
+      leader_.bundles.OnIntact(server, command->handle, result.command_id());
+    }
     leader_.parity_adoption.OnDerived(result);
     leader_.scrub.OnDerived(command->handle, status);
     leader_.checks.OnChecked(server, command->handle, status, /*of_parity=*/true);

@@ -12,6 +12,8 @@
 namespace ballast::master {
 namespace {
 
+constexpr absl::Duration kEvacuationChecksAgeMax = absl::Minutes(5);
+
 std::map<ChunkHandle, std::vector<ReplicaMap::Special>> UnsealedChunks(const ReplicaMap& replicas,
                                                                        const Shard& shard,
                                                                        const Draft& draft) {
@@ -120,8 +122,16 @@ void InheritedSpares::Evacuate(ChunkHandle handle,
       !absl::c_all_of(replicas, is_current) || absl::c_any_of(view.servers(), is_busy)) {
     return;
   }
-  const size_t wanted = moving_.try_emplace(handle, replicas.size()).first->second;
-  const EvacuationStep step = PlanEvacuation(view, *leaving, replicas, wanted, leader_.rng());
+  const auto unchecked = [&](size_t count) {
+    return Move{count, FreshChecks(commands.ledger.last_id()),
+                leader_.Now() + kEvacuationChecksAgeMax};
+  };
+  Move& move = moving_.try_emplace(handle, unchecked(replicas.size())).first->second;
+  EvacuationStep step = PlanEvacuation(view, *leaving, replicas, move.replicas, leader_.rng());
+  std::erase_if(step.relies_on,
+                [&](ServerIndex server) { return move.checks.IsIntact(server, handle); });
+  for (const ServerIndex server : step.relies_on) commands.Verify(server, handle);
+  if (!step.relies_on.empty()) return;
   if (step.copy_to.has_value()) {
     v1::Command::Replicate order;
     *order.add_sources() = fleet.LocationOf(*fleet.directory().Find(leaving->server));
@@ -129,10 +139,21 @@ void InheritedSpares::Evacuate(ChunkHandle handle,
     order.set_crc32c(leaving->facts.crc32c);
     order.set_traffic(v1::TRAFFIC_CLASS_REBALANCE);
     commands.Replicate(*step.copy_to, handle, std::move(order));
-  } else if (step.deletes) {
-    commands.Delete(leaving->server, handle, leaving->facts.length_bytes,
-                    v1::Command::Delete::CAUSE_GARBAGE);
+  } else if (step.deletes && leader_.Now() <= move.checks_expire) {
+    const uint64_t sent = commands.Delete(leaving->server, handle, leaving->facts.length_bytes,
+                                          v1::Command::Delete::CAUSE_GARBAGE);
+    if (sent == 0) return;
   }
+  move = unchecked(move.replicas);  // a later Delete needs its own checks
+}
+
+void InheritedSpares::OnIntact(ServerIndex server, ChunkHandle handle, uint64_t command_id) {
+  const auto move = moving_.find(handle);
+  if (move != moving_.end()) move->second.checks.OnIntact(server, handle, command_id);
+}
+
+void InheritedSpares::OnSessionEnded(ServerIndex server) {
+  for (auto& [handle, move] : moving_) move.checks.OnSessionEnded(server);
 }
 
 void InheritedSpares::Purge(absl::AnyInvocable<void(absl::Status)> done) {

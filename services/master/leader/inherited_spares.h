@@ -2,12 +2,15 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "common/base/steady_time.h"
 #include "services/master/fleet/replica_map.h"
+#include "services/master/maintenance/fresh_checks.h"
 #include "services/master/metadata/shard.h"
 
 namespace ballast::master {
@@ -34,7 +37,17 @@ class InheritedSpares {
   // Expires the due spares under which chunks are reported. Failure: the log's.
   void Purge(absl::AnyInvocable<void(absl::Status)> done);
 
+  // The server has read its replica for this Verify.
+  void OnIntact(ServerIndex server, ChunkHandle handle, uint64_t command_id);
+  void OnSessionEnded(ServerIndex server);
+
  private:
+  struct Move {
+    size_t replicas;  // before it began
+    FreshChecks checks;
+    SteadyTime checks_expire;
+  };
+
   // Whether a write under another leader's spare may have followed a copy that has this draft.
   bool MayPredateCopy(const Shard& shard, const Draft& draft);
   // Unlike Fleet::IsSettled, it also waits for dead servers.
@@ -43,8 +56,8 @@ class InheritedSpares {
 
   Leader& leader_;
   bool logged_ = false;
-  ServerIndex awaited_;                   // AwaitsReport tries it first
-  std::map<ChunkHandle, size_t> moving_;  // the number of replicas before the move
+  ServerIndex awaited_;  // AwaitsReport tries it first
+  std::map<ChunkHandle, Move> moving_;
 };
 
 }  // namespace ballast::master

@@ -281,6 +281,8 @@ void Leader::OnSessionEnded(ServerIndex server) {
   copies.trims.OnSessionEnded(server);
   conversions.OnSessionEnded(server);
   bundles.OnSessionEnded(server);
+  adoption.OnSessionEnded(server);
+  inherited_spares.OnSessionEnded(server);
 }
 
 void Leader::OnListed(ServerIndex server, const ReplicaMap::Ingested& ingested) {

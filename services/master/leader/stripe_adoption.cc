@@ -113,8 +113,9 @@ void StripeAdoption::Step() {
     return step_.Soon();
   }
   if (!search_.has_value() || search_->logging) return;
-  if (search_->unanswered.empty() || leader_.Now() - search_->heard > kLabelTimeout)
-    return Finish();
+  const bool is_complete = search_->unanswered.empty() && search_->unread.empty();
+  if (is_complete || leader_.Now() - search_->heard > kLabelTimeout) return Finish();
+  for (const auto& [server, fragment] : search_->unread) leader_.commands.Verify(server, fragment);
   for (auto& [sequence, asked] : search_->unanswered) {
     if (asked) continue;
     asked = leader_.commands.Label(search_->strays[sequence].servers.front(),
@@ -135,18 +136,68 @@ void StripeAdoption::OnLabel(const v1::CommandResult& result) {
   step_.Soon();
 }
 
+void StripeAdoption::OnChecked(ServerIndex server, const v1::CommandResult& result) {
+  const ChunkHandle handle(result.handle());
+  if (!search_.has_value() || search_->unread.erase({server, handle}) == 0) return;
+  if (result.code() == 0) search_->checks->OnIntact(server, handle, result.command_id());
+  search_->heard = leader_.Now();
+  step_.Soon();
+}
+
+void StripeAdoption::OnSessionEnded(ServerIndex server) {
+  if (search_.has_value() && search_->checks.has_value()) search_->checks->OnSessionEnded(server);
+}
+
+std::vector<std::pair<ServerIndex, ChunkHandle>> StripeAdoption::FragmentsToRead(
+    const mlog::Command::ConvertChunk& adoption) {
+  const ShardId shard = search_->shard;
+  const auto may_be_stored = [&](uint64_t sequence) {
+    const std::optional<ChunkStatus> piece = leader_.fleet.FindChunk(ChunkHandle(shard, sequence));
+    return piece.has_value() &&
+           piece->Count([](const ReplicaStatus& r) { return !r.missing && !r.damaged; }) > 0;
+  };
+  const uint64_t chunk = ChunkHandle(adoption.handle()).sequence();
+  if (!FindLostChunks(*leader_.catalog().chunks(shard), chunk, chunk + 1, may_be_stored).empty())
+    return {};
+  std::vector<std::pair<ServerIndex, ChunkHandle>> unread;
+  uint32_t intact = 0;
+  uint64_t sequence = adoption.stripe().layout().first_fragment();
+  for (const uint32_t index : adoption.stripe().server_indexes()) {
+    const ChunkHandle fragment(shard, sequence++);
+    if (search_->checks->IsIntact(ServerIndex(index), fragment)) {
+      ++intact;
+    } else if (index != 0) {
+      unread.emplace_back(ServerIndex(index), fragment);
+    }
+  }
+  if (intact >= adoption.stripe().layout().data_fragments()) unread.clear();
+  return unread;
+}
+
 void StripeAdoption::Finish() {
   const ShardId shard = search_->shard;
   std::vector<mlog::Command> commands = PlanAdoptions(shard, FindLost(shard), search_->strays);
-  if (!search_->unanswered.empty()) round_.reset();
-  if (commands.size() > kAdoptionsPerSearchMax) {
-    commands.resize(kAdoptionsPerSearchMax);
-    next_ = shard;
+  if (!std::exchange(search_->unanswered, {}).empty()) round_.reset();
+  const bool has_more = commands.size() > kAdoptionsPerSearchMax;
+  if (has_more) commands.resize(kAdoptionsPerSearchMax);
+  if (!search_->checks.has_value()) {
+    search_->checks.emplace(leader_.commands.ledger.last_id());
+    for (const mlog::Command& command : commands) {
+      const auto fragments = FragmentsToRead(command.convert_chunk());
+      search_->unread.insert(fragments.begin(), fragments.end());
+    }
+    search_->heard = leader_.Now();
+    if (!search_->unread.empty()) return step_.Soon();
   }
+  const auto is_unsafe = [this](const mlog::Command& command) {
+    return !FragmentsToRead(command.convert_chunk()).empty();
+  };
+  if (std::erase_if(commands, is_unsafe) > 0) round_.reset();
   if (commands.empty()) {
     search_.reset();
     return step_.Soon();
   }
+  if (has_more) next_ = shard;
   search_->logging = true;
   ProposeAll(leader_.proposer(), std::move(commands),
              life_.Guard([this, shard](const ProposedResults& results) {

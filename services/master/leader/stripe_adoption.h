@@ -4,10 +4,13 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
+#include <vector>
 
 #include "common/base/steady_time.h"
 #include "common/env/later.h"
+#include "services/master/maintenance/fresh_checks.h"
 #include "services/master/maintenance/stripe_search.h"
 
 namespace ballast::master {
@@ -26,6 +29,9 @@ class StripeAdoption {
   void Tick();
   // The response to a Label command.
   void OnLabel(const v1::CommandResult& result);
+  // The response to a Verify command.
+  void OnChecked(ServerIndex server, const v1::CommandResult& result);
+  void OnSessionEnded(ServerIndex server);
 
   // True if a quarantined replica of this length in the shard could hold data of a chunk that is lost now.
   bool MayBeNeeded(ShardId shard, uint32_t length_bytes);
@@ -37,6 +43,8 @@ class StripeAdoption {
     std::map<uint64_t, bool> unanswered;  // by sequence: whether its label was asked for
     SteadyTime heard;
     bool logging = false;
+    std::optional<FreshChecks> checks = std::nullopt;  // none while labels are collected
+    std::set<std::pair<ServerIndex, ChunkHandle>> unread = {};
   };
   // The result of scanning a shard for lost chunks.
   struct Scan {
@@ -53,6 +61,10 @@ class StripeAdoption {
   std::map<uint64_t, LostChunk> FindLost(ShardId shard, bool small = false, uint64_t begin = 0,
                                          uint64_t end = ChunkHandle::kSequenceMax);
   bool HasLost(ShardId shard, bool small);
+  // An adoption erases the chunk's present layout. If absent servers could still restore that, k
+  // fragments must be read first. Returns the unread ones, or nothing if the adoption is safe.
+  std::vector<std::pair<ServerIndex, ChunkHandle>> FragmentsToRead(
+      const v1::master_log::Command::ConvertChunk& adoption);
   void Finish();
 
   Leader& leader_;

@@ -12,7 +12,7 @@ EvacuationStep PlanEvacuation(const ClusterView& view, const ReplicaMap::Special
                               Rng& rng) {
   // It cannot be copied, and a power loss during the write may have left no better one.
   if (leaving.facts.corrupt) return {.deletes = true};
-  size_t staying = 0;
+  std::vector<ServerIndex> staying;
   bool all_hold_it = true;
   std::vector<ServerIndex> targets;
   for (const ServerView& server : view.servers()) {
@@ -21,7 +21,7 @@ EvacuationStep PlanEvacuation(const ClusterView& view, const ReplicaMap::Special
       return replica.server == server.server;
     });
     if (held != replicas.end()) {
-      if (server.alive && held->facts == leaving.facts) ++staying;
+      if (server.alive && held->facts == leaving.facts) staying.push_back(server.server);
       continue;
     }
     all_hold_it = false;
@@ -29,7 +29,9 @@ EvacuationStep PlanEvacuation(const ClusterView& view, const ReplicaMap::Special
       targets.push_back(server.server);
     }
   }
-  if (staying >= wanted || all_hold_it) return {.deletes = staying > 0};
+  if (staying.size() >= wanted || all_hold_it) {
+    return {.deletes = !staying.empty(), .relies_on = staying};
+  }
   if (targets.empty()) return {};
   return {.copy_to = targets[rng.Below(targets.size())]};
 }

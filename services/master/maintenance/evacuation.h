@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <vector>
 
 #include "absl/types/span.h"
 #include "common/base/rng.h"
@@ -11,10 +12,11 @@
 
 namespace ballast::master {
 
-// With neither, the replica has to wait.
+// Without a copy or a Delete, the replica has to wait.
 struct EvacuationStep {
   std::optional<ServerIndex> copy_to = std::nullopt;
   bool deletes = false;
+  std::vector<ServerIndex> relies_on = {};  // their replicas must be read before the Delete
 };
 
 // The next step for `leaving`, a replica on a draining server of a chunk that has no record.

@@ -51,7 +51,9 @@ std::optional<StrayBundle> MatchTrailer(const v1::Bundle& trailer, const BundleE
       in_use |= is_live;
       if (is_live && holder == ServerIndex(0)) found.lost.push_back(i);
       if (const std::optional<Bundle> other = evidence.table.bundles().Of(sequence)) {
-        found.adoptable &= WasDissolved(*other, evidence);
+        const bool is_newer =
+            SequenceOfPiece(trailer, trailer.data_fragments()) > other->first_parity;
+        found.adoptable &= is_newer && WasDissolved(*other, evidence);
         found.supersedes.push_back(other->first_parity);
       }
     } else if (const auto stray = evidence.strays.find(sequence);

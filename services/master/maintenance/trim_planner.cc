@@ -93,7 +93,7 @@ TrimPlanner::Others TrimPlanner::Judge(const ChunkStatus& chunk, Key key,
     if (replica.counts && replica.current && replica.alive) {
       const uint64_t check = CheckOf(key.first, replica.server);
       others.checked += check > progress.seen ? 1 : 0;
-      others.fresh += check > std::max(progress.seen, progress.deleted) ? 1 : 0;
+      others.fresh += check > progress.stale() ? 1 : 0;
     }
   }
   return others;
@@ -103,7 +103,7 @@ void TrimPlanner::VerifyOthers(const ChunkStatus& chunk, Key key, const Progress
                                Emit emit) const {
   for (const ReplicaStatus& replica : chunk.replicas) {
     if (replica.server != key.second && replica.counts && replica.alive &&
-        CheckOf(key.first, replica.server) <= std::max(progress.seen, progress.deleted)) {
+        CheckOf(key.first, replica.server) <= progress.stale()) {
       emit({TrimStep::Kind::kVerify, key.first, replica.server});
     }
   }
@@ -119,6 +119,7 @@ void TrimPlanner::Examine(const CopyView& view, Key key, uint32_t keep, Emit emi
     return;
   }
   if (!chunk.has_value() || !view.IsListComplete(server, handle.shard())) {
+    progress.waited = view.LastCommand();
     return;
   }
   const std::optional<uint32_t> held = view.HeldBytes(server, handle);
@@ -132,6 +133,7 @@ void TrimPlanner::Examine(const CopyView& view, Key key, uint32_t keep, Emit emi
     return;
   }
   if (view.FindServer(server).gone()) {
+    progress.waited = view.LastCommand();
     return;
   }
   if (progress.kept) {
@@ -147,8 +149,10 @@ void TrimPlanner::Examine(const CopyView& view, Key key, uint32_t keep, Emit emi
     emit({Kind::kKeep, handle, server});  // what it relied on holds no longer
   } else if (progress.done || view.IsUnderWay(server, CommandKind::kDelete, handle)) {
     return;
+  } else if (const MemberTrim verdict = JudgeMemberTrim(view, *chunk, server);
+             verdict == MemberTrim::kWait && others.possible >= needed) {
+    progress.waited = view.LastCommand();
   } else if (others.fresh >= needed) {
-    const MemberTrim verdict = JudgeMemberTrim(view, *chunk, server);
     if (verdict == MemberTrim::kRevoke) emit({Kind::kKeep, handle, server});
     if (verdict != MemberTrim::kDelete) return;
     const uint64_t given = emit({Kind::kDelete, handle, server, *held});

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -40,7 +41,7 @@ struct TrimStep {
 //   server dead, not heard, its list not complete                      wait
 //
 // The Delete of a bundle's member also waits for all pieces, and becomes a Keep if the member wants
-// its replicas back.
+// its replicas back. A wait for the server or the pieces can last days, so new checks follow it.
 //
 // A replica is *checked* for a trim if its server read it whole from its disk, and found it sound,
 // for a Verify that was given after this leader had seen the trim in its log; if nothing was heard
@@ -92,10 +93,14 @@ class TrimPlanner {
     uint64_t deleted = 0;  // the last Delete for it; 0: none
     bool done = false;     // and the server has carried it out
     bool kept = false;     // the server has answered Keep
+    uint64_t waited = 0;   // the last command while it waited for its server or its bundle
+
+    // Checks up to this command justify no further Delete.
+    uint64_t stale() const { return std::max({seen, deleted, waited}); }
   };
   struct Others {
     uint32_t checked = 0;   // since the trim was seen
-    uint32_t fresh = 0;     // and since its last Delete
+    uint32_t fresh = 0;     // and since its last Delete or wait
     uint32_t possible = 0;  // count or are expected
   };
 

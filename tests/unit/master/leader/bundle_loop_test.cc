@@ -245,6 +245,47 @@ TEST_F(BundleLoopTest, AMemberThatNeedsNoCopyIsReadBeforeItsParityIsErased) {
   }
 }
 
+TEST_F(BundleLoopTest, ParityStaysUntilTheReadsOfAMemberHaveSucceeded) {
+  Put(4);
+  ASSERT_EQ(SettledReplicas(), 6u);
+  const ChunkHandle member(ShardId(0), shard().chunks().bundles().FirstFrom(0)->piece(0));
+  for (uint32_t index = 1; Holders(member).size() < 3; ++index) server(index).Put(member);
+  Pass(1);
+  for (const auto& one : servers_) {
+    one->intercept = [member](const v1::Command& command, v1::CommandResult& result) {
+      if (!command.has_verify() || command.handle() != member.value())
+        return command.replicate().derivation().check_only();
+      result.set_code(static_cast<uint32_t>(absl::StatusCode::kUnavailable));
+      return true;
+    };
+  }
+  settings_.mutable_protections(0)->Clear();
+  SetRegistry();
+  Pass(90);
+  ASSERT_EQ(counts().bundles, 1u) << "the reads have timed out";
+  for (const uint32_t index : Holders(member)) {
+    Silence(index);
+    Return(index);
+  }
+  Pass(10);
+  ASSERT_EQ(counts().bundles, 1u) << "the reads were lost with their streams";
+  for (const auto& one : servers_) one->intercept = nullptr;
+  EXPECT_EQ(SettledReplicas(), 12u);
+}
+
+TEST_F(BundleLoopTest, ADrainWithoutSpaceDoesNotKeepReading) {
+  Put(4);
+  ASSERT_EQ(SettledReplicas(), 6u);
+  for (const auto& one : servers_) one->refusals = {{v1::Command::kReplicate, v1::REASON_NO_SPACE}};
+  settings_.mutable_protections(0)->Clear();
+  SetRegistry();
+  Pass(90);
+  ASSERT_EQ(counts().draining, 1u);
+  const size_t reads = Count(&v1::Command::has_verify);
+  Pass(300);
+  EXPECT_EQ(Count(&v1::Command::has_verify), reads);
+}
+
 TEST_F(BundleLoopTest, NothingIsTrimmedUntilParityDecodesAndAllServersAreUpgraded) {
   server(6).supports_views = false;
   Pass(5);

@@ -113,6 +113,28 @@ TEST_F(InheritedSparesTest, ADrainMovesItsChunks) {
   EXPECT_TRUE(server(3).Holds(used));
 }
 
+TEST_F(InheritedSparesTest, ADrainKeepsTheOnlyIntactReplica) {
+  const ChunkHandle used = Inherit(1);
+  for (const uint32_t index : {1, 2, 3}) server(index).Put(used);
+  for (const uint32_t index : {2, 3}) server(index).rotten.insert(used);
+  sim_.RunFor(absl::Seconds(6));
+  SetRegistry({{1, v1::SERVER_STATE_DRAINING}});
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_TRUE(server(1).Holds(used));
+}
+
+TEST_F(InheritedSparesTest, AnOldCheckJustifiesNoDelete) {
+  const ChunkHandle used = Inherit(1);
+  for (const uint32_t index : {1, 2, 3}) server(index).Put(used);
+  server(3).refusals = {{v1::Command::kVerify, v1::REASON_OVERLOADED}};
+  SetRegistry({{1, v1::SERVER_STATE_DRAINING}});
+  sim_.RunFor(absl::Minutes(10));
+  for (const uint32_t index : {2, 3}) server(index).rotten.insert(used);
+  server(3).refusals.clear();
+  sim_.RunFor(absl::Minutes(3));
+  EXPECT_TRUE(server(1).Holds(used));
+}
+
 TEST_F(InheritedSparesTest, AllStayUntilEveryServerHasReportedAndDelayNoOtherExpiry) {
   const ChunkHandle oldest = Inherit(1);
   Inherit(kSparesPerShardMax - 1);

@@ -184,6 +184,22 @@ TEST_F(ParityAdoptionTest, ANewerBundleReplacesOneWhoseParityWasDeleted) {
   EXPECT_TRUE(IsStored(members_[0]));
 }
 
+TEST_F(ParityAdoptionTest, AnOlderBundleDoesNotReplaceANewerOne) {
+  Place(members_, 200, all_);
+  Restart();
+  refuses_all_ = true;  // the fake would read from a silent server
+  Silence(6);
+  server(5).Lose(ChunkHandle(200));
+  server(4).Lose(ChunkHandle(members_[3]));
+  Place({members_[0], members_[1], 90, 91}, 100, {2, 3, 4});
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_EQ(ParityOf(members_[3]), 200u);
+  refuses_all_ = false;
+  Return(6);
+  sim_.RunFor(absl::Minutes(5));
+  EXPECT_TRUE(IsStored(members_[3]));
+}
+
 TEST_F(ParityAdoptionTest, ABundleThatOverlapsAnotherStillRestoresItsLostMember) {
   PlaceOverlapping();
   Restart();

@@ -302,6 +302,36 @@ TEST_F(StripeAdoptionTest, AStripeWithoutLabelsIsKeptUntilItsLastDataFragmentIsR
   EXPECT_THAT(Quarantined(), IsEmpty());
 }
 
+class OfflineStripeTest : public StripeAdoptionTest {
+ protected:
+  static constexpr uint64_t kOther = 200;
+
+  // While half of the chunk's fragments are offline, the other servers report a 4+1 stripe of it.
+  void ReportAnotherStripe(uint32_t damaged_fragments) {
+    ReportFragments({0, 1, 2, 3, 4, 5});
+    for (const uint32_t index : {1, 2, 3}) Silence(index);
+    for (uint32_t i = 0; i < 5; ++i) {
+      const ChunkHandle handle = TestMachine::Handle(kOther + i);
+      server(4 + i % 3).Put(handle, FactsOfFragment(i), false);
+      if (i < damaged_fragments) server(4 + i % 3).rotten.insert(handle);
+    }
+    sim_.RunFor(absl::Minutes(5));
+  }
+};
+
+TEST_F(OfflineStripeTest, IsNotReplacedByOneThatCannotBeRead) {
+  ReportAnotherStripe(/*damaged_fragments=*/2);
+  for (const uint32_t index : {1, 2, 3}) Return(index);
+  sim_.RunFor(absl::Minutes(1));
+  EXPECT_EQ(LayoutOf(chunk_).first, kFirst);
+  EXPECT_EQ(HoldersOfStripe(kFirst).size(), 6u);
+}
+
+TEST_F(OfflineStripeTest, IsReplacedByOneThatCanBeRead) {
+  ReportAnotherStripe(/*damaged_fragments=*/1);
+  EXPECT_EQ(LayoutOf(chunk_).first, kOther);
+}
+
 TEST_F(StripeAdoptionTest, APurgeIsRefusedAgainWhenAChunkIsLostLater) {
   for (const uint64_t sequence : {300, 400}) {
     server(1).Put(TestMachine::Handle(sequence), {MiB(1), 7, false});

@@ -100,6 +100,20 @@ TEST_F(TrimPlannerTest, ADeleteThatMustBeGivenAgainNeedsNewChecks) {
   EXPECT_THAT(Steps(), ElementsAre("verify 2", "verify 3", "verify 4")) << "it holds the chunk";
 }
 
+TEST_F(TrimPlannerTest, AWaitForTheTrimmedServerIsFollowedByNewChecks) {
+  Steps();
+  view_.incomplete.insert(ServerIndex(1));
+  EXPECT_THAT(StepsOnceChecked(), IsEmpty());
+  view_.incomplete.clear();
+  EXPECT_THAT(Steps(), ElementsAre("verify 2", "verify 3", "verify 4"));
+  view_.Server(1).liveness = LivenessState::kDead;
+  EXPECT_THAT(StepsOnceChecked(), IsEmpty());
+  view_.Server(1).liveness = LivenessState::kAlive;
+  EXPECT_THAT(Steps(), ElementsAre("verify 2", "verify 3", "verify 4"));
+  AnswerChecks();
+  EXPECT_THAT(Steps(), ElementsAre("delete 1"));
+}
+
 TEST_F(TrimPlannerTest, LaterNewsMakesAnEarlierCheckVoid) {
   const std::vector<std::function<void()>> news = {
       [&] { planner_.OnUnsound(ServerIndex(3), kChunk); },
@@ -271,9 +285,11 @@ class MemberTrimTest : public TrimPlannerTest {
   }
 };
 
-TEST_F(MemberTrimTest, WaitsForAllPieces) {
+TEST_F(MemberTrimTest, WaitsForAllPiecesAndThenForNewChecks) {
   EXPECT_THAT(StepsOnceChecked(), IsEmpty());
   view_.Put(ChunkHandle(ShardId(0), 3), 6);
+  EXPECT_THAT(Steps(), ElementsAre("verify 2", "verify 3", "verify 4"));
+  AnswerChecks();
   EXPECT_THAT(Steps(), ElementsAre("delete 1"));
 }
 
