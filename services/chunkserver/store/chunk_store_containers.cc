@@ -27,6 +27,15 @@ void LogDamage(const std::string& path, const ContainerContents& contents) {
 
 // A crash during a move leaves two copies. One must go now, or it would outlive a delete.
 void ChunkStore::ResolveDuplicates(absl::Span<const ChunkIndex::Chunk> found, bool durable) {
+  // Unlike Verify, this works before the store serves.
+  const auto is_damaged = [this](const ChunkIndex::Chunk& chunk) {
+    const auto open = OpenFile(chunk.handle, chunk.facts, /*from_disk=*/true);
+    if (!open.ok() || (*open)->packed) return absl::IsDataLoss(open.status());
+    const absl::StatusOr<std::string> data = ReadFromDevice(
+        fs_, layout_.ChunkFile(chunk.handle), kChunkPrefixBytes, chunk.facts.length_bytes);
+    if (!data.ok()) return absl::IsDataLoss(data.status());
+    return data->size() < chunk.facts.length_bytes || !VerifyBlocks((*open)->header, 0, *data).ok();
+  };
   std::vector<Move> moves;
   std::vector<ChunkIndex::Chunk> surplus;
   for (const ChunkIndex::Chunk& chunk : found) {
@@ -39,7 +48,7 @@ void ChunkStore::ResolveDuplicates(absl::Span<const ChunkIndex::Chunk> found, bo
                              (known.facts.length_bytes == chunk.facts.length_bytes &&
                               known.facts.crc32c == chunk.facts.crc32c);
     Move& move = moves.emplace_back(Move{known, std::nullopt});
-    if (durable && replaceable && VerifyRecord(chunk).ok()) {
+    if (replaceable && (durable || is_damaged(known)) && VerifyRecord(chunk).ok()) {
       move.to = chunk;
     } else {
       surplus.push_back(chunk);

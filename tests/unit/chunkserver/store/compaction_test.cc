@@ -198,6 +198,21 @@ TEST_F(CompactionTest, ConvertsSmallFilesAndKeepsLargeAndDamagedOnes) {
   ExpectExactly();
 }
 
+TEST_F(CompactionTest, AFailedSyncDoesNotDiscardTheOnlyIntactCopy) {
+  ASSERT_OK(PutAsFiles(*this, 1));
+  const std::string path = store->layout().ChunkFile(Handle(1));
+  std::string original = *ReadFile(fs, path);
+  ASSERT_OK(Compact());
+  original[kChunkPrefixBytes] ^= 1;
+  ASSERT_OK((*fs.Open(path, OpenMode::kCreate))->WriteAt(0, original));
+  fs.EndProcess();
+  fs.FailSyncs("containers/");
+  Start().IgnoreError();
+  fs.EndProcess();
+  ASSERT_OK(Start());
+  ExpectReadable();
+}
+
 TEST_F(CompactionTest, AConversionWaitsForSpace) {
   ASSERT_OK(PutAsFiles(*this, 20));
   for (uint64_t free_bytes = 0; free_bytes < KiB(24); free_bytes += KiB(4)) {
