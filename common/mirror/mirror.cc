@@ -93,7 +93,10 @@ void Mirror::Maintain(const Goal& goal) {
     if (!Verify()) break;
     if (NextStep(goal) != step) continue;
     const absl::Status done = step->add ? AddCopy(step->disk) : GiveUpCopy(step->disk, goal);
-    if (done.ok() && step->add) LogInfo("mirror.copy_added", {{"disk", disks_.path(step->disk)}});
+    if (done.ok() && step->add) {
+      LogInfo("mirror.copy_added", {{"disk", disks_.path(step->disk)}});
+      verified_.reset();  // the new copy has not been read
+    }
     if (!done.ok() && !stop_) disks_.Drop(step->disk, done);
     Probe();
   }

@@ -9,6 +9,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/mirror/copy_replacement.h"
+#include "common/mirror/layout.h"
 #include "common/mirror/mirror.h"
 
 namespace ballast::mirror {
@@ -16,6 +17,18 @@ namespace {
 
 // Writers pause for the last pass of a copy once a pass is this short.
 constexpr uint64_t kShortPassBytes = MiB(4);
+
+void DropCachedCopy(FileSystem& fs, const std::string& disk) {
+  for (const char* service : kServices) {
+    for (const char* part : {"log/wal", "log/snapshot"}) {
+      const std::string directory = JoinPath(JoinPath(disk, service), part);
+      for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+        const auto file = fs.Open(JoinPath(directory, name), OpenMode::kRead);
+        if (file.ok()) (*file)->DropCached();
+      }
+    }
+  }
+}
 
 size_t DedicatedCount(const DiskSet& disks) {
   return absl::c_count_if(disks.record().places,
@@ -138,6 +151,12 @@ void Mirror::ReviewStaleCopies(const Goal& goal) {
     const auto unneeded = [&] {
       return given_up || IsReplaced(Candidates(goal), disk, goal.replicas, DedicatedCount(disks_));
     };
+    // Verify reads a sole member through the cache, from which a new copy could still be made.
+    const std::vector<size_t> members = disks_.members();
+    if (members.size() == 1 && verified_ != false && !given_up && unneeded()) {
+      DropCachedCopy(*timed_, disks_.path(members.front()));
+      verified_.reset();
+    }
     // The verification may drop a member.
     if (unneeded() && Verify() && disks_.Commit().ok() && unneeded()) {
       LogDiscarded(disk);

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // A stale copy stays, and can be started, until its replacement is complete.
+#include <utility>
+
+#include "absl/strings/match.h"
 #include "common/base/byte_units.h"
 #include "common/mirror/copy_replacement.h"
 #include "common/mirror/restore_advice.h"
@@ -62,11 +65,43 @@ class StaleCopyTest : public ::testing::Test {
     ASSERT_THAT(store_.Members(), ElementsAre("/a"));
   }
 
+  // The page cache keeps the intact bytes.
+  void DamageImagesOnDevice(const std::string& disk) {
+    for (const std::string& path : store_.fs.Files()) {
+      if (path.starts_with(disk + "/master/log/snapshot/image-"))
+        store_.fs.FlipBitOnDevice(path, 0, 0).IgnoreError();  // some are empty
+    }
+  }
+
   const Paths both_ = {"/a", "/b"};
   std::string table_ = "a table";
   std::vector<uint64_t> before_stall_;
   MirroredStore store_;
 };
+
+TEST_F(StaleCopyTest, AMoveReadsTheNewCopyBeforeItRemovesTheOldOne) {
+  ASSERT_OK(store_.Start(both_));
+  ASSERT_TRUE(store_.Write(3) && store_.Snapshot());
+  bool damaged = false;
+  store_.fs.SetObserver([&](const std::string& what) {
+    if (absl::StrContains(what, "/b/master/identity") && !std::exchange(damaged, true))
+      DamageImagesOnDevice("/b");
+  });
+  store_.Maintain(1, {{"/a", Intent::kVacate}});
+  store_.fs.SetObserver(nullptr);
+  ASSERT_TRUE(damaged);
+  EXPECT_THAT(store_.Members(), ElementsAre("/b"));
+  store_.Kill();
+  store_.fs.Crash(nullptr);
+  EXPECT_OK(store_.Start(both_));
+}
+
+TEST_F(StaleCopyTest, ACachedReadJustifiesNoRemoval) {
+  StallWithoutSpace();
+  DamageImagesOnDevice("/a");
+  store_.Maintain(1, {{"/b", Intent::kVacate}});
+  EXPECT_TRUE(*store_.fs.Exists("/b/master/stale"));
+}
 
 TEST_F(StaleCopyTest, TheMarkerHasTheDocumentedForm) {
   StallWithoutSpace();
