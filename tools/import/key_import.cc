@@ -8,6 +8,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/transfer/etags.h"
 #include "gateway/transfer/version_attributes.h"
@@ -18,6 +19,8 @@ namespace {
 
 // Wrong bytes that come twice are wrong in the source.
 constexpr uint32_t kDataLossRetries = 1;
+// A destination in this process buffers each response.
+constexpr uint64_t kCopyReadBytes = MiB(4);
 
 // The destination's codes for a version that it will never accept.
 constexpr absl::string_view kRefusalCodes[] = {"EntityTooLarge",  "EntityTooSmall",
@@ -204,8 +207,19 @@ class KeyImport {
     return job_.options.prune && plan.deferred.empty() ? Prune(plan) : absl::OkStatus();
   }
 
-  // Tags can change on either side without a new version.
-  absl::Status ConsumeIfTagsAgree(const KeyPlan& plan) {
+  // The destination verifies the checksums of what it serves.
+  absl::Status ReadCopy(const Entry& copy) {
+    StoreRequest request = job_.VersionRequest(work_.key, copy);
+    for (uint64_t first = 0; first < copy.size_bytes; first += kCopyReadBytes) {
+      request.headers["range"] = absl::StrCat("bytes=", first, "-", first + kCopyReadBytes - 1);
+      if (const absl::Status read = job_.destination.Call(request).status(); !read.ok())
+        return absl::Status(read.code(), absl::StrCat("its copy cannot be read: ", read.message()));
+    }
+    return absl::OkStatus();
+  }
+
+  // Since an earlier run, a copy can have been damaged, and tags can have changed on either side.
+  absl::Status ConsumeIfUnchanged(const KeyPlan& plan) {
     for (const auto& [original, copy] : plan.present) {
       const Entry& entry = work_.source[original];
       if (entry.is_marker) continue;
@@ -215,6 +229,7 @@ class KeyImport {
         return absl::FailedPreconditionError(
             "its copy has other tags; --refresh-tags replaces them");
       }
+      RETURN_IF_ERROR(ReadCopy(work_.destination[copy]));
     }
     return job_.consume(work_.source);
   }
@@ -224,7 +239,7 @@ class KeyImport {
     if (job_.source_locks && !job_.destination_locks) return;  // a later pass copies the locks
     const absl::Status status =
         verified_ == copies_
-            ? ConsumeIfTagsAgree(plan)
+            ? ConsumeIfUnchanged(plan)
             : absl::FailedPreconditionError("no digest proves that an import has copied it");
     if (status.ok()) {
       ++job_.report.counts.consumed;

@@ -44,6 +44,22 @@ int rmdir(const char* path) { return fails(path) ? -1 : REAL(rmdir)(path); }
 @needs("minio")
 class ConsumeTest(DisksCase):
 
+    def test_keeps_a_key_whose_earlier_copy_is_damaged(self):
+        self.start_minio("disk")
+        bodies = {"damaged": os.urandom(9 << 20), "intact": os.urandom(9 << 20), "empty": b""}
+        self.old.create_bucket(Bucket="data")
+        for key, body in bodies.items():
+            self.old.put_object(Bucket="data", Key=key, Body=body)
+        self.stop_minio()
+        self.start_destination()
+        self.convert("disk")
+        for path in self.paths("new/chunkserver/**/*"):
+            if path.is_file() and (offset := path.read_bytes().find(bodies["damaged"][-64:])) >= 0:
+                change_byte(path, offset)
+        report = self.convert("disk", "--consume")
+        self.assertEqual([path.name for path in self.paths("disk/data/*")], ["damaged"])
+        self.assertIn("its copy cannot be read", self.notes(report)["damaged"])
+
     def test_keeps_what_no_digest_proves_to_be_imported(self):
         self.start_minio("disk")
         old = self.old
