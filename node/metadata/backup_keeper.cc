@@ -54,13 +54,6 @@ std::multimap<uint64_t, std::string> FindBackups(FileSystem& fs,
   return found;
 }
 
-bool IsOfAnotherStore(FileSystem& fs, const std::string& path, const std::string& cluster_id) {
-  const auto file = fs.Open(path, OpenMode::kRead);
-  if (!file.ok()) return false;
-  const auto reader = backup::BackupReader::Open(**file);
-  return reader.ok() && reader->header().cluster_id() != cluster_id;
-}
-
 // A time in the future counts as an age too.
 absl::Duration AgeOf(const std::string& path) {
   struct stat info = {};
@@ -199,18 +192,19 @@ absl::Status BackupKeeper::TakeIfDue() {
   RETURN_IF_ERROR(backup::SaveBackup(fs_, *api, save).status());
   next_backup_ = RealClock().SteadyNow() + options_.interval;
   LogInfo("ballastd.backup_taken", {{"path", save.path}});
-  // They may be all that is left of the store that this machine had before.
-  std::erase_if(backups, [this](const auto& old) {
-    return IsOfAnotherStore(fs_, old.second, source_.cluster_id);
+  const bool is_complete = backup::IsCompleteBackup(fs_, save.path);
+  if (!is_complete) LogWarning("ballastd.backup_incomplete", {{"path", save.path}});
+  // These stay: they may be all that is left of another store, or of the lost objects.
+  std::erase_if(backups, [&](const auto& old) {
+    const auto header = backup::ReadBackupHeader(fs_, old.second);
+    if (!header.ok()) {
+      LogWarning("ballastd.backup_unreadable",
+                 {{"path", old.second}, {"error", header.status().message()}});
+      return true;
+    }
+    return header->cluster_id() != source_.cluster_id ||
+           (!is_complete && header->lost_object_count() == 0);
   });
-  if (!backup::IsCompleteBackup(fs_, save.path)) {
-    LogWarning("ballastd.backup_incomplete", {{"path", save.path}});
-    // The newest complete one may be the only place that has the lost objects.
-    const auto complete = std::find_if(backups.rbegin(), backups.rend(), [this](const auto& one) {
-      return backup::IsCompleteBackup(fs_, one.second);
-    });
-    if (complete != backups.rend()) backups.erase(std::prev(complete.base()));
-  }
   for (; backups.size() >= options_.keep; backups.erase(backups.begin())) {
     RETURN_IF_ERROR(RemoveInSteps(fs_, backups.begin()->second));
   }

@@ -51,6 +51,11 @@ class ReplacementTest(DiskCase):
             self.stop()
             return set(backups.glob("*.backup"))
         self.assertLess(run_until_pruned("old"), run_until_pruned("new"))
+        unreadable = backups / "ballast-000000.backup"
+        content = bytearray(min(backups.glob("*.backup")).read_bytes())
+        content[8] += 1  # the format's version
+        unreadable.write_bytes(content)
+        self.assertIn(unreadable, run_until_pruned("new"))
 
     def test_format_does_not_delete_a_log_whose_identity_is_lost(self):
         self.run_on("disk")
