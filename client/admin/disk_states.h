@@ -38,6 +38,10 @@ struct DiskState {
   bool lost() const {
     return kind == Kind::kFailed || kind == Kind::kReplaced || kind == Kind::kRetired;
   }
+  // It takes writes, or will once it has recovered.
+  bool in_service() const {
+    return kind != Kind::kDraining && kind != Kind::kReplaced && kind != Kind::kRetired;
+  }
 };
 
 inline constexpr absl::string_view kServerIsSilent = "it does not respond";

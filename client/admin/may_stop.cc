@@ -207,10 +207,7 @@ class StopAssessment {
   bool WantsTwoZones() const {
     std::vector<DiskState> disks = disks_;
     for (DiskState& disk : disks) {
-      if (disk.server_id.empty() || disk.kind == DiskState::Kind::kDraining ||
-          disk.kind == DiskState::Kind::kReplaced || disk.kind == DiskState::Kind::kRetired) {
-        continue;
-      }
+      if (disk.server_id.empty() || !disk.in_service()) continue;
       disk.kind = DiskState::Kind::kWritable;
       disk.fails_writes = false;
     }

@@ -35,11 +35,6 @@ size_t FewestPlaces(const std::vector<uint32_t>& directories, size_t pieces, siz
 
 bool IsWritable(const DiskState& disk) { return disk.kind == DiskState::Kind::kWritable; }
 
-bool MayBecomeWritable(const DiskState& disk) {
-  return disk.kind != DiskState::Kind::kDraining && disk.kind != DiskState::Kind::kReplaced &&
-         disk.kind != DiskState::Kind::kRetired;
-}
-
 }  // namespace
 
 NewObjects PredictNewObjects(const ClusterStatus& status, const std::vector<DiskState>& disks,
@@ -55,7 +50,7 @@ NewObjects PredictNewObjects(const ClusterStatus& status, const std::vector<Disk
   const bool is_stopped = absl::c_none_of(disks, IsWritable);
   for (const DiskState& disk : disks) {
     if (!disk.lost() && disk.kind != DiskState::Kind::kDraining) ++by_zone[disk.zone];
-    if (!(is_stopped ? MayBecomeWritable(disk) : IsWritable(disk))) continue;
+    if (!(is_stopped ? disk.in_service() : IsWritable(disk))) continue;
     ++targets;
     ++targets_by_zone[disk.zone];
     ++by_device[disk.device_id];

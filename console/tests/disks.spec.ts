@@ -92,6 +92,7 @@ test("a disk is drained, with a reason while that cannot end @full", async ({ pa
   expect(JSON.stringify(await store.ballast("servers"))).not.toContain('"state":"draining"');
   await details.getByRole("button", { name: "Drain" }).click();
   await question.getByRole("button", { name: "Drain disk" }).click();
+  await expect(page.getByText("new objects now get 2 of 3 copies")).toBeVisible();
   await expect(details).toContainText("Waiting:");
   await store.ballast("settings", "--default-replicas", "2");
   await expect(details).toContainText("It holds no more data");

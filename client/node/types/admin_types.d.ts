@@ -731,6 +731,8 @@ export interface ChangedPolicy {
 
 export interface ChangedServers {
   servers: RegisteredServer[];
+  /** Only from DrainServers: new objects now get fewer copies than wanted, or are refused. */
+  warnings: string[];
 }
 
 export type CheckBalanceRequest = Record<string, never>;

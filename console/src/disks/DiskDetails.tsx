@@ -6,7 +6,7 @@ import { conditions, type Disk, reclaimableBytes } from "../cluster/disks";
 import { useClusterChange, useLiveCall } from "../cluster/queries";
 import { Tasks } from "../cluster/Tasks";
 import type { Cluster } from "../cluster/useCluster";
-import { confirm, ErrorAlert, formatBytes, formatCount, formatDuration } from "../ui";
+import { confirm, ErrorAlert, formatBytes, formatCount, formatDuration, notifyWarnings } from "../ui";
 import { Facts } from "../ui/Facts";
 
 const drainEffects =
@@ -53,8 +53,8 @@ function DiskFacts({ disk, cluster }: { disk: Disk; cluster: Cluster }) {
 export function DiskDetails({ disk, cluster, onRemove }: { disk: Disk; cluster: Cluster; onRemove: () => void }) {
   const { role } = useSession();
   const draining = disk.server.state === "SERVER_STATE_DRAINING";
-  const change = useClusterChange(() =>
-    callAdmin(draining ? "UndrainServers" : "DrainServers", { servers: [disk.id] }),
+  const change = useClusterChange(async () =>
+    notifyWarnings((await callAdmin(draining ? "UndrainServers" : "DrainServers", { servers: [disk.id] })).warnings),
   );
   const notes = useLiveCall("Explain", { subject: disk.id }).data?.notes ?? [];
   const tasks = cluster.tasks.filter(

@@ -12,6 +12,7 @@
 #include "client/admin/findings.h"
 #include "client/admin/local_channel.h"
 #include "client/admin/machines.h"
+#include "client/admin/new_objects.h"
 #include "client/admin/server_names.h"
 #include "client/public/cluster_status.h"
 #include "common/base/printable.h"
@@ -196,9 +197,30 @@ absl::StatusOr<api::ChangedServers> SetStates(
   return changed;
 }
 
+// Empty if the remaining disks take all copies of new objects.
+std::string DrainWarning(const absl::StatusOr<client::ClusterStatus>& status) {
+  constexpr char kUnknown[] =
+      "cannot tell whether new objects still get all their copies; see 'ballast status'";
+  if (!status.ok() || !status->controller.ok() || !status->servers.ok()) return kUnknown;
+  const std::vector<client::DiskState> disks = client::DiskStates(*status);
+  const size_t copies = client::PredictNewObjects(*status, disks, {}).copies;
+  const v1::Settings& settings = status->registry.settings();
+  if (copies >= settings.default_replicas()) return "";
+  if (!client::StartingText(disks).empty()) return kUnknown;
+  return absl::StrCat(copies < settings.min_replicas()
+                          ? "too few disks can now take new objects"
+                          : absl::StrCat("new objects now get ", copies, " of ",
+                                         settings.default_replicas(), " copies"),
+                      "; add a disk, or end the drain with 'ballast undrain'");
+}
+
 absl::StatusOr<api::ChangedServers> DrainServers(Call& call,
                                                  const api::DrainServersRequest& request) {
-  return SetStates(call, request.servers(), v1::SERVER_STATE_DRAINING);
+  ASSIGN_OR_RETURN(api::ChangedServers changed,
+                   SetStates(call, request.servers(), v1::SERVER_STATE_DRAINING));
+  const std::string warning = DrainWarning(call.client.Status(&call.cancel));
+  if (!warning.empty()) changed.add_warnings(warning);
+  return changed;
 }
 
 absl::StatusOr<api::ChangedServers> UndrainServers(Call& call,

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """What `ballast status`, `drain` and `servers` say as the disks of ballastd come and go."""
 
+import json
 import shutil
 import unittest
 
 from cluster_case import poll_until
-from status_case import BALLASTD, SECONDS, StatusCase
+from status_case import BALLASTD, MIB, SECONDS, StatusCase
 
 
 class DisksTest(StatusCase):
@@ -54,7 +55,8 @@ class DisksTest(StatusCase):
         self.assertIn(f"{path} ({old[:8]})", self.ballast("servers"))
         new = self.query("explain", path)["server"]["server_id"]
         self.assertNotEqual(new, old)
-        self.assertEqual(self.query("drain", path + "/")["server_id"], new)
+        _warning, drained = self.ballast("drain", path + "/", "--json").splitlines()
+        self.assertEqual(json.loads(drained)["server_id"], new)
         self.assertEqual(self.query("undrain", "d2")["server_id"], new)
         self.assertIn(old, self.ballast("servers", "remove", path))
         self.await_redundancy(degraded=False, directory_losses=1, warnings=[])
@@ -68,6 +70,16 @@ class DisksTest(StatusCase):
         self.assertFalse(self.query("status")["maintenance"][0]["drains"][0]["done"])
         for flags in ([], ["--force"]):
             self.assertIn("last copy of the metadata", self.ballast("servers", "remove", "d1", *flags, status=1))
+
+    def test_a_drain_warns_if_new_objects_lose_a_copy(self):
+        disks = [self.mount(name) / "data" for name in ("d1", "d2", "d3")]
+        self.serve("--replicas", "2", *disks)
+        self.assertNotIn("new objects", self.call("ballast", "drain", disks[0]))
+        self.ballast("undrain", disks[0])
+        self.call("fallocate", "--length", str(shutil.disk_usage(disks[2]).free - 4 * MIB), "d3/filler")
+        poll_until(lambda: f"{disks[2]} is full" in self.ballast("status", "-v"), SECONDS, "the full disk")
+        self.assertIn("new objects now get 1 of 2 copies", self.call("ballast", "drain", disks[0]))
+        self.assertIn("too few disks can now take new objects", self.call("ballast", "drain", disks[1]))
 
     def test_a_drained_disk_can_be_taken_away(self):
         self.store_files(self.serve("--replicas", "1", "d1", "d2"))

@@ -1149,7 +1149,8 @@ class ChangedPolicy(_Message):
 
 class ChangedServers(_Message):
     servers: Sequence[RegisteredServer]
-    def __init__(self, *, servers: Sequence[RegisteredServer | dict[str, Any]] | None = ...) -> None: ...
+    warnings: Sequence[str]
+    def __init__(self, *, servers: Sequence[RegisteredServer | dict[str, Any]] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
 class CheckBalanceRequest(_Message):
     def __init__(self) -> None: ...

@@ -51,6 +51,14 @@ TEST_F(MachinesStatusTest, TooFewDisksForTheProtectionHaveARemedyUnlessOneIsOnly
   EXPECT_THAT(Assess().warnings, Not(Contains(HasSubstr("--survive"))));
 }
 
+TEST_F(MachinesStatusTest, WithAllDisksFullTheClaimCoversTheFirstMachinesThatRegainSpace) {
+  Start("vvv", 3);
+  for (v1::ServerStatus& server : *status_.servers) server.set_available_bytes(0);
+  EXPECT_EQ(Assess().machine_losses, 1u);
+  status_.registry.mutable_settings()->set_min_replicas(1);
+  EXPECT_EQ(Assess().machine_losses, 0u);
+}
+
 TEST_F(MachinesStatusTest, RecoveryIsSuggestedOnlyWithoutAMajority) {
   Start("vvvl", 3);
   status_.controller = absl::UnavailableError("no leader");
