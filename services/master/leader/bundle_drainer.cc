@@ -53,12 +53,20 @@ void BundleDrainer::Begin(ChunkHandle handle) {
   Advance(handle, *bundle, drain);
 }
 
-void BundleDrainer::OnIntact(ServerIndex server, ChunkHandle member, uint64_t command_id) {
-  if (drains_.empty()) return;
+FreshChecks* BundleDrainer::FindChecks(ChunkHandle member) {
+  if (drains_.empty()) return nullptr;
   const std::optional<Bundle> bundle = FindDrainedBundle(leader_, member);
-  if (!bundle.has_value()) return;
+  if (!bundle.has_value()) return nullptr;
   const auto drain = drains_.find(ChunkHandle(member.shard(), bundle->first_parity));
-  if (drain != drains_.end()) drain->second.checks.OnIntact(server, member, command_id);
+  return drain == drains_.end() ? nullptr : &drain->second.checks;
+}
+
+void BundleDrainer::OnIntact(ServerIndex server, ChunkHandle member, uint64_t command_id) {
+  if (FreshChecks* const checks = FindChecks(member)) checks->OnIntact(server, member, command_id);
+}
+
+void BundleDrainer::OnUnsound(ServerIndex server, ChunkHandle member) {
+  if (FreshChecks* const checks = FindChecks(member)) checks->OnUnsound(server, member);
 }
 
 void BundleDrainer::OnSessionEnded(ServerIndex server) {

@@ -29,6 +29,7 @@ class BundleDrainer {
   void Begin(ChunkHandle bundle);
   // The server has read or written its whole replica for this command.
   void OnIntact(ServerIndex server, ChunkHandle member, uint64_t command_id);
+  void OnUnsound(ServerIndex server, ChunkHandle member);
   void OnSessionEnded(ServerIndex server);
   // Drains that it has given up. Their bundles may still be draining.
   struct GivenUp {
@@ -51,6 +52,8 @@ class BundleDrainer {
     bool logging = false;
   };
 
+  // Null if the member's bundle is not being drained.
+  FreshChecks* FindChecks(ChunkHandle member);
   void Advance(ChunkHandle handle, const Bundle& bundle, Drain& drain);
   bool HasLostMember(ChunkHandle handle) const;
   // True once the member no longer needs the parity.

@@ -40,6 +40,7 @@ class BundleLoop {
   void OnIntact(ServerIndex server, ChunkHandle handle, uint64_t command_id) {
     drainer_.OnIntact(server, handle, command_id);
   }
+  void OnUnsound(ServerIndex server, ChunkHandle handle) { drainer_.OnUnsound(server, handle); }
   void OnSessionEnded(ServerIndex server) {
     former_.OnSessionEnded(server);
     drainer_.OnSessionEnded(server);

@@ -18,6 +18,8 @@ namespace {
 constexpr size_t kTextMax = 256;
 constexpr size_t kTrimsExaminedMax = 512;  // in one step, beside those that have just changed
 constexpr size_t kTrimEndsMax = 512;       // proposed and not answered yet
+// Above the usual limit, so that a backlog of other checks cannot take every place.
+constexpr size_t kUrgentVerifiesMax = CommandSender::kVerifiesMax + 8;
 
 // A server's word for what became of its command.
 absl::Status StatusOf(const v1::CommandResult& result) {
@@ -115,6 +117,7 @@ class LeaderCopyView final : public CopyView {
     return leader_.commands.ledger.IsUnderWay(server, kind, handle);
   }
   uint64_t LastCommand() const override { return leader_.commands.ledger.last_id(); }
+  uint64_t LastOldCommand() const override { return leader_.commands.ledger.last_old_id(); }
 
  private:
   Leader& leader_;
@@ -236,7 +239,7 @@ void CopyDriver::OnCommandResult(ServerIndex server, const v1::CommandResult& re
       leader_.bundles.OnIntact(server, command->handle, result.command_id());
       leader_.inherited_spares.OnIntact(server, command->handle, result.command_id());
     } else {
-      trims.OnUnsound(server, command->handle);
+      leader_.OnUnsound(server, command->handle);
     }
     leader_.checks.OnChecked(server, command->handle, status);
     leader_.adoption.OnChecked(server, result);
@@ -389,7 +392,8 @@ uint64_t CopyDriver::CarryOut(const TrimStep& step) {
       return leader_.commands.Delete(step.server, step.handle, step.length_bytes,
                                      v1::Command::Delete::CAUSE_TRIM);
     case TrimStep::Kind::kVerify:
-      return leader_.commands.Verify(step.server, step.handle);
+      return leader_.commands.Verify(
+          step.server, step.handle, step.urgent ? kUrgentVerifiesMax : CommandSender::kVerifiesMax);
     case TrimStep::Kind::kKeep:
       return leader_.commands.Keep(step.server, step.handle);
     case TrimStep::Kind::kRevoke:

@@ -12,8 +12,6 @@
 namespace ballast::master {
 namespace {
 
-constexpr absl::Duration kEvacuationChecksAgeMax = absl::Minutes(5);
-
 std::map<ChunkHandle, std::vector<ReplicaMap::Special>> UnsealedChunks(const ReplicaMap& replicas,
                                                                        const Shard& shard,
                                                                        const Draft& draft) {
@@ -123,8 +121,7 @@ void InheritedSpares::Evacuate(ChunkHandle handle,
     return;
   }
   const auto unchecked = [&](size_t count) {
-    return Move{count, FreshChecks(commands.ledger.last_id()),
-                leader_.Now() + kEvacuationChecksAgeMax};
+    return Move{count, FreshChecks(commands.ledger.last_id()), leader_.Now() + kCheckAgeMax};
   };
   Move& move = moving_.try_emplace(handle, unchecked(replicas.size())).first->second;
   EvacuationStep step = PlanEvacuation(view, *leaving, replicas, move.replicas, leader_.rng());
@@ -150,6 +147,11 @@ void InheritedSpares::Evacuate(ChunkHandle handle,
 void InheritedSpares::OnIntact(ServerIndex server, ChunkHandle handle, uint64_t command_id) {
   const auto move = moving_.find(handle);
   if (move != moving_.end()) move->second.checks.OnIntact(server, handle, command_id);
+}
+
+void InheritedSpares::OnUnsound(ServerIndex server, ChunkHandle handle) {
+  const auto move = moving_.find(handle);
+  if (move != moving_.end()) move->second.checks.OnUnsound(server, handle);
 }
 
 void InheritedSpares::OnSessionEnded(ServerIndex server) {

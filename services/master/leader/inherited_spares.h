@@ -39,6 +39,7 @@ class InheritedSpares {
 
   // The server has read its replica for this Verify.
   void OnIntact(ServerIndex server, ChunkHandle handle, uint64_t command_id);
+  void OnUnsound(ServerIndex server, ChunkHandle handle);
   void OnSessionEnded(ServerIndex server);
 
  private:

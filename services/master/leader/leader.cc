@@ -285,13 +285,20 @@ void Leader::OnSessionEnded(ServerIndex server) {
   inherited_spares.OnSessionEnded(server);
 }
 
+void Leader::OnUnsound(ServerIndex server, ChunkHandle handle) {
+  copies.trims.OnUnsound(server, handle);
+  bundles.OnUnsound(server, handle);
+  adoption.OnUnsound(server, handle);
+  inherited_spares.OnUnsound(server, handle);
+}
+
 void Leader::OnListed(ServerIndex server, const ReplicaMap::Ingested& ingested) {
   fleet.KeepPromises(server, ingested.appeared);
   locations.Note(ingested.odd);
   conversions.OnReport();
   bundles.OnReport();
   for (const ChunkHandle handle : ingested.odd) {
-    copies.trims.OnUnsound(server, handle);
+    OnUnsound(server, handle);
   }
 }
 

@@ -105,6 +105,8 @@ class Leader final : public ChunkObserver {
   // The server's session ended, however: commands may be lost, and what it was found to hold may
   // have changed.
   void OnSessionEnded(ServerIndex server);
+  // The server's replica is gone or damaged, or could not be read: earlier checks of it are void.
+  void OnUnsound(ServerIndex server, ChunkHandle handle);
   // What came of a list: replicas that are new there, and chunks whose replica vanished or is bad.
   void OnListed(ServerIndex server, const ReplicaMap::Ingested& ingested);
   // The server has read the chunk so many times for clients. Unknown chunks are ignored.

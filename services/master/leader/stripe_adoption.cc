@@ -144,6 +144,11 @@ void StripeAdoption::OnChecked(ServerIndex server, const v1::CommandResult& resu
   step_.Soon();
 }
 
+void StripeAdoption::OnUnsound(ServerIndex server, ChunkHandle handle) {
+  if (search_.has_value() && search_->checks.has_value())
+    search_->checks->OnUnsound(server, handle);
+}
+
 void StripeAdoption::OnSessionEnded(ServerIndex server) {
   if (search_.has_value() && search_->checks.has_value()) search_->checks->OnSessionEnded(server);
 }

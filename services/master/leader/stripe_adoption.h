@@ -31,6 +31,7 @@ class StripeAdoption {
   void OnLabel(const v1::CommandResult& result);
   // The response to a Verify command.
   void OnChecked(ServerIndex server, const v1::CommandResult& result);
+  void OnUnsound(ServerIndex server, ChunkHandle handle);
   void OnSessionEnded(ServerIndex server);
 
   // True if a quarantined replica of this length in the shard could hold data of a chunk that is lost now.

@@ -59,6 +59,11 @@ void CommandLedger::Tick(SteadyTime now) {
   for (auto& [server, orders] : servers_) {
     EraseExpired(orders, now);
   }
+  if (now - marked_at_ >= kCheckAgeMax / 2) {
+    last_old_id_ = marked_id_;
+    marked_id_ = last_id_;
+    marked_at_ = now;
+  }
 }
 
 std::optional<CommandLedger::Order> CommandLedger::Finish(ServerIndex server, uint64_t command_id,

@@ -16,6 +16,9 @@ namespace ballast::master {
 enum class CommandKind { kDelete, kVerify, kReplicate, kKeep, kLabel };
 inline constexpr size_t kCommandKinds = 5;
 
+// An older check of a replica justifies no Delete of another.
+inline constexpr absl::Duration kCheckAgeMax = absl::Minutes(5);
+
 // Which orders are under way at which chunk server, so that what is derived anew at every tick is
 // not sent anew at every tick, and no server has more than its limit.
 //
@@ -52,6 +55,9 @@ class CommandLedger {
 
   bool IsUnderWay(ServerIndex server, CommandKind kind, ChunkHandle handle) const;
   uint64_t last_id() const { return last_id_; }
+  // Commands up to this id are at least half of kCheckAgeMax old. Later ones are no older than
+  // kCheckAgeMax, apart from the delay of ticks.
+  uint64_t last_old_id() const { return last_old_id_; }
   size_t under_way(ServerIndex server, CommandKind kind) const;
 
  private:
@@ -75,6 +81,9 @@ class CommandLedger {
   static void EraseExpired(Orders& orders, SteadyTime now);
 
   uint64_t last_id_ = 0;
+  uint64_t last_old_id_ = 0;
+  uint64_t marked_id_ = 0;  // last_id_ at marked_at_; the next last_old_id_
+  SteadyTime marked_at_;
   std::map<ServerIndex, Orders> servers_;
 };
 

@@ -48,6 +48,8 @@ class CopyView {
   virtual bool IsUnderWay(ServerIndex server, CommandKind kind, ChunkHandle handle) const = 0;
   // Id of the last command given in this term; later ones have higher ids.
   virtual uint64_t LastCommand() const = 0;
+  // As CommandLedger::last_old_id.
+  virtual uint64_t LastOldCommand() const { return 0; }
   // False if this move would concentrate the chunk in fewer failure domains than it is meant to span.
   virtual bool KeepsSpread(ChunkHandle /*handle*/, ServerIndex /*from*/, ServerIndex /*to*/) const {
     return true;

@@ -19,6 +19,7 @@ class FreshChecks {
   void OnIntact(ServerIndex server, ChunkHandle handle, uint64_t command_id) {
     if (command_id > since_) intact_.emplace(server, handle);
   }
+  void OnUnsound(ServerIndex server, ChunkHandle handle) { intact_.erase({server, handle}); }
   void OnSessionEnded(ServerIndex server) {
     std::erase_if(intact_, [&](const auto& replica) { return replica.first == server; });
   }

@@ -60,6 +60,7 @@ void TrimPlanner::OnChecked(ServerIndex server, ChunkHandle handle, uint64_t com
   if (trim != progress_.end() && trim->first.first == handle) {
     uint64_t& check = checks_[{handle, server}];
     check = std::max(check, command_id);
+    if (IsOverdue(trim->second)) noted_.insert(handle);
   }
 }
 
@@ -93,18 +94,19 @@ TrimPlanner::Others TrimPlanner::Judge(const ChunkStatus& chunk, Key key,
     if (replica.counts && replica.current && replica.alive) {
       const uint64_t check = CheckOf(key.first, replica.server);
       others.checked += check > progress.seen ? 1 : 0;
-      others.fresh += check > progress.stale() ? 1 : 0;
+      others.read += check > progress.stale() ? 1 : 0;
+      others.fresh += check > std::max(progress.stale(), last_old_command_) ? 1 : 0;
     }
   }
   return others;
 }
 
-void TrimPlanner::VerifyOthers(const ChunkStatus& chunk, Key key, const Progress& progress,
+void TrimPlanner::VerifyOthers(const ChunkStatus& chunk, Key key, uint64_t since, bool urgent,
                                Emit emit) const {
   for (const ReplicaStatus& replica : chunk.replicas) {
     if (replica.server != key.second && replica.counts && replica.alive &&
-        CheckOf(key.first, replica.server) <= progress.stale()) {
-      emit({TrimStep::Kind::kVerify, key.first, replica.server});
+        CheckOf(key.first, replica.server) <= since) {
+      emit({TrimStep::Kind::kVerify, key.first, replica.server, 0, urgent});
     }
   }
 }
@@ -158,7 +160,9 @@ void TrimPlanner::Examine(const CopyView& view, Key key, uint32_t keep, Emit emi
     const uint64_t given = emit({Kind::kDelete, handle, server, *held});
     progress.deleted = given != 0 ? given : progress.deleted;
   } else if (others.possible >= needed) {
-    VerifyOthers(*chunk, key, progress, emit);
+    const uint64_t since =
+        std::max(progress.stale(), others.read >= needed ? last_old_command_ : 0);
+    VerifyOthers(*chunk, key, since, IsOverdue(progress) && others.fresh > 0, emit);
   } else if (view.IsSettled(handle.shard())) {
     emit({Kind::kKeep, handle, server});
   }
@@ -197,6 +201,7 @@ void TrimPlanner::ExamineNoted(const CopyView& view, const ChunkCatalog& catalog
 
 void TrimPlanner::Step(const CopyView& view, const ChunkCatalog& catalog, size_t examine_max,
                        Emit emit) {
+  last_old_command_ = view.LastOldCommand();
   ExamineNoted(view, catalog, examine_max, emit);
   size_t examined = 0;
   auto shard = shards_.lower_bound(next_.first.shard());

@@ -27,6 +27,7 @@ struct TrimStep {
   ChunkHandle handle;
   ServerIndex server;         // who gets the order, or whose trim it is
   uint32_t length_bytes = 0;  // kDelete: what the server holds
+  bool urgent = false;        // kVerify: another check of the trim expires while this one waits
 };
 
 // Drives logged trims to their end (docs/internals/protocols/moves.md, "A trim"):
@@ -42,17 +43,18 @@ struct TrimStep {
 //
 // The Delete of a bundle's member also waits for all pieces, and becomes a Keep if the member wants
 // its replicas back. A wait for the server or the pieces can last days, so new checks follow it.
+// Checks that expire while the trim waits for other checks are repeated once those have succeeded.
 //
 // A replica is *checked* for a trim if its server read it whole from its disk, and found it sound,
 // for a Verify that was given after this leader had seen the trim in its log; if nothing was heard
 // since that speaks against it (it vanished, is damaged, its server's session ended); and while its
 // server is alive. What was known before the trim, however good, deletes nothing.
 //
-// Guarantees: a Delete is asked for only while at least the trim's keep other replicas are checked,
-// and again only after they were checked anew; never while a Keep is under way at that server, nor
-// after the server has answered one in this term: from then on the trim is only revoked. "No more
-// to come" is said only of a settled shard. Steps repeat until what they are for is seen; whoever
-// carries them out knows what is under way.
+// Guarantees: a Delete is asked for only while at least the trim's keep other replicas were checked
+// within kCheckAgeMax, and again only after they were checked anew; never while a Keep is under way
+// at that server, nor after the server has answered one in this term: from then on the trim is only
+// revoked. "No more to come" is said only of a settled shard. Steps repeat until what they are for
+// is seen; whoever carries them out knows what is under way.
 //
 // Derives everything anew from the log, the reports and the checks of its term: a new leader goes
 // on where the last one was, with checks of its own. It remembers which shards have trims, so that
@@ -100,13 +102,18 @@ class TrimPlanner {
   };
   struct Others {
     uint32_t checked = 0;   // since the trim was seen
-    uint32_t fresh = 0;     // and since its last Delete or wait
+    uint32_t read = 0;      // and since its last Delete or wait
+    uint32_t fresh = 0;     // and not expired
     uint32_t possible = 0;  // count or are expected
   };
 
   void Examine(const CopyView& view, Key key, uint32_t keep, Emit emit);
   Others Judge(const ChunkStatus& chunk, Key key, const Progress& progress) const;
-  void VerifyOthers(const ChunkStatus& chunk, Key key, const Progress& progress, Emit emit) const;
+  // Those that have no check after the command `since`.
+  void VerifyOthers(const ChunkStatus& chunk, Key key, uint64_t since, bool urgent,
+                    Emit emit) const;
+  // Its checks may expire before the walk returns to it, since there is a backlog or a failing server.
+  bool IsOverdue(const Progress& progress) const { return progress.seen < last_old_command_; }
   // Id of the Verify that this replica was last found sound for; 0: none that still holds.
   uint64_t CheckOf(ChunkHandle handle, ServerIndex server) const;
   void ExamineNoted(const CopyView& view, const ChunkCatalog& catalog, size_t examine_max,
@@ -119,6 +126,7 @@ class TrimPlanner {
   std::map<Key, Progress> progress_;  // of trims that were looked at
   std::map<Key, uint64_t> checks_;    // of other replicas of their chunks
   Key next_;                          // where the walk goes on
+  uint64_t last_old_command_ = 0;     // as of the last step; checks up to it have expired
 };
 
 }  // namespace ballast::master

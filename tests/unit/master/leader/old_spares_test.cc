@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <utility>
+
 #include "services/master/maintenance/evacuation.h"
 #include "tests/unit/master/leader/heartbeat_world.h"
 
@@ -133,6 +135,22 @@ TEST_F(InheritedSparesTest, AnOldCheckJustifiesNoDelete) {
   server(3).refusals.clear();
   sim_.RunFor(absl::Minutes(3));
   EXPECT_TRUE(server(1).Holds(used));
+}
+
+TEST_F(InheritedSparesTest, AFailedReadVoidsAnEarlierCheck) {
+  const ChunkHandle used = Inherit(1);
+  for (const uint32_t index : {1, 2, 3}) server(index).Put(used);
+  server(3).refusals = {{v1::Command::kVerify, v1::REASON_OVERLOADED}};
+  SetRegistry({{1, v1::SERVER_STATE_DRAINING}});
+  ASSERT_TRUE(sim_.RunUntilTrue([&] { return !server(2).commands.empty(); }, absl::Minutes(2)));
+  sim_.RunFor(absl::Seconds(10));
+  std::swap(server(2).refusals, server(3).refusals);
+  ASSERT_NE(leader().commands.Verify(ServerIndex(2), used), 0u);
+  sim_.RunFor(absl::Minutes(3));
+  EXPECT_TRUE(server(1).Holds(used));
+  server(2).refusals.clear();
+  sim_.RunFor(absl::Minutes(6));
+  EXPECT_FALSE(server(1).Holds(used));
 }
 
 TEST_F(InheritedSparesTest, AllStayUntilEveryServerHasReportedAndDelayNoOtherExpiry) {
