@@ -232,6 +232,24 @@ TEST_F(WalTest, AFailedWriteIsReportedAndFinal) {
               StatusIs(absl::StatusCode::kFailedPrecondition));
 }
 
+// After a failed sync the cache has bytes that the device lacks, and a later sync skips them.
+TEST_F(WalTest, ALastWriteThatIsOnlyCachedIsWrittenAgain) {
+  Create();
+  {
+    ASSERT_OK_AND_ASSIGN(auto wal, Open());
+    ASSERT_OK(wal->Write({Entries(2, {Entry(1, "a")}), Entries(3, {Entry(1, "b")})}));
+  }
+  ASSERT_OK(fs_.FlipBitOnDevice(Segments().back(), kWalHeaderBytes + 32 + 40 + 40, 3));
+  fs_.EndProcess();
+  {
+    ASSERT_OK_AND_ASSIGN(auto wal, Open());
+    ASSERT_OK(wal->Write({Entries(4, {Entry(1, "c")})}));
+  }
+  fs_.Crash(nullptr);
+  ASSERT_OK(Open());
+  EXPECT_EQ(Payloads(), "configuration a b c");
+}
+
 // Also in the middle of a batch that needs several segments: what could not be written comes when
 // there is room, and nothing comes twice.
 TEST_F(WalTest, AFullDiskCostsOnlyTime) {
