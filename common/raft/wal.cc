@@ -171,6 +171,10 @@ absl::Status Wal::Recover(WalReplay* replay) {
   // a killed process wrote and never synced.
   ASSIGN_OR_RETURN(file_, fs_.Open(SegmentPath(segments_.back().number), OpenMode::kReadWrite));
   RETURN_IF_ERROR(file_->Truncate(offset_));
+  // If its sync failed, the last batch may be in the cache only, where another sync would skip it.
+  const std::string batch = std::exchange(last_batch_, {});
+  const absl::Status rewritten = file_->WriteAt(offset_ - batch.size(), batch);
+  if (!absl::IsResourceExhausted(rewritten)) RETURN_IF_ERROR(rewritten);
   RETURN_IF_ERROR(file_->Sync());
   for (const std::string& name : unneeded) {
     const absl::Status removed = fs_.Remove(JoinPath(folder_, name));
@@ -225,6 +229,7 @@ absl::Status Wal::ReadSegment(const Segment& segment, bool last, WalReplay* repl
     end_lsn = next_header->first_lsn;
   }
   size_t at = kWalHeaderBytes;
+  size_t batch_at = at;
   while (next_lsn_ != end_lsn) {
     const absl::string_view rest = absl::string_view(content).substr(std::min(at, content.size()));
     const absl::StatusOr<WalFrame> frame = DecodeWalFrame(header_, rest);
@@ -243,10 +248,12 @@ absl::Status Wal::ReadSegment(const Segment& segment, bool last, WalReplay* repl
     if (!applied.ok()) {
       return damaged(absl::StrCat("record ", next_lsn_, ": ", applied.message()));
     }
+    if (frame->position.batch == next_lsn_) batch_at = at;
     at += frame->bytes;
     ++next_lsn_;
   }
   offset_ = at;
+  if (last) last_batch_ = content.substr(batch_at, at - batch_at);
   return absl::OkStatus();
 }
 

@@ -107,6 +107,7 @@ class Wal {
   uint64_t offset_ = 0;           // in it, where the next write goes
   uint64_t segment_end_ = 0;      // in it, where its room ends; 0: a new one is needed
   uint64_t zeroed_end_ = 0;       // in it, up to where zeros were written
+  std::string last_batch_;        // the bytes before offset_ that share a sync; until Open returns
   uint64_t next_lsn_ = 1;
   uint64_t batch_ = 0;  // lsn of the first record of buffer_
   std::string buffer_;  // records of the current batch that are not written yet
