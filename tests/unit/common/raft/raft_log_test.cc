@@ -357,6 +357,38 @@ TEST_F(RaftLogTest, ADamagedNewestSnapshotIsRefusedOnceTheLogIsTrimmed) {
   EXPECT_TRUE(absl::StrContains(member.opening.message(), "shard-1")) << member.opening;
 }
 
+// The kill leaves the name of the new manifest unsynced.
+TEST_F(RaftLogTest, AKillInASnapshotAndAPowerLossInTheNextStartLoseNothing) {
+  bool interrupted = true;
+  for (uint64_t n = 1; interrupted; ++n) {
+    for (uint64_t seed = 1; seed <= 32; ++seed) {
+      SCOPED_TRACE(absl::StrCat("power loss at operation ", n, ", seed ", seed));
+      MemFileSystem fs;
+      ASSERT_OK(RaftLog::Format(fs, LoneOptions()));
+      {
+        Member member(fs, 1);
+        ASSERT_OK(member.Propose({1})[0]);
+        ASSERT_OK(member.TakeSnapshot());
+        ASSERT_OK(member.Propose({2})[0]);
+        fs.SetObserver([&fs](const std::string& what) {
+          if (absl::StartsWith(what, "rename /log/snapshot/manifest-")) fs.FailAfter(2);
+        });
+        ASSERT_FALSE(member.TakeSnapshot().ok());
+        fs.SetObserver(nullptr);
+      }
+      fs.EndProcess();
+      fs.FailAfter(n);
+      Member(fs, 2).opening.IgnoreError();
+      interrupted = fs.failed();
+      Rng rng(seed);
+      fs.Crash(&rng);
+      Member member(fs, 3);
+      ASSERT_OK(member.opening);
+      ASSERT_EQ(member.machine.size(), 2u);
+    }
+  }
+}
+
 // Real threads and a real disk: clients that wait for their results share syncs.
 TEST_F(RaftLogTest, ManyClientsShareSyncsOfARealDisk) {
   constexpr uint64_t kClients = 64;

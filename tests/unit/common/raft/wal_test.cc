@@ -222,6 +222,30 @@ TEST_F(WalTest, ATornTailIsCutOffAndWritingGoesOnBehindIt) {
   }
 }
 
+TEST_F(WalTest, AKillAndAPowerLossDuringStartsLeaveNoGap) {
+  for (uint64_t seed = 1; seed <= 64; ++seed) {
+    SCOPED_TRACE(absl::StrCat("seed ", seed));
+    MemFileSystem fs;
+    ASSERT_OK(fs.CreateDir(kFolder));
+    ASSERT_OK(fs.SyncDir("/"));
+    ASSERT_OK(Wal::Create(fs, kFolder, options_, FirstRecords()));
+    fs.SetObserver([&fs](const std::string& what) {
+      if (absl::StartsWith(what, "rename ")) fs.FailAfter(2);
+    });
+    for (int start = 0; start < 2; ++start) {
+      WalReplay replay;
+      ASSERT_FALSE(Wal::Open(fs, kFolder, options_, &replay).ok());
+      fs.EndProcess();
+    }
+    fs.SetObserver(nullptr);
+    Rng rng(seed);
+    fs.Crash(&rng);
+    WalReplay replay;
+    ASSERT_OK(Wal::Open(fs, kFolder, options_, &replay));
+    EXPECT_EQ(replay.log().last_index(), 1u);
+  }
+}
+
 TEST_F(WalTest, AFailedWriteIsReportedAndFinal) {
   Create();
   ASSERT_OK_AND_ASSIGN(auto wal, Open());
