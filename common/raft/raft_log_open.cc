@@ -317,6 +317,8 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
       fs.Space(options.folder).value_or(SpaceInfo()).free_bytes >= kAmpleFreeBytes;
   std::vector<WalRecord> records;
   if (found.newest.has_value()) {
+    // A killed process may have left the name of the manifest unsynced.
+    RETURN_IF_ERROR(fs.SyncDir(JoinPath(options.folder, "snapshot")));
     recovered.snapshot = found.newest->id;
     recovered.files = found.newest->files;
     if (found.unusable.empty() && !removes_later) {  // a killed conversion may have filled the disk

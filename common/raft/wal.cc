@@ -182,9 +182,8 @@ absl::Status Wal::Recover(WalReplay* replay) {
       LogWarning("wal.not_removed", {{"error", removed.ToString()}});
     }
   }
-  if (!unneeded.empty()) {
-    fs_.SyncDir(folder_).IgnoreError();
-  }
+  // The name of the last segment may be unsynced, and the next must not become durable without it.
+  RETURN_IF_ERROR(fs_.SyncDir(folder_));
   trimmed_ = true;  // what a power loss brought back goes with the first write
   return absl::OkStatus();
 }
