@@ -5,6 +5,10 @@
 //   members log).
 #include <algorithm>
 #include <iostream>
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
 #include <vector>
 
 #include "common/base/log.h"
@@ -12,6 +16,7 @@
 #include "gtest/gtest.h"
 #include "tests/sim/raft_cluster.h"
 #include "tests/sim/seeds.h"
+#include "tests/support/status_matchers.h"
 
 namespace ballast::testing {
 namespace {
@@ -126,6 +131,93 @@ TEST_F(RaftSimTest, AMemberThatFetchesASnapshotStillVotes) {
   cluster.Start(leader);
   cluster.Converge();
   EXPECT_EQ(cluster.violation(), "");
+}
+
+// The other members of a group, played by the test.
+struct ScriptedMembers final : RaftTransport {
+  void Send(NodeId, std::string envelope) override {
+    const RaftMessage message = DecodeRaftMessage(envelope).value();
+    if (const auto* request = std::get_if<FetchRequest>(&message.body)) requested = *request;
+  }
+  void SetReceiver(Receiver next) override { receiver = std::move(next); }
+
+  FetchRequest requested;  // the latest
+  Receiver receiver;
+};
+
+// A new leader still has the entries of the snapshot that its predecessor is sending.
+TEST_F(RaftSimTest, AFetchDoesNotOverwriteAnOwnSnapshotOfTheSameIndex) {
+  RaftLogOptions options;
+  options.cluster_id = "simulated";
+  options.group = GroupId(1);
+  options.self = NodeId(1);
+  options.voters = {NodeId(1), NodeId(2), NodeId(3)};
+  options.folder = "/log";
+  options.trailing_entries_max = 0;
+  options.segment_bytes = 4096;
+  MemFileSystem fs;
+  ASSERT_OK(RaftLog::Format(fs, options));
+  VoterRecord voter(1);
+  voter.entered = true;
+  ASSERT_OK(RaftDisk::WriteVoter(fs, options.folder, voter));
+  WalReplay formatted;
+  ASSERT_OK(Wal::Read(fs, "/log/wal", {.cluster_id = options.cluster_id, .group = 1}, &formatted));
+
+  SimScheduler sim(1);
+  const auto owner = sim.MakeExecutor();
+  const auto disk = sim.MakeExecutor();
+  ScriptedMembers others;
+  SetMachine machine;
+  const auto log = RaftLog::Open(options, sim, *owner, *disk, *disk, fs, others, machine);
+  ASSERT_OK(log);
+  sim.RunFor(absl::Milliseconds(10));
+  const auto receive = [&](uint32_t from, RaftMessage message) {
+    message.incarnation = from;
+    others.receiver(NodeId(from), EncodeRaftMessage(message));
+    sim.RunFor(absl::Milliseconds(10));
+  };
+  const auto respond = [&](const std::string& file) {
+    receive(2, RaftMessage::Of(FetchPage{.request = others.requested.request,
+                                         .gone = false,
+                                         .file_bytes = file.size(),
+                                         .data = file}));
+  };
+
+  CoreMessage install;
+  install.core.type = BALLAST_CRAFT_INSTALL;
+  install.core.term = install.core.log_term = 2;
+  install.core.log_index = 2;
+  install.core.extra = 1;
+  receive(2, RaftMessage::Of(install));
+  const std::string image = "9 0 3";  // taken later than the manifest's index
+  respond(EncodeManifest(
+      {.id = {.index = 2, .term = 2},
+       .cluster_id = options.cluster_id,
+       .group = 1,
+       .configuration = *formatted.log().At(1).payload,
+       .files = {{.name = "group", .bytes = image.size(), .crc = ComputeCrc32c(image)}}}));
+  ASSERT_EQ(others.requested.name, "group");
+
+  CoreMessage append;
+  append.core.type = BALLAST_CRAFT_APPEND;
+  append.core.term = 3;
+  append.core.log_index = append.core.log_term = 1;
+  append.core.extra = 2;
+  append.core.entry_count = 1;
+  append.entries.push_back({.term = 2,
+                            .type = EntryType::kCommand,
+                            .payload = std::make_shared<const std::string>(SetMachine::Add(1))});
+  receive(3, RaftMessage::Of(append));
+  ASSERT_TRUE(machine.Has(1));
+  absl::Status taken = absl::UnknownError("no response");
+  (*log)->TakeSnapshot([&taken](absl::Status status) { taken = std::move(status); });
+  sim.RunFor(absl::Milliseconds(10));
+  ASSERT_OK(taken);
+
+  respond(image);
+  SetMachine stored;
+  ASSERT_OK(RaftLog::ReadState(fs, options, stored));
+  EXPECT_TRUE(stored.Has(1));
 }
 
 TEST_F(RaftSimTest, AnIsolatedLeaderAnswersNoReads) {
