@@ -58,6 +58,10 @@ void RaftLog::MaybeSnapshot() {
 
 // The manifest's index is what every image holds at least: what is applied now.
 void RaftLog::StartSnapshot() {
+  // At the same index, the fetch would overwrite the images of this snapshot.
+  if (fetch_.has_value() && fetch_->id.index <= applied_) {
+    EndFetch("the log has reached the snapshot");
+  }
   own_.emplace();
   own_->id = {.index = applied_, .term = log_.TermAt(applied_)};
   if (const Membership& at = members_.At(applied_);
