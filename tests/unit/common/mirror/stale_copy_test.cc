@@ -103,6 +103,13 @@ TEST_F(StaleCopyTest, ACachedReadJustifiesNoRemoval) {
   EXPECT_TRUE(*store_.fs.Exists("/b/master/stale"));
 }
 
+TEST_F(StaleCopyTest, ACachedIdentityJustifiesNoRemoval) {
+  StallWithoutSpace();
+  ASSERT_OK(store_.fs.FlipBitOnDevice("/a/master/identity", 0, 0));
+  store_.Maintain(1, {{"/b", Intent::kVacate}});
+  EXPECT_TRUE(*store_.fs.Exists("/b/master/stale"));
+}
+
 TEST_F(StaleCopyTest, TheMarkerHasTheDocumentedForm) {
   StallWithoutSpace();
   EXPECT_THAT(ReadFile(store_.fs, "/b/master/stale").value_or(""),
