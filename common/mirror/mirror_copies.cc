@@ -19,12 +19,16 @@ namespace {
 constexpr uint64_t kShortPassBytes = MiB(4);
 
 void DropCachedCopy(FileSystem& fs, const std::string& disk) {
+  const auto drop = [&fs](const std::string& path) {
+    const auto file = fs.Open(path, OpenMode::kRead);
+    if (file.ok()) (*file)->DropCached();
+  };
   for (const char* service : kServices) {
+    drop(JoinPath(JoinPath(disk, service), "identity"));
     for (const char* part : {"log/wal", "log/snapshot"}) {
       const std::string directory = JoinPath(JoinPath(disk, service), part);
       for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
-        const auto file = fs.Open(JoinPath(directory, name), OpenMode::kRead);
-        if (file.ok()) (*file)->DropCached();
+        drop(JoinPath(directory, name));
       }
     }
   }
