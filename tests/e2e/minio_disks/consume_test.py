@@ -44,6 +44,11 @@ int rmdir(const char* path) { return fails(path) ? -1 : REAL(rmdir)(path); }
 @needs("minio")
 class ConsumeTest(DisksCase):
 
+    def damage_copy(self, body):
+        for path in self.paths("new/chunkserver/**/*"):
+            if path.is_file() and (offset := path.read_bytes().find(body[-64:])) >= 0:
+                change_byte(path, offset)
+
     def test_keeps_a_key_whose_earlier_copy_is_damaged(self):
         self.start_minio("disk")
         bodies = {"damaged": os.urandom(9 << 20), "intact": os.urandom(9 << 20), "empty": b""}
@@ -53,12 +58,16 @@ class ConsumeTest(DisksCase):
         self.stop_minio()
         self.start_destination()
         self.convert("disk")
-        for path in self.paths("new/chunkserver/**/*"):
-            if path.is_file() and (offset := path.read_bytes().find(bodies["damaged"][-64:])) >= 0:
-                change_byte(path, offset)
-        report = self.convert("disk", "--consume")
-        self.assertEqual([path.name for path in self.paths("disk/data/*")], ["damaged"])
-        self.assertIn("its copy cannot be read", self.notes(report)["damaged"])
+        self.damage_copy(bodies["damaged"])
+        report = self.convert("disk", "--consume", "--retries", "0", status=1)
+        self.assertIn("its copy cannot be read", self.failures(report)["damaged"])
+        self.assertIn("keep MinIO's files", report["errors"])
+        self.assertTrue(self.paths("disk/data/damaged/xl.meta"))
+        self.new.delete_object(Bucket="data", Key="damaged")
+        self.assertEqual(self.convert("disk", "--consume")["versions_copied"], 1)
+        self.assertEqual(self.paths("disk/data/*"), [])
+        for key, body in bodies.items():
+            self.assertTrue(self.new.get_object(Bucket="data", Key=key)["Body"].read() == body, key)
 
     def test_keeps_what_no_digest_proves_to_be_imported(self):
         self.start_minio("disk")
