@@ -212,8 +212,7 @@ class KeyImport {
     StoreRequest request = job_.VersionRequest(work_.key, copy);
     for (uint64_t first = 0; first < copy.size_bytes; first += kCopyReadBytes) {
       request.headers["range"] = absl::StrCat("bytes=", first, "-", first + kCopyReadBytes - 1);
-      if (const absl::Status read = job_.destination.Call(request).status(); !read.ok())
-        return absl::Status(read.code(), absl::StrCat("its copy cannot be read: ", read.message()));
+      RETURN_IF_ERROR(job_.destination.CallWithRetries(request).status());
     }
     return absl::OkStatus();
   }
@@ -229,7 +228,12 @@ class KeyImport {
         return absl::FailedPreconditionError(
             "its copy has other tags; --refresh-tags replaces them");
       }
-      RETURN_IF_ERROR(ReadCopy(work_.destination[copy]));
+      const absl::Status read = ReadCopy(work_.destination[copy]);
+      if (read.ok()) continue;
+      const std::string reason = absl::StrCat("its copy cannot be read: ", read.message());
+      // Only the source may have this version, so the import is not complete.
+      if (!job_.cancel.cancelled()) Fail(entry.version_id, reason, Failure::kTemporary);
+      return absl::Status(read.code(), reason);
     }
     return job_.consume(work_.source);
   }
