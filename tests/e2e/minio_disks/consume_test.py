@@ -3,6 +3,7 @@
 
 import errno
 import itertools
+import json
 import os
 import shutil
 import signal
@@ -10,7 +11,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from cluster_case import CALL_SECONDS
+from cluster_case import CALL_SECONDS, full_only
 from conda_tools import needs
 from disks_case import SOURCE_KEY, SOURCE_SECRET, DisksCase, change_byte
 from import_case import put_in_parts
@@ -68,6 +69,57 @@ class ConsumeTest(DisksCase):
         self.assertEqual(self.paths("disk/data/*"), [])
         for key, body in bodies.items():
             self.assertTrue(self.new.get_object(Bucket="data", Key=key)["Body"].read() == body, key)
+
+    def prepare_one_key(self):
+        self.start_minio("disk")
+        self.old.create_bucket(Bucket="data")
+        self.old.put_object(Bucket="data", Key="key", Body=os.urandom(200_000))
+        self.stop_minio("data")
+        self.start_destination()
+
+    def start_until_it_waits(self):
+        process = self.start_conversion("disk", "--consume")
+        self.assertTrue(any("waiting: the conversion needs full redundancy" in line for line in process.stderr),
+                        "the import has ended without waiting")
+        return process
+
+    def test_deletes_nothing_until_the_store_has_full_redundancy(self):
+        self.prepare_one_key()
+        self.call("ballast", "settings", "--default-replicas", "2", "--min-replicas", "1")  # on one disk
+        before = self.fingerprint("disk")
+        process = self.start_until_it_waits()
+        self.assert_converted()
+        process.send_signal(signal.SIGINT)
+        self.assertEqual(process.wait(CALL_SECONDS), 130)
+        self.assertEqual(self.fingerprint("disk"), before)
+
+        process = self.start_until_it_waits()
+        self.assertEqual(self.fingerprint("disk"), before)
+        self.call("ballast", "settings", "--default-replicas", "1")
+        self.assertEqual(self.finish_import(process)["keys_consumed"], 1)
+        self.assertEqual(self.paths("disk/data/*"), [])
+        self.assert_converted()
+
+    @full_only
+    def test_refuses_to_delete_while_the_store_has_an_unreadable_object(self):
+        def ask(*arguments):
+            return subprocess.run(["ballast", *arguments], env=self.environment, text=True, capture_output=True,
+                                  timeout=CALL_SECONDS, check=False).stdout
+        self.prepare_one_key()
+        body = os.urandom(2 << 20)
+        self.new.create_bucket(Bucket="other")
+        self.new.put_object(Bucket="other", Key="damaged", Body=body)
+        self.damage_copy(body)
+        ask("fsck", "--deep")
+        poll_until(lambda: int(json.loads(ask("status", "--json"))["redundancy"]["objects_unavailable"]),
+                   60, "the store has noticed the damage")
+        before = self.fingerprint("disk")
+        report = self.convert("disk", "--consume", status=1)
+        self.assertIn("ballast fsck", report["errors"])
+        self.assertEqual((report["keys_consumed"], self.fingerprint("disk")), (0, before))
+        self.new.delete_object(Bucket="other", Key="damaged")
+        self.assertEqual(self.convert("disk", "--consume")["keys_consumed"], 1)
+        self.assert_converted()
 
     def test_keeps_what_no_digest_proves_to_be_imported(self):
         self.start_minio("disk")
