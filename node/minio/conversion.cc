@@ -25,7 +25,6 @@
 #include "node/minio/activity.h"
 #include "node/minio/preparation.h"
 #include "node/minio/root_key.h"
-#include "node/minio/safety.h"
 #include "node/minio/space.h"
 #include "node/minio/verdicts.h"
 #include "node/start/key_wrapping.h"
@@ -33,6 +32,7 @@
 #include "tools/backup/store_directory.h"
 #include "tools/import/disk_config.h"
 #include "tools/import/minio_vault.h"
+#include "tools/import/redundancy_check.h"
 
 namespace ballast::standalone {
 namespace {
@@ -443,7 +443,7 @@ absl::Status MinioConversion::AwaitSafety(client::Client& client) const {
     RETURN_IF_ERROR(machines_.Poll());
     RETURN_IF_ERROR(CheckMinioWasIdle(last_write_));
     if (cancel_.cancelled()) return absl::AbortedError("interrupted");
-    return CheckProtected(client::GetRedundancy(client));
+    return s3::importer::CheckProtected(client::GetRedundancy(client));
   });
 }
 

@@ -13,8 +13,8 @@
 #include "node/minio/conversion.h"
 #include "node/minio/file_service.h"
 #include "node/minio/remote_disks.h"
-#include "node/minio/safety.h"
 #include "node/start/start_record.h"
+#include "tools/import/redundancy_check.h"
 
 namespace ballast::standalone {
 namespace {
@@ -129,7 +129,7 @@ absl::Status MinioMachines::Lead(Store& store, const WaitObserver& on_waiting) {
   RETURN_IF_ERROR(AwaitCluster(on_waiting, [&]() -> absl::Status {
     ASSIGN_OR_RETURN(source_.paths, remote_->Poll());
     if (source_.paths.empty() || flags_.mode == "ignore") return absl::OkStatus();
-    return CheckFormed(client::GetRedundancy(store.client()));
+    return s3::importer::CheckFormed(client::GetRedundancy(store.client()));
   }));
   remote_->TakeOutage();
   return absl::OkStatus();

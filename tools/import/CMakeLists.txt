@@ -23,7 +23,7 @@ if(BALLAST_GRPC)
   # MinIO's disks as a source; identities and quotas.
   ballast_library(disk_conversion
     SOURCES disk_conversion.cc disk_config.cc disk_identities.cc disk_import.cc disk_store.cc disk_versions.cc identity_import.cc
-            destination_space.cc disk_space.cc removal_queue.cc master_key.cc minio_vault.cc skipped_data.cc store_import.cc stored_size.cc
+            destination_space.cc disk_space.cc redundancy_check.cc removal_queue.cc master_key.cc minio_vault.cc skipped_data.cc store_import.cc stored_size.cc
             live/check.cc live/difference.cc live/headroom.cc live/hidden_keys.cc source_integrations.cc
     DEPS live_plans admin_methods minio_disks minio_encrypted_body minio_iam_archive s3_import_core s3_local_store space_forecast vault_wrapping)
   ballast_library(s3_import

@@ -22,6 +22,7 @@
 #include "gateway/s3/model/key_files.h"
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/model/xml.h"
+#include "protos/admin_cluster.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/output/progress_bar.h"
 #include "tools/ballast/s3/verbs.h"
@@ -31,6 +32,7 @@
 #include "tools/import/live/hidden_keys.h"
 #include "tools/import/master_key.h"
 #include "tools/import/minio_vault.h"
+#include "tools/import/redundancy_check.h"
 #include "tools/import/selection.h"
 #include "tools/import/temporary_key.h"
 
@@ -40,6 +42,7 @@ namespace {
 
 constexpr uint32_t kParallelKeysMax = 256;
 constexpr absl::Duration kProgressLineInterval = absl::Seconds(10);
+constexpr absl::Duration kRedundancyPollInterval = absl::Milliseconds(500);
 
 struct ImportArguments {
   StoreOptions source;
@@ -270,7 +273,8 @@ absl::Status CheckRoomToConsume(const DiskImport& import, Store& destination,
                        "--cluster or --endpoint instead"));
     }
     client::Note(
-        "warning: --destination-key cannot check that the data fits; --cluster and --endpoint do");
+        "warning: --destination-key cannot check that the data fits, or that the copies have their "
+        "full redundancy before MinIO's files are deleted; --cluster and --endpoint do");
     return absl::OkStatus();
   }
   Report unused(/*dry_run=*/true);
@@ -285,9 +289,54 @@ absl::Status CheckRoomToConsume(const DiskImport& import, Store& destination,
                        : ""));
 }
 
+// As ConversionOptions::await_safety. Fails instead of waiting for what repair cannot restore.
+absl::Status AwaitFullRedundancy(client::Command& command) {
+  SteadyTime next_note = RealClock().SteadyNow();
+  while (!command.cancel.cancelled()) {
+    ASSIGN_OR_RETURN(const auto status,
+                     command.Call<api::GetStatusResponse>(api::GetStatusRequest()));
+    client::Redundancy redundancy;
+    redundancy.known = status.redundancy().known();
+    redundancy.text = status.redundancy().summary();
+    redundancy.findings.assign(status.findings().begin(), status.findings().end());
+    absl::Status verdict = CheckProtected(redundancy);
+    if (verdict.ok()) return verdict;
+    if (redundancy.known && status.redundancy().objects_unavailable() != 0) {
+      return absl::FailedPreconditionError(
+          "the store has objects without a readable copy, which 'ballast fsck' lists; bring back "
+          "their disks or delete them, and run the import again");
+    }
+    if (!command.options.quiet && RealClock().SteadyNow() >= next_note) {
+      client::Note(absl::StrCat("waiting: ", verdict.message(),
+                                "; MinIO's files stay until then, see 'ballast status'"));
+      next_note = RealClock().SteadyNow() + kProgressLineInterval;
+    }
+    command.cancel.WaitFor(kRedundancyPollInterval);
+  }
+  return absl::CancelledError("interrupted");
+}
+
+// `refusal` gets the first failure of the wait. No key is copied after it, because none would be
+// deleted to make room.
+void ConsumeOnlyWithRedundancy(client::Command& command, DiskImport& run, absl::Status& refusal) {
+  run.await_safety = [&command, &refusal] {
+    if (refusal.ok()) refusal = AwaitFullRedundancy(command);
+    return refusal;
+  };
+  run.import_bucket = [&refusal, inner = run.import_bucket](
+                          BucketJob job, const std::vector<std::string>& prefixes) {
+    job.admit = [&refusal, admit = job.admit](const BucketJob& bucket, const History& source,
+                                              const History& copy,
+                                              absl::FunctionRef<void()> drain) {
+      return refusal.ok() ? admit(bucket, source, copy, drain) : refusal;
+    };
+    return refusal.ok() ? inner(job, prefixes) : refusal;
+  };
+}
+
 absl::Status ImportFromDisks(client::Command& command, const ImportArguments& arguments,
                              Store& destination) {
-  const DiskImport import = DiskImportOf(command, arguments);
+  DiskImport import = DiskImportOf(command, arguments);
   Report survey(/*dry_run=*/true);
   RETURN_IF_ERROR(import.Survey(survey).status());
   const MinioDisks& disks = arguments.disks;
@@ -299,10 +348,17 @@ absl::Status ImportFromDisks(client::Command& command, const ImportArguments& ar
   }
   if (arguments.options.consume)
     RETURN_IF_ERROR(CheckRoomToConsume(import, destination, AdminOf(command)));
+  absl::Status refusal;
+  if (arguments.options.consume && command.admin != nullptr)
+    ConsumeOnlyWithRedundancy(command, import, refusal);
   Report report(/*dry_run=*/false);
   RETURN_IF_ERROR(import.Run(destination, AdminOf(command), report));
   if (!report.complete()) client::Note("keep MinIO's files: they hold data that was not copied");
-  return PrintReport(command, report);
+  if (!refusal.ok())
+    client::Note(absl::StrCat("stopped deleting MinIO's files: ", refusal.message()));
+  absl::Status printed = PrintReport(command, report);
+  command.failed |= !refusal.ok();
+  return printed;
 }
 
 absl::Status ImportSelection(client::Command& command, const ImportArguments& arguments,

@@ -14,6 +14,7 @@
 #include "node/minio/remote_disks.h"
 #include "node/minio/safety.h"
 #include "node/minio/verdicts.h"
+#include "tools/import/redundancy_check.h"
 
 namespace ballast::standalone {
 namespace {
@@ -73,6 +74,7 @@ TEST(MinioSafetyTest, KeepsTheParityThatTheDisksAllow) {
 }
 
 TEST(MinioSafetyTest, WaitsForCopiesAndVotersButNotForSpace) {
+  using s3::importer::CheckProtected;
   client::Redundancy redundancy;
   EXPECT_TRUE(absl::IsUnavailable(CheckProtected(redundancy)));
   redundancy.known = true;
