@@ -4,6 +4,7 @@
 import json
 import os
 import re
+import shutil
 import tempfile
 import unittest
 import urllib.parse
@@ -139,16 +140,19 @@ class DamageTest(DiskCase):
         self.run_on("--degraded", self.disk)
         self.assert_lost("key5")
 
-    def test_automatic_backups_keep_the_last_complete_one(self):
+    def test_automatic_backups_keep_all_complete_ones(self):
         backups = self.scratch / "backups"
         backups.mkdir()
-        complete = (self.scratch / "saved").rename(backups / "ballast-000001.backup")
+        complete = {backups / f"ballast-00000{number}.backup" for number in (1, 2, 3)}
+        for path in complete:
+            shutil.copy2(self.scratch / "saved", path)
         self.damage("key4")
         self.run_on(self.disk, "--backup-dir", backups, "--backup-interval", "1s", "--backup-keep", "1")
         poll_until(lambda: self.log.read_text().count("ballastd.backup_incomplete") >= 2, 10, "two backups")
-        self.assertTrue(complete.exists())
+        poll_until(lambda: not (backups / "ballast-000004.backup").exists(), 10, "the pruning of an incomplete one")
+        self.assertLessEqual(complete, set(backups.iterdir()))
         self.client.delete_object(Bucket="files", Key="many/key4")
-        poll_until(lambda: not complete.exists(), 10, "a complete backup")
+        poll_until(lambda: complete.isdisjoint(backups.iterdir()), 10, "a complete backup")
 
 
 if __name__ == "__main__":
