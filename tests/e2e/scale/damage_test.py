@@ -5,16 +5,29 @@ import json
 import os
 import re
 import shutil
+import subprocess
 import tempfile
 import unittest
 import urllib.parse
 from pathlib import Path
 
-from cluster_case import poll_until
+from cluster_case import full_only, poll_until
 from disk_case import DiskCase, destroy, flip_bit, garble
-from store_case import http_status
+from store_case import BALLASTD, http_status
 
 VALUES = {f"key{number}": os.urandom(1000) for number in range(100)}
+# Storage that acknowledges a backup and loses its content.
+LOSES_BACKUPS = r"""
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+int rename(const char* from, const char* to) {
+  if (strstr(to, "/backups/ballast-") && truncate(from, 0) != 0) return -1;
+  return ((__typeof__(rename)*)dlsym(RTLD_NEXT, "rename"))(from, to);
+}
+"""
 
 
 class DamageTest(DiskCase):
@@ -153,6 +166,24 @@ class DamageTest(DiskCase):
         self.assertLessEqual(complete, set(backups.iterdir()))
         self.client.delete_object(Bucket="files", Key="many/key4")
         poll_until(lambda: complete.isdisjoint(backups.iterdir()), 10, "a complete backup")
+
+    @full_only
+    def test_an_automatic_backup_that_cannot_be_read_displaces_none(self):
+        backups = self.scratch / "backups"
+        backups.mkdir()
+        incomplete = backups / "ballast-000001.backup"
+        self.damage("key4")
+        self.run_on(self.disk)
+        self.assertIn("files/many/key4", self.call("ballast", "backup", incomplete))
+        self.stop()
+        library = self.scratch / "faults.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", library], input=LOSES_BACKUPS, text=True,
+                       check=True)
+        self.start(BALLASTD, self.disk, "--backup-dir", backups, "--backup-interval", "1s", "--backup-keep", "1",
+                   LD_PRELOAD=str(library), ASAN_OPTIONS="verify_asan_link_order=0")
+        poll_until((backups / "ballast-000003.backup").exists, 20, "two backups")
+        self.assertTrue(incomplete.exists())
+        self.assertIn("ballastd.backup_failed", self.log.read_text())
 
 
 if __name__ == "__main__":
