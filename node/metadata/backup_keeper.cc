@@ -191,8 +191,14 @@ absl::Status BackupKeeper::TakeIfDue() {
   if (source_.client != nullptr) client::MigrateRecords(*source_.client, &cancel_).IgnoreError();
   RETURN_IF_ERROR(backup::SaveBackup(fs_, *api, save).status());
   next_backup_ = RealClock().SteadyNow() + options_.interval;
+  const auto saved = backup::ReadBackupHeader(fs_, save.path);
+  if (!saved.ok()) {
+    return absl::Status(
+        saved.status().code(),
+        absl::StrCat(save.path, " cannot be read back: ", saved.status().message()));
+  }
   LogInfo("ballastd.backup_taken", {{"path", save.path}});
-  const bool is_complete = backup::IsCompleteBackup(fs_, save.path);
+  const bool is_complete = saved->lost_object_count() == 0;
   if (!is_complete) LogWarning("ballastd.backup_incomplete", {{"path", save.path}});
   // These stay: they may be all that is left of another store, or of the lost objects.
   std::erase_if(backups, [&](const auto& old) {
