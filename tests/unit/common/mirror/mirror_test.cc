@@ -354,5 +354,61 @@ TEST_F(MirrorTest, ADivergedDiskIsNotAddedAndStaysAsItIs) {
   EXPECT_TRUE(Save("/b") == before);
 }
 
+// The offset, if `operation` writes to the record of /a.
+std::optional<size_t> RecordWriteOffset(const std::string& operation) {
+  if (!absl::StartsWith(operation, "write /a/mirror ")) return std::nullopt;
+  return absl::StartsWith(operation, "write /a/mirror 0+") ? 0 : kSlotBytes;
+}
+
+// A power loss can tear every unsynced write, so only one slot may have any.
+TEST(MirrorRecordTest, ASlotIsOverwrittenOnlyWhenTheOtherIsDurable) {
+  const auto record = [](uint64_t epoch) {
+    return Record{.epoch = epoch, .history = {{.id = epoch}}, .places = {}};
+  };
+  for (uint64_t point = 1;; ++point) {
+    SCOPED_TRACE(absl::StrCat("kill at operation ", point));
+    testing::MemFileSystem fs;
+    ASSERT_OK(EnsureDirectory(fs, "/a"));
+    ASSERT_OK(WriteRecord(fs, "/a", record(1)));
+    fs.FailAfter(point);
+    if (WriteRecord(fs, "/a", record(3)).ok()) break;
+    fs.EndProcess();
+    int writes = 0;
+    fs.SetObserver([&](const std::string& operation) {
+      const std::optional<size_t> offset = RecordWriteOffset(operation);
+      if (!offset.has_value()) return;
+      ++writes;
+      const size_t other = kSlotBytes - *offset;
+      EXPECT_TRUE(fs.DurableContent("/a/mirror").value().substr(other, kSlotBytes) ==
+                  ReadFile(fs, "/a/mirror").value().substr(other, kSlotBytes));
+    });
+    ASSERT_OK(WriteRecord(fs, "/a", record(5)));
+    EXPECT_EQ(writes, 2);
+  }
+}
+
+// After a failed sync the cache has bytes that the device lacks, and a later sync skips them.
+TEST(MirrorRecordTest, ASlotThatIsOnlyCachedDoesNotCountAsIntact) {
+  MirroredStore store;
+  ASSERT_OK(store.Start({"/a", "/b"}));
+  store.Maintain(1);
+  ASSERT_EQ(store.Members(), Paths{"/a"});
+  ASSERT_TRUE(store.Write());
+  store.Kill();
+  ASSERT_OK(store.fs.FlipBitOnDevice("/a/mirror", 20, 0));
+  std::optional<size_t> torn;
+  store.fs.SetObserver([&](const std::string& operation) {
+    if (torn.has_value()) return;
+    torn = RecordWriteOffset(operation);
+    if (torn.has_value()) store.fs.FailAfter(1);
+  });
+  ASSERT_FALSE(store.Start({"/a", "/b"}).ok());
+  store.fs.SetObserver(nullptr);
+  store.fs.Crash(nullptr);
+  ASSERT_TRUE(torn.has_value());
+  ASSERT_OK(store.fs.FlipBit("/a/mirror", *torn + 20, 1));
+  EXPECT_OK(store.Start({"/a", "/b"}));
+}
+
 }  // namespace
 }  // namespace ballast::mirror
