@@ -32,6 +32,11 @@ absl::Status WriteSlots(FileSystem& fs, const std::string& disk, const Record& r
   const std::string path = JoinPath(disk, kRecordName);
   std::string slot = EncodeRecord(record);
   slot.resize(kSlotBytes);
+  // After a kill or a failed sync, a slot may be intact only in the cache.
+  if (const auto cached = fs.Open(path, OpenMode::kRead); cached.ok()) {
+    RETURN_IF_ERROR((*cached)->Sync());
+    (*cached)->DropCached();
+  }
   const absl::StatusOr<StoredRecord> before = ReadRecord(fs, disk);
   if (!before.ok()) return WriteFileAtomically(fs, path, slot + slot);
   ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kReadWrite));
