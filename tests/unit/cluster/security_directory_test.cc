@@ -93,6 +93,28 @@ TEST(SecurityStoreTest, AfterACrashACertificateIsNeverThereWithoutTheRest) {
   }
 }
 
+TEST(SecurityStoreTest, WhatAKilledProcessLeftIsDurableAfterTheNextUpdate) {
+  StoredSecurity before;
+  before.cluster_id = "cluster";
+  StoredSecurity with_sealing_key = before;
+  with_sealing_key.sealing_key.assign(kSealingKeyBytes, 'k');
+  for (const StoredSecurity& after : {with_sealing_key, SampleSecurity()}) {
+    bool saved = false;
+    for (uint64_t step = 1; !saved; ++step) {
+      MemFileSystem fs;
+      ASSERT_OK(Save(fs, {"/a"}, before));
+      fs.FailAfter(step);
+      saved = Save(fs, {"/a"}, after).ok();
+      fs.EndProcess();
+      ASSERT_OK_AND_ASSIGN(const StoredSecurity used, Load(fs, {"/a"}));
+      ASSERT_OK(Save(fs, {"/a"}, used));
+      fs.Crash(nullptr);
+      ASSERT_OK_AND_ASSIGN(const StoredSecurity found, Load(fs, {"/a"}));
+      EXPECT_TRUE(found == used) << step;
+    }
+  }
+}
+
 TEST(SecurityStoreTest, ADamagedCopyIsIgnoredAndRewritten) {
   const StoredSecurity value = SampleSecurity();
   for (const std::string file : {"state", "sealing.key", "key.pem", "cert.pem", "ca.pem"}) {
