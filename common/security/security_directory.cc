@@ -259,6 +259,9 @@ absl::Status RewrapOtherFiles(FileSystem& fs, const std::string& directory) {
 // Each file is replaced atomically.
 absl::Status WriteCopy(FileSystem& fs, const std::string& directory, StoredSecurity value,
                        uint64_t sequence) {
+  // A killed process may have left unsynced the name of a file that is skipped below.
+  if (absl::Status synced = fs.SyncDir(directory); !absl::IsNotFound(synced))
+    RETURN_IF_ERROR(synced);
   // An operator may have put the only copy of another key there.
   if (std::string found;
       DecodeSealingKey(ReadOptional(fs, directory, kSealingKeyFile).value_or(""), found) &&
