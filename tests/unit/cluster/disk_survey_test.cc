@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/disks/disk_survey.h"
+
+#include "gtest/gtest.h"
+#include "tests/support/mem_file_system.h"
+#include "tests/support/status_matchers.h"
+
+namespace ballast::standalone {
+namespace {
+
+TEST(DiskSurveyTest, ANewDirectoryIsDurableAlsoIfAKilledStartCreatedIt) {
+  const std::string disk = "/simulated/store/disk";
+  for (uint64_t step = 1;; ++step) {
+    ballast::testing::MemFileSystem fs;
+    fs.FailAfter(step);
+    SurveyDisks(fs, {disk}, /*degraded=*/false).IgnoreError();
+    const bool finished = !fs.failed();
+    fs.EndProcess();
+    ASSERT_OK(SurveyDisks(fs, {disk}, /*degraded=*/false).status());
+    fs.Crash(nullptr);
+    EXPECT_TRUE(fs.Exists(disk).value_or(false)) << step;
+    if (finished) break;
+  }
+}
+
+}  // namespace
+}  // namespace ballast::standalone
