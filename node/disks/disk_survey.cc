@@ -138,6 +138,7 @@ class Surveyor {
         disk.problem =
             is_new ? CreateWithParents(disk.path) : mirror::EnsureDirectory(fs_, disk.path);
       }
+      if (disk.problem.ok() && disk.content != Content::kUsed) SyncAncestors(disk.path);
       // An unusable directory that the store never had is more likely a mistake than a failure.
       if (!(degraded && store_exists_) && is_new) RETURN_IF_ERROR(disk.problem);
     }
@@ -188,6 +189,7 @@ class Surveyor {
     }
     if (IsToCreate(disk)) disk.problem = CreateWithParents(disk.path);
     RETURN_IF_ERROR(disk.problem);
+    if (disk.content != Content::kUsed) SyncAncestors(disk.path);
     if (disk.content != Content::kUsed && known != nullptr) disk.content = Content::kReplacement;
     return disk;
   }
@@ -205,10 +207,20 @@ class Surveyor {
     return mirror::EnsureDirectory(fs_, path);
   }
 
+  // A killed start or the operator may have created any part of the path without a sync. Best effort,
+  // because an ancestor need not be readable.
+  void SyncAncestors(std::string path) {
+    while (ParentPath(path) != path) {
+      path = ParentPath(path);
+      fs_.SyncDir(path).IgnoreError();
+    }
+  }
+
   absl::Status CreateWritable(const std::string& path) {
     RETURN_IF_ERROR(CheckMayWrite(path));
     const std::string probe = JoinPath(path, "probe.tmp");
     absl::Status status = CreateWithParents(path);
+    if (status.ok()) SyncAncestors(path);
     if (status.ok()) status = fs_.Open(probe, OpenMode::kCreate).status();
     if (status.ok()) return fs_.Remove(probe);
     return absl::FailedPreconditionError(
