@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <sys/syscall.h>
+#include <unistd.h>
+
 #include <atomic>
 #include <chrono>
 #include <filesystem>
@@ -15,6 +18,18 @@
 #include "node/hold/rollback.h"
 #include "services/chunkserver/core/container_format.h"
 #include "tests/support/status_matchers.h"
+
+namespace {
+thread_local std::vector<std::filesystem::path>* synced_files = nullptr;
+}  // namespace
+
+// A rollback uses the machine's file system, so its syncs are observed here.
+extern "C" int fdatasync(int fd) {
+  if (synced_files != nullptr) {
+    synced_files->push_back(std::filesystem::read_symlink(absl::StrFormat("/proc/self/fd/%d", fd)));
+  }
+  return static_cast<int>(syscall(SYS_fdatasync, fd));
+}
 
 namespace ballast::hold {
 namespace {
@@ -217,6 +232,18 @@ TEST_F(HoldTest, ARollbackUndoesEveryKindOfChangeAlsoAfterAnInterruption) {
   for (const auto& [path, content] : before) EXPECT_TRUE(OnDisk(path) == content) << path;
   EXPECT_EQ(OnDisk("after-hold/security/sealing.key"), "oldnew");
   EXPECT_THAT(ReadActiveHolds(disk_), IsEmpty());
+}
+
+TEST_F(HoldTest, ARollbackSyncsTheMarksThatAKilledOneHasCleared) {
+  Write(kSealed, "record", chunkserver::kContainerPrefixBytes);
+  ASSERT_OK(Capture(fs_, {disk_}, name_));
+  Write(kSealed, "mark", chunkserver::kContainerHeaderBytes);
+  Write(kSealed, std::string(4, '\0'), chunkserver::kContainerHeaderBytes);
+  std::vector<std::filesystem::path> synced;
+  synced_files = &synced;
+  EXPECT_OK(RollBack(disk_, name_));
+  synced_files = nullptr;
+  EXPECT_THAT(synced, ::testing::Contains(std::filesystem::canonical(At(kSealed))));
 }
 
 }  // namespace
