@@ -45,11 +45,10 @@ absl::Status ClearDeletionMarks(FileSystem& fs, const std::string& container) {
   const std::string zeros(chunkserver::kContainerPrefixBytes - kBegin, '\0');
   ASSIGN_OR_RETURN(const auto file, fs.Open(container, OpenMode::kReadWrite));
   std::string marks = zeros;
-  if (file->ReadAt(kBegin, marks.size(), marks.data()).ok() && marks == zeros) {
-    return absl::OkStatus();
+  if (!file->ReadAt(kBegin, marks.size(), marks.data()).ok() || marks != zeros) {
+    RETURN_IF_ERROR(file->WriteAt(kBegin, zeros));
   }
-  RETURN_IF_ERROR(file->WriteAt(kBegin, zeros));
-  return file->Sync();
+  return file->Sync();  // a killed rollback may have written the zeros
 }
 
 absl::Status PutBackSaved(FileSystem& fs, const std::string& directory, const std::string& hold,
