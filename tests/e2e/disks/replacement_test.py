@@ -2,6 +2,7 @@
 """Nothing is deleted before its replacement is complete."""
 
 import os
+import time
 import unittest
 
 from cluster_case import CALL_SECONDS, poll_until
@@ -56,6 +57,19 @@ class ReplacementTest(DiskCase):
         content[8] += 1  # the format's version
         unreadable.write_bytes(content)
         self.assertIn(unreadable, run_until_pruned("new"))
+
+    def test_a_backup_removes_only_the_abandoned_temporary_files_of_others(self):
+        backups = self.scratch / "backups"
+        backups.mkdir()
+        abandoned, written, ahead, foreign = (backups / name for name in (
+            "ballast-000001.backup.1f.tmp", "ballast-000001.backup.2f.tmp", "ballast-000001.backup.3f.tmp",
+            "mine.backup.4f.tmp"))
+        for path, hours in ((abandoned, -48), (written, -1), (ahead, 48), (foreign, -48)):
+            path.touch()
+            os.utime(path, (time.time() + 3600 * hours,) * 2)
+        self.run_on("disk", "--backup-dir", backups, "--backup-interval", "200ms", "--backup-keep", "999")
+        poll_until((backups / "ballast-000002.backup").exists, CALL_SECONDS, "two backups")
+        self.assertEqual([path for path in (abandoned, written, ahead, foreign) if not path.exists()], [abandoned])
 
     def test_format_does_not_delete_a_log_whose_identity_is_lost(self):
         self.run_on("disk")
