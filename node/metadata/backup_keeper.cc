@@ -6,9 +6,11 @@
 #include <algorithm>
 #include <cerrno>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -54,11 +56,38 @@ std::multimap<uint64_t, std::string> FindBackups(FileSystem& fs,
   return found;
 }
 
+std::optional<absl::Time> ModificationTime(const std::string& path) {
+  struct stat info = {};
+  if (stat(path.c_str(), &info) != 0) return std::nullopt;
+  return absl::TimeFromTimespec(info.st_mtim);
+}
+
 // A time in the future counts as an age too.
 absl::Duration AgeOf(const std::string& path) {
-  struct stat info = {};
-  if (stat(path.c_str(), &info) != 0) return absl::InfiniteDuration();
-  return absl::AbsDuration(RealClock().WallNow() - absl::TimeFromTimespec(info.st_mtim));
+  const std::optional<absl::Time> modified = ModificationTime(path);
+  if (!modified.has_value()) return absl::InfiniteDuration();
+  return absl::AbsDuration(RealClock().WallNow() - *modified);
+}
+
+// Removes the temporary files of killed backups. Other machines may write to the same directory, so
+// ages are measured by the file system's clock, against the file that was `just_written`.
+void RemoveAbandonedFiles(FileSystem& fs, const std::vector<std::string>& directories,
+                          const std::string& just_written) {
+  const std::optional<absl::Time> now = ModificationTime(just_written);
+  if (!now.has_value()) return;
+  for (const std::string& directory : directories) {
+    for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+      if (!name.starts_with("ballast-") || !absl::StrContains(name, ".backup.") ||
+          !name.ends_with(".tmp")) {
+        continue;
+      }
+      const std::string path = JoinPath(directory, name);
+      // Not in steps: a writer that was only paused must fail, and not finish a truncated file.
+      if (*now - ModificationTime(path).value_or(*now) > kBackupTimeout) {
+        fs.Remove(path).IgnoreError();
+      }
+    }
+  }
 }
 
 }  // namespace
@@ -191,6 +220,7 @@ absl::Status BackupKeeper::TakeIfDue() {
   if (source_.client != nullptr) client::MigrateRecords(*source_.client, &cancel_).IgnoreError();
   RETURN_IF_ERROR(backup::SaveBackup(fs_, *api, save).status());
   next_backup_ = RealClock().SteadyNow() + options_.interval;
+  RemoveAbandonedFiles(fs_, directories, save.path);
   const auto saved = backup::ReadBackupHeader(fs_, save.path);
   if (!saved.ok()) {
     return absl::Status(
