@@ -71,6 +71,22 @@ class ReplacementTest(DiskCase):
         poll_until((backups / "ballast-000002.backup").exists, CALL_SECONDS, "two backups")
         self.assertEqual([path for path in (abandoned, written, ahead, foreign) if not path.exists()], [abandoned])
 
+    def test_an_unreadable_newest_backup_is_reported_until_the_next_one(self):
+        unreadable = self.scratch / "backups/ballast-000001.backup"
+        unreadable.parent.mkdir()
+        unreadable.touch()
+
+        def is_reported():
+            return "CODE_BACKUP_FAILED" in self.ask("status", "--json")
+
+        def is_reported_while_none_is_due():
+            os.utime(unreadable, (time.time() + 1.5,) * 2)
+            return is_reported()
+        self.run_on("disk", "--backup-dir", unreadable.parent, "--backup-interval", "2s")
+        poll_until(is_reported_while_none_is_due, 18, "the finding")
+        os.utime(unreadable, (0, 0))
+        poll_until(lambda: not is_reported(), 18, "the next backup")
+
     def test_format_does_not_delete_a_log_whose_identity_is_lost(self):
         self.run_on("disk")
         self.stop()
