@@ -69,6 +69,13 @@ absl::Duration AgeOf(const std::string& path) {
   return absl::AbsDuration(RealClock().WallNow() - *modified);
 }
 
+absl::StatusOr<backup::format::Header> ReadBack(FileSystem& fs, const std::string& path) {
+  auto header = backup::ReadBackupHeader(fs, path);
+  if (header.ok()) return header;
+  return absl::Status(header.status().code(),
+                      absl::StrCat(path, " cannot be read back: ", header.status().message()));
+}
+
 // Removes the temporary files of killed backups. Other machines may write to the same directory, so
 // ages are measured by the file system's clock, against the file that was `just_written`.
 void RemoveAbandonedFiles(FileSystem& fs, const std::vector<std::string>& directories,
@@ -176,14 +183,14 @@ JobResult BackupKeeper::Tick() {
 }
 
 absl::Status BackupKeeper::TakeIfDue() {
-  // If the clock jumps, or differs from that of the file system, the files' times say "due" at every
-  // check, which would rotate all older backups away.
-  if (RealClock().SteadyNow() < next_backup_) return absl::OkStatus();
   std::vector<std::string> directories = ListDirectories();
   if (directories.empty()) return absl::OkStatus();
   std::multimap<uint64_t, std::string> backups = FindBackups(fs_, directories);
-  if (!backups.empty() && AgeOf(backups.rbegin()->second) < options_.interval) {
-    return absl::OkStatus();
+  // If the clock jumps, or differs from that of the file system, the files' times say "due" at every
+  // check, which would rotate all older backups away.
+  if (RealClock().SteadyNow() < next_backup_ ||
+      (!backups.empty() && AgeOf(backups.rbegin()->second) < options_.interval)) {
+    return backups.empty() ? absl::OkStatus() : ReadBack(fs_, backups.rbegin()->second).status();
   }
   const uint64_t number = backups.empty() ? 1 : backups.rbegin()->first + 1;
   const uint64_t expected_bytes =
@@ -221,14 +228,9 @@ absl::Status BackupKeeper::TakeIfDue() {
   RETURN_IF_ERROR(backup::SaveBackup(fs_, *api, save).status());
   next_backup_ = RealClock().SteadyNow() + options_.interval;
   RemoveAbandonedFiles(fs_, directories, save.path);
-  const auto saved = backup::ReadBackupHeader(fs_, save.path);
-  if (!saved.ok()) {
-    return absl::Status(
-        saved.status().code(),
-        absl::StrCat(save.path, " cannot be read back: ", saved.status().message()));
-  }
+  ASSIGN_OR_RETURN(const auto saved, ReadBack(fs_, save.path));
   LogInfo("ballastd.backup_taken", {{"path", save.path}});
-  const bool is_complete = saved->lost_object_count() == 0;
+  const bool is_complete = saved.lost_object_count() == 0;
   if (!is_complete) LogWarning("ballastd.backup_incomplete", {{"path", save.path}});
   // These stay: they may be all that is left of another store, or of the lost objects.
   std::erase_if(backups, [&](const auto& old) {
