@@ -76,8 +76,10 @@ absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destina
   if (job.consume != nullptr && admin != nullptr)
     job.admit = absl::bind_front(&SpaceGate::Admit, &gate);
   RemovalQueue removals(deployment, report, import.await_safety);
-  if (job.admit != nullptr && import.await_safety != nullptr)
+  if (job.admit != nullptr && import.await_safety != nullptr) {
+    RETURN_IF_ERROR(removals.SyncDisks());
     ConsumeInBatches(removals, source, job);
+  }
   DiskOutcome outcome;
   if (import.copies_identities) {
     ASSIGN_OR_RETURN(api::Identities identities,

@@ -31,10 +31,10 @@ class RemovalQueue {
   void FlushIfLong();
   // A key that is not deleted gets a note in the report.
   void Flush();
-
- private:
+  // Also before the first listing, which finishes the keys that a killed process has marked.
   absl::Status SyncDisks() const;
 
+ private:
   const minio::Deployment& deployment_;
   Report& report_;
   const std::function<absl::Status()>& await_safety_;

@@ -20,6 +20,7 @@ from polling import poll_until
 
 STEPS = 12
 # Kills the process, or reports a full disk, at the FAULT_STEP-th change of the bucket "data".
+# Aborts if a removal there precedes the first sync of a disk.
 FAULTS = r"""
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -37,7 +38,12 @@ static int fails(const char* path) {
 }
 #define REAL(name) ((__typeof__(name)*)dlsym(RTLD_NEXT, #name))
 int rename(const char* from, const char* to) { return fails(from) ? -1 : REAL(rename)(from, to); }
-int remove(const char* path) { return fails(path) ? -1 : REAL(remove)(path); }
+static _Atomic int synced;
+int syncfs(int fd) { return synced = 1, REAL(syncfs)(fd); }
+int remove(const char* path) {
+  if (!synced && strstr(path, "/data/")) abort();
+  return fails(path) ? -1 : REAL(remove)(path);
+}
 int rmdir(const char* path) { return fails(path) ? -1 : REAL(rmdir)(path); }
 """
 
@@ -174,16 +180,17 @@ class ConsumeTest(DisksCase):
         self.start_destination()
         subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.scratch / "faults.so"], input=FAULTS,
                        text=True, check=True)
+        preload = {"LD_PRELOAD": str(self.scratch / "faults.so"), "ASAN_OPTIONS": "verify_asan_link_order=0"}
         # A key with a part file has 2 renames, 4 removals and 6 rmdirs. Each of these keys stops at another one.
         for step, fault in itertools.product(range(1, STEPS + 1), ("kill", "full")):
             process = self.start_conversion(
                 "d{1...2}", "--consume", "--bucket", f"data/{fault}/{step:02}", FAULT=fault, FAULT_STEP=str(step),
-                LD_PRELOAD=str(self.scratch / "faults.so"), ASAN_OPTIONS="verify_asan_link_order=0")
+                **preload)
             output, errors = process.communicate(timeout=CALL_SECONDS)
             self.assertEqual(process.returncode, -signal.SIGKILL if fault == "kill" else 0, output + errors)
         self.assertTrue(self.paths("d?/data/kill/*/xl.meta") and self.paths("d?/data/full/*/xl.meta.consumed"))
         self.assertEqual(self.convert("d{1...2}", "--dry-run")["failures"], [])
-        self.convert("d{1...2}", "--consume")
+        self.convert("d{1...2}", "--consume", FAULT_STEP="0", **preload)
         self.assert_finished()
 
     def test_a_full_destination_loses_nothing(self):
