@@ -2,7 +2,6 @@
 """Nothing is deleted before its replacement is complete."""
 
 import os
-import time
 import unittest
 
 from cluster_case import CALL_SECONDS, poll_until
@@ -66,7 +65,7 @@ class ReplacementTest(DiskCase):
             "mine.backup.4f.tmp"))
         for path, hours in ((abandoned, -48), (written, -1), (ahead, 48), (foreign, -48)):
             path.touch()
-            os.utime(path, (time.time() + 3600 * hours,) * 2)
+            os.utime(path, (path.stat().st_mtime + 3600 * hours,) * 2)
         self.run_on("disk", "--backup-dir", backups, "--backup-interval", "200ms", "--backup-keep", "999")
         poll_until((backups / "ballast-000002.backup").exists, CALL_SECONDS, "two backups")
         self.assertEqual([path for path in (abandoned, written, ahead, foreign) if not path.exists()], [abandoned])
@@ -80,7 +79,8 @@ class ReplacementTest(DiskCase):
             return "CODE_BACKUP_FAILED" in self.ask("status", "--json")
 
         def is_reported_while_none_is_due():
-            os.utime(unreadable, (time.time() + 1.5,) * 2)
+            unreadable.touch()
+            os.utime(unreadable, (unreadable.stat().st_mtime + 1.5,) * 2)
             return is_reported()
         self.run_on("disk", "--backup-dir", unreadable.parent, "--backup-interval", "2s")
         poll_until(is_reported_while_none_is_due, 18, "the finding")

@@ -391,7 +391,7 @@ TEST(MirrorRecordTest, ASlotIsOverwrittenOnlyWhenTheOtherIsDurable) {
 TEST(MirrorRecordTest, ASlotThatIsOnlyCachedDoesNotCountAsIntact) {
   MirroredStore store;
   ASSERT_OK(store.Start({"/a", "/b"}));
-  store.Maintain(1);
+  store.Maintain(1, {{"/b", Intent::kVacate}});
   ASSERT_EQ(store.Members(), Paths{"/a"});
   ASSERT_TRUE(store.Write());
   store.Kill();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copies and trims from the call to the log, over heartbeats, in virtual time.
 #include <optional>
-#include <vector>
 
 #include "gmock/gmock.h"
 #include "services/master/leader/move_call.h"
@@ -238,24 +237,6 @@ TEST_F(CopyDriverTest, ACheckThatHasWaitedForAFailingOneIsRepeated) {
   sim_.RunFor(absl::Minutes(3));
   EXPECT_TRUE(server(1).Holds(chunk));
   EXPECT_FALSE(IsTrimmed(chunk, 1));
-}
-
-TEST_F(CopyDriverTest, ABacklogOfTrimsEndsAlthoughItsChecksExpire) {
-  constexpr size_t kChunks = 3000;  // more than a step examines, and than a server reads in time
-  StartServers(3);
-  std::vector<ChunkHandle> chunks;
-  for (size_t i = 0; i < kChunks; ++i) chunks.push_back(Store({1, 2, 3}).handle);
-  sim_.RunFor(absl::Seconds(6));
-  server(3).refusals = {{v1::Command::kVerify, v1::REASON_OVERLOADED}};
-  for (const ChunkHandle chunk : chunks)
-    leader().copies.ProposeTrim(chunk, ServerIndex(1), 2, [] {});
-  sim_.RunFor(absl::Minutes(6));
-  server(3).refusals.clear();
-  const TrimSet& trims = machine_.FindShard(ShardId(0))->trims();
-  ASSERT_EQ(trims.size(), kChunks);
-  EXPECT_TRUE(sim_.RunUntilTrue([&] { return trims.empty(); }, absl::Minutes(40))) << trims.size();
-  EXPECT_THAT(Ordered(1, &v1::Command::has_delete_replica), SizeIs(kChunks));
-  EXPECT_LE(Ordered(2, &v1::Command::has_verify).size(), 2 * kChunks);
 }
 
 TEST_F(CopyDriverTest, AKeepThatIsOpenWhenItsShardIsReplacedIsCancelled) {

@@ -107,8 +107,10 @@ class FakeCopyView final : public CopyView {
   }
 
   uint64_t LastCommand() const override { return last_command; }
+  uint64_t LastOldCommand() const override { return last_old_command; }
 
   uint64_t last_command = 0;
+  uint64_t last_old_command = 0;
   std::map<ServerIndex, ServerStanding> servers;
   std::map<ChunkHandle, ChunkFacts> chunks;
   std::map<Place, ReplicaStatus> replicas;

@@ -114,6 +114,32 @@ TEST_F(TrimPlannerTest, AWaitForTheTrimmedServerIsFollowedByNewChecks) {
   EXPECT_THAT(Steps(), ElementsAre("delete 1"));
 }
 
+// Otherwise the checks of a long backlog could expire in turn, without end.
+TEST_F(TrimPlannerTest, AnExpiredCheckIsRepeatedAheadOfTheBacklog) {
+  for (uint64_t sequence = 2; sequence < 10; ++sequence) {
+    const ChunkHandle other(ShardId(0), sequence);
+    view_.Chunk(other, 3);
+    for (uint32_t s : {1, 2, 3, 4}) view_.Put(other, s);
+    Trim(other, 1, 3);
+  }
+  Steps();
+  planner_.OnChecked(ServerIndex(2), kChunk, ++view_.last_command);
+  view_.last_old_command = view_.last_command;
+  Steps(1);  // the walk has passed the chunk
+  for (uint32_t s : {3, 4}) planner_.OnChecked(ServerIndex(s), kChunk, ++view_.last_command);
+  std::vector<TrimStep> steps;
+  planner_.Step(view_, catalog_, 1, [&](const TrimStep& step) -> uint64_t {
+    EXPECT_EQ(step.urgent, step.handle == kChunk);
+    if (step.handle == kChunk) steps.push_back(step);
+    return 0;
+  });
+  ASSERT_THAT(steps, SizeIs(1));
+  EXPECT_EQ(steps[0].kind, TrimStep::Kind::kVerify);
+  EXPECT_EQ(steps[0].server, ServerIndex(2));
+  planner_.OnChecked(ServerIndex(2), kChunk, ++view_.last_command);
+  EXPECT_THAT(Steps(1), ::testing::Contains("delete 1"));
+}
+
 TEST_F(TrimPlannerTest, LaterNewsMakesAnEarlierCheckVoid) {
   const std::vector<std::function<void()>> news = {
       [&] { planner_.OnUnsound(ServerIndex(3), kChunk); },
