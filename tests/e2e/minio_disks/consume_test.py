@@ -51,6 +51,13 @@ int rmdir(const char* path) { return fails(path) ? -1 : REAL(rmdir)(path); }
 @needs("minio")
 class ConsumeTest(DisksCase):
 
+    def ask(self, *arguments):
+        return subprocess.run(["ballast", *arguments], env=self.environment, text=True, capture_output=True,
+                              timeout=CALL_SECONDS, check=False).stdout
+
+    def status(self):
+        return json.loads(self.ask("status", "--json"))
+
     def damage_copy(self, body):
         for path in self.paths("new/chunkserver/**/*"):
             if path.is_file() and (offset := path.read_bytes().find(body[-64:])) >= 0:
@@ -108,16 +115,13 @@ class ConsumeTest(DisksCase):
 
     @full_only
     def test_refuses_to_delete_while_the_store_has_an_unreadable_object(self):
-        def ask(*arguments):
-            return subprocess.run(["ballast", *arguments], env=self.environment, text=True, capture_output=True,
-                                  timeout=CALL_SECONDS, check=False).stdout
         self.prepare_one_key()
         body = os.urandom(2 << 20)
         self.new.create_bucket(Bucket="other")
         self.new.put_object(Bucket="other", Key="damaged", Body=body)
         self.damage_copy(body)
-        ask("fsck", "--deep")
-        poll_until(lambda: int(json.loads(ask("status", "--json"))["redundancy"]["objects_unavailable"]),
+        self.ask("fsck", "--deep")
+        poll_until(lambda: int(self.status()["redundancy"]["objects_unavailable"]),
                    60, "the store has noticed the damage")
         before = self.fingerprint("disk")
         report = self.convert("disk", "--consume", status=1)
@@ -221,6 +225,8 @@ class ConsumeTest(DisksCase):
                                           capture_output=True, check=False).returncode == 0,
                    120, "the store has noticed the free space")
         self.call("ballast", "rm", "probe")
+        poll_until(lambda: int(self.status()["capacity"].get("usable_bytes", 0)) > 64 << 20,
+                   120, "the chunk server has reported the free space")
         self.convert("d{1...2}", "--consume")
         self.assert_finished()
 
