@@ -2,6 +2,7 @@
 """A disk counts only when it has everything that a survivor needs, and gets that by itself."""
 
 import contextlib
+import errno
 import json
 import os
 import shutil
@@ -16,6 +17,11 @@ NO_NAMESPACES = enter_namespaces()
 full_only = unittest.skipUnless(FULL, "needs BALLAST_FULL")
 SECONDS = 60
 BACKUPS, KEY_COPY = "CODE_BACKUPS_ON_DATA_DISKS", "CODE_SEALING_KEY_NOT_COPIED"
+FAILING_SYNC = r"""
+#include <errno.h>
+#include <stdlib.h>
+int fdatasync(int fd) { return errno = atoi(getenv("SYNC_ERROR")), -1; }
+"""
 
 
 def security_files(disk):
@@ -165,6 +171,18 @@ class SurvivorTest(DiskCase):
         self.assertEqual((self.scratch / "copy").read_text(), old)
         self.assertEqual(self.call(*export, "-"), (self.first / "security/sealing.key").read_text())
         self.assertNotIn(KEY_COPY, self.codes())
+
+    def test_an_existing_copy_of_the_key_counts_only_once_it_is_durable(self):
+        (self.scratch / "sync.c").write_text(FAILING_SYNC)
+        self.call("cc", "-shared", "-fPIC", "-o", "sync.so", "sync.c")
+        preload = {"LD_PRELOAD": str(self.scratch / "sync.so"), "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        export = ("ballast", "sealing-key", "export", "copy")
+        shutil.copy(self.first / "security/sealing.key", self.scratch / "copy")
+        self.assertIn("Input/output error", self.call(*export, status=1, SYNC_ERROR=str(errno.EIO), **preload))
+        self.assertIn(KEY_COPY, self.codes())
+        for read_only in (errno.EROFS, errno.EINVAL):
+            self.call(*export, SYNC_ERROR=str(read_only), **preload)
+        self.await_status(lambda _: KEY_COPY not in self.codes())
 
     def test_an_unusable_backup_directory_is_reported_before_the_first_backup(self):
         self.stop()

@@ -47,6 +47,16 @@ absl::StatusOr<bool> IsOnOtherStorage(Command& command, const std::string& path)
   return false;
 }
 
+// A copy that another program wrote may still be only in the page cache. A read-only medium
+// refuses a sync with other errors, and needs none.
+absl::Status SyncExistingCopy(FileSystem& fs, const std::string& path) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(path, OpenMode::kRead));
+  for (const absl::Status& synced : {file->Sync(), fs.SyncDir(ParentPath(path))}) {
+    if (absl::IsDataLoss(synced) || absl::IsResourceExhausted(synced)) return synced;
+  }
+  return absl::OkStatus();
+}
+
 // A file that exists may be the only copy of an earlier key.
 absl::Status WriteSealingKeyFile(FileSystem& fs, const std::string& path, const std::string& text) {
   const auto file = fs.Open(path, OpenMode::kCreateExclusive);
@@ -56,7 +66,7 @@ absl::Status WriteSealingKeyFile(FileSystem& fs, const std::string& path, const 
                                   ? ReadFile(fs, path, KiB(64)).value_or("")
                                   : "";
     ASSIGN_OR_RETURN(const std::string key, keys::OpenSealingKey(path, found));
-    if (security::EncodeSealingKey(key) == text) return absl::OkStatus();
+    if (security::EncodeSealingKey(key) == text) return SyncExistingCopy(fs, path);
     return absl::FailedPreconditionError(
         path + " exists and does not hold the current sealing key; choose another name");
   }
