@@ -39,6 +39,10 @@ prepare_sysroot() {
   rm -rf "$sysroot" "build/$1" # upgraded headers may have older times, which ninja would not notice
   mapfile -t packages < <(sysroot_packages)
   packaging/unpack_debian.sh "$1" "$APT_CACHE" "$sysroot" "${packages[@]}"
+  # Clang names the C++ headers as lib/gcc/.../../include, and CMake removes the ".." although lib is a link. Without
+  # these names ninja misses the headers, and repeats the whole build each time.
+  mkdir "$sysroot/include"
+  ln -sr "$sysroot"/usr/include/{c++,*-linux-gnu} "$sysroot/include"
   sysroot_stamp "$sysroot" >"$sysroot/stamp"
 }
 

@@ -30,6 +30,11 @@ class FilesTest(ReleaseCase):
     def test_the_workflows_are_valid(self):
         self.assertEqual(self.call(ACTIONLINT, *TOP.glob(".github/workflows/*.yml")), "")
 
+    def test_a_repeated_cross_build_keeps_its_precompiled_headers(self):
+        build = ("cmake", "--build", TOP / "build" / ARCHITECTURES[OTHER], "--target", "precompiled_base")
+        self.call(*build)
+        self.assertNotIn("Precompiling", self.call(*build))
+
     def test_each_deb_has_the_programs_and_libraries_of_its_tarball(self):
         for processor, architecture in ARCHITECTURES.items():
             (deb,) = DIST.glob(f"*_{architecture}.deb")
