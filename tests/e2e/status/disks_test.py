@@ -3,6 +3,7 @@
 
 import json
 import shutil
+import subprocess
 import unittest
 
 from cluster_case import poll_until
@@ -76,7 +77,12 @@ class DisksTest(StatusCase):
         self.serve("--replicas", "2", *disks)
         self.assertNotIn("new objects", self.call("ballast", "drain", disks[0]))
         self.ballast("undrain", disks[0])
-        self.call("fallocate", "--length", str(shutil.disk_usage(disks[2]).free - 4 * MIB), "d3/filler")
+
+        def fill():
+            """Fails if the store takes more than the remainder between the measurement and the allocation."""
+            length = str(shutil.disk_usage(disks[2]).free - 4 * MIB)
+            return subprocess.run(["fallocate", "--length", length, disks[2].with_name("filler")]).returncode == 0
+        poll_until(fill, SECONDS, "the filler")
         poll_until(lambda: f"{disks[2]} is full" in self.ballast("status", "-v"), SECONDS, "the full disk")
         self.assertIn("new objects now get 1 of 2 copies", self.call("ballast", "drain", disks[0]))
         self.assertIn("too few disks can now take new objects", self.call("ballast", "drain", disks[1]))
