@@ -228,7 +228,8 @@ void MemFileSystem::MoveBelow(const std::string& folder, Names& from, Names& to)
 }
 
 absl::Status MemFileSystem::CheckRead(absl::string_view verb, const std::string& path) const {
-  return failing_reads_.empty() || !absl::StrContains(path, failing_reads_)
+  const bool chosen = reads_until_failure_ != 0 && --reads_until_failure_ == 0;
+  return !chosen && (failing_reads_.empty() || !absl::StrContains(path, failing_reads_))
              ? absl::OkStatus()
              : absl::DataLossError(absl::StrCat(verb, " ", path, ": input/output error"));
 }

@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -80,6 +81,13 @@ class MemFileSystem final : public FileSystem {
     failing_reads_ = part;
   }
 
+  // Only the n-th read from now on fails, with DATA_LOSS; 0: none. Returns whether the read that
+  // the previous call chose has not happened.
+  bool FailOneRead(uint64_t n) {
+    absl::MutexLock lock(&mu_);
+    return std::exchange(reads_until_failure_, n) != 0;
+  }
+
   // The folder is not there any more, with all that is in it, until Return or Crash: it was moved
   // away, or, if `leaves_mount_point`, unmounted: then an empty folder on another device is in its
   // place. Files that are open go on working. One at a time.
@@ -147,6 +155,7 @@ class MemFileSystem final : public FileSystem {
   bool awaits_writeback_ ABSL_GUARDED_BY(mu_) = false;
   std::string failing_syncs_ ABSL_GUARDED_BY(mu_);
   std::string failing_reads_ ABSL_GUARDED_BY(mu_);
+  mutable uint64_t reads_until_failure_ ABSL_GUARDED_BY(mu_) = 0;
   std::string vanished_ ABSL_GUARDED_BY(mu_);  // a folder; empty: none
   Names vanished_names_ ABSL_GUARDED_BY(mu_);
   Names vanished_durable_names_ ABSL_GUARDED_BY(mu_);

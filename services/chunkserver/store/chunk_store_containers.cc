@@ -6,6 +6,7 @@
 
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/types/error.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/container_set.h"
 
@@ -14,6 +15,11 @@ namespace {
 
 // The store is locked for this many chunks at a time when all are visited.
 constexpr size_t kVisitChunksMax = 4096;
+
+enum class Keep { kKnown, kFound, kBoth };
+
+// Unlike an I/O error, this shows that another read of the copy would not succeed.
+bool IsMismatch(const absl::Status& read) { return ReasonOf(read) == v1::REASON_CHECKSUM_MISMATCH; }
 
 void LogDamage(const std::string& path, const ContainerContents& contents) {
   if (contents.incomplete || contents.unidentified_bytes > 0) {
@@ -25,16 +31,32 @@ void LogDamage(const std::string& path, const ContainerContents& contents) {
 
 }  // namespace
 
-// A crash during a move leaves two copies. One must go now, or it would outlive a delete.
+// A crash during a move leaves two copies. One should go now, or it could outlive a delete. If a
+// failed read hides which one is intact, both stay, and the next audit or start decides.
 void ChunkStore::ResolveDuplicates(absl::Span<const ChunkIndex::Chunk> found, bool durable) {
   // Unlike Verify, this works before the store serves.
-  const auto is_damaged = [this](const ChunkIndex::Chunk& chunk) {
+  const auto verify_known = [this](const ChunkIndex::Chunk& chunk) -> absl::Status {
     const auto open = OpenFile(chunk.handle, chunk.facts, /*from_disk=*/true);
-    if (!open.ok() || (*open)->packed) return absl::IsDataLoss(open.status());
-    const absl::StatusOr<std::string> data = ReadFromDevice(
-        fs_, layout_.ChunkFile(chunk.handle), kChunkPrefixBytes, chunk.facts.length_bytes);
-    if (!data.ok()) return absl::IsDataLoss(data.status());
-    return data->size() < chunk.facts.length_bytes || !VerifyBlocks((*open)->header, 0, *data).ok();
+    if (!open.ok() || (*open)->packed) return open.status();
+    ASSIGN_OR_RETURN(const std::string data,
+                     ReadFromDevice(fs_, layout_.ChunkFile(chunk.handle), kChunkPrefixBytes,
+                                    chunk.facts.length_bytes));
+    if (data.size() == chunk.facts.length_bytes) return VerifyBlocks((*open)->header, 0, data);
+    return MakeError(v1::REASON_CHECKSUM_MISMATCH, "the chunk's file is truncated");
+  };
+  const auto choose = [&](const ChunkIndex::Chunk& known, const ChunkIndex::Chunk& chunk) {
+    if (known.facts.state != ReplicaState::kCorrupt &&
+        (known.facts.length_bytes != chunk.facts.length_bytes ||
+         known.facts.crc32c != chunk.facts.crc32c)) {
+      return Keep::kKnown;
+    }
+    const absl::Status of_found = VerifyRecord(chunk);
+    if (IsMismatch(of_found)) return Keep::kKnown;
+    if (of_found.ok() && durable) return Keep::kFound;
+    const absl::Status of_known = verify_known(known);
+    if (of_known.ok()) return Keep::kKnown;
+    const bool known_is_lost = IsMismatch(of_known) || absl::IsNotFound(of_known);
+    return of_found.ok() && known_is_lost ? Keep::kFound : Keep::kBoth;
   };
   std::vector<Move> moves;
   std::vector<ChunkIndex::Chunk> surplus;
@@ -44,14 +66,18 @@ void ChunkStore::ResolveDuplicates(absl::Span<const ChunkIndex::Chunk> found, bo
       surplus.push_back(chunk);
       continue;
     }
-    const bool replaceable = known.facts.state == ReplicaState::kCorrupt ||
-                             (known.facts.length_bytes == chunk.facts.length_bytes &&
-                              known.facts.crc32c == chunk.facts.crc32c);
     Move& move = moves.emplace_back(Move{known, std::nullopt});
-    if (replaceable && (durable || is_damaged(known)) && VerifyRecord(chunk).ok()) {
-      move.to = chunk;
-    } else {
-      surplus.push_back(chunk);
+    switch (choose(known, chunk)) {
+      case Keep::kKnown:
+        surplus.push_back(chunk);
+        break;
+      case Keep::kFound:
+        move.to = chunk;
+        break;
+      case Keep::kBoth:
+        containers_->Unconfirm(chunk.place.container);
+        containers_->Release(chunk.place.container, chunk.facts.length_bytes);
+        break;
     }
   }
   absl::Status status = Discard(surplus);
@@ -131,9 +157,9 @@ void ChunkStore::AdoptUnknownRecords(uint32_t number, const ContainerContents& c
     containers_->Retain(number, found.record.length_bytes);
     unknown.push_back(found);
   }
+  containers_->Confirm(number, contents);
   ContainerReport report;
   AdoptRecords(number, unknown, contents.durable, damaged, report);
-  containers_->Confirm(number, contents);
 }
 
 uint32_t ChunkStore::NextUnconfirmedContainer(uint32_t after) {

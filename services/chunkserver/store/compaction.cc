@@ -29,7 +29,10 @@ uint64_t BatchBytes(const PackingOptions& options) { return options.container_by
 absl::StatusOr<uint64_t> Compaction::Step(SteadyTime now) {
   absl::StatusOr<uint64_t> cost = Work(now);
   const uint32_t number = std::exchange(unconfirmed_, 0);
-  if (number != 0 && !store_.ConfirmContainer(number).ok()) Postpone(number, now);
+  if (number != 0) {
+    store_.ConfirmContainer(number).IgnoreError();
+    if (store_.containers_->IsUnconfirmed(number)) Postpone(number, now);
+  }
   return cost;
 }
 

@@ -97,6 +97,13 @@ void ContainerSet::Confirm(uint32_t number, const ContainerContents& contents) {
   NoteChangeLocked(number);
 }
 
+void ContainerSet::Unconfirm(uint32_t number) {
+  absl::MutexLock lock(&mu_);
+  if (const auto it = containers_.find(number); it != containers_.end()) {
+    it->second.confirmed = false;
+  }
+}
+
 bool ContainerSet::IsUnconfirmed(uint32_t number) {
   absl::MutexLock lock(&mu_);
   const auto it = containers_.find(number);

@@ -70,6 +70,8 @@ class ContainerSet {
   // The file has been read, and its live records are retained. Only now can it be removed, and not
   // after a partial read: the index may lack a record that was unreadable or missing for a while.
   void Confirm(uint32_t number, const ContainerContents& contents);
+  // The file has a live record that the index lacks, so it must be read again.
+  void Unconfirm(uint32_t number);
   bool IsUnconfirmed(uint32_t number);
   // The first one above `after` that is not confirmed; 0 if there is none.
   uint32_t NextUnconfirmed(uint32_t after);

@@ -198,19 +198,65 @@ TEST_F(CompactionTest, ConvertsSmallFilesAndKeepsLargeAndDamagedOnes) {
   ExpectExactly();
 }
 
-TEST_F(CompactionTest, AFailedSyncDoesNotDiscardTheOnlyIntactCopy) {
-  ASSERT_OK(PutAsFiles(*this, 1));
-  const std::string path = store->layout().ChunkFile(Handle(1));
-  std::string original = *ReadFile(fs, path);
-  ASSERT_OK(Compact());
+// As after a crash during a conversion: chunk 1 is in a container, and in a file that is damaged.
+void LeaveDamagedOriginal(PackedStore& disk) {
+  ASSERT_OK(PutAsFiles(disk, 1));
+  const std::string path = disk.store->layout().ChunkFile(disk.Handle(1));
+  std::string original = *ReadFile(disk.fs, path);
+  ASSERT_OK(disk.Compact());
   original[kChunkPrefixBytes] ^= 1;
-  ASSERT_OK((*fs.Open(path, OpenMode::kCreate))->WriteAt(0, original));
-  fs.EndProcess();
+  ASSERT_OK((*disk.fs.Open(path, OpenMode::kCreate))->WriteAt(0, original));
+  disk.fs.EndProcess();
+}
+
+TEST_F(CompactionTest, AFailedSyncDoesNotDiscardTheOnlyIntactCopy) {
+  LeaveDamagedOriginal(*this);
   fs.FailSyncs("containers/");
   Start().IgnoreError();
   fs.EndProcess();
   ASSERT_OK(Start());
   ExpectReadable();
+}
+
+TEST_F(CompactionTest, AnUndecidedDuplicateIsKeptAndPostponed) {
+  LeaveDamagedOriginal(*this);
+  const std::string original = store->layout().ChunkFile(Handle(1));
+  fs.FailSyncs("containers/");
+  fs.SetObserver([&](const std::string& what) {
+    if (absl::StartsWith(what, "sync /cs/containers/")) fs.FailReads(original);
+  });
+  ASSERT_OK(Start());
+  EXPECT_OK(Compact());
+  EXPECT_TRUE(*fs.Exists(original));
+  fs.SetObserver(nullptr);
+  fs.FailSyncs("");
+  ASSERT_OK(Compact());
+  EXPECT_FALSE(*fs.Exists(original));
+  ExpectExactly();
+}
+
+TEST(DuplicateChunkTest, AFailedReadDoesNotDiscardTheOnlyIntactCopy) {
+  for (const bool restart : {false, true}) {
+    for (uint64_t read = 1;; ++read) {
+      SCOPED_TRACE(absl::StrCat("read ", read, ", restart ", restart));
+      PackedStore disk;
+      LeaveDamagedOriginal(disk);
+      disk.fs.FailOneRead(read);
+      const absl::Status started = disk.Start();
+      if (disk.fs.FailOneRead(0)) break;
+      if (started.ok()) ASSERT_OK(disk.Compact());
+      if (restart || !started.ok()) {
+        ASSERT_OK(disk.Start());
+      } else {
+        FolderAudit(*disk.store).Run(std::atomic<bool>(false));
+      }
+      disk.ExpectExactly();
+      ASSERT_OK(disk.Start());  // finds a file that the first start could not open
+      ASSERT_OK(disk.Delete(1));
+      ASSERT_OK(disk.Start());
+      disk.ExpectExactly();
+    }
+  }
 }
 
 TEST_F(CompactionTest, AConversionWaitsForSpace) {
