@@ -12,6 +12,7 @@ import cluster_keys
 from cluster_case import FULL, poll_until
 from disk_case import DiskCase, flip_bit
 from hosts import enter_namespaces, run
+from preload import preloaded
 
 NO_NAMESPACES = enter_namespaces()
 full_only = unittest.skipUnless(FULL, "needs BALLAST_FULL")
@@ -173,15 +174,13 @@ class SurvivorTest(DiskCase):
         self.assertNotIn(KEY_COPY, self.codes())
 
     def test_an_existing_copy_of_the_key_counts_only_once_it_is_durable(self):
-        (self.scratch / "sync.c").write_text(FAILING_SYNC)
-        self.call("cc", "-shared", "-fPIC", "-o", "sync.so", "sync.c")
-        preload = {"LD_PRELOAD": str(self.scratch / "sync.so"), "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        preload = preloaded(self.scratch / "sync.so", FAILING_SYNC)
         export = ("ballast", "sealing-key", "export", "copy")
         shutil.copy(self.first / "security/sealing.key", self.scratch / "copy")
-        self.assertIn("Input/output error", self.call(*export, status=1, SYNC_ERROR=str(errno.EIO), **preload))
+        for error in (errno.EIO, errno.EROFS, errno.ENOMEM, errno.ESTALE):
+            self.assertIn(os.strerror(error), self.call(*export, status=1, SYNC_ERROR=str(error), **preload))
         self.assertIn(KEY_COPY, self.codes())
-        for read_only in (errno.EROFS, errno.EINVAL):
-            self.call(*export, SYNC_ERROR=str(read_only), **preload)
+        self.call(*export, SYNC_ERROR=str(errno.EINVAL), **preload)  # as on a CD
         self.await_status(lambda _: KEY_COPY not in self.codes())
 
     def test_an_unusable_backup_directory_is_reported_before_the_first_backup(self):

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <cerrno>
+#include <cstring>
 #include <filesystem>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -47,14 +49,13 @@ absl::StatusOr<bool> IsOnOtherStorage(Command& command, const std::string& path)
   return false;
 }
 
-// A copy that another program wrote may still be only in the page cache. A read-only medium
-// refuses a sync with other errors, and needs none.
+// A copy that another program wrote may still be only in the page cache. A file system that is
+// never written, such as ISO 9660, refuses the sync with EINVAL. EROFS means an aborted journal.
 absl::Status SyncExistingCopy(FileSystem& fs, const std::string& path) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(path, OpenMode::kRead));
-  for (const absl::Status& synced : {file->Sync(), fs.SyncDir(ParentPath(path))}) {
-    if (absl::IsDataLoss(synced) || absl::IsResourceExhausted(synced)) return synced;
-  }
-  return absl::OkStatus();
+  const absl::Status synced = file->Sync();
+  if (!synced.ok() && !absl::EndsWith(synced.message(), std::strerror(EINVAL))) return synced;
+  return fs.SyncDir(ParentPath(path));
 }
 
 // A file that exists may be the only copy of an earlier key.
