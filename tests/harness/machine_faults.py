@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Faults of the disks of a Machine."""
 
+import errno
 import os
 import shutil
 from pathlib import Path
@@ -20,6 +21,18 @@ def damage_files(machine, pattern: str, offset: int) -> int:
     for path in paths:
         flip_bit(path, offset)
     return len(paths)
+
+
+def leave_free(filler: Path, free_bytes: int) -> None:
+    """Writes the file `filler` so that this much of its file system stays free."""
+    for attempts_left in reversed(range(5)):
+        with open(filler, "wb") as file:
+            try:
+                os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(filler).free - free_bytes)
+                return
+            except OSError as error:  # the store may have written between the measurement and the allocation
+                if error.errno != errno.ENOSPC or not attempts_left:
+                    raise
 
 
 def fill(machine) -> None:

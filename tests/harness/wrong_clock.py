@@ -2,11 +2,11 @@
 """Runs programs under a wall clock that is off, with libfaketime."""
 
 import glob
-import subprocess
 import unittest
 from pathlib import Path
 
 from cluster_case import SANITIZED
+from preload import preloaded
 
 LIBRARIES = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
 # The allocator of AddressSanitizer reads the clock, and deadlocks if libfaketime then allocates.
@@ -34,10 +34,7 @@ def shifted(offset: str) -> dict[str, str]:
 
 def synchronized_while(flag: Path, offset: str) -> dict[str, str]:
     """The same, but the kernel seems to report a synchronized clock exactly while the file `flag` exists."""
-    library = flag.with_suffix(".so")
-    if not library.exists():
-        subprocess.run(["cc", "-shared", "-fPIC", f'-DFLAG="{flag}"', "-xc", "-", "-o", library],
-                       input=KERNEL, text=True, check=True)
+    library = preloaded(flag.with_suffix(".so"), KERNEL, FLAG=f'"{flag}"')["LD_PRELOAD"]
     environment = shifted(offset)
     # Newer versions of libfaketime also shift the birth times of files, so that the store would look like a copy.
     return {**environment, "LD_PRELOAD": f"{library} {environment['LD_PRELOAD']}", "BALLAST_IGNORE_CLOCK_SYNC": "0",

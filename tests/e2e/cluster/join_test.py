@@ -5,12 +5,12 @@ import base64
 import hashlib
 import random
 import signal
-import subprocess
 import time
 
 import machines_case
 from cluster_case import FULL, full_only
 from machines_case import MachinesCase, contents, wipe
+from preload import preloaded
 
 STEPS = ("checked", "key", "enrolled", "credentials", "formatted", "started")
 # Unlike libfaketime, this works with sanitizers.
@@ -55,10 +55,7 @@ class JoinTest(MachinesCase):
         self.assertEqual(state(), before)
 
     def shifted_clock(self, seconds):
-        library = self.scratch / f"clock{seconds}.so"
-        subprocess.run(["cc", "-shared", "-fPIC", f"-DSHIFT={seconds}", "-xc", "-", "-o", library],
-                       input=SHIFTED_CLOCK, text=True, check=True)
-        return {"LD_PRELOAD": str(library)}
+        return preloaded(self.scratch / f"clock{seconds}.so", SHIFTED_CLOCK, SHIFT=seconds)
 
     def members(self):
         return self.named(self.machines["a"].nodes())

@@ -13,6 +13,7 @@ from botocore.exceptions import ClientError
 from cluster_case import poll_until
 from disk_case import DiskCase
 from hosts import enter_namespaces, run
+from preload import preloaded
 
 NO_NAMESPACES = enter_namespaces()
 FULL = unittest.skipUnless(os.environ.get("BALLAST_FULL"), "needs --full")
@@ -86,9 +87,7 @@ class FileSystemsTest(DiskCase):
         self.check("mount", "-t", "ramfs", "none")
 
     def test_directories_that_cannot_be_synced(self):
-        (self.below / "no_sync.c").write_text(NO_DIRECTORY_SYNC)
-        self.prepare("cc", "-shared", "-fPIC", "-o", self.below / "no_sync.so", self.below / "no_sync.c")
-        self.environment.update(LD_PRELOAD=str(self.below / "no_sync.so"), ASAN_OPTIONS="verify_asan_link_order=0")
+        self.environment.update(preloaded(self.below / "no_sync.so", NO_DIRECTORY_SYNC))
         self.create([self.disk])
         self.assertTrue((self.scratch / "sync_refused").exists())
         self.assert_reads_and_deletes_after_a_restart()

@@ -4,8 +4,10 @@
 import os
 import subprocess
 import unittest
+from pathlib import Path
 
 from cluster_case import poll_until
+from machine_faults import leave_free
 from s3_case import S3Case
 from store_case import BALLASTD, StoreCase, http_status
 
@@ -46,9 +48,8 @@ class StandaloneHealthTest(StoreCase):
         self.start(*unshare, "sh", "-ec", "mkdir d; mount -t tmpfs -o size=256m none d; cd d; exec ballastd disk")
         self.assertEqual(http_status(self.url, "/minio/health/cluster"), 200)
         mount = f"/proc/{self.process.pid}/cwd"
-        space = os.statvfs(mount)
         # What remains is less than the chunk server keeps free for metadata.
-        self.call("fallocate", "-l", str(space.f_bavail * space.f_frsize - (16 << 20)), f"{mount}/filler")
+        leave_free(Path(mount, "filler"), 16 << 20)
         poll_until(lambda: http_status(self.url, "/minio/health/cluster") == 503, 10, "not writable")
         self.assertEqual(http_status(self.url, "/minio/health/ready"), 200)
         os.remove(f"{mount}/filler")

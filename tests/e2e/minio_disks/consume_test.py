@@ -15,6 +15,7 @@ from cluster_case import CALL_SECONDS, full_only
 from conda_tools import needs
 from disks_case import SOURCE_KEY, SOURCE_SECRET, DisksCase, change_byte
 from import_case import put_in_parts
+from preload import preloaded
 from store_case import http_status
 from polling import poll_until
 
@@ -182,9 +183,7 @@ class ConsumeTest(DisksCase):
         self.fill_two_disks()
         self.stop_minio("data", "history")
         self.start_destination()
-        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.scratch / "faults.so"], input=FAULTS,
-                       text=True, check=True)
-        preload = {"LD_PRELOAD": str(self.scratch / "faults.so"), "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        preload = preloaded(self.scratch / "faults.so", FAULTS)
         # A key with a part file has 2 renames, 4 removals and 6 rmdirs. Each of these keys stops at another one.
         for step, fault in itertools.product(range(1, STEPS + 1), ("kill", "full")):
             process = self.start_conversion(

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from cluster_case import CALL_SECONDS
 from conda_tools import needs
+from machine_faults import leave_free
 from store_case import BALLASTD
 from switch_case import SwitchCase, root_variables
 
@@ -64,22 +65,21 @@ class SpaceTest(SwitchCase):
         self.mount_four(400, "small", 200)
         disk, prepare = self.disks[0], (*self.command, "--minio-data", "prepare")
 
-        def leave_free(megabytes):
+        def fill_disks(megabytes):
             for each in self.disks:
-                with open(each / "filler", "wb") as filler:
-                    os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(each).free - (megabytes << 20))
+                leave_free(each / "filler", megabytes << 20)
 
         self.assertIn("it fits beside", self.call(*self.command, "--minio-data", "check"))
-        leave_free(100)
+        fill_disks(100)
         self.call(*self.command, "--minio-data", "check", status=1)
         self.refusal(*prepare)
         self.assertFalse((disk / ".ballast").exists())
-        leave_free(130)
+        fill_disks(130)
         self.refusal(*prepare)
-        leave_free(250)
+        fill_disks(250)
         self.launch(*prepare, BALLAST_TEST_PAUSE_AT="conversion_begun")
         self.wait_until(lambda: "(stopped)" in Path(f"/proc/{self.process.pid}/status").read_text(), "the pause")
-        leave_free(80)
+        fill_disks(80)
         self.process.send_signal(signal.SIGCONT)
         self.assertEqual(self.process.wait(CALL_SECONDS), 1)
         self.assertIn("does not fit beside the running MinIO", self.output.read_text())
@@ -141,7 +141,7 @@ class SpaceTest(SwitchCase):
         self.launch(*self.command, *CONSUME, BALLAST_TEST_PAUSE_AT="conversion_begun")
         os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
         for disk in self.disks:
-            self.call("fallocate", "-l", str(shutil.disk_usage(disk).free - (30 << 20)), disk / ".filler")
+            leave_free(disk / ".filler", 30 << 20)
         self.process.send_signal(signal.SIGCONT)
         self.assertEqual(self.process.wait(CALL_SECONDS), 1)
         self.assertIn("the store's disks are full", self.output.read_text())

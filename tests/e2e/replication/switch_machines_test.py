@@ -9,6 +9,7 @@ import threading
 import machines_case
 from admin_case import HttpCaller
 from cluster_case import full_only
+from machine_faults import leave_free
 from machines_case import FOUNDER, MachinesCase
 from replication_case import outcome
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client
@@ -91,9 +92,7 @@ class SwitchMachinesTest(MachinesCase):
     def test_3_a_full_copy_takes_over_without_its_leader(self):
         self.machines["a"].output("ballast", "replicate", "wait", "--limit", WAIT_LIMIT)
         for machine in self.named("xyz"):
-            space = os.statvfs(machine.disks[0])
-            with open(machine.disks[0] / "other-files", "wb") as file:  # leaves less than chunk servers keep free
-                os.posix_fallocate(file.fileno(), 0, space.f_bavail * space.f_frsize - (30 << 20))
+            leave_free(machine.disks[0] / "other-files", 30 << 20)  # less than chunk servers keep free
         self.wait_for("the copy is full", lambda: self.machines["x"].run("ballast", "status").stdout,
                       lambda status: "is full" in status)
         leader = self.wait_for("there is a leader", self.machines["x"].leader)

@@ -5,7 +5,6 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import tempfile
 import unittest
 import urllib.parse
@@ -13,6 +12,7 @@ from pathlib import Path
 
 from cluster_case import full_only, poll_until
 from disk_case import DiskCase, destroy, flip_bit, garble
+from preload import preloaded
 from store_case import BALLASTD, http_status
 
 VALUES = {f"key{number}": os.urandom(1000) for number in range(100)}
@@ -176,11 +176,8 @@ class DamageTest(DiskCase):
         self.run_on(self.disk)
         self.assertIn("files/many/key4", self.call("ballast", "backup", incomplete))
         self.stop()
-        library = self.scratch / "faults.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", library], input=LOSES_BACKUPS, text=True,
-                       check=True)
         self.start(BALLASTD, self.disk, "--backup-dir", backups, "--backup-interval", "1s", "--backup-keep", "1",
-                   LD_PRELOAD=str(library), ASAN_OPTIONS="verify_asan_link_order=0")
+                   **preloaded(self.scratch / "faults.so", LOSES_BACKUPS))
         poll_until((backups / "ballast-000003.backup").exists, 20, "two backups")
         self.assertTrue(incomplete.exists())
         self.assertIn("ballastd.backup_failed", self.log.read_text())

@@ -3,10 +3,10 @@
 
 import json
 import shutil
-import subprocess
 import unittest
 
 from cluster_case import poll_until
+from machine_faults import leave_free
 from status_case import BALLASTD, MIB, SECONDS, StatusCase
 
 
@@ -77,12 +77,7 @@ class DisksTest(StatusCase):
         self.serve("--replicas", "2", *disks)
         self.assertNotIn("new objects", self.call("ballast", "drain", disks[0]))
         self.ballast("undrain", disks[0])
-
-        def fill():
-            """Fails if the store takes more than the remainder between the measurement and the allocation."""
-            length = str(shutil.disk_usage(disks[2]).free - 4 * MIB)
-            return subprocess.run(["fallocate", "--length", length, disks[2].with_name("filler")]).returncode == 0
-        poll_until(fill, SECONDS, "the filler")
+        leave_free(disks[2].with_name("filler"), 4 * MIB)
         poll_until(lambda: f"{disks[2]} is full" in self.ballast("status", "-v"), SECONDS, "the full disk")
         self.assertIn("new objects now get 1 of 2 copies", self.call("ballast", "drain", disks[0]))
         self.assertIn("too few disks can now take new objects", self.call("ballast", "drain", disks[1]))

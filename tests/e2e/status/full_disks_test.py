@@ -7,6 +7,7 @@ import unittest
 from botocore.exceptions import ClientError
 
 from cluster_case import poll_until, scaled
+from machine_faults import leave_free
 from store_case import http_status
 from status_case import BALLASTD, MIB, SECONDS, StatusCase
 
@@ -75,9 +76,8 @@ class FullDisksTest(StatusCase):
     def test_the_health_check_and_status_agree_on_a_full_disk(self):
         disk = self.mount("d1", 400)
         self.store_files(self.serve(disk))
-        space = os.statvfs(disk)
         # 32 MiB are left free for metadata, so the disk accepts 4 MiB.
-        self.call("fallocate", "-l", str(space.f_bavail * space.f_frsize - 36 * MIB), disk / "foreign")
+        leave_free(disk / "foreign", 36 * MIB)
         self.assertIn(f"{disk} is full", self.await_redundancy(degraded=True)["summary"])
         poll_until(lambda: http_status(self.url, "/minio/health/cluster") == 503, SECONDS, "not writable")
         (disk / "foreign").unlink()

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from cluster_case import full_only, poll_until
 from local_cluster import free_ports
+from machine_faults import leave_free
 from s3_load import s3_client
 from status_case import BALLASTD, MIB, SECONDS, StatusCase
 
@@ -111,7 +112,7 @@ class OverwritesTest(StatusCase):
             self.put(s3, key, b"")
             self.objects[key] = (0, 0)
         for disk in self.disks:  # up to the 32 MiB that are kept from writers
-            self.call("fallocate", "-l", str(shutil.disk_usage(disk).free - 32 * MIB), disk / "filler")
+            leave_free(disk / "filler", 32 * MIB)
         self.ballast("free")
         self.assertLess(self.settled_fullness(), 0.85)
         self.assert_contents(s3)
