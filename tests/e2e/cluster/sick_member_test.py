@@ -74,8 +74,8 @@ class SickMemberTest(MachinesCase):
 
         def leader_after_writes():
             """A log notices a full disk when its reserve has to grow."""
-            fill(full)
             for number in range(100):
+                fill(full)  # compaction and deletes keep freeing space
                 s3.put_object(Bucket=BUCKET, Key=f"inline/{number}", Body=bytes(4000))
             return full.leader()
         self.wait_for("another machine leads", leader_after_writes, lambda leader: leader not in (None, full.name))
