@@ -121,7 +121,7 @@ class RemoteCliTest(AdminCase):
         self.store_files(self.s3())
         self.assertIn("run this on the machine", self.remote("disk add disk4", status=1))
         self.assertIn("done, it can be taken away", self.remote("disk drain disk3 --wait"))
-        self.assertIn("disk3: removed", self.remote("disk remove disk3"))
+        self.assertRegex(self.remote("disk remove disk3"), r"disk3: removed.*\nerase it .* 'ballast secure --rotate'")
         self.assertEqual(
             [server["state"] for server in json.loads(self.remote("disk list --removed --json"))],
             ["active", "active", "removed"],
