@@ -8,7 +8,9 @@
 #include <set>
 #include <string>
 #include <tuple>
+#include <vector>
 
+#include "absl/algorithm/container.h"
 #include "client/admin/disk_states.h"
 #include "common/types/usable_bytes.h"
 
@@ -26,7 +28,12 @@ struct DiskInService {
 using FileSystems =
     std::map<std::tuple<uint64_t, uint64_t, std::string>, std::vector<DiskInService>>;
 
-FileSystems FileSystemsInService(const ClusterStatus& status, bool& starting) {
+// How many disks each failure domain has.
+using DisksByDomain = std::map<std::string, uint32_t>;
+
+// Also counts the disks that the masters expect to work again, which is how they spread a stripe.
+FileSystems FileSystemsInService(const ClusterStatus& status, bool& starting,
+                                 DisksByDomain& expected) {
   const std::set<std::string> of_nodes = ServersOfNodes(status);
   std::map<std::string, const v1::ServerStatus*> reported;
   for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
@@ -35,25 +42,39 @@ FileSystems FileSystemsInService(const ClusterStatus& status, bool& starting) {
     using Kind = DiskState::Kind;
     starting |= disk.kind == Kind::kStarting;
     const v1::ServerStatus* const server = reported[disk.server_id];
-    if (server == nullptr || disk.lost() || disk.kind == Kind::kDraining) continue;
+    if (server == nullptr || !disk.in_service()) continue;
+    const std::string domain =
+        disk.zone.empty() ? std::string(HostOfAddress(server->address())) : disk.zone;
+    ++expected[domain];
+    if (disk.lost()) continue;
     const bool shares = server->device_id() != 0 && of_nodes.contains(disk.server_id);
     file_systems[{server->device_id(), server->capacity_bytes(), shares ? "" : disk.server_id}]
-        .push_back({server,
-                    disk.zone.empty() ? std::string(HostOfAddress(server->address())) : disk.zone,
-                    disk.kind == Kind::kWritable || disk.kind == Kind::kFull});
+        .push_back({server, domain, disk.kind == Kind::kWritable || disk.kind == Kind::kFull});
   }
   return file_systems;
+}
+
+std::vector<uint32_t> CountsOf(const DisksByDomain& disks) {
+  std::vector<uint32_t> counts;
+  counts.reserve(disks.size());
+  for (const auto& [domain, count] : disks) counts.push_back(count);
+  return counts;
 }
 
 // Replicas as 1 + m. None if the store has protections and no leader said what they mean.
 std::optional<ErasureProfile> ProfileOfNewObjects(
     const v1::Settings& settings, const std::vector<MaintenanceClient::OfGroup>& groups,
-    size_t disks) {
+    const std::vector<uint32_t>& accepting, const std::vector<uint32_t>& expected) {
   if (!settings.protections().empty() && groups.empty()) return std::nullopt;
+  const size_t disks = absl::c_accumulate(accepting, size_t{0});
+  const auto fits = [&](uint32_t fragments) {
+    return fragments <= disks &&
+           SpreadLimit(accepting, fragments) <= SpreadLimit(expected, fragments);
+  };
   for (const MaintenanceClient::OfGroup& group : groups) {
     for (const v1::ProtectionState::Profile& rule : group.maintenance.protection().profiles()) {
       const ErasureProfile profile = ErasureProfile::Of(rule);
-      if (rule.bucket().empty() && profile.coded() && profile.fragments() <= disks) return profile;
+      if (rule.bucket().empty() && profile.coded() && fits(profile.fragments())) return profile;
     }
   }
   const size_t copies = std::max<size_t>(std::min<size_t>(disks, settings.default_replicas()),
@@ -82,9 +103,10 @@ v1::Capacity MeasureCapacity(const ClusterStatus& status,
   v1::Capacity capacity;
   if (!status.servers.ok()) return capacity;
   bool starting = false;
-  size_t accepting = 0;
+  DisksByDomain expected;
+  DisksByDomain accepting;
   std::map<std::string, std::vector<uint64_t>> free_by_domain;
-  for (const auto& [key, disks] : FileSystemsInService(status, starting)) {
+  for (const auto& [key, disks] : FileSystemsInService(status, starting, expected)) {
     const v1::ServerStatus& server = *disks.front().server;
     capacity.set_total_bytes(capacity.total_bytes() + server.capacity_bytes());
     capacity.set_used_bytes(capacity.used_bytes() + server.used_bytes());
@@ -95,19 +117,16 @@ v1::Capacity MeasureCapacity(const ClusterStatus& status,
       if (!disk.accepts) continue;
       free_by_domain[disk.domain].push_back((AvailableBytes(*disk.server) - own) / disks.size() +
                                             own);
-      ++accepting;
+      ++accepting[disk.domain];
     }
   }
+  const std::vector<uint32_t> counts = CountsOf(accepting);
   const std::optional<ErasureProfile> profile =
-      ProfileOfNewObjects(status.registry.settings(), groups, accepting);
+      ProfileOfNewObjects(status.registry.settings(), groups, counts, CountsOf(expected));
   if (starting || !status.controller.ok() || !profile.has_value()) return capacity;
 
   FailureDomains free;
-  std::vector<uint32_t> counts;
-  for (const auto& [domain, disks] : free_by_domain) {
-    free.push_back(disks);
-    counts.push_back(static_cast<uint32_t>(disks.size()));
-  }
+  for (const auto& [domain, disks] : free_by_domain) free.push_back(disks);
   const uint32_t per_domain = SpreadLimit(counts, profile->fragments());
   capacity.set_usable_bytes(
       static_cast<uint64_t>(std::llround(UsableBytes(free, *profile, per_domain))));

@@ -69,9 +69,10 @@ void AssessDisk(const DiskState& disk, bool stays, const Groups& groups, bool al
     }
   }
   if (all_groups && drained > 0 && drained == groups.size()) {
-    findings.push_back(MakeFinding(
-        Finding::CODE_DISK_DRAINED, Finding::SEVERITY_NOTICE, subject, disk.name + " is drained",
-        {"return it to service, or remove it", "ballast servers remove " + ShellWord(disk.name)}));
+    findings.push_back(MakeFinding(Finding::CODE_DISK_DRAINED, Finding::SEVERITY_NOTICE, subject,
+                                   disk.name + " is drained",
+                                   {"'ballast undrain' returns it to service; to remove it",
+                                    "ballast servers remove " + ShellWord(disk.name)}));
   } else if (!drain_blocked.empty()) {
     findings.push_back(MakeFinding(
         Finding::CODE_DRAIN_BLOCKED, Finding::SEVERITY_NOTICE, subject,

@@ -227,11 +227,16 @@ class Assessment {
     result_.objects_on_one_machine = losses.objects_in_one_zone;
     if (losses.objects_in_one_zone > result_.objects_with_one_copy) {
       const uint64_t count = losses.objects_in_one_zone - result_.objects_with_one_copy;
+      const bool lacks_disk = all_readable_ && silent_nodes_.empty() &&
+                              absl::c_any_of(disks_, [](const DiskState& disk) {
+                                return disk.kind == DiskState::Kind::kFailed;
+                              });
       Summarize(MakeFinding(
           Finding::CODE_OBJECTS_ON_ONE_MACHINE,
           losses.has_room_to_spread ? Finding::SEVERITY_DEGRADED : Finding::SEVERITY_NOTICE, {},
           absl::StrCat(Quantity(count, "object depends", "objects depend"), " on one ",
-                       machines_.noun())));
+                       machines_.noun()),
+          {lacks_disk ? "if this lasts, replace or remove the failed disk" : ""}));
     }
     for (const Finding& finding : losses.findings) Add(finding);
     return losses;
@@ -475,10 +480,12 @@ class Assessment {
     const std::string remove = "ballast servers remove " + ShellWord(disk.name);
     if (disk.kind == Kind::kFailed) {
       const std::string repair = "mount, repair or replace it";
+      const char* const add_hint =
+          disk.problem == kServerIsSilent ? "" : " (a new disk needs 'ballast disk add')";
       add(Finding::CODE_DISK_FAILED, Finding::SEVERITY_DEGRADED,
           " has failed (" + disk.problem + ")",
           disk.server_id.empty() ? Remedy{repair}
-                                 : GiveUp(all_readable_ ? repair : "mount or repair it",
+                                 : GiveUp(all_readable_ ? repair + add_hint : "mount or repair it",
                                           "if it is permanently lost", remove));
     } else if (disk.kind == Kind::kReplaced) {
       add(Finding::CODE_DISK_GONE, Finding::SEVERITY_WARNING, " was replaced",

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
 #include "common/types/buckets.h"
 #include "common/types/usable_bytes.h"
 #include "services/master/fleet/cluster_view.h"
@@ -53,6 +54,15 @@ ErasureProfile ProtectionPolicy::ProfileFor(absl::string_view key,
                                             const ReplicaRule& replicas) const {
   if (!enabled() || replicas.source == v1::master_log::REPLICA_SOURCE_EXPLICIT) return {};
   return Resolve(RuleOf(BucketOfKey(key)), replicas.wanted);
+}
+
+std::string ProtectionPolicy::DescribePlacement(ErasureProfile profile) const {
+  std::string text =
+      absl::StrCat("it takes ", profile.fragments(), " working disks with free space");
+  if (const uint32_t limit = FragmentsPerDomain(profile); limit < profile.fragments()) {
+    absl::StrAppend(&text, ", at most ", limit, " of them in one machine or zone");
+  }
+  return text;
 }
 
 ErasureProfile ProtectionPolicy::ProfileOfBucket(absl::string_view bucket) const {

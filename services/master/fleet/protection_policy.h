@@ -44,6 +44,8 @@ class ProtectionPolicy {
   uint32_t FragmentsPerDomain(ErasureProfile profile) const {
     return per_domain_[profile.fragments()];
   }
+  // For an operator: what the placement of a stripe requires.
+  std::string DescribePlacement(ErasureProfile profile) const;
 
   friend bool operator==(const ProtectionPolicy&, const ProtectionPolicy&) = default;
 

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/types/bundle.h"
 #include "common/types/error.h"
@@ -71,7 +70,7 @@ absl::Status BundleFormer::Place(Attempt& attempt) {
   }
   if (attempt.servers.empty()) {
     return MakeError(v1::REASON_NO_SPACE,
-                     absl::StrCat("it takes ", wish.fragments, " working disks with free space"));
+                     leader_.conversions.policy().DescribePlacement(group.profile));
   }
   for (size_t i = 0; i < attempt.servers.size(); ++i) {
     const ServerIndex server = attempt.servers[i];

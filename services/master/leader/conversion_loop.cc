@@ -259,7 +259,9 @@ absl::StatusOr<ConversionTask> ConversionLoop::Plan(const MisstoredChunk& chunk,
                 .value_or(Chains());
   if (placed.empty()) {
     return MakeError(v1::REASON_NO_SPACE,
-                     absl::StrCat("it takes ", count, " working disks with free space"));
+                     task.profile.coded()
+                         ? policy().DescribePlacement(task.profile)
+                         : absl::StrCat("it takes ", count, " working disks with free space"));
   }
   task.servers = placed.front();
   if (!task.profile.coded() &&

@@ -20,7 +20,8 @@ class DisksTest(StatusCase):
         disks[0].rename(disks[0].with_name("gone"))
         self.await_redundancy(degraded=True, disk_losses=1, objects_below_wanted=2,
                               metadata_disks=list(map(str, disks[1:])))
-        self.assertRegex(self.ballast("status", "--check", status=1), f"problem +{disks[0]} has failed .* replace it")
+        self.assertRegex(self.ballast("status", "--check", status=1),
+                         f"problem +{disks[0]} has failed .* replace it .*'ballast disk add'")
         self.ballast("status", "--check", "--json", status=1)
 
     def test_chunk_files_that_are_gone_do_not_count_at_the_next_start(self):

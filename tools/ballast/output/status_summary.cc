@@ -134,6 +134,7 @@ std::string ActivityLine(const api::GetStatusResponse& status) {
   RemainingWork repairs;
   RemainingWork moves;
   bool converts = false;
+  bool conversion_waits = false;
   for (const api::GroupMaintenance& group : status.maintenance()) {
     const v1::RepairState& repair = group.state().repair();
     const bool held = !repair.blocked().empty() || repair.only_last_copies();  // also a finding
@@ -145,14 +146,20 @@ std::string ActivityLine(const api::GetStatusResponse& status) {
         balance.bytes_planned() > balance.bytes_moved()) {
       moves.Add(balance.bytes_planned() - balance.bytes_moved(), balance.eta_ms());
     }
-    converts |= !ConversionText(group.state().protection()).empty();
+    const v1::ProtectionState& protection = group.state().protection();
+    if (!ConversionText(protection).empty()) {
+      (protection.waiting_for().empty() ? converts : conversion_waits) = true;
+    }
   }
   const ClusterStatus cluster = admin::StatusOf(status);
   std::vector<std::string> parts;
   repairs.AppendTo(parts, "repairing");
   AppendRunningDrains(status, cluster.registry, parts);
   moves.AppendTo(parts, "rebalancing");
-  if (converts) parts.emplace_back("converting objects (see 'ballast protection')");
+  if (converts || conversion_waits) {
+    parts.push_back(absl::StrCat(converts ? "converting objects" : "a conversion is waiting",
+                                 " (see 'ballast protection')"));
+  }
   if (!status.master_groups().steps().empty()) parts.emplace_back("redistributing the metadata");
   if (!UpgradeText(cluster.controllers, cluster.members).empty()) {
     parts.emplace_back("an upgrade is unfinished (see --verbose)");

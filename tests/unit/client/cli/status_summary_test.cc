@@ -114,6 +114,15 @@ TEST_F(StatusSummaryTest, TheWorkOfAllGroupsIsOneLine) {
       HasSubstr("\nactivity  repairing (30 MiB left, ETA 3s); draining 2 disks (60 MiB left)\n"));
 }
 
+TEST_F(StatusSummaryTest, AConversionThatWaitsIsNotShownAsRunning) {
+  v1::ProtectionState& state = *status_.add_maintenance()->mutable_state()->mutable_protection();
+  state.set_converting(true);
+  state.set_shards_left(1);
+  EXPECT_THAT(Summary(), HasSubstr("activity  converting objects"));
+  state.set_waiting_for("it takes 6 working disks with free space");
+  EXPECT_THAT(Summary(), HasSubstr("activity  a conversion is waiting"));
+}
+
 TEST_F(StatusSummaryTest, TheDetailsGiveALongWaitInDays) {
   constexpr int64_t kSevenDaysMs = int64_t{7} * 86'400'000;
   v1::GetMaintenanceResponse& state = *status_.add_maintenance()->mutable_state();

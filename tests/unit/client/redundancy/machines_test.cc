@@ -337,6 +337,34 @@ TEST_F(MachinesStatusTest, UsableSpaceKeepsCopiesOnDifferentMachines) {
   EXPECT_EQ(Assess().capacity.usable_bytes(), 1000u) << "not half of 3000";
 }
 
+TEST_F(MachinesStatusTest, UsableSpaceIsThatOfCopiesWhileAStripeCannotBeSpread) {
+  Start("vvvl", 2);
+  status_.registry.mutable_servers(1)->set_zone("n1");
+  std::vector<MaintenanceClient::OfGroup> groups(1);
+  v1::ProtectionState::Profile& rule = *groups[0].maintenance.mutable_protection()->add_profiles();
+  rule.set_data_fragments(2);
+  rule.set_parity_fragments(1);
+  const auto data_fragments = [&] {
+    return AssessRedundancy(status_, {{1, counts_}}, groups).capacity.data_fragments();
+  };
+  EXPECT_EQ(data_fragments(), 2u);
+  (*status_.servers)[3].set_liveness(v1::LIVENESS_DEAD);
+  EXPECT_EQ(data_fragments(), 1u) << "three disks work, but on two machines";
+}
+
+TEST_F(MachinesStatusTest, ObjectsOnOneMachineNameALostDiskAsTheObstacle) {
+  Start("vvvl", 3);
+  SetObjects(3, 1);
+  const auto lines = [this] {
+    std::string text;
+    for (const v1::Finding& finding : Assess().findings) text += FindingLine(finding) + "\n";
+    return text;
+  };
+  EXPECT_THAT(lines(), HasSubstr("7 objects depend on one machine\n"));
+  (*status_.servers)[3].set_liveness(v1::LIVENESS_DEAD);
+  EXPECT_THAT(lines(), HasSubstr("7 objects depend on one machine; if this lasts, replace"));
+}
+
 TEST_F(MachinesStatusTest, AnOpenClusterIsNotDegraded) {
   Start("vvv", 3);
   EXPECT_EQ(Assess().security_warning, "");

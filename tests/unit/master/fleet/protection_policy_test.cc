@@ -155,6 +155,10 @@ TEST_F(ProtectionPolicyTest, FragmentsAreSpreadAsEvenlyAsTheDomainsAllow) {
   EXPECT_EQ(limit(EqualDisks(3, 4)), 2u);
   EXPECT_EQ(limit(EqualDisks(6, 4)), 1u);
   EXPECT_EQ(limit({{1, 1, 1, 1, 1, 1}, {1}, {1}}), 4u);
+  EXPECT_EQ(ProtectionPolicy(settings_, EqualDisks(1, 8)).DescribePlacement({4, 2}),
+            "it takes 6 working disks with free space");
+  EXPECT_EQ(ProtectionPolicy(settings_, EqualDisks(3, 4)).DescribePlacement({4, 2}),
+            "it takes 6 working disks with free space, at most 2 of them in one machine or zone");
 }
 
 }  // namespace
