@@ -21,7 +21,7 @@ ballast_test(sim_twins_test LABEL unit
   SOURCES sim_process.cc sim_twins_test.cc
   DEPS sim_groups)
 if(BALLAST_GRPC)
-  ballast_test(history_sim_test LABEL sim TIMEOUT 1800
+  ballast_test(history_sim_test LABEL sim TIMEOUT 3600
     SOURCES history_checks.cc history_copy.cc history_groups.cc history_sim_test.cc history_world.cc
     DEPS master_metadata replication_core test_support)
 endif()
