@@ -113,6 +113,9 @@ absl::StatusOr<SourceRecords> ReadSourceRecords(client::Client& client,
       stored.keys.erase(name.name);
     }
   }
+  // A switch removes its key and then the key's entry, perhaps both since the keys were read.
+  ASSIGN_OR_RETURN(const auto remaining, client::Records(client, "access_keys").List());
+  std::erase_if(stored.keys, [&](const auto& key) { return !remaining.contains(key.first); });
   return records;
 }
 
