@@ -81,7 +81,9 @@ class RemovalTest(ServersCase):
         self.assertNotIn("safe", refusal)
         self.assertIn(holder, [s["server_id"] for s in self.servers()])
 
-        self.assertIn("given up: 1 chunk of 1 object", self.ballast("servers", "remove", holder, "--force"))
+        removal = self.ballast("servers", "remove", holder, "--force")
+        self.assertIn("given up: 1 chunk of 1 object", removal)
+        self.assertNotIn("erase", removal)
         self.assertNotIn(holder, [s["server_id"] for s in self.servers()])
         self.assertIn(holder, [s["server_id"] for s in self.servers("--removed")])
         self.assertNotIn("dead", self.ballast("status", "-v"))

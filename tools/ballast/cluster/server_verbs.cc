@@ -71,8 +71,10 @@ absl::Status RunServersRemove(Command& command) {
         std::string text =
             absl::StrCat(response.name(), ": removed; 'ballast undrain ", response.server_id(),
                          "' takes it back with what it holds\n",
-                         "erase it before you give it away. It may hold the store's keys; if "
-                         "someone else may read it, run 'ballast secure --rotate'\n");
+                         cost.chunks_lost() > 0 ? "keep it for the chunks that were given up"
+                                                : "erase it before you give it away",
+                         ". It may hold the store's keys; if someone else may read it, run "
+                         "'ballast secure --rotate'\n");
         if (cost.chunks_lost() > 0) {
           absl::StrAppend(&text, "given up: ", Quantity(cost.chunks_lost(), "chunk", "chunks"),
                           " of ", Quantity(cost.objects_lost(), "object", "objects"), ": ",
