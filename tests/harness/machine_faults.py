@@ -6,13 +6,7 @@ import os
 import shutil
 from pathlib import Path
 
-
-def flip_bit(path: Path, offset: int) -> None:
-    with open(path, "r+b") as file:
-        file.seek(offset)
-        byte = file.read(1)
-        file.seek(offset)
-        file.write(bytes([byte[0] ^ 4]))
+from disk_case import flip_bit
 
 
 def damage_files(machine, pattern: str, offset: int) -> int:
