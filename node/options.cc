@@ -231,7 +231,8 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
       .String("--backup-dir", &options.store.backups.directory,
               "Directory for automatic backups (default: metadata-backups on each disk in turn)")
       .Secret("--join", &options.join.token,
-              "Join the cluster that printed this token with 'ballast invite'; ignored once joined")
+              "Join the cluster that printed this token with 'ballast machine add'; ignored once "
+              "joined")
       .Addresses(
           "--peers", &options.join.peers,
           "Form a cluster with these nodes (HOST:PORT, separated by commas, the same list on "
@@ -294,7 +295,8 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
           "Example: ballastd /srv/disk1 /srv/disk2\n"
           "With the metadata on SSDs: ballastd /srv/disk{1...6} --metadata /ssd1/meta /ssd2/meta\n"
           "To add a disk while it runs: ballast disk add /srv/disk3\n"
-          "To add a machine, run 'ballast invite' on a node, and the line that it prints on the "
+          "To add a machine, run 'ballast machine add' on a node, and the line that it prints on "
+          "the "
           "new one.\n"
           "MinIO syntax is also accepted: ballastd server --address :9000 /srv/disk{1...4}");
   options.service_accounts.AddTo(flags);

@@ -297,7 +297,7 @@ absl::Status Store::ChooseAddress(const std::string& wanted, shardctl::Options& 
                                     wanted.empty() ? "" : PortBehind(wanted, kMasterPortOffset)));
     master.listen = ListenAddress(master_address);
   } else {
-    // `ballast invite` has moved the node off the loopback address that its start script may name.
+    // `ballast machine add` has moved the node off the loopback address that its start script may name.
     const bool outdated =
         !wanted.empty() && IsLoopbackAddress(wanted) && !IsLoopbackAddress(stored);
     if (outdated)

@@ -71,13 +71,13 @@ void AssessDisk(const DiskState& disk, bool stays, const Groups& groups, bool al
   if (all_groups && drained > 0 && drained == groups.size()) {
     findings.push_back(MakeFinding(Finding::CODE_DISK_DRAINED, Finding::SEVERITY_NOTICE, subject,
                                    disk.name + " is drained",
-                                   {"'ballast undrain' returns it to service; to remove it",
-                                    "ballast servers remove " + ShellWord(disk.name)}));
+                                   {"'ballast disk undrain' returns it to service; to remove it",
+                                    "ballast disk remove " + ShellWord(disk.name)}));
   } else if (!drain_blocked.empty()) {
     findings.push_back(MakeFinding(
         Finding::CODE_DRAIN_BLOCKED, Finding::SEVERITY_NOTICE, subject,
         absl::StrCat(disk.name, " cannot finish draining: ", drain_blocked),
-        stays ? Remedy{"to return it to service", "ballast undrain " + ShellWord(disk.name)}
+        stays ? Remedy{"to return it to service", "ballast disk undrain " + ShellWord(disk.name)}
               : Remedy{}));
   }
   if (!rebalance_blocked.empty()) {

@@ -217,9 +217,9 @@ class Assessment {
     if (node.state() == v1::NODE_STATE_LEAVING) return {"it is being removed"};
     return GiveUp(
         status_.locked_out_nodes.contains(node.node_id())
-            ? "after the restore, start it only with --join and a token from 'ballast invite'"
+            ? "after the restore, start it only with --join and a token from 'ballast machine add'"
             : "start it or check its network",
-        "if it is permanently lost", "ballast node remove " + ShellWord(node.name()));
+        "if it is permanently lost", "ballast machine remove " + ShellWord(node.name()));
   }
 
   MachineLosses AssessMachines(const GroupCopies& copies, const NewObjects& new_objects) {
@@ -477,7 +477,7 @@ class Assessment {
           MakeFinding(code, severity, {Finding::Subject::KIND_DISK, disk.name, disk.server_id},
                       disk.name + text, remedy));
     };
-    const std::string remove = "ballast servers remove " + ShellWord(disk.name);
+    const std::string remove = "ballast disk remove " + ShellWord(disk.name);
     if (disk.kind == Kind::kFailed) {
       const std::string repair = "mount, repair or replace it";
       const char* const add_hint =

@@ -85,7 +85,7 @@ absl::StatusOr<v1::RegisteredServer> FindServer(const v1::Registry& registry,
   }
   return absl::NotFoundError(found.empty()
                                  ? absl::StrCat("no chunk server matches '", what,
-                                                "'; 'ballast servers' lists ids and addresses")
+                                                "'; 'ballast disk list' lists ids and addresses")
                                  : absl::StrCat(found.size(), " chunk servers match '", what,
                                                 "': use the id (", ids, ")"));
 }

@@ -36,7 +36,8 @@ absl::StatusOr<v1::JoinToken> DecodeJoinToken(absl::string_view text) {
     return token;
   }
   return InvalidArgument(
-      "the join token is incomplete or mistyped; copy the whole line that 'ballast invite' prints");
+      "the join token is incomplete or mistyped; copy the whole line that 'ballast machine add' "
+      "prints");
 }
 
 std::string AuthorityProof(absl::string_view secret_sha256, absl::string_view nonce,

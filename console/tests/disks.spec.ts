@@ -34,7 +34,7 @@ test("a lost disk with markup in its name is reported and can be removed", async
   await rename(join(store.directory, markup), join(store.directory, "away"));
   await expect(verdict).toContainText("Degraded");
   const warning = page.getByRole("listitem").filter({ hasText: `${markup} has failed` });
-  await expect(warning).toContainText("ballast servers remove");
+  await expect(warning).toContainText("ballast disk remove");
   await warning.getByRole("link", { name: "Show disk" }).click();
   const details = page.getByRole("dialog", { name: markup });
   await expect(details).toContainText("Failed");

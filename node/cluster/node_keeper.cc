@@ -149,7 +149,7 @@ absl::Status NodeKeeper::Announce() {
 
 // The port is opened and the address stored before anyone else is told of it.
 absl::Status NodeKeeper::Follow(const v1::Node& node) {
-  // Only `ballast invite` moves a running node, and only within its machine.
+  // Only `ballast machine add` moves a running node, and only within its machine.
   if (node.address() != self_.address && !IsLocalMove(self_.address, node.address())) {
     RequestStop(kRestartExitCode);
     return absl::FailedPreconditionError(

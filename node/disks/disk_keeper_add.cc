@@ -241,7 +241,7 @@ absl::Status DiskKeeper::StoreAddedDisks() {
       "all its disks");
 }
 
-// The server of a removed disk ends by itself. It is started again after `ballast undrain`.
+// The server of a removed disk ends by itself. It is started again after `ballast disk undrain`.
 void DiskKeeper::RestartReturnedServers() {
   std::map<size_t, SurveyedDisk> returned;
   absl::ReleasableMutexLock lock(&mu_);

@@ -435,7 +435,7 @@ absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string
 
 absl::Status DiskRemoved(const std::string& path, const std::string& server_id) {
   return absl::FailedPreconditionError(
-      absl::StrCat(path, " was removed; empty it, or run 'ballast undrain ", server_id,
+      absl::StrCat(path, " was removed; empty it, or run 'ballast disk undrain ", server_id,
                    "' to use it again with its data"));
 }
 

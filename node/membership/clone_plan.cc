@@ -14,7 +14,7 @@ constexpr absl::Duration kSuspectSilenceMin = absl::Seconds(2);
 constexpr int kSilencesUntilDuplicate = 3;
 
 constexpr char kJoinAsNewAdvice[] =
-    "run 'ballast invite' on a node of the cluster and start this machine with --join";
+    "run 'ballast machine add' on a node of the cluster and start this machine with --join";
 
 }  // namespace
 

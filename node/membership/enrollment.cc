@@ -36,7 +36,7 @@ absl::Status Verify(const v1::JoinToken& token, const std::string& address,
     if (fingerprint != token.authority_sha256()) {
       return absl::PermissionDeniedError(absl::StrCat(
           "the join token is not for the cluster that responds at ", address,
-          ", or is from before a rotation of its keys; get a new one with 'ballast invite'"));
+          ", or is from before a rotation of its keys; get a new one with 'ballast machine add'"));
     }
   } else if (response.proof().empty()) {
     return absl::UnavailableError(absl::StrCat(address, " does not accept peers yet"));

@@ -25,7 +25,8 @@ namespace {
 constexpr absl::Duration kListenForCalls = absl::Milliseconds(500);
 constexpr int kCallPollMs = 50;
 constexpr char kRejoinAdvice[] =
-    "; mount its disks, or run 'ballast invite' on another node and start this one with --join. To "
+    "; mount its disks, or run 'ballast machine add' on another node and start this one with "
+    "--join. To "
     "create a separate store instead, ";
 
 // Empty if there is no state directory off the disks.
@@ -111,7 +112,7 @@ absl::Status CheckNotFormerMember(const std::vector<std::string>& disks,
   if (caller.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat("this machine is a node of the cluster of ", caller, ", and its disks are empty",
-                   kRejoinAdvice, "remove it there first with 'ballast node remove'"));
+                   kRejoinAdvice, "remove it there first with 'ballast machine remove'"));
 }
 
 }  // namespace ballast::standalone

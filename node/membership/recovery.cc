@@ -221,7 +221,7 @@ absl::StatusOr<Recovery> RecoverNode(FileSystem& fs, const std::string& root,
       .alone = true,
       .note =
           "recovered: this node is the only voter, and a write now needs only one copy; add "
-          "machines with 'ballast invite', then run 'ballast settings --min-replicas 2'"};
+          "machines with 'ballast machine add', then run 'ballast settings --min-replicas 2'"};
 }
 
 }  // namespace ballast::standalone

@@ -107,7 +107,7 @@ absl::StatusOr<RecoveryPlan> PlanRecovery(const RecoveryFacts& facts) {
   if (!plan.controller && !plan.master) {
     return absl::FailedPreconditionError(
         "--recover: this node is not a member of a group that has lost its majority; start without "
-        "it, and see 'ballast node list' for the members of each group");
+        "it, and see 'ballast machine list' for the members of each group");
   }
   if (plan.controller) RETURN_IF_ERROR(CheckKnowsAllConfigurations(facts));
   const auto evict_silent = [&](const v1::GetMembersResponse& members) {

@@ -107,7 +107,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} chunk servers are dead"
-          action: Find them with 'ballast servers'. Restart them, or run 'ballast servers remove' once the repair is done.
+          action: >-
+            Find them with 'ballast disk list'. Restart them, or run 'ballast disk remove' once the repair is done.
 
       - alert: BallastCertificateExpiring
         expr: ballast_certificate_expiry_timestamp_seconds - time() < 14 * 86400

@@ -258,7 +258,7 @@ tests:
             exp_annotations:
               summary: 2 chunk servers are dead
               action: >-
-                Find them with 'ballast servers'. Restart them, or run 'ballast servers remove' once the repair is
+                Find them with 'ballast disk list'. Restart them, or run 'ballast disk remove' once the repair is
                 done.
 
   - name: an expiring certificate alerts until it is replaced

@@ -147,6 +147,16 @@ def unfinished(path, text):
     ]
 
 
+def older_commands(path, text):
+    """Messages and the manual use the commands of `ballast disk` and `ballast machine`, not their older names."""
+    if re.match(r"tests/|protos/|CHANGELOG\.md$|docs/reference/configuration\.md$", path):
+        return []
+    return [
+        f"{path}:{text.count(chr(10), 0, m.start()) + 1}: '{m.group(1)}' is an older name of a command"
+        for m in re.finditer(r'\bballast (?:"\s+")?(servers|drain|undrain|node|invite)(?![\w-])', text)
+    ]
+
+
 def foreign_places(path, text):
     """Paths of one machine, and addresses that belong into its package manager's settings."""
     places = (r"(?<![\w.])/(?:work|root|home/\w+)/|/tmp/wt\b|\b(?:deb\.debian|security\.debian|pypi)"

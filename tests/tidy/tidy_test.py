@@ -100,6 +100,9 @@ class TidyTest(unittest.TestCase):
     def test_nothing_unfinished(self):
         self.check(rules.unfinished, [f for f in FILES if is_text(f) and not f.startswith(SELF)])
 
+    def test_advice_uses_current_commands(self):
+        self.check(rules.older_commands, [f for f in FILES if is_text(f)])
+
     def test_no_foreign_places(self):
         self.check(rules.foreign_places, [f for f in FILES if is_text(f) and not f.startswith(SELF)])
 
@@ -218,6 +221,7 @@ class PlantedViolationsTest(unittest.TestCase):
         self.finds(rules.test_names, "t.cc", "TEST(ATest, Under_score) {\n", "TEST(ATest, Claim) {\n")
         self.finds(rules.wall_clock_in_python, "a.py", "x = time.time()\n", "x = time.monotonic()\n")
         self.finds(rules.unfinished, "a.md", "TO" + "DO later\n", "all done\n")
+        self.finds(rules.older_commands, "a.cc", '"run ballast "\n  "drain x"\n', '"run ballast disk drain x"\n')
         self.finds(rules.foreign_places, "a.md", "see /wo" + "rk/main\n", "see /srv/wo" + "rk/main\n")
         self.finds(rules.foreign_places, "a.sh", "http://de" + "b.debian.org/\n", "apt-get\n")
 

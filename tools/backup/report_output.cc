@@ -192,13 +192,14 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
   if (report.unsecured) {
     text +=
         "the store was not secured at the backup, so its certificates were moved there too; after "
-        "the start, 'ballast invite' secures it again, or 'ballast secure' on a network address\n";
+        "the start, 'ballast machine add' secures it again, or 'ballast secure' on a network "
+        "address\n";
   }
   if (report.has_other_machines && !options.dry_run) {
     text +=
         "keep the other machines stopped, or they may continue as a second cluster; start this one "
         "with --degraded, and then each other one, also those added after the backup, with --join "
-        "and a token from 'ballast invite'\n";
+        "and a token from 'ballast machine add'\n";
   }
   if (!report.takes_place_of.empty()) {
     absl::StrAppend(&text, "this machine takes the place of ", PrintableKey(report.takes_place_of),

@@ -180,7 +180,7 @@ absl::StatusOr<v1::Node> LookUpNode(const v1::ListNodesResponse& cluster, const 
     if (node.name() == what || absl::StrCat(node.node_id()) == what) return node;
   }
   return absl::NotFoundError(
-      absl::StrCat("there is no node '", what, "'; see 'ballast node list'"));
+      absl::StrCat("there is no node '", what, "'; see 'ballast machine list'"));
 }
 
 // Refuses a removal that could not finish, or would lose data.

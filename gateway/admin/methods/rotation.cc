@@ -67,7 +67,7 @@ std::string RemedyFor(const v1::GetRotationResponse::Waiting& waiting) {
         "run ",
         waiting.node().empty()
             ? ""
-            : absl::StrCat("'ballast node remove ", waiting.node(), " --no-wait' and "),
+            : absl::StrCat("'ballast machine remove ", waiting.node(), " --no-wait' and "),
         revoke, ", and add it again after the rotation");
   }
   // The status knows whether a machine is down, and whether its removal would lose data.

@@ -43,7 +43,7 @@ absl::StatusOr<client::NamedServers> LookUpServers(Call& call, const v1::Registr
                                                    const std::string& what) {
   if (what.empty()) {
     return absl::NotFoundError(
-        "no chunk server matches ''; 'ballast servers' lists ids and addresses");
+        "no chunk server matches ''; 'ballast disk list' lists ids and addresses");
   }
   std::string name = WithoutFinalSlash(registry, what);
   if (client::MatchServers(registry, name).empty())

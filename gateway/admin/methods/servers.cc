@@ -55,7 +55,7 @@ std::string WhyNotRemove(const std::string& name, const v1::CheckRemovalResponse
   }
   if (lives && check.chunks_short() > 0) {
     return absl::StrCat(name, " is alive, and ", check.chunks_short(),
-                        " chunks would have fewer copies than configured: run 'ballast drain ",
+                        " chunks would have fewer copies than configured: run 'ballast disk drain ",
                         name, "' first");
   }
   return "";
@@ -90,10 +90,11 @@ absl::Status CheckMetadataStays(const client::ClusterStatus& status,
       }
     }
     if (!leaving.empty() && !stays) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          leaving,
-          " holds the last copy of the metadata; first move it to another disk: ballast drain ",
-          ShellWord(leaving)));
+      return absl::FailedPreconditionError(
+          absl::StrCat(leaving,
+                       " holds the last copy of the metadata; first move it to another disk: "
+                       "ballast disk drain ",
+                       ShellWord(leaving)));
     }
   }
   return absl::OkStatus();
@@ -211,7 +212,7 @@ std::string DrainWarning(const absl::StatusOr<client::ClusterStatus>& status) {
                           ? "too few disks can now take new objects"
                           : absl::StrCat("new objects now get ", copies, " of ",
                                          settings.default_replicas(), " copies"),
-                      "; add a disk, or end the drain with 'ballast undrain'");
+                      "; add a disk, or end the drain with 'ballast disk undrain'");
 }
 
 absl::StatusOr<api::ChangedServers> DrainServers(Call& call,

@@ -6,7 +6,7 @@ image: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# 1, or at least 3. Before lowering it, run `ballast node remove` for the pods that will go.
+# 1, or at least 3. Before lowering it, run `ballast machine remove` for the pods that will go.
 replicas: 3
 # Whether a single empty pod creates a store. With tools that use `helm template`, set it to false when you add pods.
 bootstrapAlone: true

@@ -101,7 +101,7 @@ absl::Status RedeemInvitation(ClusterRecord& record, const EnrollContext& contex
                [&](const auto& one) { return one.secret_sha256() == context.secret_sha256; });
   const auto refuse = [](absl::string_view why) {
     return absl::PermissionDeniedError(
-        absl::StrCat("the join token ", why, "; run 'ballast invite' for a new one"));
+        absl::StrCat("the join token ", why, "; run 'ballast machine add' for a new one"));
   };
   if (invitation == nullptr) return refuse("is unknown to the cluster or has expired");
   if (invitation->expires_unix_ms() == 0 || invitation->used_by() == principal_id) {
@@ -272,7 +272,7 @@ absl::Status RevokePrincipal(ClusterRecord& record, const std::string& id) {
   const ClusterRecord::Node* const node = NodeOfPrincipal(record, id);
   if (node != nullptr && node->state() == v1::NODE_STATE_ACTIVE) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "these are the credentials of a node; run 'ballast node remove ", node->name(), "'"));
+        "these are the credentials of a node; run 'ballast machine remove ", node->name(), "'"));
   }
   principal->set_revoked(true);
   return absl::OkStatus();

@@ -33,7 +33,7 @@ class JoinedTest(MachinesCase):
 
         self.assert_one_line(b.run("ballast", "restore", "--force", secured, *b.disks), "joined after.*on a,")
         report = a.output("ballast", "restore", "--force", alone, *a.disks)
-        self.assertIn("'ballast invite' secures it again", report)
+        self.assertIn("'ballast machine add' secures it again", report)
         self.assertNotIn("delete them", report)
         a.start("--degraded")
         for disk in b.disks:

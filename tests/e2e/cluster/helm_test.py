@@ -177,7 +177,7 @@ class HelmTest(unittest.TestCase):
                           ("PersistentVolumeClaim", "data-ballast-4"): {"status": {"phase": "Bound"}},
                           ("Pod", "ballast-4"): {"status": {"containerStatuses": [container]}}}
         refusal = helm("template", "ballast", "--is-upgrade", *server.flags).stderr
-        self.assertIn("ballast node remove ballast-4", refusal)
+        self.assertIn("ballast machine remove ballast-4", refusal)
         container["lastState"]["terminated"]["message"] = "W ballastd.removal_complete\nballastd: locked out"
         self.assertEqual(render("ballast", "--is-upgrade", *server.flags), self.objects)
 

@@ -188,7 +188,7 @@ class JoinedTest(RotationCase):
         a, b, c = self.named("abc")
         self.kill(c)
         self.kill_when_it_says(a, "waiting for c .*may only be slow.*'ballast status' says", "--force")
-        self.wait_for_status(b, "ballast node remove c")
+        self.wait_for_status(b, "ballast machine remove c")
         self.assertRegex(b.output("ballast", "--json", "status"), "CODE_KEY_ROTATION")
         self.check_that_a_forged_report_does_not_count(c)
         c.start()

@@ -99,7 +99,7 @@ class AddingTest(DiskCase):
                        for name in os.listdir(descriptors))
         self.call("ballast", "servers", "remove", "--force", second)
         self.await_status(lambda _: not holds_files() and not (first / "added-disks").exists())
-        self.assertIn("ballast undrain", self.add(second, status=1))
+        self.assertIn("ballast disk undrain", self.add(second, status=1))
         self.call("ballast", "undrain", server_id)
         self.await_status(lambda _: len(self.disks_in_use()) == 2)
         self.stop()

@@ -69,7 +69,7 @@ absl::Status RunServersRemove(Command& command) {
         }
         const v1::CheckRemovalResponse& cost = response.cost();
         std::string text =
-            absl::StrCat(response.name(), ": removed; 'ballast undrain ", response.server_id(),
+            absl::StrCat(response.name(), ": removed; 'ballast disk undrain ", response.server_id(),
                          "' takes it back with what it holds\n",
                          cost.chunks_lost() > 0 ? "keep it for the chunks that were given up"
                                                 : "erase it before you give it away",
@@ -196,7 +196,8 @@ void AddServerVerbs(Verbs& verbs) {
       .Footer(
           "If a replaced disk and its successor have the same name, the replaced one is removed.\n"
           "A server is not removed while it holds the last copy of a chunk. To bring a removed "
-          "server back with its data, run 'ballast undrain ID'; to bring it back empty, format its "
+          "server back with its data, run 'ballast disk undrain ID'; to bring it back empty, "
+          "format its "
           "directory again.");
   const auto reclaim = std::make_shared<api::ReclaimSpaceRequest>();
   verbs

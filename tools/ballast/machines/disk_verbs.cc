@@ -41,7 +41,7 @@ std::string AddedText(Command& command, const v1::AddDiskResponse& added) {
       if (added.server_id().empty()) return path + ": replaces the previous metadata directory\n";
       return absl::StrCat(path,
                           ": replaces the previous disk; when 'ballast status --check' passes, run "
-                          "'ballast servers remove ",
+                          "'ballast disk remove ",
                           ShellWord(NameOfOwnDisk(command, added.path())),
                           "' to forget that one\n");
     case v1::AddDiskResponse::OUTCOME_RETURNED:

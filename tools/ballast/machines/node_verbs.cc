@@ -70,7 +70,7 @@ absl::Status RunNodeList(Command& command, bool with_removed) {
   return PrintEither(
       command, response,
       response.nodes().empty()
-          ? "no nodes are registered; 'ballast invite' makes a ballastd the first one\n"
+          ? "no nodes are registered; 'ballast machine add' makes a ballastd the first one\n"
           : table.ToString() + MasterGroupsText(response.master_groups()));
 }
 
@@ -121,7 +121,7 @@ absl::Status RunNodeRemove(Command& command, const std::string& what) {
   return PrintEither(
       command, removal,
       absl::StrCat(removal.name(), ": ", removal.state(),
-                   command.options.no_wait ? "; 'ballast node list' shows when it is gone\n"
+                   command.options.no_wait ? "; 'ballast machine list' shows when it is gone\n"
                                            : " and locked out; erase its disks. If someone else "
                                              "may read them, run 'ballast secure --rotate'\n"));
 }

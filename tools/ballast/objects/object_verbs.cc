@@ -46,7 +46,7 @@ void NoteStored(const Command& command, absl::string_view verb, const std::strin
   if (result.least_replicas < result.wanted_replicas) {
     Note(absl::StrCat("warning: ", PrintableKey(key), ": some chunks have ", result.least_replicas,
                       " of ", result.wanted_replicas,
-                      " wanted copies; 'ballast servers' shows why"));
+                      " wanted copies; 'ballast disk list' shows why"));
   }
   if (command.notes_wanted()) {
     Note(absl::StrCat(verb, " ", PrintableKey(key), ": ", RateText(result.size_bytes, took),

@@ -128,7 +128,7 @@ std::string Advice(const absl::Status& status) {
     case v1::REASON_DRAFT_ENDED:
       return "nothing was stored; try again";
     case v1::REASON_CHUNK_UNAVAILABLE:
-      return "'ballast servers' shows which disks are missing";
+      return "'ballast disk list' shows which disks are missing";
     case v1::REASON_WRONG_CLUSTER:
       return "check --cluster or BALLAST_CLUSTER";
     default:

@@ -68,7 +68,7 @@
 {{- end }}
 {{- end }}
 {{- if $needed }}
-{{- fail (printf "replicas=%d would delete %s, which may still hold data. Run 'ballast node remove %s' in another pod, and wait until it has exited. If 'ballast node list' does not show it and 'ballast fsck' finds nothing missing, run 'kubectl scale statefulset/%s --replicas=%d' first" $replicas $pod $pod $name $replicas) }}
+{{- fail (printf "replicas=%d would delete %s, which may still hold data. Run 'ballast machine remove %s' in another pod, and wait until it has exited. If 'ballast machine list' does not show it and 'ballast fsck' finds nothing missing, run 'kubectl scale statefulset/%s --replicas=%d' first" $replicas $pod $pod $name $replicas) }}
 {{- end }}
 {{- end }}
 

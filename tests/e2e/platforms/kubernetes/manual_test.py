@@ -71,7 +71,7 @@ class ManualTest(KubernetesCase):
         with self.assertRaisesRegex(AssertionError, "would delete ballast-3"):
             self.helm({"replicas": 3}, wait=False)
         self.helm({"replicas": 4, "extraEnv": None})
-        self.follow("kubectl exec ballast-0 -- ballast node remove")
+        self.follow("kubectl exec ballast-0 -- ballast machine remove")
         self.wait_ready()
         self.assertEqual(len(self.pods()), 3)
         load.verify_all()

@@ -72,7 +72,7 @@ TEST(TextOutputTest, AnErrorIsOneLineThatSaysWhatToDo) {
   const std::string gone =
       ErrorText("get k", MakeError(v1::REASON_CHUNK_UNAVAILABLE, "no replica\nof chunk 5"));
   EXPECT_EQ(gone.find('\n'), gone.size() - 1);
-  EXPECT_THAT(gone, HasSubstr("ballast servers"));
+  EXPECT_THAT(gone, HasSubstr("ballast disk list"));
   EXPECT_EQ(ErrorText("get k", MakeError(v1::REASON_OBJECT_NOT_FOUND, "k in shard 5")),
             "ballast: get k: no such object\n");
   EXPECT_THAT(ErrorText("put k", MakeError(v1::REASON_OUTCOME_UNKNOWN, "lost")),

@@ -87,7 +87,7 @@ TEST_F(MachinesStatusTest, TheDiskOfALeavingMachineIsNotOfferedForService) {
   const auto advice = [&] {
     return FindingLine(AssessRedundancy(status_, {{1, counts_}}, groups).findings.back());
   };
-  EXPECT_THAT(advice(), HasSubstr("ballast undrain n3:/d"));
+  EXPECT_THAT(advice(), HasSubstr("ballast disk undrain n3:/d"));
   status_.nodes[2].set_state(v1::NODE_STATE_LEAVING);
   EXPECT_EQ(advice(), "n3:/d cannot finish draining: not all servers have reported yet");
 }
@@ -205,7 +205,7 @@ TEST_F(MachinesStatusTest, AMachineThatIsDownIsOneWarning) {
   status_.controllers[2].status = absl::UnavailableError("");
   EXPECT_TRUE(Assess().degraded);
   EXPECT_EQ(Assess().machine_losses, 0u);
-  EXPECT_THAT(Assess().warnings, ElementsAre(HasSubstr("ballast node remove n3")));
+  EXPECT_THAT(Assess().warnings, ElementsAre(HasSubstr("ballast machine remove n3")));
 }
 
 TEST_F(MachinesStatusTest, AGroupThatCanLoseNoMoreVotersIsNamedAsTheLimit) {
@@ -242,7 +242,7 @@ TEST_F(MachinesStatusTest, AMachineIsDownBeforeTheLeaderKnows) {
   EXPECT_EQ(Assess().text,
             "DEGRADED: redundancy unknown: the copies are being counted; machine n3 does not "
             "respond; new objects get 2 of 3 copies");
-  EXPECT_THAT(Assess().warnings, ElementsAre(Not(HasSubstr("node remove"))));
+  EXPECT_THAT(Assess().warnings, ElementsAre(Not(HasSubstr("machine remove"))));
 
   (*status_.servers)[1].clear_liveness();  // a healthy disk has not reached the new leader yet
   EXPECT_THAT(Assess().text, StartsWith("DEGRADED: redundancy unknown: waiting for "));

@@ -240,7 +240,7 @@ TEST_F(RedundancyRulesTest, AReplacedDiskIsOnlyAWarningUnlessItIsAnotherHosts) {
   status_.registry.mutable_servers(2)->set_name("/d1");
   status_.servers->back().set_liveness(v1::LIVENESS_DEAD);
   EXPECT_EQ(Assess().text, "survives the loss of any 1 disk");
-  EXPECT_THAT(Assess().warnings, ElementsAre(HasSubstr("ballast servers remove /d1")));
+  EXPECT_THAT(Assess().warnings, ElementsAre(HasSubstr("ballast disk remove /d1")));
   status_.registry.mutable_servers(2)->set_address("other:1");
   EXPECT_TRUE(Assess().degraded);
   status_.registry.mutable_servers(2)->set_state(v1::SERVER_STATE_REMOVED);
@@ -353,7 +353,7 @@ TEST_F(RedundancyRulesTest, NothingDestructiveIsOfferedUnlessEveryObjectIsKnownT
     }
     return commands;
   };
-  EXPECT_THAT(offered(), ElementsAre("ballast servers remove /d3", "ballast fsck --purge all"));
+  EXPECT_THAT(offered(), ElementsAre("ballast disk remove /d3", "ballast fsck --purge all"));
   SetObjects({1}, {1}, 1);
   EXPECT_THAT(offered(), ElementsAre());
   EXPECT_THAT(AssessRedundancy(status_, copies_, groups).warnings,
