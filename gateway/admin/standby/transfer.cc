@@ -331,8 +331,9 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
           absl::StrCat("key '", id, "' is also the destination's own, and can write there"));
     }
     for (const std::string& name : response->missing_buckets()) {
-      missing.Update(absl::NotFoundError(
-          absl::StrCat(kLacksBucket, " '", name.substr(0, kQuotedNameBytesMax), "' yet")));
+      missing.Update(
+          absl::NotFoundError(absl::StrCat("the destination does not have the bucket '",
+                                           name.substr(0, kQuotedNameBytesMax), "' yet")));
     }
   }
   RETURN_IF_ERROR(deleted);

@@ -15,9 +15,6 @@
 
 namespace ballast::admin::standby {
 
-// Begins the error of a transfer that has overtaken a new bucket.
-inline constexpr char kLacksBucket[] = "the destination does not have the bucket";
-
 struct TransferResult {
   bool unsupported = false;  // the destination is not a Ballast, and got nothing
   std::vector<std::string> warnings = {};

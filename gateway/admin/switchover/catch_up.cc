@@ -9,7 +9,6 @@
 #include "common/base/printable.h"
 #include "common/env/clock.h"
 #include "gateway/admin/standby/progress.h"
-#include "gateway/admin/standby/transfer.h"
 #include "gateway/replication/progress.h"
 #include "gateway/s3/model/integration_rules.h"
 
@@ -19,8 +18,9 @@ namespace {
 constexpr uint32_t kChangesPollMs = 1000;
 // Keys can fail until the peer has received the settings.
 constexpr absl::Duration kObstacleTimeout = absl::Seconds(30);
-constexpr absl::Duration kNewBucketTimeout = absl::Seconds(15);
-constexpr absl::Duration kNewBucketPoll = absl::Milliseconds(200);
+// Longer than the delay between two attempts to send the settings.
+constexpr absl::Duration kArrivalTimeout = absl::Seconds(15);
+constexpr absl::Duration kArrivalPoll = absl::Milliseconds(200);
 
 absl::Status IncompleteCopy(const std::string& reason, const char* command) {
   return absl::FailedPreconditionError(
@@ -44,35 +44,28 @@ absl::StatusOr<api::ReplicationStatus> StatusWithErrors(Call& call,
   return CallHere<api::ReplicationStatus>(call, request);
 }
 
-// Whether something has yet to arrive, and nothing fails for another reason than a new bucket.
-bool IsStillArriving(api::ReplicationStatus status) {
-  bool is_arriving = false;
-  for (api::ReplicationProgress& target : *status.mutable_targets()) {
-    const std::string& error =
-        target.failures().empty() ? target.destination_error() : target.failures(0).error();
-    if (absl::StrContains(error, "NoSuchBucket")) {
-      target.Clear();
-      target.set_state("first_copy");
-    }
-    is_arriving |= target.state() == "first_copy";
-  }
-  for (api::SettingsProgress& settings : *status.mutable_settings()) {
-    if (absl::StrContains(settings.error(), standby::kLacksBucket)) settings.set_state("pending");
-    is_arriving |= settings.state() == "pending";
-  }
-  status.clear_warnings();
-  return is_arriving && ObstacleOf(status).empty();
+// Whether something has yet to arrive, or has failed and will be tried again.
+bool IsStillArriving(const api::ReplicationStatus& status) {
+  const auto has_keys_left = [](const api::ReplicationProgress& target) {
+    return target.state() == "first_copy" || target.state() == "failing" ||
+           !target.destination_error().empty();
+  };
+  const auto has_settings_left = [](const api::SettingsProgress& settings) {
+    return settings.state() == "pending" || settings.state() == "failing";
+  };
+  return absl::c_any_of(status.targets(), has_keys_left) ||
+         absl::c_any_of(status.settings(), has_settings_left);
 }
 
-// A bucket that was just created takes a moment to reach the copy.
-absl::StatusOr<api::ReplicationStatus> AwaitNewBuckets(Call& call, const std::string& destination,
-                                                       Report report) {
-  const SteadyTime end = RealClock().SteadyNow() + std::min(call.timeout / 2, kNewBucketTimeout);
+// A new bucket takes a moment to reach the copy, and an error stays until the next attempt.
+absl::StatusOr<api::ReplicationStatus> AwaitArrivals(Call& call, const std::string& destination,
+                                                     Report report) {
+  const SteadyTime end = RealClock().SteadyNow() + std::min(call.timeout / 2, kArrivalTimeout);
   while (true) {
     ASSIGN_OR_RETURN(api::ReplicationStatus status, StatusWithErrors(call, destination));
     if (!IsStillArriving(status) || RealClock().SteadyNow() >= end) return status;
     RETURN_IF_ERROR(report(api::SwitchProgress()));
-    if (call.cancel.WaitFor(kNewBucketPoll)) return absl::CancelledError("interrupted");
+    if (call.cancel.WaitFor(kArrivalPoll)) return absl::CancelledError("interrupted");
   }
 }
 
@@ -97,7 +90,7 @@ absl::Status RepairCopy(Session& session) {
 }  // namespace
 
 absl::Status CheckCopy(Call& call, const std::string& destination, Report report) {
-  ASSIGN_OR_RETURN(const api::ReplicationStatus status, AwaitNewBuckets(call, destination, report));
+  ASSIGN_OR_RETURN(const api::ReplicationStatus status, AwaitArrivals(call, destination, report));
   if (const std::string obstacle = ObstacleOf(status); !obstacle.empty())
     return IncompleteCopy(obstacle, "status");
   for (const api::SettingsProgress& settings : status.settings()) {

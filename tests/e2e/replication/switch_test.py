@@ -182,6 +182,26 @@ class SwitchTest(WholeStoreCase):
         self.assertTrue(self.step("switch", steps=0))
         self.assertEqual(self.away.bodies("fresh"), {"key": b"new"})
 
+    @full_only
+    def test_a_switch_waits_for_the_next_attempt_after_an_outage(self):
+        def drop_until_the_switch(exchange):
+            if "RunSwitchStep" in exchange.path:
+                begun.set()
+            exchange.dropped = "ReceiveSettings" in exchange.path and not begun.is_set()
+        begun = threading.Event()
+        self.proxy.intercept = drop_until_the_switch
+        self.add_user(self.home, "late", "readwrite")
+        poll_until(lambda: "failing" in self.home.run("replicate", "status", status=None), 30, "the transfer fails")
+        self.assertTrue(self.step("switch", steps=0))
+        self.assertEqual(outcome(self.apps[self.away].put_object, Bucket="plain", Key="moved"), "ok")
+
+    @full_only
+    def test_a_switch_is_refused_while_the_settings_keep_failing(self):
+        self.proxy.intercept = lambda exchange: setattr(exchange, "dropped", "ReceiveSettings" in exchange.path)
+        self.add_user(self.home, "late", "readwrite")
+        self.assertIn("incomplete: keys and settings", self.home.run(*self.line("switch"), status=1))
+        self.assertEqual(self.writers(), [self.home])
+
     def test_errors_a_dry_run_and_a_cancellation_change_nothing(self):
         home, away = self.home, self.away
         before = self.configuration()
