@@ -22,6 +22,7 @@ from status_case import BALLASTD, MIB, SECONDS, StatusCase
 DATA = os.urandom(5 * MIB)
 WRITERS = 8
 REPORT_SECONDS = 60
+OVERWRITE_SECONDS = float(os.environ.get("BALLAST_OVERWRITE_SECONDS", 60))
 SMALL_KIB = [16, 16, 100, 100, 100, 500, 900]
 
 
@@ -33,6 +34,7 @@ def available_in_metrics(address):
 
 
 class OverwritesTest(StatusCase):
+    TIMEOUT_SECONDS = 1200 + OVERWRITE_SECONDS  # filling the disks with bundles takes minutes
 
     def put(self, s3, key, body):
         response = s3.put_object(Bucket="files", Key=str(key), Body=body)
@@ -159,7 +161,7 @@ class OverwritesTest(StatusCase):
 
     def assert_takes_overwrites(self, s3, per_second):
         seed, objects, stop = self.seed, self.objects, threading.Event()
-        start, seconds = time.monotonic(), float(os.environ.get("BALLAST_OVERWRITE_SECONDS", 60))
+        start, seconds = time.monotonic(), OVERWRITE_SECONDS
         puts, degraded = [], []
 
         def overwrite(writer):
