@@ -296,8 +296,7 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
           "With the metadata on SSDs: ballastd /srv/disk{1...6} --metadata /ssd1/meta /ssd2/meta\n"
           "To add a disk while it runs: ballast disk add /srv/disk3\n"
           "To add a machine, run 'ballast machine add' on a node, and the line that it prints on "
-          "the "
-          "new one.\n"
+          "the new one.\n"
           "MinIO syntax is also accepted: ballastd server --address :9000 /srv/disk{1...4}");
   options.service_accounts.AddTo(flags);
   AddClockFlag(flags, &options.ignore_clock_sync);

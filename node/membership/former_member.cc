@@ -26,8 +26,7 @@ constexpr absl::Duration kListenForCalls = absl::Milliseconds(500);
 constexpr int kCallPollMs = 50;
 constexpr char kRejoinAdvice[] =
     "; mount its disks, or run 'ballast machine add' on another node and start this one with "
-    "--join. To "
-    "create a separate store instead, ";
+    "--join. To create a separate store instead, ";
 
 // Empty if there is no state directory off the disks.
 std::string MembershipFile(const std::vector<std::string>& disks, const std::string& disk) {

@@ -37,7 +37,7 @@ set_tests_properties(linearizable_e2e partition_e2e s3_linearizable_e2e PROPERTI
 set_tests_properties(cluster_master_groups_e2e PROPERTIES COST 400 PROCESSORS 3)
 
 if(NOT "$ENV{BALLAST_FULL}" STREQUAL "")
-  # Each needs all processors for about half an hour. Beside others, it or they exceed their time limits.
+  # Each needs all processors for half an hour or more. Beside others, it or they exceed their time limits.
   set_tests_properties(cluster_scale_e2e install_clean_root_e2e PROPERTIES COST 3600 RUN_SERIAL ON)
   # These take 10 to 30 minutes, so they start early.
   set_tests_properties(replication_peers_e2e s3_denials_e2e status_overwrites_e2e PROPERTIES COST 240)

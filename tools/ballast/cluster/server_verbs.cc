@@ -197,8 +197,7 @@ void AddServerVerbs(Verbs& verbs) {
           "If a replaced disk and its successor have the same name, the replaced one is removed.\n"
           "A server is not removed while it holds the last copy of a chunk. To bring a removed "
           "server back with its data, run 'ballast disk undrain ID'; to bring it back empty, "
-          "format its "
-          "directory again.");
+          "format its directory again.");
   const auto reclaim = std::make_shared<api::ReclaimSpaceRequest>();
   verbs
       .Add(
