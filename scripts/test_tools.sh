@@ -38,7 +38,9 @@ download_test_tools() {
   command -v helm >/dev/null || install_from_conda helm helm kubernetes-helm
   install_from_conda vault vault vault
   if [ "$TOOLCHAIN" = debian ]; then # installed, these would start services
-    unpack prometheus prometheus
+    local monitoring=(prometheus)
+    [ "$DEBIAN_VERSION" = 12 ] || monitoring+=(promtool) # a package of its own since Debian 13
+    unpack prometheus "${monitoring[@]}"
     unpack_server slapd slapd ldap-utils
     unpack_server rabbitmq rabbitmq-server
     [ -z "$BALLAST_FULL" ] || unpack_server samba samba-ad-dc samba-ad-provision
