@@ -59,4 +59,26 @@ Findings AssessMetadataDirectories(const ClusterStatus& status, const Machines& 
   return findings;
 }
 
+std::string DiskAwaitingMetadata(const MemberStatus& member, const std::vector<DiskState>& disks,
+                                 const Machines& machines) {
+  const v1::NodeStorageStatus& node = member.status->node_storage();
+  const auto copies = static_cast<size_t>(absl::c_count_if(node.disks(), HoldsCurrentMetadata));
+  if (copies >= node.metadata_copies_wanted()) return "";
+  std::string awaiting;
+  for (const v1::NodeStorageStatus::Disk& disk : node.disks()) {
+    if (HoldsCurrentMetadata(disk) || HoldsIncompleteCopy(disk) || !disk.problem().empty()) {
+      continue;  // the last two have findings of their own
+    }
+    if (disk.metadata() == v1::NodeStorageStatus::Disk::METADATA_SYNCING) {
+      return machines.NameOfDisk(member.address, disk);
+    }
+    const bool takes_none = absl::c_any_of(disks, [&](const DiskState& state) {
+      return state.server_id == disk.server_id() &&
+             (state.kind == DiskState::Kind::kFull || state.kind == DiskState::Kind::kDraining);
+    });
+    if (!takes_none && awaiting.empty()) awaiting = machines.NameOfDisk(member.address, disk);
+  }
+  return awaiting;
+}
+
 }  // namespace ballast::client

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <string>
+#include <vector>
+
+#include "client/admin/disk_states.h"
 #include "client/admin/findings.h"
 #include "client/admin/machines.h"
 
@@ -10,5 +14,9 @@ namespace ballast::client {
 // fewer losses than the objects do. Pure.
 Findings AssessMetadataDirectories(const ClusterStatus& status, const Machines& machines,
                                    bool metadata_limits);
+
+// The name of a disk of `member` that is due to get a copy of the metadata; empty: there is none. Pure.
+std::string DiskAwaitingMetadata(const MemberStatus& member, const std::vector<DiskState>& disks,
+                                 const Machines& machines);
 
 }  // namespace ballast::client

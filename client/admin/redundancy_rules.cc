@@ -367,9 +367,11 @@ class Assessment {
         return member.role == MemberRole::kVoter ||
                (member.role == MemberRole::kLearner && FollowsItsGroup(members, member));
       });
+      const auto voters = absl::c_count_if(
+          members, [](const MemberStatus& member) { return member.role == MemberRole::kVoter; });
       for (const MemberStatus& member : members) {
         if (member.status.ok() && member.status->has_node_storage()) {
-          AssessNode(member, static_cast<size_t>(holders));
+          AssessNode(member, static_cast<size_t>(holders), /*votes_alone=*/voters == 1);
         }
       }
       fatal_.LimitTo(AssessVoters(members, "master",
@@ -392,8 +394,9 @@ class Assessment {
       Add(finding);
   }
 
-  // Each of the group's `members`, a learner too, holds a copy of the metadata.
-  void AssessNode(const MemberStatus& member, size_t members) {
+  // Each of the group's `members`, a learner too, holds a copy of the metadata. A sole voter acknowledges
+  // writes without its learner, whose copy therefore replaces none that the voter's own disks can hold.
+  void AssessNode(const MemberStatus& member, size_t members, bool votes_alone) {
     const v1::GetGroupStatusResponse& master = *member.status;
     LogCopies& copies = mirrors_[master.process_id()];
     for (const v1::NodeStorageStatus::Disk& disk : master.node_storage().disks()) {
@@ -415,6 +418,12 @@ class Assessment {
     if (const size_t count = copies.size() + members - 1; count < wanted) {
       Degraded(Finding::CODE_METADATA_LACKS_COPIES,
                absl::StrCat("the metadata has ", count, " of ", wanted, " copies"));
+      mirror_short_ = true;
+    } else if (const std::string disk = DiskAwaitingMetadata(member, disks_, machines_);
+               votes_alone && !disk.empty()) {
+      Degraded(Finding::CODE_METADATA_LACKS_COPIES,
+               absl::StrCat("the only voter has no copy of the metadata on ", disk, " yet"),
+               {"if that lasts, free space on it"});
       mirror_short_ = true;
     }
   }

@@ -29,6 +29,26 @@ class MachinesStatusTest : public JoinedStatusTest {
     }
     return redundancy;
   }
+  // A working disk of machine n<id>, without metadata.
+  v1::NodeStorageStatus::Disk& AddDisk(uint32_t id, const std::string& path) {
+    const std::string server_id = absl::StrCat("id", id, path);
+    const uint64_t device = 100 + status_.servers->size();
+    status_.nodes[id - 1].add_server_ids(server_id);
+    v1::RegisteredServer& entry = *status_.registry.add_servers();
+    entry = status_.registry.servers(static_cast<int>(id) - 1);
+    entry.set_server_id(server_id);
+    entry.set_name(path);
+    v1::ServerStatus server = (*status_.servers)[id - 1];
+    server.set_server_id(server_id);
+    server.set_device_id(device);
+    status_.servers->push_back(server);
+    auto& disk = *status_.members[id - 1].status->mutable_node_storage()->add_disks();
+    disk.set_path(path);
+    disk.set_server_id(server_id);
+    disk.set_device_id(device);
+    disk.set_metadata(v1::NodeStorageStatus::Disk::METADATA_NONE);
+    return disk;
+  }
 };
 
 TEST_F(MachinesStatusTest, ThreeVotersSurviveOneMachineAndLearnersAndSparesAreNoFault) {
@@ -196,6 +216,45 @@ TEST_F(MachinesStatusTest, TwoMachinesAreDescribedOneByOne) {
   EXPECT_THAT(Assess().warnings, ElementsAre(StartsWith("writes would fail without machine n2")));
   status_.members[1].status->set_catching_up(true);
   EXPECT_THAT(Assess().two_machines, Not(HasSubstr("--recover")));
+}
+
+TEST_F(MachinesStatusTest, ALearnerDoesNotReplaceACopyThatTheOnlyVoterIsAboutToMake) {
+  using Disk = v1::NodeStorageStatus::Disk;
+  Start("vl", 2);
+  Disk& returned = AddDisk(1, "/e");
+  for (const Disk::Metadata metadata : {Disk::METADATA_NONE, Disk::METADATA_SYNCING}) {
+    returned.set_metadata(metadata);
+    EXPECT_TRUE(Assess().degraded);
+    EXPECT_THAT(Assess().warnings, Contains("the only voter has no copy of the metadata on n1:/e "
+                                            "yet; if that lasts, free space on it"));
+  }
+  returned.add_lacks("the sealing keys");
+  for (const Disk::Metadata metadata : {Disk::METADATA_NONE, Disk::METADATA_SYNCING}) {
+    returned.set_metadata(metadata);
+    EXPECT_TRUE(Assess().degraded) << metadata;
+  }
+  returned.clear_lacks();
+  returned.set_metadata(Disk::METADATA_CURRENT);
+  EXPECT_FALSE(Assess().degraded);
+  AddDisk(1, "/f");
+  AddDisk(2, "/e");
+  EXPECT_FALSE(Assess().degraded) << "neither disk is needed";
+}
+
+TEST_F(MachinesStatusTest, NoCopyOfTheMetadataIsAwaitedOnAFullOrDrainingDisk) {
+  Start("vl", 2);
+  AddDisk(1, "/e");
+  status_.servers->back().set_available_bytes(0);
+  EXPECT_FALSE(Assess().degraded);
+  status_.servers->back().clear_available_bytes();
+  status_.registry.mutable_servers(2)->set_state(v1::SERVER_STATE_DRAINING);
+  EXPECT_FALSE(Assess().degraded);
+}
+
+TEST_F(MachinesStatusTest, OtherVotersReplaceACopyThatOneIsAboutToMake) {
+  Start("vvv", 3);
+  AddDisk(1, "/e");
+  EXPECT_FALSE(Assess().degraded);
 }
 
 TEST_F(MachinesStatusTest, AMachineThatIsDownIsOneWarning) {
