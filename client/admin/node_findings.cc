@@ -77,6 +77,38 @@ void AssessVotes(const ClusterStatus& status, const Machines& machines, Findings
   }
 }
 
+// Whether `node` is known to be outside of `group`, or not to have caught up with it.
+template <typename Member>
+bool LacksCopy(const Machines& machines, absl::Span<const Member> group, const v1::Node& node) {
+  return LeaderOf(group) != nullptr && absl::c_none_of(group, [&](const Member& member) {
+           return machines.NodeOfMember(member.address) == &node &&
+                  member.role != MemberRole::kSpare &&
+                  (!member.status.ok() || FollowsItsGroup(group, member));
+         });
+}
+
+// Of two machines only one votes, so the count of voters does not show that the other has joined.
+void AssessSecondMachine(const ClusterStatus& status, const Machines& machines,
+                         const std::set<const v1::Node*>& down, Findings& findings) {
+  if (absl::c_count_if(status.nodes, IsStaying) != 2) return;
+  for (const v1::Node& node : status.nodes) {
+    if (!IsStaying(node) || down.contains(&node)) continue;
+    bool lacks = LacksCopy(machines, absl::MakeConstSpan(status.controllers), node);
+    for (const absl::Span<const MemberStatus> group : ByGroup(status.members)) {
+      lacks |= group.front().group == kNodeGroup && LacksCopy(machines, group, node);
+    }
+    if (!lacks) continue;
+    findings.push_back(MakeFinding(
+        Finding::CODE_METADATA_LACKS_COPIES, Finding::SEVERITY_DEGRADED,
+        {Finding::Subject::KIND_MACHINE, node.name(), "", node.address()},
+        absl::StrCat("machine ", node.name(), " has no current copy of the metadata yet"),
+        {status.locked_out_nodes.contains(node.node_id())
+             ? "after the restore, it has to join again"
+             : "that is normal after a join or a start; if it lasts, check that the other machine "
+               "can reach its ports"}));
+  }
+}
+
 template <typename Member>
 void AssessTroubles(const Machines& machines, const std::vector<Member>& members,
                     absl::string_view program, std::set<std::string>& named, Findings& findings) {
@@ -222,6 +254,7 @@ Findings AssessNodes(const ClusterStatus& status, const Machines& machines,
   Findings findings;
   AssessPorts(status, machines, down, findings);
   AssessVotes(status, machines, findings);
+  AssessSecondMachine(status, machines, down, findings);
   std::set<std::string> troubled;
   AssessTroubles(machines, status.members, "master", troubled, findings);
   AssessTroubles(machines, status.controllers, "shardctl", troubled, findings);

@@ -218,6 +218,31 @@ TEST_F(MachinesStatusTest, TwoMachinesAreDescribedOneByOne) {
   EXPECT_THAT(Assess().two_machines, Not(HasSubstr("--recover")));
 }
 
+TEST_F(MachinesStatusTest, TheSecondMachineIsAwaitedUntilItHasTheMetadata) {
+  Start("vl", 1);
+  EXPECT_FALSE(Assess().degraded);
+  const auto awaited = Contains(StartsWith("machine n2 has no current copy of the metadata yet"));
+  const auto check = [&](auto& group) {
+    const auto joined = group;
+    group[1].status->set_catching_up(true);
+    EXPECT_THAT(Assess().warnings, awaited);
+    group = joined;
+    group[1].role = MemberRole::kSpare;
+    EXPECT_THAT(Assess().warnings, awaited);
+    group.pop_back();
+    EXPECT_THAT(Assess().warnings, awaited);
+    EXPECT_TRUE(Assess().degraded);
+    group[0].status->set_is_leader(false);
+    EXPECT_THAT(Assess().warnings, Not(awaited)) << "without a leader, the members are unknown";
+    group = joined;
+    group[1].status = absl::UnavailableError("");
+    EXPECT_THAT(Assess().warnings, Not(awaited)) << "it may have one";
+    group = joined;
+  };
+  check(status_.members);
+  check(status_.controllers);
+}
+
 TEST_F(MachinesStatusTest, ALearnerDoesNotReplaceACopyThatTheOnlyVoterIsAboutToMake) {
   using Disk = v1::NodeStorageStatus::Disk;
   Start("vl", 2);
