@@ -3,8 +3,10 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/env/tcp_socket.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"
@@ -17,6 +19,8 @@ using ::testing::AllOf;
 using ::testing::HasSubstr;
 
 constexpr char kRemedy[] = "give --advertise HOST:PORT";
+// The empty label fails the lookup without a query to a name server.
+constexpr char kUnresolvable[] = "no-such-host..invalid:7400";
 
 class OwnAddressTest : public ::testing::Test {
  protected:
@@ -45,11 +49,11 @@ TEST_F(OwnAddressTest, AllInterfacesAreNoAddress) {
 TEST_F(OwnAddressTest, ThisMachineAloneWillDoOnlyIfTheControllerIsHere) {
   // 192.0.2.0/24 is for documentation: no machine has it.
   EXPECT_THAT(Check(server_->address(), "192.0.2.77:7400"), IsRefused("192.0.2.77:7400"));
-  EXPECT_THAT(Check(server_->address(), "no-such-host.invalid:7400"), IsOk());
+  EXPECT_THAT(Check(server_->address(), kUnresolvable), IsOk());
 }
 
 TEST_F(OwnAddressTest, ANameThatLeadsNowhereIsRefused) {
-  EXPECT_THAT(Check("no-such-host.invalid:7600"), IsRefused("cannot be resolved"));
+  EXPECT_THAT(Check(kUnresolvable), IsRefused("cannot be resolved"));
 }
 
 TEST_F(OwnAddressTest, AnotherServersAddressIsRefused) {
@@ -62,7 +66,10 @@ TEST_F(OwnAddressTest, AnInterfaceOnWhichItDoesNotListenIsRefused) {
 }
 
 TEST_F(OwnAddressTest, SilenceOfAnotherMachineMayBePortMapping) {
-  EXPECT_THAT(Check("192.0.2.77:7600"), IsOk());
+  const std::vector<OwnedDescriptor> silent = ListenOnTcp("127.0.0.1:0");
+  ASSERT_EQ(silent.size(), 1u);
+  const int port = LocalEndpointOf(silent.front().get()).value_or(TcpEndpoint()).port;
+  EXPECT_THAT(Check(absl::StrCat("127.0.0.1:", port)), IsOk());
 }
 
 }  // namespace
