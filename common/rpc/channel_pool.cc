@@ -3,6 +3,7 @@
 
 #include <grpcpp/create_channel.h>
 
+#include "common/rpc/address_lookups.h"
 #include "common/rpc/deadline.h"
 #include "common/rpc/dialing.h"
 #include "common/rpc/grpc_log.h"
@@ -12,6 +13,11 @@
 #include "common/types/limits.h"
 
 namespace ballast {
+namespace {
+
+constexpr int kLookupIntervalMs = 1000;
+
+}  // namespace
 
 grpc::ChannelArguments ControlChannelArguments(absl::Duration silence_max) {
   PrepareGrpcProcess();
@@ -32,7 +38,7 @@ grpc::ChannelArguments ControlChannelArguments(absl::Duration silence_max) {
   args.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 3000);
   args.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 1000);
   // A restarted container keeps its name and gets a new IP address; the default is 30 s.
-  args.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 1000);
+  args.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kLookupIntervalMs);
   return args;
 }
 
@@ -43,12 +49,20 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, absl::Dur
 std::shared_ptr<grpc::Channel> RedialingChannel::Get() {
   absl::MutexLock lock(&mu_);
   const uint64_t generation = DialGeneration();
-  if (std::exchange(dial_generation_, generation) != generation || channel_ == nullptr) {
+  if (std::exchange(dial_generation_, generation) != generation || channel_ == nullptr ||
+      NeedsNewLookup(*channel_, address_, dialed_)) {
     channel_ = MakeChannel(address_, silence_max_);
+    dialed_ = RealClock().SteadyNow();
   }
   // gRPC's own pause has a timer thread that RunWakeUps (grpc_process.cc) cannot reach.
   ConnectNow(*channel_);
   return channel_;
+}
+
+bool NeedsNewLookup(grpc::Channel& channel, absl::string_view address, SteadyTime dialed) {
+  return channel.GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_TRANSIENT_FAILURE &&
+         RealClock().SteadyNow() - dialed >= absl::Milliseconds(kLookupIntervalMs) &&
+         !HasNumericHost(address);
 }
 
 void ConnectNow(grpc::Channel& channel) {
@@ -70,10 +84,11 @@ std::shared_ptr<grpc::Channel> ChannelPool::Find(const std::string& address) {
     channels_.clear();  // calls in flight own their channels
   }
   Entry& entry = channels_[address];
-  if (entry.channel == nullptr) {
-    entry.channel = dial_ ? dial_(address) : MakeChannel(address);
-  }
   entry.used = RealClock().SteadyNow();
+  if (entry.channel == nullptr || NeedsNewLookup(*entry.channel, address, entry.dialed)) {
+    entry.channel = dial_ ? dial_(address) : MakeChannel(address);
+    entry.dialed = entry.used;
+  }
   return entry.channel;
 }
 

@@ -25,7 +25,8 @@ using Dialer = std::function<std::shared_ptr<grpc::Channel>(const std::string& a
 
 // One channel per address, with keepalive, for calls about metadata. Bulk bytes, heartbeats and
 // Raft use connections of their own (bulk_channel.h and their modules). Thread-safe.
-// The channels are replaced when the process's security setting changes, so do not keep them.
+// The channels are replaced when the process's security setting changes and by NeedsNewLookup, so do not
+// keep them.
 class ChannelPool {
  public:
   ChannelPool() = default;
@@ -45,6 +46,7 @@ class ChannelPool {
  private:
   struct Entry {
     std::shared_ptr<grpc::Channel> channel;
+    SteadyTime dialed;
     SteadyTime used;
   };
 
@@ -83,7 +85,12 @@ class RedialingChannel {
   absl::Mutex mu_;
   uint64_t dial_generation_ ABSL_GUARDED_BY(mu_) = 0;
   std::shared_ptr<grpc::Channel> channel_ ABSL_GUARDED_BY(mu_);
+  SteadyTime dialed_ ABSL_GUARDED_BY(mu_);
 };
+
+// Whether a kept channel to a host name is failing, and should be replaced. After a failed lookup, gRPC
+// waits up to two minutes for the next, which neither an argument nor ConnectNow shortens.
+bool NeedsNewLookup(grpc::Channel& channel, absl::string_view address, SteadyTime dialed);
 
 // Ends the pause, of up to a second, that a channel makes after it could not connect: for callers who
 // have reason to believe that the server is there, and pauses of their own.

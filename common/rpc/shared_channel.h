@@ -9,7 +9,8 @@
 namespace ballast {
 
 // Like MakeChannel, but all callers in the process get the same channel for as long as one of them
-// keeps it. For small messages: a node has about ten clients of the shard controllers. Thread-safe.
+// keeps it and it needs no new lookup. For small messages: a node has about ten clients of the shard
+// controllers. Thread-safe.
 std::shared_ptr<grpc::Channel> SharedChannel(const std::string& address);
 
 }  // namespace ballast
