@@ -350,7 +350,7 @@ bool Server::State::OnDamage(const absl::Status& status) {
   if (log_ == nullptr) return false;
   if (log_->membership()->VoterCount() == 1) {
     machine_.Sweep();
-    return machine_.IsSalvaged();
+    return machine_.HasRecovered();
   }
   const SteadyTime now = RealClock().SteadyNow();
   if (!handed_over_.has_value() || now - *handed_over_ > kHandOverInterval) handed_over_ = now;

@@ -104,6 +104,8 @@ class MasterMachine : public StateMachine {
   void SuspectDamage();
   // True if the database was rebuilt, and no damage has been met since.
   bool IsSalvaged() const;
+  // Likewise, or if the damage was gone by then. A read that has met it can be repeated.
+  bool HasRecovered() const;
   // Of the last attempt.
   const absl::Status& salvage_status() const { return salvage_status_; }
 

@@ -81,6 +81,10 @@ bool MasterMachine::IsSalvaged() const {
   return database_ != nullptr && database_->salvages() > 0 && !database_->store()->IsDamaged();
 }
 
+bool MasterMachine::HasRecovered() const {
+  return database_ != nullptr && database_->recoveries() > 0 && !database_->store()->IsDamaged();
+}
+
 void MasterMachine::SalvageIfDamaged() {
   if (!salvage_hooks_.unix_ms || database_ == nullptr || !database_->store()->IsDamaged() ||
       !database_->store()->IsSoleCopy() || absl::IsDataLoss(salvage_status_)) {

@@ -120,7 +120,10 @@ absl::Status ObjectDatabase::Salvage(const std::vector<OwnedTable>& owned, uint6
   for (const TableId table : unswept_) in_use.erase(table);
   if (!in_use.empty()) return absl::UnavailableError("a shard is being imported or exported");
   ASSIGN_OR_RETURN(const store::Salvaged salvaged, store_->Salvage());
-  if (salvaged.store == nullptr) return absl::OkStatus();
+  if (salvaged.store == nullptr) {
+    ++recoveries_;
+    return absl::OkStatus();
+  }
   ASSIGN_OR_RETURN(SalvageLosses losses, FillGaps(*store_, salvaged, owned));
   EndSearches();
   store_ = salvaged.store;
@@ -137,6 +140,7 @@ absl::Status ObjectDatabase::Salvage(const std::vector<OwnedTable>& owned, uint6
   }
   unsettled_.merge(losses.auxiliary_tables);
   ++salvages_;
+  ++recoveries_;
   salvage_unsaved_ = true;
   return absl::OkStatus();
 }
@@ -165,8 +169,9 @@ absl::Status ObjectDatabase::ReadStore(absl::FunctionRef<absl::Status(store::Ord
   const std::shared_ptr<store::OrderedStore> store = store_;
   absl::Status status = read(*store);
   if (!absl::IsDataLoss(status)) return status;
+  const uint64_t recoveries = recoveries_;
   if (on_damage_) on_damage_();
-  return store == store_ ? status : read(*std::shared_ptr(store_));
+  return recoveries == recoveries_ ? status : read(*std::shared_ptr(store_));
 }
 
 TableId ObjectDatabase::CreateTable(TableKind kind) {

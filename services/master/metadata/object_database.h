@@ -123,6 +123,8 @@ class ObjectDatabase {
   // How often the store was replaced, and how often as of the last Settle.
   uint64_t salvages() const { return salvages_; }
   uint64_t settled_salvages() const { return settled_salvages_; }
+  // How often Salvage has succeeded, also by finding no damage: a compaction may have replaced its table.
+  uint64_t recoveries() const { return recoveries_; }
   // Ends the life of records, and returns the auxiliary tables that have lost some since the last call.
   std::set<TableId> Settle();
   // Whether a command of this time may have found a record in the table that has been lost since. If
@@ -173,6 +175,7 @@ class ObjectDatabase {
   std::function<void()> on_damage_;
   uint64_t salvages_ = 0;
   uint64_t settled_salvages_ = 0;
+  uint64_t recoveries_ = 0;
   bool salvage_unsaved_ = false;
   std::set<TableId> unsettled_;
   std::map<TableId, uint64_t> loss_unix_ms_;

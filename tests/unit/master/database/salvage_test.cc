@@ -160,6 +160,7 @@ class SalvageTest : public ::testing::Test {
       const size_t at = ReadFile(fs_, path, MiB(1))->rfind(std::string(value));
       if (at == std::string::npos) continue;
       Garble(path, at, bytes);
+      damaged_.emplace_back(path, at);
     }
   }
 
@@ -188,6 +189,7 @@ class SalvageTest : public ::testing::Test {
   std::unique_ptr<MasterMachine> machine_;
   std::map<uint64_t, std::pair<std::string, std::string>> log_;  // entry and result, by index
   Images images_;
+  std::vector<std::pair<std::string, size_t>> damaged_;  // path and offset, by DamageValue
   uint64_t index_ = 0;
   uint64_t session_ = 0;
   uint64_t starts_ = 0;
@@ -261,6 +263,26 @@ TEST_F(SalvageTest, FourAdjacentBytesAreCorrected) {
   EXPECT_EQ(CompareWithModel(*machine_), 0u);
 }
 
+// As when a compaction that has read the block earlier replaces its table.
+TEST_F(SalvageTest, AReadIsRepeatedIfItsDamageIsGoneWhenTheSalvageBegins) {
+  Change("b/new", /*erase=*/false);
+  Replay();
+  images_ = TakeCheckpoint();
+  DamageValue("b/new@", 5);
+  Start(images_);
+  const auto undo_damage = [this] {
+    for (const auto& [path, at] : std::exchange(damaged_, {})) Garble(path, at, 5);
+    return uint64_t{1000};
+  };
+  machine_->EnableSalvage({undo_damage, [](const absl::Status&) {}, [](ShardId) {}});
+  EXPECT_EQ(CompareWithModel(*machine_), 0u);
+  EXPECT_TRUE(damaged_.empty());
+  EXPECT_FALSE(machine_->IsSalvaged());
+  EXPECT_TRUE(machine_->HasRecovered());
+  machine_->SuspectDamage();
+  EXPECT_FALSE(machine_->HasRecovered());
+}
+
 TEST_F(SalvageTest, OpensTheDocumentedCatalogWithALostValue) {
   const std::string image = absl::HexStringToBytes(
       "0101010204010001016201000300"
@@ -294,6 +316,7 @@ TEST_F(SalvageTest, AMemberOfALargerGroupGivesUpNothing) {
   Start(images_, /*sole=*/false);
   Scrub();
   EXPECT_FALSE(machine_->IsSalvaged());
+  EXPECT_FALSE(machine_->HasRecovered());
   EXPECT_TRUE(absl::IsDataLoss(machine_->BeginImage("shard-00000")->TryNext(SIZE_MAX).status()));
 }
 
