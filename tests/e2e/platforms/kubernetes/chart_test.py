@@ -211,9 +211,9 @@ class ChartTest(KubernetesCase):
         with self.cluster.volume_detached(name):
             self.helm({"recover": "ask"})
             self.delete_claim(0)
-            self.kubectl("delete", "pods", "--all")
+            self.delete_pods(0, 1, 2)
             self.helm({"recover": self.wait_for_message(2, r"--recover-once (\w+)")}, wait=False)
-            self.kubectl("delete", "pod", f"{RELEASE}-2")
+            self.delete_pods(2)
             poll_until(lambda: (pod := self.pod(2)) and has_condition(pod, "Ready"), 60, "the survivor is ready")
         self.helm({"rejoin": [int(self.wait_for_message(1, r"--rejoin (\d+)"))]})
         self.ballast("settings", "--min-replicas", "2")

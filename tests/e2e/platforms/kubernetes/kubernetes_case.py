@@ -88,6 +88,15 @@ class KubernetesCase(unittest.TestCase):
     def pods(self):
         return self.find("pods?labelSelector=statefulset.kubernetes.io/pod-name")["items"]
 
+    def delete_pods(self, *ordinals):
+        """Returns when they have ended. kubectl can wait forever for a pod that is created again under its name."""
+        def ids():
+            return {pod["metadata"]["uid"] for pod in map(self.pod, ordinals) if pod}
+        before = ids()
+        self.kubectl("delete", "--wait=false", "--ignore-not-found",
+                     *(f"pod/{RELEASE}-{ordinal}" for ordinal in ordinals))
+        poll_until(lambda: not before & ids(), 60, f"pods {ordinals} end")
+
     def helm(self, values=None, wait=True, chart=CHART):
         """Installs or upgrades the release, with these changes to the earlier values."""
         self.values = merged(self.values, values or {})

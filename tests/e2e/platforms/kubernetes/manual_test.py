@@ -30,7 +30,7 @@ class ManualTest(KubernetesCase):
         self.cluster.run(*helm, "upgrade", "ballast", CHART, "--reuse-values", "--set", "replicas=3")
         self.cluster.run(*helm, "rollback", "ballast", "1")
         self.delete_claim(0)
-        self.kubectl("delete", "pods", "--all")
+        self.delete_pods(0, 1, 2)
 
         def log():
             return self.cluster.request("GET", f"{self.api}/pods/ballast-0/log")[1]
@@ -50,7 +50,7 @@ class ManualTest(KubernetesCase):
         load = self.install()
         others = [self.pod(ordinal)["metadata"]["uid"] for ordinal in (1, 2)]
         with self.cluster.volume_detached(self.find("persistentvolumeclaims/data-ballast-0")["spec"]["volumeName"]):
-            self.kubectl("delete", "pod", "ballast-0")
+            self.delete_pods(0)
             self.helm({"recover": "ask"}, wait=False)
             with self.assertRaisesRegex(AssertionError, "while ballast-0 is not ready"):
                 self.helm({"recover": "", "podAnnotations": {"new": "yes"}}, wait=False)
