@@ -92,9 +92,10 @@ void MasterService::ScanBehindBarrier(UnaryAnswer answer, absl::AnyInvocable<Pre
     if (const absl::Status leading = CheckLeading(); !leading.ok()) return behind.Finish(leading);
     Prefetch work = plan();
     if (!work) return behind.Finish(absl::OkStatus());
-    auto run = [this, work = std::move(work), behind = std::move(behind)]() mutable {
+    auto run = [this, work = std::move(work), behind = std::move(behind),
+                recoveries = machine_.recoveries()]() mutable {
       const absl::Status status = work();
-      status.ok() ? behind.Finish(status) : FailRead(std::move(behind), status);
+      status.ok() ? behind.Finish(status) : FailRead(std::move(behind), status, recoveries);
     };
     if (!run_read_ || !HasStoredTables(machine_)) return run();
     run_read_(std::move(run));
@@ -104,11 +105,11 @@ void MasterService::ScanBehindBarrier(UnaryAnswer answer, absl::AnyInvocable<Pre
 
 void MasterService::RunPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer,
                                 absl::AnyInvocable<void(UnaryAnswer)> work) {
-  run_read_([this, plan = std::move(plan), answer = std::move(answer),
-             work = std::move(work)]() mutable {
+  run_read_([this, plan = std::move(plan), answer = std::move(answer), work = std::move(work),
+             recoveries = machine_.recoveries()]() mutable {
     for (Prefetch& prefetch : plan) {
       if (const absl::Status status = prefetch(); !status.ok()) {
-        return FailRead(std::move(answer), status);
+        return FailRead(std::move(answer), status, recoveries);
       }
     }
     member_.executor().Post([this, answer = std::move(answer), work = std::move(work)]() mutable {
@@ -122,13 +123,23 @@ void MasterService::CountLoad(uint64_t weight) {
   if (weight > 0 && member_.leader() != nullptr) leader().bundles.OnClientRequest(weight);
 }
 
-void MasterService::FailRead(UnaryAnswer answer, const absl::Status& status) {
+void MasterService::FailRead(UnaryAnswer answer, const absl::Status& status, uint64_t recoveries) {
   if (!absl::IsDataLoss(status) || !on_damage_) return answer.Finish(status);
-  member_.executor().Post([this, status, answer = std::move(answer)]() mutable {
-    damage_.Update(status);
-    answer.Finish(on_damage_(status) ? NotReadyError(status.message(), absl::Milliseconds(100))
-                                     : status);
+  member_.executor().Post([this, status, recoveries, answer = std::move(answer)]() mutable {
+    const bool handed_over = on_damage_(status);
+    const bool repaired = machine_.HasRecoveredSince(recoveries);
+    ForgetRepairedDamage();
+    if (!repaired) {
+      damage_.Update(status);
+      damage_recoveries_ = machine_.recoveries();
+    }
+    answer.Finish(handed_over || repaired ? NotReadyError(status.message(), absl::Milliseconds(100))
+                                          : status);
   });
+}
+
+void MasterService::ForgetRepairedDamage() {
+  if (machine_.HasRecoveredSince(damage_recoveries_)) damage_ = absl::OkStatus();
 }
 
 // --- sessions ------------------------------------------------------------------------------------

@@ -33,8 +33,8 @@ struct MasterServiceFacts {
   NodeStorageSource node_storage = nullptr;  // only in ballastd
   // Runs a task that reads the database on another thread. Null: the executor reads it.
   std::function<void(Task)> run_read = nullptr;
-  // Called on the executor when such a read has found damage that could not be repaired. Returns
-  // whether another member is taking over, where the request may succeed. May be null.
+  // Called on the executor when such a read has found damage that could not be repaired. May rebuild
+  // the database. Returns whether another member is taking over, where the request may succeed. May be null.
   std::function<bool(const absl::Status&)> on_damage = nullptr;
 };
 
@@ -205,8 +205,9 @@ class MasterService final : public v1::Master::CallbackService {
                    absl::AnyInvocable<void(UnaryAnswer)> work);
   // Background work yields to this load.
   void CountLoad(uint64_t weight);
-  // From any thread.
-  void FailRead(UnaryAnswer answer, const absl::Status& status);
+  // From any thread. `recoveries`: the machine's count when the read was planned.
+  void FailRead(UnaryAnswer answer, const absl::Status& status, uint64_t recoveries);
+  void ForgetRepairedDamage();
   // Proposes make_command() for a shard that is served here; answers with fill(result) once it was
   // executed with success.
   template <typename MakeCommand, typename Fill>
@@ -236,7 +237,8 @@ class MasterService final : public v1::Master::CallbackService {
   const NodeStorageSource node_storage_;
   const std::function<void(Task)> run_read_;
   const std::function<bool(const absl::Status&)> on_damage_;
-  absl::Status damage_;  // the first that a request has met; on the executor
+  absl::Status damage_;             // the first that a request has met; on the executor
+  uint64_t damage_recoveries_ = 0;  // the machine's count at the last such request
   const LogRpcs rpcs_;
   EventReservations event_reservations_;  // on the executor
 

@@ -269,7 +269,7 @@ MasterService::Reactor* MasterService::CountCopies(Context* context,
       return answer.Finish(absl::DataLossError(absl::StrCat(
           "the metadata database is damaged and could not be rebuilt: ", salvage.message())));
     }
-    if (machine_.HasRecovered()) damage_ = absl::OkStatus();
+    ForgetRepairedDamage();
     if (!damage_.ok()) return answer.Finish(damage_);
     // Only ballastd has reports.
     if (const auto lost = node_storage_ ? std::nullopt : ReportOf(machine_.FindLostObjects())) {

@@ -349,8 +349,8 @@ bool Server::State::OnDamage(const absl::Status& status) {
   LogError("master.database_damaged", {{"error", status.message()}});
   if (log_ == nullptr) return false;
   if (log_->membership()->VoterCount() == 1) {
-    machine_.Sweep();
-    return machine_.HasRecovered();
+    machine_.Sweep();  // rebuilds the database
+    return false;
   }
   const SteadyTime now = RealClock().SteadyNow();
   if (!handed_over_.has_value() || now - *handed_over_ > kHandOverInterval) handed_over_ = now;

@@ -11,8 +11,9 @@ add_subdirectory(gateway)
 add_subdirectory(s3)
 ballast_test(master_service_test LABEL integration
   SOURCES master/large_write_test.cc master/master_service_test.cc master/reserved_access_test.cc
+    master/damaged_read_test.cc
   ALONE master/spare_drafts_test.cc
-  DEPS master_service test_support)
+  DEPS master_service common_store_rocks test_support)
 ballast_test(master_server_test LABEL integration
   SOURCES master/master_server_test.cc master/move_test.cc
   DEPS master_server shardctl_server test_support)

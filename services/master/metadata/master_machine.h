@@ -104,8 +104,10 @@ class MasterMachine : public StateMachine {
   void SuspectDamage();
   // True if the database was rebuilt, and no damage has been met since.
   bool IsSalvaged() const;
-  // Likewise, or if the damage was gone by then. A read that has met it can be repeated.
-  bool HasRecovered() const;
+  // Changes with each rebuild, and with each attempt that finds the damage gone.
+  uint64_t recoveries() const;
+  // True if a read that was planned at that count, and has met damage, can be repeated.
+  bool HasRecoveredSince(uint64_t count) const;
   // Of the last attempt.
   const absl::Status& salvage_status() const { return salvage_status_; }
 

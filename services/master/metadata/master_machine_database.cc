@@ -81,8 +81,12 @@ bool MasterMachine::IsSalvaged() const {
   return database_ != nullptr && database_->salvages() > 0 && !database_->store()->IsDamaged();
 }
 
-bool MasterMachine::HasRecovered() const {
-  return database_ != nullptr && database_->recoveries() > 0 && !database_->store()->IsDamaged();
+uint64_t MasterMachine::recoveries() const {
+  return database_ == nullptr ? 0 : database_->recoveries();
+}
+
+bool MasterMachine::HasRecoveredSince(uint64_t count) const {
+  return database_ != nullptr && recoveries() != count && !database_->store()->IsDamaged();
 }
 
 void MasterMachine::SalvageIfDamaged() {

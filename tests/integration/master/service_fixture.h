@@ -34,7 +34,11 @@ class ServiceFixture : public ::testing::Test {
   static constexpr char kCluster[] = "00000000-0000-4000-8000-0000000000aa";
   static constexpr char kOtherLeader[] = "127.0.0.1:7502";
 
-  ServiceFixture() {
+  static MasterServiceFacts Facts() { return {kCluster, NodeId(1), {{NodeId(2), kOtherLeader}}}; }
+
+  explicit ServiceFixture(store::StoreOpener opener = nullptr, MasterServiceFacts facts = Facts())
+      : machine_(GroupId(1), kShards, std::move(opener)),
+        service_(member_, view_, RealClock(), std::move(facts)) {
     auto server = GrpcServer::Start("127.0.0.1:0", {&service_});
     CHECK_OK(server.status());
     server_ = *std::move(server);
@@ -143,13 +147,12 @@ class ServiceFixture : public ::testing::Test {
   }
 
   std::unique_ptr<Executor> executor_ = MakeThreadExecutor("master");
-  MasterMachine machine_{GroupId(1), kShards};
+  MasterMachine machine_;
   FakePlacementView view_;
   std::unique_ptr<testing::LocalLog> log_;
   Member member_{*executor_, RealClock(), machine_, {.cluster_id = kCluster}};
   ExpiryLoop expiry_{*executor_, machine_, member_.proposer(), {.tick = absl::Milliseconds(5)}};
-  MasterService service_{
-      member_, view_, RealClock(), {kCluster, NodeId(1), {{NodeId(2), kOtherLeader}}}};
+  MasterService service_;
   std::unique_ptr<GrpcServer> server_;
   std::unique_ptr<v1::Master::Stub> stub_;
   bool settings_known_ = true;  // at Start

@@ -278,9 +278,10 @@ TEST_F(SalvageTest, AReadIsRepeatedIfItsDamageIsGoneWhenTheSalvageBegins) {
   EXPECT_EQ(CompareWithModel(*machine_), 0u);
   EXPECT_TRUE(damaged_.empty());
   EXPECT_FALSE(machine_->IsSalvaged());
-  EXPECT_TRUE(machine_->HasRecovered());
+  EXPECT_TRUE(machine_->HasRecoveredSince(0));
+  EXPECT_FALSE(machine_->HasRecoveredSince(machine_->recoveries()));
   machine_->SuspectDamage();
-  EXPECT_FALSE(machine_->HasRecovered());
+  EXPECT_FALSE(machine_->HasRecoveredSince(0));
 }
 
 TEST_F(SalvageTest, OpensTheDocumentedCatalogWithALostValue) {
@@ -316,7 +317,7 @@ TEST_F(SalvageTest, AMemberOfALargerGroupGivesUpNothing) {
   Start(images_, /*sole=*/false);
   Scrub();
   EXPECT_FALSE(machine_->IsSalvaged());
-  EXPECT_FALSE(machine_->HasRecovered());
+  EXPECT_FALSE(machine_->HasRecoveredSince(0));
   EXPECT_TRUE(absl::IsDataLoss(machine_->BeginImage("shard-00000")->TryNext(SIZE_MAX).status()));
 }
 
