@@ -61,11 +61,8 @@ Findings AssessMetadataDirectories(const ClusterStatus& status, const Machines& 
 
 std::string DiskAwaitingMetadata(const MemberStatus& member, const std::vector<DiskState>& disks,
                                  const Machines& machines) {
-  const v1::NodeStorageStatus& node = member.status->node_storage();
-  const auto copies = static_cast<size_t>(absl::c_count_if(node.disks(), HoldsCurrentMetadata));
-  if (copies >= node.metadata_copies_wanted()) return "";
   std::string awaiting;
-  for (const v1::NodeStorageStatus::Disk& disk : node.disks()) {
+  for (const v1::NodeStorageStatus::Disk& disk : member.status->node_storage().disks()) {
     if (HoldsCurrentMetadata(disk) || HoldsIncompleteCopy(disk) || !disk.problem().empty()) {
       continue;  // the last two have findings of their own
     }

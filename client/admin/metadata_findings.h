@@ -15,7 +15,7 @@ namespace ballast::client {
 Findings AssessMetadataDirectories(const ClusterStatus& status, const Machines& machines,
                                    bool metadata_limits);
 
-// The name of a disk of `member` that is due to get a copy of the metadata; empty: there is none. Pure.
+// The name of a disk of `member` that can get a missing copy of the metadata; empty: there is none. Pure.
 std::string DiskAwaitingMetadata(const MemberStatus& member, const std::vector<DiskState>& disks,
                                  const Machines& machines);
 

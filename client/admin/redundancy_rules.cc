@@ -419,8 +419,9 @@ class Assessment {
       Degraded(Finding::CODE_METADATA_LACKS_COPIES,
                absl::StrCat("the metadata has ", count, " of ", wanted, " copies"));
       mirror_short_ = true;
-    } else if (const std::string disk = DiskAwaitingMetadata(member, disks_, machines_);
-               votes_alone && !disk.empty()) {
+    } else if (votes_alone && copies.size() < wanted) {
+      const std::string disk = DiskAwaitingMetadata(member, disks_, machines_);
+      if (disk.empty()) return;
       Degraded(Finding::CODE_METADATA_LACKS_COPIES,
                absl::StrCat("the only voter has no copy of the metadata on ", disk, " yet"),
                {"if that lasts, free space on it"});
