@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Changes of the process's setting while a server and its clients run.
-#include <net/if.h>
-#include <sched.h>
-#include <sys/ioctl.h>
 #include <sys/resource.h>
 
 #include <atomic>
-#include <cstring>
 #include <thread>
 
 #include "absl/synchronization/notification.h"
@@ -22,6 +18,7 @@
 #include "gmock/gmock.h"
 #include "tests/integration/rpc/other_user.h"
 #include "tests/integration/rpc/security_fixture.h"
+#include "tests/support/network_namespace.h"
 
 namespace ballast {
 namespace {
@@ -333,11 +330,7 @@ TEST_F(ProcessSecurityTest, OversizedMessagesAndMetadataAreRefused) {
 
 // Runs in a new process, whose threads are all in a network namespace that has only loopback.
 void MoveToAllInterfaces() {
-  const OwnedDescriptor control(socket(AF_INET, SOCK_DGRAM, 0));
-  ifreq loopback = {};
-  std::strcpy(loopback.ifr_name, "lo");
-  loopback.ifr_flags = IFF_UP;
-  CHECK(ioctl(control.get(), SIOCSIFFLAGS, &loopback) == 0);
+  CHECK(testing::EnterLoopbackNamespace());
   EchoService service({kRead});
   const auto server = GrpcServer::Start("127.0.0.1:7400", {&service}).value();
   const auto second = GrpcServer::Start("127.0.0.1:7401", {}).value();
@@ -361,16 +354,9 @@ void MoveToAllInterfaces() {
 }
 
 TEST(ListenOnAllInterfacesTest, MovesAllPortsOrNoneAndKeepsConnections) {
-  bool allowed = false;
-  std::thread([&] { allowed = unshare(CLONE_NEWNET) == 0; }).join();
-  if (!allowed) GTEST_SKIP() << "needs a network namespace";
+  if (!testing::MayCreateNetworkNamespace()) GTEST_SKIP() << "needs a network namespace";
   GTEST_FLAG_SET(death_test_style, "threadsafe");
-  EXPECT_EXIT(
-      {
-        CHECK(unshare(CLONE_NEWNET) == 0);
-        MoveToAllInterfaces();
-      },
-      ::testing::ExitedWithCode(0), "");
+  EXPECT_EXIT(MoveToAllInterfaces(), ::testing::ExitedWithCode(0), "");
 }
 
 }  // namespace

@@ -6,9 +6,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/check.h"
 #include "common/env/tcp_socket.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/network_namespace.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast {
@@ -70,6 +72,19 @@ TEST_F(OwnAddressTest, SilenceOfAnotherMachineMayBePortMapping) {
   ASSERT_EQ(silent.size(), 1u);
   const int port = LocalEndpointOf(silent.front().get()).value_or(TcpEndpoint()).port;
   EXPECT_THAT(Check(absl::StrCat("127.0.0.1:", port)), IsOk());
+}
+
+// In a new process, whose network namespace has only loopback: nothing leaves it.
+void CheckAnAddressWithoutARoute() {
+  CHECK(testing::EnterLoopbackNamespace());
+  const auto server = GrpcServer::Start("127.0.0.1:7400", {}).value();
+  _exit(CheckOwnAddress(*server, {"192.0.2.77:7400", kRemedy, {}}).ok() ? 0 : 1);
+}
+
+TEST(OwnAddressInANamespaceTest, NoRouteToAnotherMachineMayBePortMapping) {
+  if (!testing::MayCreateNetworkNamespace()) GTEST_SKIP() << "needs a network namespace";
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(CheckAnAddressWithoutARoute(), ::testing::ExitedWithCode(0), "own_address_silent");
 }
 
 }  // namespace
