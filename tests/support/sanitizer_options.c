@@ -5,7 +5,9 @@
 #define BALLAST_REPORTS "."
 #endif
 
-const char* __asan_default_options(void) { return "log_path='" BALLAST_REPORTS "/address'"; }
+const char* __asan_default_options(void) {
+  return "log_exe_name=1:log_path='" BALLAST_REPORTS "/address'";
+}
 
 const char* __ubsan_default_options(void) {
   return "print_stacktrace=1:log_path='" BALLAST_REPORTS "/undefined'";
