@@ -25,7 +25,7 @@ inline TestMachine::Chunk SampleAt(uint64_t sequence, uint64_t position = 0) {
 // Fragment i is on server i + 1. Of 1+0, the replicas are on servers 1 and 2.
 inline mlog::SealedStripe SampleStripe(uint64_t first, ErasureProfile profile) {
   mlog::SealedStripe stripe;
-  *stripe.mutable_layout() = ToLogged({first, profile});
+  *stripe.mutable_layout() = ToLogged(StripeLayout{first, profile});
   for (const std::string& fragment : ::ballast::testing::FragmentsOf(SampleChunk(), profile)) {
     stripe.add_crc32c(ComputeCrc32c(fragment).value);
     stripe.add_server_indexes(stripe.crc32c_size());
