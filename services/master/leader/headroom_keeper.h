@@ -32,10 +32,11 @@ class HeadroomKeeper {
   // ServerStatus.deleted_bytes, with the disk's share of dead members.
   // It may lack the deletes of the last second, unless Refresh was just called.
   uint64_t DeletedBytes(ServerIndex server);
+  // The same without dead members.
+  uint64_t DoomedBytes(ServerIndex server);
   void Refresh();
 
  private:
-  uint64_t DoomedBytes(ServerIndex server);
   std::vector<DiskSpace> Survey(absl::Span<const PlacementCandidate> candidates);
   bool AdmitBesideBundles(absl::Span<const PlacementCandidate> candidates);
 

@@ -10,6 +10,7 @@
 #include "common/base/log.h"
 #include "services/master/leader/leader.h"
 #include "services/master/leader/shorten_grace.h"
+#include "services/master/maintenance/reclaimable_space.h"
 
 namespace ballast::master {
 namespace {
@@ -134,7 +135,14 @@ void SpaceReclaimer::OnRequest() {
   }
 }
 
-void SpaceReclaimer::OnRepairBlocked() {
+bool SpaceReclaimer::HasDeletedOnFullDisk(uint64_t chunk_bytes) {
+  return absl::c_any_of(leader_.fleet.Candidates({}), [&](const PlacementCandidate& disk) {
+    return FreeBytes(disk) < chunk_bytes + HeadroomBytes(disk.capacity_bytes) &&
+           leader_.headroom.DoomedBytes(disk.server) > 0;
+  });
+}
+
+void SpaceReclaimer::OnRepairBlocked(uint64_t chunk_bytes) {
   const SteadyTime now = leader_.Now();
   if (repair_checked_.has_value() && now - *repair_checked_ < absl::Seconds(1)) return;
   const SteadyTime checked = std::exchange(repair_checked_, now).value_or(now);
@@ -145,7 +153,7 @@ void SpaceReclaimer::OnRepairBlocked() {
     if (took_all || now - checked >= kRepairPause) repair_shortage_.reset();
   }
   const MasterMachine::Doomed doomed = leader_.machine().SumDoomed();
-  if (doomed.last_due_ms <= doomed.last_grace_due_ms) return;
+  if (doomed.last_due_ms <= doomed.last_grace_due_ms && !HasDeletedOnFullDisk(chunk_bytes)) return;
   if (!repair_shortage_.has_value()) repair_shortage_ = Shortage{.since = now};
   if (Step(repair_shortage_->since, 0)) repair_shortage_ = Shortage{.since = now, .took_all = true};
 }

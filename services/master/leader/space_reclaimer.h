@@ -33,8 +33,9 @@ class SpaceReclaimer {
   // A writer has asked for it, perhaps because of another group. Entries that can be restored give way only if some
   // server is nearly full.
   void OnRequest();
-  // A repair lacks space. Starts if undo windows hold chunks beyond the grace period, but not within an hour after it took all.
-  void OnRepairBlocked();
+  // A repair lacks space. Starts if a full disk holds deleted objects, or if undo windows hold chunks beyond the grace
+  // period, but not within an hour after it took all.
+  void OnRepairBlocked(uint64_t chunk_bytes = 0);
   // Starts if lack of space would cost this write a replica. Once that has taken all, further placements start
   // nothing until such a write would fit, or for an hour: a disk may be full of data that is not deleted.
   void OnPlacement(absl::Span<const PlacementCandidate> candidates, const ChunksToPlace& write);
@@ -67,6 +68,8 @@ class SpaceReclaimer {
   bool EndGraces(uint64_t bytes, bool takes_all);
   // Whether space may return although nothing reports it.
   bool HasUnfinishedWork() const;
+  // Whether deleted objects take space on a disk that lacks room for such a chunk beside its headroom.
+  bool HasDeletedOnFullDisk(uint64_t chunk_bytes);
   uint64_t FreeBytes(const PlacementCandidate& candidate) const;
   absl::Duration ReportDelay() const;
 

@@ -209,6 +209,21 @@ TEST_F(BlockedRepairTest, ARepairThatLacksSpaceEndsAnUndoWindow) {
   EXPECT_FALSE(server(1).Holds(deleted));
 }
 
+TEST_F(BlockedRepairTest, TheGracePeriodEndsOnlyIfAFullDiskHoldsDeletedObjects) {
+  const ChunkHandle beside_free_space = PutAndDelete();
+  for (const uint32_t index : {2u, 3u}) server(index).capacity_bytes = 500;
+  sim_.RunFor(absl::Seconds(30));
+  PutObject(2, kExplicit);  // with one replica
+  sim_.RunFor(absl::Minutes(2));
+  ASSERT_TRUE(server(1).Holds(beside_free_space));
+
+  const std::string key = PutObject(1, kExplicit, {{2}});
+  const ChunkHandle on_full_disk = FirstChunk(key);
+  DeleteObject(key);
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_FALSE(server(2).Holds(on_full_disk));
+}
+
 TEST_F(SpaceReclaimerTest, RepairsThatAreBlockedMinutesApartEachTakeOneStep) {
   const std::vector<ChunkHandle> chunks = KeepDeleted(8);
   for (const char* gone : {"x.......", "xx......"}) {
