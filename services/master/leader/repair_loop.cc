@@ -396,9 +396,14 @@ RepairQueue::Verdict RepairLoop::Copy(const ChunkStatus& chunk, ChunkNeed need) 
   }
   if (ReasonOf(offered) == v1::REASON_OVERLOADED) return RepairQueue::Verdict::kBusy;
   if (gathers) return RepairQueue::Verdict::kBlocked;
-  const bool lacks_space = ReasonOf(offered) == v1::REASON_NO_SPACE;
-  if (lacks_space && need != ChunkNeed::kUnbundle)
-    leader_.space.OnRepairBlocked(chunk.length_bytes);
+  if (ReasonOf(offered) == v1::REASON_NO_SPACE) {
+    // Deleted chunks hold up a drain too, and dropping them completes it.
+    if (need == ChunkNeed::kDrain) {
+      leader_.space.OnRepairBlocked(chunk.length_bytes);
+    } else if (need != ChunkNeed::kUnbundle) {
+      leader_.space.OnCopyBlocked(chunk);
+    }
+  }
   // No server can take it, but one with a damaged replica could if that were gone.
   const bool may_make_room = chunk.any_damaged() && chunk.counting() > 0 &&
                              chunk.counting() == chunk.present() && WhyNotRebalance().empty() &&

@@ -8,6 +8,7 @@
 #include "absl/algorithm/container.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
+#include "services/master/fleet/replica_status.h"
 #include "services/master/leader/leader.h"
 #include "services/master/leader/shorten_grace.h"
 #include "services/master/maintenance/reclaimable_space.h"
@@ -28,11 +29,25 @@ constexpr absl::Duration kStepsTimeMax = absl::Seconds(12);
 constexpr absl::Duration kWaiterPause = absl::Seconds(5);
 // If no repair was blocked for this long, the last step has helped.
 constexpr absl::Duration kRepairPause = absl::Minutes(1);
+constexpr absl::Duration kRepairCheckPause = absl::Seconds(1);
+// Limits the search of doomed lists to 500,000 entries per second.
+constexpr absl::Duration kSearchPausePerEntry = absl::Microseconds(2);
 constexpr absl::Duration kUnfinishedWorkWaitMax = absl::Minutes(2);
 
 uint64_t BytesToFree(absl::Span<const PlacementCandidate> candidates, const ChunksToPlace& write) {
   return write.chunk_bytes * write.chunk_count *
          candidates.size();  // what is freed spreads over all servers
+}
+
+// What a snapshot retains does not count as deleted.
+bool IsDeleted(const DoomedList& doomed, const ChunkStatus& chunk) {
+  const bool is_fragment = chunk.stripe.has_value() && !chunk.bundled();
+  const uint64_t sequence = (is_fragment ? chunk.stripe->chunk : chunk.handle).sequence();
+  return std::any_of(doomed.entries().begin(), doomed.first_retained(), [&](const auto& entry) {
+    return absl::c_any_of(entry.second.chunks, [&](const Run& run) {
+      return run.first <= sequence && sequence < run.end();
+    });
+  });
 }
 
 }  // namespace
@@ -142,9 +157,20 @@ bool SpaceReclaimer::HasDeletedOnFullDisk(uint64_t chunk_bytes) {
   });
 }
 
+void SpaceReclaimer::OnCopyBlocked(const ChunkStatus& chunk) {
+  const SteadyTime now = leader_.Now();
+  if (repair_checked_.has_value() && now - *repair_checked_ < kRepairCheckPause) return;
+  const SteadyTime earliest = now - kRepairCheckPause;
+  const SteadyTime searched = std::max(searched_until_.value_or(earliest), earliest);
+  if (searched > now) return;
+  const DoomedList& doomed = leader_.machine().FindShard(chunk.handle.shard())->doomed();
+  searched_until_ = searched + kSearchPausePerEntry * static_cast<int64_t>(doomed.size());
+  if (!IsDeleted(doomed, chunk)) OnRepairBlocked(chunk.length_bytes);
+}
+
 void SpaceReclaimer::OnRepairBlocked(uint64_t chunk_bytes) {
   const SteadyTime now = leader_.Now();
-  if (repair_checked_.has_value() && now - *repair_checked_ < absl::Seconds(1)) return;
+  if (repair_checked_.has_value() && now - *repair_checked_ < kRepairCheckPause) return;
   const SteadyTime checked = std::exchange(repair_checked_, now).value_or(now);
   leader_.bundles.Hurry();
   if (repair_shortage_.has_value()) {

@@ -14,6 +14,7 @@
 namespace ballast::master {
 
 class Leader;
+struct ChunkStatus;
 
 // Ends the grace period of deleted objects when writes need their space, and knows whether space
 // is still being freed. Expiry and garbage collection do the deleting.
@@ -36,6 +37,8 @@ class SpaceReclaimer {
   // A repair lacks space. Starts if a full disk holds deleted objects, or if undo windows hold chunks beyond the grace
   // period, but not within an hour after it took all.
   void OnRepairBlocked(uint64_t chunk_bytes = 0);
+  // The same, unless the chunk belongs to a deleted object, whose undo matters more than its redundancy.
+  void OnCopyBlocked(const ChunkStatus& chunk);
   // Starts if lack of space would cost this write a replica. Once that has taken all, further placements start
   // nothing until such a write would fit, or for an hour: a disk may be full of data that is not deleted.
   void OnPlacement(absl::Span<const PlacementCandidate> candidates, const ChunksToPlace& write);
@@ -80,6 +83,7 @@ class SpaceReclaimer {
   std::optional<SteadyTime> blocked_by_promises_;
   std::optional<Shortage> shortage_;
   std::optional<SteadyTime> repair_checked_;
+  std::optional<SteadyTime> searched_until_;  // OnCopyBlocked searches again from then on
   std::optional<Shortage> repair_shortage_;
   std::optional<SteadyTime> last_step_;
   std::optional<SteadyTime> last_waiter_;  // when a writer last asked

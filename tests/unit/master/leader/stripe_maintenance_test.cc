@@ -149,6 +149,22 @@ TEST_F(StripeMaintenanceTest, TheStripeOfAnObjectThatCanBeRestoredIsConvertedFor
   EXPECT_TRUE(leader().report.Drains().at(0).done());
 }
 
+TEST_F(StripeMaintenanceTest, OnlyALiveFragmentThatLacksSpaceEndsUndoWindows) {
+  Start(6);
+  const uint64_t live = StoreStripe();
+  key_ = KeyInBucket();
+  const uint64_t deleted = StoreStripe();
+  DeleteIntoUndoWindow(key_);
+  server(3).capacity_bytes = 1;
+  sim_.RunFor(absl::Seconds(30));
+  server(3).Lose(TestMachine::Handle(deleted + 2));
+  sim_.RunFor(absl::Minutes(3));
+  ASSERT_TRUE(server(1).Holds(TestMachine::Handle(deleted)));
+  server(3).Lose(TestMachine::Handle(live + 2));
+  sim_.RunFor(absl::Minutes(3));
+  EXPECT_FALSE(server(1).Holds(TestMachine::Handle(deleted)));
+}
+
 TEST_F(StripeMaintenanceTest, ADeletedObjectIsConvertedWhenItsReplicasChangeToo) {
   Start(6);
   key_ = KeyInBucket();

@@ -224,6 +224,21 @@ TEST_F(BlockedRepairTest, TheGracePeriodEndsOnlyIfAFullDiskHoldsDeletedObjects) 
   EXPECT_FALSE(server(2).Holds(on_full_disk));
 }
 
+TEST_F(BlockedRepairTest, OnlyTheRepairOfLiveDataEndsUndoWindows) {
+  for (const uint32_t index : {2u, 3u}) server(index).capacity_bytes = 500;
+  sim_.RunFor(absl::Seconds(30));
+  const std::string key = KeyInBucket();
+  Apply(Prepare(key, 2, kExplicit, {{1}, {1}, {1}}));  // with one replica
+  const ChunkHandle deleted = FirstChunk(key);
+  DeleteIntoUndoWindow(key);
+  sim_.RunFor(absl::Minutes(3));
+  ASSERT_TRUE(server(1).Holds(deleted));
+
+  PutObject(2, kExplicit);  // is repaired after the deleted chunks
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_FALSE(server(1).Holds(deleted));
+}
+
 TEST_F(SpaceReclaimerTest, RepairsThatAreBlockedMinutesApartEachTakeOneStep) {
   const std::vector<ChunkHandle> chunks = KeepDeleted(8);
   for (const char* gone : {"x.......", "xx......"}) {
