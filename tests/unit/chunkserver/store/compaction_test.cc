@@ -244,7 +244,9 @@ TEST(DuplicateChunkTest, AFailedReadDoesNotDiscardTheOnlyIntactCopy) {
       disk.fs.FailOneRead(read);
       const absl::Status started = disk.Start();
       if (disk.fs.FailOneRead(0)) break;
-      if (started.ok()) ASSERT_OK(disk.Compact());
+      if (started.ok()) {
+        ASSERT_OK(disk.Compact());
+      }
       if (restart || !started.ok()) {
         ASSERT_OK(disk.Start());
       } else {
