@@ -79,7 +79,7 @@ build() {
   shift
   presets=$(cmake --list-presets | sed -n 's/^ *"\([^"]*\)".*/\1/p')
   grep -qxF -e "$preset" <<<"$presets" || die "no preset '$preset'; there are: ${presets//$'\n'/ }"
-  export CCACHE_SLOPPINESS="${CCACHE_SLOPPINESS:-pch_defines,time_macros,include_file_mtime,include_file_ctime}"
+  export CCACHE_SLOPPINESS="${CCACHE_SLOPPINESS:-pch_defines,time_macros}"
   export CCACHE_BASEDIR="$BALLAST_TOP" CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 CCACHE_PCH_EXTSUM=1
   export CCACHE_IGNOREOPTIONS=-Werror # the first ./dev test reuses the objects of ./dev serve
   configure "$preset"
