@@ -8,6 +8,8 @@ from pathlib import Path
 
 from disk_case import flip_bit
 
+LAST_STEP_BYTES = 1 << 20
+
 
 def damage_files(machine, pattern: str, offset: int) -> int:
     """Flips one bit in every copy of the matching files, and returns their number."""
@@ -34,7 +36,10 @@ def fill(machine) -> None:
     for disk in machine.disks:
         with open(disk / "filler", "ab") as file:
             try:
-                os.posix_fallocate(file.fileno(), file.tell(), shutil.disk_usage(disk).free)
+                # In steps, because an allocation is undone if the store takes any of its space meanwhile.
+                while (free := shutil.disk_usage(disk).free) > LAST_STEP_BYTES:
+                    os.posix_fallocate(file.fileno(), file.seek(0, os.SEEK_END), free // 2)
+                os.posix_fallocate(file.fileno(), file.seek(0, os.SEEK_END), free)
             except OSError:
                 pass  # it is full already, or the store was faster
 
