@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <utility>
+#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "common/base/byte_units.h"
@@ -39,10 +40,20 @@ uint64_t BytesToFree(absl::Span<const PlacementCandidate> candidates, const Chun
          candidates.size();  // what is freed spreads over all servers
 }
 
+// The sequences of the objects' chunks whose redundancy a copy of this chunk restores.
+std::vector<uint64_t> ProtectedSequences(const ChunkStatus& chunk) {
+  if (!chunk.placed_as_fragment()) return {chunk.handle.sequence()};
+  if (!chunk.bundled()) return {chunk.stripe->chunk.sequence()};
+  const Bundle& bundle = *chunk.stripe->bundle;
+  std::vector<uint64_t> members;
+  for (uint32_t index = 0; index < bundle.profile.data; ++index) {
+    if (bundle.IsLiveMember(index)) members.push_back(bundle.piece(index));
+  }
+  return members;
+}
+
 // What a snapshot retains does not count as deleted.
-bool IsDeleted(const DoomedList& doomed, const ChunkStatus& chunk) {
-  const bool is_fragment = chunk.stripe.has_value() && !chunk.bundled();
-  const uint64_t sequence = (is_fragment ? chunk.stripe->chunk : chunk.handle).sequence();
+bool IsDeleted(const DoomedList& doomed, uint64_t sequence) {
   return std::any_of(doomed.entries().begin(), doomed.first_retained(), [&](const auto& entry) {
     return absl::c_any_of(entry.second.chunks, [&](const Run& run) {
       return run.first <= sequence && sequence < run.end();
@@ -164,8 +175,11 @@ void SpaceReclaimer::OnCopyBlocked(const ChunkStatus& chunk) {
   const SteadyTime searched = std::max(searched_until_.value_or(earliest), earliest);
   if (searched > now) return;
   const DoomedList& doomed = leader_.machine().FindShard(chunk.handle.shard())->doomed();
-  searched_until_ = searched + kSearchPausePerEntry * static_cast<int64_t>(doomed.size());
-  if (!IsDeleted(doomed, chunk)) OnRepairBlocked(chunk.length_bytes);
+  searched_until_ = searched;
+  for (const uint64_t sequence : ProtectedSequences(chunk)) {
+    searched_until_ = *searched_until_ + kSearchPausePerEntry * static_cast<int64_t>(doomed.size());
+    if (!IsDeleted(doomed, sequence)) return OnRepairBlocked(chunk.length_bytes);
+  }
 }
 
 void SpaceReclaimer::OnRepairBlocked(uint64_t chunk_bytes) {

@@ -37,7 +37,7 @@ class SpaceReclaimer {
   // A repair lacks space. Starts if a full disk holds deleted objects, or if undo windows hold chunks beyond the grace
   // period, but not within an hour after it took all.
   void OnRepairBlocked(uint64_t chunk_bytes = 0);
-  // The same, unless the chunk belongs to a deleted object, whose undo matters more than its redundancy.
+  // The same, unless the chunk protects only deleted objects, whose undo matters more than their redundancy.
   void OnCopyBlocked(const ChunkStatus& chunk);
   // Starts if lack of space would cost this write a replica. Once that has taken all, further placements start
   // nothing until such a write would fit, or for an hour: a disk may be full of data that is not deleted.

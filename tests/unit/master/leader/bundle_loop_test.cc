@@ -35,7 +35,7 @@ class BundleLoopTest : public HealingTest {
   void Put(int count, ReplicaSource source = mlog::REPLICA_SOURCE_DEFAULT, uint32_t shift = 1) {
     for (int i = 0; i < count; ++i) {
       const auto number = static_cast<uint32_t>(keys_.size());
-      keys_.push_back(KeyIn(0, kShards, static_cast<int>(1000 * number)));
+      keys_.push_back(KeyIn(0, kShards, static_cast<int>(1000 * number), key_prefix_));
       mlog::Command command;
       auto& begin = *command.mutable_begin_write();
       begin.set_key(keys_.back());
@@ -85,6 +85,20 @@ class BundleLoopTest : public HealingTest {
     return replicas;
   }
 
+  // Loses piece `index` of the first bundle, which then has no space to be rebuilt in.
+  void BlockRepairOf(uint32_t index) {
+    settings_.mutable_protections(0)->set_mode(v1::ERASURE_MODE_FIXED);
+    ErasureProfile{4, 2}.CopyTo(*settings_.mutable_protections(0));
+    SetRegistry();
+    const ChunkHandle piece(ShardId(0), shard().chunks().bundles().FirstFrom(0)->piece(index));
+    const uint32_t holder = *Holders(piece).begin();
+    server(holder).capacity_bytes = 1;
+    Pass(30);
+    server(holder).Lose(piece);
+    Pass(180);
+  }
+
+  std::string key_prefix_ = "k";
   std::vector<std::string> keys_;
   bool decodes_ = true;
 };
@@ -227,6 +241,25 @@ TEST_F(BundleLoopTest, ADrainWithALostMemberWaitsForItWithoutCountingAsWork) {
   EXPECT_EQ(SettledReplicas(), 7u);
   server(1).Put(ChunkHandle(ShardId(0), bundle.piece(3)));
   EXPECT_EQ(SettledReplicas(), 5u);
+}
+
+TEST_F(BundleLoopTest, TheBlockedRepairOfAWhollyDeletedBundleKeepsUndoWindows) {
+  key_prefix_ = "b/";
+  Put(4);
+  ASSERT_EQ(SettledReplicas(), 6u);
+  for (const std::string& key : keys_) DeleteIntoUndoWindow(key);
+  BlockRepairOf(4);
+  EXPECT_EQ(shard().doomed().size(), 4u);
+}
+
+TEST_F(BundleLoopTest, TheBlockedRepairOfADeletedMemberEndsUndoWindowsForALiveOne) {
+  key_prefix_ = "b/";
+  Put(4);
+  ASSERT_EQ(SettledReplicas(), 6u);
+  for (const size_t i : {0, 1, 2}) DeleteIntoUndoWindow(keys_[i]);
+  const uint64_t deleted = shard().doomed().entries().begin()->second.chunks.front().first;
+  BlockRepairOf(shard().chunks().bundles().FirstFrom(0)->IndexOf(deleted));
+  EXPECT_EQ(shard().doomed().size(), 0u);
 }
 
 TEST_F(BundleLoopTest, AMemberThatNeedsNoCopyIsReadBeforeItsParityIsErased) {

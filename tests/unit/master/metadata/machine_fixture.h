@@ -17,9 +17,10 @@
 namespace ballast::master {
 
 // The smallest key "k<n>" of a shard, n >= from.
-inline std::string KeyIn(uint32_t shard, uint32_t shard_count, int from = 0) {
+inline std::string KeyIn(uint32_t shard, uint32_t shard_count, int from = 0,
+                         absl::string_view prefix = "k") {
   for (int n = from;; ++n) {
-    std::string key = absl::StrCat("k", n);
+    std::string key = absl::StrCat(prefix, n);
     if (ShardOfKey(key, shard_count) == ShardId(shard)) return key;
   }
 }
