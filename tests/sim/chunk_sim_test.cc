@@ -240,6 +240,21 @@ TEST_F(ChunkSimTest, AnOldCopyOfAMastersFolderDeletesNothingThatIsNewer) {
   EXPECT_GT(copies, 3) << "the runs were meant to do something";
 }
 
+TEST_F(ChunkSimTest, ClientsWriteAgainAfterTheirSessionsHaveExpired) {
+  ChunkCluster::Profile profile;
+  profile.shards = 1;
+  ChunkCluster cluster(1, profile);
+  for (int round = 0; round < 2; ++round) {
+    const uint64_t puts = cluster.puts();
+    cluster.StartClients();
+    cluster.RunFor(absl::Seconds(10));
+    cluster.Converge();
+    ASSERT_EQ(cluster.violation(), "");
+    EXPECT_GT(cluster.puts(), puts) << "round " << round;
+    cluster.RunFor(absl::Milliseconds(3 * profile.session_idle_ms));
+  }
+}
+
 TEST_F(ChunkSimTest, TheSameSeedIsTheSameRun) {
   for (const uint64_t seed : {uint64_t{3}, uint64_t{4}}) {
     for (const bool real_logs : {false, true}) {

@@ -47,6 +47,8 @@ bool WorthAnotherTry(const absl::Status& status) {
     case v1::REASON_OUTCOME_UNKNOWN:
     case v1::REASON_WRONG_GROUP:
       return true;
+    case v1::REASON_SESSION_EXPIRED:  // the next operation opens another one
+      return false;
     default:
       return !IsDefinite(status);
   }
