@@ -1,42 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """A server that others could not reach says so at its start, with the flag that mends it."""
 
-import contextlib
 import shutil
-import socket
 import subprocess
-import threading
 import unittest
 
 from cluster_case import CALL_SECONDS, ClusterCase, poll_until
+from local_cluster import free_ports
+from tcp_relay import TcpRelay
 
 ELSEWHERE = "192.0.2.77:7400"  # for documentation: no machine has it
-
-
-class PortMapping(threading.Thread):
-    """As a container engine does it: a port that leads to another one. With no target it is closed."""
-
-    def __init__(self, target):
-        super().__init__(daemon=True)
-        self.target = target
-        self.door = socket.create_server(("127.0.0.1", 0))
-        self.address = "127.0.0.1:%d" % self.door.getsockname()[1]
-
-    def run(self):
-        with contextlib.suppress(OSError):
-            while True:
-                here = self.door.accept()[0]
-                host, port = self.target.rsplit(":", 1)
-                there = socket.create_connection((host, int(port)))
-                for one, other in ((here, there), (there, here)):
-                    threading.Thread(target=self.pump, args=(one, other), daemon=True).start()
-
-    @staticmethod
-    def pump(source, target):
-        with contextlib.suppress(OSError):
-            while data := source.recv(65536):
-                target.sendall(data)
-            target.shutdown(socket.SHUT_WR)
 
 
 class AddressTest(ClusterCase):
@@ -77,13 +50,8 @@ class AddressTest(ClusterCase):
                 self.assertIn(why, line)
                 self.assertIn("--advertise HOST:PORT", line)
 
-    @staticmethod
-    def free_port():
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            return free.getsockname()[1]
-
     def test_masters_that_nobody_could_reach(self):
-        port = self.free_port()
+        port = free_ports(1)[0]
         for voter, shardctl, why in (
                 (f"0.0.0.0:{port}", self.cluster.shardctl, "wildcard address"),
                 (f"no-such-host.invalid:{port}", self.cluster.shardctl, "cannot be resolved"),
@@ -100,21 +68,24 @@ class AddressTest(ClusterCase):
                 self.assertIn("--voters", line)
 
     def test_a_mapped_port_is_fine(self):
-        listen = f"127.0.0.1:{self.free_port()}"
-        mapping = PortMapping(listen)
-        mapping.start()
+        port = free_ports(1)[0]
+        mapped = f"127.0.0.1:{self.enterContext(TcpRelay(port)).port}"
         with open(self.scratch / "log", "wb") as log:
             server = subprocess.Popen(
                 [self.cluster.binaries / "chunkserver", "run", "--folder", self.new_folder(),
-                 "--listen", listen, "--advertise", mapping.address, "--shardctl",
+                 "--listen", f"127.0.0.1:{port}", "--advertise", mapped, "--shardctl",
                  self.cluster.shardctl], stdout=log, stderr=log)
+
+        def is_in_use():
+            self.assertIsNone(server.poll(), (self.scratch / "log").read_text())
+            return self.cluster.alive_servers() == self.SERVERS + 1
+
         try:
-            poll_until(lambda: self.cluster.alive_servers() == self.SERVERS + 1, 30, "it is in use")
-            self.assertIn(mapping.address, self.cluster.ballast("servers").stdout)
+            poll_until(is_in_use, 30, "it is in use")
+            self.assertIn(mapped, self.cluster.ballast("servers").stdout)
         finally:
             server.terminate()
             server.wait()
-            mapping.door.close()
 
 
 if __name__ == "__main__":

@@ -6,7 +6,6 @@ import hashlib
 import json
 import os
 import shutil
-import socket
 import subprocess
 import threading
 import unittest
@@ -15,6 +14,7 @@ import urllib.request
 
 from chunk_replicas import CHUNK_FILES
 from cluster_case import CALL_SECONDS, FULL, TOP, full_only, poll_until
+from local_cluster import free_ports
 from s3_case import S3Case
 
 os.environ.update(CHUNK_FILES)
@@ -166,8 +166,7 @@ class ClientsTest(S3Case):
     @unittest.skipUnless(REGISTRY, "docker-registry is not there")
     def test_docker_registry(self):
         self.client.create_bucket(Bucket="registry")
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            address = f"127.0.0.1:{free.getsockname()[1]}"
+        address = f"127.0.0.1:{free_ports(1)[0]}"
         settings = {"version": 0.1, "http": {"addr": address},
                     "storage": {"delete": {"enabled": True},
                                 "s3": {"region": "us-east-1", "bucket": "registry", "secure": False,
