@@ -268,7 +268,8 @@ class Surveyor {
     }
     if (cluster_id.empty() || cluster_id == cluster_id_) return absl::OkStatus();
     return absl::FailedPreconditionError(
-        absl::StrCat(disk.path, " belongs to a different store than ", cluster_disk_));
+        absl::StrCat(disk.path, " belongs to a different store than ", cluster_disk_,
+                     "; specify only the disks of one store"));
   }
 
   absl::Status CheckMissing(bool degraded) {

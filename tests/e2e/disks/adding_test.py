@@ -62,7 +62,8 @@ class AddingTest(DiskCase):
         second.mkdir()
         self.assertIn("replaces the previous disk", self.add(second))
         self.await_healthy()
-        self.call("ballast", "servers", "remove", second)
+        self.assertRegex(self.call("ballast", "servers", "remove", second),
+                         "do not erase this path: another disk of the store has it\nerase the removed disk before")
         self.assert_suffice(second)
         self.assertEqual(self.get("late"), b"value")
 

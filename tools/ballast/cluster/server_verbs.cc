@@ -57,6 +57,24 @@ absl::Status RunServers(Command& command) {
   return PrintEither(command, response, ServersText(admin::StatusOf(response), request.removed()));
 }
 
+// What to do with a removed disk. Its replacement may be mounted at the same path.
+std::string DisposalAdvice(const v1::Registry& registry,
+                           const api::RemoveServersResponse& removed) {
+  const bool shares_path =
+      std::ranges::any_of(MatchServers(registry, removed.name()), [&](const auto& server) {
+        return server.server_id() != removed.server_id() &&
+               server.state() != v1::SERVER_STATE_REMOVED;
+      });
+  const char* const disk = shares_path ? "the removed disk" : "it";
+  return absl::StrCat(
+      shares_path ? "do not erase this path: another disk of the store has it\n" : "",
+      removed.cost().chunks_lost() > 0
+          ? absl::StrCat("keep ", disk, " for the chunks that were given up")
+          : absl::StrCat("erase ", disk, " before you give it away"),
+      ". It may hold the store's keys; if someone else may read it, run "
+      "'ballast secure --rotate'\n");
+}
+
 absl::Status RunServersRemove(Command& command) {
   ASSIGN_OR_RETURN(const v1::Registry registry, FetchRegistry(command));
   api::RemoveServersRequest request;
@@ -68,13 +86,9 @@ absl::Status RunServersRemove(Command& command) {
           return absl::OkStatus();
         }
         const v1::CheckRemovalResponse& cost = response.cost();
-        std::string text =
-            absl::StrCat(response.name(), ": removed; 'ballast disk undrain ", response.server_id(),
-                         "' takes it back with what it holds\n",
-                         cost.chunks_lost() > 0 ? "keep it for the chunks that were given up"
-                                                : "erase it before you give it away",
-                         ". It may hold the store's keys; if someone else may read it, run "
-                         "'ballast secure --rotate'\n");
+        std::string text = absl::StrCat(
+            response.name(), ": removed; 'ballast disk undrain ", response.server_id(),
+            "' takes it back with what it holds\n", DisposalAdvice(registry, response));
         if (cost.chunks_lost() > 0) {
           absl::StrAppend(&text, "given up: ", Quantity(cost.chunks_lost(), "chunk", "chunks"),
                           " of ", Quantity(cost.objects_lost(), "object", "objects"), ": ",
