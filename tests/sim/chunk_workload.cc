@@ -122,9 +122,7 @@ void SimClient::Try(std::shared_ptr<MasterRequest> request, int tries, Done done
                                ReasonOf(answer.status) == v1::REASON_CHUNK_UNAVAILABLE;
     if (answer.status.ok() || !(may_come_back || WorthAnotherTry(answer.status))) {
       route->OnSuccess();
-      if (ReasonOf(answer.status) == v1::REASON_SESSION_EXPIRED) {
-        sessions_.clear();
-      }
+      if (ReasonOf(answer.status) == v1::REASON_SESSION_EXPIRED) sessions_.clear();
       done(answer);
       return;
     }

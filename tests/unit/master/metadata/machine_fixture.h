@@ -16,7 +16,7 @@
 
 namespace ballast::master {
 
-// The smallest key "k<n>" of a shard, n >= from.
+// The smallest key "<prefix><n>" of a shard, n >= from.
 inline std::string KeyIn(uint32_t shard, uint32_t shard_count, int from = 0,
                          absl::string_view prefix = "k") {
   for (int n = from;; ++n) {
