@@ -30,7 +30,7 @@ CHUNK_FILES = {"BALLAST_CHUNKSERVER_PACK_BYTES": "64KiB", "BALLASTD_PACK_BYTES":
 
 
 def packed_replicas(path: Path) -> Iterator[tuple[str, Replica]]:
-    """The records that are not deleted, up to the first damaged header. Checksums are not verified."""
+    """The complete records that are not deleted, up to the first damaged header. Checksums are not verified."""
     with open(path, "rb", buffering=0) as file:
         inode = os.fstat(file.fileno()).st_ino
         prefix = file.read(RECORDS_OFFSET)
@@ -44,6 +44,8 @@ def packed_replicas(path: Path) -> Iterator[tuple[str, Replica]]:
                 continue
             large = length > BLOCK_BYTES
             head = RECORD_HEADER.size + (4 * -(-length // BLOCK_BYTES) if large else 0)
+            if offset + head + length > os.fstat(file.fileno()).st_size:
+                return  # it is being written
             mark = MARKS_OFFSET + offset // (BLOCK_BYTES if large else RECORD_BYTES_MIN) * 4
             if handle and not any(prefix[mark:mark + 4]):
                 yield f"{handle:016x}", Replica(path, inode, offset + head, length, packed=True)

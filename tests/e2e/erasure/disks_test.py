@@ -25,11 +25,12 @@ class DisksTest(ErasureCase):
         self.run_on(*self.disks)
 
     def damage_and_check(self, fragments):
-        """The output of a deep fsck that fails. The scrub after a start may repair the damage before it."""
+        """The output of a deep fsck that fails. A scrub or a compaction may find the damage before it, and a
+        compaction may have two copies, of which fsck reads the undamaged one."""
         def all_repaired():
-            return self.files(*self.disks) == intact
+            return "nothing wrong" in self.ask("fsck", "--deep") and self.files(*self.disks) == intact
         intact = self.files(*self.disks)
-        for _ in range(3):
+        for _ in range(10):
             for fragment in fragments:
                 self.damage(fragment)
             done = subprocess.run(["ballast", "--quiet", "fsck", "--deep"], env=self.environment, text=True,

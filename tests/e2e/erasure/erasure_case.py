@@ -35,6 +35,19 @@ def holders(chunk):
     return [replica["name"] for replica in chunk["replicas"] if replica["standing"].startswith("counts")]
 
 
+def large_chunks(directory):
+    """Reads again if the server has moved or deleted one meanwhile, as compaction does after a repair."""
+    while True:
+        with contextlib.suppress(FileNotFoundError):
+            places, found = replicas(directory), {}
+            for handle, replica in places.items():
+                if replica.length > BLOCK_BYTES:
+                    with open(replica.path, "rb") as file:
+                        found[handle] = os.pread(file.fileno(), replica.length, replica.offset)
+            if replicas(directory) == places:
+                return found
+
+
 class ErasureCase(DiskCase):
     POLL_SECONDS = None  # as poll_until() chooses
 
@@ -113,14 +126,7 @@ class ErasureCase(DiskCase):
 
     def files(self, *disks):
         """The content of the chunks of more than one block on these disks, by handle."""
-        found = {}
-        for disk in disks:
-            for handle, replica in replicas(disk / "chunkserver").items():
-                with contextlib.suppress(FileNotFoundError):  # the store may delete it meanwhile
-                    if replica.length > BLOCK_BYTES:
-                        with open(replica.path, "rb") as file:
-                            found[handle] = os.pread(file.fileno(), replica.length, replica.offset)
-        return found
+        return {handle: data for disk in disks for handle, data in large_chunks(disk / "chunkserver").items()}
 
     def disk_bytes(self):
         """The size of all chunks of more than one block, with the headers of chunk files."""
@@ -128,8 +134,10 @@ class ErasureCase(DiskCase):
                    for replica in replicas(disk / "chunkserver").values() if replica.length > BLOCK_BYTES)
 
     def damage(self, fragment):
-        replica = replicas(fragment.disks[0] / "chunkserver")[fragment.handle]
-        flip_bit(replica.path, replica.offset + replica.length // 2)
+        while True:
+            replica = replicas(fragment.disks[0] / "chunkserver")[fragment.handle]
+            with contextlib.suppress(FileNotFoundError):  # compaction has moved it
+                return flip_bit(replica.path, replica.offset + replica.length // 2)
 
     def take_away(self, *disks):
         """While the store runs. Returns when it has noticed."""
