@@ -45,7 +45,7 @@ RUN apt-get update -q \
     && rm -rf /var/lib/apt/lists/* /tmp/runtime_packages.txt \
     && useradd --uid 10001 --user-group --no-create-home --home-dir /data \
        --shell /usr/sbin/nologin ballast \
-    && install -d -o ballast -g ballast -m 700 /data \
+    && install -d -o ballast -g ballast -m 700 /data /credentials /credentials/client \
     && install -d -m 1777 /var/lib/ballast-host
 COPY docker/entrypoint.sh /usr/local/bin/ballast-entrypoint
 COPY docker/compat/ /usr/bin/

@@ -19,6 +19,7 @@ x-node: &node
     BALLASTD_CLUSTER_SECRET: ${BALLAST_CLUSTER_SECRET:?set it to at least 16 random characters}
     BALLASTD_ACCESS_KEY: ${BALLAST_S3_KEY:-admin}
     BALLASTD_SECRET_KEY: ${BALLAST_S3_SECRET:?set it to the secret of the S3 access key}
+    MINIO_KMS_SECRET_KEY: ${MINIO_KMS_SECRET_KEY:-}  # the master key of SSE-S3; empty: none
   healthcheck:
     test: [CMD, curl, -f, "http://localhost:9000/minio/health/ready"]
     interval: 5s

@@ -14,6 +14,9 @@
 # service names, so clients other than those of S3 run inside: no other port is published. Flags are given by the environment, under
 # the names in docs/reference/configuration.md; the containers format their folders when they first start.
 #
+# The servers admit only holders of a certificate. The shard controller writes an administrator's to the volume
+# `credentials`, and one for applications to `client-credentials` (docs/operations/containers.md).
+#
 # The profile `replicated` is another cluster, in which any machine may be lost: three shard controllers,
 # three masters, five chunk servers. Its client starts them:
 #
@@ -107,7 +110,7 @@ services:
       <<: *health
       test: [CMD, ballast, health, "127.0.0.1:7400"]
     depends_on: *built
-    volumes: ["shardctl:/data"]
+    volumes: ["shardctl:/data", "credentials:/credentials", "client-credentials:/credentials/client"]
 
   master1:
     <<: *ballast
@@ -124,7 +127,7 @@ services:
       test: [CMD, ballast, health, "127.0.0.1:7500"]
     depends_on:
       shardctl: {condition: service_healthy}
-    volumes: ["master1:/data"]
+    volumes: ["master1:/data", "credentials:/credentials:ro"]
 
   # Another group of masters, which takes half of the metadata: docker-compose up --detach master2
   master2:
@@ -144,7 +147,7 @@ services:
     depends_on:
       shardctl: {condition: service_healthy}
       master1: {condition: service_healthy}
-    volumes: ["master2:/data"]
+    volumes: ["master2:/data", "credentials:/credentials:ro"]
 
   chunkserver1:
     <<: *chunkserver
@@ -154,7 +157,7 @@ services:
       BALLAST_CHUNKSERVER_ADVERTISE: chunkserver1:7600
       BALLAST_CHUNKSERVER_SHARDCTL: shardctl:7400
       BALLAST_CHUNKSERVER_ZONE: zone-a
-    volumes: ["chunkserver1:/data"]
+    volumes: ["chunkserver1:/data", "credentials:/credentials:ro"]
 
   chunkserver2:
     <<: *chunkserver
@@ -164,7 +167,7 @@ services:
       BALLAST_CHUNKSERVER_ADVERTISE: chunkserver2:7600
       BALLAST_CHUNKSERVER_SHARDCTL: shardctl:7400
       BALLAST_CHUNKSERVER_ZONE: zone-b
-    volumes: ["chunkserver2:/data"]
+    volumes: ["chunkserver2:/data", "credentials:/credentials:ro"]
 
   chunkserver3:
     <<: *chunkserver
@@ -174,7 +177,7 @@ services:
       BALLAST_CHUNKSERVER_ADVERTISE: chunkserver3:7600
       BALLAST_CHUNKSERVER_SHARDCTL: shardctl:7400
       BALLAST_CHUNKSERVER_ZONE: zone-c
-    volumes: ["chunkserver3:/data"]
+    volumes: ["chunkserver3:/data", "credentials:/credentials:ro"]
 
   chunkserver4:
     <<: *chunkserver
@@ -184,7 +187,7 @@ services:
       BALLAST_CHUNKSERVER_ADVERTISE: chunkserver4:7600
       BALLAST_CHUNKSERVER_SHARDCTL: shardctl:7400
       BALLAST_CHUNKSERVER_ZONE: zone-a
-    volumes: ["chunkserver4:/data"]
+    volumes: ["chunkserver4:/data", "credentials:/credentials:ro"]
 
   s3gateway:
     <<: *ballast
@@ -192,8 +195,9 @@ services:
     environment:
       BALLAST_S3GATEWAY_CLUSTER: shardctl:7400
       BALLAST_S3GATEWAY_METRICS_ADDRESS: 0.0.0.0:9740
+      MINIO_KMS_SECRET_KEY: ${MINIO_KMS_SECRET_KEY:-}  # the master key of SSE-S3; empty: none
     ports: ["${BALLAST_S3_PORT:-9000}:9000", "127.0.0.1::9001"]  # the console gets a free port
-    volumes: [/var/tmp]  # buffers large uploads
+    volumes: ["s3gateway:/data", "credentials:/credentials:ro", /var/tmp]  # the last buffers large uploads
     depends_on:
       shardctl: {condition: service_healthy}
       master1: {condition: service_healthy}
@@ -207,7 +211,11 @@ services:
     environment:
       BALLAST_CLUSTER: shardctl:7400
     working_dir: /files
-    volumes: ["${BALLAST_FILES:-.}:/files:ro", /var/tmp]
+    volumes:
+      - ${BALLAST_FILES:-.}:/files:ro
+      - credentials:/credentials
+      - client-credentials:/credentials/client
+      - /var/tmp
     depends_on:
       shardctl: {condition: service_healthy}
       master1: {condition: service_healthy}
@@ -217,27 +225,27 @@ services:
   shardctl-a:
     <<: *shardctl-of-three
     environment: {<<: *shardctl-voters, BALLAST_SHARDCTL_NODE_ID: "1"}
-    volumes: ["shardctl-a:/data"]
+    volumes: ["shardctl-a:/data", "replicated-credentials:/credentials", "replicated-client-credentials:/credentials/client"]
 
   shardctl-b:
     <<: *shardctl-of-three
     environment: {<<: *shardctl-voters, BALLAST_SHARDCTL_NODE_ID: "2"}
-    volumes: ["shardctl-b:/data"]
+    volumes: ["shardctl-b:/data", "replicated-credentials:/credentials"]
 
   shardctl-c:
     <<: *shardctl-of-three
     environment: {<<: *shardctl-voters, BALLAST_SHARDCTL_NODE_ID: "3"}
-    volumes: ["shardctl-c:/data"]
+    volumes: ["shardctl-c:/data", "replicated-credentials:/credentials"]
 
   master-a:
     <<: *master-of-three
     environment: {<<: *master-voters, BALLAST_MASTER_NODE_ID: "1"}
-    volumes: ["master-a:/data"]
+    volumes: ["master-a:/data", "replicated-credentials:/credentials:ro"]
 
   master-b:
     <<: *master-of-three
     environment: {<<: *master-voters, BALLAST_MASTER_NODE_ID: "2"}
-    volumes: ["master-b:/data"]
+    volumes: ["master-b:/data", "replicated-credentials:/credentials:ro"]
 
   # Joins the group to the cluster when all of it is there.
   master-c:
@@ -247,7 +255,7 @@ services:
       <<: *three-shardctl
       master-a: {condition: service_healthy}
       master-b: {condition: service_healthy}
-    volumes: ["master-c:/data"]
+    volumes: ["master-c:/data", "replicated-credentials:/credentials:ro"]
 
   chunkserver-a:
     <<: *chunkserver-of-five
@@ -255,7 +263,7 @@ services:
       <<: *chunkserver-environment
       BALLAST_CHUNKSERVER_ADVERTISE: chunkserver-a:7600
       BALLAST_CHUNKSERVER_ZONE: zone-a
-    volumes: ["chunkserver-a:/data"]
+    volumes: ["chunkserver-a:/data", "replicated-credentials:/credentials:ro"]
 
   chunkserver-b:
     <<: *chunkserver-of-five
@@ -263,7 +271,7 @@ services:
       <<: *chunkserver-environment
       BALLAST_CHUNKSERVER_ADVERTISE: chunkserver-b:7600
       BALLAST_CHUNKSERVER_ZONE: zone-b
-    volumes: ["chunkserver-b:/data"]
+    volumes: ["chunkserver-b:/data", "replicated-credentials:/credentials:ro"]
 
   chunkserver-c:
     <<: *chunkserver-of-five
@@ -271,7 +279,7 @@ services:
       <<: *chunkserver-environment
       BALLAST_CHUNKSERVER_ADVERTISE: chunkserver-c:7600
       BALLAST_CHUNKSERVER_ZONE: zone-c
-    volumes: ["chunkserver-c:/data"]
+    volumes: ["chunkserver-c:/data", "replicated-credentials:/credentials:ro"]
 
   chunkserver-d:
     <<: *chunkserver-of-five
@@ -279,7 +287,7 @@ services:
       <<: *chunkserver-environment
       BALLAST_CHUNKSERVER_ADVERTISE: chunkserver-d:7600
       BALLAST_CHUNKSERVER_ZONE: zone-a
-    volumes: ["chunkserver-d:/data"]
+    volumes: ["chunkserver-d:/data", "replicated-credentials:/credentials:ro"]
 
   chunkserver-e:
     <<: *chunkserver-of-five
@@ -287,7 +295,7 @@ services:
       <<: *chunkserver-environment
       BALLAST_CHUNKSERVER_ADVERTISE: chunkserver-e:7600
       BALLAST_CHUNKSERVER_ZONE: zone-b
-    volumes: ["chunkserver-e:/data"]
+    volumes: ["chunkserver-e:/data", "replicated-credentials:/credentials:ro"]
 
   # The client of these. Whoever starts it starts them all.
   replicated:
@@ -298,7 +306,11 @@ services:
     environment:
       BALLAST_CLUSTER: shardctl-a:7400,shardctl-b:7400,shardctl-c:7400
     working_dir: /files
-    volumes: ["${BALLAST_FILES:-.}:/files:ro", /var/tmp]
+    volumes:
+      - ${BALLAST_FILES:-.}:/files:ro
+      - replicated-credentials:/credentials
+      - replicated-client-credentials:/credentials/client
+      - /var/tmp
     depends_on:
       <<: *three-shardctl
       master-a: {condition: service_healthy}
@@ -311,6 +323,9 @@ services:
       chunkserver-e: {condition: service_healthy}
 
 volumes:
+  credentials:
+  client-credentials:
+  s3gateway:
   shardctl:
   master1:
   master2:
@@ -318,6 +333,8 @@ volumes:
   chunkserver2:
   chunkserver3:
   chunkserver4:
+  replicated-credentials:
+  replicated-client-credentials:
   shardctl-a:
   shardctl-b:
   shardctl-c:

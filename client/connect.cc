@@ -21,6 +21,7 @@
 #include "common/rpc/controller_route.h"
 #include "common/rpc/direct_call.h"
 #include "common/rpc/health_check.h"
+#include "common/rpc/own_address.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/security/security_directory.h"
@@ -182,6 +183,15 @@ absl::StatusOr<KnownCluster> FindCluster(ShardctlClient& controller, const Clien
     }
     if (!cluster.ok() && ReasonOf(cluster.status()) == v1::REASON_UNSPECIFIED) {
       return absl::UnavailableError(absl::StrCat(who, " (", cluster.status().message(), ")"));
+    }
+  }
+  // A controller on this machine may know the user, although one elsewhere does not.
+  if (absl::IsUnauthenticated(cluster.status()) && !GetProcessSecurity().dials_tls) {
+    std::vector<std::string> own;
+    absl::c_copy_if(options.cluster, std::back_inserter(own), IsOwnHost);
+    if (!own.empty() && own.size() < options.cluster.size()) {
+      cluster = ShardctlClient({.addresses = std::move(own), .cluster_id = options.cluster_id})
+                    .GetCluster(options.connect_timeout);
     }
   }
   RETURN_IF_ERROR(cluster.status());

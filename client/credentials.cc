@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/credentials.h"
 
+#include <cstdlib>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -16,6 +17,17 @@
 #include "protos/cluster_service.pb.h"
 
 namespace ballast::client {
+namespace {
+
+absl::StatusOr<security::Credentials> ReadAdministratorCredentials(const std::string& directory) {
+  ASSIGN_OR_RETURN(security::Credentials credentials,
+                   security::ReadCredentials(PosixFileSystem(), directory));
+  ASSIGN_OR_RETURN(const auto certificate, security::ReadCertificate(credentials.certificate));
+  if (certificate.holder.role == Role::kAdministrator) return credentials;
+  return absl::PermissionDeniedError("these are not the credentials of an administrator");
+}
+
+}  // namespace
 
 absl::Status UseCredentials(const security::Credentials& credentials) {
   RETURN_IF_ERROR(security::CheckCurrent(credentials.certificate, RealClock().WallNow()));
@@ -87,7 +99,11 @@ decltype(ClientOptions::dial) AdministratorDialer(std::vector<std::string> contr
   return [controllers = std::move(controllers),
           cluster_id = std::move(cluster_id)](const std::string& address) {
     if (!CurrentSecurity()->dials_tls) return MakeChannel(address);
-    const auto credentials = FetchLocalCredentials(controllers, cluster_id);
+    auto credentials = FetchLocalCredentials(controllers, cluster_id);
+    if (const char* const directory = std::getenv("BALLAST_CREDENTIALS");
+        !credentials.ok() && directory != nullptr && *directory != '\0') {
+      credentials = ReadAdministratorCredentials(directory);
+    }
     return credentials.ok() ? DialAs(address, *credentials, ControlChannelArguments())
                             : MakeChannel(address);
   };

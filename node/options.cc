@@ -202,7 +202,8 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
   flags
       .Address("--cluster-address", &options.store.address,
                "HOST:PORT at which 'ballast' and other machines reach this one; uses 2 consecutive "
-               "ports plus one per disk (default: the previous value, initially 127.0.0.1:7400)")
+               "ports plus one per disk; any but a loopback address secures the store "
+               "(default: the previous value, initially 127.0.0.1:7400)")
       .Uint(
           "--replicas", &options.store.replicas,
           "Copies of each object, 1 to 5; 0: the previous value, initially one per disk, at most 3")

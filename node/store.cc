@@ -39,6 +39,7 @@
 #include "node/start/old_copy.h"
 #include "node/start/start_settings.h"
 #include "node/start/start_wait.h"
+#include "node/start/stored_security.h"
 
 namespace ballast::standalone {
 namespace {
@@ -50,22 +51,6 @@ constexpr absl::Duration kAwaitControllers = absl::Minutes(1);
 
 uint32_t ReplicasAtFirst(size_t disks) {
   return static_cast<uint32_t>(std::min<size_t>(disks, kReplicasAtFirstMax));
-}
-
-// After a restore, the operator may have put back only a sealing-ID.key.
-// Requires: there is no other controller, which would supply the present key.
-absl::Status AdoptNamedSealingKey(security::SecurityStore& store) {
-  const security::StoredSecurity stored = store.Get();
-  if (!stored.sealing_key.empty() || stored.named_sealing_keys.empty()) return absl::OkStatus();
-  if (stored.named_sealing_keys.size() > 1) {
-    return absl::FailedPreconditionError(
-        "the disks have several files security/sealing-ID.key and no security/sealing.key; copy "
-        "the present key to that name. After a restore, it is the last one that 'ballast restore "
-        "--dry-run' names");
-  }
-  return store.Update([&stored](security::StoredSecurity& next) {
-    next.sealing_key = *stored.named_sealing_keys.begin();
-  });
 }
 
 }  // namespace
@@ -131,7 +116,7 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   }
   ASSIGN_OR_RETURN(const auto key_directories, ArrangeSecurityDirectories(fs, usable, survey));
   usable = WithMetadata(usable, survey.metadata);
-  ASSIGN_OR_RETURN(trust_, TrustAgent::Open(fs, key_directories, /*local_only=*/true));
+  ASSIGN_OR_RETURN(trust_, TrustAgent::Open(fs, key_directories));
   const security::StoredSecurity stored = trust_->store().Get();
   RETURN_IF_ERROR(CheckCredentialsFit(stored, survey));
   RETURN_IF_ERROR(trust_->AskWhetherRevoked());
@@ -244,11 +229,13 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
                                                     .address = address_,
                                                     .zone = options.zone,
                                                     .adapts_replicas = options.replicas == 0,
+                                                    .secures_itself = secures_itself_,
                                                     .standing_secret = options.standing_secret,
                                                     .admits_peers = options.admits_peers,
                                                     .refuses_peers = options.refuses_peers},
                                    *trust_, *shardctl_, *client_, *keeper_);
   RETURN_IF_ERROR(AwaitMasters(options));
+  if (secures_itself_) AwaitSecured();
   AwaitDisks();
   return absl::OkStatus();
 }
@@ -348,9 +335,12 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   };
   master.scrub_failed = [this] { return !mirror_->damage().ok(); };
   master.on_salvaged = [this] { repair_->OnMasterReplaced(); };
+  ASSIGN_OR_RETURN(const bool was_open,
+                   WasLeftOpen(fs, shardctl.folder, trust_->store().Get(), options));
   RETURN_IF_ERROR(ChooseAddress(options.address, shardctl, master));
-  const bool local_only = IsLoopbackAddress(address_) || !options.standing_secret.empty();
-  trust_->SetLocalOnly(local_only);
+  const bool open = was_open && !IsLoopbackAddress(address_);
+  if (open) trust_->StayOpen();
+  secures_itself_ = !open && !IsLoopbackAddress(address_) && options.standing_secret.empty();
 
   auto started = shardctl::Server::Start(fs, shardctl, on_failure);
   if (absl::IsUnavailable(started.status())) {
@@ -373,7 +363,7 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   }
   if (group.members_size() == 1) RETURN_IF_ERROR(AdoptNamedSealingKey(trust_->store()));
   const bool wants_key = security::IsWrappingChosen() && security::IsWrapping();
-  EnsureSealingKey((local_only || wants_key) && group.members_size() == 1);
+  EnsureSealingKey((!open || wants_key) && group.members_size() == 1);
   trust_->Start(
       {.id = identity.cluster_id,
        .controllers = controllers_,

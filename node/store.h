@@ -168,6 +168,7 @@ class Store {
   // Has the masters' group own the shards, at its present address.
   absl::Status JoinMasters();
   absl::Status AwaitMasters(const StoreOptions& options);
+  void AwaitSecured();
   void AwaitDisks();
   void StartBackups(FileSystem& fs, const BackupOptions& options);
   void StartMeter();
@@ -181,6 +182,7 @@ class Store {
   bool recovered_alone_ = false;  // this start made the node the only one of its cluster that votes
   bool formatted_as_spare_ = false;  // this start completes a join
   bool forms_cluster_ = false;
+  bool secures_itself_ = false;  // as in NodeKeeper::Self
   SteadyTime stop_deadline_;
   std::unique_ptr<TrustAgent> trust_;
   std::unique_ptr<mirror::Mirror> mirror_;

@@ -18,6 +18,7 @@ namespace {
 constexpr absl::Duration kAwaitMajorityStep = absl::Seconds(5);
 // A chunk server that takes longer continues in the background.
 constexpr absl::Duration kAwaitDisks = absl::Seconds(10);
+constexpr absl::Duration kAwaitSecured = absl::Seconds(30);
 // Within that time a node has usually caught up, and the others have found its ports open.
 constexpr absl::Duration kAwaitPeers = absl::Seconds(1);
 constexpr absl::Duration kLookAgainAfter = absl::Milliseconds(5);
@@ -85,6 +86,17 @@ ErasureProfile Store::Profile() const {
   const auto status = client::GetProtection(*client_, nullptr);
   if (!status.ok() || status->state.profiles().empty()) return {};
   return ErasureProfile::Of(status->state.profiles(0));
+}
+
+// The ports are closed meanwhile, so the start continues if it takes longer, as without the sealing key.
+void Store::AwaitSecured() {
+  const auto is_secured = [this] {
+    const security::StoredSecurity stored = trust_->store().Get();
+    return stored.mode >= v1::SECURITY_MODE_ENFORCED && !stored.address.empty();
+  };
+  client::Pacer& pacer = client::RealPacer();
+  const SteadyTime begin = pacer.Now();
+  while (!is_secured() && pacer.Now() - begin < kAwaitSecured) pacer.Wait(kLookAgainAfter, nullptr);
 }
 
 void Store::AwaitDisks() {

@@ -23,7 +23,7 @@ configure_root() {
   { cat "$root/usr/share/base-passwd/group.master" && echo 'ballast:*:10001:'; } >"$root/etc/group"
   cp "$root/usr/share/libc-bin/nsswitch.conf" "$root/etc"
   awk 1 "$root"/usr/share/ca-certificates/mozilla/*.crt >"$root/etc/ssl/certs/ca-certificates.crt"
-  mkdir -m 700 "$root/data"
+  mkdir -m 700 "$root/data" "$root/credentials" "$root/credentials/client"
   install -d -m 1777 "$root/var/lib/ballast-host"
   chmod 1777 "$root/tmp" "$root/var/tmp"
   rm -rf "$root"/usr/share/{info,locale,man}

@@ -55,13 +55,13 @@ def owned_by_root(entry: tarfile.TarInfo) -> tarfile.TarInfo:
 
 
 def write_layer(root: Path, settings: Json, path: Path) -> None:
-    """The volumes belong to the image's user, and all else to root."""
+    """The volumes and the mount points for credentials belong to the image's user, and all else to root."""
     accounts = (line.split(":") for line in (root / "etc/passwd").read_text(encoding="utf-8").splitlines())
     user, group = next((int(fields[2]), int(fields[3])) for fields in accounts if fields[0] == settings["User"])
 
     def with_owner(entry: tarfile.TarInfo) -> tarfile.TarInfo:
         owned_by_root(entry)
-        if f"/{entry.name}" in settings["Volumes"]:
+        if f"/{entry.name}" in settings["Volumes"] or entry.name.partition("/")[0] == "credentials":
             entry.uid, entry.gid = user, group
         return entry
 

@@ -134,7 +134,7 @@ def failover(arguments: argparse.Namespace) -> Rows:
 def start_cluster(machines: list[Machine], secured: bool) -> Machine:
     """Returns the last machine, which runs only the gateway."""
     *servers, gateway = machines
-    start_separate_programs(servers)
+    start_separate_programs(servers, left_open=True)
     gateway.environment["BALLAST_CLUSTER"] = servers[0].environment["BALLAST_CLUSTER"]
     flags: list[str | Path] = []
     if secured:

@@ -117,7 +117,8 @@ class Assessment {
     // Without a leader, redundancy is unknown rather than reduced.
     result_.degraded = absl::c_any_of(result_.findings, [](const Finding& finding) {
       return finding.severity() >= Finding::SEVERITY_DEGRADED &&
-             finding.code() != Finding::CODE_NO_LEADER;
+             finding.code() != Finding::CODE_NO_LEADER &&
+             finding.code() != Finding::CODE_NOT_SECURED;
     });
     if (result_.known) {
       result_.disk_losses = std::max<size_t>(fatal_.disks, 1) - 1;

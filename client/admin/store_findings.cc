@@ -7,10 +7,13 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "common/types/feature_level.h"
 
 namespace ballast::client {
 
 using v1::Finding;
+
+constexpr FeatureLevel kClosedByDefaultLevel = 14;
 
 std::optional<Finding> AssessSecurity(const ClusterStatus& status) {
   const bool unfinished = status.security_mode == v1::SECURITY_MODE_ENROLLING ||
@@ -23,7 +26,15 @@ std::optional<Finding> AssessSecurity(const ClusterStatus& status) {
                 status.accepts_anyone ? ", and anyone who reaches its ports has full access" : "")
           : "the cluster is not secured: anyone who reaches its ports can read and delete "
             "everything";
-  return MakeFinding(Finding::CODE_NOT_SECURED, Finding::SEVERITY_WARNING, {}, text,
+  // A rolling upgrade waits for `status --check` after each server, and securing comes after it.
+  const auto is_upgraded = [](const auto& member) {
+    return member.status.ok() && member.status->feature_level() >= kClosedByDefaultLevel;
+  };
+  const bool fails_check = status.accepts_anyone &&
+                           absl::c_all_of(status.controllers, is_upgraded) &&
+                           absl::c_all_of(status.members, is_upgraded);
+  return MakeFinding(Finding::CODE_NOT_SECURED,
+                     fails_check ? Finding::SEVERITY_CRITICAL : Finding::SEVERITY_WARNING, {}, text,
                      {unfinished ? "to finish it, run" : "run", "ballast secure"});
 }
 

@@ -14,6 +14,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
+#include "common/env/closed_marker.h"
 #include "common/env/directory_replacement.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
@@ -133,7 +134,8 @@ absl::Status CheckFormattable(FileSystem& fs, const std::string& folder) {
       return absl::AlreadyExistsError(absl::StrCat(folder, " is already formatted"));
     }
     // What an interrupted format can have left.
-    if (name != "lock" && name != "log" && !absl::StartsWith(name, "identity.")) {
+    if (name != "lock" && name != "log" && name != kClosedMarker &&
+        !absl::StartsWith(name, "identity.")) {
       return absl::FailedPreconditionError(
           absl::StrCat(folder, " is not empty: it contains ", name));
     }
@@ -233,7 +235,7 @@ absl::Status FormatMemberFolder(FileSystem& fs, const std::string& folder,
   const std::string log = JoinPath(folder, "log");
   RETURN_IF_ERROR(RemoveTree(fs, log));  // of an interrupted format, perhaps of another cluster
   RETURN_IF_ERROR(fs.CreateDir(log));
-  RETURN_IF_ERROR(fs.SyncDir(folder));
+  RETURN_IF_ERROR(MarkClosed(fs, folder));  // syncs the directory
   RETURN_IF_ERROR(make_log(log));
   return WriteFileAtomically(fs, IdentityPath(folder), Encode(identity));
 }

@@ -25,9 +25,10 @@ struct ProcessSecurity {
   // With a node's credentials, servers accept TLS as well as plain text on the same port.
   std::optional<security::Credentials> credentials;
   bool dials_tls = false;  // requires credentials
-  // False: plain text is accepted only from root and this process's user on this machine. Every
-  // accepted plain-text caller may call everything, except what needs a principal or a local caller.
-  bool accepts_anyone = true;
+  // Plain text is accepted only from root and this process's user on this machine, unless TrustAgent
+  // sets this for an open cluster of an earlier release. Every accepted plain-text caller may call
+  // everything, except what needs a principal or a local caller.
+  bool accepts_anyone = false;
   std::set<std::string> revoked;  // principal ids
   // Of the authorities in `credentials`, so that connections end with the trust in their authority.
   // Empty: only the handshake checks it.

@@ -31,7 +31,7 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.ChunkData/GetServerStatus", kAllRoles},
 
     {"/ballast.v1.ChunkServerControl/HeartbeatStream", kNodes},
-    {"/ballast.v1.ChunkServerControl/SendHeartbeat", kNodes},
+    {"/ballast.v1.ChunkServerControl/SendHeartbeat", kOperations},  // for the JSON gateway
     {"/ballast.v1.ChunkServerControl/FindStripe", kNodes},
 
     {"/ballast.v1.Cluster/GetAuthority", kNewcomers},
@@ -142,7 +142,7 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.ShardControl/Query", kAllRoles},
     {"/ballast.v1.ShardControl/Watch", kAllRoles},
     {"/ballast.v1.ShardControl/GetControllerStatus", kAllRoles},
-    {"/ballast.v1.ShardControl/RegisterChunkServer", kNodes},
+    {"/ballast.v1.ShardControl/RegisterChunkServer", kOperations},
     {"/ballast.v1.ShardControl/FinishMigrations", kNodes},
     {"/ballast.v1.ShardControl/Join", kOperations},
     {"/ballast.v1.ShardControl/SetServerState", kOperations},

@@ -10,7 +10,10 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/env/closed_marker.h"
+#include "common/rpc/dialing.h"
 #include "common/rpc/known_controllers.h"
+#include "common/rpc/own_address.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server_call.h"
@@ -19,6 +22,7 @@
 #include "common/security/rotation_steps.h"
 #include "common/security/wrong_clock.h"
 #include "common/types/error.h"
+#include "common/types/node_addresses.h"
 #include "common/types/shard_config.h"
 #include "protos/cluster_service.pb.h"
 
@@ -33,6 +37,10 @@ constexpr absl::Duration kRenewalAgeMax = absl::Hours(24 * 30);
 constexpr absl::Duration kEarlyRenewalInterval = absl::Minutes(10);
 // An open cluster has a sealing key only if it grew out of a single-machine store.
 constexpr uint64_t kPollsPerOpenKeySearch = 10;
+constexpr char kNoCredentialsText[] =
+    "the cluster admits this server only with a certificate; run 'ballast credentials --role node "
+    "--out DIR' on a shard controller's machine, and start it with --credentials DIR. The first "
+    "controllers use the directories that 'shardctl format' wrote for them";
 
 bool IsRefusal(const absl::Status& status) {
   return absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status);
@@ -61,14 +69,13 @@ std::set<uint64_t> AuthorityIdsOf(const security::Credentials& credentials) {
 
 }  // namespace
 
-TrustAgent::TrustAgent(std::unique_ptr<security::SecurityStore> store, bool local_only)
-    : store_(std::move(store)), local_only_(local_only) {}
+TrustAgent::TrustAgent(FileSystem& fs, std::unique_ptr<security::SecurityStore> store)
+    : fs_(fs), store_(std::move(store)) {}
 
 TrustAgent::~TrustAgent() { Stop(); }
 
 absl::StatusOr<std::unique_ptr<TrustAgent>> TrustAgent::Open(FileSystem& fs,
-                                                             std::vector<std::string> directories,
-                                                             bool local_only) {
+                                                             std::vector<std::string> directories) {
   ASSIGN_OR_RETURN(auto store, security::SecurityStore::Open(fs, std::move(directories)));
   const StoredSecurity stored = store->Get();
   if (stored.locked_out) return absl::InvalidArgumentError(kLockedOutText);
@@ -79,33 +86,51 @@ absl::StatusOr<std::unique_ptr<TrustAgent>> TrustAgent::Open(FileSystem& fs,
     if (!current.ok()) LogError("trust.certificate_unusable", {{"error", current.message()}});
   }
   RememberControllers(stored.cluster_id, stored.controllers);
-  auto agent = std::unique_ptr<TrustAgent>(new TrustAgent(std::move(store), local_only));
+  auto agent = std::unique_ptr<TrustAgent>(new TrustAgent(fs, std::move(store)));
   agent->Apply();
   return agent;
 }
 
 absl::StatusOr<std::unique_ptr<TrustAgent>> TrustAgent::OpenForServer(
     FileSystem& fs, const std::string& folder, const std::string& credentials) {
+  std::vector<std::string> directories;
   if (!credentials.empty()) {
     RETURN_IF_ERROR(security::ReadCredentials(fs, credentials).status());
-    return Open(fs, {credentials}, /*local_only=*/false);
+    directories = {credentials};
+  } else if (!folder.empty()) {
+    // On a disk of ballastd, the services share one directory.
+    const std::string shared =
+        JoinPath(folder, absl::StrCat("../", security::kSecurityDirectoryName));
+    if (fs.Exists(JoinPath(folder, "../mirror")).value_or(false) &&
+        fs.Exists(shared).value_or(false)) {
+      directories = {shared};
+    } else if (fs.List(folder).ok()) {  // otherwise the server reports what is wrong with it
+      directories = {JoinPath(folder, security::kSecurityDirectoryName)};
+    }
   }
-  if (folder.empty()) return Open(fs, {}, /*local_only=*/false);
-  // On a disk of ballastd, the services share one directory.
-  const std::string shared =
-      JoinPath(folder, absl::StrCat("../", security::kSecurityDirectoryName));
-  const bool on_disk =
-      fs.Exists(JoinPath(folder, "../mirror")).value_or(false) && fs.Exists(shared).value_or(false);
-  if (!on_disk && !fs.List(folder).ok()) {
-    return Open(fs, {}, /*local_only=*/false);  // the server reports what is wrong with it
-  }
-  return Open(fs, {on_disk ? shared : JoinPath(folder, security::kSecurityDirectoryName)},
-              /*local_only=*/false);
+  ASSIGN_OR_RETURN(auto agent, Open(fs, std::move(directories)));
+  agent->folder_ = folder;
+  if (!folder.empty() && !IsMarkedClosed(fs, folder)) agent->StayOpen();
+  return agent;
 }
 
-void TrustAgent::SetLocalOnly(bool local_only) {
-  local_only_ = local_only;
+void TrustAgent::StayOpen() {
+  open_ = true;
   Apply();
+}
+
+// The marker keeps the server closed if it is started without its credentials.
+void TrustAgent::Close() {
+  if (open_.exchange(false) && !folder_.empty()) MarkClosed(fs_, folder_).IgnoreError();
+}
+
+// A new server of an open cluster must be reached by those on other machines, which have no certificates.
+void TrustAgent::FollowOpenCluster() {
+  if (open_ || absl::c_all_of(cluster_.controllers, IsLoopbackAddress)) return;
+  const auto cluster = controller_->GetCluster();
+  if (!cluster.ok() || !cluster->accepts_anyone()) return;
+  open_ = true;
+  if (!folder_.empty()) fs_.Remove(JoinPath(folder_, kClosedMarker)).IgnoreError();
 }
 
 void TrustAgent::Apply() {
@@ -113,7 +138,7 @@ void TrustAgent::Apply() {
   ProcessSecurity security;
   if (stored.has_certificate()) security.credentials = stored.credentials;
   security.dials_tls = stored.has_certificate() && stored.mode >= v1::SECURITY_MODE_ENCRYPTING;
-  security.accepts_anyone = !local_only_ && stored.mode < v1::SECURITY_MODE_ENFORCED;
+  security.accepts_anyone = open_ && stored.mode < v1::SECURITY_MODE_ENFORCED;
   security.revoked = stored.revoked;
   if (stored.has_certificate()) security::AcceptExpiredNodesExcept(stored.revoked);
   const ProcessSecurity before = GetProcessSecurity();
@@ -179,6 +204,12 @@ absl::Status TrustAgent::Poll() {
                                              trust->controllers().end());
   for (const std::string& address : controllers) RETURN_IF_ERROR(ValidateAddress(address));
   RememberControllers(cluster_.id, controllers);
+  if (trust->mode() == v1::SECURITY_MODE_ENFORCED) {
+    Close();
+  } else if (!was_admitted_) {
+    FollowOpenCluster();
+  }
+  was_admitted_ = true;
 
   if (!trust->offered_sealing_key().empty() || !trust->sealed_authority_key().empty()) {
     RETURN_IF_ERROR(store_->Update(
@@ -195,7 +226,7 @@ absl::Status TrustAgent::Poll() {
   }
   if (secured && !store_->Get().has_certificate()) {
     // The key comes first: a controller that accepts TLS can then issue certificates if it leads.
-    RETURN_IF_ERROR(lacks_key() ? status : Enroll());
+    RETURN_IF_ERROR(lacks_key() ? status : Enroll(*controller_));
     if (lacks_key()) return absl::NotFoundError("no controller has the cluster's sealing key");
   }
   const bool as_configured = absl::c_is_permutation(controllers, cluster_.controllers);
@@ -285,8 +316,42 @@ absl::Status TrustAgent::OnRefused(const absl::Status& refusal) {
     // The conversion was finished while this process was away.
     return store_->UpdateAnyway(
         [](StoredSecurity& stored) { stored.mode = v1::SECURITY_MODE_ENCRYPTING; });
+  } else if (!before.has_certificate()) {
+    Close();
+    if (folder_.empty()) return refusal;
+    absl::Status enrolled = EnrollAtOwnMachine();
+    if (absl::IsInvalidArgument(enrolled) && !was_admitted_ && cluster_.on_locked_out) {
+      std::exchange(cluster_.on_locked_out, nullptr)(enrolled);
+    }
+    return enrolled;
   }
   return refusal;
+}
+
+// A controller takes root and its own user on its machine for administrators, wherever the leader is.
+// INVALID_ARGUMENT: there is no such controller.
+absl::Status TrustAgent::EnrollAtOwnMachine() {
+  absl::Status failure = absl::InvalidArgumentError(kNoCredentialsText);
+  for (const std::string& address : cluster_.controllers) {
+    if (!IsOwnHost(address)) continue;
+    const auto local = CallServer<v1::GetLocalCredentialsResponse>(
+        *channels_->Get(address), cluster_.id, v1::GetLocalCredentialsRequest(), kTrustCallTimeout);
+    if (IsRetryable(local.status())) failure = local.status();
+    if (!local.ok()) continue;
+    const security::Credentials administrator = {local->authority(), local->certificate(),
+                                                 local->key()};
+    ShardctlClient controller({.addresses = cluster_.controllers,
+                               .cluster_id = cluster_.id,
+                               .total_timeout = kTrustCallTimeout,
+                               .dial = [&administrator](const std::string& other) {
+                                 return DialAs(other, administrator, ControlChannelArguments());
+                               }});
+    RETURN_IF_ERROR(Enroll(controller));
+    Wake();
+    return store_->UpdateAnyway(
+        [](StoredSecurity& stored) { stored.mode = v1::SECURITY_MODE_ENFORCED; });
+  }
+  return failure;
 }
 
 absl::Status TrustAgent::AskWhetherRevoked() {
@@ -310,13 +375,13 @@ absl::Status TrustAgent::NoteFailure(const absl::Status& status) {
   return absl::InvalidArgumentError(kLockedOutText);
 }
 
-absl::Status TrustAgent::Enroll() {
+absl::Status TrustAgent::Enroll(ShardctlClient& controller) {
   v1::IssueCertificateRequest request;
   ASSIGN_OR_RETURN(*request.mutable_public_key(), store_->EnsureKey());
   request.set_role(RoleName(Role::kNode));
   request.set_name(cluster_.name);
   request.set_with_administrator(cluster_.hosts_controller);
-  ASSIGN_OR_RETURN(const auto issued, controller_->Call<v1::IssueCertificateResponse>(request));
+  ASSIGN_OR_RETURN(const auto issued, controller.Call<v1::IssueCertificateResponse>(request));
   RETURN_IF_ERROR(StoreCertificates(*store_, cluster_.id, issued.certificates()));
   LogInfo("trust.enrolled", {{"principal", issued.principal().id()}});
   return absl::OkStatus();

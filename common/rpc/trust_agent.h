@@ -25,6 +25,9 @@ class ShardctlClient;
 // they say and passes it to SetProcessSecurity. It obtains a certificate while the cluster is being
 // secured, renews it, and follows rotations of the cluster's keys. One per process.
 //
+// A process is closed to other users and machines that have no certificate. The only exception is a
+// cluster that an earlier release left open, until it is secured; this class alone makes it.
+//
 // The mode never falls and revocations are never forgotten, so old controller state (a restored
 // backup) cannot reopen a server. Thread-safe, except for Start and Stop.
 class TrustAgent {
@@ -34,26 +37,28 @@ class TrustAgent {
     std::vector<std::string> controllers;
     std::string name;               // of this process, for `ballast credentials list`
     bool hosts_controller = false;  // it then keeps the sealing key and a local administrator
-    // Called once, on the agent's thread, when this process's certificate has been revoked.
+    // Called once, on the agent's thread, when this process's certificate has been revoked, or when a
+    // separate program needs one and cannot obtain it.
     std::function<void(const absl::Status&)> on_locked_out = nullptr;
     // Of a controller: shardctl::Server::LogIsBehind. Called on the agent's thread.
     std::function<bool(const v1::GetTrustResponse&)> log_is_behind = nullptr;
     uint32_t controller_node_id = 0;  // with hosts_controller
   };
 
-  // Applies the stored state. With `local_only`, other users and machines need a certificate in
-  // every mode. INVALID_ARGUMENT: the credentials were revoked. Other errors: SecurityStore's.
+  // Applies the stored state. INVALID_ARGUMENT: the credentials were revoked. Other errors:
+  // SecurityStore's.
   static absl::StatusOr<std::unique_ptr<TrustAgent>> Open(FileSystem& fs,
-                                                          std::vector<std::string> directories,
-                                                          bool local_only);
-  // For a separate program with the data directory `folder`. `credentials`, if not empty, is the
-  // directory to use, and must hold a certificate.
+                                                          std::vector<std::string> directories);
+  // For a separate program with the data directory `folder`, which stays open unless it is marked
+  // (closed_marker.h). `credentials`, if not empty, is the directory to use, and must hold a certificate.
   static absl::StatusOr<std::unique_ptr<TrustAgent>> OpenForServer(FileSystem& fs,
                                                                    const std::string& folder,
                                                                    const std::string& credentials);
   ~TrustAgent();
 
-  void SetLocalOnly(bool local_only);
+  // Accepts plain text from anyone until the cluster is secured. Requires: it is an open cluster of an
+  // earlier release.
+  void StayOpen();
   // Asks each remembered controller once. Voters that return after a recovery elsewhere could elect a
   // leader among themselves, which knows of no revocation. Errors: NoteFailure's.
   absl::Status AskWhetherRevoked();
@@ -71,13 +76,16 @@ class TrustAgent {
   void Wake();
 
  private:
-  TrustAgent(std::unique_ptr<security::SecurityStore> store, bool local_only);
+  TrustAgent(FileSystem& fs, std::unique_ptr<security::SecurityStore> store);
 
   void Apply();
   JobResult PollAndReport();
   absl::Status Poll();
   absl::Status OnRefused(const absl::Status& refusal);
-  absl::Status Enroll();
+  void Close();
+  void FollowOpenCluster();
+  absl::Status Enroll(ShardctlClient& controller);
+  absl::Status EnrollAtOwnMachine();
   absl::Status RenewIfDue();
   absl::Status FollowRotation(const v1::GetTrustResponse& trust);
   absl::Status SetReport(const std::string& rotation_id, v1::RotationPhase phase);
@@ -85,8 +93,10 @@ class TrustAgent {
   absl::Status Adopt(absl::FunctionRef<absl::Status(security::StoredSecurity&)> step);
   absl::Status FetchSealingKey(const std::vector<std::string>& controllers);
 
+  FileSystem& fs_;
   const std::unique_ptr<security::SecurityStore> store_;
-  std::atomic<bool> local_only_;
+  std::string folder_;  // of a separate program; otherwise empty
+  std::atomic<bool> open_ = false;
   std::atomic<uint64_t> version_ = 0;
 
   // Used by the job.
@@ -94,6 +104,7 @@ class TrustAgent {
   std::unique_ptr<ShardctlClient> controller_;
   std::unique_ptr<ChannelPool> channels_;
   uint64_t polls_ = 0;
+  bool was_admitted_ = false;  // a poll has succeeded
   SteadyTime next_early_renewal_;
   v1::RotationReport rotation_;  // the last order that was carried out
   std::string reported_;         // the last error that was logged

@@ -15,7 +15,7 @@ if(BALLAST_GRPC)
             methods/key_history.cc methods/key_restorer.cc methods/undelete.cc methods/undo.cc
             methods/maintenance.cc methods/master_groups.cc methods/members.cc methods/nodes.cc
             methods/pools.cc methods/protection.cc methods/rewind.cc methods/secure.cc methods/server_lookup.cc
-            methods/servers.cc methods/shards.cc methods/status.cc methods/webhooks.cc
+            methods/disk_erasure.cc methods/servers.cc methods/shards.cc methods/status.cc methods/webhooks.cc
             copy_checker.cc methods/bucket_status.cc methods/rotation.cc methods/snapshots.cc
             methods/all_nodes.cc methods/destination_features.cc
             methods/copies.cc methods/destinations.cc methods/replication.cc methods/replication_progress.cc

@@ -94,6 +94,7 @@ absl::StatusOr<int> Run(EndpointFlags& flags, const console::ConsoleFlags& conso
   if (trust == nullptr && !GetProcessSecurity().dials_tls) {
     ASSIGN_OR_RETURN(trust, TrustAgent::OpenForServer(PosixFileSystem(), "", ""));
   }
+  if (trust != nullptr && client->cluster().accepts_anyone()) trust->StayOpen();
   const auto start_trust = [&](const std::string& name) {
     trust->Start({.id = client->cluster().cluster_id(),
                   .controllers = cluster,
@@ -121,11 +122,10 @@ absl::StatusOr<int> Run(EndpointFlags& flags, const console::ConsoleFlags& conso
     endpoint->Stop(absl::ZeroDuration());
   };
   if (!grpc_address.empty()) {
-    // It would otherwise lend its rights to callers whom the cluster refuses.
-    if (!client->cluster().accepts_anyone() && GetProcessSecurity().accepts_anyone) {
+    // It would otherwise not learn which certificates the cluster refuses.
+    if (trust == nullptr && !client->cluster().accepts_anyone()) {
       return absl::InvalidArgumentError(
-          "--grpc-address needs --credentials with the role node, because this cluster does not "
-          "accept everyone");
+          "--grpc-address needs --credentials with the role node, because this cluster is secured");
     }
     ASSIGN_OR_RETURN(grpc_server, GrpcServer::Start(grpc_address, services.grpc_services()));
     LogInfo("s3gateway.grpc", {{"address", grpc_server->address()}});

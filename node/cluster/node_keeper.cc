@@ -78,6 +78,9 @@ absl::StatusOr<bool> NodeKeeper::Step() {
       (self_.admits_peers == nullptr || self_.admits_peers())) {
     return OpenToPeers();
   }
+  if (leads && self_.secures_itself && stored.mode < v1::SECURITY_MODE_ENFORCED) {
+    return AdvanceSecurityMode(stored.mode);
+  }
   if (!stored.has_certificate() || stored.mode < v1::SECURITY_MODE_ENCRYPTING) return false;
   closed_to_peers_ &= leads;
   if (leads && !closed_to_peers_ && self_.refuses_peers != nullptr && self_.refuses_peers())
@@ -99,18 +102,21 @@ absl::StatusOr<bool> NodeKeeper::Step() {
   return leads ? supervisor_.Step(self_.address) : false;
 }
 
-// These calls are an administrator's, which this process is in plain text on its own machine.
+// The call is an administrator's, which this process is in plain text on its own machine.
+absl::StatusOr<bool> NodeKeeper::AdvanceSecurityMode(uint32_t applied) {
+  v1::SetSecurityModeRequest request;
+  request.set_mode(static_cast<v1::SecurityMode>(applied + 1));
+  RETURN_IF_ERROR(CallServer<v1::SetSecurityModeResponse>(*client::MakeLocalChannel(self_.address),
+                                                          controller_.identity().cluster_id,
+                                                          request, kKeeperCallLimit)
+                      .status());
+  trust_.Wake();
+  return true;
+}
+
 absl::StatusOr<bool> NodeKeeper::OpenToPeers() {
-  const std::string cluster_id = controller_.identity().cluster_id;
-  const auto local = client::MakeLocalChannel(self_.address);
   if (const uint32_t applied = trust_.store().Get().mode; applied < v1::SECURITY_MODE_ENFORCED) {
-    v1::SetSecurityModeRequest request;
-    request.set_mode(static_cast<v1::SecurityMode>(applied + 1));
-    RETURN_IF_ERROR(
-        CallServer<v1::SetSecurityModeResponse>(*local, cluster_id, request, kKeeperCallLimit)
-            .status());
-    trust_.Wake();
-    return true;
+    return AdvanceSecurityMode(applied);
   }
   if (!announced_) RETURN_IF_ERROR(Announce());  // before others take this node's name
   announced_ = true;

@@ -31,6 +31,7 @@ class NodeKeeper {
     std::string address;
     std::string zone;  // empty: as the cluster has it
     bool adapts_replicas = true;
+    bool secures_itself = false;  // other machines reach it, so its leader secures the cluster
     std::string standing_secret;  // of --cluster-secret, stretched; empty: none
     // Until it returns true, a new cluster stays closed to its peers. Thread-safe; may be null.
     std::function<bool()> admits_peers = nullptr;
@@ -47,6 +48,7 @@ class NodeKeeper {
   JobResult SealKeys();
   // Returns whether the next step should follow soon.
   absl::StatusOr<bool> Step();
+  absl::StatusOr<bool> AdvanceSecurityMode(uint32_t applied);
   absl::StatusOr<bool> OpenToPeers();
   absl::Status SetStandingSecret(const std::string& secret);
   absl::Status Announce();

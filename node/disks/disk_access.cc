@@ -13,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/printable.h"
+#include "common/env/closed_marker.h"
 #include "common/env/file_system.h"
 #include "common/raft/member_folder.h"
 
@@ -32,9 +33,9 @@ bool HasType(const std::string& path, mode_t type) {
 
 // Any one of these shows that a directory is Ballast's, also if it is damaged or half made.
 bool IsOwnEntry(const std::string& directory, const std::string& name) {
-  const std::array<absl::string_view, 11> files = {
-      "identity", "lock",   "registry",    "fences",        "state",        "key.pem",
-      "cert.pem", "ca.pem", "sealing.key", kMirroredMarker, kDetachedMarker};
+  const std::array<absl::string_view, 12> files = {
+      "identity", "lock",   "registry",    "fences",        "state",         "key.pem",
+      "cert.pem", "ca.pem", "sealing.key", kMirroredMarker, kDetachedMarker, kClosedMarker};
   const std::string path = JoinPath(directory, name);
   if (name == "log") return HasType(JoinPath(path, "wal"), S_IFDIR) || EntriesOf(path).empty();
   if (name == "chunks" || name == "staging") return absl::EndsWith(directory, "/chunkserver");

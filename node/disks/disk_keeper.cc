@@ -260,6 +260,7 @@ JobResult DiskKeeper::Tick(client::Client& client) {
   ReportChanges();
   FailUnwritableDisk(client);
   StopServersIf(/*only_failed=*/true);
+  EraseRemovedDisks();
   RestartReturnedServers();
   if (++ticks_ >= scrubbed_at_ + kTicksPerScrub + scrub_rest_ticks_) {
     const SteadyTime begun = RealClock().SteadyNow();

@@ -108,6 +108,8 @@ class DiskKeeper : public OwnChunkServers {
   absl::Status StoreAddedDisks();
   SurvivorState::Wanted ListSurvivors(const backup::AddedDisks& added) const;
   void RefreshSurvivors(SurvivorState::Scope scope);
+  std::vector<SurveyedDisk> ListUnerasedDisks() const;
+  void EraseRemovedDisks();
   void RestartReturnedServers();
   std::map<std::string, ReturnWatch::Recognize> ListAwaitedDisks() const;
   void TakeBackReturnedDisks();
@@ -132,6 +134,8 @@ class DiskKeeper : public OwnChunkServers {
   Survey survey_ ABSL_GUARDED_BY(mu_);                 // kept up to date
   std::vector<Running> running_ ABSL_GUARDED_BY(mu_);  // parallel to survey_.disks
   std::map<std::string, uint64_t> metadata_devices_ ABSL_GUARDED_BY(mu_);  // by path
+  std::set<std::string> erased_
+      ABSL_GUARDED_BY(mu_);  // removed servers that have no keys left here
   Cluster cluster_ ABSL_GUARDED_BY(mu_);
   ShardctlClient* controller_ ABSL_GUARDED_BY(mu_) =
       nullptr;  // set while `maintenance_` accepts tasks

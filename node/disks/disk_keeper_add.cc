@@ -12,6 +12,7 @@
 #include "node/disks/disk_access.h"
 #include "node/disks/disk_entries.h"
 #include "node/disks/disk_keeper.h"
+#include "node/disks/key_erasure.h"
 #include "node/systemd/pending_mounts.h"
 
 namespace ballast::standalone {
@@ -239,6 +240,50 @@ absl::Status DiskKeeper::StoreAddedDisks() {
   return absl::FailedPreconditionError(
       "none of the disks that ballastd was started with works and has free space; restart it with "
       "all its disks");
+}
+
+std::vector<SurveyedDisk> DiskKeeper::ListUnerasedDisks() const {
+  absl::ReaderMutexLock lock(&mu_);
+  std::vector<SurveyedDisk> disks;
+  for (const SurveyedDisk& disk : survey_.disks) {
+    if (IsRemoved(survey_.registry, disk.server_id) && !erased_.contains(disk.server_id)) {
+      disks.push_back(disk);
+    }
+  }
+  return disks;
+}
+
+// A disk that returns gets the keys again, like any that lacks them.
+void DiskKeeper::EraseRemovedDisks() {
+  {
+    absl::MutexLock lock(&mu_);
+    std::erase_if(erased_, [this](const std::string& id) ABSL_NO_THREAD_SAFETY_ANALYSIS {
+      return !IsRemoved(survey_.registry, id);
+    });
+  }
+  for (const SurveyedDisk& disk : ListUnerasedDisks()) {
+    const auto is_here = [&](const auto& other) { return other.path == disk.path; };
+    const auto is_survivor = [](const NodeDisk& other) {
+      return other.metadata == NodeDisk::Metadata::kCurrent;
+    };
+    if (absl::c_any_of(Describe().disks, is_here) ||
+        absl::c_none_of(DescribeAll().disks, is_survivor)) {
+      continue;
+    }
+    const std::unique_ptr<FileSystem> fs = mirror_.MakeTimedView();
+    // The path may by now be an empty mount point, or lead to another disk.
+    const bool is_there = absl::c_any_of(mirror_.states(), is_here) && !mirror_.Hangs(disk.path) &&
+                          HoldsOneOfServers({disk.server_id})(*fs, disk.path);
+    const absl::Status erased = is_there ? EraseKeysAndBackups(*fs, disk.path) : absl::OkStatus();
+    if (!erased.ok()) {
+      if (std::exchange(logged_refusals_[disk.server_id], erased.ToString()) != erased.ToString()) {
+        LogWarning("ballastd.keys_not_erased", {{"disk", disk.path}, {"error", erased.message()}});
+      }
+      if (disk.problem.ok() || ReasonOf(disk.problem) == v1::REASON_UNKNOWN_SERVER) continue;
+    }
+    absl::MutexLock lock(&mu_);
+    erased_.insert(disk.server_id);
+  }
 }
 
 // The server of a removed disk ends by itself. It is started again after `ballast disk undrain`.

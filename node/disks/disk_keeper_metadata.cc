@@ -14,6 +14,11 @@ namespace ballast::standalone {
 
 NodeStorage DiskKeeper::DescribeAll() const {
   NodeStorage storage = Describe();
+  // `ballast disk remove` waits until these are gone from the list.
+  for (const SurveyedDisk& removed : ListUnerasedDisks()) {
+    const auto is_listed = [&](const NodeDisk& disk) { return disk.path == removed.path; };
+    if (absl::c_none_of(storage.disks, is_listed)) storage.disks.emplace_back().path = removed.path;
+  }
   const std::vector<mirror::DiskState> copies = mirror_.states();
   const std::vector<mirror::Place> places = mirror_.places();
   uint32_t staying = 0;

@@ -105,7 +105,7 @@ class Joiner {
     }
     if (IsCurrentNode() && !HasExpired()) {
       // While it was down, it may have been removed, or the cluster restored from before its join.
-      ASSIGN_OR_RETURN(const auto trust, TrustAgent::Open(fs_, Directories(), /*local_only=*/true));
+      ASSIGN_OR_RETURN(const auto trust, TrustAgent::Open(fs_, Directories()));
       if (trust->AskWhetherRevoked().ok()) {
         // A spent token may lead to the machines that a restore has left behind.
         if (!IsExcludedAt({token.addresses().begin(), token.addresses().end()},
@@ -230,9 +230,7 @@ class Joiner {
     return absl::OkStatus();
   }
 
-  absl::Status ApplyCredentials() {
-    return TrustAgent::Open(fs_, Directories(), /*local_only=*/true).status();
-  }
+  absl::Status ApplyCredentials() { return TrustAgent::Open(fs_, Directories()).status(); }
 
   // For a current node. OK without a change if this machine is that node.
   absl::Status JoinIfClone(const v1::JoinToken& token) {

@@ -12,12 +12,12 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/cli/disk_arguments.h"
-#include "common/env/directory_replacement.h"
 #include "common/mirror/layout.h"
 #include "common/mirror/restore_advice.h"
 #include "common/security/security_directory.h"
 #include "common/types/error.h"
 #include "node/disks/disk_entries.h"
+#include "node/disks/key_erasure.h"
 
 namespace ballast::standalone {
 namespace {
@@ -94,8 +94,7 @@ absl::StatusOr<std::vector<std::string>> ArrangeSecurityDirectories(
   if (!copied) return all;
   for (const std::string& path : leaving) {
     // The mirror reports a directory that cannot be written.
-    RemoveTree(fs, path).IgnoreError();
-    fs.SyncDir(ParentPath(path)).IgnoreError();
+    EraseTree(fs, path).IgnoreError();
   }
   return staying;
 }

@@ -68,9 +68,10 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   AddMemoryFlag(run, &options.memory_bytes);
   AddMetricsAddressFlag(run, &options.metrics_address);
   for (FlagSet* verb : {&format, &run}) {
-    verb->String("--credentials", &options.credentials,
-                 "Directory from 'ballast credentials --role node', for a server that is new to a "
-                 "secured cluster (default: FOLDER/security)");
+    verb->String(
+        "--credentials", &options.credentials,
+        "Directory from 'ballast credentials --role node', for a server that cannot obtain "
+        "them on its machine (default: FOLDER/security)");
   }
   options.verb = command_line.ParseOrExit(argc, argv) == "format" ? Options::Verb::kFormat
                                                                   : Options::Verb::kRun;

@@ -21,6 +21,7 @@
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/own_address.h"
 #include "common/rpc/patience.h"
+#include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/rpc/shardctl_watcher.h"
@@ -332,7 +333,10 @@ void Server::State::Register() {
   if (stopping_) {
     return;
   }
-  if (IsDefinite(registered.status()) && !IsRetryable(registered.status())) {
+  // The trust agent obtains a certificate, or ends the process.
+  const bool lacks_certificate =
+      absl::IsUnauthenticated(registered.status()) && !IsRevokedError(registered.status());
+  if (IsDefinite(registered.status()) && !IsRetryable(registered.status()) && !lacks_certificate) {
     Fail(registered.status());
     return;
   }

@@ -54,8 +54,8 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   run.Address("--advertise", &options.advertise,
               "HOST:PORT at which others reach this node (default: its address in the group)");
   run.String("--credentials", &options.credentials,
-             "Directory from 'ballast credentials --role node', for a server that is new to a "
-             "secured cluster (default: FOLDER/security)");
+             "Directory from 'ballast credentials --role node', for a server that cannot obtain "
+             "them on its machine (default: FOLDER/security)");
   run.Duration("--election-timeout", &options.election_timeout,
                "Time without contact with the leader before a new election; use the same value on "
                "all nodes, longer than a write to the slowest disk");

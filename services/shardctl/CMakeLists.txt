@@ -17,5 +17,5 @@ if(BALLAST_GRPC)
     SOURCES options.cc server.cc
     DEPS shardctl_service common_raft common_raft_backup_service common_raft_grpc common_routing common_cli
          common_metrics_log)
-  ballast_binary(shardctl SOURCES main.cc DEPS server_main grpc_lookups shardctl_server)
+  ballast_binary(shardctl SOURCES founding.cc main.cc DEPS server_main grpc_lookups shardctl_server)
 endif()

@@ -2,10 +2,14 @@
 #include <iostream>
 
 #include "common/base/log.h"
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/env/closed_marker.h"
 #include "common/env/file_system.h"
 #include "common/raft/stored_members.h"
+#include "common/types/node_addresses.h"
 #include "services/server_main.h"
+#include "services/shardctl/founding.h"
 #include "services/shardctl/options.h"
 #include "services/shardctl/server.h"
 
@@ -15,9 +19,31 @@ namespace {
 constexpr char kProgram[] = "shardctl";
 
 absl::Status RunFormat(const Options& options) {
-  ASSIGN_OR_RETURN(const std::string cluster_id, Format(PosixFileSystem(), options));
-  std::cout << cluster_id << std::endl;
+  FoundedCluster cluster;
+  if (FoundsSecuredCluster(options)) {
+    SetLogLevel(LogLevel::kError);
+    ASSIGN_OR_RETURN(cluster, FoundSecuredCluster(PosixFileSystem(), options));
+  } else {
+    ASSIGN_OR_RETURN(cluster.id, Format(PosixFileSystem(), options));
+  }
+  for (const std::string& directory : cluster.voter_credentials) {
+    std::cerr << "after formatting that voter, move " << PrintableText(directory)
+              << " to its FOLDER/security\n";
+  }
+  std::cout << cluster.id << std::endl;
   return absl::OkStatus();
+}
+
+// A spare knows no other controller, so no refusal would tell it.
+absl::Status CheckSpareIsReachable(const Options& options, TrustAgent& trust) {
+  const auto identity = ReadMemberIdentity(PosixFileSystem(), options.folder);
+  if (!identity.ok() || !identity->joined || IsLoopbackAddress(identity->address()) ||
+      trust.store().Get().has_certificate() || !IsMarkedClosed(PosixFileSystem(), options.folder)) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(
+      "a spare needs a certificate; run 'ballast credentials --role node --out DIR' on another "
+      "shard controller's machine, and start it with --credentials DIR");
 }
 
 // Its own address first: it knows the leader, and is the only one that a spare has.
@@ -36,6 +62,7 @@ std::vector<std::string> ControllersOf(const Server& server) {
 
 absl::StatusOr<RunningServer> Start(Options options, TrustAgent& trust,
                                     const ServerProcess::OnFailure& on_failure) {
+  RETURN_IF_ERROR(CheckSpareIsReachable(options, trust));
   options.security = &trust.store();
   ASSIGN_OR_RETURN(const std::shared_ptr<Server> server,
                    Server::Start(PosixFileSystem(), options, on_failure));

@@ -26,6 +26,9 @@ Options ParseOptionsOrExit(int argc, char** argv) {
                    "All 1, 3 or 5 controllers as NODE=HOST:PORT, separated by commas");
   format.Bool("--join", &options.join,
               "Format a spare for 'ballast member add'; --voters lists only this node");
+  format.String("--out", &options.out,
+                "Directory for the credentials of a new cluster's administrator, client and other "
+                "voters (default: only those of the voters, in FOLDER/credentials)");
   FlagSet& grow = command_line.Verb(
       "grow", "Expand a stopped single-node group to 3 or 5 nodes, keeping its data");
   grow.String("--folder", &options.folder, "Directory initialized by 'format'").Required();
@@ -44,8 +47,8 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   run.Address("--advertise", &options.advertise,
               "HOST:PORT at which others reach this node (default: its address in the group)");
   run.String("--credentials", &options.credentials,
-             "Directory from 'ballast credentials --role node', for a server that is new to a "
-             "secured cluster (default: FOLDER/security)");
+             "Directory from 'ballast credentials --role node', for a server that cannot obtain "
+             "them on its machine (default: FOLDER/security)");
   run.Duration("--election-timeout", &options.election_timeout,
                "Time without contact with the leader before a new election; use the same value on "
                "all nodes, longer than a write to the slowest disk");

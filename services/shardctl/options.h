@@ -33,6 +33,7 @@ struct Options {
   std::vector<std::string> voters = {"1=127.0.0.1:7400"};
   // Format a spare, which is no member until a leader adds it. `voters` has only this node.
   bool join = false;
+  std::string out;  // for the credentials of a new cluster (founding.h)
 
   // run
   // The address that this process gives to others. Empty: its address in the membership.

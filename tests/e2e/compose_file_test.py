@@ -113,7 +113,7 @@ class ComposeFileTest(unittest.TestCase):
                 known = help_text(program, "format") + help_text(program, "run")
             for variable, value in service["environment"].items():
                 self.assertIsInstance(value, str, f"{variable}: quote it")
-                in_entry = f"${{{variable}:-" in entry
+                in_entry = f"${{{variable}:-" in entry or variable == "MINIO_KMS_SECRET_KEY"
                 self.assertTrue(f"(Env:{variable})" in known or in_entry, f"{name}: {variable}")
 
     def test_required_flags_of_run_are_given(self):
@@ -143,8 +143,20 @@ class ComposeFileTest(unittest.TestCase):
 
     def test_every_server_has_a_volume_of_its_own(self):
         for name, service in self.servers.items():
-            self.assertEqual(service["volumes"], [f"{name}:/data"])
-        self.assertEqual(sorted(self.file["volumes"]), sorted(self.servers))
+            self.assertEqual(service["volumes"][0], f"{name}:/data")
+        self.assertCountEqual([name for name in self.file["volumes"] if not name.endswith("credentials")],
+                              [*self.servers, "s3gateway"])
+
+    def test_every_service_has_the_credentials_of_its_cluster(self):
+        for name, service in self.services.items():
+            prefix = "replicated-" if service.get("profiles") == ["replicated"] else ""
+            writes = kind(name) == "shardctl" or name in self.clients
+            wanted = [f"{prefix}credentials:/credentials{'' if writes else ':ro'}"]
+            if name in ("shardctl", "shardctl-a", *self.clients):
+                wanted.append(f"{prefix}client-credentials:/credentials/client")
+            self.assertEqual([volume for volume in service["volumes"] if "credentials" in volume], wanted, name)
+            self.assertLessEqual({volume.split(":")[0] for volume in wanted}, set(self.file["volumes"]))
+        self.assertIn("-m 700 /data /credentials /credentials/client", read("Dockerfile"))
 
     def test_all_wait_for_their_shard_controllers(self):
         for name, service in self.services.items():
@@ -285,7 +297,7 @@ class EntryPointTest(unittest.TestCase):
         return subprocess.run(
             [TOP / "docker/entrypoint.sh", *arguments], text=True, capture_output=True, timeout=60,
             env={"PATH": f"{BINARIES}:/usr/bin:/bin", "BALLAST_DATA": str(self.scratch),
-                 **environment}, check=False)
+                 "BALLAST_CREDENTIALS_VOLUME": str(self.scratch / "credentials"), **environment}, check=False)
 
     @unittest.skipUnless(shutil.which("shellcheck"), "shellcheck is not installed")
     def test_shellcheck_finds_nothing(self):
@@ -307,6 +319,21 @@ class EntryPointTest(unittest.TestCase):
         again = self.run_entry("shardctl", **wrong)
         self.assertNotIn("formatted", again.stderr)
         self.assertEqual((self.scratch / "shardctl/identity").read_bytes(), identity)
+
+    def test_a_cluster_is_created_again_only_if_that_was_interrupted(self):
+        wrong = {"BALLAST_SHARDCTL_LISTEN": "203.0.113.1:1"}  # so that run ends by itself
+        shared = self.scratch / "credentials"
+        shared.mkdir()
+        self.run_entry("shardctl", **wrong)
+        first = (shared / "client/ca.pem").read_text()
+        (shared / "cluster").unlink()
+        (self.scratch / "founding").touch()
+        self.assertIn("formatted cluster", self.run_entry("shardctl", **wrong).stderr)
+        second = (self.scratch / "shardctl/security/ca.pem").read_text()
+        self.assertNotEqual(second, first)
+        shutil.rmtree(self.scratch / "shardctl")
+        self.assertIn("bring its volume back", self.run_entry("shardctl", **wrong).stderr)
+        self.assertEqual([(shared / role / "ca.pem").read_text() for role in ("administrator", "client")], [second] * 2)
 
     def test_a_folder_of_something_else_is_left_alone(self):
         folder = self.scratch / "shardctl"

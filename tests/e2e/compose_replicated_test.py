@@ -32,6 +32,7 @@ class ReplicatedTest(unittest.TestCase):
         cls.addClassCleanup(shutil.rmtree, cls.scratch)
         cls.processes = {}
         cls.addClassCleanup(cls.end_all)
+        (cls.scratch / "credentials").mkdir()
         cls.client = cls.environment("replicated")
         cls.start_with_dependencies("replicated")
 
@@ -54,6 +55,7 @@ class ReplicatedTest(unittest.TestCase):
                 value = value.replace("0.0.0.0", cls.hosts[name])
             values[variable] = re.sub(r"[a-z]+-[a-z](?=:\d)", lambda m: cls.hosts[m[0]], value)
         return {"PATH": f"{BINARIES}:/usr/bin:/bin", "BALLAST_DATA": str(cls.scratch / name),
+                "BALLAST_CREDENTIALS_VOLUME": str(cls.scratch / "credentials"),
                 "XDG_CACHE_HOME": str(cls.scratch), **values}
 
     @classmethod
@@ -89,8 +91,8 @@ class ReplicatedTest(unittest.TestCase):
         shutil.rmtree(self.scratch / name)
 
     def ballast(self, *arguments, check=True, **options):
-        return subprocess.run([BINARIES / "ballast", *arguments], env=self.client, check=check,
-                              capture_output=True, timeout=600, **options)
+        return subprocess.run([TOP / "docker/entrypoint.sh", "ballast", *arguments], env=self.client,
+                              check=check, capture_output=True, timeout=600, **options)
 
     def status(self):
         return json.loads(self.ballast("--json", "status", check=False).stdout)

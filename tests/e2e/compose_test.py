@@ -105,8 +105,8 @@ class SeparateProgramsTest(ComposeCase):
         poll_until(lambda: self.alive() == 4, HEALTHY_SECONDS, "chunk servers are not alive")
 
     def alive(self):
-        done = self.engine.docker("exec", self.container("master1"), "ballast", "--cluster",
-                                  "shardctl:7400", "--json", "servers", check=False)
+        done = self.engine.docker("exec", self.container("shardctl"), "ballast", "--cluster",
+                                  "127.0.0.1:7400", "--json", "servers", check=False)
         servers = json.loads(done.stdout) if done.returncode == 0 else []
         return sum(server["liveness"] == "alive" for server in servers)
 
@@ -142,9 +142,11 @@ class SeparateProgramsTest(ComposeCase):
 
     def test_a_container_outside_joins_the_network(self):
         self.put("shared", b"with others")
-        done = self.engine.docker("run", "--rm", "--network", f"{self.project}_default", IMAGE,
-                                  "ballast", "--cluster", "shardctl:7400", "get", "shared", "-")
-        self.assertEqual(done.stdout, "with others")
+        run = ("run", "--rm", "--network", f"{self.project}_default")
+        get = (IMAGE, "ballast", "--cluster", "shardctl:7400", "get", "shared", "-")
+        volume = f"--volume={self.project}_client-credentials:/credentials/client:ro"
+        self.assertEqual(self.engine.docker(*run, volume, *get).stdout, "with others")
+        self.assertIn("certificate", self.engine.docker(*run, *get, check=False).stderr)
 
     def test_crashed_servers_are_started_again_by_the_engine(self):
         self.put("before", b"the crash")

@@ -97,7 +97,8 @@ class Network:
 
 
 class HostCluster(Cluster):
-    """Each process gets a host of `network`; without one, ports of this machine."""
+    """Each process gets a host of `network`; without one, ports of this machine. On hosts, each has its credentials in
+    FOLDER/credentials/NAME, where they outlive its disk."""
 
     def __init__(self, folder, network):
         super().__init__(folder, die_with_parent=network is None)
@@ -105,6 +106,28 @@ class HostCluster(Cluster):
 
     def host(self, name):
         return self.address(name).rsplit(":", 1)[0]
+
+    def environment(self):
+        credentials = {"BALLAST_CREDENTIALS": str(self._credentials("administrator"))} if self.network else {}
+        return {**super().environment(), **credentials}
+
+    def start_process(self, name, **environment):
+        if self.network and not self._credentials(name).exists():
+            if name.startswith("shardctl"):
+                node = name.removeprefix("shardctl")
+                shutil.move(self.path(name) / "security" if node in ("", "1") else self._credentials(f"shardctl-{node}"),
+                            self._credentials(name))
+            else:
+                self.ballast("--timeout=3m", "credentials", "--role", "node", "--name", name,
+                             "--out", self._credentials(name))
+        super().start_process(name, **environment)
+
+    def _credentials(self, name):
+        return self.folder / "credentials" / name
+
+    def _run_format(self, binary, *arguments):
+        founds = self.network and binary == "shardctl" and not self.state["cluster_id"]
+        return super()._run_format(binary, *arguments, *(["--out", self.folder / "credentials"] if founds else []))
 
     def _next_address(self, kind):
         if not self.network:
@@ -116,4 +139,4 @@ class HostCluster(Cluster):
         if not self.network:
             return command
         return ["nsenter", f"--net=/run/netns/{self.host(name)}", "--",
-                "setpriv", "--pdeathsig", "KILL", "--", *command]
+                "setpriv", "--pdeathsig", "KILL", "--", *command, "--credentials", self._credentials(name)]

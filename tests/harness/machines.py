@@ -6,8 +6,10 @@ import functools
 import http.client
 import json
 import re
+import shutil
 import signal
 import subprocess
+import uuid
 from pathlib import Path
 from typing import Any
 
@@ -197,13 +199,14 @@ def has_settled_groups(master_groups: Any, count: int) -> bool:
     return bool(master_groups.get("settled")) and len(master_groups["groups"]) == count
 
 
-def start_separate_programs(machines: list[Machine]) -> None:
-    """An open cluster with a shardctl, a master and a chunkserver on each machine, and no S3 endpoint."""
+def start_separate_programs(machines: list[Machine], left_open: bool = False) -> None:
+    """A cluster with a shardctl, a master and a chunkserver on each machine, and no S3 endpoint. With `left_open`, its
+    directories are like those of an earlier release, which needs several machines."""
     def voters(port: int) -> str:
         return ",".join(f"{node}={machine.host}:{port}" for node, machine in enumerate(machines, 1))
 
     controllers = ",".join(machine.address for machine in machines)
-    cluster_id: list[str] = []
+    cluster_id = ["--cluster-id", str(uuid.uuid4())] if left_open else []
     for node, machine in enumerate(machines, 1):
         machine.environment["BALLAST_CLUSTER"] = controllers
         created = machine.output("shardctl", "format", "--folder", machine.disks[0] / "shardctl", *cluster_id,
@@ -212,10 +215,22 @@ def start_separate_programs(machines: list[Machine]) -> None:
         machine.output("master", "format", "--folder", machine.disks[0] / "master", *cluster_id,
                        "--node-id", str(node), "--voters", voters(7500))
         machine.output("chunkserver", "format", "--folder", machine.disks[0] / "chunkserver", *cluster_id)
+        if left_open:
+            leave_open(machine)
+        elif node > 1:
+            shutil.move(machines[0].disks[0] / f"shardctl/credentials/shardctl-{node}",
+                        machine.disks[0] / "shardctl/security")
         run_separate_programs(machine)
     machines[0].output("ballast", "group", "join", "1", *voters(7500).split(","))
     poll_until(lambda: [server["liveness"] for server in machines[0].query("servers")] == ["alive"] * len(machines),
                TIMEOUT_SECONDS, "all chunk servers are alive")
+
+
+def leave_open(machine: Machine) -> None:
+    """Makes its directories look like those of an earlier release."""
+    for disk in machine.disks:
+        for marker in disk.glob("*/closed"):
+            marker.unlink()
 
 
 def run_separate_programs(machine: Machine) -> None:

@@ -63,7 +63,8 @@ class Conversion {
     RETURN_IF_ERROR(Advance(v1::SECURITY_MODE_ENCRYPTING));
     if (options_.stop() == api::SecureRequest::STOP_PREPARED) return absl::OkStatus();
     RETURN_IF_ERROR(Advance(v1::SECURITY_MODE_ENFORCED));
-    return SealSecrets(call_);
+    // Its masters may be waiting for the credentials that can now be issued.
+    return is_private_ && !has_master_ ? absl::OkStatus() : SealSecrets(call_);
   }
 
  private:
@@ -86,6 +87,9 @@ class Conversion {
       silent.push_back(address);
       return true;
     });
+    for (const v1::GroupInfo& group : current.configuration().groups()) {
+      for (const auto& master : group.masters()) has_master_ |= servers_.contains(master.address());
+    }
     // The failed disks of a ballastd need no certificate of their own.
     if (silent.empty() || options_.force() || is_private_) return absl::OkStatus();
     return absl::FailedPreconditionError(absl::StrCat(
@@ -132,7 +136,8 @@ class Conversion {
   Call& call_;
   const api::SecureRequest& options_;
   const std::string cluster_id_;
-  const bool is_private_;  // a single-machine ballastd, which nobody else can reach
+  const bool is_private_;  // it admits only the users of its one machine
+  bool has_master_ = false;
   std::vector<std::string> controllers_;
   std::set<std::string> servers_;  // not yet known to accept TLS
 };
@@ -160,8 +165,13 @@ absl::StatusOr<api::IssueCredentialsResponse> IssueCredentials(
   const std::optional<Role> role = ParseRole(wanted.role());
   if (!role.has_value()) return InvalidArgument("'role' must be client, node or administrator");
   ASSIGN_OR_RETURN(const v1::GetTrustResponse trust, GetTrust(call));
-  if (trust.mode() == v1::SECURITY_MODE_OPEN)
-    return absl::FailedPreconditionError("the cluster is not secured; run 'ballast secure' first");
+  if (trust.mode() == v1::SECURITY_MODE_OPEN) {
+    if (call.client.cluster().accepts_anyone()) {
+      return absl::FailedPreconditionError(
+          "the cluster is not secured; run 'ballast secure' first");
+    }
+    RETURN_IF_ERROR(SecureCluster(call, api::SecureRequest()));
+  }
   v1::IssueCertificateRequest request;
   request.set_public_key(wanted.public_key());
   request.set_role(wanted.role());

@@ -25,6 +25,7 @@
 #include "common/types/metadata_disks.h"
 #include "common/types/retained.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/disk_erasure.h"
 #include "gateway/admin/methods/identity_plan.h"
 #include "gateway/admin/methods/server_lookup.h"
 #include "gateway/admin/views.h"
@@ -180,7 +181,7 @@ absl::Status RemoveServers(Call& call, const api::RemoveServersRequest& request,
     RETURN_IF_ERROR(SetServerState(call, server.server_id(), v1::SERVER_STATE_REMOVED).status());
     RETURN_IF_ERROR(stream(removed));
   }
-  return absl::OkStatus();
+  return AwaitKeysErased(call, status, servers);
 }
 
 absl::StatusOr<api::ChangedServers> SetStates(

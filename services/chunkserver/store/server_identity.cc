@@ -12,6 +12,7 @@
 #include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
+#include "common/env/closed_marker.h"
 #include "common/types/error.h"
 #include "services/chunkserver/store/change_markers.h"
 #include "services/chunkserver/store/chunk_store.h"
@@ -75,7 +76,7 @@ absl::Status CheckFormattable(FileSystem& fs, const std::string& folder) {
     if (name == "identity") {
       return absl::AlreadyExistsError(absl::StrCat(folder, " is already formatted"));
     }
-    if (std::find(kOwn.begin(), kOwn.end(), name) == kOwn.end() &&
+    if (std::find(kOwn.begin(), kOwn.end(), name) == kOwn.end() && name != kClosedMarker &&
         !absl::StartsWith(name, "identity.")) {
       return absl::FailedPreconditionError(
           absl::StrCat(folder, " is not empty: it contains ", name));
@@ -114,7 +115,7 @@ absl::Status FormatFolder(FileSystem& fs, const std::string& folder, absl::strin
   RETURN_IF_ERROR(fs.CreateDir(layout.QuarantineFolder()));
   RETURN_IF_ERROR(WriteFileAtomically(fs, EpochPath(folder), EpochContent(0)));
   RETURN_IF_ERROR(WriteFileAtomically(fs, FencesPath(folder), FenceTable().Encode()));
-  RETURN_IF_ERROR(fs.SyncDir(folder));
+  RETURN_IF_ERROR(MarkClosed(fs, folder));  // syncs the directory
   return WriteFileAtomically(fs, IdentityPath(folder),
                              SealText(absl::StrCat(IdentityTitle(1), "server_id ", server_id,
                                                    "\ncluster_id ", cluster_id, "\n")));

@@ -37,7 +37,8 @@ class ComposeTest(MachinesCase):
         """As in Docker, a service's name resolves only after its container has started."""
         self.running[machine.name] = machine.host
         publish(self.running)
-        environment = {name: re.sub(r"\$\{(\w+)[^}]*\}", lambda match: {**self.DOT_ENV, **overrides}[match[1]], value)
+        variables = {"MINIO_KMS_SECRET_KEY": "", **self.DOT_ENV, **overrides}
+        environment = {name: re.sub(r"\$\{(\w+)[^}]*\}", lambda match: variables[match[1]], value)
                        for name, value in self.SERVICES[machine.name]["environment"].items()}
         machine.spawn("ballastd", ENTRY_POINT, "ballastd", env={**environment, "BALLAST_DATA": str(machine.disks[0])})
 

@@ -369,7 +369,7 @@ class SeparateProgramsTest(RotationCase):
 
     def test_gateways_and_the_credentials_of_the_command_follow(self):
         a, b, c, edge, operator = (self.machine(name) for name in ("a", "b", "c", "edge", "operator"))
-        start_separate_programs([a, b, c])
+        start_separate_programs([a, b, c], left_open=True)
         for machine in (edge, operator):
             machine.environment["BALLAST_CLUSTER"] = a.environment["BALLAST_CLUSTER"]
         operator.output("ballast", "key", "create", "--id", ACCESS_KEY, "--secret", SECRET_KEY)

@@ -5,7 +5,7 @@ import datetime
 import subprocess
 
 import machines_case
-from machines import run_separate_programs, start_s3gateway, start_separate_programs
+from machines import leave_open, run_separate_programs, start_s3gateway, start_separate_programs
 from machines_case import FOUNDER, MachinesCase
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client
 
@@ -16,11 +16,28 @@ def expiry(certificate):
     return datetime.datetime.strptime(text.strip(), "notAfter=%b %d %H:%M:%S %Y GMT")
 
 
+def crc32c(data):
+    value = 0xFFFFFFFF
+    for byte in data:
+        value ^= byte
+        for _ in range(8):
+            value = value >> 1 ^ 0x82F63B78 * (value & 1)
+    return value ^ 0xFFFFFFFF
+
+
+def move_as_an_earlier_release(machine):
+    """Gives its stopped ballastd the machine's address, without securing it."""
+    identity = machine.disks[0] / "shardctl/identity"
+    body = identity.read_text().rsplit("crc32c ", 1)[0].replace("127.0.0.1", machine.host)
+    identity.write_text(f"{body}crc32c {crc32c(body.encode()):08x}\n")
+    leave_open(machine)
+
+
 class SeparateProgramsTest(MachinesCase):
 
-    def test_1_an_open_cluster_serves_anyone_and_warns(self):
+    def test_1_an_open_cluster_serves_anyone_and_fails_the_check(self):
         a, b, c = (self.machine(name) for name in "abc")
-        start_separate_programs([a, b, c])
+        start_separate_programs([a, b, c], left_open=True)
         operator = self.machine("operator")
         operator.environment["BALLAST_CLUSTER"] = a.address
         operator.output("ballast", "key", "create", "--id", ACCESS_KEY, "--secret", SECRET_KEY)
@@ -30,6 +47,8 @@ class SeparateProgramsTest(MachinesCase):
         self.load.add(a, b)
         self.load.advance()
         self.assertIn("ballast secure", operator.output("ballast", "status", "-v"))
+        self.wait_for("the check fails", lambda: operator.run("ballast", "status", "--check"),
+                      lambda done: done.returncode == 1 and "FAILING" in done.stdout)
         self.assert_one_line(operator.run("ballast", "invite"), "ballast secure")
         self.assertIn("--out", operator.run("ballast", "secure").stderr)
 
@@ -88,7 +107,10 @@ class ClusterAddressTest(MachinesCase):
 
     def test_1_ballastd_with_a_remote_chunk_server_is_secured_while_it_serves(self):
         a, b = self.machine("a"), self.machine("b")
-        a.start("--cluster-address", a.address, env=FOUNDER)
+        a.start(env=FOUNDER)
+        a.stop()
+        move_as_an_earlier_release(a)
+        a.start("--cluster-address", a.address)
         b.output("chunkserver", "format", "--folder", b.disks[0] / "chunks", "--shardctl", a.address)
         b.spawn("chunkserver", "chunkserver", "run", "--folder", b.disks[0] / "chunks", "--shardctl", a.address,
                 "--listen", f"{b.host}:7600", "--zone", "b")

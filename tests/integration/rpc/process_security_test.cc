@@ -257,10 +257,12 @@ TEST_F(ProcessSecurityTest, ExpiryIsCheckedForEachCallAndLeavesANodeOnlyItsRenew
 
 TEST_F(ProcessSecurityTest, EnforcingEndsTheStreamsOfOtherUsers) {
   if (geteuid() != 0) GTEST_SKIP() << "needs root";
+  ProcessSecurity security;
+  security.accepts_anyone = true;
+  SetProcessSecurity(security);
   TestStream ended(PlainChannelAs(kNobody, server_->port()), kRead);
   TestStream kept(PlainChannel(address()), kRead);
   ASSERT_TRUE(ended.Echoes() && kept.Echoes());
-  ProcessSecurity security;
   security.accepts_anyone = false;
   SetProcessSecurity(security);
   EXPECT_TRUE(absl::IsUnavailable(ended.AwaitEnd()));

@@ -50,10 +50,11 @@ const std::string kNodeAndAdministrator = kClient + R"(
     SetObjectLock AcknowledgeEvents AddEvents FetchEvents GetEventBacklog
     ListDeleted RestoreDeleted FetchPendingKeys AcknowledgePendingKeys
   Membership: ChangeMembers GetMembers
-  ShardControl: Join Leave SetServerState UpdateSettings
+  ChunkServerControl: SendHeartbeat
+  ShardControl: Join Leave RegisterChunkServer SetServerState UpdateSettings
 )";
 const std::string kNode = kNodeAndAdministrator + R"(
-  ChunkServerControl: HeartbeatStream SendHeartbeat FindStripe
+  ChunkServerControl: HeartbeatStream FindStripe
   Cluster: RenewCertificate SetGroupLayout
   Membership: ReadSnapshot
   Migration: FetchCommands FetchShard ReleaseShard
@@ -61,7 +62,7 @@ const std::string kNode = kNodeAndAdministrator + R"(
   NodeDrain: DrainNode
   NodeGroups: EnterGroup SetGroupShards
   RaftTransport: Exchange
-  ShardControl: FinishMigrations RegisterChunkServer
+  ShardControl: FinishMigrations
 )";
 const std::string kAdministrator = kNodeAndAdministrator + R"(
   Backup: BeginExport EndExport ReadExport
@@ -194,8 +195,16 @@ TEST_F(RoleMatrixTest, PlainTextFromAnotherUser) {
 
 TEST_F(RoleMatrixTest, PlainTextFromAnotherUserInAnOpenCluster) {
   if (geteuid() != 0) GTEST_SKIP() << "needs root";
-  SetProcessSecurity({});
+  ProcessSecurity security;
+  security.accepts_anyone = true;
+  SetProcessSecurity(security);
   Expect(PlainChannelAs(kNobody, server_->port()), kAnyPlainText, StatusCode::kPermissionDenied);
+}
+
+TEST_F(RoleMatrixTest, PlainTextFromAnotherUserByDefault) {
+  if (geteuid() != 0) GTEST_SKIP() << "needs root";
+  SetProcessSecurity({});
+  Expect(PlainChannelAs(kNobody, server_->port()), "", StatusCode::kUnauthenticated);
 }
 
 }  // namespace

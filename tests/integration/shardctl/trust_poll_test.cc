@@ -98,8 +98,7 @@ class ConstantTrust final : public v1::Cluster::CallbackService {
 TEST(TrustAgentTest, PollsWithTheVersionThatItHasApplied) {
   ConstantTrust controller;
   ASSERT_OK_AND_ASSIGN(const auto server, GrpcServer::Start("127.0.0.1:0", {&controller}));
-  ASSERT_OK_AND_ASSIGN(const auto agent,
-                       TrustAgent::Open(PosixFileSystem(), {}, /*local_only=*/false));
+  ASSERT_OK_AND_ASSIGN(const auto agent, TrustAgent::Open(PosixFileSystem(), {}));
   TrustAgent::Cluster cluster;
   cluster.id = kCluster;
   cluster.controllers = {server->address()};

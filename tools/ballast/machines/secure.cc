@@ -78,10 +78,8 @@ void NoteIncompleteDisks(Command& command) {
 
 absl::StatusOr<api::Credential> IssueCredentialsInto(Command& command,
                                                      const CredentialsOptions& options) {
-  ASSIGN_OR_RETURN(const auto trust,
+  ASSIGN_OR_RETURN(auto trust,
                    command.Call<api::ListCredentialsResponse>(api::ListCredentialsRequest()));
-  if (trust.mode() == v1::SECURITY_MODE_OPEN)
-    return absl::FailedPreconditionError("the cluster is not secured; run 'ballast secure' first");
   ASSIGN_OR_RETURN(const auto store,
                    security::SecurityStore::Open(PosixFileSystem(), {options.out}));
   if (store->Get().has_certificate() &&
@@ -100,6 +98,10 @@ absl::StatusOr<api::Credential> IssueCredentialsInto(Command& command,
   request.set_name(options.name);
   request.set_valid_ms(absl::ToInt64Milliseconds(options.valid));
   ASSIGN_OR_RETURN(const auto issued, command.Call<api::IssueCredentialsResponse>(request));
+  if (trust.mode() == v1::SECURITY_MODE_OPEN) {  // the call has secured the store
+    ASSIGN_OR_RETURN(trust,
+                     command.Call<api::ListCredentialsResponse>(api::ListCredentialsRequest()));
+  }
   RETURN_IF_ERROR(store->Update([&](security::StoredSecurity& stored) {
     stored.credentials.authority = issued.authority();
     stored.credentials.certificate = issued.certificate();

@@ -142,7 +142,8 @@ void AddSecurityVerbs(Verbs& verbs) {
   const auto secure = std::make_shared<SecureFlags>();
   verbs
       .Add(
-          "secure", "Convert a running cluster to mutual TLS and roles, or rotate its keys",
+          "secure",
+          "Convert an open cluster of an earlier release to mutual TLS, or rotate the keys",
           [secure](Command& command) { return RunSecure(command, *secure); },
           [secure](const std::set<std::string>& given) { return CheckSecureFlags(*secure, given); })
       .String(

@@ -460,6 +460,17 @@ TEST_F(MachinesStatusTest, AnOpenClusterIsNotDegraded) {
   EXPECT_THAT(Assess().warnings, IsEmpty());
 }
 
+TEST_F(MachinesStatusTest, AnOpenClusterFailsTheCheckOnceAllMembersAreUpgraded) {
+  Start("vvv", 3);
+  status_.accepts_anyone = true;
+  for (ControllerStatus& controller : status_.controllers) controller.status->set_feature_level(14);
+  for (MemberStatus& member : status_.members) member.status->set_feature_level(13);
+  EXPECT_EQ(Assess().findings.front().severity(), v1::Finding::SEVERITY_WARNING);
+  for (MemberStatus& member : status_.members) member.status->set_feature_level(14);
+  EXPECT_EQ(Assess().findings.front().severity(), v1::Finding::SEVERITY_CRITICAL);
+  EXPECT_FALSE(Assess().degraded);
+}
+
 TEST_F(MachinesStatusTest, APathOnSeveralMachinesNeedsItsMachine) {
   Start("vvv", 3);
   const auto choose = [&](const std::string& what) {
