@@ -264,19 +264,6 @@ DiskImport DiskImportOf(const client::Command& command, const ImportArguments& a
 
 absl::Status CheckRoomToConsume(const DiskImport& import, Store& destination,
                                 const AdminCall& admin) {
-  if (admin == nullptr) {
-    for (const std::string& disk : import.disks.paths) {
-      if (!PosixFileSystem().Exists(JoinPath(disk, ".ballast")).value_or(false)) continue;
-      return absl::FailedPreconditionError(
-          absl::StrCat("a store shares ", disk,
-                       " with MinIO, and --destination-key cannot check that the data fits; use "
-                       "--cluster or --endpoint instead"));
-    }
-    client::Note(
-        "warning: --destination-key cannot check that the data fits, or that the copies have their "
-        "full redundancy before MinIO's files are deleted; --cluster and --endpoint do");
-    return absl::OkStatus();
-  }
   Report unused(/*dry_run=*/true);
   ASSIGN_OR_RETURN(const SpaceNeeds needs,
                    import.Forecast(&destination, admin, /*with_reserves=*/true, unused));
@@ -346,11 +333,11 @@ absl::Status ImportFromDisks(client::Command& command, const ImportArguments& ar
   if (!command.options.quiet) {
     for (const std::string& line : survey.FailureLines()) client::Note("cannot convert " + line);
   }
-  if (arguments.options.consume)
-    RETURN_IF_ERROR(CheckRoomToConsume(import, destination, AdminOf(command)));
   absl::Status refusal;
-  if (arguments.options.consume && command.admin != nullptr)
+  if (arguments.options.consume) {
+    RETURN_IF_ERROR(CheckRoomToConsume(import, destination, AdminOf(command)));
     ConsumeOnlyWithRedundancy(command, import, refusal);
+  }
   Report report(/*dry_run=*/false);
   RETURN_IF_ERROR(import.Run(destination, AdminOf(command), report));
   if (!report.complete()) client::Note("keep MinIO's files: they hold data that was not copied");
@@ -399,6 +386,11 @@ absl::Status RunImport(client::Command& command, ImportArguments arguments) {
     Report report(/*dry_run=*/true);
     RETURN_IF_ERROR(DiskImportOf(command, arguments).Survey(report).status());
     return PrintReport(command, report);
+  }
+  if (arguments.options.consume && command.admin == nullptr) {
+    return absl::FailedPreconditionError(
+        "--consume deletes MinIO's files only while the store has its full redundancy, which "
+        "--destination-key cannot check; use --cluster or --endpoint instead");
   }
   if (command.endpoint != nullptr) {
     const StoreOptions given = arguments.destination;

@@ -141,9 +141,9 @@ class ConsumeTest(DisksCase):
         self.fill_locked("locked")
         self.fill_history("history")
         # A MinIO that still runs on port 9000 seems to have every object.
-        report = self.convert("disk", "--consume", "--bucket", "data", BALLAST_DESTINATION=self.source_url,
-                              BALLAST_DESTINATION_KEY=SOURCE_KEY, BALLAST_DESTINATION_SECRET=SOURCE_SECRET)
-        self.assertEqual(report["keys_consumed"], 0)
+        self.assertIn("which --destination-key cannot check", self.call(
+            "ballast", "import", "--from-disks", "disk", "--consume", status=1, BALLAST_DESTINATION=self.source_url,
+            BALLAST_DESTINATION_KEY=SOURCE_KEY, BALLAST_DESTINATION_SECRET=SOURCE_SECRET))
         self.stop_minio("locked", "history")
         change_byte(self.paths("disk/data/rotten/*/part.1")[0], 1000)
         self.start_destination()
@@ -212,13 +212,10 @@ class ConsumeTest(DisksCase):
                     os.posix_fallocate(filler.fileno(), filler.seek(0, os.SEEK_END), excess)
                 except OSError as error:
                     self.assertEqual(error.errno, errno.ENOSPC)  # the store is still allocating its log files
-        report = self.convert("d{1...2}", "--consume", "--retries", "0", status=1,
-                              BALLAST_DESTINATION_KEY=self.exported["ACCESS_KEY_ID"],
-                              BALLAST_DESTINATION_SECRET=self.exported["SECRET_ACCESS_KEY"])
-        missing = [failure["key"] for failure in report["failures"] if failure["bucket"] == "data"]
-        self.assertTrue(missing and all(missing), report)
-        for key in missing:
-            self.assertEqual(len(self.paths(f"d?/data/{key}/xl.meta")), 2)
+        before = self.fingerprint("d?")
+        self.call("ballast", "import", "--from-disks", "d{1...2}", "--consume", "--retries", "0", status=1,
+                  MINIO_ROOT_USER=SOURCE_KEY)
+        self.assertEqual(self.fingerprint("d?"), before)
         (small / "filler").unlink()
         poll_until(lambda: subprocess.run(["ballast", "put", "-", "probe"], input=b"x", env=self.environment,
                                           capture_output=True, check=False).returncode == 0,
