@@ -48,7 +48,7 @@ std::vector<BucketLayout> LayoutsOfStart(const Options& options, const FailureDo
   const ErasureProfile adopted = ProfileLikeMinio(minio, disks);
   if (options.conversion.protection_is_given || !adopted.coded() || adopted == own.profile)
     return {own};
-  if (domains.size() > 1) return {coded(adopted)};
+  if (domains.size() > 1 || NeedsParityOfMinio(minio, disks, own.copies)) return {coded(adopted)};
   return {own, coded(adopted)};
 }
 

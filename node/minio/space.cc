@@ -41,8 +41,8 @@ absl::Status RefuseForSpace(const s3::importer::SpaceNeeds& needs, const Convers
           : ""));
 }
 
-// Returns whether the protection has changed.
-absl::StatusOr<bool> AdoptParity(Store& store, ErasureProfile minio,
+// Returns whether the protection has changed. Without `may_lower`, a store that survives as much stays.
+absl::StatusOr<bool> AdoptParity(Store& store, ErasureProfile minio, bool may_lower,
                                  std::vector<std::string>& notes) {
   client::Client& client = store.client();
   ASSIGN_OR_RETURN(const auto known, client.controller().Watch(v1::WatchRequest()));
@@ -58,6 +58,10 @@ absl::StatusOr<bool> AdoptParity(Store& store, ErasureProfile minio,
     return true;
   }
   if (!profile.coded() || profile == store.Profile()) return false;
+  if (!may_lower &&
+      !NeedsParityOfMinio(minio, static_cast<uint32_t>(disks), settings.default_replicas())) {
+    return false;
+  }
   ASSIGN_OR_RETURN(const v1::Protection protection, client::ParseErasure(profile.ToString()));
   ASSIGN_OR_RETURN(const auto request, client::PlanProtection(settings, protection, std::nullopt));
   RETURN_IF_ERROR(client::UpdateProtection(client, request));
@@ -78,14 +82,16 @@ absl::Status ArrangeSpace(Store& store, const ConversionFlags& flags,
                           std::vector<std::string>& notes) {
   const bool consume = flags.mode == "consume";
   const bool may_adopt = !flags.protection_is_given && !has_consumed;
-  if (may_adopt && consume && survey.shards.parity > kParityFragmentsMax) {
+  if (may_adopt && survey.shards.parity > kParityFragmentsMax) {
     return absl::FailedPreconditionError(absl::StrCat(
         "MinIO's objects survive ", survey.shards.parity, " lost disks, and this store's at most ",
         kParityFragmentsMax, ". This start has deleted nothing; to accept that, add --erasure ",
         ProfileLikeMinio(survey.shards, kFragmentsMax).ToString()));
   }
-  if (may_adopt && (consume || !flags.hosts.empty()))
-    RETURN_IF_ERROR(AdoptParity(store, survey.shards, notes).status());
+  if (may_adopt) {
+    const bool may_lower = consume || !flags.hosts.empty();
+    RETURN_IF_ERROR(AdoptParity(store, survey.shards, may_lower, notes).status());
+  }
   const uint64_t ample =
       GiB(1) +
       kReplicasMax * (survey.bytes + kAmpleOverheadBytes * (survey.versions + survey.markers));
@@ -93,7 +99,8 @@ absl::Status ArrangeSpace(Store& store, const ConversionFlags& flags,
     return absl::OkStatus();
   ASSIGN_OR_RETURN(s3::importer::SpaceNeeds needs, forecast());
   if (may_adopt && !consume && needs.missing_to_copy_bytes != 0) {
-    ASSIGN_OR_RETURN(const bool changed, AdoptParity(store, survey.shards, notes));
+    ASSIGN_OR_RETURN(const bool changed,
+                     AdoptParity(store, survey.shards, /*may_lower=*/true, notes));
     if (changed) {
       ASSIGN_OR_RETURN(needs, forecast());
     }

@@ -150,6 +150,18 @@ class SwitchTest(MinioCase):
 
 
 @needs("minio")
+class ParityTest(MinioCase):
+
+    def test_a_copy_of_eight_disks_keeps_their_parity(self):
+        command = self.server("d{1...8}")
+        self.run_minio(*command, MINIO_CI_CD="1")  # accepts the root file system
+        self.client().create_bucket(Bucket="files")
+        self.client().put_object(Bucket="files", Key="key", Body=os.urandom(200_000))
+        self.stop()
+        self.assertIn("erasure coding is set to 4+4", self.run_ballastd(*command))
+
+
+@needs("minio")
 class OneDiskTest(MinioCase):
 
     def fill(self, objects, pair=ROOT, flags=()):

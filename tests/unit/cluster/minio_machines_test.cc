@@ -71,6 +71,19 @@ TEST(MinioSafetyTest, KeepsTheParityThatTheDisksAllow) {
   EXPECT_EQ(ProfileLikeMinio({4, 4}, 7).ToString(), "4+3");
   EXPECT_FALSE(ProfileLikeMinio({1, 1}, 2).coded());
   EXPECT_FALSE(ProfileLikeMinio({4, 4}, 3).coded());
+  EXPECT_EQ(ProfileLikeMinio({6, 2}, 7).ToString(), "5+2");
+}
+
+TEST(MinioSafetyTest, NoSetOfDisksGetsLessParityThanItHad) {
+  for (uint32_t disks = 2; disks <= 16; ++disks) {
+    for (uint32_t parity = 1; parity <= std::min(disks / 2, kParityFragmentsMax); ++parity) {
+      const ErasureProfile minio{disks - parity, parity};
+      const uint32_t copies = std::min(disks, 3u);
+      const bool adopts = NeedsParityOfMinio(minio, disks, copies);
+      EXPECT_GE(adopts ? ProfileLikeMinio(minio, disks).parity : copies - 1, parity) << disks;
+      EXPECT_EQ(adopts, parity > 2) << disks;
+    }
+  }
 }
 
 TEST(MinioSafetyTest, WaitsForCopiesAndVotersButNotForSpace) {
