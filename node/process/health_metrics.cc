@@ -37,6 +37,12 @@ void AddSamples(const client::Redundancy& redundancy, metrics::Samples& samples)
     samples.Gauge("ballast_health_findings", "Findings of 'ballast status', by code.", count,
                   {{"code", absl::AsciiStrToLower(absl::StripPrefix(name, "CODE_"))}});
   }
+  for (const auto& [kind, losses] : {std::pair("disk", redundancy.disk_losses),
+                                     std::pair("machine", redundancy.machine_losses)}) {
+    if (!losses.has_value()) continue;
+    samples.Gauge("ballast_health_survivable_losses",
+                  "Disks, or machines or zones, that can be lost now.", *losses, {{"kind", kind}});
+  }
   if (redundancy.capacity.has_usable_bytes()) {
     samples.Gauge("ballast_health_usable_bytes",
                   "Size of the large objects that still fit with full redundancy.",

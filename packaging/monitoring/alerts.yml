@@ -27,6 +27,18 @@ groups:
           summary: The store survives less than it is set to, or its redundancy is unknown
           action: Run 'ballast status', which names each problem and what to do.
 
+      - alert: BallastNoRedundancyLeft
+        expr: >
+          (min by (job) (ballast_health_survivable_losses{kind="machine"}) == 0
+          and max by (job) (ballast_health_findings{code="machine_down"}) > 0)
+          or (min by (job) (ballast_health_survivable_losses{kind="disk"}) == 0
+          and max by (job) (ballast_health_findings{code=~"disk_failed|machine_down"}) > 0)
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: A machine or disk is down, and one more failure would stop the store or lose data
+          action: Take nothing else offline. Bring it back or replace it; 'ballast status' names it.
+
       - alert: BallastRepairStuck
         expr: >
           sum by (job, group) (ballast_master_degraded_chunks) > 0
@@ -107,8 +119,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} chunk servers are dead"
-          action: >-
-            Find them with 'ballast disk list'. Restart them, or run 'ballast disk remove' once the repair is done.
+          action: Restart them. 'ballast status' names each disk or machine, and the command that removes a lost one.
 
       - alert: BallastCertificateExpiring
         expr: ballast_certificate_expiry_timestamp_seconds - time() < 14 * 86400

@@ -258,8 +258,7 @@ tests:
             exp_annotations:
               summary: 2 chunk servers are dead
               action: >-
-                Find them with 'ballast disk list'. Restart them, or run 'ballast disk remove' once the repair is
-                done.
+                Restart them. 'ballast status' names each disk or machine, and the command that removes a lost one.
 
   - name: an expiring certificate alerts until it is replaced
     interval: 1m
@@ -491,6 +490,31 @@ tests:
             exp_annotations:
               summary: The first copy of photos to offsite is not complete after a day
               action: Run 'ballast replicate status', and check that the number of pending keys falls.
+
+  - name: a failure is critical if it leaves no redundancy
+    interval: 1m
+    input_series:
+      - series: 'ballast_health_survivable_losses{job="ballast-three", instance="a", kind="machine"}'
+        values: 1 0x20
+      - series: 'ballast_health_findings{job="ballast-three", instance="a", code="machine_down"}'
+        values: 0 1x20
+      - series: 'ballast_health_survivable_losses{job="ballast-five", instance="a", kind="machine"}'
+        values: 2 1x20
+      - series: 'ballast_health_findings{job="ballast-five", instance="a", code="machine_down"}'
+        values: 0 1x20
+      - series: 'ballast_health_survivable_losses{job="ballast-one-disk", instance="a", kind="disk"}'
+        values: 0x21
+      - series: 'ballast_health_findings{job="ballast-one-disk", instance="a", code="disk_failed"}'
+        values: 0x21
+    alert_rule_test:
+      - {alertname: BallastNoRedundancyLeft, eval_time: 8m, exp_alerts: []}
+      - alertname: BallastNoRedundancyLeft
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ballast-three}
+            exp_annotations:
+              summary: A machine or disk is down, and one more failure would stop the store or lose data
+              action: Take nothing else offline. Bring it back or replace it; 'ballast status' names it.
 
   - name: a check that keeps failing
     interval: 1m
