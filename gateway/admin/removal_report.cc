@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/admin/cluster_nodes.h"
+#include "client/admin/findings.h"
 #include "common/base/byte_units.h"
 
 namespace ballast::admin {
@@ -21,7 +22,8 @@ std::string AwaitedData(const v1::Node& node, const RemovalEvidence& evidence) {
     if (cost != evidence.costs.end() && cost->second.chunks_lost() > 0) {
       return absl::StrCat("its disk ", disk.name(),
                           ", which is down and has the last copy of some data; bring it back, or "
-                          "accept the loss with --force");
+                          "use --force to accept the loss of ",
+                          LostObjectsText(evidence.forced_cost));
     }
     if (disk.liveness() == v1::LIVENESS_DEAD) continue;
     for (const v1::DrainState& drain : evidence.drains) {
@@ -45,6 +47,33 @@ std::string AwaitedStep(const v1::Node& node, const RemovalEvidence& evidence) {
 }
 
 }  // namespace
+
+std::string LostObjectsText(const v1::CheckRemovalResponse& cost) {
+  return absl::StrCat(cost.shards_unsettled() > 0 ? "at least " : "",
+                      client::Quantity(cost.objects_lost(), "object", "objects"));
+}
+
+absl::Status CheckOthersSuffice(const std::vector<v1::Node>& active, const v1::Node& node,
+                                const std::set<uint32_t>& down) {
+  size_t running = 0;
+  std::vector<std::string> absent;
+  for (const v1::Node& other : active) {
+    if (other.node_id() == node.node_id()) continue;
+    if (down.contains(other.node_id())) {
+      absent.push_back(other.name());
+    } else {
+      ++running;
+    }
+  }
+  const size_t majority = client::VotersFor(running + absent.size()) / 2 + 1;
+  if (down.contains(node.node_id()) || absent.empty() || running > majority) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat(node.name(), " is needed while ", absl::StrJoin(absent, ", "),
+                   absent.size() == 1 ? " is down: first start or remove that machine"
+                                      : " are down: first start or remove those machines"));
+}
 
 std::string RemovalWaitsFor(const v1::Node& node, const RemovalEvidence& evidence) {
   constexpr size_t kNamedDisksMax = 3;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 
+#include "absl/strings/str_split.h"
 #include "common/base/printable.h"
 #include "common/types/error.h"
 #include "common/types/key.h"
@@ -288,12 +289,12 @@ MasterService::Reactor* MasterService::CheckRemoval(Context* context,
                                                     const v1::CheckRemovalRequest* request,
                                                     v1::CheckRemovalResponse* response) {
   return AsLeader(context, absl::OkStatus(), [this, request, response](UnaryAnswer answer) {
-    leader().fsck.CheckRemoval(request->server_id(),
-                               [this, response, answer = std::move(answer)](
-                                   absl::StatusOr<v1::CheckRemovalResponse> check) mutable {
-                                 if (check.ok()) *response = *std::move(check);
-                                 answer.Finish(rpcs_.WithHint(check.status()));
-                               });
+    const std::vector<std::string> ids = absl::StrSplit(request->server_id(), ',');
+    leader().fsck.CheckRemoval(ids, [this, response, answer = std::move(answer)](
+                                        absl::StatusOr<v1::CheckRemovalResponse> check) mutable {
+      if (check.ok()) *response = *std::move(check);
+      answer.Finish(rpcs_.WithHint(check.status()));
+    });
   });
 }
 

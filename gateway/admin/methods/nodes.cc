@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 #include "absl/algorithm/container.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "client/admin/cluster_nodes.h"
 #include "client/admin/stop_evidence.h"
@@ -183,9 +185,53 @@ absl::StatusOr<v1::Node> LookUpNode(const v1::ListNodesResponse& cluster, const 
       absl::StrCat("there is no node '", what, "'; see 'ballast machine list'"));
 }
 
-// Refuses a removal that could not finish, or would lose data.
-absl::Status CheckNodeRemoval(Call& call, const v1::Node& node) {
-  ASSIGN_OR_RETURN(const v1::ListServersResponse servers, ListNodeServers(call));
+absl::StatusOr<v1::GetMembersResponse> AskControllers(Call& call,
+                                                      const v1::QueryResponse& current) {
+  ChannelPool channels;
+  return client::GroupLeader(channels, call.cluster_id())
+      .Members({current.controllers().begin(), current.controllers().end()});
+}
+
+// The machines that neither the masters nor the controllers hear from. Without the masters, the
+// controllers decide.
+absl::StatusOr<std::set<uint32_t>> FindDownNodes(Call& call, const v1::ListNodesResponse& cluster,
+                                                 const v1::ListServersResponse& servers) {
+  ASSIGN_OR_RETURN(const auto current, call.AskController<v1::QueryResponse>(v1::QueryRequest()));
+  const auto controllers = AskControllers(call, current).value_or(v1::GetMembersResponse());
+  std::set<uint32_t> down;
+  for (const v1::Node& node : cluster.nodes()) {
+    const v1::GroupMember* const seat = client::FindMember(controllers, node.node_id());
+    const auto is_dead = [](const auto& disk) { return disk.liveness() == v1::LIVENESS_DEAD; };
+    if (seat != nullptr ? !seat->responds() && !client::HasLiveServer(node, servers)
+                        : !servers.servers().empty() &&
+                              absl::c_all_of(client::ServersOfNode(node, servers), is_dead)) {
+      down.insert(node.node_id());
+    }
+  }
+  return down;
+}
+
+// What --force gives up. An object counts once, however many of the node's disks it needs.
+absl::StatusOr<v1::CheckRemovalResponse> CostOfNode(Call& call, const v1::Node& node,
+                                                    const v1::ListServersResponse& servers,
+                                                    const client::CallControl& control) {
+  std::vector<std::string> ids;
+  for (const v1::ServerStatus& disk : client::ServersOfNode(node, servers)) {
+    ids.push_back(disk.server_id());
+  }
+  if (ids.empty()) return v1::CheckRemovalResponse();
+  return call.client.maintenance().CheckRemoval(absl::StrJoin(ids, ","), control);
+}
+
+// Refuses a removal that could not finish, or unless `force` would lose data.
+absl::Status CheckNodeRemoval(Call& call, const v1::ListNodesResponse& cluster,
+                              const v1::Node& node, bool force) {
+  const absl::StatusOr<v1::ListServersResponse> listed = ListNodeServers(call);
+  if (!force) RETURN_IF_ERROR(listed.status());
+  const v1::ListServersResponse servers = listed.value_or(v1::ListServersResponse());
+  ASSIGN_OR_RETURN(const std::set<uint32_t> down, FindDownNodes(call, cluster, servers));
+  RETURN_IF_ERROR(CheckOthersSuffice(ActiveNodes(cluster), node, down));
+  if (force) return absl::OkStatus();
   ASSIGN_OR_RETURN(const v1::Registry registry, call.client.Registry(&call.cancel));
   if (client::HasLiveServer(node, servers)) {
     const auto stays = [&](const v1::ServerStatus& server) {
@@ -203,26 +249,18 @@ absl::Status CheckNodeRemoval(Call& call, const v1::Node& node) {
         " would remain: add a machine first, or run 'ballast settings --default-replicas ",
         remaining, " --min-replicas ", std::max(remaining, 2u) - 1, "'"));
   }
-  for (const v1::ServerStatus& server : client::ServersOfNode(node, servers)) {
-    ASSIGN_OR_RETURN(const v1::CheckRemovalResponse cost,
-                     call.client.maintenance().CheckRemoval(server.server_id(), call.control()));
-    if (cost.chunks_lost() > 0) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          node.name(), " is down and holds the last copy of parts of ", cost.objects_lost(),
-          " objects: start it, or use --force to accept their loss"));
-    }
-  }
-  return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto cost, CostOfNode(call, node, servers, call.control()));
+  if (cost.chunks_lost() == 0) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat(node.name(), " is down and holds the last copy of parts of ",
+                   LostObjectsText(cost), ": start it, or use --force to accept their loss"));
 }
 
 absl::StatusOr<api::ListNodesResponse> ListNodes(Call& call, const api::ListNodesRequest& request) {
   ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
   ASSIGN_OR_RETURN(const auto current, call.AskController<v1::QueryResponse>(v1::QueryRequest()));
   const v1::ListServersResponse servers = ListNodeServers(call).value_or(v1::ListServersResponse());
-  ChannelPool channels;
-  const auto controllers =
-      client::GroupLeader(channels, call.cluster_id())
-          .Members({current.controllers().begin(), current.controllers().end()});
+  const auto controllers = AskControllers(call, current);
   const auto leaders = AskGroupLeaders(call, cluster, current);
   api::ListNodesResponse response;
   if (!cluster.nodes().empty()) {
@@ -286,8 +324,8 @@ api::NodeRemoval RemovalOf(const v1::Node& node, v1::NodeState state) {
 absl::StatusOr<api::NodeRemoval> RemoveNode(Call& call, const api::RemoveNodeRequest& wanted) {
   ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
   ASSIGN_OR_RETURN(const v1::Node node, LookUpNode(cluster, wanted.node()));
-  if (node.state() == v1::NODE_STATE_ACTIVE && !wanted.force())
-    RETURN_IF_ERROR(CheckNodeRemoval(call, node));
+  if (node.state() == v1::NODE_STATE_ACTIVE)
+    RETURN_IF_ERROR(CheckNodeRemoval(call, cluster, node, wanted.force()));
   v1::SetNodeStateRequest request;
   request.set_node_id(node.node_id());
   request.set_state(v1::NODE_STATE_LEAVING);
@@ -309,6 +347,9 @@ absl::StatusOr<std::string> ExplainRemoval(Call& call, const v1::ListNodesRespon
     if (disk.liveness() == v1::LIVENESS_ALIVE) continue;
     ASSIGN_OR_RETURN(evidence.costs[disk.server_id()],
                      call.client.maintenance().CheckRemoval(disk.server_id(), brief));
+    if (evidence.costs[disk.server_id()].chunks_lost() > 0) {
+      ASSIGN_OR_RETURN(evidence.forced_cost, CostOfNode(call, node, evidence.servers, brief));
+    }
     break;  // each check reads all metadata, and the disks are removed in this order
   }
   ASSIGN_OR_RETURN(const auto shards, call.AskController<v1::QueryResponse>(v1::QueryRequest()));

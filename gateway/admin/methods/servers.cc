@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "client/admin/disk_states.h"
 #include "client/admin/findings.h"
@@ -28,6 +29,7 @@
 #include "gateway/admin/methods/disk_erasure.h"
 #include "gateway/admin/methods/identity_plan.h"
 #include "gateway/admin/methods/server_lookup.h"
+#include "gateway/admin/removal_report.h"
 #include "gateway/admin/views.h"
 #include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/reached_level.h"
@@ -41,25 +43,30 @@
 namespace ballast::admin {
 namespace {
 
-// Why the server should not be removed; empty: nothing speaks against it.
-std::string WhyNotRemove(const std::string& name, const v1::CheckRemovalResponse& check,
-                         bool lives) {
-  if (check.chunks_lost() > 0) {
-    return absl::StrCat(
-        name, " holds the last copy of ", client::Quantity(check.chunks_lost(), "chunk", "chunks"),
-        " of ", client::Quantity(check.objects_lost(), "object", "objects"), " (",
-        client::LostKeysText(check), "): start it, or use --force to accept their loss");
+absl::Status RefuseForLoss(const std::vector<std::string>& names,
+                           const v1::CheckRemovalResponse& cost) {
+  return absl::FailedPreconditionError(
+      absl::StrCat(absl::StrJoin(names, ", "), names.size() == 1 ? " holds" : " hold",
+                   " the last copy of ", client::Quantity(cost.chunks_lost(), "chunk", "chunks"),
+                   " of ", LostObjectsText(cost), " (", client::LostKeysText(cost), "): start ",
+                   names.size() == 1 ? "it" : "them", ", or use --force to accept their loss"));
+}
+
+// Fails unless the server can go without --force.
+absl::Status CheckCost(const std::string& name, const v1::CheckRemovalResponse& cost, bool lives) {
+  if (cost.chunks_lost() > 0) return RefuseForLoss({name}, cost);
+  if (cost.shards_unsettled() > 0) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the contents of ", name,
+                     " are not known yet: some disks have not reported; try again soon"));
   }
-  if (check.shards_unsettled() > 0) {
-    return absl::StrCat("the contents of ", name,
-                        " are not known yet: some disks have not reported; try again soon");
+  if (lives && cost.chunks_short() > 0) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(name, " is alive, and ", cost.chunks_short(),
+                     " chunks would have fewer copies than configured: run 'ballast disk drain ",
+                     name, "' first"));
   }
-  if (lives && check.chunks_short() > 0) {
-    return absl::StrCat(name, " is alive, and ", check.chunks_short(),
-                        " chunks would have fewer copies than configured: run 'ballast disk drain ",
-                        name, "' first");
-  }
-  return "";
+  return absl::OkStatus();
 }
 
 // Fails if removing `servers` leaves a ballastd without a disk that holds its metadata.
@@ -168,16 +175,31 @@ absl::Status RemoveServers(Call& call, const api::RemoveServersRequest& request,
     servers.insert(servers.end(), named.replaced.begin(), named.replaced.end());
   }
   RETURN_IF_ERROR(CheckMetadataStays(status, servers));
+  std::vector<std::string> ids;
+  std::vector<std::string> names;
   for (const v1::RegisteredServer& server : servers) {
     if (!request.force()) RETURN_IF_ERROR(AwaitLiveness(call, server, status, stream));
+    ids.push_back(server.server_id());
+    names.push_back(client::QualifiedName(status.registry, server));
+  }
+  // The sum of their single losses would count an object several times, or not at all.
+  client::MaintenanceClient& masters = call.client.maintenance();
+  ASSIGN_OR_RETURN(const auto together,
+                   masters.CheckRemoval(absl::StrJoin(ids, ","), call.control()));
+  if (together.chunks_lost() > 0 && !request.force()) return RefuseForLoss(names, together);
+  for (const v1::RegisteredServer& server : servers) {
     api::RemoveServersResponse removed;
     removed.set_server_id(server.server_id());
     removed.set_name(client::QualifiedName(status.registry, server));
-    ASSIGN_OR_RETURN(*removed.mutable_cost(),
-                     call.client.maintenance().CheckRemoval(server.server_id(), call.control()));
-    const std::string against =
-        WhyNotRemove(removed.name(), removed.cost(), IsWorking(status, server.server_id()));
-    if (!against.empty() && !request.force()) return absl::FailedPreconditionError(against);
+    *removed.mutable_cost() = together;
+    if (!request.force()) {
+      if (servers.size() > 1) {
+        ASSIGN_OR_RETURN(*removed.mutable_cost(),
+                         masters.CheckRemoval(server.server_id(), call.control()));
+      }
+      RETURN_IF_ERROR(
+          CheckCost(removed.name(), removed.cost(), IsWorking(status, server.server_id())));
+    }
     RETURN_IF_ERROR(SetServerState(call, server.server_id(), v1::SERVER_STATE_REMOVED).status());
     RETURN_IF_ERROR(stream(removed));
   }

@@ -316,13 +316,17 @@ void Fsck::DeepPage(ChunkHandle after, absl::AnyInvocable<void(v1::FsckResponse)
 
 // --- an operator's questions ---------------------------------------------------------------------
 
-void Fsck::CheckRemoval(absl::string_view server_id, RemovalDone done) {
-  const v1::RegisteredServer* const entry = leader_.fleet.directory().FindById(server_id);
-  if (entry == nullptr) {
-    done(UnknownServer());
-    return;
+void Fsck::CheckRemoval(const std::vector<std::string>& server_ids, RemovalDone done) {
+  std::set<ServerIndex> servers;
+  for (const std::string& id : server_ids) {
+    const v1::RegisteredServer* const entry = leader_.fleet.directory().FindById(id);
+    if (entry == nullptr) {
+      done(UnknownServer());
+      return;
+    }
+    servers.emplace(entry->server_index());
   }
-  GoOnChecking(std::make_unique<RemovalCheck>(ServerIndex(entry->server_index())), std::move(done));
+  GoOnChecking(std::make_unique<RemovalCheck>(std::move(servers)), std::move(done));
 }
 
 void Fsck::GoOnChecking(std::unique_ptr<RemovalCheck> check, RemovalDone done) {

@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -42,7 +43,7 @@ class Fsck {
   void FindOwners(ChunkOwnerSearch search, OwnersDone done);
 
   using RemovalDone = absl::AnyInvocable<void(absl::StatusOr<v1::CheckRemovalResponse>)>;
-  void CheckRemoval(absl::string_view server_id, RemovalDone done);
+  void CheckRemoval(const std::vector<std::string>& server_ids, RemovalDone done);
 
   absl::Status PurgeQuarantined(ChunkHandle handle, absl::string_view server_id);
 

@@ -11,10 +11,10 @@
 namespace ballast::master {
 namespace {
 
-// Of a chunk that a server has a part of. A stripe counts as the replicas that survive as many losses.
+// Of a chunk that the servers have a part of. A stripe counts as the replicas that survive as many losses.
 struct Copies {
   int wanted = 0;
-  int others = 0;  // without the server
+  int others = 0;  // without the servers
 };
 
 // A lower bound for a member, whose bundle may have several pieces on one server while it is drained:
@@ -38,11 +38,14 @@ int CopiesOfMember(const ChunkStatus& member, Predicate remains) {
       {apart.Copies(remains), member.Count(remains), std::min(member.Copies(remains), 1)});
 }
 
-std::optional<Copies> CopiesWithout(ServerIndex server, const ChunkStatus& chunk) {
+std::optional<Copies> CopiesWithout(const std::set<ServerIndex>& servers,
+                                    const ChunkStatus& chunk) {
   const auto own = [&](const ReplicaStatus& r) {
-    return r.server == server && !r.damaged && !r.trimmed && !r.missing;
+    return servers.contains(r.server) && !r.damaged && !r.trimmed && !r.missing;
   };
-  const auto other = [&](const ReplicaStatus& r) { return r.server != server && r.present(); };
+  const auto other = [&](const ReplicaStatus& r) {
+    return !servers.contains(r.server) && r.present();
+  };
   const std::optional<StripeStatus>& stripe = chunk.stripe;
   if ((stripe.has_value() ? stripe->Fragments(own) : chunk.Count(own)) == 0) {
     return std::nullopt;
@@ -71,7 +74,7 @@ ChunkStatus StatusOf(const Shard& shard, const ClusterView& view, const ShardRep
 }  // namespace
 
 void RemovalCheck::Look(const ChunkStatus& chunk, const ObjectRecord& object) {
-  const std::optional<Copies> copies = CopiesWithout(server_, chunk);
+  const std::optional<Copies> copies = CopiesWithout(servers_, chunk);
   if (!copies.has_value()) {
     return;
   }
@@ -95,7 +98,7 @@ size_t RemovalCheck::LookAtKept(const Scene& scene, const Runs& chunks) {
   for (const Run& run : chunks) {
     for (uint64_t sequence = run.first; sequence < run.end(); ++sequence) {
       const ChunkStatus chunk = StatusOf(scene.shard, scene.view, scene.reports, sequence);
-      const std::optional<Copies> copies = CopiesWithout(server_, chunk);
+      const std::optional<Copies> copies = CopiesWithout(servers_, chunk);
       if (!copies.has_value() || copies->others >= copies->wanted) {
         continue;
       }
@@ -177,7 +180,7 @@ bool RemovalCheck::Step(const MasterMachine& machine, const ClusterView& view,
                         size_t visits_max) {
   const auto staying =
       static_cast<int>(absl::c_count_if(view.servers(), [this](const ServerView& one) {
-        return one.server != server_ && one.live && one.managed && !one.draining;
+        return !servers_.contains(one.server) && one.live && one.managed && !one.draining;
       }));
   for (; shard_.value() < machine.shard_count(); shard_ = shard_.Next(), at_ = {}) {
     const Shard* const shard = machine.FindShard(shard_);

@@ -3,7 +3,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "common/types/ids.h"
@@ -14,7 +16,7 @@
 
 namespace ballast::master {
 
-// Finds out what taking a server out for good would cost: walks over all objects, a bounded number
+// Finds out what taking some servers out for good would cost: walks over all objects, a bounded number
 // of chunks a step, and looks which of their chunks no other server has. Objects that come or go
 // meanwhile are seen or not. Concurrency: none.
 //
@@ -24,7 +26,7 @@ class RemovalCheck {
  public:
   static constexpr int kKeysMax = 10;
 
-  explicit RemovalCheck(ServerIndex server) : server_(server) {}
+  explicit RemovalCheck(std::set<ServerIndex> servers) : servers_(std::move(servers)) {}
 
   // Looks at up to `visits_max` chunks and objects more. `reports`: null for shards that are not
   // settled. False: it is done, and the result is there.
@@ -64,7 +66,7 @@ class RemovalCheck {
   // Returns the number of chunks.
   size_t LookAtKept(const Scene& scene, const Runs& chunks);
 
-  const ServerIndex server_;
+  const std::set<ServerIndex> servers_;
   v1::CheckRemovalResponse result_;
   ShardId shard_;
   Position at_;

@@ -79,6 +79,7 @@ absl::Status RunServersRemove(Command& command) {
   ASSIGN_OR_RETURN(const v1::Registry registry, FetchRegistry(command));
   api::RemoveServersRequest request;
   request.set_force(command.options.force);
+  bool loss_is_shown = false;  // it is that of all the servers together
   return command.Follow<api::RemoveServersResponse>(
       WithServers(command, registry, request), [&](const api::RemoveServersResponse& response) {
         if (!response.waiting().empty()) {
@@ -89,7 +90,7 @@ absl::Status RunServersRemove(Command& command) {
         std::string text = absl::StrCat(
             response.name(), ": removed; 'ballast disk undrain ", response.server_id(),
             "' takes it back with what it holds\n", DisposalAdvice(registry, response));
-        if (cost.chunks_lost() > 0) {
+        if (cost.chunks_lost() > 0 && !std::exchange(loss_is_shown, true)) {
           absl::StrAppend(&text, "given up: ", Quantity(cost.chunks_lost(), "chunk", "chunks"),
                           " of ", Quantity(cost.objects_lost(), "object", "objects"), ": ",
                           LostKeysText(cost), "\n");

@@ -39,10 +39,29 @@ TEST(RemovalReportTest, NamesTheObstacleThatNeedsTheOperatorMost) {
   EXPECT_EQ(text(), "the data on /good, which cannot move: no space");
   evidence.costs["bad"].set_chunks_lost(1);
   EXPECT_THAT(text(), HasSubstr("its disk /bad, which is down"));
+  evidence.forced_cost.set_objects_lost(13);
+  EXPECT_THAT(text(), HasSubstr("the loss of 13 objects"));
+  evidence.forced_cost.set_shards_unsettled(1);
+  EXPECT_THAT(text(), HasSubstr("the loss of at least 13 objects"));
   node.set_forced(true);
   EXPECT_THAT(text(), HasSubstr("its votes"));
   add_disk("other", v1::LIVENESS_DEAD, /*own=*/false);
   EXPECT_THAT(text(), HasSubstr(": /other on host"));
+}
+
+TEST(RemovalReportTest, ARunningMachineStaysWhileTheOthersHaveNoneToSpare) {
+  const auto may_remove_first = [](uint32_t machines, const std::set<uint32_t>& down) {
+    std::vector<v1::Node> nodes(machines);
+    for (uint32_t i = 0; i < machines; ++i) nodes[i].set_node_id(i + 1);
+    return CheckOthersSuffice(nodes, nodes.front(), down).ok();
+  };
+  for (uint32_t machines = 2; machines <= 7; ++machines) {
+    EXPECT_TRUE(may_remove_first(machines, {})) << machines;
+    EXPECT_TRUE(may_remove_first(machines, {1, 2})) << machines;
+    EXPECT_EQ(may_remove_first(machines, {2}), machines >= 5) << machines;
+  }
+  EXPECT_FALSE(may_remove_first(6, {2, 3}));
+  EXPECT_TRUE(may_remove_first(7, {2, 3}));
 }
 
 }  // namespace

@@ -67,7 +67,7 @@ TEST_F(FrozenShardTest, WhoMovesOrRemovesIsToldThatItIsNotSeenToHere) {
   leader().copies.Move(handle, server(1).id(), server(2).id(),
                        [&](absl::StatusOr<CopyOutcome> outcome) { moved = std::move(outcome); });
   std::optional<absl::StatusOr<v1::CheckRemovalResponse>> cost;
-  leader().fsck.CheckRemoval(server(1).id(), [&](auto response) { cost = std::move(response); });
+  leader().fsck.CheckRemoval({server(1).id()}, [&](auto response) { cost = std::move(response); });
   ASSERT_TRUE(
       sim_.RunUntilTrue([&] { return moved.has_value() && cost.has_value(); }, absl::Seconds(1)));
   ASSERT_OK(*moved);

@@ -126,7 +126,7 @@ TEST_F(HealingRulesTest, ARemovalCostsWhatNoOtherServerHas) {
   sim_.RunFor(absl::Seconds(6));
   const auto check = [&](const std::string& id) {
     std::optional<absl::StatusOr<v1::CheckRemovalResponse>> checked;
-    leader().fsck.CheckRemoval(id, [&](auto response) { checked = std::move(response); });
+    leader().fsck.CheckRemoval({id}, [&](auto response) { checked = std::move(response); });
     sim_.RunUntilTrue([&] { return checked.has_value(); }, absl::Seconds(1));
     return *checked;
   };
@@ -144,7 +144,7 @@ TEST_F(HealingRulesTest, ARemovalCostsWhatNoOtherServerHas) {
   EXPECT_THAT(cost.keys_lost(), ::testing::ElementsAre(KeyOfShardZero()));
   EXPECT_EQ(cost.shards_unsettled(), 0u);
   // In the smallest of steps, too.
-  RemovalCheck slow(ServerIndex(1));
+  RemovalCheck slow({ServerIndex(1)});
   const auto reports = [this](ShardId shard) { return leader().fleet.ReportsOf(shard); };
   int steps = 0;
   while (slow.Step(machine_, leader().fleet.Servers(), reports, 1)) ++steps;

@@ -108,7 +108,7 @@ class BundleHealthTest : public ObjectWorld {
     return handles;
   }
   auto CheckRemovalOf(uint32_t removed) {
-    RemovalCheck check{ServerIndex(removed)};
+    RemovalCheck check({ServerIndex(removed)});
     const auto reports = [this](ShardId shard) { return leader().fleet.ReportsOf(shard); };
     EXPECT_FALSE(check.Step(machine_, leader().fleet.Servers(), reports, 1000));
     return check.result();

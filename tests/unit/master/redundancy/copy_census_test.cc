@@ -84,7 +84,7 @@ TEST_F(CopyCensusTest, NoncurrentVersionsCountAndAreNotForgottenByARemoval) {
 
   const ShardReports reports{&leader().fleet.replicas.KnownServers(ShardId(0)),
                              &machine_.FindShard(ShardId(0))->trims()};
-  RemovalCheck check(ServerIndex(3));
+  RemovalCheck check({ServerIndex(3)});
   const auto reports_of = [&](ShardId) { return &reports; };
   while (check.Step(machine_, leader().fleet.Servers(), reports_of, 1)) {
   }
@@ -183,7 +183,7 @@ TEST_F(CopyCensusTest, FsckExplainAndRemovalAgreeThatACopyIsMissing) {
               ::testing::StartsWith("missing"));
   std::vector<uint64_t> objects_lost;
   for (const uint32_t index : {1u, 2u}) {
-    leader().fsck.CheckRemoval(server(index).id(), [&](const auto& check) {
+    leader().fsck.CheckRemoval({server(index).id()}, [&](const auto& check) {
       objects_lost.push_back(check->objects_lost());
     });
   }

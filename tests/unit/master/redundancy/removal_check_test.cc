@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the removal of a server waits for, apart from objects.
+// What the removal of servers waits for, and what it gives up.
 #include "services/master/maintenance/removal_check.h"
 
+#include <algorithm>
+#include <set>
+
+#include "common/base/rng.h"
 #include "gtest/gtest.h"
 #include "tests/unit/master/redundancy/object_world.h"
 
@@ -13,7 +17,7 @@ class RemovalCheckTest : public ObjectWorld {
   v1::CheckRemovalResponse CostOf(uint32_t removed) {
     for (const auto& disk : servers_) disk->Beat(kShards);
     sim_.RunFor(absl::Milliseconds(10));
-    RemovalCheck check{ServerIndex(removed)};
+    RemovalCheck check({ServerIndex(removed)});
     const auto reports = [this](ShardId shard) { return leader().fleet.ReportsOf(shard); };
     while (check.Step(machine_, leader().fleet.Servers(), reports, 1)) {
     }
@@ -68,6 +72,49 @@ TEST_F(RemovalCheckTest, APartOfAnUploadNeedsNoMoreCopiesThanServersStay) {
   EXPECT_EQ(CostOf(1).chunks_short(), 2u);
   server(3).Put(chunk);
   EXPECT_EQ(CostOf(1).chunks_short(), 1u);
+}
+
+class RemovalOfSeveralTest : public ObjectWorld {
+ protected:
+  static constexpr uint32_t kServers = 6;
+  RemovalOfSeveralTest() : ObjectWorld(NoRepair(), {}, kServers) {}
+};
+
+TEST_F(RemovalOfSeveralTest, TheObjectsGivenUpAreThoseWithAChunkOnNoOtherServer) {
+  constexpr uint64_t kSeed = 28;
+  Rng rng(kSeed);
+  std::vector<std::vector<Servers>> objects(60);
+  for (std::vector<Servers>& chunks : objects) {
+    chunks.resize(rng.Between(1, 4));
+    const uint64_t copies = rng.Between(1, 3);
+    for (Servers& chunk : chunks) {
+      std::set<uint32_t> holders;
+      while (holders.size() < copies)
+        holders.insert(static_cast<uint32_t>(rng.Between(1, kServers)));
+      chunk.assign(holders.begin(), holders.end());
+    }
+    PutObject(static_cast<uint32_t>(copies), kExplicit, chunks);
+  }
+  for (const auto& disk : servers_) disk->Beat(kShards);
+  sim_.RunFor(absl::Milliseconds(10));
+  for (uint32_t chosen = 1; chosen < 1u << kServers; ++chosen) {
+    const auto is_chosen = [chosen](uint32_t index) { return (chosen >> (index - 1) & 1) != 0; };
+    const auto is_lost = [&](const Servers& chunk) {
+      return std::ranges::all_of(chunk, is_chosen);
+    };
+    const auto expected = std::ranges::count_if(
+        objects, [&](const auto& chunks) { return std::ranges::any_of(chunks, is_lost); });
+    std::set<ServerIndex> servers;
+    for (uint32_t index = 1; index <= kServers; ++index) {
+      if (is_chosen(index)) servers.emplace(index);
+    }
+    RemovalCheck check(servers);
+    const auto reports = [this](ShardId shard) { return leader().fleet.ReportsOf(shard); };
+    while (check.Step(machine_, leader().fleet.Servers(), reports, rng.Between(1, 20))) {
+    }
+    EXPECT_EQ(check.result().objects_lost(), static_cast<uint64_t>(expected))
+        << "seed " << kSeed << ", servers " << chosen;
+  }
 }
 
 }  // namespace

@@ -40,7 +40,7 @@ class StripeCensusTest : public StripeWorld {
     const Shard& shard = *machine_.FindShard(ShardId(0));
     const ShardReports reports{&leader().fleet.replicas.KnownServers(ShardId(0)), &shard.trims(),
                                &shard.chunks(), &leader().fleet.wrong_parity};
-    RemovalCheck check{ServerIndex(removed)};
+    RemovalCheck check({ServerIndex(removed)});
     const auto reports_of = [&](ShardId) { return &reports; };
     while (check.Step(machine_, leader().fleet.Servers(), reports_of, 10)) {
     }
@@ -91,6 +91,21 @@ TEST_F(StripeCensusTest, RemovingAServerLosesTheObjectOnlyIfFewerThanKFragmentsR
   EXPECT_EQ(KeysLostWithout(6), 1);
   EXPECT_EQ(KeysLostWithout(1), 0);
   EXPECT_EQ(KeysLostWithout(7), 0);
+}
+
+TEST_F(StripeCensusTest, AStripeIsGivenUpWithAnyThreeOfItsServers) {
+  for (uint32_t chosen = 1; chosen < 1u << 7; ++chosen) {
+    std::set<ServerIndex> servers;
+    for (uint32_t i = 0; i < 7; ++i) {
+      if ((chosen >> i & 1) != 0) servers.emplace(i + 1);
+    }
+    RemovalCheck check(servers);
+    const auto reports = [this](ShardId shard) { return leader().fleet.ReportsOf(shard); };
+    while (check.Step(machine_, leader().fleet.Servers(), reports, 10)) {
+    }
+    EXPECT_EQ(check.result().objects_lost(), std::popcount(chosen & 0b111111) > 2 ? 1u : 0u)
+        << chosen;
+  }
 }
 
 }  // namespace
