@@ -132,11 +132,11 @@ MachineLosses AssessMachineLosses(const ClusterStatus& status, const Machines& m
   for (const std::string& zone : dispensable) {
     const size_t left = all_writable - writable[zone];
     if (left > 0 && left < settings.min_replicas() && all_writable >= settings.min_replicas()) {
-      result.findings.push_back(MakeFinding(
-          v1::Finding::CODE_WRITES_NEED_MACHINE, v1::Finding::SEVERITY_WARNING,
-          {v1::Finding::Subject::KIND_MACHINE, zone},
-          absl::StrCat("writes would fail without ", machines.Describe(zone)),
-          {"add disks elsewhere, or run", absl::StrCat("ballast settings --min-replicas ", left)}));
+      result.findings.push_back(
+          MakeFinding(v1::Finding::CODE_WRITES_NEED_MACHINE, v1::Finding::SEVERITY_WARNING,
+                      {v1::Finding::Subject::KIND_MACHINE, zone},
+                      absl::StrCat("writes would fail without ", machines.Describe(zone)),
+                      {"add disks elsewhere"}));
     }
   }
   for (const v1::Finding& one : result.findings) result.warnings.push_back(FindingLine(one));

@@ -13,6 +13,7 @@
 #include "client/admin/member_status.h"
 #include "client/admin/new_objects.h"
 #include "client/admin/redundancy_rules.h"
+#include "client/admin/store_findings.h"
 #include "client/admin/survivor_findings.h"
 #include "common/base/printable.h"
 #include "common/types/voter_count.h"
@@ -189,15 +190,18 @@ class StopAssessment {
 
   void AssessData() {
     if (const uint64_t count = redundancy_.objects_unavailable; count > 0) {
-      return Add(Kind::kUnreadable, Quantity(count, "object has", "objects have") +
-                                        " no readable copy; see 'ballast fsck'");
+      return Add(Kind::kUnreadable,
+                 UnreadableText(status_.registry.settings(), count) + "; see 'ballast fsck'");
     }
     if (ServersToDiscount(evidence_, node_id_).empty()) return;
     const std::optional<uint64_t> count = CountUnreadable(status_, evidence_.copies_without);
     if (!count.has_value()) {
       Add(Kind::kUnknown, "the copies on the other machines could not be counted");
     } else if (*count > 0) {
-      Add(Kind::kData, Quantity(*count, "object", "objects") + " would have no readable copy");
+      const std::string weaker = DescribeWeakerBuckets(status_.registry.settings());
+      Add(Kind::kData,
+          absl::StrCat(Quantity(*count, "object", "objects"), " would have no readable copy",
+                       weaker.empty() ? "" : "; ", weaker));
     } else if (CountInNoZone(evidence_.copies_without) > CountInNoZone(evidence_.copies)) {
       Add(Kind::kData, "parts of unfinished uploads would have no readable copy");
     }

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "common/types/erasure_profile.h"
 #include "common/types/usable_bytes.h"
 
@@ -36,6 +37,30 @@ size_t FewestPlaces(const std::vector<uint32_t>& directories, size_t pieces, siz
 bool IsWritable(const DiskState& disk) { return disk.kind == DiskState::Kind::kWritable; }
 
 }  // namespace
+
+std::vector<v1::Protection> WeakerBuckets(const v1::Settings& settings) {
+  std::vector<v1::Protection> rules;
+  for (const v1::Protection& rule : settings.protections()) {
+    if (!rule.bucket().empty() && rule.failures() + 1 < settings.default_replicas()) {
+      rules.push_back(rule);
+    }
+  }
+  std::ranges::stable_sort(rules, {}, &v1::Protection::failures);
+  return rules;
+}
+
+std::string DescribeWeakerBuckets(const v1::Settings& settings) {
+  constexpr size_t kNamedMax = 3;
+  const std::vector<v1::Protection> rules = WeakerBuckets(settings);
+  if (rules.empty()) return "";
+  std::string text = absl::StrCat("less protection is set for bucket", rules.size() > 1 ? "s" : "");
+  for (size_t i = 0; i < std::min(rules.size(), kNamedMax); ++i) {
+    absl::StrAppend(&text, i == 0 ? " " : ", ", rules[i].bucket(), " (survive ",
+                    rules[i].failures(), ")");
+  }
+  if (rules.size() > kNamedMax) absl::StrAppend(&text, " and ", rules.size() - kNamedMax, " more");
+  return text;
+}
 
 NewObjects PredictNewObjects(const ClusterStatus& status, const std::vector<DiskState>& disks,
                              const std::vector<MaintenanceClient::OfGroup>& groups) {
@@ -66,11 +91,8 @@ NewObjects PredictNewObjects(const ClusterStatus& status, const std::vector<Disk
   if (targets == 0 || settings.default_replicas() == 0) return result;
 
   // A write with fewer than min_replicas is refused.
-  size_t copies = std::min<size_t>(std::max<size_t>({reliable, settings.min_replicas(), 1}),
-                                   settings.default_replicas());
-  for (const v1::Protection& rule : settings.protections()) {
-    if (!rule.bucket().empty()) copies = std::min<size_t>(copies, rule.failures() + 1);
-  }
+  const size_t copies = std::min<size_t>(std::max<size_t>({reliable, settings.min_replicas(), 1}),
+                                         settings.default_replicas());
   // Placement ignores devices, so within a zone the copies may land on the most crowded ones.
   const std::vector<uint32_t> devices = DescendingCounts(by_device);
   const bool zones_share_no_device = zones_of_devices.size() == devices.size();
@@ -86,10 +108,13 @@ NewObjects PredictNewObjects(const ClusterStatus& status, const std::vector<Disk
   limit(std::min(copies, targets), std::clamp<size_t>(spread, 1, copies));
 
   const std::vector<uint32_t> zone_sizes = DescendingCounts(by_zone);
+  std::set<std::string> weaker;
+  for (const v1::Protection& rule : WeakerBuckets(settings)) weaker.insert(rule.bucket());
   for (const MaintenanceClient::OfGroup& group : groups) {
     for (const v1::ProtectionState::Profile& rule : group.maintenance.protection().profiles()) {
       const ErasureProfile profile = ErasureProfile::Of(rule);
-      if (!profile.coded() || profile.fragments() > targets) continue;
+      if (!profile.coded() || profile.fragments() > targets || weaker.contains(rule.bucket()))
+        continue;
       limit(profile.parity + 1, FewestPlaces(zone_sizes, profile.parity + 1,
                                              SpreadLimit(zone_sizes, profile.fragments())));
     }

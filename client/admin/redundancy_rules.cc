@@ -191,7 +191,7 @@ class Assessment {
       Add(MakeFinding(Finding::CODE_TWO_MACHINES, Finding::SEVERITY_NOTICE, {},
                       result_.two_machines, {"add a third machine to avoid this"}));
     } else if (result_.disk_losses == 0u && !result_.degraded) {
-      Add(AssessLackOfRedundancy(disks_, /*shared=*/result_.directory_losses > 0u));
+      Add(AssessLackOfRedundancy(status_.registry.settings(), disks_, result_));
     }
   }
   // Sharing a device matters only among directories with the same `role`: they hold copies of
@@ -291,7 +291,7 @@ class Assessment {
                        full ? "; recovery needs free space, so add or enlarge a disk" : "");
       Summarize(MakeFinding(
           Finding::CODE_OBJECTS_UNREADABLE, Finding::SEVERITY_CRITICAL, {},
-          Quantity(count, "object has", "objects have") + " no readable copy",
+          UnreadableText(status_.registry.settings(), count),
           recovering_ ? Remedy{wait}
                       : Remedy{"bring back missing disks and machines; to list the objects",
                                "ballast fsck"}));
@@ -309,6 +309,8 @@ class Assessment {
         below != result_.objects_unavailable + result_.objects_with_one_copy) {
       details_.push_back(lacking);
     }
+    const std::string weaker = DescribeWeakerBuckets(status_.registry.settings());
+    if (!weaker.empty() && result_.objects_unavailable == 0) details_.push_back(weaker);
   }
 
   // A shard has no owner while it migrates. Its new group then waits for the disks to report it.
@@ -351,8 +353,7 @@ class Assessment {
     if (!new_objects.fatal.has_value()) return;
     if (fatal_.directories > 1 && new_objects.fatal->directories == 1) {
       if (copies == settings.default_replicas()) {
-        details_.push_back(copies == 1 ? "new objects get one copy"
-                                       : "new objects of some buckets get one copy");
+        details_.emplace_back("new objects get one copy");
       } else if (copies == 0) {
         details_.emplace_back("the next ones may get one copy");
       }

@@ -16,6 +16,7 @@
 namespace ballast::client {
 namespace {
 
+// Replicas if the mode compact would survive less than they do.
 ErasureProfile CompactProfileOf(const ClusterStatus& status, const std::vector<DiskState>& disks) {
   std::map<std::string, const v1::ServerStatus*> reported;
   for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
@@ -32,8 +33,9 @@ ErasureProfile CompactProfileOf(const ClusterStatus& status, const std::vector<D
   }
   FailureDomains domains;
   for (auto& [name, capacities] : by_domain) domains.push_back(std::move(capacities));
-  return ChooseCompactProfile(domains, machines.size(),
-                              status.registry.settings().default_replicas() - 1);
+  const uint32_t failures = status.registry.settings().default_replicas() - 1;
+  const ErasureProfile compact = ChooseCompactProfile(domains, machines.size(), failures);
+  return compact == ChooseProfile(domains, failures) ? compact : ErasureProfile();
 }
 
 }  // namespace
@@ -49,21 +51,18 @@ std::optional<v1::Finding> AssessSavings(const ClusterStatus& status,
     return controller.status.ok() && controller.status->feature_level() >= kCompactModeLevel;
   });
   if (!is_ballastd || !accepted || groups.empty() || !status.servers.ok() ||
-      (!settings.protections().empty() &&
-       settings.protections(0).mode() != v1::ERASURE_MODE_AUTO)) {
+      !settings.protections().empty()) {
     return std::nullopt;
   }
-  const auto& profiles = groups.front().maintenance.protection().profiles();
-  const ErasureProfile now = profiles.empty() ? ErasureProfile() : ErasureProfile::Of(profiles[0]);
   const ErasureProfile compact = CompactProfileOf(status, disks);
-  const double before = DiskBytesPerByte(now, settings.default_replicas());
+  const double before = settings.default_replicas();
   const double after = DiskBytesPerByte(compact, settings.default_replicas());
   if (after >= before) return std::nullopt;
 
   uint64_t bytes = 0;
   for (const MaintenanceClient::OfGroup& group : groups) {
     for (const v1::LayoutUsage& usage : group.maintenance.protection().layouts()) {
-      if (ErasureProfile::Of(usage) == now) bytes += usage.bytes();
+      if (!ErasureProfile::Of(usage).coded()) bytes += usage.bytes();
     }
   }
   const auto freed = static_cast<uint64_t>(static_cast<double>(bytes) * (before - after));

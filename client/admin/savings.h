@@ -10,8 +10,8 @@
 
 namespace ballast::client {
 
-// What `--erasure compact` would save in a healthy store of ballastd. None if that is nothing, or if
-// the operator has chosen a profile or turned erasure coding off. Pure.
+// What `--erasure compact` would save in a healthy store of ballastd. None if that is nothing, if
+// the data would survive less, or if the store has an erasure setting. Pure.
 std::optional<v1::Finding> AssessSavings(const ClusterStatus& status,
                                          const std::vector<DiskState>& disks,
                                          const std::vector<MaintenanceClient::OfGroup>& groups);

@@ -7,13 +7,35 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/new_objects.h"
+#include "common/base/printable.h"
+#include "common/types/erasure_profile.h"
 #include "common/types/feature_level.h"
 
 namespace ballast::client {
 
 using v1::Finding;
 
+namespace {
+
 constexpr FeatureLevel kClosedByDefaultLevel = 14;
+
+Remedy RemedyForOneCopy(const v1::Settings& settings, const std::vector<DiskState>& disks) {
+  std::set<uint64_t> devices;
+  for (const DiskState& disk : disks) {
+    if (disk.kind == DiskState::Kind::kWritable) devices.insert(disk.device_id);
+  }
+  std::string flag = "--survive 1";
+  // That flag would replace a profile, which may have more parity.
+  if (!settings.protections().empty() && settings.protections(0).mode() == v1::ERASURE_MODE_FIXED) {
+    const ErasureProfile profile = ErasureProfile::Of(settings.protections(0));
+    if (profile.fragments() <= disks.size()) flag = "--erasure " + profile.ToString();
+  }
+  return {devices.size() > 1 ? "run" : "use at least two disks, and then run",
+          "ballast protection " + flag};
+}
+
+}  // namespace
 
 std::optional<Finding> AssessSecurity(const ClusterStatus& status) {
   const bool unfinished = status.security_mode == v1::SECURITY_MODE_ENROLLING ||
@@ -59,17 +81,31 @@ Finding AssessLostControllers(const ClusterStatus& status, bool machines_are_sil
           status.cluster_id, " DISK...' on it, which can lose the last writes")});
 }
 
-Finding AssessLackOfRedundancy(const std::vector<DiskState>& disks, bool shared) {
-  std::set<uint64_t> devices;
-  for (const DiskState& disk : disks) {
-    if (disk.kind == DiskState::Kind::kWritable) devices.insert(disk.device_id);
+Finding AssessLackOfRedundancy(const v1::Settings& settings, const std::vector<DiskState>& disks,
+                               const Redundancy& found) {
+  const auto notice = [](absl::string_view text, const Remedy& remedy) {
+    return MakeFinding(Finding::CODE_NOT_REDUNDANT, Finding::SEVERITY_NOTICE, {}, text, remedy);
+  };
+  const std::string text = "one disk failure can lose data";
+  if (found.directory_losses > 0u) {
+    return notice("copies share a device, so " + text, {"put each directory on a disk of its own"});
   }
-  const char* const lead_in = devices.size() > 1 ? "run" : "use at least two disks, and then run";
-  return MakeFinding(
-      Finding::CODE_NOT_REDUNDANT, Finding::SEVERITY_NOTICE, {},
-      absl::StrCat(shared ? "copies share a device, so " : "", "one disk failure can lose data"),
-      shared ? Remedy{"put each directory on a disk of its own"}
-             : Remedy{lead_in, "ballast protection --survive 1"});
+  if (settings.default_replicas() == 1) return notice(text, RemedyForOneCopy(settings, disks));
+  if (found.objects_with_one_copy == 0) return notice(text, {});
+  const std::vector<v1::Protection> weaker = WeakerBuckets(settings);
+  if (weaker.empty() || weaker.front().failures() > 0) {
+    return notice(text, {"some objects asked for one copy; 'ballast replicas' changes that"});
+  }
+  return notice(
+      absl::StrCat(text, "; ", DescribeWeakerBuckets(settings)),
+      {"to protect it like the others, run",
+       absl::StrCat("ballast protection ", ShellWord(weaker.front().bucket()), " --inherit")});
+}
+
+std::string UnreadableText(const v1::Settings& settings, uint64_t objects) {
+  const std::string weaker = DescribeWeakerBuckets(settings);
+  return absl::StrCat(Quantity(objects, "object has", "objects have"), " no readable copy",
+                      weaker.empty() ? "" : "; ", weaker);
 }
 
 Remedy RemedyForFewDisks(const std::vector<DiskState>& disks, size_t copies) {
@@ -77,10 +113,7 @@ Remedy RemedyForFewDisks(const std::vector<DiskState>& disks, size_t copies) {
     return disk.kind == DiskState::Kind::kWritable && !disk.fails_writes;
   });
   if (!all_work || copies == 0) return {};
-  return {
-      "add a disk ('ballast disk add') or a machine ('ballast machine add'), or accept less "
-      "protection",
-      absl::StrCat("ballast protection --survive ", copies - 1)};
+  return {"add a disk ('ballast disk add') or a machine ('ballast machine add')"};
 }
 
 }  // namespace ballast::client

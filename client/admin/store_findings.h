@@ -2,11 +2,14 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "client/admin/disk_states.h"
 #include "client/admin/findings.h"
+#include "client/admin/redundancy.h"
 #include "client/public/cluster_status.h"
 
 // Findings about the store as a whole, rather than one disk or machine. Pure.
@@ -17,8 +20,12 @@ std::optional<v1::Finding> AssessSecurity(const ClusterStatus& status);
 // For a store whose shard controllers have no leader.
 v1::Finding AssessLostControllers(const ClusterStatus& status, bool machines_are_silent);
 
-// For a store that is configured to survive no disk. `shared`: it has copies, but on one device.
-v1::Finding AssessLackOfRedundancy(const std::vector<DiskState>& disks, bool shared);
+// For a store that is configured to survive no disk. Its remedy lowers the protection of nothing.
+v1::Finding AssessLackOfRedundancy(const v1::Settings& settings,
+                                   const std::vector<DiskState>& disks, const Redundancy& found);
+
+// "3 objects have no readable copy", and the buckets that are most likely to have them.
+std::string UnreadableText(const v1::Settings& settings, uint64_t objects);
 
 // For new objects that get only `copies`. None if a disk or machine has a problem, since its own finding
 // has the remedy.

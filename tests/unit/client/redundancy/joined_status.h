@@ -62,6 +62,26 @@ class JoinedStatusTest : public ::testing::Test {
     status_.members.push_back({1, host + ":7401", master, role});
     status_.controllers.push_back({node.address(), fill(v1::GetControllerStatusResponse()), role});
   }
+  // A working disk of machine n<id>, without metadata.
+  v1::NodeStorageStatus::Disk& AddDisk(uint32_t id, const std::string& path) {
+    const std::string server_id = absl::StrCat("id", id, path);
+    const uint64_t device = 100 + status_.servers->size();
+    status_.nodes[id - 1].add_server_ids(server_id);
+    v1::RegisteredServer& entry = *status_.registry.add_servers();
+    entry = status_.registry.servers(static_cast<int>(id) - 1);
+    entry.set_server_id(server_id);
+    entry.set_name(path);
+    v1::ServerStatus server = (*status_.servers)[id - 1];
+    server.set_server_id(server_id);
+    server.set_device_id(device);
+    status_.servers->push_back(server);
+    auto& disk = *status_.members[id - 1].status->mutable_node_storage()->add_disks();
+    disk.set_path(path);
+    disk.set_server_id(server_id);
+    disk.set_device_id(device);
+    disk.set_metadata(v1::NodeStorageStatus::Disk::METADATA_NONE);
+    return disk;
+  }
   // Seven objects.
   void SetObjects(uint32_t copies, uint32_t zones) {
     const auto fill = [](auto* histogram, uint32_t bucket) {

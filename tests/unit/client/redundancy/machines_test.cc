@@ -29,26 +29,6 @@ class MachinesStatusTest : public JoinedStatusTest {
     }
     return redundancy;
   }
-  // A working disk of machine n<id>, without metadata.
-  v1::NodeStorageStatus::Disk& AddDisk(uint32_t id, const std::string& path) {
-    const std::string server_id = absl::StrCat("id", id, path);
-    const uint64_t device = 100 + status_.servers->size();
-    status_.nodes[id - 1].add_server_ids(server_id);
-    v1::RegisteredServer& entry = *status_.registry.add_servers();
-    entry = status_.registry.servers(static_cast<int>(id) - 1);
-    entry.set_server_id(server_id);
-    entry.set_name(path);
-    v1::ServerStatus server = (*status_.servers)[id - 1];
-    server.set_server_id(server_id);
-    server.set_device_id(device);
-    status_.servers->push_back(server);
-    auto& disk = *status_.members[id - 1].status->mutable_node_storage()->add_disks();
-    disk.set_path(path);
-    disk.set_server_id(server_id);
-    disk.set_device_id(device);
-    disk.set_metadata(v1::NodeStorageStatus::Disk::METADATA_NONE);
-    return disk;
-  }
 };
 
 TEST_F(MachinesStatusTest, ThreeVotersSurviveOneMachineAndLearnersAndSparesAreNoFault) {
@@ -64,11 +44,10 @@ TEST_F(MachinesStatusTest, ThreeVotersSurviveOneMachineAndLearnersAndSparesAreNo
 TEST_F(MachinesStatusTest, TooFewDisksForTheProtectionHaveARemedyUnlessOneIsOnlyAway) {
   Start("vl", 3);
   EXPECT_THAT(Assess().warnings,
-              Contains(ContainsRegex("^new objects get 2 of 3 copies; .*ballast disk add.*: "
-                                     "ballast protection --survive 1$")));
+              Contains(ContainsRegex("^new objects get 2 of 3 copies; .*ballast disk add")));
   status_.registry.mutable_settings()->set_default_replicas(2);
   (*status_.servers)[1].set_fails_writes(true);
-  EXPECT_THAT(Assess().warnings, Not(Contains(HasSubstr("--survive"))));
+  EXPECT_THAT(Assess().warnings, Not(Contains(HasSubstr("ballast disk add"))));
 }
 
 TEST_F(MachinesStatusTest, WithAllDisksFullTheClaimCoversTheFirstMachinesThatRegainSpace) {
@@ -133,7 +112,7 @@ TEST_F(MachinesStatusTest, BackupsOnOtherStorageAreAdvisedOnceAndOnlyIfNoVoterHa
 }
 
 TEST_F(MachinesStatusTest, SavingsAreNamedUnlessTheOperatorChoseTheLayout) {
-  Start("vvv", 3);
+  Start("vvv", 2);
   for (uint32_t i = 0; i < 3; ++i) (*status_.servers)[i].set_address(absl::StrCat("host", i, ":1"));
   std::vector<MaintenanceClient::OfGroup> groups(1);
   v1::LayoutUsage& usage = *groups[0].maintenance.mutable_protection()->add_layouts();
@@ -147,11 +126,15 @@ TEST_F(MachinesStatusTest, SavingsAreNamedUnlessTheOperatorChoseTheLayout) {
   };
   EXPECT_EQ(advice(), "") << "the upgrade is not complete";
   status_.controllers[0].status->set_feature_level(8);
-  EXPECT_THAT(advice(), StartsWith("2+1 erasure coding would take 1.50 instead of 3.00 bytes"));
-  EXPECT_THAT(advice(), HasSubstr("free up to 3"));
-  v1::Protection& protection = *status_.registry.mutable_settings()->add_protections();
+  EXPECT_THAT(advice(), StartsWith("2+1 erasure coding would take 1.50 instead of 2.00 bytes"));
+  EXPECT_THAT(advice(), HasSubstr("free up to 1"));
+  v1::Settings& settings = *status_.registry.mutable_settings();
+  settings.add_protections();
   EXPECT_EQ(advice(), "") << "--erasure off";
-  protection.set_mode(v1::ERASURE_MODE_AUTO);
+  settings.clear_protections();
+  settings.set_default_replicas(3);
+  EXPECT_EQ(advice(), "") << "2+1 survives less than three replicas";
+  settings.set_default_replicas(2);
   EXPECT_THAT(advice(), HasSubstr("ballast protection --erasure compact"));
   SetObjects(3, 1);
   EXPECT_EQ(advice(), "") << "degraded";
@@ -179,10 +162,6 @@ TEST_F(MachinesStatusTest, TheClaimCoversLayoutsThatNoObjectHasYet) {
   coded.set_data_fragments(4);
   coded.set_parity_fragments(1);
   EXPECT_EQ(AssessRedundancy(status_, {{1, counts_}}, groups).machine_losses, 1u);
-
-  status_.registry.mutable_settings()->add_protections()->set_bucket("scratch");
-  EXPECT_EQ(Assess().disk_losses, 0u);
-  EXPECT_THAT(Assess().text, HasSubstr("new objects of some buckets get one copy"));
 }
 
 TEST_F(MachinesStatusTest, AVoterWhoseDisksHaveAllFailedDoesNotCount) {

@@ -334,6 +334,9 @@ TEST_F(MayStopTest, NeitherFullDisksNorABucketWithOneCopyHideARebuild) {
   for (const size_t i : {1, 2}) (*status_.servers)[i].set_used_bytes(1000);
   EXPECT_EQ(Gates().back(), 'c');
   status_.registry.mutable_settings()->add_protections()->set_bucket("scratch");
+  EXPECT_EQ(Gates().back(), 'c');
+  status_.registry.mutable_settings()->set_default_replicas(1);
+  status_.registry.mutable_settings()->set_min_replicas(1);
   EXPECT_EQ(Gates().back(), 't');
   Repair().set_chunks_one_left(1);
   EXPECT_EQ(Gates().back(), 'c');
