@@ -255,11 +255,12 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
 }
 
 // The operator did not name these, and cannot leave them out of the command.
-void IncludeAddedDisks(FileSystem& fs, Options& options) {
-  options.store.unnamed = backup::FindAddedDisks(fs, options.store.disks);
+void IncludeAddedDisks(FileSystem& fs, const DiskProbe& probe, Options& options) {
+  options.store.unnamed = FindUnnamedDisks(fs, options.store.disks, probe);
   if (options.store.unnamed.empty()) return;
   options.store.disks.insert(options.store.disks.end(), options.store.unnamed.begin(),
                              options.store.unnamed.end());
+  options.store.disks = StoreDirectories(fs, options.store.disks);  // they know a replaced one
   options.notes.push_back(
       absl::StrCat("'ballast disk add' added ", absl::StrJoin(options.store.unnamed, ", "),
                    "; name every disk at the start, so that it is found if the others are lost"));
@@ -300,7 +301,7 @@ absl::StatusOr<int> Run(Options& options) {
   auto stop_guard = std::make_unique<StartStopGuard>();
   MaskedFileSystem responding(probe.hung());
   options.store.disks = StoreDirectories(responding, options.store.disks);
-  IncludeAddedDisks(responding, options);
+  IncludeAddedDisks(responding, probe, options);
   ASSIGN_OR_RETURN(options.store.metadata,
                    ResolveMetadataDirectories(responding, options.store.disks, options.metadata,
                                               options.store.degraded));

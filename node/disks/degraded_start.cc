@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/disks/degraded_start.h"
 
+#include <iterator>
 #include <memory>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/mirror/copy_check.h"
 #include "common/mirror/start_proof.h"
+#include "node/disks/disk_entries.h"
 #include "node/process/host_memory.h"
 #include "node/systemd/pending_mounts.h"
+#include "tools/backup/added_disks.h"
 
 namespace ballast::standalone {
 namespace {
@@ -52,6 +56,24 @@ absl::StatusOr<HostView> ConsultHost(const std::vector<std::string>& directories
           }};
 }
 
+std::vector<std::string> FindUnnamedDisks(FileSystem& fs, const std::vector<std::string>& named,
+                                          const DiskProbe& probe) {
+  if (absl::c_any_of(named, IsExistingDisk)) return backup::FindAddedDisks(fs, named);
+  std::vector<std::string> paths;
+  paths.reserve(named.size());
+  for (const std::string& disk : named) paths.push_back(AbsolutePath(disk).value_or(disk));
+  const std::vector<std::string> others = HostMemory(paths, probe.hung()).FindOthers();
+  std::vector<std::string> added;
+  for (const auto& [server_id, path] : backup::ReadAddedDisks(fs, others)) {
+    if (absl::c_linear_search(others, path) && !absl::c_linear_search(added, path)) {
+      added.push_back(path);
+    }
+  }
+  absl::c_copy(backup::FindAddedDisks(fs, added), std::back_inserter(added));
+  absl::c_sort(added);
+  return added;
+}
+
 std::string FindHostDirectory(const DiskProbe& probe) {
   const HostMemory memory(probe.responding(), probe.hung());
   return memory.file().empty() ? "" : ParentPath(memory.file());
@@ -79,6 +101,17 @@ absl::Status DiskMissing(const std::string& path) {
       absl::StrCat(path, kWasDisk,
                    ": mount and specify it (in a copy of the store, its copy and never the "
                    "original), or use --degraded to start without it"));
+}
+
+absl::Status CheckPlaceIsNotRemoved(const v1::Registry& registry, const std::string& path) {
+  SurveyedDisk empty;
+  empty.path = path;
+  const v1::RegisteredServer* const last = FindServer(registry, empty);
+  if (last == nullptr || last->state() != v1::SERVER_STATE_REMOVED) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the disk there was removed; leave the path out, or to use a new disk, run: "
+                   "ballast disk add ",
+                   ShellWord(path)));
 }
 
 absl::Status CheckMetadataIsNewest(FileSystem& fs, const Survey& survey,

@@ -18,6 +18,11 @@ namespace ballast::standalone {
 absl::StatusOr<HostView> ConsultHost(const std::vector<std::string>& directories,
                                      const DiskProbe& probe, bool degraded);
 
+// The disks from `ballast disk add`, as backup::FindAddedDisks. If all `named` ones are empty, the host
+// record leads to them.
+std::vector<std::string> FindUnnamedDisks(FileSystem& fs, const std::vector<std::string>& named,
+                                          const DiskProbe& probe);
+
 // Where this machine remembers the store; empty if nowhere. It may not exist yet.
 std::string FindHostDirectory(const DiskProbe& probe);
 
@@ -27,6 +32,10 @@ absl::Status CheckStartWithout(const std::vector<std::string>& responding,
 
 // The refusal of a start without this disk.
 absl::Status DiskMissing(const std::string& path);
+
+// FAILED_PRECONDITION if the last disk at this path was removed. Only `ballast disk add` takes a new one
+// there, because a command line that still names the path does not ask for that.
+absl::Status CheckPlaceIsNotRemoved(const v1::Registry& registry, const std::string& path);
 
 // FAILED_PRECONDITION unless mirror::ProveNewest holds for the surveyed directories. `missing` are
 // the store's disks that were looked for in vain. If nothing is missing, copies that are stale or

@@ -131,6 +131,11 @@ class Surveyor {
       if (directory.is_new()) RETURN_IF_ERROR(CreateWritable(directory.place.path));
     }
     for (SurveyedDisk& disk : survey_.disks) {
+      if (absl::Status free = CheckPlaceIsNotRemoved(survey_.registry, disk.path);
+          !free.ok() && disk.content != Content::kUsed) {
+        disk.content = Content::kAbsent;
+        disk.problem = std::move(free);
+      }
       const bool is_new =
           !mounts_.contains(disk.path) && FindServer(survey_.registry, disk) == nullptr;
       if (IsToCreate(disk)) {

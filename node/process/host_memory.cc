@@ -218,6 +218,14 @@ std::set<std::string> HostMemory::FindUnmounted() const {
   return paths;
 }
 
+std::vector<std::string> HostMemory::FindOthers() const {
+  std::vector<std::string> paths;
+  for (const mirror::HostDisk& disk : record_.disks) {
+    if (disk.in_use && !IsGiven(disk.path) && IsExistingDisk(disk.path)) paths.push_back(disk.path);
+  }
+  return paths;
+}
+
 absl::Status HostMemory::CheckStoreIsHere(bool degraded) const {
   const bool creates = absl::c_none_of(directories_, IsExistingDisk);
   const bool differs = !degraded && !on_disks_.empty() && !IsKnownOnDisks(record_.epoch);
@@ -238,6 +246,15 @@ absl::Status HostMemory::CheckStoreIsHere(bool degraded) const {
         absl::StrCat(hung_.front(), " ", WhyUnresponsive(hung_.front()),
                      ", and the other directories are empty: repair it, or ",
                      "leave it out to create a new, empty store"));
+  }
+  const std::vector<std::string> others = FindOthers();
+  for (const mirror::HostDisk& disk : record_.disks) {
+    const bool unmounted = mirror::IsMountMissing(disk.location, mounts_.Locate(disk.path));
+    if (!absl::c_linear_search(others, disk.path) && !(disk.in_use && unmounted)) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the directories are empty, but their store is also in ", disk.path, ": ",
+        unmounted ? "mount and " : "", "specify it. To create a new, empty store instead, run: rm ",
+        ShellWord(file_)));
   }
   const std::string fstab = ReadSystemFile("/etc/fstab");
   for (const std::string& directory : directories_) {

@@ -27,9 +27,11 @@ class HostMemory {
   const std::string& file() const { return file_; }
   // The directories whose file system was mounted then, and is not now.
   std::set<std::string> FindUnmounted() const;
+  // The directories that were in use then and are not given, if they still hold a store.
+  std::vector<std::string> FindOthers() const;
 
   // FAILED_PRECONDITION if the start would create a store, or unless `degraded` run another or an
-  // older one, only because a mount is missing or a disk hangs.
+  // older one, only because a mount is missing, a disk hangs or a disk is not given.
   absl::Status CheckStoreIsHere(bool degraded) const;
 
   // A mirror::EpochWitness. Fails only if mirror::VouchesForDropped, and the file can be neither

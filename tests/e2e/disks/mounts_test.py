@@ -48,6 +48,7 @@ class MountsTest(DiskCase):
         self.assertEqual(os.listdir(self.first), [])
         self.mount(self.first)
         self.run_on(*self.disks)
+        self.call("ballast", "disk", "add", self.first)
         self.await_healthy()
         self.assert_suffice(self.first)
         self.assertEqual(self.get("late"), b"value")
