@@ -206,7 +206,8 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
                                          .controllers = controllers_,
                                          .zone = options.zone.empty() ? stored.zone : options.zone,
                                          .reactivates = formatted_as_spare_,
-                                         .pack_bytes = options.pack_bytes},
+                                         .pack_bytes = options.pack_bytes,
+                                         .adapts_replicas = options.replicas == 0},
                                         client_->controller(), run));
   if (formatted_as_spare_) {
     RETURN_IF_ERROR(trust_->store().Update(

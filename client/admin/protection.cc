@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/maintenance_client.h"
@@ -12,7 +14,9 @@
 #include "common/rpc/shardctl_client.h"
 #include "common/types/erasure_profile.h"
 #include "common/types/error.h"
+#include "common/types/node_addresses.h"
 #include "common/types/profile_choice.h"
+#include "common/types/server_place.h"
 
 namespace ballast::client {
 namespace {
@@ -20,12 +24,27 @@ namespace {
 constexpr int kStateTriesMax = 60;
 constexpr absl::Duration kStateRetryPause = absl::Milliseconds(50);
 
-uint32_t FailuresNow(const v1::Settings& settings, const std::string& bucket) {
-  for (const v1::Protection& protection : settings.protections()) {
-    if (!bucket.empty() && protection.bucket() == bucket) return protection.failures();
-  }
-  return settings.default_replicas() - 1;
+// From this many disks on, added ones no longer raise the default.
+constexpr size_t kDisksForThreeCopies = 4;
+
+// As for machines with one disk each. The third disk adds space, or replaces one of the first two.
+uint32_t CopiesAfterGrowth(size_t disks) {
+  return disks >= kDisksForThreeCopies ? 3 : static_cast<uint32_t>(std::min<size_t>(disks, 2));
 }
+
+// The disks that are to keep data, whether they work now or not.
+struct ActiveDisks {
+  std::set<std::string> ids;
+  std::set<std::pair<std::string, std::string>> machines;  // zone, host
+
+  explicit ActiveDisks(const v1::Registry& registry) {
+    for (const v1::RegisteredServer& server : registry.servers()) {
+      if (server.state() != v1::SERVER_STATE_ACTIVE || WasReplaced(registry, server)) continue;
+      ids.insert(server.server_id());
+      machines.emplace(server.zone(), HostOfAddress(server.address()));
+    }
+  }
+};
 
 v1::ProtectionState SumOfGroups(const std::vector<MaintenanceClient::OfGroup>& groups) {
   v1::ProtectionState sum;
@@ -72,12 +91,19 @@ absl::StatusOr<v1::Protection> ParseErasure(const std::string& text) {
   return protection;
 }
 
+uint32_t FailuresOf(const v1::Settings& settings, const std::string& bucket) {
+  for (const v1::Protection& protection : settings.protections()) {
+    if (!bucket.empty() && protection.bucket() == bucket) return protection.failures();
+  }
+  return settings.default_replicas() - 1;
+}
+
 absl::StatusOr<v1::UpdateSettingsRequest> PlanProtection(const v1::Settings& now,
                                                          v1::Protection protection,
                                                          std::optional<uint32_t> failures) {
   const bool fixed = protection.mode() == v1::ERASURE_MODE_FIXED;
   const uint32_t survives = failures.value_or(fixed ? protection.parity_fragments()
-                                                    : FailuresNow(now, protection.bucket()));
+                                                    : FailuresOf(now, protection.bucket()));
   if (survives >= kReplicasMax) return InvalidArgument("the failures to survive are 0 to 4");
   if (fixed && survives != protection.parity_fragments()) {
     return InvalidArgument(absl::StrCat("the profile ", ErasureProfile::Of(protection).ToString(),
@@ -93,6 +119,64 @@ absl::StatusOr<v1::UpdateSettingsRequest> PlanProtection(const v1::Settings& now
   }
   *request.mutable_set_protection() = std::move(protection);
   return request;
+}
+
+absl::Status HoldToFailures(const v1::Registry& registry, uint32_t failures, bool mode_is_named,
+                            v1::Protection& protection) {
+  const ActiveDisks active(registry);
+  const size_t disks = active.ids.size();
+  if (failures > 0 && disks <= failures) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("--survive ", failures, " needs ", failures + 1, " disks, and the store has ",
+                     disks, "; first add a disk ('ballast disk add') or a machine"));
+  }
+  if (protection.mode() != v1::ERASURE_MODE_COMPACT) return absl::OkStatus();
+  // A larger cluster of such machines can shrink to three.
+  const bool may_fall = failures == 2 && disks == active.machines.size();
+  const bool may_rise = failures < 2 && active.machines.size() == 1 && disks < kDisksForThreeCopies;
+  if (!mode_is_named && (may_fall || may_rise)) {
+    protection.set_mode(v1::ERASURE_MODE_AUTO);
+  } else if (may_fall && disks == 3) {
+    return absl::FailedPreconditionError(
+        "on three machines with one disk each, compact survives 1, not 2; leave out --erasure");
+  }
+  return absl::OkStatus();
+}
+
+std::optional<v1::UpdateSettingsRequest> PlanForNewDisks(const v1::Registry& before,
+                                                         const v1::Registry& now,
+                                                         const std::set<std::string>& working) {
+  const v1::Settings& settings = now.settings();
+  const ActiveDisks active(now);
+  const uint32_t copies = CopiesAfterGrowth(static_cast<size_t>(
+      absl::c_count_if(active.ids, [&](const std::string& id) { return working.contains(id); })));
+  const bool is_default =
+      !settings.protections().empty() &&
+      settings.protections(0).mode() == v1::ERASURE_MODE_COMPACT &&
+      settings.default_replicas() == CopiesAfterGrowth(ActiveDisks(before).ids.size());
+  if (!is_default || active.machines.size() != 1 || copies <= settings.default_replicas()) {
+    return std::nullopt;
+  }
+  v1::UpdateSettingsRequest request;
+  request.set_default_replicas(copies);
+  request.set_min_replicas(std::max(copies - 1, settings.min_replicas()));
+  return request;
+}
+
+absl::Status EndBucketProtection(Client& client, const std::string& bucket) {
+  ASSIGN_OR_RETURN(const v1::Registry registry, client.Registry(nullptr));
+  const v1::Settings& settings = registry.settings();
+  const bool ends = absl::c_any_of(settings.protections(), [&](const v1::Protection& rule) {
+    return rule.bucket() == bucket && rule.failures() < settings.default_replicas();
+  });
+  if (!ends) return absl::OkStatus();
+  v1::UpdateSettingsRequest request;
+  request.set_remove_protection(bucket);
+  const absl::Status removed = client.controller().UpdateSettings(request).status();
+  if (!absl::IsPermissionDenied(removed)) return removed;
+  return absl::PermissionDeniedError(
+      absl::StrCat("the protection of the deleted bucket remains; run: ballast protection ",
+                   ShellWord(bucket), " --inherit"));
 }
 
 absl::Status UpdateProtection(Client& client, const v1::UpdateSettingsRequest& request) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -20,6 +21,25 @@ absl::StatusOr<v1::Protection> ParseErasure(const std::string& text);
 absl::StatusOr<v1::UpdateSettingsRequest> PlanProtection(const v1::Settings& now,
                                                          v1::Protection protection,
                                                          std::optional<uint32_t> failures);
+
+// The failures that a bucket, or with an empty name the store, is set to survive.
+uint32_t FailuresOf(const v1::Settings& settings, const std::string& bucket);
+
+// Makes `protection`, for which the operator has named `failures`, survive that many lost disks, also
+// when disks come and go. Where the mode compact would choose another number, it becomes auto, unless
+// `mode_is_named`. FAILED_PRECONDITION if the disks or the named mode cannot survive that. Pure.
+absl::Status HoldToFailures(const v1::Registry& registry, uint32_t failures, bool mode_is_named,
+                            v1::Protection& protection);
+
+// The settings for a store on one machine that had the disks of `before`, and now has the `working`
+// servers of `now`. None unless its protection is the default, and these disks allow more. Pure.
+std::optional<v1::UpdateSettingsRequest> PlanForNewDisks(const v1::Registry& before,
+                                                         const v1::Registry& now,
+                                                         const std::set<std::string>& working);
+
+// Removes the rule of a deleted bucket, unless it protects more than the default does: the bucket's
+// objects may still be restored.
+absl::Status EndBucketProtection(Client& client, const std::string& bucket);
 
 // As UpdateSettings, but NOT_SUPPORTED_YET if the controller has ignored the protection.
 absl::Status UpdateProtection(Client& client, const v1::UpdateSettingsRequest& request);

@@ -2,7 +2,6 @@
 #include "common/types/profile_choice.h"
 
 #include <algorithm>
-#include <functional>
 #include <numeric>
 #include <vector>
 
@@ -47,14 +46,6 @@ ProfileChoice ChooseSurviving(const FailureDomains& domains, uint32_t disk_losse
   return best;
 }
 
-// Whether two disks can hold all metadata of two voters out of three, whichever machines vote.
-bool TwoDisksCostTheMajority(const FailureDomains& domains, size_t machines) {
-  if (machines != domains.size() || VotersFor(machines) != 3) return false;
-  std::vector<uint32_t> counts = DisksByDomain(domains);
-  std::sort(counts.begin(), counts.end(), std::greater<>());
-  return counts[1] == 1;
-}
-
 }  // namespace
 
 ErasureProfile ChooseProfile(const FailureDomains& domains, uint32_t failures) {
@@ -65,12 +56,12 @@ ErasureProfile ChooseCompactProfile(const FailureDomains& domains, size_t machin
                                     uint32_t failures) {
   // Of two machines, either can continue alone after a recovery.
   const size_t domain_losses = std::max<size_t>(VotersFor(machines) / 2, 1);
-  const ProfileChoice full = ChooseSurviving(domains, failures, domain_losses);
-  if (failures != 2 || !TwoDisksCostTheMajority(domains, machines)) return full.profile;
-  const ProfileChoice single = ChooseSurviving(domains, 1, domain_losses);
-  const bool gains =
-      single.profile.coded() && single.usable_bytes > full.usable_bytes * kAlternativeMustGain;
-  return gains ? single.profile : full.profile;
+  // Three machines with one disk each stop without any two disks, and so survive one by default.
+  if (failures == 2 && machines == 3 && DisksByDomain(domains) == std::vector<uint32_t>{1, 1, 1}) {
+    const ErasureProfile single = ChooseSurviving(domains, 1, domain_losses).profile;
+    if (single.coded()) return single;
+  }
+  return ChooseSurviving(domains, failures, domain_losses).profile;
 }
 
 double DiskBytesPerByte(ErasureProfile profile, uint32_t replicas) {

@@ -223,6 +223,7 @@ std::vector<ProtectionRow> ProtectionRows(const client::ProtectionStatus& status
     for (const v1::ProtectionState::Profile& profile : status.state.profiles()) {
       if (profile.bucket() == row.bucket) row.profile = ErasureProfile::Of(profile);
     }
+    if (row.profile.coded()) row.failures = std::min(row.failures, row.profile.parity);
   }
   if (rows.empty()) rows.push_back({"", of_store, "off", {}});
   return rows;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/disks/disk_keeper.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -120,7 +121,12 @@ absl::Status DiskKeeper::StartServers(const Cluster& cluster, ShardctlClient& co
     first_failure.Update(named);
     OnFailure(i, started);
   }
-  return any_works ? absl::OkStatus() : first_failure;
+  if (!any_works) return first_failure;
+  const auto raise = [&] { return RaiseProtection(controller, known.registry()); };
+  const bool has_new = absl::c_any_of(disks, [](const auto& one) { return one.server_id.empty(); });
+  if (!has_new || cluster.reactivates || known.registry().servers().empty())
+    return absl::OkStatus();
+  return run ? run(raise) : raise();
 }
 
 chunkserver::Options DiskKeeper::ServerOptions(size_t index, const std::string& path) const {
@@ -153,8 +159,9 @@ absl::Status DiskKeeper::StartServer(size_t index, const SurveyedDisk& disk) {
   if (!formatted) {
     RETURN_IF_ERROR(chunkserver::Format(fs_, options).status());
   } else if (known != nullptr && known->state() == v1::SERVER_STATE_REMOVED) {
-    LogWarning("ballastd.disk_removed",
-               {{"disk", disk.path}, {"remedy", "omit the disk, or empty it to use it again"}});
+    LogWarning(
+        "ballastd.disk_removed",
+        {{"disk", disk.path}, {"remedy", "omit the disk, or empty it and run 'ballast disk add'"}});
     return absl::OkStatus();
   } else if (known != nullptr && known->boot_epoch() > disk.boot_epoch &&
              (known->name() == disk.path || stood_in ||
@@ -304,6 +311,10 @@ mirror::Goal DiskKeeper::MirrorGoal() const {
   absl::MutexLock lock(&mu_);
   mirror::Goal goal;
   goal.replicas = survey_.registry.settings().default_replicas();
+  // A bucket survives no more than the metadata of its objects.
+  for (const v1::Protection& rule : survey_.registry.settings().protections()) {
+    goal.replicas = std::max(goal.replicas, rule.failures() + 1);
+  }
   for (const SurveyedDisk& disk : survey_.disks) {
     const v1::ServerState state = StateOf(survey_.registry, disk);
     if (state == v1::SERVER_STATE_REMOVED) {

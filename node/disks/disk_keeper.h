@@ -40,8 +40,9 @@ class DiskKeeper : public OwnChunkServers {
         address;  // of the local controller; chunk servers take the ports after the master's
     std::vector<std::string> controllers;
     std::string zone;
-    bool reactivates = false;  // the disks belonged to a node that was removed
-    uint64_t pack_bytes = 0;   // as in chunkserver::Options
+    bool reactivates = false;      // the disks belonged to a node that was removed
+    uint64_t pack_bytes = 0;       // as in chunkserver::Options
+    bool adapts_replicas = false;  // new disks raise the default protection
   };
 
   using StepRunner = std::function<absl::Status(absl::FunctionRef<absl::Status()>)>;
@@ -104,6 +105,7 @@ class DiskKeeper : public OwnChunkServers {
   absl::StatusOr<v1::AddDiskResponse> Add(const v1::AddDiskRequest& request, bool named);
   absl::StatusOr<v1::AddDiskResponse::Outcome> TakeIn(const std::string& path, bool named);
   absl::Status StartAdded(size_t index, SurveyedDisk disk, bool named);
+  absl::Status RaiseProtection(ShardctlClient& controller, const v1::Registry& before);
   backup::AddedDisks ListAddedDisks() const;
   absl::Status StoreAddedDisks();
   SurvivorState::Wanted ListSurvivors(const backup::AddedDisks& added) const;

@@ -6,9 +6,12 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/protection.h"
+#include "client/public/cancellation.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "node/disks/degraded_start.h"
 #include "node/disks/disk_access.h"
 #include "node/disks/disk_entries.h"
 #include "node/disks/disk_keeper.h"
@@ -17,6 +20,9 @@
 
 namespace ballast::standalone {
 namespace {
+
+constexpr absl::Duration kRegistrationWait = absl::Seconds(10);
+constexpr absl::Duration kRegistrationPoll = absl::Milliseconds(10);
 
 absl::Status About(const std::string& path, const absl::Status& status) {
   if (status.ok() || absl::StrContains(status.message(), path)) return status;
@@ -62,7 +68,17 @@ void DiskKeeper::AddDisk(v1::AddDiskRequest request, bool named, OnAdded done) {
                        done = std::move(done)]() mutable {
       // The operator may just have removed the disk, or taken it back.
       RefreshRegistry(*controller).IgnoreError();
+      absl::ReleasableMutexLock reading(&mu_);
+      const v1::Registry before = survey_.registry;
+      reading.Release();
       absl::StatusOr<v1::AddDiskResponse> added = Add(request, named);
+      if (added.ok() && added->outcome() == v1::AddDiskResponse::OUTCOME_ADDED) {
+        if (const absl::Status raised = RaiseProtection(*controller, before); !raised.ok()) {
+          added = absl::Status(
+              raised.code(), absl::StrCat(added->path(), " was added, but the protection was not ",
+                                          "raised: ", raised.message()));
+        }
+      }
       // The response does not depend on whether the operator or the keeper was faster.
       if (added.ok() && taken_back_.erase(added->path()) > 0 &&
           added->outcome() == v1::AddDiskResponse::OUTCOME_UNCHANGED) {
@@ -74,6 +90,26 @@ void DiskKeeper::AddDisk(v1::AddDiskRequest request, bool named, OnAdded done) {
   }
   lock.Release();
   done(absl::UnavailableError("the node is starting or stopping"));
+}
+
+// Also waits for the new servers to register, so that the operator's next command counts them.
+absl::Status DiskKeeper::RaiseProtection(ShardctlClient& controller, const v1::Registry& before) {
+  std::set<std::string> working;
+  for (const NodeDisk& disk : Describe().disks) {
+    if (disk.problem.empty() && !disk.server_id.empty()) working.insert(disk.server_id);
+  }
+  const auto is_working = [&](const auto& server) { return working.contains(server.server_id()); };
+  client::Pacer& pacer = client::RealPacer();
+  const SteadyTime deadline = pacer.Now() + kRegistrationWait;
+  ASSIGN_OR_RETURN(v1::WatchResponse now, controller.Watch(v1::WatchRequest()));
+  while (std::cmp_less(absl::c_count_if(now.registry().servers(), is_working), working.size()) &&
+         pacer.Now() < deadline) {
+    pacer.Wait(kRegistrationPoll, nullptr);
+    ASSIGN_OR_RETURN(now, controller.Watch(v1::WatchRequest()));
+  }
+  if (absl::ReaderMutexLock lock(&mu_); !cluster_.adapts_replicas) return absl::OkStatus();
+  const auto update = client::PlanForNewDisks(before, now.registry(), working);
+  return update.has_value() ? controller.UpdateSettings(*update).status() : absl::OkStatus();
 }
 
 absl::StatusOr<v1::AddDiskResponse> DiskKeeper::Add(const v1::AddDiskRequest& request, bool named) {
@@ -92,6 +128,10 @@ absl::StatusOr<v1::AddDiskResponse> DiskKeeper::Add(const v1::AddDiskRequest& re
   for (const mirror::Place& place : mirror_.places()) {
     if (place.path == path && place.use != mirror::Use::kData)
       return ReplaceMetadataDirectory(place);
+  }
+  if (named && !IsExistingDisk(path)) {
+    absl::ReaderMutexLock lock(&mu_);
+    RETURN_IF_ERROR(CheckPlaceIsNotRemoved(survey_.registry, path));
   }
   std::map<uint64_t, std::string> devices;  // stays empty if the store knows the path
   if (absl::MutexLock lock(&mu_); survey_.Has(path)) {

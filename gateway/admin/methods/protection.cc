@@ -40,24 +40,11 @@ absl::Status CheckFit(const v1::Protection& protection, const v1::Registry& regi
   }
   return absl::FailedPreconditionError(
       absl::StrCat(profile.ToString(), " needs ", profile.fragments(), " disks, and there are ",
-                   disks, "; add disks first, or add --survive ", profile.parity, " to keep up to ",
-                   profile.parity + 1, " replicas until then"));
-}
-
-// Only a warning, because disks may be about to be added.
-void WarnOfTooFewDisks(uint32_t failures, const v1::Registry& registry,
-                       api::ProtectionReport& report) {
-  const auto disks = static_cast<uint32_t>(
-      absl::c_count_if(registry.servers(), [](const v1::RegisteredServer& server) {
-        return server.state() == v1::SERVER_STATE_ACTIVE;
-      }));
-  if (disks > failures) return;
-  report.add_warnings(absl::StrCat(
-      "warning: that needs ", failures + 1, " disks, and the store has ", disks,
-      disks < failures
-          ? absl::StrCat("; until it has ", failures, ", writes of more than a few KiB can fail")
-          : "",
-      "; add disks with 'ballast disk add'"));
+                   disks, "; add disks first",
+                   disks > profile.parity
+                       ? absl::StrCat(", or add --survive ", profile.parity, " to keep up to ",
+                                      profile.parity + 1, " replicas until then")
+                       : ""));
 }
 
 // Only a warning: the rule also covers keys "NAME/..." that are written without S3.
@@ -104,12 +91,14 @@ absl::StatusOr<api::ProtectionReport> SetProtection(Call& call,
     update.set_remove_protection(request.bucket());
   } else {
     ASSIGN_OR_RETURN(update, PlanProtectionRequest(request, known.registry().settings()));
-    if (!request.has_survive())
-      RETURN_IF_ERROR(CheckFit(update.set_protection(), known.registry()));
+    RETURN_IF_ERROR(request.has_survive()
+                        ? client::HoldToFailures(known.registry(), request.survive(),
+                                                 request.has_erasure(),
+                                                 *update.mutable_set_protection())
+                        : CheckFit(update.set_protection(), known.registry()));
   }
   RETURN_IF_ERROR(client::UpdateProtection(call.client, update));
   ASSIGN_OR_RETURN(api::ProtectionReport report, ReadProtection(call));
-  if (request.has_survive()) WarnOfTooFewDisks(request.survive(), known.registry(), report);
   if (!request.inherit()) WarnOfMissingBucket(call, request.bucket(), /*has_rule=*/true, report);
   return report;
 }

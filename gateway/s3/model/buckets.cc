@@ -4,6 +4,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/protection.h"
 #include "client/admin/records.h"
 #include "client/object/history.h"
 #include "client/object/uploads.h"
@@ -332,6 +333,7 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
         ReasonOf(removed) == v1::REASON_NO_SPACE || ReasonOf(removed) == v1::REASON_METADATA_FULL;
     if (needs_removal || !is_full) RETURN_IF_ERROR(removed);
   }
+  RETURN_IF_ERROR(client::EndBucketProtection(client_, deleted.name));
   const absl::Status status = BucketRecords(client_).RemoveIf(deleted.name, deleted.generation);
   const v1::Reason reason = ReasonOf(status);
   return reason == v1::REASON_OBJECT_NOT_FOUND || reason == v1::REASON_GENERATION_MISMATCH

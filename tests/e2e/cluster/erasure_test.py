@@ -100,17 +100,36 @@ class PeersTest(ErasureCase):
         self.assert_readable(a)
         self.load.verify(a)
 
+    def test_2b_a_removal_counts_the_objects_of_all_disks_and_keeps_a_needed_machine(self) -> None:
+        a, b, c = self.named("abc")
+        s3 = s3_client(a)
+        s3.create_bucket(Bucket="cache")
+        a.output("ballast", "protection", "cache", "--survive", "0")
+        self.settle(a, "4+2", self.HEADLINE)
+        keys = [str(number) for number in range(40)]
+        for key in keys:
+            s3.put_object(Bucket="cache", Key=key, Body=random.Random(key).randbytes(20_000))
+        self.kill(c)
+        self.wait_for("its disks are dead", lambda: a.query("status"), lambda status: status["redundancy"]["known"] and
+                      sum(server.get("liveness") == "dead" for server in a.query("servers")) == 2)
+        lost = int(a.query("status")["redundancy"]["objects_unavailable"])
+        self.assert_one_line(a.run("ballast", "machine", "remove", c.name), f"parts of {lost} objects")
+        self.assert_one_line(a.run("ballast", "machine", "remove", b.name, "--force"), "is needed while")
+        self.launch(c)
+        s3.delete_objects(Bucket="cache", Delete={"Objects": [{"Key": key} for key in keys]})
+        s3.delete_bucket(Bucket="cache")
+        a.output("ballast", "free")
+        self.settle(a, "4+2", self.HEADLINE)
+
     @full_only
-    def test_3_the_setting_of_an_earlier_store_stays_and_status_names_the_savings(self) -> None:
+    def test_3_the_setting_of_an_earlier_store_stays_and_status_advises_no_weaker_one(self) -> None:
         a = self.machines["a"]
         a.output("ballast", "protection", "--erasure", "auto")
         a.stop()
         self.launch(a)
         status = self.settle(a, "replicas", self.HEADLINE)
-        self.assertRegex(a.output("ballast", "status", "-v"),
-                         r"\nsavings   4\+2 .* 1\.50 instead of 3\.00 .* free up to [\d.]+ MiB")
-        savings, = (finding for finding in status["findings"] if finding["code"] == "CODE_SPACE_SAVINGS")
-        a.output(*savings["remedy"]["command"].split())
+        self.assertNotIn("CODE_SPACE_SAVINGS", [finding["code"] for finding in status["findings"]])
+        a.output("ballast", "protection", "--erasure", "compact")
         self.assertEqual(a.query("protection", "--survive", "2")["rules"][0]["erasure"], "compact")
         self.settle(a, "4+2", self.HEADLINE)
 
@@ -151,7 +170,7 @@ class SingleDisksTest(ErasureCase):
         members = [a, self.join("b", a), self.join("c", a)]
         self.wait_for_voters(members)
         self.settle(a, "2+1", ONE_MACHINE + "1 disk")
-        self.assertIn("2+1 survives one disk or machine, as the metadata", a.output("ballast", "protection"))
+        self.assertEqual(a.query("protection")["rules"][0]["survive"], 1)
 
     def test_2_requests_continue_without_a_machine(self) -> None:
         a, b, c = self.named("abc")

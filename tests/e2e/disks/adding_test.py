@@ -9,7 +9,7 @@ import socket
 import unittest
 
 from chunk_replicas import replicas
-from disk_case import DiskCase
+from disk_case import DiskCase, empty
 from machines_case import contents
 from store_case import BALLASTD
 
@@ -26,12 +26,11 @@ class AddingTest(DiskCase):
     def test_an_added_disk_gets_data_and_metadata_and_is_remembered(self):
         first, second = self.paths(2)
         self.create([first])
-        self.assertIn("can fail", self.call("ballast", "protection", "other", "--survive", "2"))
+        self.assertIn("needs 2 disks", self.call("ballast", "protection", "other", "--survive", "1", status=1))
         added = self.add(second.name)
         self.assertIn(f"{second}: added", added)
-        self.assertIn("ballast protection --survive 1", added)
+        self.assertIn("now set to survive the loss of 1 disk", added)
         self.assertIn("already in use", self.add(second))
-        self.call("ballast", "protection", "--survive", "1")
         self.await_status(lambda status: not status["degraded"] and status["directory_losses"] == 1)
         self.kill()
         self.assertIn(f"'ballast disk add' added {second}", self.run_on(first))
@@ -44,8 +43,9 @@ class AddingTest(DiskCase):
     def test_a_restore_includes_the_added_disks(self):
         first, second = self.paths(2)
         self.create([first])
+        self.call("ballast", "protection", "--survive", "0")
         self.call("ballast", "backup", "saved")
-        self.add(second)
+        self.assertIn("still have one copy", self.add(second))
         self.call("ballast", "drain", first)
         self.await_status(lambda _: not replicas(first / "chunkserver"))
         self.stop()
@@ -79,6 +79,46 @@ class AddingTest(DiskCase):
         self.kill()
         self.run_on(first)
         self.assert_files(self.client)
+
+    def test_a_start_on_an_empty_replacement_of_the_only_named_disk_finds_the_others(self):
+        first, *added = self.paths(3)
+        self.create([first])
+        self.add(*added)
+        self.await_status(lambda status: not status["degraded"] and status["directory_losses"] == 1)
+        self.stop()
+        empty(first)
+        self.run_on(first)
+        self.assert_files(self.client)
+
+    def test_no_store_is_created_on_one_of_the_disks_of_another(self):
+        first, second = self.create(self.paths(2))
+        self.stop()
+        empty(first)
+        self.assertIn(f"their store is also in {second}", self.refusal(first))
+        self.assertEqual(os.listdir(first), [])
+
+    def test_a_start_with_more_disks_raises_the_default_and_a_bucket_raises_the_metadata(self):
+        disks = self.paths(4)
+        self.create(disks[:1])
+        self.stop()
+        self.run_on(*disks)
+        self.await_status(lambda status: not status["degraded"] and status["directory_losses"] == 2)
+        self.call("ballast", "protection", "files", "--survive", "3")
+        self.await_status(lambda status: len(status["metadata_disks"]) == 4)
+
+    def test_a_removed_disk_that_is_still_named_returns_only_by_a_command(self):
+        *_, removed = disks = self.create(self.paths(3), "--replicas", "2")
+        self.call("ballast", "disk", "remove", "--force", removed)
+        self.await_status(lambda status: not status["degraded"] and str(removed) not in status["metadata_disks"])
+        self.stop()
+        empty(removed)
+        self.assertIn(f"{removed} is not used: the disk there was removed", self.run_on(*disks))
+        self.await_healthy()
+        self.assertEqual((self.disks_in_use(), os.listdir(removed)), ([str(disk) for disk in disks[:2]], []))
+        self.assertIn(f"{removed}: added", self.add(removed))
+        self.stop()
+        self.run_on(*disks)
+        self.assertEqual(self.disks_in_use(), [str(disk) for disk in disks])
 
     def test_a_missing_disk_returns_with_its_data(self):
         first, second = self.create(self.paths(2))

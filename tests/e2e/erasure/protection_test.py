@@ -97,6 +97,15 @@ class ProtectionTest(ErasureCase):
         self.assertNotIn("no bucket", self.call("ballast", "protection", "typo", "--inherit"))
         self.assertEqual(set(self.rules()), {"", BUCKET})
 
+    def test_a_new_bucket_does_not_inherit_less_protection_from_a_deleted_one(self):
+        self.create_store(3)
+        self.ballast("protection", "--survive", "1")
+        for name, survive in (("cheap", "0"), ("precious", "2")):
+            self.client.create_bucket(Bucket=name)
+            self.ballast("protection", name, "--survive", survive)
+            self.client.delete_bucket(Bucket=name)
+        self.assertEqual(set(self.rules()), {"", "precious"})
+
     def test_a_store_with_replicas_is_coded_only_with_the_flag_which_later_starts_remember(self):
         self.assertIn("3 copies of each object", self.create_store(6, "--replicas", "3"))
         self.write("large", 2 * MIB)

@@ -9,8 +9,8 @@ ballast_test(client_test LABEL unit FAST_HEAP
 
 ballast_test(client_redundancy_test LABEL unit
   SOURCES redundancy/key_findings_test.cc redundancy/machines_test.cc redundancy/redundancy_rules_test.cc redundancy/server_lookup_test.cc
-          redundancy/may_stop_test.cc
-  DEPS client_cli test_support)
+          redundancy/may_stop_test.cc redundancy/protection_promise_test.cc
+  DEPS client_cli master_fleet test_support)
 
 ballast_test(client_cli_test LABEL unit
   SOURCES cli/cli_options_test.cc cli/folder_transfer_test.cc cli/group_text_test.cc cli/json_output_test.cc

@@ -68,8 +68,11 @@ bool RisesWithMachines(const ProtectionFlags& flags) {
 
 absl::Status RunProtection(Command& command, const ProtectionFlags& flags) {
   ASSIGN_OR_RETURN(api::ProtectionReport report, GetOrSetProtection(command, flags));
-  if (!command.options.quiet && !command.options.json && flags.survive == "0")
-    Note("with --survive 0, data is lost with any disk");
+  if (!command.options.quiet && !command.options.json && flags.survive == "0") {
+    Note(
+        "with --survive 0, data is lost with any disk, and 'ballast machine may-stop' refuses a "
+        "machine that holds some of it");
+  }
   if (!command.options.quiet && !command.options.json && RisesWithMachines(flags)) {
     Note(
         "as machines join, ballastd raises this to 1 with two machines and to 2 with three or "
@@ -103,12 +106,12 @@ void AddProtectionVerb(Verbs& verbs) {
           [flags](const std::set<std::string>& given) { return CheckProtection(*flags, given); })
       .Positional("BUCKET", &flags->bucket, "Change this bucket instead of the default", false)
       .String("--survive", &flags->survive,
-              "Lost disks or machines to survive, 0 to 4; a compact default stays so, anything "
-              "else becomes --erasure auto")
+              "Lost disks to survive, 0 to 4; without --erasure, the setting becomes auto unless "
+              "it is compact and that gives this number")
       .Environment("")
       .String("--erasure", &flags->erasure,
-              "compact (survive what the metadata does), auto (survive what replicas would), off "
-              "(replicas), or K+M such as 4+2")
+              "compact (survive as many machines as the metadata), auto (as many as replicas "
+              "would), off (replicas), or K+M such as 4+2")
       .Environment("")
       .Bool("--inherit", &flags->inherit, "Let the bucket follow the default again")
       .Environment("")

@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/findings.h"
 #include "client/admin/machines.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -74,6 +75,7 @@ absl::Status RunDiskAdd(Command& command, const std::vector<std::string>& argume
     return absl::InvalidArgumentError(
         absl::StrCat("run this on ", directory.substr(0, slash - 1), ", with the path alone"));
   }
+  const auto before = command.Call<v1::Settings>(api::GetSettingsRequest());
   bool unnamed = false;
   bool grown = false;
   for (const std::string& directory : directories) {
@@ -89,7 +91,12 @@ absl::Status RunDiskAdd(Command& command, const std::vector<std::string>& argume
         "they are found if the other disks are lost");
   }
   const auto settings = command.Call<v1::Settings>(api::GetSettingsRequest());
-  if (grown && settings.ok() && settings->default_replicas() == 1) {
+  if (!grown || !settings.ok() || !before.ok()) return absl::OkStatus();
+  if (const uint32_t copies = settings->default_replicas(); copies > before->default_replicas()) {
+    Note(absl::StrCat("the store is now set to survive the loss of ",
+                      Quantity(copies - 1, "disk", "disks"),
+                      "; 'ballast protection --survive N' changes that"));
+  } else if (copies == 1) {
     Note(
         "objects still have one copy; to survive the loss of a disk, run 'ballast protection "
         "--survive 1'");

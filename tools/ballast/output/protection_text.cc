@@ -48,16 +48,11 @@ std::string ProtectionText(const ProtectionStatus& status) {
                                      "ERASURE", "STORED AS", "COPIES", "DISK PER BYTE");
   std::string notes;
   for (const admin::ProtectionRow& row : admin::ProtectionRows(status)) {
+    const uint32_t copies = FailuresOf(status.settings, row.bucket) + 1;
     absl::StrAppendFormat(&text, "%-20s  %-7d  %-7s  %-13s  %-6d  %.2f\n",
                           row.bucket.empty() ? "(default)" : PrintableText(row.bucket),
-                          row.failures, row.setting, admin::LayoutName(row.profile),
-                          row.failures + 1, DiskBytesPerByte(row.profile, row.failures + 1));
-    if (row.profile.coded() && row.profile.parity < row.failures) {
-      absl::StrAppend(&notes, "note: ", row.profile.ToString(),
-                      " survives one disk or machine, as the metadata of this cluster does; with "
-                      "'--erasure auto', the data survives ",
-                      row.failures, "\n");
-    }
+                          row.failures, row.setting, admin::LayoutName(row.profile), copies,
+                          DiskBytesPerByte(row.profile, copies));
     if (ErasureProfile::Parse(row.setting).value_or(row.profile) != row.profile) {
       absl::StrAppend(&notes, "note: ", row.setting,
                       " is not used while it has more fragments than there are disks, or less "

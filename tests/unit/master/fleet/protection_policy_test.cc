@@ -68,11 +68,12 @@ TEST(CompactProfileTest, ThreeOrFourMachinesSurviveOneMachineOrTwoDisks) {
   EXPECT_EQ(Compact({2, 2, 2}, 0), "1+0");
 }
 
-TEST(CompactProfileTest, ParityFallsOnlyIfTwoDisksStopTheStoreAndThatStoresMore) {
+TEST(CompactProfileTest, ParityFallsOnlyOnThreeMachinesWithOneDiskEach) {
   EXPECT_EQ(Compact({1, 1, 1}), "2+1");
-  EXPECT_EQ(Compact({1, 1, 1, 1}), "3+1");
-  EXPECT_EQ(Compact({2, 1, 1}), "2+2") << "2+1 stores no more";
-  EXPECT_EQ(Compact({2, 2, 1, 1}), "4+2") << "both large machines may vote";
+  EXPECT_EQ(Compact({1, 1, 1, 1}), "2+2");
+  EXPECT_EQ(Compact({3, 1, 1, 1}), "3+2");
+  EXPECT_EQ(Compact({2, 1, 1}), "2+2");
+  EXPECT_EQ(Compact({2, 2, 1, 1}), "4+2");
   EXPECT_EQ(Compact({1, 1, 1}, 3), "1+0") << "more than the default is the operator's choice";
 }
 
