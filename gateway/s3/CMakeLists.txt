@@ -70,7 +70,7 @@ if(BALLAST_GRPC)
             api/notifications.cc model/webhooks.cc
             api/replication.cc model/destinations.cc model/replication_store.cc model/sealed_records.cc
             notify/delivery_round.cc notify/event_record.cc notify/acknowledge.cc notify/notifier.cc notify/webhook_sender.cc
-            notify/listener.cc
+            notify/listener.cc api/edited_state.cc
 
             api/permissions.cc api/request_context.cc api/user_cache.cc api/sts.cc model/stored_access.cc
 

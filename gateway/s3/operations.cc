@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "gateway/s3/api/copy_side.h"
+#include "gateway/s3/api/edited_state.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/listed_metadata.h"
@@ -235,11 +236,20 @@ constexpr Unbuilt kUnbuilt[] = {
     {Resource::kObject, "POST", "restore select"},
 };
 
+bool SavesSetting(const Operation& operation) {
+  if (operation.method != "PUT" && operation.method != "DELETE") return false;
+  const absl::string_view name = operation.subresource;
+  return operation.resource == Resource::kBucket
+             ? HasBucketState(name)
+             : name == "tagging" || name == "retention" || name == "legal-hold";
+}
+
 std::vector<Operation> AllOperations() {
   std::vector<Operation> operations = BuiltOperations();
   for (Operation& operation : operations) {
     Parameters& parameters = operation.parameters;
     parameters.push_back(&param::kExpectedOwner);
+    if (SavesSetting(operation)) parameters.push_back(&param::kEdited);
     if (operation.resource == Resource::kObject &&
         !absl::c_linear_search(parameters, &param::kAnyVersionId)) {
       parameters.push_back(&param::kVersionId);

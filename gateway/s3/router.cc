@@ -18,6 +18,7 @@
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "gateway/s3/api/copy_side.h"
+#include "gateway/s3/api/edited_state.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/replicas.h"
@@ -89,6 +90,10 @@ absl::Status RunHandler(const Operation& operation, Call& call) {
   if (operation.body == Operation::Body::kNone && operation.method != "GET" &&
       operation.method != "HEAD") {
     RETURN_IF_ERROR(DiscardBody(operation, call.request, call.caller));
+  }
+  if (operation.method == "GET" && operation.resource == Resource::kBucket &&
+      HasBucketState(operation.subresource)) {
+    AddState(call, call.bucket);
   }
   return operation.handler(call);
 }

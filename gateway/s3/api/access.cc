@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/base/status_macros.h"
+#include "gateway/s3/api/edited_state.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
@@ -61,6 +62,7 @@ absl::Status SendAcl(Call& call, absl::string_view owner, iam::Grants grants) {
 absl::Status ChangeAccess(Call& call, int status,
                           const std::function<absl::Status(Bucket&)>& change) {
   RETURN_IF_ERROR(call.buckets.TryChange(call.name.bucket, [&](Bucket& bucket) {
+    RETURN_IF_ERROR(CheckEdited(call, bucket));
     if (bucket.created_unix_ms != call.bucket.created_unix_ms || bucket.owner != call.bucket.owner)
       return MakeError(kOperationAborted, "the bucket was replaced or reassigned; try again");
     return change(bucket);

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/api/edited_state.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/setting_handlers.h"
@@ -41,9 +42,11 @@ void AddTransitionMinimum(Call& call, absl::string_view given) {
 
 // A sweep that has read the old rules must delete nothing after the response.
 absl::Status StoreLifecycle(Call& call, const std::string& text, int status) {
-  RETURN_IF_ERROR(call.buckets.Change(call.name.bucket, [&](Bucket& bucket) {
+  RETURN_IF_ERROR(call.buckets.TryChange(call.name.bucket, [&](Bucket& bucket) {
+    RETURN_IF_ERROR(CheckEdited(call, bucket));
     bucket.lifecycle = text;
     bucket.transition_minimum = std::string(call.arguments.Text(param::kTransitionMinimum));
+    return absl::OkStatus();
   }));
   RETURN_IF_ERROR(call.buckets.InvalidateReads());
   return call.response.Send(status);
@@ -135,6 +138,7 @@ absl::Status PutBucketSetting(Call& call) {
   pugi::xml_document document;
   ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, row.root));
   RETURN_IF_ERROR(call.buckets.TryChange(call.name.bucket, [&](Bucket& bucket) {
+    RETURN_IF_ERROR(CheckEdited(call, bucket));
     bucket.*row.text() = text;
     return row.Check(bucket);
   }));

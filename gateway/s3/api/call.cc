@@ -8,6 +8,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/key.h"
+#include "gateway/s3/api/edited_state.h"
 #include "gateway/s3/body/payload.h"
 #include "gateway/s3/http/uri_coding.h"
 #include "gateway/s3/model/acl.h"
@@ -56,7 +57,11 @@ absl::Status SendSetting(Call& call, BucketSetting setting, const ErrorCode& mis
 }
 
 absl::Status StoreSetting(Call& call, BucketSetting setting, const std::string& text) {
-  return call.buckets.Change(call.name.bucket, [&](Bucket& bucket) { bucket.*setting = text; });
+  return call.buckets.TryChange(call.name.bucket, [&](Bucket& bucket) {
+    RETURN_IF_ERROR(CheckEdited(call, bucket));
+    bucket.*setting = text;
+    return absl::OkStatus();
+  });
 }
 
 void AddChecksums(pugi::xml_node node, const client::MetadataPairs& checksums,

@@ -10,6 +10,7 @@
 #include "client/master/metadata_client.h"
 #include "common/base/status_macros.h"
 #include "common/types/events.h"
+#include "gateway/s3/api/edited_state.h"
 #include "gateway/s3/api/request_context.h"
 #include "gateway/s3/model/broker_targets.h"
 #include "gateway/s3/model/errors.h"
@@ -98,7 +99,8 @@ absl::Status PutBucketNotification(Call& call) {
     RETURN_IF_ERROR(
         CheckEventsSupported(call.client, has_brokers ? kLosslessEventsLevel : kEventsLevel));
   }
-  RETURN_IF_ERROR(call.buckets.ChangeRules(call.name.bucket, [&text](Bucket& bucket) {
+  RETURN_IF_ERROR(call.buckets.ChangeRules(call.name.bucket, [&](Bucket& bucket) {
+    RETURN_IF_ERROR(CheckEdited(call, bucket));
     bucket.notification = text;
     return absl::OkStatus();
   }));

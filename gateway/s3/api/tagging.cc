@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/base/status_macros.h"
+#include "gateway/s3/api/edited_state.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
@@ -23,6 +24,7 @@ absl::Status UpdateCheckedTags(Call& call, const Tags& tags, client::MetadataUpd
   return AgainIfReplaced(call, [&]() -> absl::Status {
     ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
     RETURN_IF_ERROR(AuthorizeChange(call, object, tags));
+    RETURN_IF_ERROR(CheckEdited(call, object));
     update.if_generation_match = object.generation();
     RETURN_IF_ERROR(ExplainMissing(call, UpdateObject(call, update)));
     AddVersionId(call, object.version_id());
@@ -33,8 +35,9 @@ absl::Status UpdateCheckedTags(Call& call, const Tags& tags, client::MetadataUpd
 absl::Status ReplaceObjectTags(Call& call, const Tags& tags, int status) {
   client::MetadataUpdate update{.remove_prefixes = {kTaggingName}};
   SetEntry(update.metadata, kTaggingName, EncodeTags(tags));
-  RETURN_IF_ERROR(call.checks_object ? UpdateCheckedTags(call, tags, update)
-                                     : UpdateVersion(call, update));
+  RETURN_IF_ERROR(call.checks_object || call.arguments.Has(param::kEdited)
+                      ? UpdateCheckedTags(call, tags, update)
+                      : UpdateVersion(call, update));
   return call.response.Send(status);
 }
 
@@ -44,6 +47,7 @@ absl::Status GetObjectTagging(Call& call) {
   ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
   RETURN_IF_ERROR(AuthorizeRead(call, object));
   AddVersionId(call, object.version_id());
+  AddState(call, object);
   return SendXml(call, TaggingDocument(DecodeTags(MetadataOf(object, kTaggingName))));
 }
 

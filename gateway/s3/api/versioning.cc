@@ -4,6 +4,7 @@
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/copy_side.h"
+#include "gateway/s3/api/edited_state.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/replicas.h"
@@ -29,6 +30,7 @@ absl::StatusOr<v1::ObjectLock> FindLock(Call& call) {
   RETURN_IF_ERROR(CheckLockEnabled(call));
   ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
   if (NamesReadEvents(call.bucket.notification)) call.accessed = object;
+  AddState(call, object);
   return object.lock();
 }
 
@@ -41,8 +43,14 @@ absl::Status StoreLock(Call& call, const v1::ObjectLock& lock) {
                             {call.bucket, call.name.key, call.version_id(), nullptr, &lock}));
   RETURN_IF_ERROR(CheckLockEnabled(call));
   ASSIGN_OR_RETURN(const bool bypass, BypassesGovernance(call, call.name.key, call.version_id()));
+  std::optional<uint64_t> version_id = call.version_id();
+  if (call.arguments.Has(param::kEdited)) {
+    ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
+    RETURN_IF_ERROR(CheckEdited(call, object));
+    version_id = object.version_id();
+  }
   const absl::StatusOr<uint64_t> id =
-      client::Versions(call.client).SetLock(call.key(), call.version_id(), lock, bypass);
+      client::Versions(call.client).SetLock(call.key(), version_id, lock, bypass);
   // The lookup tells a delete marker from a missing version.
   if (ReasonOf(id.status()) == v1::REASON_OBJECT_NOT_FOUND)
     RETURN_IF_ERROR(StatTarget(call).status());
@@ -69,6 +77,7 @@ absl::Status PutBucketVersioning(Call& call) {
   ASSIGN_OR_RETURN(const std::string status, ParseVersioning(document.document_element()));
   if (status.empty()) return call.response.Send(200);
   RETURN_IF_ERROR(call.buckets.ChangeRules(call.name.bucket, [&](Bucket& bucket) {
+    RETURN_IF_ERROR(CheckEdited(call, bucket));
     if (status == kVersioningSuspended && !bucket.object_lock.empty()) {
       return MakeError(kInvalidBucketState,
                        "versioning cannot be suspended in a bucket with object lock");
@@ -94,6 +103,7 @@ absl::Status PutObjectLockConfiguration(Call& call) {
   ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, "ObjectLockConfiguration"));
   RETURN_IF_ERROR(RulesOf(kVersioningEnabled, text).status());
   RETURN_IF_ERROR(call.buckets.ChangeRules(call.name.bucket, [&](Bucket& bucket) {
+    RETURN_IF_ERROR(CheckEdited(call, bucket));
     if (bucket.versioning != kVersioningEnabled) {
       return MakeError(kInvalidBucketState,
                        "object lock requires versioning; " + VersioningAdvice(bucket.name));
