@@ -74,6 +74,10 @@ std::string SealedMark(const SealingKeys::Keys& keys) {
   return keys.others.empty() ? "1" : security::SealingKeyId(keys.current);
 }
 
+bool Works(const AccessKey& key, uint64_t now_unix_ms) {
+  return !key.disabled && (key.expires_unix_ms == 0 || now_unix_ms < key.expires_unix_ms);
+}
+
 Json LimitFields(const AccessKey& key) {
   return {
       {"disabled", key.disabled}, {"policy", key.policy}, {"expires_unix_ms", key.expires_unix_ms}};
@@ -235,6 +239,15 @@ absl::StatusOr<std::vector<AccessKey>> AccessKeys::ListCreatedBy(const std::stri
   return keys;
 }
 
+absl::StatusOr<std::map<std::string, std::vector<std::string>>> AccessKeys::ListCreators() {
+  ASSIGN_OR_RETURN(std::vector<Stored> all, ReadAll());
+  std::map<std::string, std::vector<std::string>> creators;
+  for (Stored& stored : all) {
+    if (!stored.creators.empty()) creators[stored.key.id] = std::move(stored.creators);
+  }
+  return creators;
+}
+
 absl::StatusOr<AccessKey> AccessKeys::AdoptFrom(const std::string& creator, AccessKey wanted) {
   wanted = GenerateMissing(std::move(wanted));
   RETURN_IF_ERROR(ValidateAdoptedKey(wanted));
@@ -272,6 +285,8 @@ absl::StatusOr<AccessKey> AccessKeys::Change(const std::string& id,
                                        : InvalidArgument("the secret is empty");
     }
     RETURN_IF_ERROR(ValidateAdoptedKey(key));
+    const auto now_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(clock_.WallNow()));
+    if (!Works(before.key, now_unix_ms) && Works(key, now_unix_ms)) ++key.created_unix_ms;
     return Write(key, before.generation);
   }));
   return key;

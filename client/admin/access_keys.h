@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,7 @@ struct AccessKey {
   bool read_only = false;
   std::vector<std::string>
       buckets;  // the only ones that it may use; empty: all, and to make new ones
+  // Sessions are bound to it. It advances by 1 when a key works again, so that none of them does.
   uint64_t created_unix_ms = 0;
   std::string user = "";         // empty: the store's own account
   uint64_t expires_unix_ms = 0;  // 0: never
@@ -58,6 +60,8 @@ class AccessKeys {
   absl::StatusOr<AccessKey> AdoptFrom(const std::string& creator, AccessKey wanted);
   // The keys that were created with this one, directly or through others, even if those are gone.
   absl::StatusOr<std::vector<AccessKey>> ListCreatedBy(const std::string& id);
+  // By the id of each key that has any. Each has created the next, and the last that key.
+  absl::StatusOr<std::map<std::string, std::vector<std::string>>> ListCreators();
   // `wanted`, with a random id and secret where it has none. Stores nothing.
   static AccessKey GenerateMissing(AccessKey wanted);
   // Reads the key, lets `change` edit all but its id and user, and writes it if it differs. Repeats that if

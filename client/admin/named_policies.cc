@@ -80,6 +80,12 @@ absl::Status ValidatePolicyName(absl::string_view name) {
 }
 
 absl::StatusOr<NamedPolicy> NamedPolicies::Put(const std::string& name, const std::string& text) {
+  return PutIf(name, text, [](const NamedPolicy&) { return absl::OkStatus(); });
+}
+
+absl::StatusOr<NamedPolicy> NamedPolicies::PutIf(
+    const std::string& name, const std::string& text,
+    absl::FunctionRef<absl::Status(const NamedPolicy&)> check) {
   RETURN_IF_ERROR(ValidatePolicyName(name));
   NamedPolicy policy;
   RETURN_IF_ERROR(RepeatOnConflict([&]() -> absl::Status {
@@ -87,6 +93,7 @@ absl::StatusOr<NamedPolicy> NamedPolicies::Put(const std::string& name, const st
     const bool is_lost = IsUnreadableRecord(found.status());
     if (!is_lost && !absl::IsNotFound(found.status())) RETURN_IF_ERROR(found.status());
     policy = found.value_or(NamedPolicy{name, ""});
+    RETURN_IF_ERROR(check(policy));
     if (found.ok() && policy.text == text) return absl::OkStatus();
     policy.text = text;
     policy.built_in = false;

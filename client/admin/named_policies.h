@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -33,6 +34,9 @@ class NamedPolicies {
 
   // Creates or replaces it. Writes nothing if it has this text.
   absl::StatusOr<NamedPolicy> Put(const std::string& name, const std::string& text);
+  // The same, unless `check` refuses the policy that would be replaced. An absent one has no text.
+  absl::StatusOr<NamedPolicy> PutIf(const std::string& name, const std::string& text,
+                                    absl::FunctionRef<absl::Status(const NamedPolicy&)> check);
   absl::StatusOr<NamedPolicy> Find(absl::string_view name);
   // By name.
   absl::StatusOr<std::vector<NamedPolicy>> List();

@@ -48,6 +48,14 @@ absl::Status ValidateGroupName(absl::string_view name) {
 
 absl::StatusOr<UserGroup> UserGroups::Change(const std::string& name, bool create,
                                              absl::FunctionRef<void(UserGroup&)> change) {
+  return TryChange(name, create, [&](UserGroup& group) {
+    change(group);
+    return absl::OkStatus();
+  });
+}
+
+absl::StatusOr<UserGroup> UserGroups::TryChange(
+    const std::string& name, bool create, absl::FunctionRef<absl::Status(UserGroup&)> change) {
   if (create) RETURN_IF_ERROR(ValidateGroupName(name));
   UserGroup group;
   RETURN_IF_ERROR(RepeatOnConflict([&]() -> absl::Status {
@@ -56,7 +64,7 @@ absl::StatusOr<UserGroup> UserGroups::Change(const std::string& name, bool creat
     group = found.value_or(UserGroup{
         .name = name,
         .created_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow()))});
-    change(group);
+    RETURN_IF_ERROR(change(group));
     NormalizeNames(group.policies);
     return found.ok() && group == *found
                ? absl::OkStatus()

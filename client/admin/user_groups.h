@@ -36,6 +36,9 @@ class UserGroups {
   // As Users::Change. With `create`, a group that does not exist begins empty.
   absl::StatusOr<UserGroup> Change(const std::string& name, bool create,
                                    absl::FunctionRef<void(UserGroup&)> change);
+  // The same, but `change` may refuse, and then nothing is stored. A new group has generation 0.
+  absl::StatusOr<UserGroup> TryChange(const std::string& name, bool create,
+                                      absl::FunctionRef<absl::Status(UserGroup&)> change);
   absl::StatusOr<UserGroup> Find(absl::string_view name);
   // By name.
   absl::StatusOr<std::vector<UserGroup>> List();

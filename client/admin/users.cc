@@ -118,6 +118,21 @@ absl::Status RecordRemoval(Client& client, const std::string& name) {
   return removed.Add(name, {incarnation, now_unix_ms});
 }
 
+absl::Status EndSessionsOfKeys(Client& client, const std::string& user) {
+  AccessKeys keys(client);
+  ASSIGN_OR_RETURN(const std::vector<AccessKey> all, keys.ListOf(user));
+  const auto advance = [](AccessKey& key) {
+    ++key.created_unix_ms;
+    return absl::OkStatus();
+  };
+  for (const AccessKey& key : all) {
+    if (key.secret.empty()) continue;  // it cannot be read, so it verifies no session
+    const absl::Status status = keys.Change(key.id, advance).status();
+    if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 bool IsUserRecord(const std::string& text) { return DecodeUser("", {text}).ok(); }
@@ -231,15 +246,10 @@ absl::StatusOr<User> Users::Change(const std::string& name,
     if (user == before) return absl::OkStatus();
     RETURN_IF_ERROR(ValidateUser(user));
     if (user.email != before.email) RETURN_IF_ERROR(CheckEmailFree(user));
+    if (before.disabled && !user.disabled) RETURN_IF_ERROR(EndSessionsOfKeys(client_, name));
     return Write(user);
   }));
   return user;
-}
-
-absl::Status Users::SetPolicy(const std::string& name, const std::string& policy) {
-  ASSIGN_OR_RETURN(User user, Find(name));
-  user.policy = policy;
-  return Write(user);
 }
 
 absl::Status Users::Remove(const std::string& name) {

@@ -65,11 +65,10 @@ class Users {
   // By name.
   absl::StatusOr<std::vector<User>> List();
   // Reads the user, lets `change` edit all but the name, and writes the record if it differs. Repeats that
-  // if the user was changed meanwhile. INVALID_ARGUMENT, and the error of `change`.
+  // if the user was changed meanwhile. Enabling a user first ends the sessions of the user's keys.
+  // INVALID_ARGUMENT, and the error of `change`.
   absl::StatusOr<User> Change(const std::string& name,
                               absl::FunctionRef<absl::Status(User&)> change);
-  // GENERATION_MISMATCH if the user was changed meanwhile.
-  absl::Status SetPolicy(const std::string& name, const std::string& policy);
   // Also removes the user's access keys, and adds the user to RemovedUsers.
   absl::Status Remove(const std::string& name);
 

@@ -23,7 +23,7 @@ if(BALLAST_GRPC)
   ballast_library(admin_identity_methods
     SOURCES methods/effective_rights.cc methods/explain_access.cc methods/identities.cc methods/identity_plan.cc
             methods/identity_transfer.cc methods/keys.cc methods/named_policies.cc methods/openid.cc
-            methods/user_groups.cc
+            methods/user_groups.cc methods/last_administrator.cc
     DEPS admin_messages admin_methods client s3_endpoint)
 
   ballast_library(admin_integrations

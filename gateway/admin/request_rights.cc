@@ -26,6 +26,7 @@ std::vector<NeededAction> ActionsOfRequest(const Method& method, const Message& 
     if (user.has_disabled()) actions.push_back({StatusActionOf(method)});
     if (user.disabled()) actions.push_back({"admin:DisableUser", false});
     user.clear_name();
+    user.clear_edited();
     user.clear_disabled();
     only_status = !actions.empty() && user.ByteSizeLong() == 0;
   } else if (request.GetDescriptor() == api::PutUserGroupRequest::descriptor()) {

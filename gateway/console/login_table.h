@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -25,6 +26,7 @@ struct Login {
   std::string directory_name = "";
   // Set by the first verification. A gateway can outlast a restore of its cluster.
   std::optional<std::string> session_epoch = std::nullopt;
+  std::optional<uint64_t> key_created_unix_ms = std::nullopt;  // likewise; see client::AccessKey
 
   // Whether the key exists only for this login.
   bool owns_key() const { return !openid_name.empty() || !directory_name.empty(); }

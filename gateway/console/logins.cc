@@ -55,9 +55,12 @@ absl::Status AsLoginError(const absl::Status& status, bool password_verified) {
 
 absl::StatusOr<Visitor> Logins::Verify(const Login& login) {
   if (login.access_key_id.empty()) return LoginEnded();
-  const absl::StatusOr<std::string> secret = rights_.SecretOf(login.access_key_id, "");
-  if (!secret.ok()) return AsLookUpError(secret.status());
-  if (!security::SecretsEqual(security::Sha256(*secret), login.secret_hash)) return LoginEnded();
+  const absl::StatusOr<client::AccessKey> key = rights_.FindKey(login.access_key_id);
+  if (!key.ok()) return AsLookUpError(key.status());
+  if (!security::SecretsEqual(security::Sha256(key->secret), login.secret_hash) ||
+      login.key_created_unix_ms.value_or(key->created_unix_ms) != key->created_unix_ms) {
+    return LoginEnded();
+  }
   const absl::StatusOr<iam::Principal> principal =
       rights_.Identify(login.access_key_id, "", RealClock().WallNow());
   if (!principal.ok()) return AsLookUpError(principal.status());
@@ -76,8 +79,9 @@ absl::StatusOr<Visitor> Logins::Verify(const Login& login) {
                   .used_at = RealClock().SteadyNow(),
                   .openid_name = login.openid_name,
                   .directory_name = login.directory_name,
-                  .session_epoch = epoch},
-                 *secret,
+                  .session_epoch = epoch,
+                  .key_created_unix_ms = key->created_unix_ms},
+                 key->secret,
                  *principal};
 }
 

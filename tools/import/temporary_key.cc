@@ -54,6 +54,7 @@ absl::Status RemoveTemporaryKey(client::Command& command, const std::string& id)
   if (command.cancel.cancelled()) return client::AccessKeys(*command.client).Remove(id);
   api::RemoveKeyRequest request;
   request.set_id(id);
+  request.set_disable_created(false);
   return command.Call<api::RemoveKeyResponse>(request).status();
 }
 

@@ -162,9 +162,12 @@ export interface AdminMethods {
   ListKeys: { request: ListKeysRequest; response: ListKeysResponse; streams: false };
   /** One access key, without its secret. NOT_FOUND. */
   GetKey: { request: GetKeyRequest; response: AccessKey; streams: false };
-  /** Changes or disables an access key. NOT_FOUND. */
+  /**
+   * Changes an access key, or disables it and those that it created. NOT_FOUND. FAILED_PRECONDITION if a caller
+   * with a key would leave no administrator's key.
+   */
   UpdateKey: { request: UpdateKeyRequest; response: AccessKey; streams: false };
-  /** Removes an access key. NOT_FOUND. */
+  /** Removes an access key, and disables those that it created. Fails as UpdateKey does. */
   RemoveKey: { request: RemoveKeyRequest; response: RemoveKeyResponse; streams: false };
   /** Creates a user, who has no rights until some are granted. ALREADY_EXISTS. */
   CreateUser: { request: CreateUserRequest; response: User; streams: false };
@@ -186,7 +189,7 @@ export interface AdminMethods {
   SetPolicy: { request: SetPolicyRequest; response: ChangedPolicy; streams: false };
   /** Removes a policy. */
   RemovePolicy: { request: RemovePolicyRequest; response: ChangedPolicy; streams: false };
-  /** Creates or replaces a named policy. */
+  /** Creates or replaces a named policy. FAILED_PRECONDITION for a built-in one. */
   PutNamedPolicy: { request: PutNamedPolicyRequest; response: NamedPolicy; streams: false };
   /** One named policy. NOT_FOUND. */
   GetNamedPolicy: { request: GetNamedPolicyRequest; response: NamedPolicy; streams: false };
@@ -377,7 +380,7 @@ export interface AccessKey {
   user?: string;
   /** absent: never */
   expires_unix_ms?: number;
-  /** only from CreateKey; empty if the caller supplied it */
+  /** only from CreateKey; empty if the caller supplied it. Never logged. */
   secret?: string;
   /** only from ListKeys */
   rights: BucketRights[];
@@ -386,6 +389,35 @@ export interface AccessKey {
   description?: string;
   /** JSON; the key may do only what this allows too */
   policy?: string;
+  /** only with `with_creators`; each has created the next, the last this key */
+  creators?: IdentitiesNames;
+  /** only from an UpdateKey that has disabled other keys */
+  created?: RemoveKeyResponseCreated;
+}
+
+export interface AccessKeyInput {
+  id?: string;
+  read_only?: boolean;
+  /** empty: all */
+  buckets?: string[];
+  created_unix_ms?: number;
+  /** absent: the store's own account */
+  user?: string;
+  /** absent: never */
+  expires_unix_ms?: number;
+  /** only from CreateKey; empty if the caller supplied it. Never logged. */
+  secret?: string;
+  /** only from ListKeys */
+  rights?: BucketRightsInput[];
+  disabled?: boolean;
+  name?: string;
+  description?: string;
+  /** JSON; the key may do only what this allows too */
+  policy?: string;
+  /** only with `with_creators`; each has created the next, the last this key */
+  creators?: IdentitiesNamesInput;
+  /** only from an UpdateKey that has disabled other keys */
+  created?: RemoveKeyResponseCreatedInput;
 }
 
 export interface AddDestinationRequest {
@@ -504,6 +536,8 @@ export interface AssignBucketRequest {
   /** "ballast" is the store's own account */
   user?: string;
   bucket?: string;
+  /** The owner, as in `user`. If the bucket has another now, the call fails with FAILED_PRECONDITION. */
+  edited?: string;
 }
 
 export interface AssignBucketResponse {
@@ -527,6 +561,8 @@ export interface AttachLdapPoliciesRequest {
   skip_lookup?: boolean;
   /** changes nothing; the policies need not exist */
   dry_run?: boolean;
+  /** The attached policies as they were read. If they have changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: IdentitiesNamesInput;
 }
 
 export interface AttachLdapPoliciesResponse {
@@ -547,6 +583,8 @@ export interface AttachPoliciesRequest {
   detach?: string[];
   /** afterwards exactly `attach` is attached */
   detach_others?: boolean;
+  /** The attached policies as they were read. If they have changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: IdentitiesNamesInput;
 }
 
 export interface AttachPoliciesResponse {
@@ -604,11 +642,47 @@ export interface Bucket {
   compression?: string;
 }
 
+/** Sizes are those of one copy. */
+export interface BucketInput {
+  name?: string;
+  created_unix_ms?: number;
+  /** "off", "enabled" or "suspended" */
+  versioning?: string;
+  object_lock?: boolean;
+  default_encryption?: boolean;
+  public?: boolean;
+  /** 0: none */
+  quota_bytes?: number;
+  used_bytes?: number;
+  objects?: number;
+  object_bytes?: number;
+  noncurrent_versions?: number;
+  noncurrent_bytes?: number;
+  delete_markers?: number;
+  uploads?: number;
+  upload_bytes?: number;
+  /** such as "compliance 30d" */
+  default_retention?: string;
+  /** absent below feature level 9, and for a view */
+  undo?: UndoStateInput;
+  /** absent: none */
+  limits?: RateLimitsInput;
+  /** "on" or "off"; absent: it follows the store */
+  compression?: string;
+}
+
 /** What a key or user may do in one bucket: any of "list", "read", "write" and "delete". */
 export interface BucketRights {
   bucket: string;
   all_keys: string[];
   some_keys: string[];
+}
+
+/** What a key or user may do in one bucket: any of "list", "read", "write" and "delete". */
+export interface BucketRightsInput {
+  bucket?: string;
+  all_keys?: string[];
+  some_keys?: string[];
 }
 
 /** A setting that S3 has a document for. */
@@ -920,6 +994,20 @@ export interface CopyLimitation {
   affects_objects: boolean;
 }
 
+/** Something that a destination lacks, or that was left out of a copy. */
+export interface CopyLimitationInput {
+  /**
+   * "versions", "locks", "tags", "acls", "encryption", "named_keys", "large_metadata", "redirects", "checksums",
+   * "unequal_parts" or "conditions"
+   */
+  name?: string;
+  /** these two are for people */
+  feature?: string;
+  consequence?: string;
+  /** only of a target: at least one object was sent without it */
+  affects_objects?: boolean;
+}
+
 /** At a copy: what a store that replicates to it has last reported. */
 export interface CopySource {
   cluster_id: string;
@@ -1097,6 +1185,33 @@ export interface Destination {
   check_interval_ms: number;
   check_requests: number;
   check_bytes: number;
+}
+
+/** Another S3 store. Its secret is never returned. */
+export interface DestinationInput {
+  name?: string;
+  url?: string;
+  region?: string;
+  access_key_id?: string;
+  /** 0: unlimited */
+  bandwidth_bytes_per_second?: number;
+  allow_plaintext?: boolean;
+  has_authorities?: boolean;
+  /** that are bound to it; only in ListDestinations */
+  buckets?: string[];
+  /** likewise */
+  all_buckets?: boolean;
+  /** as in AddDestinationRequest; those of `mc replicate add` are */
+  temporary?: boolean;
+  /** without credentials; empty: none */
+  proxy?: string;
+  /** if not, `limitations` may be incomplete */
+  probed?: boolean;
+  limitations?: CopyLimitationInput[];
+  /** these three as in DestinationSettings */
+  check_interval_ms?: number;
+  check_requests?: number;
+  check_bytes?: number;
 }
 
 export interface DestinationResponse {
@@ -2046,6 +2161,28 @@ export type IntegrationHealth =
   | "HEALTH_INVALID"
   | "HEALTH_DISABLED";
 
+export interface IntegrationInput {
+  entry?: string;
+  kind?: string;
+  /** for display; without credentials */
+  address?: string;
+  /** without secrets; a key that is absent has its default */
+  values?: IntegrationValueInput[];
+  /** keys */
+  secrets_set?: string[];
+  /** keys; the variables override stored values */
+  from_variables?: string[];
+  /** of an event target */
+  arn?: string;
+  health?: IntegrationHealth;
+  /** with HEALTH_FAILING and HEALTH_INVALID */
+  problem?: string;
+  /** of an event target */
+  backlog_events?: number;
+  /** whose rules name the event target */
+  buckets?: string[];
+}
+
 export interface IntegrationKind {
   /** "kms_vault", "identity_ldap", "notify_kafka", "notify_amqp" or "notify_webhook" */
   kind: string;
@@ -2284,6 +2421,7 @@ export interface ListKeysRequest {
   user?: string;
   /** much faster with many keys or buckets */
   omit_rights?: boolean;
+  with_creators?: boolean;
 }
 
 export interface ListKeysResponse {
@@ -2933,6 +3071,11 @@ export interface PutIntegrationRequest {
   create_only?: boolean;
   /** disables it although it is in use; see RemoveIntegrationRequest */
   force?: boolean;
+  /**
+   * As it was read; without an entry: none. If its values have changed since, the call fails with
+   * FAILED_PRECONDITION.
+   */
+  edited?: IntegrationInput;
 }
 
 export interface PutIntegrationResponse {
@@ -2950,6 +3093,8 @@ export interface PutNamedPolicyRequest {
   name?: string;
   /** JSON */
   policy?: string;
+  /** The policy as it was read; empty: none. If it has changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: string;
 }
 
 export interface PutOpenIdProviderRequest {
@@ -2996,6 +3141,11 @@ export interface PutUserGroupRequest {
   remove_members?: string[];
   /** absent: unchanged */
   disabled?: boolean;
+  /**
+   * As it was read; without a name: none. If its state or policies have changed since, the call fails with
+   * FAILED_PRECONDITION.
+   */
+  edited?: UserGroupInput;
 }
 
 export type PutUserGroupResponse = Record<string, never>;
@@ -3256,20 +3406,25 @@ export interface RemoveIntegrationResponse {
 export interface RemoveKeyRequest {
   id?: string;
   /**
-   * After a leak: also disables the keys that were created with it, directly or not, except the caller's. The key
-   * itself may be gone already.
+   * Also disables the keys that were created with it, directly or not, except the caller's. The key itself may be
+   * gone already. Default: true.
    */
   disable_created?: boolean;
 }
 
 export interface RemoveKeyResponse {
-  /** only with disable_created */
+  /** if `disable_created` is given as true, or a key was disabled */
   created?: RemoveKeyResponseCreated;
 }
 
 export interface RemoveKeyResponseCreated {
   /** ids */
   disabled: string[];
+}
+
+export interface RemoveKeyResponseCreatedInput {
+  /** ids */
+  disabled?: string[];
 }
 
 export interface RemoveNamedPolicyRequest {
@@ -3298,6 +3453,8 @@ export interface RemoveOpenIdProviderResponse {
 export interface RemovePolicyRequest {
   user?: string;
   bucket?: string;
+  /** The policy as it was read; empty: none. If it has changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: string;
 }
 
 export interface RemovePoolServersRequest {
@@ -3808,12 +3965,16 @@ export interface SetBucketCompressionRequest {
   bucket?: string;
   /** "on", "off", or "default" to follow the store */
   compression?: string;
+  /** As it was read. If its compression has changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: BucketInput;
 }
 
 export interface SetBucketLimitsRequest {
   bucket?: string;
   /** at least one of its fields is required */
   limits?: RateLimitsInput;
+  /** As it was read. If its limits have changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: BucketInput;
 }
 
 export interface SetBucketSettingRequest {
@@ -3831,6 +3992,8 @@ export interface SetDestinationRequest {
   settings?: DestinationSettings;
   /** tests again what it lacks */
   probe?: boolean;
+  /** As it was read. If its settings have changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: DestinationInput;
 }
 
 export interface SetGroupWeightRequest {
@@ -3844,6 +4007,8 @@ export interface SetPolicyRequest {
   bucket?: string;
   /** JSON */
   policy?: string;
+  /** The policy as it was read; empty: none. If it has changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: string;
 }
 
 export interface SetProtectionRequest {
@@ -3863,6 +4028,8 @@ export interface SetQuotaRequest {
   quota_bytes?: number;
   /** such as "500GiB", or "none". One is required. Excludes `quota_bytes`. */
   quota?: string;
+  /** As it was read. If its quota has changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: BucketInput;
 }
 
 export interface SetReplicasRequest {
@@ -3889,12 +4056,16 @@ export interface SetUndoWindowRequest {
   window_ms?: number;
   /** such as "12h" or "7d", "0", or "default". One is required. Excludes `window_ms`. */
   window?: string;
+  /** As it was read. If the window has changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: UndoStateInput;
 }
 
 export interface SetUserLimitsRequest {
   name?: string;
   /** at least one of its fields is required */
   limits?: RateLimitsInput;
+  /** As it was read. If its limits have changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: UserInput;
 }
 
 /** Cluster settings, one set for all. Masters and chunk servers get them by Watch. */
@@ -4332,6 +4503,22 @@ export interface UndoState {
   deleted_bytes: number;
 }
 
+/** A bucket's undo window, and what it holds. */
+export interface UndoStateInput {
+  /** 0: deleted and replaced objects are erased at once */
+  window_ms?: number;
+  /** the window follows the cluster's setting `grace` */
+  is_default?: boolean;
+  /**
+   * Everything that was removed after this time can be restored. It is later than the start of the window if the
+   * bucket is younger, the window was raised, or space was needed.
+   */
+  complete_from_unix_ms?: number;
+  /** Also those of a deleted bucket of the same name. Sizes are those of one copy. */
+  deleted_objects?: number;
+  deleted_bytes?: number;
+}
+
 export interface UndrainPoolServersRequest {
   pool?: string;
   servers?: string[];
@@ -4356,6 +4543,10 @@ export interface UpdateKeyRequest {
   expires_unix_ms?: number;
   /** as in CreateKeyRequest, or "never". Excludes `expires_unix_ms`. */
   expires?: string;
+  /** with `disabled`; as in RemoveKeyRequest */
+  disable_created?: boolean;
+  /** As it was read. If the key has changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: AccessKeyInput;
 }
 
 export interface UpdateSettingsRequest {
@@ -4392,6 +4583,11 @@ export interface UpdateUserRequest {
   minio_rules?: boolean;
   /** of the primary key, which is created if missing. Never logged. */
   secret?: string;
+  /**
+   * As it was read. If its settings, policies, groups or limits have changed since, the call fails with
+   * FAILED_PRECONDITION.
+   */
+  edited?: UserInput;
 }
 
 export interface User {
@@ -4437,6 +4633,51 @@ export interface UserGroup {
   members: string[];
   policies: string[];
   created_unix_ms: number;
+}
+
+export interface UserGroupInput {
+  name?: string;
+  /** its policies do not count */
+  disabled?: boolean;
+  members?: string[];
+  policies?: string[];
+  created_unix_ms?: number;
+}
+
+export interface UserInput {
+  name?: string;
+  display_name?: string;
+  email?: string;
+  creates_buckets?: boolean;
+  has_policy?: boolean;
+  created_unix_ms?: number;
+  /** that the user owns */
+  buckets?: string[];
+  /** only from ListUsers */
+  rights?: BucketRightsInput[];
+  /** none of the user's keys and sessions works */
+  disabled?: boolean;
+  /** the attached named policies */
+  policies?: string[];
+  groups?: string[];
+  /** the user may create, change and remove keys of their own */
+  manages_keys?: boolean;
+  /**
+   * Only the user's policies give rights, they are read as MinIO reads them, and what the user creates belongs to
+   * the store.
+   */
+  minio_rules?: boolean;
+  /** the OpenID provider whose login created the user */
+  provider?: string;
+  /** the user's id there */
+  subject?: string;
+  /** absent: none */
+  limits?: RateLimitsInput;
+  /**
+   * Whether creates_buckets or a policy lets the user create a bucket of some name. Only from GetUser, UpdateUser,
+   * and ListUsers with rights.
+   */
+  may_create_buckets?: boolean;
 }
 
 /** A name and value kept with an object for its user. Together <= 8 KiB an object, names unique, in the order given. */

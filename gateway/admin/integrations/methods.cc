@@ -9,6 +9,7 @@
 #include "common/base/printable.h"
 #include "gateway/admin/integrations/config_change.h"
 #include "gateway/admin/integrations/listing.h"
+#include "gateway/admin/methods/edited.h"
 #include "gateway/admin/switchover/state.h"
 #include "gateway/s3/model/event_targets.h"
 #include "gateway/s3/model/integration_rules.h"
@@ -104,6 +105,9 @@ absl::StatusOr<api::PutIntegrationResponse> PlanPut(Call& call, const std::strin
   response.set_created(!HasIntegration(call, stored, entry));
   if (request.create_only() && !response.created())
     return absl::AlreadyExistsError(absl::StrCat("the integration '", entry, "' already exists"));
+  RETURN_IF_ERROR(CheckEdited(
+      request, response.created() ? api::Integration() : DescribeIntegration(call, stored, entry),
+      {"entry", "address", "values", "secrets_set"}, "the integration"));
   const config::Settings before = stored.settings;
   ASSIGN_OR_RETURN(const auto change, TakeValues(call, entry, request, stored));
   *response.mutable_warnings() = change.warnings();

@@ -15,6 +15,7 @@
 #include "gateway/admin/ldap/stored_mappings.h"
 #include "gateway/admin/methods/attachment.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/edited.h"
 #include "gateway/admin/views.h"
 #include "gateway/s3/auth/sessions.h"
 #include "gateway/s3/ldap/accounts.h"
@@ -130,6 +131,7 @@ absl::Status ApplyToMapping(const api::AttachLdapPoliciesRequest& request, const
                             ldap::Mappings& mappings, api::AttachLdapPoliciesResponse& response) {
   ASSIGN_OR_RETURN(ldap::Mapping* const mapping,
                    ldap::MappingOf(request.has_group() ? mappings.groups : mappings.users, dn));
+  RETURN_IF_ERROR(CheckEditedAttachment(request, mapping->policies));
   ApplyAttachment(request, mapping->policies, response);
   response.set_dn(mapping->dn);
   return absl::OkStatus();

@@ -14,6 +14,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
+#include "gateway/admin/methods/edited.h"
 #include "gateway/admin/methods/effective_rights.h"
 #include "gateway/admin/methods/undo.h"
 #include "gateway/admin/rate_limits.h"
@@ -106,8 +107,15 @@ absl::StatusOr<api::Bucket> SetQuota(Call& call, const api::SetQuotaRequest& req
   }
   // Reading the usage first also fails early on masters that do not count it.
   ASSIGN_OR_RETURN(api::Bucket bucket, ReadBucket(call, request.bucket()));
-  RETURN_IF_ERROR(s3::Buckets(call.client).Change(request.bucket(), [bytes](s3::Bucket& record) {
+  RETURN_IF_ERROR(s3::Buckets(call.client).TryChange(request.bucket(), [&](s3::Bucket& record) {
+    api::Bucket present = BucketMessage(record, {});
+    // JavaScript rounds large numbers.
+    const uint64_t edited = request.edited().quota_bytes();
+    if (static_cast<double>(edited) == static_cast<double>(record.quota_bytes))
+      present.set_quota_bytes(edited);
+    RETURN_IF_ERROR(CheckEdited(request, present, {"created_unix_ms", "quota_bytes"}, "the quota"));
     record.quota_bytes = bytes;
+    return absl::OkStatus();
   }));
   bucket.set_quota_bytes(bytes);
   return bucket;
@@ -117,10 +125,13 @@ absl::StatusOr<api::Bucket> SetBucketLimits(Call& call,
                                             const api::SetBucketLimitsRequest& request) {
   RETURN_IF_ERROR(CheckLimitsChange(request.limits()));
   RETURN_IF_ERROR(ReadBucket(call, request.bucket()).status());
-  RETURN_IF_ERROR(s3::Buckets(call.client).Change(request.bucket(), [&](s3::Bucket& record) {
+  RETURN_IF_ERROR(s3::Buckets(call.client).TryChange(request.bucket(), [&](s3::Bucket& record) {
+    RETURN_IF_ERROR(CheckEdited(request, BucketMessage(record, {}), {"created_unix_ms", "limits"},
+                                "a rate limit"));
     const RateLimits limits = MergeLimits(request.limits(), record.limits());
     record.requests_per_second = limits.requests_per_second;
     record.bytes_per_second = limits.bytes_per_second;
+    return absl::OkStatus();
   }));
   return ReadBucket(call, request.bucket());
 }
@@ -131,8 +142,14 @@ absl::StatusOr<api::Bucket> SetBucketCompression(Call& call,
   RETURN_IF_ERROR(ReadBucket(call, request.bucket()).status());
   s3::Buckets buckets(call.client);
   ASSIGN_OR_RETURN(const s3::Bucket bucket, buckets.FindCurrent(request.bucket()));
+  const auto check = [&request](const s3::Bucket& record) {
+    return CheckEdited(request, BucketMessage(record, {}), {"created_unix_ms", "compression"},
+                       "the compression");
+  };
+  RETURN_IF_ERROR(check(bucket));
   if (!bucket.compression.empty() || request.compression() != s3::kDefaultCompression) {
     RETURN_IF_ERROR(buckets.ChangeRules(request.bucket(), [&](s3::Bucket& record) {
+      RETURN_IF_ERROR(check(record));
       record.compression = request.compression();
       return absl::OkStatus();
     }));

@@ -20,6 +20,7 @@
 #include "common/types/replica_origin.h"
 #include "common/types/unbucketed.h"
 #include "gateway/admin/methods/destination_features.h"
+#include "gateway/admin/methods/edited.h"
 #include "gateway/admin/request_checks.h"
 #include "gateway/replication/limitations/records.h"
 #include "gateway/replication/lost_copy.h"
@@ -219,6 +220,10 @@ absl::StatusOr<api::DestinationResponse> SetDestination(Call& call,
   if (absl::IsDataLoss(before.status()) && settings.has_secret_access_key())
     before = destinations.Describe(request.name());
   RETURN_IF_ERROR(WithoutObjectReason(before.status()));
+  RETURN_IF_ERROR(CheckEdited(request, DestinationMessage(*before),
+                              {"url", "region", "access_key_id", "bandwidth_bytes_per_second",
+                               "allow_plaintext", "has_authorities", "proxy"},
+                              "the destination"));
   s3::Destination destination = *before;
   RETURN_IF_ERROR(ApplyDestinationSettings(settings, destination));
   ASSIGN_OR_RETURN(const s3::BoundTargets found,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <string>
+#include <utility>
 #include <vector>
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -12,8 +13,10 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/edited.h"
 #include "gateway/admin/methods/effective_rights.h"
 #include "gateway/admin/methods/identity_plan.h"
+#include "gateway/admin/methods/last_administrator.h"
 #include "gateway/admin/rate_limits.h"
 #include "gateway/s3/api/rights.h"
 #include "gateway/s3/http/request.h"
@@ -116,7 +119,12 @@ absl::StatusOr<api::User> GetUser(Call& call, const api::GetUserRequest& request
 }
 
 absl::StatusOr<api::User> UpdateUser(Call& call, const api::UpdateUserRequest& request) {
+  if (request.disabled()) RETURN_IF_ERROR(CheckAdministratorRemains(call, request.name()));
   const auto change = [&](client::User& user) {
+    RETURN_IF_ERROR(CheckEdited(request, UserMessage(user),
+                                {"created_unix_ms", "disabled", "display_name", "creates_buckets",
+                                 "manages_keys", "minio_rules", "policies", "groups", "limits"},
+                                "the user"));
     if (request.has_disabled()) user.disabled = request.disabled();
     if (request.has_display_name()) user.display_name = request.display_name();
     if (request.has_create_buckets()) user.creates_buckets = request.create_buckets();
@@ -137,6 +145,8 @@ absl::StatusOr<api::User> UpdateUser(Call& call, const api::UpdateUserRequest& r
 absl::StatusOr<api::User> SetUserLimits(Call& call, const api::SetUserLimitsRequest& request) {
   RETURN_IF_ERROR(CheckLimitsChange(request.limits()));
   const auto change = [&](client::User& user) {
+    RETURN_IF_ERROR(
+        CheckEdited(request, UserMessage(user), {"created_unix_ms", "limits"}, "a rate limit"));
     user.limits = MergeLimits(request.limits(), user.limits);
     return absl::OkStatus();
   };
@@ -189,6 +199,7 @@ absl::StatusOr<api::RemoveUserResponse> RemoveUser(Call& call,
         absl::StrCat("user '", name, "' owns buckets (", absl::StrJoin(owned, ", "),
                      "); delete them, or run 'ballast user assign ballast BUCKET'"));
   }
+  RETURN_IF_ERROR(CheckAdministratorRemains(call, name));
   // First, so that the name stays taken if this is interrupted. That of an OpenID subject is never reused.
   if (user.ok() ? user->provider.empty() : !absl::IsNotFound(user.status()))
     RETURN_IF_ERROR(RevokeInBucketPolicies(call, buckets, name));
@@ -196,6 +207,14 @@ absl::StatusOr<api::RemoveUserResponse> RemoveUser(Call& call,
   api::RemoveUserResponse response;
   response.set_removed(name);
   return response;
+}
+
+// ListUsers shows no owner without a user record, so such a bucket looks like one of the store.
+bool IsOwnerAsRead(Call& call, const s3::Bucket& bucket, const std::string& read) {
+  const std::string name(s3::iam::NameOfAccount(s3::OwnerOf(bucket)));
+  if (read == name || read != s3::iam::kStoreAccount) return read == name;
+  const absl::StatusOr<client::User> user = client::Users(call.client).Find(name);
+  return user.ok() ? BucketsOf({bucket}, *user).empty() : absl::IsNotFound(user.status());
 }
 
 absl::StatusOr<api::AssignBucketResponse> AssignBucket(Call& call,
@@ -206,9 +225,12 @@ absl::StatusOr<api::AssignBucketResponse> AssignBucket(Call& call,
     owner = s3::iam::AccountId(user.name, user.incarnation);
   }
   bool publishes = false;
-  RETURN_IF_ERROR(s3::Buckets(call.client).Change(request.bucket(), [&](s3::Bucket& bucket) {
+  RETURN_IF_ERROR(s3::Buckets(call.client).TryChange(request.bucket(), [&](s3::Bucket& bucket) {
+    RETURN_IF_ERROR(s3::RefuseStaleEdit(
+        !request.has_edited() || IsOwnerAsRead(call, bucket, request.edited()), "the owner"));
     s3::SetOwner(bucket, owner);
     publishes = bucket.public_read;
+    return absl::OkStatus();
   }));
   api::AssignBucketResponse response;
   response.set_bucket(request.bucket());
@@ -244,6 +266,7 @@ absl::StatusOr<api::ChangedPolicy> StorePolicy(Call& call, const Request& reques
   if (request.has_bucket()) {
     bool widens = false;
     RETURN_IF_ERROR(s3::Buckets(call.client).TryChange(request.bucket(), [&](s3::Bucket& bucket) {
+      RETURN_IF_ERROR(CheckEditedPolicy(request, bucket.policy));
       widens = bucket.policy_for_anonymous && !bucket.policy.empty() && !text.empty();
       bucket.policy_for_anonymous = false;
       return s3::SetPolicy(bucket, text);
@@ -256,7 +279,10 @@ absl::StatusOr<api::ChangedPolicy> StorePolicy(Call& call, const Request& reques
     }
   } else {
     if (!text.empty()) RETURN_IF_ERROR(s3::iam::ParsePolicy(text).status());
-    RETURN_IF_ERROR(client::Users(call.client).SetPolicy(request.user(), text));
+    const auto change = [&](client::User& user) {
+      return CheckEditedPolicy(request, std::exchange(user.policy, text));
+    };
+    RETURN_IF_ERROR(client::Users(call.client).Change(request.user(), change).status());
     changed.set_user(request.user());
   }
   changed.set_has_policy(!text.empty());

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <map>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -14,8 +17,10 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/edited.h"
 #include "gateway/admin/methods/effective_rights.h"
 #include "gateway/admin/methods/identity_plan.h"
+#include "gateway/admin/methods/last_administrator.h"
 #include "gateway/admin/request_checks.h"
 #include "gateway/admin/views.h"
 #include "gateway/s3/api/rights.h"
@@ -96,17 +101,13 @@ absl::Status CheckIdIsNoUser(Call& call, const client::AccessKey& key) {
                  : absl::AlreadyExistsError(absl::StrCat("'", key.id, "' is the name of a user"));
 }
 
-// Empty for a certificate, and for a session of an OpenID provider.
-std::string KeyBehindCall(const Call& call) {
-  const auto& caller = call.grant.principal;
-  return caller != nullptr && caller->in_session ? caller->session_key_id : call.access_key_id;
-}
-
 absl::StatusOr<api::AccessKey> CreateKey(Call& call, const api::CreateKeyRequest& request) {
   RETURN_IF_ERROR(CheckMayManage(call, request, request.user()));
   // An unset variable must not create a key with all rights.
   if (request.has_user() && request.user().empty())
     return absl::InvalidArgumentError("--user must not be empty");
+  if (std::ranges::count(request.buckets(), "") > 0)
+    return absl::InvalidArgumentError("--bucket must not be empty");
   client::AccessKey wanted{.id = request.id(),
                            .secret = request.secret(),
                            .read_only = request.read_only(),
@@ -155,6 +156,85 @@ absl::Status CheckOwnChange(const Call& call, const client::AccessKey& before,
              : absl::PermissionDeniedError("a key cannot change itself or its user's primary key");
 }
 
+// What removing and disabling a key have in common. The caller's own key may stop working meanwhile.
+class Revocation {
+ public:
+  template <typename Request>
+  static absl::StatusOr<Revocation> Of(Call& call, const Request& request) {
+    Revocation revocation(call, request, request.id());
+    revocation.with_created_ = !request.has_disable_created() || request.disable_created();
+    if (call.reach == Reach::kOwnKeys) {
+      ASSIGN_OR_RETURN(revocation.latest_unix_ms_, LatestExpiry(call, call.account));
+    }
+    return revocation;
+  }
+
+  absl::Status CheckAllowed(const client::AccessKey& key) const {
+    RETURN_IF_ERROR(CheckMayManage(call_, request_, key.user));
+    if (call_.reach != Reach::kOwnKeys) return absl::OkStatus();
+    if (key.id == key.user)
+      return absl::PermissionDeniedError("users cannot remove their primary key");
+    return Outlives(key, latest_unix_ms_)
+               ? absl::PermissionDeniedError("a key cannot remove one that outlives it")
+               : absl::OkStatus();
+  }
+
+  absl::Status CheckNoLockOut() const {
+    std::set<std::string> ids = {id_};
+    ASSIGN_OR_RETURN(const std::vector<client::AccessKey> created, ListCreated());
+    for (const client::AccessKey& key : created) ids.insert(key.id);
+    return CheckAdministratorRemains(
+        call_, [&ids](client::AccessKey& key) { key.disabled |= ids.contains(key.id); });
+  }
+
+  // Those that the caller may not revoke fail the call, after the others are disabled. It repeats,
+  // because a key can create others until it is disabled.
+  absl::StatusOr<api::RemoveKeyResponse::Created> DisableCreated() const {
+    client::AccessKeys keys(call_.client);
+    const auto disable = [this](client::AccessKey& key) {
+      key.disabled = true;
+      return CheckAllowed(key);
+    };
+    api::RemoveKeyResponse::Created created;
+    while (!call_.cancel.cancelled()) {
+      const int before = created.disabled_size();
+      const absl::StatusOr<std::vector<client::AccessKey>> found = ListCreated();
+      absl::Status failure = found.status();
+      for (const client::AccessKey& key : found.value_or(std::vector<client::AccessKey>())) {
+        const absl::Status status = keys.Change(key.id, disable).status();
+        if (status.ok()) created.add_disabled(key.id);
+        if (!absl::IsNotFound(status)) failure.Update(status);
+      }
+      if (created.disabled_size() > before) continue;
+      if (failure.ok()) return created;
+      return absl::Status(failure.code(),
+                          absl::StrCat("the key is revoked, but some that it created still work: ",
+                                       failure.message()));
+    }
+    return absl::CancelledError("cancelled");
+  }
+
+ private:
+  Revocation(Call& call, const Message& request, std::string id)
+      : call_(call), request_(request), id_(std::move(id)) {}
+
+  // Those that are yet to be disabled.
+  absl::StatusOr<std::vector<client::AccessKey>> ListCreated() const {
+    if (!with_created_) return std::vector<client::AccessKey>();
+    ASSIGN_OR_RETURN(auto keys, client::AccessKeys(call_.client).ListCreatedBy(id_));
+    std::erase_if(keys, [this](const client::AccessKey& key) {
+      return key.disabled || key.id == KeyBehindCall(call_);
+    });
+    return keys;
+  }
+
+  Call& call_;
+  const Message& request_;
+  std::string id_;
+  bool with_created_ = true;
+  uint64_t latest_unix_ms_ = 0;  // see LatestExpiry
+};
+
 absl::StatusOr<api::AccessKey> UpdateKey(Call& call, const api::UpdateKeyRequest& request) {
   RETURN_IF_ERROR(CheckKeyPolicy(request.policy()));
   const bool sets_expiry = request.expiry_case() != api::UpdateKeyRequest::EXPIRY_NOT_SET;
@@ -162,8 +242,18 @@ absl::StatusOr<api::AccessKey> UpdateKey(Call& call, const api::UpdateKeyRequest
   if (request.has_expires() ? request.expires() != "never" : request.expires_unix_ms() != 0) {
     ASSIGN_OR_RETURN(expiry, RequestedExpiry(request));
   }
+  ASSIGN_OR_RETURN(const Revocation revocation, Revocation::Of(call, request));
+  const auto narrow = [&request](client::AccessKey& key) {
+    if (key.id == request.id()) key.policy = request.policy();
+  };
   const auto change = [&](client::AccessKey& key) -> absl::Status {
     RETURN_IF_ERROR(CheckMayManage(call, request, key.user));
+    RETURN_IF_ERROR(CheckEdited(
+        request, KeyMessage(key, /*with_secret=*/false),
+        {"created_unix_ms", "disabled", "name", "description", "policy", "expires_unix_ms"},
+        "the key"));
+    if (request.disabled()) RETURN_IF_ERROR(revocation.CheckNoLockOut());
+    if (!request.policy().empty()) RETURN_IF_ERROR(CheckAdministratorRemains(call, narrow));
     const client::AccessKey before = key;
     ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, key.user, expiry));
     if (call.reach == Reach::kOwnKeys && Outlives(key, latest))
@@ -181,7 +271,11 @@ absl::StatusOr<api::AccessKey> UpdateKey(Call& call, const api::UpdateKeyRequest
   };
   ASSIGN_OR_RETURN(const client::AccessKey key,
                    client::AccessKeys(call.client).Change(request.id(), change));
-  return KeyMessage(key, /*with_secret=*/false);
+  api::AccessKey message = KeyMessage(key, /*with_secret=*/false);
+  if (!request.disabled()) return message;
+  ASSIGN_OR_RETURN(const api::RemoveKeyResponse::Created created, revocation.DisableCreated());
+  if (!created.disabled().empty()) *message.mutable_created() = created;
+  return message;
 }
 
 absl::StatusOr<std::vector<client::AccessKey>> RequestedKeys(Call& call,
@@ -206,10 +300,15 @@ absl::StatusOr<api::ListKeysResponse> ListKeys(Call& call, const api::ListKeysRe
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
   s3::Rights accounts(call.client);
   const absl::Time now = RealClock().WallNow();
+  std::map<std::string, std::vector<std::string>> creators;
+  if (request.with_creators()) {
+    ASSIGN_OR_RETURN(creators, client::AccessKeys(call.client).ListCreators());
+  }
   api::ListKeysResponse response;
   if (call.reach != Reach::kOwnKeys) response.set_bucket_count(buckets.size());
   for (const client::AccessKey& key : keys) {
     api::AccessKey& message = *response.add_keys() = KeyMessage(key, /*with_secret=*/false);
+    for (const std::string& id : creators[key.id]) message.mutable_creators()->add_names(id);
     if (request.omit_rights()) continue;
     const absl::StatusOr<s3::iam::Principal> principal = accounts.IdentifyKey(key, now);
     // An expired or disabled key, or one of a removed user, may do nothing.
@@ -223,67 +322,25 @@ absl::StatusOr<api::ListKeysResponse> ListKeys(Call& call, const api::ListKeysRe
   return response;
 }
 
-absl::Status CheckMayRevoke(Call& call, const client::AccessKey& key) {
-  RETURN_IF_ERROR(CheckMayManage(call, api::RemoveKeyRequest(), key.user));
-  if (call.reach != Reach::kOwnKeys) return absl::OkStatus();
-  if (key.id == key.user)
-    return absl::PermissionDeniedError("users cannot remove their primary key");
-  ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, key.user));
-  return Outlives(key, latest)
-             ? absl::PermissionDeniedError("a key cannot remove one that outlives it")
-             : absl::OkStatus();
-}
-
-absl::Status RemoveOneKey(Call& call, const std::string& id) {
-  client::AccessKeys keys(call.client);
-  if (call.reach != Reach::kStore) {
-    ASSIGN_OR_RETURN(const client::AccessKey key, keys.Get(id));
-    RETURN_IF_ERROR(CheckMayRevoke(call, key));
-  }
-  return keys.Remove(id);
-}
-
-// Those that the caller may not revoke fail the call, after the others are disabled. It repeats, because a key
-// can create others until it is disabled.
-absl::Status DisableCreatedKeys(Call& call, const std::string& id,
-                                api::RemoveKeyResponse::Created& created) {
-  client::AccessKeys keys(call.client);
-  const auto disable = [&call](client::AccessKey& key) {
-    key.disabled = true;
-    return CheckMayRevoke(call, key);
-  };
-  while (!call.cancel.cancelled()) {
-    const int before = created.disabled_size();
-    absl::Status failure;
-    ASSIGN_OR_RETURN(const std::vector<client::AccessKey> found, keys.ListCreatedBy(id));
-    for (const client::AccessKey& key : found) {
-      if (key.disabled || key.id == KeyBehindCall(call)) continue;
-      const absl::Status status = keys.Change(key.id, disable).status();
-      if (status.ok()) created.add_disabled(key.id);
-      if (!absl::IsNotFound(status)) failure.Update(status);
-    }
-    if (created.disabled_size() == before) return failure;
-  }
-  return absl::CancelledError("cancelled");
-}
-
 absl::StatusOr<api::RemoveKeyResponse> RemoveKey(Call& call, const api::RemoveKeyRequest& request) {
+  ASSIGN_OR_RETURN(const Revocation revocation, Revocation::Of(call, request));
+  client::AccessKeys keys(call.client);
+  absl::Status removed;
+  if (call.reach != Reach::kStore) {
+    const absl::StatusOr<client::AccessKey> key = keys.Get(request.id());
+    removed = key.ok() ? revocation.CheckAllowed(*key) : key.status();
+  }
+  if (removed.ok()) {
+    RETURN_IF_ERROR(revocation.CheckNoLockOut());
+    removed = keys.Remove(request.id());
+  }
+  // A repetition finishes a call that was interrupted.
+  if (!absl::IsNotFound(removed)) RETURN_IF_ERROR(removed);
+  ASSIGN_OR_RETURN(const api::RemoveKeyResponse::Created created, revocation.DisableCreated());
+  if (created.disabled().empty()) RETURN_IF_ERROR(removed);
   api::RemoveKeyResponse response;
-  // Its rights could not be checked once its own key is gone.
-  if (request.disable_created() && request.id() == KeyBehindCall(call)) {
-    return absl::InvalidArgumentError("use another access key than the one that you remove");
-  }
-  const absl::Status removed = RemoveOneKey(call, request.id());
-  if (request.disable_created() && (removed.ok() || absl::IsNotFound(removed))) {
-    const absl::Status disabled =
-        DisableCreatedKeys(call, request.id(), *response.mutable_created());
-    if (!disabled.ok()) {
-      return absl::Status(disabled.code(),
-                          absl::StrCat("the key is gone, but some that it created still work: ",
-                                       disabled.message()));
-    }
-  }
-  if (response.created().disabled().empty()) RETURN_IF_ERROR(removed);
+  if (request.disable_created() || !created.disabled().empty())
+    *response.mutable_created() = created;
   return response;
 }
 

@@ -17,6 +17,7 @@
 #include "gateway/admin/ldap/stored_mappings.h"
 #include "gateway/admin/methods/attachment.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/edited.h"
 #include "gateway/admin/methods/identity_plan.h"
 #include "gateway/s3/policy/policy.h"
 #include "protos/admin_identities.pb.h"
@@ -66,8 +67,17 @@ absl::StatusOr<api::NamedPolicy> PutNamedPolicy(Call& call,
                                                 const api::PutNamedPolicyRequest& request) {
   RETURN_IF_ERROR(client::ValidatePolicyName(request.name()));
   RETURN_IF_ERROR(s3::iam::ParseNamedPolicy(request.policy()).status());
-  ASSIGN_OR_RETURN(const client::NamedPolicy policy,
-                   client::NamedPolicies(call.client).Put(request.name(), request.policy()));
+  const auto check = [&request](const client::NamedPolicy& present) {
+    if (present.built_in && present.text != request.policy()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("policy '", present.name,
+                       "' is built in; create one with another name, and attach that"));
+    }
+    return CheckEditedPolicy(request, present.text);
+  };
+  ASSIGN_OR_RETURN(
+      const client::NamedPolicy policy,
+      client::NamedPolicies(call.client).PutIf(request.name(), request.policy(), check));
   api::NamedPolicy message = PolicyMessage(policy);
   for (const std::string& warning : s3::iam::PolicyWarnings(request.policy()))
     message.add_warnings(absl::StrCat("warning: ", warning));
@@ -120,12 +130,16 @@ absl::StatusOr<api::AttachPoliciesResponse> AttachPolicies(
   api::AttachPoliciesResponse response;
   if (request.has_group()) {
     const auto change = [&](client::UserGroup& group) {
+      RETURN_IF_ERROR(CheckEditedAttachment(request, group.policies));
       ApplyAttachment(request, group.policies, response);
+      return absl::OkStatus();
     };
-    RETURN_IF_ERROR(
-        client::UserGroups(call.client).Change(request.group(), /*create=*/false, change).status());
+    RETURN_IF_ERROR(client::UserGroups(call.client)
+                        .TryChange(request.group(), /*create=*/false, change)
+                        .status());
   } else {
     const auto change = [&](client::User& user) {
+      RETURN_IF_ERROR(CheckEditedAttachment(request, user.policies));
       ApplyAttachment(request, user.policies, response);
       return user.provider.empty() || response.attached().empty() ? absl::OkStatus()
                                                                   : SetByProvider(user);

@@ -18,6 +18,7 @@
 #include "common/types/history.h"
 #include "common/types/limits.h"
 #include "common/types/unbucketed.h"
+#include "gateway/admin/methods/edited.h"
 #include "gateway/admin/methods/identity_plan.h"
 #include "gateway/admin/methods/key_history.h"
 #include "gateway/replication/progress.h"
@@ -58,6 +59,16 @@ absl::StatusOr<BucketsOfName> FindBucketsOfName(Call& call, const std::string& n
   return found;
 }
 
+// The state is that of the masters. If they lack the record's rules, settling them changes the record,
+// and the caller's write starts again.
+absl::Status CheckEditedWindow(Call& call, const api::SetUndoWindowRequest& request,
+                               const s3::Bucket& bucket) {
+  if (!request.has_edited()) return absl::OkStatus();
+  RETURN_IF_ERROR(s3::Buckets(call.client).SettleRules(bucket.name).status());
+  ASSIGN_OR_RETURN(const api::UndoState present, ReadUndoState(call, bucket, bucket.name));
+  return CheckEdited(request, present, {"window_ms", "is_default"}, "the undo window");
+}
+
 absl::StatusOr<api::UndoState> SetUndoWindow(Call& call, const api::SetUndoWindowRequest& request) {
   s3::UndoWindow window = request.window_ms();
   if (request.has_window()) {
@@ -69,6 +80,7 @@ absl::StatusOr<api::UndoState> SetUndoWindow(Call& call, const api::SetUndoWindo
   }
   s3::Buckets buckets(call.client);
   RETURN_IF_ERROR(buckets.ChangeRules(request.bucket(), [&](s3::Bucket& bucket) {
+    RETURN_IF_ERROR(CheckEditedWindow(call, request, bucket));
     if (window.has_value() || !bucket.undo.empty()) bucket.undo = s3::EncodeUndoWindow(window);
     return absl::OkStatus();
   }));

@@ -12,23 +12,29 @@
 #include "client/admin/users.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/edited.h"
 #include "gateway/admin/methods/identity_plan.h"
 #include "protos/admin_identities.pb.h"
 
 namespace ballast::admin {
 namespace {
 
+// Without the members.
+api::UserGroup UserGroupMessage(const client::UserGroup& group) {
+  api::UserGroup message;
+  message.set_name(group.name);
+  message.set_disabled(group.disabled);
+  message.mutable_policies()->Add(group.policies.begin(), group.policies.end());
+  message.set_created_unix_ms(group.created_unix_ms);
+  return message;
+}
+
 absl::StatusOr<api::ListUserGroupsResponse> DescribeGroups(
     Call& call, const std::vector<client::UserGroup>& groups) {
   api::ListUserGroupsResponse response;
   std::map<std::string, api::UserGroup*> by_name;
-  for (const client::UserGroup& group : groups) {
-    api::UserGroup& message = *(by_name[group.name] = response.add_groups());
-    message.set_name(group.name);
-    message.set_disabled(group.disabled);
-    message.mutable_policies()->Add(group.policies.begin(), group.policies.end());
-    message.set_created_unix_ms(group.created_unix_ms);
-  }
+  for (const client::UserGroup& group : groups)
+    *(by_name[group.name] = response.add_groups()) = UserGroupMessage(group);
   ASSIGN_OR_RETURN(const std::vector<client::User> users, client::Users(call.client).List());
   for (const client::User& user : users) {
     for (const std::string& name : user.groups) {
@@ -59,10 +65,14 @@ absl::StatusOr<api::PutUserGroupResponse> PutUserGroup(Call& call,
   for (const std::string& name : request.remove_members())
     RETURN_IF_ERROR(users.Find(name).status());
   const auto change = [&](client::UserGroup& group) {
+    RETURN_IF_ERROR(CheckEdited(request,
+                                group.generation == 0 ? api::UserGroup() : UserGroupMessage(group),
+                                {"name", "created_unix_ms", "disabled", "policies"}, "the group"));
     if (request.has_disabled()) group.disabled = request.disabled();
+    return absl::OkStatus();
   };
   RETURN_IF_ERROR(
-      client::UserGroups(call.client).Change(request.name(), request.create(), change).status());
+      client::UserGroups(call.client).TryChange(request.name(), request.create(), change).status());
   for (const bool joins : {false, true}) {
     const auto move = [&](client::User& user) {
       std::erase(user.groups, request.name());

@@ -47,6 +47,8 @@ class Rights {
   void Forget();
   // When the access key expires; the infinite future if it never does.
   absl::StatusOr<absl::Time> ExpiryOf(absl::string_view access_key_id);
+  // The stored key, whether or not it works. NOT_FOUND.
+  absl::StatusOr<client::AccessKey> FindKey(absl::string_view id) { return keys_.Find(id); }
   // Draws the session's id, and shortens it to the lifetime of its parent key.
   absl::StatusOr<SessionCredentials> StartSession(Session& session);
   // The same for a stored user of the directory, whose password has been verified.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`ballast key remove --disable-created`, for the keys that a leaked key has made."""
+"""`ballast key remove` and `key disable` reach the keys that a leaked key has made."""
 
 import json
 import re
@@ -33,12 +33,14 @@ class CreatedKeysTest(AdminCase):
             last = self.create(last, f"link{number}")
         self.assertEqual(last.admin("CreateKey", {"user": "alice"}).code, "FAILED_PRECONDITION")
         for number in range(30):
-            self.assertEqual(last.admin("RemoveKey", {"id": f"link{number}"}).code, "OK")
+            request = {"id": f"link{number}", "disable_created": False}
+            self.assertEqual(last.admin("RemoveKey", request).code, "OK")
         last = self.create(last, "last")
 
-        self.assertEqual(self.call("ballast", "key", "remove", "leaked"), "")
+        self.assertEqual(self.call("ballast", "key", "disable", "leaked", "--keep-created"), "")
+        self.assertEqual(self.call("ballast", "key", "remove", "leaked", "--keep-created"), "")
         self.assertEqual(self.disabled(), set())
-        output = self.call("ballast", "key", "remove", "leaked", "--disable-created")
+        output = self.call("ballast", "key", "remove", "leaked")
         self.assertEqual(re.findall(r"^disabled (.*)", output, re.M), ["changed", "last", "link30"])
         self.assertEqual(self.disabled(), {"changed", "last", "link30"})
         poll_until(lambda: last.client.send("GET", "/").status == 403, CALL_SECONDS, "the refusal of the key")
@@ -54,11 +56,10 @@ class CreatedKeysTest(AdminCase):
         leaked = self.create(admin, "leaked")
         self.create(leaked, "unknown")
         successor = self.create(leaked, "successor")
-        request = {"id": "leaked", "disable_created": True}
-        self.assertEqual(leaked.admin("RemoveKey", request).code, "INVALID_ARGUMENT")
+        request = {"id": "leaked"}
         self.assertEqual(successor.admin("RemoveKey", request).responses, [{"created": {"disabled": ["unknown"]}}])
-        self.assertEqual(self.root.admin("RemoveKey", {"id": "admin"}).code, "OK")
-        self.assertEqual(successor.admin("RemoveKey", {**request, "id": "admin"}).code, "PERMISSION_DENIED")
+        self.assertEqual(self.root.admin("RemoveKey", {"id": "admin", "disable_created": False}).code, "OK")
+        self.assertEqual(successor.admin("RemoveKey", {"id": "admin"}).code, "PERMISSION_DENIED")
         self.assertEqual(self.disabled(), {"unknown"})
         self.assertRegex(self.call("ballast", "get", ".ballast/access_keys/unknown", "-"),
                          r'"creators":\["\w+","admin","leaked"\]')

@@ -15,6 +15,7 @@
 #include "protos/admin_s3.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/policy_file.h"
+#include "tools/ballast/s3/identity_text.h"
 #include "tools/ballast/verbs.h"
 
 // The verbs about access keys of the S3 endpoint.
@@ -51,21 +52,25 @@ absl::Status RunKeyCreate(Command& command, const AccessKey& wanted, const FlagT
   return absl::OkStatus();
 }
 
-absl::Status RunKeyRemove(Command& command, const std::string& id, bool disable_created) {
+struct RemovalFlags {
+  std::string id;
+  bool keep_created = false;
+  bool disable_created = false;  // the default; it adds a report if there are none
+};
+
+absl::Status RunKeyRemove(Command& command, const RemovalFlags& flags) {
   api::RemoveKeyRequest request;
-  request.set_id(id);
-  if (disable_created) request.set_disable_created(true);
+  request.set_id(flags.id);
+  if (flags.keep_created || flags.disable_created) request.set_disable_created(!flags.keep_created);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveKeyResponse>(request));
-  if (!disable_created) return absl::OkStatus();
   if (!response.has_created()) {
-    return absl::UnimplementedError(
-        "the key is removed, but this server's release does not know which keys it created; check "
-        "'ballast key list'");
+    return flags.disable_created
+               ? absl::UnimplementedError(
+                     "the key is removed, but this server's release does not know which keys it "
+                     "created; check 'ballast key list'")
+               : absl::OkStatus();
   }
-  std::string text;
-  for (const std::string& disabled : response.created().disabled()) {
-    absl::StrAppend(&text, "disabled ", disabled, "\n");
-  }
+  const std::string text = s3::DisabledKeysText(response.created());
   return PrintEither(command, response,
                      text.empty() ? "no other key names it as a creator\n" : text);
 }
@@ -137,14 +142,22 @@ void AddCreateKeyVerb(Verbs& verbs, bool for_ldap) {
 void AddKeyVerbs(Verbs& verbs) {
   verbs.Add("key", "Create, list, change and remove S3 access keys");
   AddCreateKeyVerb(verbs, /*for_ldap=*/false);
-  const auto id = std::make_shared<std::string>();
-  const auto created = std::make_shared<bool>(false);
+  const auto removal = std::make_shared<RemovalFlags>();
   verbs
-      .Add("key remove", "Remove an access key; takes effect within a second",
-           [id, created](Command& command) { return RunKeyRemove(command, *id, *created); })
-      .Positional("ID", id.get(), "Access key id, as shown by 'key list'")
-      .Bool("--disable-created", created.get(),
-            "After a leak: also disable the keys that were created with it")
+      .Add(
+          "key remove",
+          "Remove an access key, and disable those that it created; takes effect within a second",
+          [removal](Command& command) { return RunKeyRemove(command, *removal); },
+          [removal](const std::set<std::string>&) {
+            return removal->keep_created && removal->disable_created
+                       ? Misuse("--keep-created excludes --disable-created")
+                       : absl::OkStatus();
+          })
+      .Positional("ID", &removal->id, "Access key id, as shown by 'key list'")
+      .Bool("--keep-created", &removal->keep_created, s3::kKeepCreatedHelp)
+      .Environment("")
+      .Bool("--disable-created", &removal->disable_created,
+            "Disable the keys that were created with it, which is the default")
       .Environment("")
       .Footer("Example: ballast key remove GZ3KQ5XN7M2DPA4RWT6B");
   verbs

@@ -31,6 +31,7 @@ struct ChangeFlags {
   client::FlagText create_buckets;
   client::FlagText manage_keys;
   client::FlagText minio_rules;
+  bool keep_created = false;
 };
 
 absl::Status CheckChangeFlags(const ChangeFlags& flags, const std::set<std::string>& given) {
@@ -98,8 +99,9 @@ absl::Status RunKeySet(client::Command& command, const ChangeFlags& flags,
   } else if (flags.policy.has_value()) {
     ASSIGN_OR_RETURN(*request.mutable_policy(), client::ReadPolicyFile(*flags.policy));
   }
+  if (flags.keep_created) request.set_disable_created(false);
   ASSIGN_OR_RETURN(const auto key, command.Call<api::AccessKey>(request));
-  return PrintEither(command, key, "");
+  return PrintEither(command, key, DisabledKeysText(key.created()));
 }
 
 // Adds NOUN disable, enable and set, and returns the flags of the last.
@@ -114,17 +116,20 @@ FlagSet& AddChanges(client::Verbs& verbs, const std::string& noun,
     Request request;
     request.set_disabled(disabled);
     const std::string name = noun + (disabled ? " disable" : " enable");
-    verbs
-        .Add(name,
-             disabled
-                 ? absl::StrCat("Refuse all requests of a ", noun, "; takes effect within a second")
-                 : absl::StrCat("Accept the requests of a ", noun, " again"),
-             [flags, run, request](client::Command& command) {
-               return run(command, *flags, request);
-             })
-        .Positional(placeholder, &flags->target, about)
-        .Footer(
-            absl::StrCat("Example: ballast ", name, of_user ? " alice" : " GZ3KQ5XN7M2DPA4RWT6B"));
+    FlagSet& verb = verbs
+                        .Add(name,
+                             disabled ? absl::StrCat("Refuse all requests of a ", noun,
+                                                     of_user ? "" : " and of those that it created",
+                                                     "; takes effect within a second")
+                                      : absl::StrCat("Accept the requests of a ", noun, " again"),
+                             [flags, run, request](client::Command& command) {
+                               return run(command, *flags, request);
+                             })
+                        .Positional(placeholder, &flags->target, about)
+                        .Footer(absl::StrCat("Example: ballast ", name,
+                                             of_user ? " alice" : " GZ3KQ5XN7M2DPA4RWT6B"));
+    if (disabled && !of_user)
+      verb.Bool("--keep-created", &flags->keep_created, kKeepCreatedHelp).Environment("");
   }
   return verbs
       .Add(

@@ -23,4 +23,12 @@ inline const char* CreatesBucketsText(const v1::admin::User& user) {
   return user.may_create_buckets() ? "yes (policy)" : "no (policy)";
 }
 
+inline constexpr char kKeepCreatedHelp[] = "Let the keys that were created with it go on working";
+
+inline std::string DisabledKeysText(const v1::admin::RemoveKeyResponse::Created& created) {
+  std::string text;
+  for (const std::string& id : created.disabled()) text += "disabled " + id + "\n";
+  return text;
+}
+
 }  // namespace ballast::s3

@@ -91,7 +91,7 @@ absl::Status StartSession(client::Client& client, importer::StoreOptions& store)
   ASSIGN_OR_RETURN(const std::vector<client::AccessKey> keys, client::AccessKeys(client).List());
   const auto parent = std::find_if(keys.begin(), keys.end(), [](const client::AccessKey& key) {
     return key.user.empty() && !key.read_only && key.buckets.empty() && key.expires_unix_ms == 0 &&
-           !key.secret.empty();
+           !key.secret.empty() && !key.disabled && key.policy.empty();
   });
   if (parent == keys.end()) {
     return absl::FailedPreconditionError(
