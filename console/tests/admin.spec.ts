@@ -27,6 +27,7 @@ test("a stream that fails or breaks off after a result is an error", async ({ pa
   body = `${waiting}{"do`;
   await button(page, "Remove disk").click();
   await expect(alert).toContainText("The connection to the server was lost");
+  await expect(page.getByLabel("Remove it even if data is lost")).toBeHidden();
 });
 
 test("the warnings of responses are shown", async ({ page, open, api, store }) => {

@@ -80,7 +80,12 @@ test("a disk is drained, with a reason while that cannot end @full", async ({ pa
   await details.getByRole("button", { name: "Remove" }).click();
   await page.getByRole("button", { name: "Remove disk" }).click();
   await expect(page.getByRole("alert", { name: "Not removed" })).toContainText("fewer copies than configured");
-  await expect(page.getByLabel("Remove it even if data is lost")).not.toBeChecked();
+  const force = page.getByLabel("Remove it even if data is lost");
+  await expect(force).toBeHidden();
+  const message = "it holds the only copy: start it, or use --force to accept their loss";
+  await page.route("**/RemoveServers", (route) => route.fulfill({ status: 409, json: { error: "Conflict", message } }));
+  await page.getByRole("button", { name: "Remove disk" }).click();
+  await expect(force).not.toBeChecked();
   await page.getByRole("button", { name: "Cancel" }).click();
 
   // Three copies do not fit on the other two disks.

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { NativeSelect } from "@mantine/core";
-import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
 import { useQueryClient } from "@tanstack/react-query";
-import { callAdmin } from "../api";
+import { saveAdmin } from "../api";
+import type { User } from "../api/admin_types";
 import { refreshBuckets } from "../buckets/queries";
-import { notifyWarnings } from "../ui";
+import { notifyWarnings, useEdit } from "../ui";
 import { AccountSelect } from "./AccountSelect";
 import { DialogButtons } from "./forms/DialogButtons";
 import { Form } from "./forms/Form";
@@ -17,13 +17,17 @@ export function openAssignBucket(owner: string, bucket = "") {
 }
 
 function AssignBucket({ initial }: { initial: { owner: string; bucket: string } }) {
-  const [owner, setOwner] = useInputState(initial.owner);
-  const [bucket, setBucket] = useInputState(initial.bucket);
+  const {
+    base: users,
+    draft: chosen = initial,
+    setDraft,
+  } = useEdit<User[] | undefined, typeof initial>(useUsers().data);
+  const { owner, bucket } = chosen;
   const buckets = useBucketNames();
-  const current = useUsers().data?.find((user) => user.buckets.includes(bucket))?.name ?? STORE_ACCOUNT;
+  const current = users?.find((user) => user.buckets.includes(bucket))?.name ?? STORE_ACCOUNT;
   const queries = useQueryClient();
   const assign = useAccessChange(async () => {
-    const { warnings } = await callAdmin("AssignBucket", { user: owner, bucket });
+    const { warnings } = await saveAdmin("AssignBucket", current, { user: owner, bucket });
     await refreshBuckets(queries);
     notifyWarnings(warnings);
     modals.closeAll();
@@ -39,13 +43,13 @@ function AssignBucket({ initial }: { initial: { owner: string; bucket: string } 
         data={["", ...(buckets.data ?? [])]}
         error={buckets.error?.message}
         value={bucket}
-        onChange={setBucket}
+        onChange={(event) => setDraft({ owner, bucket: event.target.value })}
       />
       <AccountSelect
         label="New owner"
         description="The owner has full control of the bucket."
         value={owner}
-        onChange={setOwner}
+        onChange={(next) => setDraft({ owner: next, bucket })}
       />
       <DialogButtons action="Assign" mutation={assign} />
     </Form>

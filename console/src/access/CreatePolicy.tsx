@@ -4,13 +4,13 @@ import { TextInput } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
 import { useState } from "react";
-import { callAdmin } from "../api";
+import { isStale, saveAdmin } from "../api";
 import { notifyWarnings } from "../ui";
 import { DialogButtons } from "./forms/DialogButtons";
 import { Form } from "./forms/Form";
 import { ExamplesMenu, PolicyField } from "./forms/PolicyField";
 import { userExamples } from "./policyExamples";
-import { namesOf, useAccessChange } from "./queries";
+import { useAccessChange } from "./queries";
 
 export function openCreatePolicy(onCreated: (name: string) => void) {
   const children = <CreatePolicy onCreated={onCreated} />;
@@ -22,10 +22,12 @@ function CreatePolicy({ onCreated }: { onCreated: (name: string) => void }) {
   const [policy, setPolicy] = useState("");
   const create = useAccessChange(async () => {
     const name = text.trim();
-    // The server would replace it.
-    if (namesOf((await callAdmin("ListNamedPolicies")).policies).includes(name))
-      throw new Error(`The policy ${name} exists already.`);
-    notifyWarnings((await callAdmin("PutNamedPolicy", { name, policy }, { NAME: "Policy name" })).warnings);
+    const { warnings } = await saveAdmin("PutNamedPolicy", "", { name, policy }, { NAME: "Policy name" }).catch(
+      (error) => {
+        throw isStale(error) ? new Error(`The policy ${name} exists already.`) : error;
+      },
+    );
+    notifyWarnings(warnings);
     modals.closeAll();
     onCreated(name);
   });
@@ -41,7 +43,7 @@ function CreatePolicy({ onCreated }: { onCreated: (name: string) => void }) {
         onChange={setText}
       />
       <PolicyField label="Policy in JSON" required value={policy} onChange={setPolicy} />
-      <ExamplesMenu examples={userExamples} onChoose={setPolicy} />
+      <ExamplesMenu examples={userExamples} value={policy} onChange={setPolicy} />
       <DialogButtons action="Create" mutation={create} />
     </Form>
   );

@@ -2,7 +2,7 @@
 
 import { modals } from "@mantine/modals";
 import { useState } from "react";
-import { callAdmin } from "../api";
+import { saveAdmin } from "../api";
 import type { AccessKey } from "../api/admin_types";
 import { formatTime } from "../ui";
 import { DialogButtons } from "./forms/DialogButtons";
@@ -29,11 +29,10 @@ function EditKey({ stored }: { stored: AccessKey }) {
       policy: changed("policy"),
       expires: details.expires.trim() || undefined,
     };
-    await callAdmin("UpdateKey", request, keyLabels);
-    modals.closeAll();
+    await saveAdmin("UpdateKey", stored, request, keyLabels);
   });
   return (
-    <Form onSubmit={save.mutate}>
+    <Form onSubmit={() => save.mutate(undefined, { onSuccess: () => modals.closeAll() })}>
       <KeyFields
         details={details}
         onChange={setDetails}

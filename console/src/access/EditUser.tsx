@@ -3,8 +3,8 @@
 import { Alert, Checkbox, TextInput } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
-import { useState } from "react";
-import { callAdmin } from "../api";
+import { useRef, useState } from "react";
+import { saveAdmin } from "../api";
 import type { User } from "../api/admin_types";
 import { DialogButtons } from "./forms/DialogButtons";
 import { Form } from "./forms/Form";
@@ -16,10 +16,6 @@ export function openEditUser(user: User) {
   modals.open({ title: `Edit the user ${user.name}`, size: "lg", children: <EditUser stored={user} /> });
 }
 
-function changed<T>(value: T, stored: T): T | undefined {
-  return value === stored ? undefined : value;
-}
-
 function EditUser({ stored }: { stored: User }) {
   const { name } = stored;
   const provided = Boolean(stored.provider);
@@ -29,27 +25,33 @@ function EditUser({ stored }: { stored: User }) {
   const [createsBuckets, setCreatesBuckets] = useInputState(stored.creates_buckets);
   const [managesKeys, setManagesKeys] = useInputState(stored.manages_keys);
   const [limits, setLimits] = useState<LimitsDraft>({});
-  // Only differences are sent, so that what others have changed meanwhile stays.
+  const allGroups = useGroups();
+  // It follows the steps that have succeeded, so that a save can be repeated after one has failed.
+  const edited = useRef(stored);
+  const setMember = async (group: string, joins: boolean) => {
+    const read = allGroups.data?.find((one) => one.name === group) ?? {};
+    await saveAdmin("PutUserGroup", read, { name: group, [joins ? "add_members" : "remove_members"]: [name] });
+    const others = without(edited.current.groups, [group]);
+    edited.current = { ...edited.current, groups: joins ? [...others, group].sort() : others };
+  };
   const save = useAccessChange(async () => {
-    if (isEdited(limits)) await callAdmin("SetUserLimits", { name, limits: parseLimits(limits) });
-    const settings = {
-      display_name: changed(displayName, stored.display_name),
-      create_buckets: changed(createsBuckets, stored.creates_buckets),
-      manage_keys: changed(managesKeys, stored.manages_keys),
-    };
-    if (Object.values(settings).some((value) => value !== undefined))
-      await callAdmin("UpdateUser", { name, ...settings }, { "--display-name": "Display name" });
-    for (const group of without(groups, stored.groups))
-      await callAdmin("PutUserGroup", { name: group, add_members: [name] });
-    const attach = without(policies, stored.policies);
-    const detach = without(stored.policies, policies);
-    if (attach.length + detach.length > 0) await callAdmin("AttachPolicies", { user: name, attach, detach });
-    for (const group of without(stored.groups, groups))
-      await callAdmin("PutUserGroup", { name: group, remove_members: [name] });
-    modals.closeAll();
+    const newLimits = isEdited(limits) && parseLimits(limits);
+    const settings = { name, display_name: displayName, create_buckets: createsBuckets, manage_keys: managesKeys };
+    // First and in any case, because it compares all of the user.
+    edited.current = await saveAdmin("UpdateUser", edited.current, settings, { "--display-name": "Display name" });
+    if (newLimits) edited.current = await saveAdmin("SetUserLimits", edited.current, { name, limits: newLimits });
+    for (const group of without(groups, edited.current.groups)) await setMember(group, true);
+    const names = edited.current.policies;
+    const attachment = { user: name, attach: without(policies, names), detach: without(names, policies) };
+    if (attachment.attach.length + attachment.detach.length > 0)
+      edited.current = {
+        ...edited.current,
+        policies: (await saveAdmin("AttachPolicies", { names }, attachment)).policies,
+      };
+    for (const group of without(edited.current.groups, groups)) await setMember(group, false);
   });
   return (
-    <Form onSubmit={save.mutate}>
+    <Form onSubmit={() => save.mutate(undefined, { onSuccess: () => modals.closeAll() })}>
       {provided && (
         <Alert color="blue">
           {isDirectoryUser(stored)
@@ -65,7 +67,7 @@ function EditUser({ stored }: { stored: User }) {
         value={policies}
         onChange={setPolicies}
       />
-      <NamesField label="Groups" from={useGroups()} disabled={provided} value={groups} onChange={setGroups} />
+      <NamesField label="Groups" from={allGroups} disabled={provided} value={groups} onChange={setGroups} />
       <Checkbox label="May create buckets" checked={createsBuckets} onChange={setCreatesBuckets} />
       <Checkbox label="May manage their own keys" checked={managesKeys} onChange={setManagesKeys} />
       <LimitFields stored={stored.limits} draft={limits} onChange={setLimits} />

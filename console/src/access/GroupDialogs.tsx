@@ -4,7 +4,7 @@ import { TextInput } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
 import { useState } from "react";
-import { callAdmin } from "../api";
+import { isStale, saveAdmin } from "../api";
 import type { UserGroup } from "../api/admin_types";
 import { DialogButtons } from "./forms/DialogButtons";
 import { Form } from "./forms/Form";
@@ -27,22 +27,22 @@ export function openGroupMembers({ name }: UserGroup) {
 
 function GroupForm({ stored }: { stored?: UserGroup }) {
   const attached = stored?.policies ?? [];
-  const existing = namesOf(useGroups().data);
   const [name, setName] = useInputState("");
   const [policies, setPolicies] = useState(attached);
   const save = useAccessChange(async () => {
     const group = stored?.name ?? name.trim();
     if (!stored) {
-      if (existing.includes(group)) throw new Error(`The group ${group} exists already.`);
-      await callAdmin("PutUserGroup", { name: group, create: true }, { NAME: "Group name" });
+      await saveAdmin("PutUserGroup", {}, { name: group, create: true }, { NAME: "Group name" }).catch((error) => {
+        throw isStale(error) ? new Error(`The group ${group} exists already.`) : error;
+      });
     }
     const attach = without(policies, attached);
     const detach = without(attached, policies);
-    if (attach.length + detach.length > 0) await callAdmin("AttachPolicies", { group, attach, detach });
-    modals.closeAll();
+    if (attach.length + detach.length > 0)
+      await saveAdmin("AttachPolicies", { names: attached }, { group, attach, detach });
   });
   return (
-    <Form onSubmit={save.mutate}>
+    <Form onSubmit={() => save.mutate(undefined, { onSuccess: () => modals.closeAll() })}>
       {!stored && (
         <TextInput label="Group name" required data-autofocus autoCapitalize="none" value={name} onChange={setName} />
       )}
@@ -62,18 +62,21 @@ function GroupMembers({ name }: { name: string }) {
   const users = namesOf(useUsers().data);
   return (
     <Loaded query={useGroups()}>
-      {(groups) => (
-        <NameList
-          names={groups.find((group) => group.name === name)?.members ?? []}
-          plural="members"
-          candidates={users}
-          addLabel="Add a member"
-          removeLabel="Remove"
-          change={(user, included) =>
-            callAdmin("PutUserGroup", included ? { name, add_members: [user] } : { name, remove_members: [user] })
-          }
-        />
-      )}
+      {(groups) => {
+        const group = groups.find((one) => one.name === name);
+        return (
+          <NameList
+            names={group?.members ?? []}
+            plural="members"
+            candidates={users}
+            addLabel="Add a member"
+            removeLabel="Remove"
+            change={(user, included) =>
+              saveAdmin("PutUserGroup", group ?? {}, { name, [included ? "add_members" : "remove_members"]: [user] })
+            }
+          />
+        );
+      }}
     </Loaded>
   );
 }

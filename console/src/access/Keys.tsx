@@ -2,14 +2,15 @@
 
 import { ActionIcon, Badge, Button, Group, Table, Text } from "@mantine/core";
 import { IconPencil, IconPlayerPause, IconPlayerPlay, IconPlus, IconTrash } from "@tabler/icons-react";
-import { callAdmin, useSession } from "../api";
+import { saveAdmin, useSession } from "../api";
 import type { AccessKey } from "../api/admin_types";
-import { confirm, ErrorAlert, formatTime, PageHeader, Panel } from "../ui";
+import { ErrorAlert, formatTime, PageHeader, Panel } from "../ui";
 import { openCreateKey } from "./CreateKey";
 import { openEditKey } from "./EditKey";
 import { Loaded } from "./forms/Loaded";
 import { Paged } from "./forms/Paged";
-import { labelOf, STORE_ACCOUNT, useAccessChange, useIsStore, useKeys, useUsers } from "./queries";
+import { keyText, labelOf, STORE_ACCOUNT, useAccessChange, useIsStore, useKeys, useUsers } from "./queries";
+import { openDisableKey, openRemoveKey } from "./RevokeKey";
 
 /** The page of a user who is no administrator. */
 export function OwnKeysPage() {
@@ -31,19 +32,7 @@ export function Keys() {
   const labels = new Map(useUsers().data?.map((user) => [user.name, labelOf(user)]));
   const ownerOf = ({ user }: AccessKey) => user && (labels.get(user) ?? user);
   const creates = role === "admin" || manages_keys === true;
-  const change = useAccessChange((call: () => Promise<unknown>) => call());
-  const ask = (id: string, action: string) => {
-    const own = id === ownId ? " You are logged in with this key, and will be logged out." : "";
-    const message = `Clients and shared links that use ${id} stop working.${own}`;
-    return confirm({ title: `${action} this key?`, message, action });
-  };
-  const remove = async ({ id }: AccessKey) => {
-    if (await ask(id, "Remove")) change.mutate(() => callAdmin("RemoveKey", { id }));
-  };
-  const toggle = async ({ id, disabled }: AccessKey) => {
-    if (disabled || (await ask(id, "Disable")))
-      change.mutate(() => callAdmin("UpdateKey", { id, disabled: !disabled }));
-  };
+  const enabling = useAccessChange((key: AccessKey) => saveAdmin("UpdateKey", key, { id: key.id, disabled: false }));
   const mayChange = ({ user }: AccessKey) =>
     role === "admin" ? isStore || user !== undefined : creates && user === account;
 
@@ -51,15 +40,16 @@ export function Keys() {
     [
       { label: "Edit", Icon: IconPencil, color: "gray", run: openEditKey },
       key.disabled
-        ? { label: "Enable", Icon: IconPlayerPlay, color: "gray", run: toggle }
-        : { label: "Disable", Icon: IconPlayerPause, color: "gray", run: toggle },
-      { label: "Remove", Icon: IconTrash, color: "red", run: remove },
+        ? { label: "Enable", Icon: IconPlayerPlay, color: "gray", run: enabling.mutate }
+        : { label: "Disable", Icon: IconPlayerPause, color: "gray", run: openDisableKey },
+      { label: "Remove", Icon: IconTrash, color: "red", run: openRemoveKey },
     ].map(({ label, Icon, color, run }) => (
       <ActionIcon
         key={label}
         variant="subtle"
         color={color}
         title={label}
+        disabled={enabling.isPending && enabling.variables.id === key.id}
         aria-label={`${label} ${key.id}`}
         onClick={() => run(key)}
       >
@@ -72,7 +62,7 @@ export function Keys() {
       <Table.Td>
         <Group gap="2px 8px">
           <Text size="sm" ff="monospace" title={key.id}>
-            {key.id.startsWith("openid-login.") ? `…${key.id.slice(-8)}` : key.id}
+            {keyText(key.id)}
           </Text>
           {key.id === ownId && <Badge>This session</Badge>}
         </Group>
@@ -91,6 +81,7 @@ export function Keys() {
       </Table.Td>
       <Table.Td c="dimmed" visibleFrom="sm">
         {formatTime(key.created_unix_ms)}
+        {key.creators && <Text size="xs">with {keyText(key.creators.names.at(-1) ?? "")}</Text>}
       </Table.Td>
       <Table.Td c="dimmed" visibleFrom="sm">
         {key.expires_unix_ms ? formatTime(key.expires_unix_ms) : "Never"}
@@ -117,7 +108,7 @@ export function Keys() {
           Only the store's own account can see and change its own keys.
         </Text>
       )}
-      <ErrorAlert error={change.error} />
+      <ErrorAlert error={enabling.error} />
       <Loaded query={keys}>
         {(all) => (
           <Paged

@@ -2,7 +2,7 @@
 
 import { Badge, Button, SimpleGrid, Stack } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { callAdmin, useSession } from "../api";
+import { callAdmin, saveAdmin, useSession } from "../api";
 import type { NamedPolicy } from "../api/admin_types";
 import { confirm, ErrorAlert, notifyWarnings, Panel } from "../ui";
 import { Loaded } from "./forms/Loaded";
@@ -15,10 +15,10 @@ export function NamedPolicyView({ policy: { name, built_in } }: { policy: NamedP
   const admin = useSession().role === "admin";
   const stored = useQuery({
     queryKey: [ACCESS, "policy", "named", name],
-    queryFn: async () => (await callAdmin("GetNamedPolicy", { name })).policy,
+    queryFn: () => callAdmin("GetNamedPolicy", { name }),
   });
-  const store = async (policy: string) =>
-    notifyWarnings((await callAdmin("PutNamedPolicy", { name, policy })).warnings);
+  const store = async (edited: NamedPolicy, policy: string) =>
+    notifyWarnings((await saveAdmin("PutNamedPolicy", edited.policy, { name, policy })).warnings);
   const remove = useAccessChange(() => callAdmin("RemoveNamedPolicy", { name }));
   const askToRemove = async () => {
     const message = `${name} must not be attached to a user or group.`;
@@ -41,7 +41,7 @@ export function NamedPolicyView({ policy: { name, built_in } }: { policy: NamedP
     <Stack>
       <Panel title={`Policy ${name}`} aside={aside}>
         <ErrorAlert error={remove.error} />
-        <PolicyEditor stored={stored} store={store} examples={userExamples} removable={false} />
+        <PolicyEditor stored={stored} store={store} examples={userExamples} removable={false} fixed={built_in} />
       </Panel>
       <SimpleGrid cols={{ base: 1, md: 2 }} style={{ alignItems: "start" }}>
         {holders.map(({ kind, title, query }) => (
@@ -55,7 +55,11 @@ export function NamedPolicyView({ policy: { name, built_in } }: { policy: NamedP
                   addLabel={`Attach to a ${kind}`}
                   removeLabel="Detach from"
                   change={(holder, included) =>
-                    callAdmin("AttachPolicies", { [kind]: holder, [included ? "attach" : "detach"]: [name] })
+                    saveAdmin(
+                      "AttachPolicies",
+                      { names: all.find((one) => one.name === holder)?.policies },
+                      { [kind]: holder, [included ? "attach" : "detach"]: [name] },
+                    )
                   }
                 />
               )}

@@ -4,7 +4,7 @@ import { Box, Button, Grid, NavLink, Paper, Text } from "@mantine/core";
 import { IconBucket, IconFileCertificate, IconPlus, IconUser } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useSearchParams } from "react-router-dom";
-import { ApiError, callAdmin, useSession } from "../api";
+import { ApiError, callAdmin, saveAdmin, useSession } from "../api";
 import type { GetPolicyResponse } from "../api/admin_types";
 import { BucketPolicy } from "../buckets/settings/BucketPolicy";
 import { ErrorAlert, Panel, WarningAlerts } from "../ui";
@@ -111,17 +111,20 @@ async function getUserPolicy(user: string): Promise<GetPolicyResponse> {
   }
 }
 
-function putUserPolicy(user: string, policy: string): Promise<unknown> {
-  return policy ? callAdmin("SetPolicy", { user, policy }) : callAdmin("RemovePolicy", { user });
+function putUserPolicy(user: string, edited: string, policy: string): Promise<unknown> {
+  return policy ? saveAdmin("SetPolicy", edited, { user, policy }) : saveAdmin("RemovePolicy", edited, { user });
 }
 
 function UserPolicy({ name }: { name: string }) {
-  const query = { queryKey: [ACCESS, "policy", "user", name], queryFn: () => getUserPolicy(name) };
-  const stored = useQuery({ ...query, select: ({ policy }) => policy });
+  const stored = useQuery({ queryKey: [ACCESS, "policy", "user", name], queryFn: () => getUserPolicy(name) });
   return (
     <>
-      <WarningAlerts warnings={useQuery(query).data?.warnings} />
-      <PolicyEditor stored={stored} store={(text) => putUserPolicy(name, text)} examples={userExamples} />
+      <WarningAlerts warnings={stored.data?.warnings} />
+      <PolicyEditor
+        stored={stored}
+        store={(edited, text) => putUserPolicy(name, edited.policy, text)}
+        examples={userExamples}
+      />
     </>
   );
 }

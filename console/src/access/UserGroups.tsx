@@ -2,7 +2,7 @@
 
 import { Anchor, Badge, Button, Group, Menu, Table, Text } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
-import { callAdmin, useSession } from "../api";
+import { callAdmin, saveAdmin, useSession } from "../api";
 import type { UserGroup } from "../api/admin_types";
 import { confirm, ErrorAlert, formatCount, Panel } from "../ui";
 import { Loaded } from "./forms/Loaded";
@@ -21,10 +21,11 @@ export function UserGroups() {
     if (await confirm({ title: "Remove this group?", message, action: "Remove" }))
       change.mutate(() => callAdmin("RemoveUserGroup", { name }));
   };
-  const toggle = async ({ name, disabled }: UserGroup) => {
+  const toggle = async (group: UserGroup) => {
+    const { name, disabled } = group;
     const message = `The policies of ${name} then neither allow nor deny anything to its members.`;
     if (disabled || (await confirm({ title: "Disable this group?", message, action: "Disable" })))
-      change.mutate(() => callAdmin("PutUserGroup", { name, disabled: !disabled }));
+      change.mutate(() => saveAdmin("PutUserGroup", group, { name, disabled: !disabled }));
   };
 
   const row = (group: UserGroup) => (

@@ -3,7 +3,7 @@
 import { Anchor, Avatar, Badge, Button, Group, Menu, Table, Text } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { Link } from "react-router-dom";
-import { callAdmin, useSession } from "../api";
+import { callAdmin, saveAdmin, useSession } from "../api";
 import type { User } from "../api/admin_types";
 import { confirm, ErrorAlert, formatCount, Panel } from "../ui";
 import { openAssignBucket } from "./AssignBucket";
@@ -35,9 +35,10 @@ export function Users() {
     )
       change.mutate(() => callAdmin("RemoveUser", { name }));
   };
-  const toggle = async ({ name, disabled }: User) => {
+  const toggle = async (user: User) => {
+    const { name, disabled } = user;
     if (disabled || (await ask(name, "Disable", "The keys work again when the user is enabled.")))
-      change.mutate(() => callAdmin("UpdateUser", { name, disabled: !disabled }));
+      change.mutate(() => saveAdmin("UpdateUser", user, { name, disabled: !disabled }));
   };
 
   const row = (user: User) => (

@@ -24,6 +24,11 @@ export function labelOf(user: User): string {
   return isDirectoryUser(user) ? `${user.display_name} (directory)` : user.name;
 }
 
+/** The id of a login's key is long, and says nothing. */
+export function keyText(id: string): string {
+  return id.startsWith("openid-login.") ? `…${id.slice(-8)}` : id;
+}
+
 /** It never has data for the role `user`. */
 export function useUsers() {
   return useQuery({
@@ -37,7 +42,7 @@ export function useUsers() {
 export function useKeys(user?: string) {
   return useQuery({
     queryKey: [ACCESS, "keys", user],
-    queryFn: async () => (await callAdmin("ListKeys", { user, omit_rights: true })).keys,
+    queryFn: async () => (await callAdmin("ListKeys", { user, omit_rights: true, with_creators: true })).keys,
   });
 }
 

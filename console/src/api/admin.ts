@@ -1,10 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import type { AdminError, AdminRequest, AdminResponse, StreamingMethod, UnaryMethod } from "./admin_types";
-import { ApiError, apiRequest } from "./http";
+import { ApiError, apiRequest, NOTHING_EDITED } from "./http";
 
 /** What a form calls each flag or argument of `ballast` that an error may name, such as `{ "--expires": "Expires" }`. */
 type Labels = Record<string, string>;
+
+/** A request without fields is a record of any key. */
+type FieldOf<M extends UnaryMethod> = string extends keyof AdminRequest<M> ? never : keyof AdminRequest<M>;
+/** The methods that replace a state, and must be told which. */
+type SaveMethod = { [M in UnaryMethod]: "edited" extends FieldOf<M> ? M : never }[UnaryMethod];
+export type PlainMethod = Exclude<UnaryMethod, SaveMethod>;
 
 type StreamLine<Result> = { result: Result } | { done: true } | { error: AdminError };
 
@@ -13,18 +19,32 @@ function withLabels(message: string, labels: Labels): string {
   return message.replace(/(?<!\S)(?:'[^']*'|"[^"]*"|--[a-z-]+|[A-Z]+\b)/g, (word) => labels[word] ?? word);
 }
 
-/** Calls a method of the admin service. Throws an ApiError if it fails. */
-export async function callAdmin<M extends UnaryMethod>(
-  method: M,
-  request: AdminRequest<M> = {},
-  labels: Labels = {},
-): Promise<AdminResponse<M>> {
+async function post(method: UnaryMethod, request: object, labels: Labels) {
   try {
     return await (await apiRequest(`api/admin/${method}`, request)).json();
   } catch (error) {
     if (error instanceof ApiError) error.message = withLabels(error.message, labels);
     throw error;
   }
+}
+
+/** Calls a method of the admin service. Throws an ApiError if it fails. */
+export function callAdmin<M extends PlainMethod>(
+  method: M,
+  request: AdminRequest<M> = {},
+  labels: Labels = {},
+): Promise<AdminResponse<M>> {
+  return post(method, request, labels);
+}
+
+/** The same for a save. `edited` is what the user saw when the edit began; the server refuses it if that is stale. */
+export function saveAdmin<M extends SaveMethod>(
+  method: M,
+  edited: NonNullable<AdminRequest<M>["edited"]> | typeof NOTHING_EDITED,
+  request: Omit<AdminRequest<M>, "edited">,
+  labels: Labels = {},
+): Promise<AdminResponse<M>> {
+  return post(method, edited === NOTHING_EDITED ? request : { ...request, edited }, labels);
 }
 
 /** The complete lines of a body, until it ends or breaks off. */

@@ -11,6 +11,14 @@ export class ApiError extends Error {
   }
 }
 
+/** Whether a save was refused because its subject has changed since it was read. */
+export function isStale(error: unknown): boolean {
+  return error instanceof ApiError && error.code === "StaleEdit";
+}
+
+/** In place of the edited state, for a call that replaces nothing. */
+export const NOTHING_EDITED = Symbol("nothing edited");
+
 let token = "login";
 let onSessionEnd = () => {};
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-export { callAdmin, collectAdmin, streamAdmin } from "./admin";
-export { ApiError, apiFetch, apiJson, csrfToken, reportSessionEnd } from "./http";
+export { callAdmin, collectAdmin, type PlainMethod, saveAdmin, streamAdmin } from "./admin";
+export { ApiError, apiFetch, apiJson, csrfToken, isStale, NOTHING_EDITED, reportSessionEnd } from "./http";
 export { type Session, useSession } from "./session";

@@ -6,6 +6,7 @@ import { useState } from "react";
 import { useNavigate } from "react-router-dom";
 import { DialogButtons } from "../access/forms/DialogButtons";
 import { Form } from "../access/forms/Form";
+import { NOTHING_EDITED } from "../api";
 import { createBucket, listBuckets, putVersioning } from "../s3/buckets";
 import { notifyError } from "../ui";
 import { bucketPath } from "./paths";
@@ -26,7 +27,9 @@ function CreateBucket() {
     if (existing.some((bucket) => bucket.name === name)) throw new Error("A bucket with this name already exists.");
     await createBucket(name, lock);
     if (versioning && !lock) {
-      await putVersioning(name, "Enabled").catch((error) => notifyError(error, "The new bucket is not versioned"));
+      await putVersioning(name, NOTHING_EDITED, "Enabled").catch((error) =>
+        notifyError(error, "The new bucket is not versioned"),
+      );
     }
     modals.closeAll();
     navigate(bucketPath(name));

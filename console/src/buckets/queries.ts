@@ -36,8 +36,12 @@ export function useViews() {
   });
 }
 
+export function versioningQuery(bucket: string) {
+  return { queryKey: [BUCKETS, bucket, "versioning"], queryFn: () => getVersioning(bucket) };
+}
+
 export function useVersioning(bucket: string) {
-  return useQuery({ queryKey: [BUCKETS, bucket, "versioning"], queryFn: () => getVersioning(bucket) });
+  return useQuery({ ...versioningQuery(bucket), select: ({ status }) => status });
 }
 
 /** Also true if the key may not read the setting, because it may still have rights to versions. */

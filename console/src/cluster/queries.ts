@@ -2,15 +2,8 @@
 
 import { useIsFetching, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { useEffect, useRef, useState } from "react";
-import { callAdmin } from "../api";
-import type {
-  AdminRequest,
-  AdminResponse,
-  CopyInfo,
-  GetStatusResponse,
-  Machine,
-  UnaryMethod,
-} from "../api/admin_types";
+import { callAdmin, type PlainMethod } from "../api";
+import type { AdminRequest, AdminResponse, CopyInfo, GetStatusResponse, Machine } from "../api/admin_types";
 import { healthOf, isImpaired } from "./health";
 import type { Status } from "./status";
 
@@ -29,7 +22,7 @@ interface LiveOptions<Response, Data> {
 }
 
 /** The response of a method, kept current while the page is visible. */
-export function useLiveCall<M extends UnaryMethod, Data = AdminResponse<M>>(
+export function useLiveCall<M extends PlainMethod, Data = AdminResponse<M>>(
   method: M,
   request: AdminRequest<M> = {},
   { enabled = true, merge = (next) => next as Data, slowdown = () => 1 }: LiveOptions<AdminResponse<M>, Data> = {},

@@ -3,7 +3,7 @@
 import { Button, Checkbox, Group, Modal, Stack, Text } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useState } from "react";
-import { callAdmin, collectAdmin } from "../api";
+import { ApiError, callAdmin, collectAdmin } from "../api";
 import { useClusterChange } from "../cluster/queries";
 import { ErrorAlert } from "../ui";
 
@@ -26,7 +26,11 @@ const kinds = {
   },
 };
 
-/** Offers to force a removal only after the store has refused it and said why. */
+function refusesForLoss(error: unknown): boolean {
+  return error instanceof ApiError && error.message.includes("--force to accept");
+}
+
+/** Offers to force a removal only after the store has refused it because data would be lost. */
 export function RemoveDialog({ removal, onClose }: { removal: Removal; onClose: () => void }) {
   const { remove, text, done } = kinds[removal.kind];
   const [force, setForce] = useState(false);
@@ -40,7 +44,7 @@ export function RemoveDialog({ removal, onClose }: { removal: Removal; onClose: 
       <Stack gap="sm">
         <Text size="sm">{text}</Text>
         <ErrorAlert error={change.error} title="Not removed" />
-        {(change.isError || force) && (
+        {(refusesForLoss(change.error) || force) && (
           <Checkbox
             color="red"
             label="Remove it even if data is lost"

@@ -13,7 +13,7 @@ import { Paged } from "../access/forms/Paged";
 import { RowMenu } from "../access/forms/RowMenu";
 import { PolicyLinks } from "../access/PolicyLinks";
 import { ACCESS, useAccessChange, useNamedPolicies, without } from "../access/queries";
-import { callAdmin, useSession } from "../api";
+import { callAdmin, isStale, NOTHING_EDITED, saveAdmin, useSession } from "../api";
 import type { LdapMapping } from "../api/admin_types";
 import { confirm, ErrorAlert } from "../ui";
 import { asSentence } from "./kinds";
@@ -34,7 +34,7 @@ export function DirectoryPolicies() {
     queryFn: async () => (await callAdmin("ListLdapPolicies")).mappings,
   });
   const removal = useAccessChange((mapping: LdapMapping) =>
-    callAdmin("AttachLdapPolicies", { ...subjectOf(mapping), detach: mapping.policies }),
+    saveAdmin("AttachLdapPolicies", { names: mapping.policies }, { ...subjectOf(mapping), detach: mapping.policies }),
   );
   const detach = async (mapping: LdapMapping) => {
     const message = `${mapping.dn} loses these rights, also in existing sessions and access keys.`;
@@ -88,12 +88,15 @@ function MappingForm({ stored }: { stored?: LdapMapping }) {
     const attach = without(policies, attached);
     const detach = without(attached, policies);
     if (attach.length + detach.length > 0)
-      await callAdmin("AttachLdapPolicies", { ...subjectOf(stored ?? { dn: dn.trim(), group }), attach, detach });
-    modals.closeAll();
+      await saveAdmin("AttachLdapPolicies", stored ? { names: attached } : NOTHING_EDITED, {
+        ...subjectOf(stored ?? { dn: dn.trim(), group }),
+        attach,
+        detach,
+      });
   });
-  const error = save.error && asSentence(save.error.message);
+  const error = isStale(save.error) ? save.error : save.error && asSentence(save.error.message);
   return (
-    <Form onSubmit={save.mutate}>
+    <Form onSubmit={() => save.mutate(undefined, { onSuccess: () => modals.closeAll() })}>
       {!stored && (
         <SegmentedControl
           aria-label="Attach to"

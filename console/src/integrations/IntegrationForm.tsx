@@ -6,8 +6,9 @@ import { modals } from "@mantine/modals";
 import { IconChevronDown, IconChevronRight } from "@tabler/icons-react";
 import { useMutation } from "@tanstack/react-query";
 import { useEffect, useRef, useState } from "react";
+import { REOPEN } from "../access/forms/DialogButtons";
 import { Form } from "../access/forms/Form";
-import { callAdmin } from "../api";
+import { callAdmin, isStale, saveAdmin } from "../api";
 import type { Integration, IntegrationField, IntegrationKind } from "../api/admin_types";
 import { ErrorAlert, notifyWarnings } from "../ui";
 import { Field } from "./Field";
@@ -36,10 +37,14 @@ function IntegrationForm({ kind, stored }: { kind: IntegrationKind; stored?: Int
   const test = useMutation({ mutationFn: () => callAdmin("TestIntegration", request), gcTime: 0 });
   const save = useIntegrationChange(async (options: { skip_test?: boolean; force?: boolean }) => {
     test.reset();
-    const { warnings } = await callAdmin("PutIntegration", { ...request, ...options, create_only: !stored });
-    modals.closeAll();
+    const { warnings } = await saveAdmin("PutIntegration", stored ?? {}, {
+      ...request,
+      ...options,
+      create_only: !stored,
+    });
     notifyWarnings(warnings.map((warning) => inFormWords(warning, kind)));
   });
+  const submit: typeof save.mutate = (options) => save.mutate(options, { onSuccess: () => modals.closeAll() });
   const clearResults = () => {
     if (!save.isPending) save.reset();
     test.reset();
@@ -71,7 +76,7 @@ function IntegrationForm({ kind, stored }: { kind: IntegrationKind; stored?: Int
   }, [error, test.data]);
   const Chevron = unfolded ? IconChevronDown : IconChevronRight;
   return (
-    <Form onSubmit={() => save.mutate({})}>
+    <Form onSubmit={() => submit({})}>
       {!stored && kind.has_names && (
         <TextInput
           label="Name"
@@ -106,7 +111,8 @@ function IntegrationForm({ kind, stored }: { kind: IntegrationKind; stored?: Int
       {test.data && <TestResult kind={kind} result={test.data} />}
       <ErrorAlert
         title={inUse ? (RISKS[kind.kind] ?? "This can discard events") : ""}
-        error={inFormWords(error, kind)}
+        error={isStale(save.error) ? save.error : inFormWords(error, kind)}
+        ifStale={REOPEN}
       />
       <Group ref={buttons} justify="flex-end" gap="xs" mt="xs">
         <Button
@@ -121,12 +127,12 @@ function IntegrationForm({ kind, stored }: { kind: IntegrationKind; stored?: Int
           Test
         </Button>
         {error.startsWith("the connection test failed") && (
-          <Button variant="light" color="orange" onClick={() => save.mutate({ skip_test: true })}>
+          <Button variant="light" color="orange" onClick={() => submit({ skip_test: true })}>
             Save untested
           </Button>
         )}
         {inUse && (
-          <Button color="red" onClick={() => save.mutate({ ...save.variables, force: true })}>
+          <Button color="red" onClick={() => submit({ ...save.variables, force: true })}>
             Save anyway
           </Button>
         )}

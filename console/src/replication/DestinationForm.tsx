@@ -6,7 +6,7 @@ import { modals } from "@mantine/modals";
 import { useState } from "react";
 import { DialogButtons } from "../access/forms/DialogButtons";
 import { Form } from "../access/forms/Form";
-import { callAdmin } from "../api";
+import { callAdmin, saveAdmin } from "../api";
 import type { Destination, DestinationSettings } from "../api/admin_types";
 import { notifyWarnings } from "../ui";
 import { useReplicationChange } from "./queries";
@@ -55,14 +55,19 @@ function DestinationForm({ stored, onSaved }: { stored?: Destination; onSaved?: 
       proxy: proxy.trim(),
       proxy_credentials: proxyLogin || undefined,
     };
-    const method = stored ? "SetDestination" : "AddDestination";
-    const { warnings } = await callAdmin(method, { name: name.trim(), settings }, LABELS);
-    modals.closeAll();
+    const request = { name: name.trim(), settings };
+    const { warnings } = await (stored
+      ? saveAdmin("SetDestination", stored, request, LABELS)
+      : callAdmin("AddDestination", request, LABELS));
     notifyWarnings(warnings);
   });
+  const onSuccess = () => {
+    modals.closeAll();
+    onSaved?.();
+  };
   const plain = { autoCapitalize: "none", autoComplete: "off", spellCheck: false };
   return (
-    <Form onSubmit={() => save.mutateAsync().then(onSaved, () => {})}>
+    <Form onSubmit={() => save.mutate(undefined, { onSuccess })}>
       {!stored && <TextInput label="Name" required data-autofocus {...plain} value={name} onChange={setName} />}
       <TextInput label="URL" placeholder="https://s3.example.net" required {...plain} value={url} onChange={setUrl} />
       <TextInput label="Access key" required {...plain} value={key} onChange={setKey} />

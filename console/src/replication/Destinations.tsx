@@ -5,7 +5,7 @@ import { IconPlus } from "@tabler/icons-react";
 import { Loaded } from "../access/forms/Loaded";
 import { Paged } from "../access/forms/Paged";
 import { RowMenu } from "../access/forms/RowMenu";
-import { callAdmin, useSession } from "../api";
+import { callAdmin, NOTHING_EDITED, saveAdmin, useSession } from "../api";
 import type { Destination } from "../api/admin_types";
 import { confirm, ErrorAlert, formatBytes, formatCount, notifyWarnings, Panel, WarningAlerts } from "../ui";
 import { openDestination } from "./DestinationForm";
@@ -17,7 +17,7 @@ export function Destinations() {
   const destinations = useDestinations();
   const removal = useReplicationChange((name: string) => callAdmin("RemoveDestination", { name }));
   const probe = useReplicationChange(async (name: string) => {
-    notifyWarnings((await callAdmin("SetDestination", { name, probe: true })).warnings);
+    notifyWarnings((await saveAdmin("SetDestination", NOTHING_EDITED, { name, probe: true })).warnings);
   });
   const remove = async ({ name }: Destination) => {
     const message = `No rule may use ${name}. Its access key is forgotten here, and its objects stay there.`;

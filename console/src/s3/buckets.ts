@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import type { View } from "../api/admin_types";
-import { unlessAbsent } from "./error";
-import { request, requestXml } from "./request";
+import { type Edited, readSetting, readXmlSetting, request, requestXml, type Stated, saveSetting } from "./request";
 import { child, children, element, text } from "./xml";
 
 export interface Bucket {
@@ -42,29 +41,33 @@ export async function deleteBucket(bucket: string): Promise<void> {
   await request("DELETE", { bucket });
 }
 
-export async function getVersioning(bucket: string): Promise<Versioning> {
-  const root = await requestXml("GET", { bucket }, { query: { versioning: "" } });
-  return (text(root, "Status") || "Off") as Versioning;
+export async function getVersioning(bucket: string): Promise<Stated & { status: Versioning }> {
+  const { root, state } = await readXmlSetting({ bucket }, "versioning");
+  return { status: (text(root, "Status") || "Off") as Versioning, state };
 }
 
-export async function putVersioning(bucket: string, status: Exclude<Versioning, "Off">): Promise<void> {
+export function putVersioning(bucket: string, edited: Edited, status: Exclude<Versioning, "Off">): Promise<void> {
   const body = element("VersioningConfiguration", element("Status", status));
-  await request("PUT", { bucket }, { query: { versioning: "" }, body });
+  return saveSetting({ bucket }, "versioning", edited, { body });
 }
 
 const SCOPE_HEADER = "x-amz-ballast-policy-scope";
 
-/** The text is empty if the bucket has no policy. One that came from MinIO can be for anonymous requests only. */
-export async function getBucketPolicy(bucket: string): Promise<{ text: string; anonymousOnly: boolean }> {
-  const response = await unlessAbsent("NoSuchBucketPolicy", request("GET", { bucket }, { query: { policy: "" } }));
-  return { text: (await response?.text()) ?? "", anonymousOnly: response?.headers.get(SCOPE_HEADER) === "anonymous" };
+export interface StoredPolicy extends Stated {
+  /** Empty if the bucket has none. */
+  policy: string;
+  /** One that came from MinIO can be for anonymous requests only. */
+  anonymousOnly: boolean;
+}
+
+export async function getBucketPolicy(bucket: string): Promise<StoredPolicy> {
+  const { response, state } = await readSetting({ bucket }, "policy", "NoSuchBucketPolicy");
+  const anonymousOnly = response?.headers.get(SCOPE_HEADER) === "anonymous";
+  return { policy: (await response?.text()) ?? "", anonymousOnly, state };
 }
 
 /** An empty policy removes it. Unless `keepScope`, it applies to all requests. */
-export async function putBucketPolicy(bucket: string, policy: string, keepScope = false): Promise<void> {
-  const query = { policy: "" };
+export function putBucketPolicy(bucket: string, edited: Stated, policy: string, keepScope: boolean): Promise<void> {
   const headers = keepScope ? undefined : { [SCOPE_HEADER]: "all" };
-  await (policy
-    ? request("PUT", { bucket }, { query, headers, body: policy })
-    : request("DELETE", { bucket }, { query }));
+  return saveSetting({ bucket }, "policy", edited, policy ? { headers, body: policy } : {});
 }

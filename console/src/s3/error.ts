@@ -40,6 +40,11 @@ export function isTransient(error: unknown): boolean {
   return error instanceof ApiError && [0, 500, 502, 503, 504].includes(error.status);
 }
 
+/** The same, but it may take another login. */
+export function isInterruption(error: unknown): boolean {
+  return isTransient(error) || (error instanceof ApiError && error.status === 401);
+}
+
 /** Resolves to undefined if `request` fails with `code`, which is how S3 reports an absent setting. */
 export async function unlessAbsent<T>(code: string, request: Promise<T>): Promise<T | undefined> {
   try {

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Object lock: a bucket's default, and the retention and legal hold of a version.
-import { unlessAbsent } from "./error";
-import { request, requestXml } from "./request";
+import { readXmlSetting, type Stated, saveSetting } from "./request";
 import type { ObjectRef } from "./target";
 import { child, element, text } from "./xml";
 
@@ -14,7 +13,7 @@ export interface DefaultRetention {
   unit: "Days" | "Years";
 }
 
-export interface BucketLock {
+export interface BucketLock extends Stated {
   enabled: boolean;
   retention?: DefaultRetention;
 }
@@ -29,40 +28,45 @@ export function bypassHeaders(bypassGovernance: boolean): Record<string, string>
 }
 
 export async function getBucketLock(bucket: string): Promise<BucketLock> {
-  const root = await unlessAbsent(
-    "ObjectLockConfigurationNotFoundError",
-    requestXml("GET", { bucket }, { query: { "object-lock": "" } }),
-  );
+  const { root, state } = await readXmlSetting({ bucket }, "object-lock", "ObjectLockConfigurationNotFoundError");
   const rule = child(root, "Rule", "DefaultRetention");
   const unit = child(rule, "Years") ? "Years" : "Days";
   return {
+    state,
     enabled: root !== undefined,
     retention: rule && { mode: text(rule, "Mode") as LockMode, period: Number(text(rule, unit)), unit },
   };
 }
 
 /** Also enables object lock, which cannot be undone. */
-export async function putBucketLock(bucket: string, retention?: DefaultRetention): Promise<void> {
+export async function putBucketLock(bucket: string, edited: Stated, retention?: DefaultRetention): Promise<void> {
   const rule =
     retention &&
     element("DefaultRetention", element("Mode", retention.mode), element(retention.unit, String(retention.period)));
   const enabled = element("ObjectLockEnabled", "Enabled");
   const body = element("ObjectLockConfiguration", enabled, rule && element("Rule", rule));
-  await request("PUT", { bucket }, { query: { "object-lock": "" }, body });
+  await saveSetting({ bucket }, "object-lock", edited, { body });
 }
 
-function getLockPart(object: ObjectRef, part: string): Promise<Element | undefined> {
-  return unlessAbsent("NoSuchObjectLockConfiguration", requestXml("GET", object, { query: { [part]: "" } }));
+const NO_LOCK = "NoSuchObjectLockConfiguration";
+
+export interface StoredRetention extends Stated {
+  retention: Retention | null;
 }
 
-export async function getRetention(object: ObjectRef): Promise<Retention | null> {
-  const root = await getLockPart(object, "retention");
+export async function getRetention(object: ObjectRef): Promise<StoredRetention> {
+  const { root, state } = await readXmlSetting(object, "retention", NO_LOCK);
   const mode = text(root, "Mode") as LockMode | "";
-  return mode ? { mode, untilMs: Date.parse(text(root, "RetainUntilDate")) } : null;
+  return { retention: mode ? { mode, untilMs: Date.parse(text(root, "RetainUntilDate")) } : null, state };
 }
 
 /** A null retention removes it. */
-export async function putRetention(object: ObjectRef, retention: Retention | null, bypass: boolean): Promise<void> {
+export async function putRetention(
+  object: ObjectRef,
+  edited: Stated,
+  retention: Retention | null,
+  bypass: boolean,
+): Promise<void> {
   const body = retention
     ? element(
         "Retention",
@@ -70,14 +74,15 @@ export async function putRetention(object: ObjectRef, retention: Retention | nul
         element("RetainUntilDate", new Date(retention.untilMs).toISOString()),
       )
     : element("Retention");
-  await request("PUT", object, { query: { retention: "" }, headers: bypassHeaders(bypass), body });
+  await saveSetting(object, "retention", edited, { headers: bypassHeaders(bypass), body });
 }
 
-export async function getLegalHold(object: ObjectRef): Promise<boolean> {
-  return text(await getLockPart(object, "legal-hold"), "Status") === "ON";
+export async function getLegalHold(object: ObjectRef): Promise<Stated & { on: boolean }> {
+  const { root, state } = await readXmlSetting(object, "legal-hold", NO_LOCK);
+  return { on: text(root, "Status") === "ON", state };
 }
 
-export async function putLegalHold(object: ObjectRef, on: boolean): Promise<void> {
+export async function putLegalHold(object: ObjectRef, edited: Stated, on: boolean): Promise<void> {
   const body = element("LegalHold", element("Status", on ? "ON" : "OFF"));
-  await request("PUT", object, { query: { "legal-hold": "" }, body });
+  await saveSetting(object, "legal-hold", edited, { body });
 }

@@ -2,8 +2,8 @@
 
 // Sends S3 requests through /api/s3. A failure is an ApiError with S3's error code.
 
-import { ApiError, apiFetch, csrfToken, reportSessionEnd } from "../api";
-import { errorOfResponse } from "./error";
+import { ApiError, apiFetch, csrfToken, NOTHING_EDITED, reportSessionEnd } from "../api";
+import { errorOfResponse, unlessAbsent } from "./error";
 import { type Query, type Resource, urlOf } from "./target";
 import { parseXml, serializeXml } from "./xml";
 
@@ -14,17 +14,61 @@ interface Options {
   signal?: AbortSignal;
 }
 
-export async function request(method: string, resource: Resource, options: Options = {}): Promise<Response> {
-  const { query, headers, signal } = options;
-  const body = options.body instanceof Element ? serializeXml(options.body) : options.body;
-  const response = await apiFetch(urlOf(resource, query), { method, headers, body, signal });
+/** A write cannot name the subresource of a setting. That takes `saveSetting`. */
+type WriteOptions = Omit<Options, "query"> & { query?: { uploadId?: string; uploads?: ""; delete?: "" } };
+type Call =
+  | [method: "GET" | "HEAD", resource: Resource, options?: Options]
+  | [method: "PUT" | "POST" | "DELETE", resource: Resource, options?: WriteOptions];
+
+/** Something that was read, with the server's name for its state. */
+export interface Stated {
+  state: string;
+}
+export type Edited = Stated | typeof NOTHING_EDITED;
+
+function send(method: string, resource: Resource, { query, headers, body, signal }: Options = {}): Promise<Response> {
+  const text = body instanceof Element ? serializeXml(body) : body;
+  return apiFetch(urlOf(resource, query), { method, headers, body: text, signal });
+}
+
+async function succeeded(response: Response): Promise<Response> {
   if (!response.ok) throw errorOfResponse(response.status, await response.text());
   return response;
 }
 
+export async function request(...[method, resource, options]: Call): Promise<Response> {
+  return succeeded(await send(method, resource, options));
+}
+
 /** The root element of the response. */
-export async function requestXml(method: string, resource: Resource, options?: Options): Promise<Element> {
-  return rootOf(await request(method, resource, options));
+export async function requestXml(...call: Call): Promise<Element> {
+  return rootOf(await request(...call));
+}
+
+/** A setting of a bucket or an object. It has no `response` if S3 reports it as absent, with the error `absent`. */
+export async function readSetting(resource: Resource, subresource: string, absent = "") {
+  const response = await send("GET", resource, { query: { [subresource]: "" } });
+  const state = response.headers.get("x-amz-ballast-state") ?? "";
+  return { response: await unlessAbsent(absent, succeeded(response)), state };
+}
+
+/** The same for an XML document. */
+export async function readXmlSetting(...setting: Parameters<typeof readSetting>) {
+  const { response, state } = await readSetting(...setting);
+  return { root: response && (await rootOf(response)), headers: response?.headers, state };
+}
+
+/** Removes the setting if there is no body. The server refuses the save if `edited` is stale. */
+export async function saveSetting(
+  resource: Resource,
+  subresource: string,
+  edited: Edited,
+  { body, headers }: Pick<Options, "body" | "headers">,
+): Promise<void> {
+  const named = edited === NOTHING_EDITED ? headers : { ...headers, "x-amz-ballast-edited": edited.state };
+  await succeeded(
+    await send(body ? "PUT" : "DELETE", resource, { query: { [subresource]: "" }, headers: named, body }),
+  );
 }
 
 export async function rootOf(response: Response): Promise<Element> {

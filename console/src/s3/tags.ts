@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { unlessAbsent } from "./error";
-import { request, requestXml } from "./request";
+import { readXmlSetting, type Stated, saveSetting } from "./request";
 import type { Resource } from "./target";
 import { child, children, element, text } from "./xml";
 
@@ -9,8 +8,6 @@ export interface Tag {
   key: string;
   value: string;
 }
-
-const query = { tagging: "" };
 
 export function tagsIn(parent: Element | undefined): Tag[] {
   return children(parent, "Tag").map((tag) => ({ key: text(tag, "Key"), value: text(tag, "Value") }));
@@ -21,11 +18,12 @@ export function tagElement({ key, value }: Tag): Element {
 }
 
 /** Of a bucket or an object. */
-export async function getTags(resource: Resource): Promise<Tag[]> {
-  return tagsIn(child(await unlessAbsent("NoSuchTagSet", requestXml("GET", resource, { query })), "TagSet"));
+export async function getTags(resource: Resource): Promise<Stated & { tags: Tag[] }> {
+  const { root, state } = await readXmlSetting(resource, "tagging", "NoSuchTagSet");
+  return { tags: tagsIn(child(root, "TagSet")), state };
 }
 
-export async function putTags(resource: Resource, tags: Tag[]): Promise<void> {
+export function putTags(resource: Resource, edited: Stated, tags: Tag[]): Promise<void> {
   const body = element("Tagging", element("TagSet", ...tags.map(tagElement)));
-  await (tags.length > 0 ? request("PUT", resource, { query, body }) : request("DELETE", resource, { query }));
+  return saveSetting(resource, "tagging", edited, tags.length > 0 ? { body } : {});
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { isTransient } from "./error";
+import { isInterruption, isTransient } from "./error";
 import { putWithProgress, request, requestXml } from "./request";
 import { Slots } from "./slots";
 import type { ObjectRef, Query } from "./target";
@@ -15,7 +15,7 @@ const RETRY_DELAYS_MS = [500, 2000];
 export const TRANSFERS_MAX = 3;
 const transfers = new Slots(TRANSFERS_MAX);
 
-/** The upload of one file. After a transient failure, `run` continues with the parts that are missing. */
+/** The upload of one file. After an interruption, `run` continues with the parts that are missing. */
 export class Upload {
   private uploadId?: string;
   private readonly etags = new Map<number, string>();
@@ -37,7 +37,7 @@ export class Upload {
       if (this.file.size <= PART_BYTES) await this.send(1, this.file, { headers }, signal, onProgress);
       else await this.runMultipart(headers, signal, onProgress);
     } catch (error) {
-      if (signal.aborted || !isTransient(error)) await this.discard();
+      if (signal.aborted || !isInterruption(error)) await this.discard();
       throw error;
     }
   }

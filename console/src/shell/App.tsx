@@ -5,6 +5,7 @@ import { useQueryClient } from "@tanstack/react-query";
 import { useEffect, useState } from "react";
 import { apiJson, setCsrfToken, setSessionEndHandler } from "../api/http";
 import { type Session, SessionContext } from "../api/session";
+import { resumeUploads, suspendUploads } from "../buckets/uploads/useUploads";
 import { notifyError } from "../ui";
 import { Login } from "./Login";
 import { Shell } from "./Shell";
@@ -21,12 +22,14 @@ export function App({ resumed }: { resumed: Session | null }) {
   const begin = (started: Session) => {
     queries.clear();
     setCsrfToken(started.csrf);
+    resumeUploads(started);
     setSession(started);
   };
 
   useEffect(() => {
     setSessionEndHandler(() => {
       if (session) setEnded(true);
+      suspendUploads();
       setSession(null);
     });
   }, [session]);

@@ -16,7 +16,8 @@ import {
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { apiJson, type Session } from "../api";
-import { ErrorAlert } from "../ui";
+import { useMissingUploads } from "../buckets/uploads/useUploads";
+import { ErrorAlert, formatCount } from "../ui";
 import { OpenIdLogin } from "./OpenIdLogin";
 
 const METHODS = {
@@ -41,6 +42,7 @@ export function Login({ ended, onLogin }: { ended: boolean; onLogin: (session: S
     queryFn: async () => (await apiJson<{ directory: boolean }>("api/login")).directory,
     staleTime: Number.POSITIVE_INFINITY,
   }).data;
+  const missingUploads = useMissingUploads();
   const [chosen, choose] = useState<string>();
   const method = hasDirectory && chosen !== "key" ? "directory" : "key";
   const { name, secret, help } = METHODS[method];
@@ -69,6 +71,12 @@ export function Login({ ended, onLogin }: { ended: boolean; onLogin: (session: S
             {ended && login.isIdle && (
               <Alert color="orange" title="Your session has ended">
                 It timed out, the server restarted, or your account or access key expired or was changed or removed.
+              </Alert>
+            )}
+            {missingUploads > 0 && (
+              <Alert color="orange" title={`${formatCount(missingUploads, "file")} not uploaded yet`}>
+                The upload continues if you log in as before, with a key or a directory account, and without leaving
+                this page.
               </Alert>
             )}
             <OpenIdLogin />

@@ -3,15 +3,31 @@
 import { Alert } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { IconAlertCircle, IconAlertTriangle } from "@tabler/icons-react";
+import type { ReactNode } from "react";
+import { isStale } from "../api/http";
 import { withoutFlags } from "./flags";
 
 function messageOf(error: unknown): string {
   return withoutFlags(error instanceof Error ? error.message : String(error));
 }
 
+interface Props {
+  error: unknown;
+  title?: string;
+  /** What to do if a save was refused as stale. */
+  ifStale?: ReactNode;
+}
+
 /** Renders nothing if there is no error. */
-export function ErrorAlert({ error, title }: { error: unknown; title?: string }) {
+export function ErrorAlert({ error, title, ifStale = "Check its present state, and try again." }: Props) {
   if (!error) return null;
+  if (isStale(error)) {
+    return (
+      <Alert color="red" icon={<IconAlertCircle />} title="Not saved" my="sm">
+        This has been changed since you opened it. {ifStale}
+      </Alert>
+    );
+  }
   return (
     <Alert color="red" icon={<IconAlertCircle />} title={title} my="sm" style={{ overflowWrap: "anywhere" }}>
       {messageOf(error)}

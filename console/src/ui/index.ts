@@ -15,3 +15,4 @@ export {
 } from "./format";
 export { PageHeader } from "./PageHeader";
 export { Panel } from "./Panel";
+export { useEdit } from "./useEdit";

@@ -75,6 +75,7 @@ test("a user's policy is validated and saved, and the explainer names its statem
   await page.getByLabel("Policy in JSON").fill(JSON.stringify({ Version: "2012-10-17", Statement }));
   await button(page, "Save policy").click();
   await expect(page.getByRole("alert")).toContainText("s3:Fly");
+  await page.getByLabel("Policy in JSON").fill("");
   await button(page, "Examples").click();
   await page.getByRole("menuitem", { name: "Own directory" }).click();
   await button(page, "Save policy").click();

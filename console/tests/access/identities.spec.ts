@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { Locator, Page } from "@playwright/test";
 import { button, dialog, fillBucket, panel } from "../buckets/helpers";
 import { editResponses } from "../support/admin";
+import { Api } from "../support/api";
 import { expect, test } from "../support/fixtures";
 import type { Key, Store } from "../support/store";
 
@@ -51,9 +52,10 @@ test("a named policy reaches a user through a group, until either is disabled", 
   await open("/access/policies");
   await button(page, "Create policy").click();
   await page.getByLabel("Policy name").fill("readonly");
-  await page.getByLabel("Policy in JSON").fill(allow("s3:Fly", "*"));
+  await page.getByLabel("Policy in JSON").fill(allow("s3:*", "*"));
   await button(page, "Create").click();
-  await expect(page.getByRole("alert")).toContainText("exists already");
+  await expect(page.getByRole("alert")).toContainText("is built in");
+  await page.getByLabel("Policy in JSON").fill(allow("s3:Fly", "*"));
   await page.getByLabel("Policy name").fill("<b>list</b>");
   await button(page, "Create").click();
   await expect(page.getByRole("alert")).toContainText("s3:Fly");
@@ -157,6 +159,26 @@ test("a user manages their own keys, and renaming one keeps its policy", async (
   await open("/keys", { key: keyOf("ned") });
   await expect(page).toHaveURL(/#\/buckets$/);
   await expect(page.getByRole("link", { name: "My keys" })).toHaveCount(0);
+});
+
+test("disabling a key lists the keys that it created, and ends them and its login", async ({
+  page,
+  open,
+  request,
+  store,
+}) => {
+  const leaked = await store.createKey("--id", "leaked");
+  await (await Api.login(request, store, leaked)).admin("CreateKey", { id: "backdoor" });
+  await open("/access/keys");
+  const created = page.getByRole("row", { name: /^backdoor/ });
+  await expect(created).toContainText("with leaked");
+  await button(page, "Disable leaked").click();
+  await expect(page.getByRole("list", { name: "Keys created with it" })).toContainText("backdoor");
+  await button(dialog(page, "Disable this key?"), "Disable").click();
+  await expect(created).toContainText("Disabled");
+  await button(page, "Enable leaked").click();
+  await expect(button(page, "Disable leaked")).toBeVisible();
+  expect((await request.get(`${store.url}/api/session`)).status()).toBe(401);
 });
 
 test("an administrator who is a user is not offered what needs the store's account @full", async ({

@@ -35,9 +35,11 @@ test("CORS rules are added, edited and removed beside others' changes @full", as
   await page.getByLabel("Exposed headers").fill("ETag");
   await button(page, "Save rule").click();
 
-  await button(page, "Edit CORS rule 1").click();
+  await expect(button(page, "Edit CORS rule 1")).toBeVisible();
   const other = "<CORSRule><AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule>";
   await api.s3("PUT", path, (await read(api, path)).replace("</CORSRule>", `</CORSRule>${other}`));
+  await page.reload();
+  await button(page, "Edit CORS rule 1").click();
   await page.getByLabel("PUT").check();
   await button(page, "Save rule").click();
   await expect(panel(page, "CORS")).toContainText("GET, HEAD, PUT from https://a.example, https://*.b.example");
@@ -120,6 +122,9 @@ test("the forms of access and encryption keep what they do not show @full", asyn
     "/guarded?publicAccessBlock",
     "<PublicAccessBlockConfiguration><IgnorePublicAcls>true</IgnorePublicAcls></PublicAccessBlockConfiguration>",
   );
+  await button(page, "Save block").click();
+  await page.getByRole("button", { name: "Discard your input" }).click();
+  await page.getByLabel("Refuse new public ACLs").check();
   expect((await save("Block public access", "publicAccessBlock")).match(/PublicAcls>true/g)).toHaveLength(2);
 
   await button(page, "Add grant").click();

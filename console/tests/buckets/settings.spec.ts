@@ -56,16 +56,52 @@ test("quota, versioning, lock, tags and policy are saved, and errors are shown",
   await page.getByLabel("Policy in JSON").fill("{");
   await button(page, "Save policy").click();
   await expect(panel(page, "Bucket policy").getByRole("alert")).toContainText("JSON");
+  await page.getByLabel("Policy in JSON").fill("");
   await button(page, "Examples").click();
   await page.getByRole("menuitem", { name: "A user may read", exact: true }).click();
   await expect(panel(page, "Bucket policy")).toContainText("Replace the example's placeholder");
-  await button(page, "Examples").click();
-  await page.getByRole("menuitem", { name: "Anyone may download" }).click();
-  await save("Bucket policy", "Save policy");
-  expect(await read(api, "/settings?policy")).toContain("arn:aws:s3:::settings/public/*");
 });
 
-test("editing lifecycle rules keeps unknown elements and others' changes", async ({ page, open, api }) => {
+test("a stale policy is refused, and publishing a prefix keeps a Deny", async ({ page, open, api }) => {
+  const statement = (Effect: string, keys: string) => ({
+    Effect,
+    Principal: "*",
+    Action: "s3:GetObject",
+    Resource: `arn:aws:s3:::contested/${keys}`,
+  });
+  const policy = (...Statement: object[]) => JSON.stringify({ Version: "2012-10-17", Statement });
+  const [allow, deny] = [statement("Allow", "a/*"), statement("Deny", "*secret")];
+  await fillBucket(api, "contested", []);
+  await api.s3("PUT", "/contested?policy", policy(allow));
+  await open("/buckets/contested/settings");
+  const field = page.getByLabel("Policy in JSON");
+  await field.fill(policy(statement("Allow", "*")));
+  await api.s3("PUT", "/contested?policy", policy(allow, deny));
+  // The first refusal makes the page read the policy again, which must not renew the edited state.
+  for (let attempt = 0; attempt < 2; attempt++) {
+    await button(page, "Save policy").click();
+    await expect(page.getByRole("alert", { name: "Not saved" })).toBeVisible();
+  }
+  expect(await read(api, "/contested?policy")).toBe(policy(allow, deny));
+  await page.getByRole("button", { name: "Discard your input" }).click();
+  await expect(field).toHaveValue(/Deny/);
+
+  await button(page, "Publish a prefix").click();
+  await dialog(page, "Publish a prefix").getByLabel("Prefix").fill("pub");
+  await button(page, "Publish").click();
+  await expect(field).toHaveValue(/pub\/\*/);
+  expect(JSON.parse(await read(api, "/contested?policy")).Statement).toEqual([
+    allow,
+    deny,
+    statement("Allow", "pub/*"),
+  ]);
+});
+
+test("editing lifecycle rules keeps unknown elements, and never overwrites others' changes", async ({
+  page,
+  open,
+  api,
+}) => {
   const minimum = { "x-amz-transition-default-minimum-object-size": "varies_by_storage_class" };
   const allVersions = "<ExpiredObjectAllVersions>true</ExpiredObjectAllVersions>";
   const rule = (id: string) =>
@@ -79,6 +115,10 @@ test("editing lifecycle rules keeps unknown elements and others' changes", async
 
   await button(page, "Edit logs").click();
   await put(rule("logs") + rule("meanwhile"));
+  await button(page, "Save rule").click();
+  await expect(page.getByRole("alert", { name: "Not saved" })).toBeVisible();
+  await button(page, "Cancel").click();
+  await button(page, "Edit logs").click();
   await page.getByLabel("Delete objects after").fill("30");
   await page.getByLabel("Larger than").fill("1024");
   await button(page, "Save rule").click();

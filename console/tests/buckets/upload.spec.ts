@@ -5,6 +5,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Locator, Page, Route } from "@playwright/test";
 import { expect, test } from "../support/fixtures";
+import { rootKey } from "../support/store";
 import { button, fillBucket, panel, read, rows, storedKeys } from "./helpers";
 
 // Just over one part.
@@ -90,6 +91,26 @@ test("a failed multipart upload resumes with the missing part, and continues on 
   expect(firstParts).toBe(1);
   await page.goBack();
   await expect(uploads.getByRole("status")).toHaveText("Uploaded 1 file");
+});
+
+test("uploads that outlast their session are counted, and continue after the next login", async ({
+  page,
+  open,
+  api,
+}) => {
+  await fillBucket(api, "outlasting", []);
+  await open("/buckets/outlasting");
+  const names = ["a", "b", "c", "d", "e"];
+  const paths = await Promise.all(names.map((name) => makeFile(name, name)));
+  const [chooser] = await Promise.all([page.waitForEvent("filechooser"), button(page, "Upload files").click()]);
+  await page.context().clearCookies();
+  await chooser.setFiles(paths);
+  await expect(page.getByRole("alert", { name: "5 files not uploaded yet" })).toBeVisible();
+  await page.getByLabel("Access key").fill(rootKey.access_key);
+  await page.getByLabel("Secret key").fill(rootKey.secret_key);
+  await button(page, "Log in").click();
+  await expect(panel(page, "Uploads").getByRole("status")).toHaveText("Uploaded 5 files");
+  expect(await storedKeys(api, "outlasting")).toEqual(names);
 });
 
 test("canceling aborts the multipart upload @full", async ({ page, open, api }) => {

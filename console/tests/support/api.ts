@@ -21,6 +21,12 @@ export class Api {
     return new Api(request, store, (await response.json()).csrf);
   }
 
+  /** A call of the admin service that must succeed. */
+  async admin(method: string, data: object) {
+    const headers = { "X-Ballast-Csrf": this.csrf, Origin: this.store.url };
+    await expect(await this.request.post(`${this.store.url}/api/admin/${method}`, { data, headers })).toBeOK();
+  }
+
   /** An S3 request that must succeed. `target` is encoded as for S3, such as "/photos/a%20b.jpg?tagging". */
   async s3(method: string, target: string, data?: string | Buffer, headers: Record<string, string> = {}) {
     const response = await this.request.fetch(`${this.store.url}/api/s3?target=${encodeURIComponent(target)}`, {

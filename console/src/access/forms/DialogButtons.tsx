@@ -10,11 +10,13 @@ interface Props {
   mutation: { isPending: boolean; error: unknown };
 }
 
+export const REOPEN = "Cancel, and open it again to edit its present state.";
+
 /** The end of a form in a dialog: the error of its last submission, and its buttons. */
 export function DialogButtons({ action, mutation }: Props) {
   return (
     <>
-      <ErrorAlert error={mutation.error} />
+      <ErrorAlert error={mutation.error} ifStale={REOPEN} />
       <Group justify="flex-end" gap="xs" mt="xs">
         <Button variant="default" onClick={() => modals.closeAll()}>
           Cancel

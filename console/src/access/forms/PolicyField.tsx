@@ -2,7 +2,8 @@
 
 import { Button, Menu, Text, Textarea, type TextareaProps } from "@mantine/core";
 import { IconChevronDown } from "@tabler/icons-react";
-import type { Examples } from "../policyExamples";
+import { notifyError } from "../../ui";
+import { type Examples, withStatements } from "../policyExamples";
 
 /** Indents a policy that is on one line, and keeps any other layout. */
 export function readable(text: string): string {
@@ -40,7 +41,19 @@ export function PolicyField({ value, onChange, minRows = 5, ...props }: Props) {
   );
 }
 
-export function ExamplesMenu({ examples, onChoose }: { examples: Examples; onChoose: (text: string) => void }) {
+/** Adds an example to the policy `value`. */
+export function ExamplesMenu({
+  examples,
+  value,
+  onChange,
+}: Pick<Props, "value" | "onChange"> & { examples: Examples }) {
+  const add = (statements: object[]) => {
+    try {
+      onChange(withStatements(value, statements));
+    } catch (error) {
+      notifyError(error, "Correct the policy first");
+    }
+  };
   return (
     <Menu position="bottom-start">
       <Menu.Target>
@@ -50,7 +63,7 @@ export function ExamplesMenu({ examples, onChoose }: { examples: Examples; onCho
       </Menu.Target>
       <Menu.Dropdown>
         {Object.entries(examples).map(([name, example]) => (
-          <Menu.Item key={name} onClick={() => onChoose(JSON.stringify(example, null, 2))}>
+          <Menu.Item key={name} onClick={() => add(example)}>
             {name}
           </Menu.Item>
         ))}

@@ -7,9 +7,18 @@ import { Form } from "../../access/forms/Form";
 import { Loaded } from "../../access/forms/Loaded";
 import { SaveButton } from "../../access/forms/SaveButton";
 import { useSession } from "../../api";
-import { getLegalHold, getRetention, type LockMode, putLegalHold, putRetention, type Retention } from "../../s3/lock";
+import {
+  getLegalHold,
+  getRetention,
+  type LockMode,
+  putLegalHold,
+  putRetention,
+  type Retention,
+  type StoredRetention,
+} from "../../s3/lock";
+import type { Stated } from "../../s3/request";
 import type { ObjectRef } from "../../s3/target";
-import { confirm, ErrorAlert, formatTime, localTime } from "../../ui";
+import { confirm, ErrorAlert, formatTime, localTime, useEdit } from "../../ui";
 import { TimeField } from "../history/TimeField";
 import { LockModeSelect } from "../LockModeSelect";
 import { BUCKETS, useChange } from "../queries";
@@ -17,39 +26,41 @@ import { BUCKETS, useChange } from "../queries";
 export function ObjectLock({ object }: { object: ObjectRef }) {
   const hold = useQuery({ queryKey: [BUCKETS, object, "legal hold"], queryFn: () => getLegalHold(object) });
   const retention = useQuery({ queryKey: [BUCKETS, object, "retention"], queryFn: () => getRetention(object) });
-  const setHold = useChange((on: boolean) => putLegalHold(object, on));
+  const setHold = useChange(([edited, on]: [Stated, boolean]) => putLegalHold(object, edited, on));
   return (
     <Fieldset variant="unstyled" disabled={useSession().read_only}>
       <Stack>
         <Loaded query={hold}>
-          {(on) => (
+          {({ on, ...edited }) => (
             <Switch
               label="Legal hold"
               description="While it is on, this version cannot be deleted."
-              checked={setHold.isPending ? setHold.variables : on}
-              onChange={(event) => setHold.mutate(event.target.checked)}
+              checked={setHold.isPending ? setHold.variables[1] : on}
+              disabled={setHold.isPending}
+              onChange={(event) => setHold.mutate([edited, event.target.checked])}
             />
           )}
         </Loaded>
         <ErrorAlert error={setHold.error} />
         <Divider />
-        <Loaded query={retention}>{(stored) => <RetentionForm object={object} stored={stored} />}</Loaded>
+        <Loaded query={retention}>{(read) => <RetentionForm object={object} read={read} />}</Loaded>
       </Stack>
     </Fieldset>
   );
 }
 
-function RetentionForm({ object, stored }: { object: ObjectRef; stored: Retention | null }) {
-  const [draft, setDraft] = useState<{ mode?: LockMode | ""; until?: string }>();
+function RetentionForm({ object, read }: { object: ObjectRef; read: StoredRetention }) {
+  const { base, draft, setDraft, discard } = useEdit<StoredRetention, { mode?: LockMode | ""; until?: string }>(read);
+  const stored = base.retention;
   const [bypass, setBypass] = useState(false);
   const { mode = stored?.mode ?? "", until = stored ? localTime(stored.untilMs).slice(0, 16) : "" } = draft ?? {};
-  const save = useChange((retention: Retention | null) => putRetention(object, retention, bypass));
+  const save = useChange((retention: Retention | null) => putRetention(object, base, retention, bypass));
   const submit = async () => {
     // The input has no seconds, so an unedited date would shorten the retention.
     const untilMs = stored && draft?.until === undefined ? stored.untilMs : Date.parse(until);
     const message = `Nobody will be able to delete this version or shorten its retention before ${formatTime(untilMs)}.`;
     if (mode === "COMPLIANCE" && !(await confirm({ title: "Lock this version?", message, action: "Lock" }))) return;
-    save.mutate(mode ? { mode, untilMs } : null, { onSuccess: () => setDraft(undefined) });
+    save.mutate(mode ? { mode, untilMs } : null, { onSuccess: discard });
   };
   return (
     <Form onSubmit={submit}>
@@ -65,7 +76,7 @@ function RetentionForm({ object, stored }: { object: ObjectRef; stored: Retentio
           onChange={(event) => setBypass(event.target.checked)}
         />
       )}
-      <SaveButton label="Save retention" changed={draft !== undefined} mutation={save} />
+      <SaveButton label="Save retention" changed={draft !== undefined} mutation={save} onDiscard={discard} />
     </Form>
   );
 }

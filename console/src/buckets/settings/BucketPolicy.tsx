@@ -8,16 +8,15 @@ import { bucketExamples } from "../../access/policyExamples";
 import { useSession } from "../../api";
 import { getBucketPolicy, putBucketPolicy } from "../../s3/buckets";
 import { BUCKETS } from "../queries";
+import { PublishPrefix } from "./PublishPrefix";
 
 export function BucketPolicy({ bucket }: { bucket: string }) {
   const { read_only } = useSession();
-  const query = { queryKey: [BUCKETS, bucket, "policy"], queryFn: () => getBucketPolicy(bucket) };
-  const anonymousOnly = useQuery(query).data?.anonymousOnly;
-  const text = useQuery({ ...query, select: (policy) => policy.text });
+  const stored = useQuery({ queryKey: [BUCKETS, bucket, "policy"], queryFn: () => getBucketPolicy(bucket) });
   const [widen, setWiden] = useInputState(false);
   return (
     <>
-      {anonymousOnly && (
+      {stored.data?.anonymousOnly && (
         <Alert color="orange" mb="sm">
           As in MinIO, this policy applies only to anonymous requests.
           {!read_only && (
@@ -26,9 +25,10 @@ export function BucketPolicy({ bucket }: { bucket: string }) {
         </Alert>
       )}
       <PolicyEditor
-        stored={text}
-        store={(next) => putBucketPolicy(bucket, next, anonymousOnly && !widen)}
+        stored={stored}
+        store={(edited, next) => putBucketPolicy(bucket, edited, next, edited.anonymousOnly && !widen)}
         examples={bucketExamples(bucket)}
+        more={(add) => <PublishPrefix bucket={bucket} add={add} />}
       />
     </>
   );

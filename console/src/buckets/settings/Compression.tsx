@@ -2,7 +2,8 @@
 
 import { NativeSelect } from "@mantine/core";
 import { Loaded } from "../../access/forms/Loaded";
-import { callAdmin, useSession } from "../../api";
+import { saveAdmin, useSession } from "../../api";
+import type { Bucket } from "../../api/admin_types";
 import { useLiveCall } from "../../cluster/queries";
 import { ErrorAlert, Panel } from "../../ui";
 import { useChange, useUsage } from "../queries";
@@ -11,7 +12,9 @@ export function Compression({ bucket }: { bucket: string }) {
   const admin = useSession().role === "admin";
   const store = useLiveCall("GetSettings", {}, { slowdown: () => 15 }).data;
   const inherited = store ? ` (${store.compression === "COMPRESSION_ON" ? "on" : "off"})` : "";
-  const change = useChange((compression: string) => callAdmin("SetBucketCompression", { bucket, compression }));
+  const change = useChange(([edited, compression]: [Bucket, string]) =>
+    saveAdmin("SetBucketCompression", edited, { bucket, compression }),
+  );
   return (
     <Panel title="Compression">
       <Loaded query={useUsage(bucket)}>
@@ -24,9 +27,9 @@ export function Compression({ bucket }: { bucket: string }) {
               { value: "on", label: "On" },
               { value: "off", label: "Off" },
             ]}
-            value={change.isPending ? change.variables : (usage?.compression ?? "default")}
-            disabled={!admin}
-            onChange={(event) => change.mutate(event.target.value)}
+            value={change.isPending ? change.variables[1] : (usage?.compression ?? "default")}
+            disabled={!admin || change.isPending}
+            onChange={(event) => usage && change.mutate([usage, event.target.value])}
           />
         )}
       </Loaded>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Autocomplete, Checkbox, Fieldset, NativeSelect } from "@mantine/core";
-import { useState } from "react";
 import { OPTIONS_SHOWN } from "../../access/forms/Choice";
 import { Form } from "../../access/forms/Form";
 import { Loaded } from "../../access/forms/Loaded";
@@ -10,7 +9,8 @@ import { namesOf } from "../../access/queries";
 import { useSession } from "../../api";
 import { useKmsKeys } from "../../integrations/queries";
 import { changeEncryption, type DefaultEncryption, encryptionIn, SSE_KMS, SSE_S3 } from "../../s3/encryption";
-import { confirm, Panel } from "../../ui";
+import type { StoredSetting } from "../../s3/settings";
+import { confirm, Panel, useEdit } from "../../ui";
 import { useSetting, useSettingChange } from "./useSetting";
 
 const ALGORITHMS = [
@@ -24,22 +24,23 @@ export function Encryption({ bucket }: { bucket: string }) {
   return (
     <Panel title="Encryption">
       <Fieldset variant="unstyled" disabled={useSession().read_only}>
-        <Loaded query={stored}>{(setting) => <EncryptionForm bucket={bucket} stored={encryptionIn(setting)} />}</Loaded>
+        <Loaded query={stored}>{(setting) => <EncryptionForm setting={setting} />}</Loaded>
       </Fieldset>
     </Panel>
   );
 }
 
-function EncryptionForm({ bucket, stored }: { bucket: string; stored: DefaultEncryption }) {
+function EncryptionForm({ setting }: { setting: StoredSetting }) {
   const { read_only } = useSession();
-  const [draft, setDraft] = useState<Partial<DefaultEncryption>>();
+  const { base, draft, setDraft, discard } = useEdit<StoredSetting, Partial<DefaultEncryption>>(setting);
+  const stored = encryptionIn(base.root);
   const { algorithm, key, blocksCustomerKeys } = { ...stored, ...draft };
-  const save = useSettingChange(bucket, "encryption");
+  const save = useSettingChange(base);
   const submit = async () => {
     const message = "New objects may be stored unencrypted, and SSE-C is allowed. Existing objects stay as they are.";
     const question = { title: "Remove the default encryption?", message, action: "Remove" };
     if (stored.algorithm && !algorithm && !(await confirm(question))) return;
-    save.mutate((root) => changeEncryption(root, draft ?? {}), { onSuccess: () => setDraft(undefined) });
+    save.mutate((root) => changeEncryption(root, draft ?? {}), { onSuccess: discard });
   };
   return (
     <Form onSubmit={submit}>
@@ -58,7 +59,9 @@ function EncryptionForm({ bucket, stored }: { bucket: string; stored: DefaultEnc
           onChange={(event) => setDraft({ ...draft, blocksCustomerKeys: event.target.checked })}
         />
       )}
-      {!read_only && <SaveButton label="Save encryption" changed={draft !== undefined} mutation={save} />}
+      {!read_only && (
+        <SaveButton label="Save encryption" changed={draft !== undefined} mutation={save} onDiscard={discard} />
+      )}
     </Form>
   );
 }

@@ -7,10 +7,11 @@ import { Form } from "../../access/forms/Form";
 import { targetName } from "../../integrations/kinds";
 import { useTargetArns } from "../../integrations/queries";
 import { type EventRule, eventRuleElement, eventRuleIn } from "../../s3/notifications";
+import { editSetting, type StoredSetting } from "../../s3/settings";
 import { confirm, notifyError } from "../../ui";
 import { useChange } from "../queries";
 import { type RuleFormProps, RulePanel } from "./RulePanel";
-import { useSettingChange } from "./useSetting";
+import { useSetting } from "./useSetting";
 
 const EVENTS: Record<string, string> = {
   "s3:ObjectCreated:*": "Created",
@@ -30,12 +31,13 @@ function describe(stored: Element) {
 }
 
 export function EventRules({ bucket }: { bucket: string }) {
-  const change = useSettingChange(bucket, "notification");
+  const stored = useSetting(bucket, "notification").data;
+  const change = useChange((edited: StoredSetting) => editSetting(edited, (root) => root.replaceChildren()));
   // One rule cannot be removed while another names a target that no longer exists.
   const removeAll = async () => {
     const message = `Changes in ${bucket} are no longer reported.`;
-    if (await confirm({ title: "Remove all event rules?", message, action: "Remove" }))
-      await change.mutateAsync((root) => root.replaceChildren()).catch(notifyError);
+    if (stored && (await confirm({ title: "Remove all event rules?", message, action: "Remove" })))
+      await change.mutateAsync(stored).catch(notifyError);
   };
   return (
     <RulePanel

@@ -1,27 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { useState } from "react";
 import { Form } from "../../access/forms/Form";
 import { isEdited, LimitFields, type LimitsDraft, parseLimits } from "../../access/forms/LimitFields";
 import { Loaded } from "../../access/forms/Loaded";
 import { SaveButton } from "../../access/forms/SaveButton";
-import { callAdmin, useSession } from "../../api";
-import { Panel } from "../../ui";
+import { saveAdmin, useSession } from "../../api";
+import type { Bucket } from "../../api/admin_types";
+import { Panel, useEdit } from "../../ui";
 import { useChange, useUsage } from "../queries";
 
 export function Limits({ bucket }: { bucket: string }) {
   const admin = useSession().role === "admin";
-  const [draft, setDraft] = useState<LimitsDraft>({});
+  const usage = useUsage(bucket);
+  const { base, draft = {}, setDraft, discard } = useEdit<Bucket | undefined, LimitsDraft>(usage.data?.[0]);
   const save = useChange(async () => {
-    if (isEdited(draft)) await callAdmin("SetBucketLimits", { bucket, limits: parseLimits(draft) });
+    if (base && isEdited(draft)) await saveAdmin("SetBucketLimits", base, { bucket, limits: parseLimits(draft) });
   });
   return (
     <Panel title="Rate limits">
-      <Loaded query={useUsage(bucket)}>
-        {([usage]) => (
-          <Form onSubmit={() => save.mutate(undefined, { onSuccess: () => setDraft({}) })}>
-            <LimitFields stored={usage?.limits} draft={draft} onChange={setDraft} readOnly={!admin} />
-            {admin && <SaveButton label="Save limits" changed={isEdited(draft)} mutation={save} />}
+      <Loaded query={usage}>
+        {() => (
+          <Form onSubmit={() => save.mutate(undefined, { onSuccess: discard })}>
+            <LimitFields stored={base?.limits} draft={draft} onChange={setDraft} readOnly={!admin} />
+            {admin && <SaveButton label="Save limits" changed={isEdited(draft)} mutation={save} onDiscard={discard} />}
           </Form>
         )}
       </Loaded>

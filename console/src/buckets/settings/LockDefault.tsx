@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Button, Fieldset, Group, NativeSelect, Text, TextInput } from "@mantine/core";
-import { useState } from "react";
 import { Form } from "../../access/forms/Form";
 import { Loaded } from "../../access/forms/Loaded";
 import { SaveButton } from "../../access/forms/SaveButton";
 import { useSession } from "../../api";
-import { type DefaultRetention, type LockMode, putBucketLock } from "../../s3/lock";
-import { confirm, ErrorAlert, Panel } from "../../ui";
+import { type BucketLock, type DefaultRetention, type LockMode, putBucketLock } from "../../s3/lock";
+import { confirm, ErrorAlert, Panel, useEdit } from "../../ui";
 import { LockModeSelect } from "../LockModeSelect";
 import { useBucketLock, useChange, useVersioning } from "../queries";
 
@@ -16,9 +15,9 @@ export function LockDefault({ bucket }: { bucket: string }) {
   return (
     <Panel title="Object lock">
       <Loaded query={useBucketLock(bucket)}>
-        {({ enabled, retention }) => (
+        {(lock) => (
           <Fieldset variant="unstyled" disabled={read_only}>
-            {enabled ? <DefaultForm bucket={bucket} stored={retention} /> : <EnableLock bucket={bucket} />}
+            {lock.enabled ? <DefaultForm bucket={bucket} lock={lock} /> : <EnableLock bucket={bucket} lock={lock} />}
           </Fieldset>
         )}
       </Loaded>
@@ -26,13 +25,13 @@ export function LockDefault({ bucket }: { bucket: string }) {
   );
 }
 
-function EnableLock({ bucket }: { bucket: string }) {
+function EnableLock({ bucket, lock }: { bucket: string; lock: BucketLock }) {
   const versioning = useVersioning(bucket).data;
   const needsVersioning = versioning === "Off" || versioning === "Suspended";
-  const enable = useChange(() => putBucketLock(bucket));
+  const enable = useChange((edited: BucketLock) => putBucketLock(bucket, edited));
   const ask = async () => {
     const message = "Object lock cannot be disabled, and versioning can no longer be suspended.";
-    if (await confirm({ title: "Enable object lock?", message, action: "Enable" })) enable.mutate();
+    if (await confirm({ title: "Enable object lock?", message, action: "Enable" })) enable.mutate(lock);
   };
   return (
     <>
@@ -47,18 +46,21 @@ function EnableLock({ bucket }: { bucket: string }) {
   );
 }
 
-function DefaultForm({ bucket, stored }: { bucket: string; stored?: DefaultRetention }) {
-  const [draft, setDraft] = useState<{ mode?: LockMode | ""; period?: string; unit?: DefaultRetention["unit"] }>();
+type Draft = { mode?: LockMode | ""; period?: string; unit?: DefaultRetention["unit"] };
+
+function DefaultForm({ bucket, lock }: { bucket: string; lock: BucketLock }) {
+  const { base, draft, setDraft, discard } = useEdit<BucketLock, Draft>(lock);
+  const stored = base.retention;
   const {
     mode = stored?.mode ?? "",
     period = String(stored?.period ?? 30),
     unit = stored?.unit ?? "Days",
   } = draft ?? {};
-  const save = useChange(() => putBucketLock(bucket, mode ? { mode, period: Number(period), unit } : undefined));
+  const save = useChange(() => putBucketLock(bucket, base, mode ? { mode, period: Number(period), unit } : undefined));
   const submit = async () => {
     const message = `Nobody will be able to delete a new version for ${period} ${unit.toLowerCase()}.`;
     if (mode === "COMPLIANCE" && !(await confirm({ title: "Lock all new versions?", message, action: "Lock" }))) return;
-    save.mutate(undefined, { onSuccess: () => setDraft(undefined) });
+    save.mutate(undefined, { onSuccess: discard });
   };
   return (
     <Form onSubmit={submit}>
@@ -85,7 +87,7 @@ function DefaultForm({ bucket, stored }: { bucket: string; stored?: DefaultReten
           />
         </Group>
       )}
-      <SaveButton label="Save retention" changed={draft !== undefined} mutation={save} />
+      <SaveButton label="Save retention" changed={draft !== undefined} mutation={save} onDiscard={discard} />
     </Form>
   );
 }

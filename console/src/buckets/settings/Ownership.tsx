@@ -7,7 +7,7 @@ import { STORE_ACCOUNT, useUsers } from "../../access/queries";
 import { useSession } from "../../api";
 import { Panel } from "../../ui";
 import { SettingForm } from "./SettingForm";
-import { useDraft, useSetting, useSettingChange } from "./useSetting";
+import { useSetting, useSettingChange, useSettingDraft } from "./useSetting";
 
 const OWNERSHIPS = [
   { value: "", label: "Not set" },
@@ -18,8 +18,8 @@ const OWNERSHIPS = [
 
 export function ObjectOwnership({ bucket }: { bucket: string }) {
   const stored = useSetting(bucket, "ownershipControls");
-  const draft = useDraft(stored.data);
-  const save = useSettingChange(bucket, "ownershipControls");
+  const draft = useSettingDraft(stored.data);
+  const save = useSettingChange(draft.base);
   return (
     <SettingForm
       title="Object ownership"
@@ -27,7 +27,8 @@ export function ObjectOwnership({ bucket }: { bucket: string }) {
       label="Save ownership"
       changed={draft.changed}
       mutation={save}
-      onSubmit={() => save.mutate(draft.applyTo, { onSuccess: draft.reset })}
+      onDiscard={draft.discard}
+      onSubmit={() => save.mutate(draft.applyTo, { onSuccess: draft.discard })}
     >
       <NativeSelect label="An object belongs to" data={OWNERSHIPS} {...draft.field("Rule/ObjectOwnership")} />
     </SettingForm>

@@ -2,7 +2,7 @@
 
 import { Checkbox } from "@mantine/core";
 import { SettingForm } from "./SettingForm";
-import { useDraft, useSetting, useSettingChange } from "./useSetting";
+import { useSetting, useSettingChange, useSettingDraft } from "./useSetting";
 
 const BLOCKS = {
   BlockPublicAcls: "Refuse new public ACLs",
@@ -13,8 +13,8 @@ const BLOCKS = {
 
 export function PublicAccess({ bucket }: { bucket: string }) {
   const stored = useSetting(bucket, "publicAccessBlock");
-  const draft = useDraft(stored.data);
-  const save = useSettingChange(bucket, "publicAccessBlock");
+  const draft = useSettingDraft(stored.data);
+  const save = useSettingChange(draft.base);
   return (
     <SettingForm
       title="Block public access"
@@ -22,7 +22,8 @@ export function PublicAccess({ bucket }: { bucket: string }) {
       label="Save block"
       changed={draft.changed}
       mutation={save}
-      onSubmit={() => save.mutate(draft.applyTo, { onSuccess: draft.reset })}
+      onDiscard={draft.discard}
+      onSubmit={() => save.mutate(draft.applyTo, { onSuccess: draft.discard })}
     >
       {Object.entries(BLOCKS).map(([name, label]) => (
         <Checkbox

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Alert, Stack, TextInput } from "@mantine/core";
-import { useState } from "react";
 import { Form } from "../../access/forms/Form";
 import { Loaded } from "../../access/forms/Loaded";
 import { SaveButton } from "../../access/forms/SaveButton";
-import { callAdmin, useSession } from "../../api";
+import { saveAdmin, useSession } from "../../api";
 import type { Bucket } from "../../api/admin_types";
-import { formatBytes, formatCount, Panel } from "../../ui";
+import { formatBytes, formatCount, Panel, useEdit } from "../../ui";
 import { Facts } from "../../ui/Facts";
 import { sizeText } from "../../ui/sizes";
 import { useChange, useUsage } from "../queries";
@@ -23,13 +22,13 @@ export function Quota({ bucket }: { bucket: string }) {
 
 function QuotaForm({ usage }: { usage: Bucket }) {
   const { role } = useSession();
-  const [draft, setDraft] = useState<string>();
-  const quota = draft ?? sizeText(usage.quota_bytes);
+  const { base, draft, setDraft, discard } = useEdit<Bucket, string>(usage);
+  const quota = draft ?? sizeText(base.quota_bytes);
   const save = useChange(async () => {
     const size = quota.replaceAll(" ", "") || "none";
     if (/^[0.]+[a-z]*$/i.test(size))
       throw new Error("A quota must be more than 0. Leave the field empty for no limit.");
-    await callAdmin("SetQuota", { bucket: usage.name, quota: size }, { SIZE: "Quota" });
+    await saveAdmin("SetQuota", base, { bucket: usage.name, quota: size }, { SIZE: "Quota" });
   });
   const part = (count: number, bytes: number) => `${formatCount(count)} (${formatBytes(bytes)})`;
   const limit = usage.quota_bytes > 0 ? ` of ${formatBytes(usage.quota_bytes)}` : "";
@@ -51,14 +50,14 @@ function QuotaForm({ usage }: { usage: Bucket }) {
         </Alert>
       )}
       {role === "admin" && (
-        <Form onSubmit={() => save.mutate(undefined, { onSuccess: () => setDraft(undefined) })}>
+        <Form onSubmit={() => save.mutate(undefined, { onSuccess: discard })}>
           <TextInput
             label="Quota"
             description="Such as 500 GiB; a number alone is bytes. Leave it empty for no limit."
             value={quota}
             onChange={(event) => setDraft(event.target.value)}
           />
-          <SaveButton label="Save quota" changed={draft !== undefined} mutation={save} />
+          <SaveButton label="Save quota" changed={draft !== undefined} mutation={save} onDiscard={discard} />
         </Form>
       )}
     </Stack>

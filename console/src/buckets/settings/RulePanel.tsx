@@ -5,7 +5,7 @@ import { modals } from "@mantine/modals";
 import { IconPlus } from "@tabler/icons-react";
 import type { ComponentType, ReactNode } from "react";
 import { Loaded } from "../../access/forms/Loaded";
-import { useSession } from "../../api";
+import { isStale, useSession } from "../../api";
 import { editSetting, replaceRule, type Setting } from "../../s3/settings";
 import { child, children, editChild } from "../../s3/xml";
 import { ErrorAlert, Panel } from "../../ui";
@@ -42,14 +42,20 @@ interface Props {
 export function RulePanel({ bucket, title, setting, within, element, noun, empty, describe, Form, remedy }: Props) {
   const { read_only } = useSession();
   const stored = useSetting(bucket, setting);
-  const rules = children(within ? child(stored.data, within) : stored.data, element);
-  const replace = (original?: Element, replacement?: Element) => {
+  const edited = stored.data;
+  const rules = children(within ? child(edited?.root, within) : edited?.root, element);
+  // Dialogs keep this function, and so the state that the page showed when they opened.
+  const replace = async (original?: Element, replacement?: Element) => {
     const edit = (parent: Element) => replaceRule(parent, original, replacement);
-    return editSetting(bucket, setting, within ? (root) => editChild(root, within, edit) : edit);
+    if (edited) await editSetting(edited, within ? (root) => editChild(root, within, edit) : edit);
   };
-  const remove = useChange((rule: Element) => replace(rule));
+  const remove = useChange((removal: () => Promise<void>) => removal());
   const open = (original?: Element) => {
-    const store = (rule: Element) => replace(original, rule).then(() => modals.closeAll());
+    const store = async (rule: Element) => {
+      await replace(original, rule);
+      await stored.refetch();
+      modals.closeAll();
+    };
     modals.open({
       title: `${original ? "Edit the" : /^[aeiou]/.test(noun) ? "Add an" : "Add a"} ${noun}`,
       size: "lg",
@@ -72,7 +78,7 @@ export function RulePanel({ bucket, title, setting, within, element, noun, empty
       {remove.isError && rules.length > 0 && (
         <>
           <ErrorAlert error={remove.error} />
-          {remedy}
+          {!isStale(remove.error) && remedy}
         </>
       )}
       <Loaded query={stored}>
@@ -83,7 +89,7 @@ export function RulePanel({ bucket, title, setting, within, element, noun, empty
                 key={index}
                 {...describe(rule, index)}
                 onEdit={() => open(rule)}
-                onRemove={() => remove.mutate(rule)}
+                onRemove={() => remove.mutate(() => replace(rule))}
               />
             ))}
             {rules.length === 0 && (

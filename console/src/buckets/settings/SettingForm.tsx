@@ -11,7 +11,7 @@ import { Panel } from "../../ui";
 
 interface Props extends ComponentProps<typeof SaveButton> {
   title: string;
-  stored: UseQueryResult<Element>;
+  stored: UseQueryResult;
   onSubmit: () => void;
 }
 

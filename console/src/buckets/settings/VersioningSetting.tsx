@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Switch } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
 import { Loaded } from "../../access/forms/Loaded";
 import { useSession } from "../../api";
 import { putVersioning } from "../../s3/buckets";
+import type { Stated } from "../../s3/request";
 import { confirm, ErrorAlert, Panel } from "../../ui";
-import { useBucketLock, useChange, useVersioning } from "../queries";
+import { useBucketLock, useChange, versioningQuery } from "../queries";
 
 const DESCRIPTIONS = {
   Off: "Off. Objects that are replaced or deleted are lost once the undo window has passed.",
@@ -15,24 +17,26 @@ const DESCRIPTIONS = {
 
 export function VersioningSetting({ bucket }: { bucket: string }) {
   const { read_only } = useSession();
-  const versioning = useVersioning(bucket);
+  const versioning = useQuery(versioningQuery(bucket));
   const locked = useBucketLock(bucket).data?.enabled;
-  const change = useChange((enable: boolean) => putVersioning(bucket, enable ? "Enabled" : "Suspended"));
-  const toggle = async (enable: boolean) => {
+  const change = useChange(([edited, enable]: [Stated, boolean]) =>
+    putVersioning(bucket, edited, enable ? "Enabled" : "Suspended"),
+  );
+  const toggle = async (edited: Stated, enable: boolean) => {
     const message = "You can suspend versioning later, but the bucket cannot become unversioned again.";
     const question = { title: "Enable versioning?", message, action: "Enable", danger: false };
-    if (versioning.data !== "Off" || (await confirm(question))) change.mutate(enable);
+    if (versioning.data?.status !== "Off" || (await confirm(question))) change.mutate([edited, enable]);
   };
   return (
     <Panel title="Versioning">
       <Loaded query={versioning}>
-        {(status) => (
+        {({ status, ...edited }) => (
           <Switch
             label="Keep versions"
             description={locked ? "Enabled, as object lock requires." : DESCRIPTIONS[status]}
             checked={status === "Enabled"}
             disabled={read_only || locked}
-            onChange={(event) => toggle(event.target.checked)}
+            onChange={(event) => toggle(edited, event.target.checked)}
           />
         )}
       </Loaded>

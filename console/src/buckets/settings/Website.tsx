@@ -6,7 +6,7 @@ import { child } from "../../s3/xml";
 import { confirm } from "../../ui";
 import { PROTOCOLS, Redirects } from "./Redirects";
 import { SettingForm } from "./SettingForm";
-import { useDraft, useSetting, useSettingChange } from "./useSetting";
+import { useSetting, useSettingChange, useSettingDraft } from "./useSetting";
 
 const PAGES = "IndexDocument";
 const REDIRECT = "RedirectAllRequestsTo";
@@ -22,17 +22,20 @@ function modeOf(root: Element | undefined): string {
 
 export function Website({ bucket }: { bucket: string }) {
   const stored = useSetting(bucket, "website");
-  const draft = useDraft(stored.data);
-  const save = useSettingChange(bucket, "website");
+  const draft = useSettingDraft(stored.data);
+  const save = useSettingChange(draft.base);
   const [chosen, setChosen] = useState<string>();
-  const current = modeOf(stored.data);
+  const current = modeOf(draft.base?.root);
   const mode = chosen ?? current;
-  const choose = (next?: string) => {
+  const choose = (next: string) => {
     setChosen(next);
-    draft.reset();
+    draft.restart();
+  };
+  const discard = () => {
+    setChosen(undefined);
+    draft.discard();
   };
   const edit = (root: Element) => {
-    if (modeOf(root) !== current) throw new Error("Someone else has changed the website. Check it and save again.");
     if (mode !== current) root.replaceChildren();
     draft.applyTo(root);
   };
@@ -40,7 +43,7 @@ export function Website({ bucket }: { bucket: string }) {
     const message = "Its present settings and redirects are removed. No object is deleted.";
     const action = mode ? "Replace" : "Turn off";
     if (current && mode !== current && !(await confirm({ title: `${action} the website?`, message, action }))) return;
-    save.mutate(edit, { onSuccess: () => choose() });
+    save.mutate(edit, { onSuccess: discard });
   };
   return (
     <>
@@ -50,6 +53,7 @@ export function Website({ bucket }: { bucket: string }) {
         label="Save website"
         changed={draft.changed || mode !== current}
         mutation={save}
+        onDiscard={discard}
         onSubmit={submit}
       >
         <NativeSelect

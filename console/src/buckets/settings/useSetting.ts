@@ -1,30 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useQuery } from "@tanstack/react-query";
-import { type ChangeEvent, useState } from "react";
-import { editSetting, getSetting, type Setting } from "../../s3/settings";
+import type { ChangeEvent } from "react";
+import { editSetting, getSetting, type Setting, type StoredSetting } from "../../s3/settings";
 import { setText, text } from "../../s3/xml";
+import { useEdit } from "../../ui";
 import { BUCKETS, useChange } from "../queries";
+
+type Texts = Record<string, string>;
 
 export function useSetting(bucket: string, setting: Setting) {
   return useQuery({ queryKey: [BUCKETS, bucket, setting], queryFn: () => getSetting(bucket, setting) });
 }
 
-/** A change whose input edits the stored document. */
-export function useSettingChange(bucket: string, setting: Setting) {
-  return useChange((edit: (root: Element) => void) => editSetting(bucket, setting, edit));
+/** A change whose input edits the document that was read. */
+export function useSettingChange(edited: StoredSetting | undefined) {
+  return useChange(async (edit: (root: Element) => void) => edited && editSetting(edited, edit));
 }
 
-/** The edited texts of an element, by paths such as "Rule/Name". Only these are written. */
-export function useDraft(stored: Element | undefined) {
-  const [edits, setEdits] = useState<Record<string, string>>({});
+function textFields(stored: Element | undefined, edits: Texts, setEdits: (edits: Texts) => void) {
   const get = (path: string) => edits[path] ?? text(stored, ...path.split("/"));
   const set = (path: string, value: string) => setEdits({ ...edits, [path]: value });
   return {
     get,
     set,
     changed: Object.keys(edits).length > 0,
-    reset: () => setEdits({}),
     /** The properties of an input. */
     field: (path: string) => ({
       value: get(path),
@@ -35,4 +35,16 @@ export function useDraft(stored: Element | undefined) {
       for (const [path, value] of Object.entries(edits)) setText(target, path, value);
     },
   };
+}
+
+/** The edited texts of an element, by paths such as "Rule/Name". Only these are written. */
+export function useDraft(stored: Element | undefined) {
+  const { base, draft = {}, setDraft } = useEdit<Element | undefined, Texts>(stored);
+  return textFields(base, draft, setDraft);
+}
+
+/** The same for a whole setting. `restart` drops the texts, but stays with the state that is being edited. */
+export function useSettingDraft(stored: StoredSetting | undefined) {
+  const { base, draft = {}, setDraft, discard } = useEdit<StoredSetting | undefined, Texts>(stored);
+  return { ...textFields(base?.root, draft, setDraft), base, discard, restart: () => setDraft({}) };
 }

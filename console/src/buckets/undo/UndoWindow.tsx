@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Stack, Text, TextInput } from "@mantine/core";
-import { useInputState } from "@mantine/hooks";
 import { Form } from "../../access/forms/Form";
 import { Loaded } from "../../access/forms/Loaded";
 import { SaveButton } from "../../access/forms/SaveButton";
-import { callAdmin, useSession } from "../../api";
+import { saveAdmin, useSession } from "../../api";
 import type { UndoState } from "../../api/admin_types";
-import { confirm, formatBytes, formatCount, formatExactTime, Panel } from "../../ui";
+import { confirm, formatBytes, formatCount, formatExactTime, Panel, useEdit } from "../../ui";
 import { Facts } from "../../ui/Facts";
 import { useChange, useUsage } from "../queries";
 import { windowText } from "./window";
@@ -33,12 +32,12 @@ export function UndoWindow({ bucket }: { bucket: string }) {
 function WindowForm({ bucket, state }: { bucket: string; state: UndoState }) {
   const { window_ms, is_default, deleted_objects, deleted_bytes } = state;
   const admin = useSession().role === "admin";
-  const [draft, setDraft] = useInputState("");
-  const save = useChange(() => callAdmin("SetUndoWindow", { bucket, window: draft.replaceAll(" ", "") }));
+  const { base, draft = "", setDraft, discard } = useEdit<UndoState, string>(state);
+  const save = useChange(() => saveAdmin("SetUndoWindow", base, { bucket, window: draft.replaceAll(" ", "") }));
   const submit = async () => {
     const message = "If the new window is shorter, what was removed before its start is erased. This cannot be undone.";
     if (deleted_objects === 0 || (await confirm({ title: "Change the undo window?", message, action: "Change" })))
-      save.mutate(undefined, { onSuccess: () => setDraft("") });
+      save.mutate(undefined, { onSuccess: discard });
   };
   return (
     <Stack gap="sm">
@@ -58,9 +57,9 @@ function WindowForm({ bucket, state }: { bucket: string; state: UndoState }) {
             withAsterisk={false}
             autoCapitalize="none"
             value={draft}
-            onChange={setDraft}
+            onChange={(event) => setDraft(event.target.value)}
           />
-          <SaveButton label="Save window" changed={draft !== ""} mutation={save} />
+          <SaveButton label="Save window" changed={draft !== ""} mutation={save} onDiscard={discard} />
         </Form>
       )}
     </Stack>

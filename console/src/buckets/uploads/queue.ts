@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { ApiError } from "../../api";
+import { isInterruption } from "../../s3/error";
 import { Slots } from "../../s3/slots";
 import { TRANSFERS_MAX, type Upload } from "../../s3/upload";
 
@@ -9,6 +10,8 @@ export interface Job {
   readonly upload: Upload;
   state: "waiting" | "running" | "done" | "failed";
   error?: string;
+  /** Whether it has failed only because the server or the session was gone. */
+  interrupted?: boolean;
   readonly cancel: AbortController;
 }
 
@@ -28,7 +31,7 @@ function coalesced(action: () => void, delayMs: number): () => void {
   };
 }
 
-/** The uploads of a session. It does not belong to a component, so uploads continue on every page. */
+/** The uploads of a user. It does not belong to a component, so uploads continue on every page. */
 export class UploadQueue {
   private readonly jobs = new Set<Job>();
   private readonly listeners = new Set<() => void>();
@@ -37,11 +40,14 @@ export class UploadQueue {
   private snapshot: readonly Job[] = [];
   private unfinished = 0;
   private nextId = 0;
+  private suspended = false;
 
   /** `refresh` is called after objects were stored. */
   constructor(private readonly refresh: () => void) {
     this.refreshSoon = coalesced(() => this.unfinished > 0 && refresh(), REFRESH_INTERVAL_MS);
-    window.addEventListener("beforeunload", (event) => this.unfinished > 0 && event.preventDefault());
+    window.addEventListener("beforeunload", (event) => {
+      if (this.unfinished > 0 || (this.suspended && this.countMissing() > 0)) event.preventDefault();
+    });
   }
 
   readonly subscribe = (listener: () => void) => {
@@ -50,6 +56,19 @@ export class UploadQueue {
   };
 
   readonly getJobs = () => this.snapshot;
+
+  /** The files that are not stored yet. */
+  readonly countMissing = () => [...this.jobs].filter((job) => job.state !== "done").length;
+
+  /** Sends no further file, because the next login may be another user's. */
+  suspend() {
+    this.suspended = true;
+  }
+
+  resume() {
+    this.suspended = false;
+    this.retry([...this.jobs].filter((job) => job.interrupted));
+  }
 
   add(uploads: Upload[]) {
     if (this.unfinished === 0) this.remove([...this.jobs].filter((job) => job.state === "done"));
@@ -86,6 +105,7 @@ export class UploadQueue {
     try {
       await this.slots.run(async () => {
         if (job.cancel.signal.aborted) return job.upload.discard();
+        if (this.suspended) throw new ApiError(401, "LoginRequired", "The session has ended.");
         job.state = "running";
         await job.upload.run(job.cancel.signal, this.changed);
       });
@@ -93,8 +113,7 @@ export class UploadQueue {
     } catch (error) {
       job.state = "failed";
       job.error = (error as Error).message;
-      // The remaining files must not be sent with the next login.
-      if (error instanceof ApiError && error.status === 401) this.remove();
+      job.interrupted = isInterruption(error);
     }
     this.changed();
     if (--this.unfinished === 0) this.refresh();
