@@ -17,6 +17,8 @@ namespace {
 
 // The kernel's estimate starts at this limit, and returns to it when the clock is set by hand.
 constexpr int kClockErrorMicrosMax = 16'000'000;
+// ntpd starts with this estimate, before it has asked a server: it means seconds, but they are microseconds.
+constexpr int kStartingNtpdErrorMicros = 16;
 
 std::atomic<bool> uses_clock_sync = false;
 
@@ -38,7 +40,7 @@ bool MayAskForClockState() {
 
 }  // namespace
 
-// The test is that of timedatectl. STA_UNSYNC is no use: time services leave it set to keep the
+// The test of maxerror is that of timedatectl. STA_UNSYNC is no use: time services leave it set to keep the
 // kernel from writing to the hardware clock.
 WallReading ReadWallClock() {
   WallReading reading{RealClock().WallNow()};
@@ -46,8 +48,9 @@ WallReading ReadWallClock() {
   if (!uses_clock_sync || adjtimex(&state) < 0) return reading;
   // The report must be about this reading, and not follow a step.
   const absl::Duration apart = absl::FromUnixSeconds(state.time.tv_sec) - reading.time;
-  reading.synchronized =
-      state.maxerror < kClockErrorMicrosMax && absl::AbsDuration(apart) < absl::Seconds(10);
+  reading.synchronized = state.maxerror < kClockErrorMicrosMax &&
+                         state.esterror != kStartingNtpdErrorMicros &&
+                         absl::AbsDuration(apart) < absl::Seconds(10);
   return reading;
 }
 

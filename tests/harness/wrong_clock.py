@@ -18,7 +18,9 @@ KERNEL = """
 int adjtimex(struct timex* state) {
   const int synchronized = access(FLAG, F_OK) == 0;
   state->time.tv_sec = time(0);
-  state->maxerror = synchronized ? 1000 : 16000000;
+  const int ntpd_starts = !synchronized && access(FLAG ".ntpd", F_OK) == 0;
+  state->maxerror = synchronized || ntpd_starts ? 1000 : 16000000;
+  state->esterror = ntpd_starts ? 16 : state->maxerror;
   return synchronized ? TIME_OK : TIME_ERROR;
 }
 """
@@ -33,7 +35,10 @@ def shifted(offset: str) -> dict[str, str]:
 
 
 def synchronized_while(flag: Path, offset: str) -> dict[str, str]:
-    """The same, but the kernel seems to report a synchronized clock exactly while the file `flag` exists."""
+    """The same, but the kernel seems to report a synchronized clock exactly while the file `flag` exists.
+
+    Without it, a file of that name and the suffix ".ntpd" gives the state of an ntpd that has asked no server yet.
+    """
     library = preloaded(flag.with_suffix(".so"), KERNEL, FLAG=f'"{flag}"')["LD_PRELOAD"]
     environment = shifted(offset)
     # Newer versions of libfaketime also shift the birth times of files, so that the store would look like a copy.

@@ -122,7 +122,7 @@ class DowntimeTest(DiskCase):
 
     def test_downtime_counts_once_the_clock_is_synchronized(self):
         self.first_day()
-        self.synchronized.unlink()
+        self.synchronized.rename(f"{self.synchronized}.ntpd")  # which has not reached a server yet
         self.boot(56)
         self.write("new")
         self.assertEqual(self.remains("old"), [True] * 4)
