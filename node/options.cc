@@ -196,7 +196,8 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
       .Environment("BALLASTD_DISKS");
   options.s3.AddTo(flags);
   flags.String("-S,--certs-dir", &options.certificate_directory,
-               "Directory with public.crt and private.key, instead of the two TLS files (default "
+               "Directory with public.crt and private.key, or fullchain.pem and privkey.pem, "
+               "instead of the two TLS files (default "
                "after 'server': ~/.minio/certs)");
   options.console.AddTo(flags);
   flags

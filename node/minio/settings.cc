@@ -55,8 +55,9 @@ constexpr std::array kIgnoredFlags = {"--conn-client-read-deadline",
 
 // Both the user and the password of a MinIO without credentials.
 constexpr char kMinioDefaultCredential[] = "minioadmin";
-constexpr char kCertificateName[] = "public.crt";
-constexpr char kPrivateKeyName[] = "private.key";
+// The certificate and its key, as MinIO and certbot name them.
+constexpr std::pair<const char*, const char*> kCertificateNames[] = {
+    {"public.crt", "private.key"}, {"fullchain.pem", "privkey.pem"}};
 
 std::vector<std::string> WordsOf(absl::string_view text) {
   return absl::StrSplit(text, absl::ByAnyChar(" \t\n"), absl::SkipEmpty());
@@ -277,25 +278,36 @@ absl::Status ResolveMinioCertificates(bool minio_form, const MinioFlags& flags, 
     }
     directory = JoinPath(home, ".minio/certs");
   }
-  std::vector<std::string> missing;
-  for (const char* name : {kCertificateName, kPrivateKeyName}) {
-    const std::string path = JoinPath(directory, name);
-    if (access(path.c_str(), R_OK) == 0) continue;
-    // Otherwise the clients of a server with a certificate would meet plain HTTP.
-    if (errno == EACCES) {
+  ReadSubdirectories(directory, options);
+  const auto listed = PosixFileSystem().List(directory);
+  const std::vector<std::string> names = listed.value_or(std::vector<std::string>());
+  for (const auto& [certificate, key] : kCertificateNames) {
+    const std::string paths[] = {JoinPath(directory, certificate), JoinPath(directory, key)};
+    const auto is_readable = [](const std::string& path) {
+      return access(path.c_str(), R_OK) == 0;
+    };
+    if (absl::c_all_of(paths, is_readable)) {
+      options.s3.tls_certificate = paths[0];
+      options.s3.tls_key = paths[1];
+      return absl::OkStatus();
+    }
+    for (const std::string& path : paths) {
+      if (is_readable(path) || errno != EACCES) continue;
       return InvalidArgument(absl::StrCat("permission denied: ballastd runs as user ", geteuid(),
                                           ", who cannot read ", path));
     }
-    missing.emplace_back(name);
   }
-  if (missing.empty()) {
-    options.s3.tls_certificate = JoinPath(directory, kCertificateName);
-    options.s3.tls_key = JoinPath(directory, kPrivateKeyName);
-  } else if (named || missing.size() == 1) {
-    options.notes.push_back(
-        absl::StrCat("TLS is off: ", directory, " has no ", absl::StrJoin(missing, " and no ")));
+  // MinIO's charts and images name the directory also without TLS, and it can hold only authorities.
+  const bool has_tls_files = absl::c_any_of(names, [](const std::string& name) {
+    return absl::EndsWith(name, ".crt") || absl::EndsWith(name, ".key") ||
+           absl::EndsWith(name, ".pem");
+  });
+  const std::string lack = absl::StrCat(
+      directory, " has no public.crt with private.key, and no fullchain.pem with privkey.pem");
+  if (has_tls_files || (!minio_form && !absl::c_linear_search(names, "CAs"))) {
+    return InvalidArgument(lack + "; name other files with --tls-certificate and --tls-key");
   }
-  ReadSubdirectories(directory, options);
+  if (named) options.notes.push_back("TLS is off: " + lack);
   return absl::OkStatus();
 }
 

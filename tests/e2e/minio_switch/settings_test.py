@@ -62,6 +62,13 @@ class SettingsTest(SwitchCase):
         self.assertEqual(self.buckets(), [])
         self.stop()
         self.assertEqual([line.split()[0] for line in self.output.read_text().splitlines()], ["note"])
+        self.certificate = str((self.scratch / "named/public.crt").rename(self.scratch / "named/fullchain.pem"))
+        for command in (self.server("data", "-S", "named"), ("data", "-S", "none")):
+            self.assertIn("no fullchain.pem with privkey.pem", self.call(BALLASTD, *command, status=2))
+        (self.scratch / "named/private.key").rename(self.scratch / "named/privkey.pem")
+        self.run_ballastd(*self.server("data", "-S", "named"))
+        self.assertEqual(self.buckets(), [])
+        self.stop()
         self.url = f"http://{self.address}"
         self.assertIn("TLS is off: none has no public.crt", self.run_ballastd(*self.server("data", "--certs-dir=none")))
         self.stop()
