@@ -39,6 +39,7 @@ struct CliOptions {
   std::optional<uint64_t> length_bytes;
   bool spread = false;
   bool recursive = false;      // put, get: `file` is a folder
+  bool no_bucket = false;      // put, cp
   bool key_is_prefix = false;  // replicas
 
   // status

@@ -39,6 +39,7 @@ namespace {
 
 // Objects fetched and printed at once by ls.
 constexpr size_t kListStep = 1000;
+constexpr char kNoBucketHelp[] = "Allow a key outside all buckets, which S3 clients do not see";
 
 // What a person is told of bytes that were stored as `key`.
 void NoteStored(const Command& command, absl::string_view verb, const std::string& key,
@@ -69,11 +70,8 @@ auto Transfer(Command& command, const std::string& key, bool with_bar, Options& 
 
 absl::Status RunPut(Command& command) {
   const CliOptions& options = command.options;
-  if (options.recursive) {
-    RETURN_IF_ERROR(PutFolder(command));
-    WarnIfOutsideBuckets(command, options.key + "/");
-    return absl::OkStatus();
-  }
+  RETURN_IF_ERROR(CheckInsideBucket(command, options.recursive ? options.key + "/" : options.key));
+  if (options.recursive) return PutFolder(command);
   std::unique_ptr<Source> source;
   if (options.file == "-") {
     ASSIGN_OR_RETURN(source, MakeDescriptorSource(STDIN_FILENO, "standard input"));
@@ -86,7 +84,6 @@ absl::Status RunPut(Command& command) {
                      return ObjectPathOf(command)->Put(options.key, *source, put);
                    }));
   NoteStored(command, "stored", options.key, result, took);
-  WarnIfOutsideBuckets(command, options.key);
   return PrintEither(command, PutJson(options.key, result, took), "");
 }
 
@@ -117,6 +114,7 @@ absl::Status RunGet(Command& command) {
 
 absl::Status RunCp(Command& command) {
   const CliOptions& options = command.options;
+  RETURN_IF_ERROR(CheckInsideBucket(command, options.target_key));
   CopyOptions copy;
   copy.replicas = options.replicas;
   copy.if_generation_match = options.if_generation_match;
@@ -127,7 +125,6 @@ absl::Status RunCp(Command& command) {
                      return ObjectPathOf(command)->Copy(options.key, options.target_key, copy);
                    }));
   NoteStored(command, "copied to", options.target_key, result.put, took);
-  WarnIfOutsideBuckets(command, options.target_key);
   return PrintEither(command, CopyJson(options.key, options.target_key, result, took), "");
 }
 
@@ -380,6 +377,11 @@ absl::Status CheckReplicas(const CliOptions& options) {
 
 absl::Status CheckPut(const Texts& raw, const std::set<std::string>&, CliOptions* options) {
   RETURN_IF_ERROR(CheckRecursive(*options));
+  if (!options->recursive) {
+    options->key = KeyInside(options->key, options->file == "-" ? "" : options->file);
+    if (absl::EndsWith(options->key, "/"))
+      return Misuse("KEY: name the object too, as in BUCKET/KEY");
+  }
   for (const std::string& entry : raw.metadata) {
     const size_t equals = entry.find('=');
     if (equals == std::string::npos || equals == 0) {
@@ -396,6 +398,9 @@ absl::Status CheckPut(const Texts& raw, const std::set<std::string>&, CliOptions
 }
 
 absl::Status CheckCp(const Texts&, const std::set<std::string>&, CliOptions* options) {
+  options->target_key = KeyInside(options->target_key, options->key);
+  if (absl::EndsWith(options->target_key, "/"))
+    return Misuse("DST: name the object too, as in BUCKET/KEY");
   if (options->key == options->target_key) {
     return Misuse(absl::StrCat("'", options->key, "' cannot be copied onto itself"));
   }
@@ -445,7 +450,10 @@ void AddObjectVerbs(Verbs& verbs) {
   };
   verbs.Add("put", "Store a file, or standard input, as an object", RunPut, after_shared(CheckPut))
       .Positional("FILE", &options.file, "File to store; - for standard input")
-      .Positional("KEY", &options.key, "Object key, 1 to 1152 bytes of UTF-8")
+      .Positional(
+          "KEY", &options.key,
+          "Object key, 1 to 1152 bytes of UTF-8; after a final /, the name of FILE is added")
+      .Bool("--no-bucket", &options.no_bucket, kNoBucketHelp)
       .Uint("--replicas", &options.replicas, "Number of copies, 1 to 5; 0: the cluster default")
       .String("--if-generation-match", &raw.if_generation_match, kGenerationHelp)
       .Texts("--meta", &raw.metadata,
@@ -485,7 +493,10 @@ void AddObjectVerbs(Verbs& verbs) {
       .Add("cp", "Copy an object within the cluster, including its --meta metadata", RunCp,
            after_shared(CheckCp))
       .Positional("SRC", &options.key, "Source key")
-      .Positional("DST", &options.target_key, "Destination key; an existing object is replaced")
+      .Positional("DST", &options.target_key,
+                  "Destination key; after a final /, the last part of SRC is added. An existing "
+                  "object is replaced")
+      .Bool("--no-bucket", &options.no_bucket, kNoBucketHelp)
       .Uint("--replicas", &options.replicas, "Number of copies, 1 to 5; 0: the cluster default")
       .String("--if-generation-match", &raw.if_generation_match,
               "Require DST to have this generation; 0: require that it does not exist")

@@ -28,6 +28,10 @@ absl::StatusOr<bool> HasKeyBelow(Command& command, absl::string_view prefix) {
   return !page.objects.empty();
 }
 
+std::string BucketRecordKey(absl::string_view bucket) {
+  return absl::StrCat(kReservedPrefix, "s3/buckets/", bucket);
+}
+
 bool IsUsedThroughS3(Command& command) {
   return HasKeyBelow(command, absl::StrCat(kReservedPrefix, "s3/")).value_or(false) ||
          HasKeyBelow(command, kAccessKeysPrefix).value_or(false);
@@ -62,26 +66,42 @@ absl::Status RemoveS3Schemes(CliOptions& options) {
   for (std::string* name : S3UrlsIn(options)) {
     name->erase(0, kS3Scheme.size());
     if (!name->empty() && !absl::StrContains(*name, '/')) name->push_back('/');
-    const bool stores = options.verb == "put" ? !options.recursive : name == &options.target_key;
-    if (stores && absl::EndsWith(*name, "/"))
-      return absl::InvalidArgumentError("name the object too, as in s3://BUCKET/KEY");
   }
   return absl::OkStatus();
 }
 
 bool IsMissingBucket(Command& command, absl::string_view bucket) {
-  const std::string record = absl::StrCat(kReservedPrefix, "s3/buckets/", bucket);
-  return absl::IsNotFound(command.client->Stat(record, &command.cancel).status());
+  return absl::IsNotFound(command.client->Stat(BucketRecordKey(bucket), &command.cancel).status());
 }
 
-void WarnIfOutsideBuckets(Command& command, absl::string_view key) {
+std::string KeyInside(const std::string& target, absl::string_view source) {
+  const absl::string_view name = source.substr(source.rfind('/') + 1);
+  if (absl::EndsWith(target, "/")) return absl::StrCat(target, name);
+  const bool is_bucket = absl::StartsWith(target, kS3Scheme) &&
+                         !absl::StrContains(target.substr(kS3Scheme.size()), '/');
+  return is_bucket ? absl::StrCat(target, "/", name) : target;
+}
+
+absl::Status CheckInsideBucket(Command& command, absl::string_view key) {
+  if (command.options.no_bucket || IsReservedKey(key) || !IsUsedThroughS3(command))
+    return absl::OkStatus();
   const absl::string_view bucket = BucketOfKey(key);
-  if (command.options.quiet || bucket.empty() || IsReservedKey(key) ||
-      !IsMissingBucket(command, bucket) || !IsUsedThroughS3(command)) {
-    return;
+  if (bucket.empty()) {
+    if (!command.client->Stat(BucketRecordKey(key), &command.cancel).ok()) return absl::OkStatus();
+    return absl::InvalidArgumentError(absl::StrCat(
+        ShellWord(key), " is a bucket; name the object too, or end with a slash to keep its name"));
   }
-  Note(absl::StrCat("warning: there is no bucket ", ShellWord(bucket),
-                    ", so S3 clients do not see this until it is created"));
+  if (!IsMissingBucket(command, bucket)) return absl::OkStatus();
+  const std::string problem = absl::StrCat("there is no bucket ", ShellWord(bucket));
+  ASSIGN_OR_RETURN(const bool is_in_use, HasKeyBelow(command, absl::StrCat(bucket, "/")));
+  if (!is_in_use) {
+    return absl::NotFoundError(problem +
+                               "; create it with 'ballast bucket create', or pass --no-bucket to "
+                               "store an object that S3 clients do not see");
+  }
+  if (!command.options.quiet)
+    Note(absl::StrCat("warning: ", problem, ", so S3 clients do not see this until it is created"));
+  return absl::OkStatus();
 }
 
 }  // namespace ballast::client

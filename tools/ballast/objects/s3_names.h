@@ -25,7 +25,11 @@ absl::Status RemoveS3Schemes(CliOptions& options);
 // False also if the lookup fails.
 bool IsMissingBucket(Command& command, absl::string_view bucket);
 
-// In a store that is used through S3, warns that S3 clients will not see the key.
-void WarnIfOutsideBuckets(Command& command, absl::string_view key);
+// `target`, or if that names a bucket or ends with a slash, the key below it that ends like `source`.
+std::string KeyInside(const std::string& target, absl::string_view source);
+
+// In a store that is used through S3, refuses a new key that S3 clients would not see. Keys without a slash pass,
+// unless they name a bucket, and so do those below a name that has objects already.
+absl::Status CheckInsideBucket(Command& command, absl::string_view key);
 
 }  // namespace ballast::client
