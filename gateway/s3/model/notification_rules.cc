@@ -106,12 +106,13 @@ bool SubscriptionsOverlap(const v1::Subscription& a, const v1::Subscription& b) 
          (absl::EndsWith(a.suffix(), b.suffix()) || absl::EndsWith(b.suffix(), a.suffix()));
 }
 
-absl::StatusOr<v1::Notifications> ParseSubscriptions(absl::string_view xml, bool may_overlap) {
+absl::StatusOr<v1::Notifications> ParseSubscriptions(absl::string_view xml, bool is_stored) {
   pugi::xml_document document;
   ASSIGN_OR_RETURN(const pugi::xml_node root,
                    ParseRoot(document, xml, "NotificationConfiguration"));
-  for (const char* other : {"TopicConfiguration", "CloudFunctionConfiguration"}) {
-    if (root.child(other)) {
+  for (const char* other :
+       {"TopicConfiguration", "CloudFunctionConfiguration", "EventBridgeConfiguration"}) {
+    if (root.child(other) && !is_stored) {
       return MakeError(kNotImplemented,
                        absl::StrCat(other, " is not supported; use a QueueConfiguration"));
     }
@@ -121,7 +122,7 @@ absl::StatusOr<v1::Notifications> ParseSubscriptions(absl::string_view xml, bool
   for (const pugi::xml_node node : root.children("QueueConfiguration")) {
     ASSIGN_OR_RETURN(v1::Subscription next, ParseSubscription(node));
     for (const v1::Subscription& earlier : notifications.subscriptions()) {
-      if (may_overlap) break;
+      if (is_stored) break;
       if (!next.id().empty() && next.id() == earlier.id()) {
         return MakeError(kInvalidArgument, "two configurations have the same Id");
       }
@@ -144,11 +145,11 @@ absl::StatusOr<v1::Notifications> ParseSubscriptions(absl::string_view xml, bool
 }  // namespace
 
 absl::StatusOr<v1::Notifications> ParseNotifications(absl::string_view xml) {
-  return ParseSubscriptions(xml, /*may_overlap=*/false);
+  return ParseSubscriptions(xml, /*is_stored=*/false);
 }
 
 absl::StatusOr<v1::Notifications> LoadNotifications(absl::string_view xml, uint32_t types) {
-  ASSIGN_OR_RETURN(v1::Notifications all, ParseSubscriptions(xml, /*may_overlap=*/true));
+  ASSIGN_OR_RETURN(v1::Notifications all, ParseSubscriptions(xml, /*is_stored=*/true));
   v1::Notifications selected;
   for (v1::Subscription& one : *all.mutable_subscriptions()) {
     one.set_types(one.types() & types);
@@ -161,7 +162,7 @@ bool NamesReadEvents(absl::string_view xml) { return absl::StrContains(xml, "s3:
 
 bool NamesBrokers(absl::string_view xml) {
   if (xml.empty()) return false;
-  const auto rules = ParseSubscriptions(xml, /*may_overlap=*/true);
+  const auto rules = ParseSubscriptions(xml, /*is_stored=*/true);
   return rules.ok() && absl::c_any_of(rules->subscriptions(), [](const v1::Subscription& one) {
            return IsBrokerTarget(one.target());
          });

@@ -402,7 +402,7 @@ ROWS = [
         ("TopicConfiguration", "Topic"), ("TopicConfigurations", f"TopicArn {KEY_FILTER}"),
         ("CloudFunctionConfiguration", "CloudFunction InvocationRole"),
         ("LambdaFunctionConfigurations", f"LambdaFunctionArn {KEY_FILTER}"))),
-    (ANY, f"{NOTIFICATION}.EventBridgeConfiguration", harmless("There is no event bus.", {})),
+    (ANY, f"{NOTIFICATION}.EventBridgeConfiguration", refused({})),
     (ANY, "SkipDestinationValidation", harmless("No test event is sent.", True)),
 
     # Replication.

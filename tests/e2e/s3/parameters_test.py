@@ -192,11 +192,6 @@ class ParametersTest(RequestCase):
         self.assert_ok(self.complete("k", upload, [self.part("k", upload, 1, b"new")]))
         self.assert_holds("k", b"new")
 
-    def test_event_bridge_is_accepted_but_not_reported_as_enabled(self):
-        self.ok("PUT", None, "notification",
-                body="<NotificationConfiguration><EventBridgeConfiguration/></NotificationConfiguration>")
-        self.assertEqual(list(parse(self.ok("GET", None, "notification"))), [])
-
     def test_harmless_parameters_keep_working(self):
         for way, write in self.writers().items():
             with self.subTest(way=way):
