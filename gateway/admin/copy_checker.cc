@@ -14,6 +14,7 @@
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "gateway/admin/standby/transfer.h"
+#include "gateway/replication/check/bucket_watch.h"
 #include "gateway/replication/check/check_step.h"
 #include "gateway/s3/model/job_reports.h"
 
@@ -23,18 +24,20 @@ namespace {
 constexpr char kCheckUsageDirectory[] = "s3/checks/destinations";
 constexpr absl::Duration kCheckPoll = absl::Seconds(5);  // for changed destinations
 constexpr absl::Duration kCheckRoundMax = absl::Minutes(5);
+constexpr absl::Duration kWatchInterval = absl::Minutes(1);
 constexpr absl::Duration kCheckPauseMin = absl::Milliseconds(200);
 
 uint64_t CheckerTimeMs() { return absl::ToUnixMillis(RealClock().WallNow()); }
 
+uint64_t NumberIn(standby::Lease& lease, const char* name) {
+  const auto found = lease.content().find(name);
+  return found != lease.content().end() && found->is_number_unsigned() ? found->get<uint64_t>() : 0;
+}
+
 replication::CheckUsage CurrentUsage(standby::Lease& lease, const s3::CheckBudget& budget) {
-  const auto number = [&lease](const char* name) -> uint64_t {
-    const auto found = lease.content().find(name);
-    return found != lease.content().end() && found->is_number_unsigned() ? found->get<uint64_t>()
-                                                                         : 0;
-  };
-  return replication::AdvanceUsage({number("since_unix_ms"), number("requests"), number("bytes")},
-                                   budget, CheckerTimeMs());
+  return replication::AdvanceUsage(
+      {NumberIn(lease, "since_unix_ms"), NumberIn(lease, "requests"), NumberIn(lease, "bytes")},
+      budget, CheckerTimeMs());
 }
 
 standby::Lease& WithUsage(standby::Lease& lease, const replication::CheckUsage& usage) {
@@ -105,12 +108,14 @@ absl::Status CopyChecker::CheckAll() {
       if (bound.target.destination != name || bound.target.id == 0) continue;
       // Forgetting a difference would make the copy count as complete.
       const auto known = checks.find(bound.target.uuid);
-      if (!is_off || (known != checks.end() && known->second.state.DifferingKeys() > 0)) {
+      if (!is_off || (known != checks.end() &&
+                      (known->second.state.DifferingKeys() > 0 || known->second.state.suspected))) {
         used.insert(bound.target.uuid);
       }
       if (!bound.target.paused()) targets.push_back(&bound);
     }
     if (is_off || (!destination.ok() && targets.empty())) continue;
+    if (destination.ok()) status.Update(WatchDestination(*destination, targets, checks));
     status.Update(destination.ok() ? CheckDestination(*destination, std::move(targets), checks)
                                    : IgnoreLostRace(destination.status()));
   }
@@ -123,6 +128,35 @@ absl::Status CopyChecker::CheckAll() {
            IgnoreLostRace(client::Records(client_, kCheckUsageDirectory).Remove(lease.first)).ok();
   });
   return status;
+}
+
+standby::Lease& CopyChecker::LeaseOf(const s3::Destination& destination) {
+  return leases_.try_emplace(destination.name, client_, kCheckUsageDirectory, destination.name)
+      .first->second;
+}
+
+absl::Status CopyChecker::WatchDestination(const s3::Destination& destination,
+                                           std::vector<const s3::BoundTarget*> targets,
+                                           Checks& checks) {
+  const auto is_recent = [](uint64_t unix_ms) {
+    const absl::Time time = absl::FromUnixMillis(static_cast<int64_t>(unix_ms));
+    return absl::AbsDuration(RealClock().WallNow() - time) < kWatchInterval;
+  };
+  next_round_ = std::min(next_round_, RealClock().SteadyNow() + kWatchInterval);
+  std::erase_if(targets, [&](auto* bound) { return is_recent(bound->target.since_unix_ms); });
+  if (targets.empty()) return absl::OkStatus();
+  standby::Lease& lease = LeaseOf(destination);
+  RETURN_IF_ERROR(lease.Read(&stop_));
+  if (is_recent(NumberIn(lease, "watched_unix_ms"))) return absl::OkStatus();
+  if (const absl::Status held = lease.Acquire(); !held.ok())
+    return absl::IsUnavailable(held) ? absl::OkStatus() : held;  // another endpoint has it
+  lease.content()["watched_unix_ms"] = CheckerTimeMs();
+  RETURN_IF_ERROR(lease.Release());
+  RETURN_IF_ERROR(replication::WatchRemoteBuckets(client_, destination, targets, stop_));
+  for (const s3::BoundTarget* bound : targets) {
+    ASSIGN_OR_RETURN(checks[bound->target.uuid], records_.Read(bound->target.uuid));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CopyChecker::CheckDestination(const s3::Destination& destination,
@@ -141,9 +175,7 @@ absl::Status CopyChecker::CheckDestination(const s3::Destination& destination,
     return checks[a->target.uuid].state.worked_unix_ms <
            checks[b->target.uuid].state.worked_unix_ms;
   });
-  standby::Lease& lease =
-      leases_.try_emplace(destination.name, client_, kCheckUsageDirectory, destination.name)
-          .first->second;
+  standby::Lease& lease = LeaseOf(destination);
   RETURN_IF_ERROR(lease.Read(&stop_));
   if (CurrentUsage(lease, budget).requests >= budget.requests) return absl::OkStatus();
   absl::Status status = lease.Acquire();

@@ -34,6 +34,10 @@ class CopyChecker {
 
   JobResult Poll();
   absl::Status CheckAll();
+  // Once a minute among all endpoints, asks whether the remote buckets are still there, and updates `checks`.
+  absl::Status WatchDestination(const s3::Destination& destination,
+                                std::vector<const s3::BoundTarget*> targets, Checks& checks);
+  standby::Lease& LeaseOf(const s3::Destination& destination);
   // Runs one step for each target that is due, as far as the budget goes.
   absl::Status CheckDestination(const s3::Destination& destination,
                                 std::vector<const s3::BoundTarget*> targets, Checks& checks);

@@ -28,7 +28,7 @@ std::string CompleteTimeText(uint64_t unix_ms) {
 }
 
 bool CopyDiffers(const api::ReplicationProgress& target) {
-  return target.check().differing_keys() > 0;
+  return target.state() == "differs" || target.check().differing_keys() > 0;
 }
 
 template <typename Progress>
@@ -85,14 +85,18 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
   Targets behind;
   Targets failing;
   Targets first;
+  Targets lost;
+  Targets unreachable;
   Targets limited;
   std::set<std::string> omitted;
   for (const api::ReplicationProgress& target : status.targets()) {
     if (!target.has_complete_unix_ms()) {
-      if (target.check().differing_keys() == 0) first.push_back(&target);
+      if (target.check().differing_keys() == 0)
+        (CopyDiffers(target) ? lost : first).push_back(&target);
     } else if (target.pending_keys() > 0 && target.complete_unix_ms() + lag_ms < status.unix_ms()) {
       behind.push_back(&target);
     }
+    if (!target.destination_error().empty()) unreachable.push_back(&target);
     if (target.failing_keys() > 0) failing.push_back(&target);
     for (const api::CopyLimitation& limitation : target.limitations()) {
       if (!limitation.affects_objects()) continue;
@@ -110,6 +114,19 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
   const client::Remedy remedy{"see why", "ballast replicate status"};
   client::Findings findings = CheckFindings(status);
   AddSilentSources(status, findings);
+  if (!lost.empty()) {
+    findings.push_back(client::MakeFinding(
+        Finding::CODE_COPY_DIFFERS, Finding::SEVERITY_WARNING, {},
+        absl::StrCat(subject(lost), ": the destination has lost its bucket or its key"),
+        {"repair the destination; the next check then sends what it lacks",
+         "ballast replicate status"}));
+  }
+  if (!unreachable.empty()) {
+    findings.push_back(client::MakeFinding(
+        Finding::CODE_REPLICATION_FAILING, Finding::SEVERITY_WARNING, {},
+        absl::StrCat(subject(unreachable), ": ", unreachable.front()->destination_error()),
+        remedy));
+  }
   if (!behind.empty()) {
     findings.push_back(
         client::MakeFinding(Finding::CODE_REPLICATION_BEHIND, Finding::SEVERITY_WARNING, {},

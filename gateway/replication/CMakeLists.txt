@@ -23,7 +23,7 @@ if(BALLAST_GRPC)
     DEPS replication_progress)
   ballast_library(replication
     SOURCES destination_load.cc key_requests.cc key_sender.cc lane.cc lost_copy.cc remote_link.cc replicator.cc
-            pending_upload.cc prune.cc source_keys.cc source_versions.cc verify.cc
-            check/check_step.cc check/copy_comparison.cc check/data_comparison.cc check/remote_expiry.cc
+            pending_upload.cc prune.cc refilter.cc source_keys.cc source_versions.cc verify.cc
+            check/bucket_watch.cc check/check_step.cc check/copy_comparison.cc check/data_comparison.cc check/remote_expiry.cc
     DEPS replication_core replication_progress replication_recovery)
 endif()

@@ -170,7 +170,11 @@ bool Lane::Acknowledge(client::Cancellation* cancel) {
          ++next) {
       reservation_.Remove(finished[next].key.key());
       cursors_.OnReleased(finished[next].key);
-      if (!finished[next].acknowledgement.has_value()) continue;
+      // What other filters have left out is decided again, and what they sent is found at the destination.
+      if (!finished[next].acknowledgement.has_value() ||
+          finished[next].binding->target.rules != binding_->target.rules) {
+        continue;
+      }
       bytes += finished[next].acknowledgement->ByteSizeLong();
       *request.add_keys() = *std::move(finished[next].acknowledgement);
     }
@@ -235,7 +239,7 @@ void Lane::RunSender(size_t queue) {
       task = std::move(own.tasks.front());
       own.tasks.pop_front();
     }
-    Finished finished{std::move(task.key), std::nullopt};
+    Finished finished{std::move(task.key), task.binding, std::nullopt};
     const absl::Duration pause = sender_.Pause();
     if (pause == absl::ZeroDuration() || (pause <= kShortPause && !cancel_.WaitFor(pause))) {
       finished.acknowledgement = sender_.Send(finished.key, *task.binding);

@@ -70,6 +70,7 @@ class Lane {
   };
   struct Finished {
     v1::PendingKey key;
+    std::shared_ptr<const Binding> binding;  // that it was sent under
     std::optional<KeySender::Acknowledgement> acknowledgement;
   };
 

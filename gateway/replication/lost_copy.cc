@@ -56,11 +56,11 @@ absl::Status ResendAll(client::Client& client, const std::string& bucket, uint64
   }
 }
 
-}  // namespace
+enum class Lacks { kAll, kAny };
 
-absl::StatusOr<bool> IsCopyLost(client::Client& client, const std::string& bucket,
-                                const s3::ReplicationTarget& target, RemoteLink& link,
-                                client::Cancellation& cancel) {
+absl::StatusOr<bool> LacksSamples(Lacks lacks, client::Client& client, const std::string& bucket,
+                                  const s3::ReplicationTarget& target, RemoteLink& link,
+                                  client::Cancellation& cancel) {
   if (target.id == 0) return false;
   ASSIGN_OR_RETURN(const std::vector<v1::ObjectInfo> samples,
                    SampleDelivered(client, bucket, target.id, cancel));
@@ -72,13 +72,27 @@ absl::StatusOr<bool> IsCopyLost(client::Client& client, const std::string& bucke
     const KeyRules rules = RulesOfKey(object.key(), target, link.source_id(), *traits);
     const SourceEntry entry(object, rules);
     const auto replica = link.Head(*traits, link.NameOf(object.key()), entry.remote_version_id);
-    if (absl::IsInvalidArgument(replica.status())) continue;  // the id is another store's
-    RETURN_IF_ERROR(replica.status());
-    if (replica->has_value() && (entry.IsOriginOf(**replica) || entry.HasContentOf(**replica))) {
-      return false;
-    }
+    const bool is_foreign_id = absl::IsInvalidArgument(replica.status());
+    if (!is_foreign_id) RETURN_IF_ERROR(replica.status());
+    const bool has = !is_foreign_id && replica->has_value() &&
+                     (entry.IsOriginOf(**replica) || entry.HasContentOf(**replica));
+    if (has == (lacks == Lacks::kAll)) return !has;
   }
-  return true;
+  return lacks == Lacks::kAll;
+}
+
+}  // namespace
+
+absl::StatusOr<bool> IsCopyLost(client::Client& client, const std::string& bucket,
+                                const s3::ReplicationTarget& target, RemoteLink& link,
+                                client::Cancellation& cancel) {
+  return LacksSamples(Lacks::kAll, client, bucket, target, link, cancel);
+}
+
+absl::StatusOr<bool> LacksSampledVersion(client::Client& client, const std::string& bucket,
+                                         const s3::ReplicationTarget& target, RemoteLink& link,
+                                         client::Cancellation& cancel) {
+  return LacksSamples(Lacks::kAny, client, bucket, target, link, cancel);
 }
 
 absl::Status RestartCopy(client::Client& client, const std::string& bucket,

@@ -19,6 +19,11 @@ absl::StatusOr<bool> IsCopyLost(client::Client& client, const std::string& bucke
                                 const s3::ReplicationTarget& target, RemoteLink& link,
                                 client::Cancellation& cancel);
 
+// The same, but one missing version suffices. Lifecycle rules at the destination can cause that too.
+absl::StatusOr<bool> LacksSampledVersion(client::Client& client, const std::string& bucket,
+                                         const s3::ReplicationTarget& target, RemoteLink& link,
+                                         client::Cancellation& cancel);
+
 // Makes everything that has a receipt pending again. Call it before the remote bucket is created, so that a crash
 // leaves no empty bucket that counts as complete.
 absl::Status RestartCopy(client::Client& client, const std::string& bucket,

@@ -71,7 +71,7 @@ ReplicationProgress ProgressOf(const BoundTarget& bound, const client::TargetBac
   progress.set_bucket(bound.bucket.name);
   progress.set_destination(bound.target.destination);
   progress.set_remote_bucket(bound.target.remote_bucket);
-  if (backlog.complete_unix_ms.has_value())
+  if (backlog.complete_unix_ms.has_value() && bound.target.refiltered_unix_ms == 0)
     progress.set_complete_unix_ms(*backlog.complete_unix_ms);
   progress.set_pending_keys(backlog.sum.keys());
   progress.set_pending_bytes(backlog.sum.bytes());

@@ -26,6 +26,7 @@
 #include "gateway/replication/destination_load.h"
 #include "gateway/replication/key_sender.h"
 #include "gateway/replication/lane.h"
+#include "gateway/replication/refilter.h"
 #include "gateway/replication/wakeup.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/destinations.h"
@@ -52,11 +53,14 @@ class Replicator::Poller {
         ring_(ring),
         buckets_(client),
         metrics_([this](metrics::Samples& samples) { AddMetrics(samples); }) {
-    rules_job_.Start(
-        {.name = "replication_rules",
-         .interval = kRulesPollWithoutTargets,
-         .first_delay = kRulesPollWithoutTargets},
-        [this] { return s3::ResultOfRecordJob(s3::EnforceStoreRules(client_, buckets_)); });
+    rules_job_.Start({.name = "replication_rules",
+                      .interval = kRulesPollWithoutTargets,
+                      .first_delay = kRulesPollWithoutTargets},
+                     [this] {
+                       absl::Status status = s3::EnforceStoreRules(client_, buckets_);
+                       status.Update(ResendNewlySelected(client_, buckets_, stop_));
+                       return s3::ResultOfRecordJob(status);
+                     });
     job_.Start({.name = "replication", .interval = kBacklogPoll, .first_delay = kBacklogPoll},
                [this] { return Poll(); });
   }

@@ -45,10 +45,7 @@ absl::Status UpdateCheck(const CheckRecords& records, const s3::ReplicationTarge
   CheckState& state = check.state;
   if (check.generation == 0 && keys.empty()) return absl::OkStatus();
   const std::string before = EncodeCheckState(state);
-  if (state.target != target.id && !keys.empty()) {
-    state.target = target.id;
-    state.running = false;
-  }
+  if (!keys.empty()) state.Bind(target.id);
   for (const auto& [name, key] : keys) state.Remember(key);
   const uint64_t lost_keys = progress.missing_keys + progress.different_keys;
   for (PassCounts* const counts : {&state.current, &state.last}) {
@@ -60,6 +57,8 @@ absl::Status UpdateCheck(const CheckRecords& records, const s3::ReplicationTarge
     state.last.unnamed_keys = std::max(state.last.unnamed_keys, state.current.unnamed_keys) + left -
                               state.DifferingKeys();
   }
+  if (records_losses || lost_keys == progress.repaired_keys) state.suspected = false;
+  state.unreachable.clear();
   state.failures = 0;
   state.error.clear();
   return EncodeCheckState(state) == before ? absl::OkStatus() : records.Write(target.uuid, check);

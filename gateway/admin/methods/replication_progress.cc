@@ -26,6 +26,7 @@
 #include "gateway/admin/standby/describer.h"
 #include "gateway/admin/standby/progress.h"
 #include "gateway/replication/bucket_claims.h"
+#include "gateway/replication/check/bucket_watch.h"
 #include "gateway/replication/progress.h"
 #include "gateway/replication/remote_bucket.h"
 #include "gateway/replication/remote_link.h"
@@ -102,11 +103,29 @@ absl::Status ProbeRemoteBucket(Call& call, const s3::BoundTarget& bound) {
              : absl::OkStatus();
 }
 
+// Before a copy is called complete. A destination whose record cannot be opened has a finding of its own.
+absl::Status WatchDestinations(Call& call, const s3::BoundTargets& found) {
+  std::map<std::string, std::vector<const s3::BoundTarget*>> by_destination;
+  for (const s3::BoundTarget& bound : found.targets) {
+    if (bound.target.id != 0 && !bound.target.paused())
+      by_destination[bound.target.destination].push_back(&bound);
+  }
+  for (const auto& [name, targets] : by_destination) {
+    const absl::StatusOr<s3::Destination> destination = OpenDestination(call, name);
+    if (!destination.ok()) continue;
+    RETURN_IF_ERROR(
+        replication::WatchRemoteBuckets(call.client, *destination, targets, call.cancel));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<api::ReplicationStatus> GetReplication(Call& call,
                                                       const api::GetReplicationRequest& request) {
   ASSIGN_OR_RETURN(const s3::BoundTargets found,
                    FindActiveTargets(call, request.bucket(), request.destination()));
   if (found.targets.empty() && !request.destination().empty()) return NoActiveRule();
+  // The status is wanted most when the metadata takes no writes.
+  if (request.with_errors()) WatchDestinations(call, found).IgnoreError();
   ASSIGN_OR_RETURN(api::ReplicationStatus status,
                    s3::MeasureProgress(call.client, found, &call.cancel));
   if (request.bucket().empty()) {
@@ -125,7 +144,7 @@ absl::StatusOr<api::ReplicationStatus> GetReplication(Call& call,
     api::ReplicationProgress& progress = *status.mutable_targets(i);
     const s3::ReplicationTarget& target = found.targets[i].target;
     if (progress.failing_keys() > 0) RETURN_IF_ERROR(AddFailingKeys(call, target.id, progress));
-    if (progress.pending_keys() == 0) continue;
+    if (progress.pending_keys() == 0 || !progress.destination_error().empty()) continue;
     absl::Status& probed = by_destination[target.destination];
     if (!absl::IsUnavailable(probed)) probed = ProbeRemoteBucket(call, found.targets[i]);
     progress.set_destination_error(PrintableText(probed.message()));
@@ -155,6 +174,7 @@ absl::StatusOr<api::WaitForReplicationResponse> WaitForReplication(
     ASSIGN_OR_RETURN(const uint64_t now_unix_ms, LatestMasterTime(call));
     response.set_unix_ms(now_unix_ms);
     replication::WakeReplicators();
+    RETURN_IF_ERROR(WatchDestinations(call, found));
   }
   bool asks = true;
   do {

@@ -13,9 +13,11 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(DataRange, generation, offset, size)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PassCounts, keys, read_bytes, repaired_keys, expired_keys,
                                    unread_keys, unnamed_keys, lost_bucket)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(KnownDifference, detail, damage, repaired, pass)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CheckState, target, pass, running, cursor, started_unix_ms,
-                                   worked_unix_ms, finished_unix_ms, current, last, differences,
-                                   remote_versioned, failures, error)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(CheckState, target, pass, running, cursor,
+                                                started_unix_ms, worked_unix_ms, finished_unix_ms,
+                                                current, last, differences, remote_versioned,
+                                                failures, error, bucket_created, suspected,
+                                                unreachable)
 
 CheckState DecodeCheckState(const std::string& text) {
   try {
@@ -62,7 +64,13 @@ absl::Status CheckRecords::Remove(const std::string& uuid, const StoredCheck& ch
 
 void AddCheck(const CheckState& state, uint64_t target, v1::admin::ReplicationProgress& progress) {
   constexpr int kReportedDifferencesMax = 10;
-  if (state.target == 0) return;
+  progress.set_destination_error(state.unreachable);
+  if (state.target == target && (state.suspected || state.DifferingKeys() > 0)) {
+    progress.clear_complete_unix_ms();
+    if (progress.state() != "paused" && progress.state() != "failing")
+      progress.set_state("differs");
+  }
+  if (state.started_unix_ms == 0 && state.DifferingKeys() == 0) return;
   v1::admin::CopyCheck& check = *progress.mutable_check();
   check.set_finished_unix_ms(state.finished_unix_ms);
   check.set_keys(state.last.keys);
@@ -82,9 +90,6 @@ void AddCheck(const CheckState& state, uint64_t target, v1::admin::ReplicationPr
     difference.set_key(key);
     difference.set_detail(known.detail);
   }
-  if (check.differing_keys() == 0) return;
-  progress.clear_complete_unix_ms();
-  if (progress.state() != "paused" && progress.state() != "failing") progress.set_state("differs");
 }
 
 }  // namespace ballast::replication

@@ -24,7 +24,6 @@ namespace ballast::replication {
 namespace {
 
 constexpr absl::Duration kCheckStepTime = absl::Seconds(10);
-constexpr size_t kCheckErrorBytesMax = 500;
 
 uint64_t CheckTimeMs() { return absl::ToUnixMillis(RealClock().WallNow()); }
 
@@ -48,7 +47,7 @@ absl::Status RecreateRemoteBucket(CheckStep& step) {
   RETURN_IF_ERROR(
       s3::PrepareRemoteBucket(client, link.store(), now, link.bucket(), step.destination.region)
           .status());
-  step.state.running = false;
+  step.state.running = step.state.suspected = false;
   return absl::OkStatus();
 }
 
@@ -113,7 +112,7 @@ void CheckStep::Run() {
   const absl::Status status = CompareWithinBudget(*this, counted);
   usage.requests += context.link.store().requests() - counted;
   state.failures = status.ok() ? 0 : state.failures + 1;
-  state.error = PrintableText(status.message().substr(0, kCheckErrorBytesMax));
+  state.error = PrintableText(status.message().substr(0, CheckState::kErrorBytesMax));
 }
 
 }  // namespace ballast::replication

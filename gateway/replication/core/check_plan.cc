@@ -11,7 +11,8 @@ namespace ballast::replication {
 namespace {
 
 constexpr uint64_t kCheckDelayMsMax = 3'600'000;  // before the first pass, and after a failure
-constexpr uint64_t kRequestsPerSample = 4;        // the others are left for listings
+constexpr uint64_t kSuspectedDelayMsMax = 60'000;
+constexpr uint64_t kRequestsPerSample = 4;  // the others are left for listings
 constexpr uint64_t kSampleBytesMin = KiB(4);
 constexpr uint64_t kSampleBytesMax = MiB(8);
 
@@ -53,8 +54,10 @@ CheckUsage AdvanceUsage(const CheckUsage& usage, const s3::CheckBudget& budget,
 bool IsCheckDue(const CheckState& state, const s3::CheckBudget& budget, uint64_t since_unix_ms,
                 uint64_t now_unix_ms) {
   if (budget.interval_ms == 0) return false;
-  const uint64_t delay_ms = std::min(budget.interval_ms, kCheckDelayMsMax);
+  const uint64_t delay_ms =
+      std::min(budget.interval_ms, state.suspected ? kSuspectedDelayMsMax : kCheckDelayMsMax);
   if (state.failures > 0) return HasElapsed(state.worked_unix_ms, delay_ms, now_unix_ms);
+  if (state.suspected) return true;
   if (state.started_unix_ms == 0) return HasElapsed(since_unix_ms, delay_ms, now_unix_ms);
   return state.running || HasElapsed(state.started_unix_ms, budget.interval_ms, now_unix_ms);
 }

@@ -22,13 +22,21 @@ int RankOf(const KnownDifference& known) {
 
 }  // namespace
 
+void CheckState::Bind(uint64_t target_id) {
+  if (std::exchange(target, target_id) == target_id) return;
+  running = suspected = false;
+  differences.clear();
+  last.unnamed_keys = current.unnamed_keys = 0;
+  bucket_created.clear();
+}
+
+void CheckState::Suspect() {
+  if (!std::exchange(suspected, true)) running = false;
+}
+
 void CheckState::Resume(uint64_t target_id, uint64_t now_unix_ms) {
   worked_unix_ms = now_unix_ms;
-  if (std::exchange(target, target_id) != target_id) {
-    running = false;
-    differences.clear();
-    last.unnamed_keys = 0;
-  }
+  Bind(target_id);
   if (std::exchange(running, true)) return;
   ++pass;
   cursor.clear();
@@ -78,7 +86,7 @@ bool CheckState::Remember(const CheckedKey& key) {
 
 void CheckState::Finish(uint64_t now_unix_ms) {
   std::erase_if(differences, [this](const auto& one) { return one.second.pass != pass; });
-  running = false;
+  running = suspected = false;
   cursor.clear();
   last = std::exchange(current, {});
   finished_unix_ms = now_unix_ms;

@@ -54,8 +54,13 @@ struct KnownDifference {
 
 struct CheckState {
   static constexpr size_t kDifferencesMax = 32;
+  static constexpr size_t kErrorBytesMax = 500;
 
-  // Continues the running pass or begins one. What was known under another id of the target is void.
+  // What was known under another id of the target is void.
+  void Bind(uint64_t target_id);
+  // The destination may have lost the copy. A pass must begin and end before it counts as complete again.
+  void Suspect();
+  // Binds, and continues the running pass or begins one.
   void Resume(uint64_t target_id, uint64_t now_unix_ms);
   // Data counts as lost only if it was unreadable in an earlier pass too. Until then, this removes the difference.
   void DeferUnreadable(CheckedKey& key) const;
@@ -84,6 +89,9 @@ struct CheckState {
   bool remote_versioned = false;
   uint64_t failures = 0;  // in a row
   std::string error;
+  std::string bucket_created;  // as the destination lists it; empty: unknown
+  bool suspected = false;
+  std::string unreachable;  // why the remote bucket could not be asked last time
 };
 
 }  // namespace ballast::replication

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/replication_rules.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <tuple>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
@@ -21,6 +23,7 @@ using nlohmann::json;
 using Selection = ReplicationTarget::Selection;
 
 constexpr FeatureLevel kRemotePrefixLevel = 13;
+constexpr char kRefilteredField[] = "refiltered_unix_ms";  // optional
 
 // The fields of each record, for both directions.
 template <typename Visit>
@@ -102,11 +105,14 @@ bool ParseList(absl::string_view text, const char* name, std::vector<Record>& re
   return stored.contains(name) && FromStored(stored[name], records);
 }
 
-template <typename Record>
-std::string EncodeList(const char* name, const std::vector<Record>& records) {
-  json stored;
-  stored[name] = ToStored(records);
-  return stored.dump(-1, ' ', false, json::error_handler_t::replace);
+// What decides whether an entry is left out. A disabled rule leaves its entries pending.
+auto FiltersOf(const ReplicationTarget& target) {
+  std::set<std::tuple<std::string, Tags, bool, uint32_t>> filters;
+  for (const ReplicationRule& rule : target.rules) {
+    filters.emplace(rule.prefix, rule.tags, rule.delete_markers,
+                    rule.delete_markers ? 0 : rule.priority);
+  }
+  return filters;
 }
 
 // An enabled rule before a disabled one, then by priority. Null if none matches.
@@ -164,12 +170,26 @@ std::vector<uint64_t> Replication::Ids() const {
 
 absl::StatusOr<Replication> ParseReplication(absl::string_view text) {
   Replication replication;
-  if (ParseList(text, "targets", replication.targets)) return replication;
+  bool sound = ParseList(text, "targets", replication.targets);
+  if (sound && absl::StrContains(text, kRefilteredField)) {
+    const json stored = json::parse(text, nullptr, /*allow_exceptions=*/false);
+    for (size_t i = 0; sound && i < replication.targets.size(); ++i) {
+      sound = FromStored(stored["targets"][i].value(kRefilteredField, json(0U)),
+                         replication.targets[i].refiltered_unix_ms);
+    }
+  }
+  if (sound) return replication;
   return absl::DataLossError("the replication settings of the bucket are damaged");
 }
 
 std::string EncodeReplication(const Replication& replication) {
-  return EncodeList("targets", replication.targets);
+  json stored;
+  stored["targets"] = ToStored(replication.targets);
+  for (size_t i = 0; i < replication.targets.size(); ++i) {
+    if (const uint64_t unix_ms = replication.targets[i].refiltered_unix_ms; unix_ms != 0)
+      stored["targets"][i][kRefilteredField] = unix_ms;
+  }
+  return stored.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
 absl::StatusOr<v1::ReplicationTargets> ShardTargetsOf(const Replication& replication) {
@@ -255,6 +275,19 @@ void FollowStoreRules(const std::vector<StoreRule>& rules, const std::string& na
     target->rules = {{.id = "all",
                       .version_deletes = rule.permanent_deletes,
                       .existing_objects = !rule.only_new}};
+  }
+}
+
+void MarkChangedFilters(const Replication& before, uint64_t now_unix_ms, Replication& replication) {
+  for (ReplicationTarget& target : replication.targets) {
+    const auto old = absl::c_find_if(before.targets, [&target](const ReplicationTarget& one) {
+      return one.id != 0 && one.id == target.id;
+    });
+    if (old == before.targets.end()) {
+      target.refiltered_unix_ms = 0;  // it has no receipts
+    } else if (FiltersOf(*old) != FiltersOf(target)) {
+      target.refiltered_unix_ms = std::max(now_unix_ms, old->refiltered_unix_ms + 1);
+    }
   }
 }
 

@@ -42,6 +42,8 @@ struct ReplicationTarget {
   bool from_all = false;
   std::vector<ReplicationRule> rules = {};
   uint64_t since_unix_ms = 0;  // when it got its id
+  // When the rules' filters changed, until the entries that they had left out have been looked at again. Otherwise 0.
+  uint64_t refiltered_unix_ms = 0;
 
   enum class Selection {
     kSend,
@@ -99,6 +101,9 @@ std::string EncodeStoreRules(const std::vector<StoreRule>& rules);
 // Makes the targets with from_all of the bucket `name` agree with `rules`. New targets have no id yet.
 void FollowStoreRules(const std::vector<StoreRule>& rules, const std::string& name,
                       Replication& replication);
+
+// Sets `refiltered_unix_ms` of the targets that select other entries than they did `before`.
+void MarkChangedFilters(const Replication& before, uint64_t now_unix_ms, Replication& replication);
 
 // Gives new targets their uuid, and makes each target's id agree with whether it has rules.
 void AssignTargetIds(Rng& rng, uint64_t now_unix_ms, Replication& replication);

@@ -47,7 +47,10 @@ absl::StatusOr<std::vector<StoreRule>> ReadStoreRules(client::Client& client, ui
 
 absl::Status SetReplication(Replication replication, Bucket& bucket) {
   Rng rng(MakeSeed());
-  AssignTargetIds(rng, absl::ToUnixMillis(RealClock().WallNow()), replication);
+  const uint64_t now_unix_ms = absl::ToUnixMillis(RealClock().WallNow());
+  AssignTargetIds(rng, now_unix_ms, replication);
+  MarkChangedFilters(ParseReplication(bucket.replication).value_or(Replication()), now_unix_ms,
+                     replication);
   RETURN_IF_ERROR(ShardTargetsOf(replication).status());
   bucket.replication = EncodeReplication(replication);
   return absl::OkStatus();
