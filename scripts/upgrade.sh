@@ -31,7 +31,7 @@ upgrade_from() {
   fi
   BALLAST_PREVIOUS_BIN="$previous" released_clients "$clients" "${clients/ClientsOf/CodedDataFor}"
   BALLAST_PREVIOUS_BIN="$previous" watched rolling_upgrade 300 "$PYTHON" -B tests/e2e/upgrade/rolling_upgrade.py "$@"
-  [ "$commit" != 66f5f9d6 ] || BALLAST_PREVIOUS_BIN="$previous" watched joined_upgrade 600 \
+  [ "$commit" != b38ab038 ] || BALLAST_PREVIOUS_BIN="$previous" watched joined_upgrade 600 \
     "$PYTHON" -B tests/e2e/upgrade/joined_upgrade.py
   [ "$commit" != 66f5f9d6 ] || BALLAST_PREVIOUS_BIN="$previous" watched kms_upgrade 300 \
     "$PYTHON" -B tests/e2e/upgrade/kms_upgrade.py
@@ -46,6 +46,7 @@ run_rolling_upgrade() {
   upgrade_from a0fa220 "${BALLAST_PREVIOUS_BIN:-}" ClientsOf02Test From02Test BallastdBackTo02Test
   upgrade_from bc812f6 "${BALLAST_RELEASE_03_BIN:-}" ClientsOf03Test From03Test
   upgrade_from 66f5f9d6 "${BALLAST_RELEASE_10_BIN:-}" ClientsOf10Test From10Test
+  upgrade_from b38ab038 "${BALLAST_RELEASE_11_BIN:-}" ClientsOf11Test From11Test
   released_clients ClientsOf01Test CodedDataFor01Test CppExamplesTest
   watched released_packages 600 "$PYTHON" -B tests/e2e/upgrade/released_packages.py
 }

@@ -248,6 +248,10 @@ class FixturesTest(unittest.TestCase):
         level3_records.check(self, store, level3_records.NAMES[0])
         self.assertEqual([one["held_versions"] for one in store.query("snapshot", "list")["snapshots"]], [1])
 
+    def test_b38ab038_bundles(self) -> None:
+        bundle_records.check(self, self.check("b38ab038-bundles"))
+
+    @full_only
     def test_level13_bundles(self) -> None:
         bundle_records.check(self, self.check("level13-bundles"))
 

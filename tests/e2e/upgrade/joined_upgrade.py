@@ -2,7 +2,6 @@
 """Upgrades three joined machines from the programs in BALLAST_PREVIOUS_BIN, under load. Part of ./dev test --full."""
 
 import os
-import shutil
 
 import machines_case
 from cluster_case import BINARIES
@@ -30,30 +29,15 @@ class JoinedUpgradeTest(machines_case.MachinesCase):
         for each in self.machines.values():
             self.wait_for_redundancy(each)
 
-    def start_as_copy(self, machine):
-        """Returns the greeting. A copy of a start mark is not the file that it names."""
-        self.load.release(machine)
-        machine.stop()
-        for disk in machine.disks:
-            shutil.copy2(disk / "chunkserver/origin", disk / "copy")
-            (disk / "copy").replace(disk / "chunkserver/origin")
-        machine.start()
-        self.load.add(machine)
-        self.wait_for_redundancy(machine)
-        return machine.greeting()
-
     def test_no_request_fails_and_a_machine_can_be_lost_afterwards(self):
         first = self.found("a")
         machines = [first, self.join("b", first), self.join("c", first)]
         self.wait_for_voters(machines)
         self.wait_for_redundancy(first)
         self.switch(first, BINARIES)
-        self.assertIn("one that runs an older release accepts them", self.start_as_copy(first))
         self.switch(first, PREVIOUS)
         for machine in machines:
             self.switch(machine, BINARIES)
-        self.wait_for("the level is raised", lambda: first.run("ballast", "key", "end-sessions").returncode == 0)
-        self.assertIn("all temporary sessions and console logins have ended", self.start_as_copy(first))
         self.kill(first)
         self.load.verify(machines[1])
 

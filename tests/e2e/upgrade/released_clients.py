@@ -18,7 +18,7 @@ from cluster_case import BINARIES, CALL_SECONDS, TOP, ClusterCase, poll_until
 from coded_reads import BUCKET, CodedReads
 from raw_client import RawClient
 
-COMMITS = {"0.1": "fae2140", "0.2": "a0fa220", "0.3": "bc812f6", "1.0": "66f5f9d6"}
+COMMITS = {"0.1": "fae2140", "0.2": "a0fa220", "0.3": "bc812f6", "1.0": "66f5f9d6", "1.1": "b38ab038"}
 INSTALLED_BY_10 = (r"(client(?!/cli/|.*/(secure|verbs)\.h)|protos|common/(base|env|routing|rpc|security|types))"
                    r"/.*\.(h|proto)")
 SIZES = (0, 100, 5000, 200_000, (17 << 20) + 5)  # inline, packed, and more than one chunk of some clients
@@ -184,6 +184,10 @@ class CodedDataFor10Test(CodedData, ReleasedCase):
     RELEASE = "1.0"
 
 
+class CodedDataFor11Test(CodedData, ReleasedCase):
+    RELEASE = "1.1"
+
+
 class ClientsOf01Test(PythonExamples, ReleasedCase):
     RELEASE = "0.1"
 
@@ -198,6 +202,10 @@ class ClientsOf03Test(AllClients, ReleasedCase):
 
 class ClientsOf10Test(AllClients, ReleasedCase):
     RELEASE = "1.0"
+
+
+class ClientsOf11Test(AllClients, ReleasedCase):
+    RELEASE = "1.1"
 
 
 class CppExamplesTest(ReleasedCase):

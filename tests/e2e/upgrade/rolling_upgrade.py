@@ -199,6 +199,17 @@ class From10Test(RollingUpgradeCase):
         self.check_result()
 
 
+class From11Test(RollingUpgradeCase):
+    PREVIOUS_LEVEL = 13
+
+    def test_no_request_fails_and_nothing_is_lost(self):
+        for group in (self.controllers, self.first, self.second):
+            self.upgrade_group(group)
+        for name in self.cluster.names("chunkserver") + ["s3gateway"]:
+            self.switch(name, BINARIES)
+        self.check_result()
+
+
 class BallastdBackTo02Test(unittest.TestCase):
     def test_the_old_release_refuses_upgraded_disks_and_changes_nothing(self):
         self.enterContext(fixture_addresses())
