@@ -12,7 +12,9 @@
 #include "common/base/status_macros.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/s3/model/auto_encryption.h"
+#include "gateway/s3/model/xml.h"
 #include "gateway/transfer/local_store.h"
+#include "gateway/transfer/setting_requests.h"
 #include "tools/import/disk_identities.h"
 #include "tools/import/disk_import.h"
 #include "tools/import/live/difference.h"
@@ -73,6 +75,22 @@ AdminCall AdminOf(client::Client& client, client::Cancellation& cancel) {
   };
 }
 
+constexpr char kReplicationEnds[] =
+    ": its replication to another store would end; remove the rules with 'mc replicate rm', and "
+    "add them with 'ballast replicate add' after the conversion";
+
+bool HasEnabledReplication(const BucketJob& job) {
+  pugi::xml_document document;
+  const pugi::xml_node root =
+      ParseRoot(document, ReadSetting(job, job.source, "replication").value_or(""),
+                "ReplicationConfiguration")
+          .value_or(pugi::xml_node());
+  for (const pugi::xml_node rule : root.children("Rule")) {
+    if (TextOf(rule, "Status") != "Disabled") return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Cancellation& cancel,
@@ -82,8 +100,11 @@ absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Ca
   DiskImport import{disks, {}, cancel};
   const SteadyTime begin = RealClock().SteadyNow();
   std::set<std::string> without_null;
+  std::vector<std::string> replicated;
   const auto import_bucket = [&](BucketJob job, const std::vector<std::string>& prefixes) {
     without_null.insert(job.bucket);
+    if (HasEnabledReplication(job))
+      replicated.push_back(PrintableText(job.bucket) + kReplicationEnds);
     job.before_key = [&](const BucketJob& own, const std::string& /*key*/, const History& source,
                          History& /*destination*/) {
       if (std::ranges::any_of(source, &Entry::is_null)) without_null.erase(own.bucket);
@@ -95,7 +116,8 @@ absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Ca
   import.options.adopts_configuration = true;
   ASSIGN_OR_RETURN(DiskSurvey survey, import.Survey(report));
   survey.unconvertible = report.FailureLines();
-  survey.unconvertible_count = report.failure_count();
+  survey.unconvertible.insert(survey.unconvertible.end(), replicated.begin(), replicated.end());
+  survey.unconvertible_count = report.failure_count() + replicated.size();
   survey.notes = report.NoteLines();
   survey.buckets_without_null_versions = std::move(without_null);
   survey.took = RealClock().SteadyNow() - begin;
