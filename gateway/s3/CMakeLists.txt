@@ -84,7 +84,7 @@ if(BALLAST_GRPC)
          s3_request_log s3_traffic client gateway_protos s3_curl s3_oidc)
   # The stored configuration, and what it sends to webhooks.
   ballast_library(s3_configuration
-    SOURCES config_effects.cc config_watch.cc model/stored_config.cc notify/post_queue.cc
+    SOURCES config_effects.cc config_watch.cc model/stored_config.cc
             notify/webhook_probe.cc recent_log.cc
     DEPS s3_broker_settings s3_config_files s3_endpoint s3_ldap_core s3_vault s3_minio_config s3_openid_settings)
   target_compile_options(s3_configuration PRIVATE -O1)

@@ -80,6 +80,12 @@ absl::Status StoreConfiguredWebhook(Webhooks& webhooks, const Webhook& wanted) {
   return webhooks.Add(wanted, /*replace=*/true);
 }
 
+absl::Status PauseWebhook(Webhooks& webhooks, const std::string& name) {
+  ASSIGN_OR_RETURN(Webhook webhook, webhooks.Open(name));
+  if (std::exchange(webhook.paused, true)) return absl::OkStatus();
+  return webhooks.Add(webhook, /*replace=*/true);
+}
+
 absl::StatusOr<bool> HasUndeliveredEvents(client::Client& client, const std::string& webhook) {
   v1::GetEventBacklogRequest request;
   request.set_exact(true);
@@ -110,11 +116,14 @@ absl::Status SyncWebhooks(client::Client& client, const Stored& stored,
     const absl::StatusOr<Webhook> present = webhooks.Describe(name);
     if (present.ok() && !present->configured) continue;
     const std::string entry = kEventWebhook + (name == "_" ? "" : ":" + name);
-    if (present.ok() && !changed.contains(entry) &&
-        HasUndeliveredEvents(client, name).value_or(true)) {
-      problems.push_back(entry +
-                         " is no longer configured, but stays because it has undelivered "
-                         "events; see 'ballast webhook remove'");
+    if (present.ok() && HasUndeliveredEvents(client, name).value_or(true)) {
+      // A variable that is missing at one start does not stop the delivery.
+      const bool pauses = present->paused || changed.contains(entry);
+      if (pauses) RETURN_IF_ERROR(PauseWebhook(webhooks, name));
+      problems.push_back(absl::StrCat(
+          entry, " is no longer configured, but stays because it has undelivered events",
+          pauses ? ", which wait until it is configured again" : "",
+          "; 'ballast webhook remove --force' discards them"));
       continue;
     }
     const absl::Status removed = present.ok() ? webhooks.Remove(name) : present.status();

@@ -1,17 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/config_watch.h"
 
-#include "absl/algorithm/container.h"
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
 #include "client/public/client.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/config_effects.h"
+#include "gateway/s3/model/event_targets.h"
+#include "gateway/s3/notify/event_record.h"
+#include "gateway/s3/notify/read_events.h"
 #include "gateway/s3/observe/minio_audit.h"
 
 namespace ballast::s3::config {
 
-Watcher::Watcher(client::Client& client, const Process& process)
-    : client_(client), process_(process), cluster_id_(client.cluster().cluster_id()) {
+Watcher::Watcher(client::Client& client, const Process& process, Notifier& notifier,
+                 ReadEvents& events)
+    : client_(client),
+      process_(process),
+      notifier_(notifier),
+      events_(events),
+      cluster_id_(client.cluster().cluster_id()) {
   if (process.at_start.has_value()) restart_id_ = process.at_start->restart_id;
   TellListeners(process.at_start.value_or(Stored()));
   SetAuditTargets(process.at_start.value_or(Stored()));
@@ -70,37 +81,37 @@ void Watcher::TellListeners(const Stored& stored) {
 
 void Watcher::SetAuditTargets(const Stored& stored) {
   const Settings settings = Overlay(stored.settings, process_.variables);
-  AuditTargets targets;  // holds the previous ones at the end, and stops them without the lock
+  std::map<std::string, Webhook> webhooks;
   for (const auto& [entry, values] : settings) {
     if (!IsEntryOf(entry, kAuditWebhook) || !IsInUse(settings, entry)) continue;
     const absl::StatusOr<Webhook> webhook = WebhookOf(settings, entry, stored.authorities);
     if (webhook.ok()) {
-      targets.emplace_back(*webhook, nullptr);
+      webhooks[AuditTargetOf(webhook->name)] = *webhook;
     } else {
       LogError("config.not_applied", {{"error", webhook.status().message()}});
     }
   }
   const absl::MutexLock lock(&mu_);
   if (stored.generation != 0 && stored.generation < generation_) return;
-  for (auto& target : targets) {
-    const std::string& name = target.first.name;
-    // A corrected address gets the entries that wait.
-    const auto same = absl::c_find_if(audit_, [&](auto& one) { return one.first.name == name; });
-    target.second = same != audit_.end()
-                        ? same->second
-                        : std::make_shared<PostQueue>("audit_webhook", name, nullptr);
-    target.second->SetReceiver([webhook = target.first] { return webhook; });
-  }
-  audit_.swap(targets);
+  audit_.clear();
+  for (const auto& [target, webhook] : webhooks) audit_.push_back(target);
+  notifier_.SetAuditWebhooks(std::move(webhooks));
   audits_ = !audit_.empty();
   generation_ = stored.generation;
 }
 
 void Watcher::OnRequest(const RequestRecord& record) {
   if (!audits_ || record.operation == "Health") return;
-  const std::string entry = MinioAuditEntry(record, cluster_id_);
-  const absl::ReaderMutexLock lock(&mu_);
-  for (const auto& target : std::as_const(audit_)) target.second->Push(entry);
+  std::vector<std::string> targets;
+  {
+    const absl::ReaderMutexLock lock(&mu_);
+    targets = audit_;
+  }
+  for (std::string& entry : MinioAuditEntries(record, cluster_id_)) {
+    const v1::Event event =
+        AuditEvent(std::move(entry), absl::StrCat("request ", record.id), record.begun);
+    for (const std::string& target : targets) events_.Push(target, event);
+  }
 }
 
 }  // namespace ballast::s3::config

@@ -8,15 +8,19 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "client/public/cancellation.h"
 #include "common/env/periodic_job.h"
 #include "gateway/s3/config_process.h"
-#include "gateway/s3/notify/post_queue.h"
 #include "gateway/s3/observe/request_record.h"
+
+namespace ballast::s3 {
+class Notifier;
+class ReadEvents;
+}  // namespace ballast::s3
 
 namespace ballast::s3::config {
 
@@ -25,7 +29,7 @@ namespace ballast::s3::config {
 // stay in force. Thread-safe. The arguments outlive it.
 class Watcher final : public RequestObserver {
  public:
-  Watcher(client::Client& client, const Process& process);
+  Watcher(client::Client& client, const Process& process, Notifier& notifier, ReadEvents& events);
   ~Watcher() override;
 
   // Applies the current record. That also happens every second.
@@ -43,17 +47,17 @@ class Watcher final : public RequestObserver {
   void OnRequest(const RequestRecord& record) override;
 
  private:
-  using AuditTargets = std::vector<std::pair<Webhook, std::shared_ptr<PostQueue>>>;
-
   void SetAuditTargets(const Stored& stored);
   void TellListeners(const Stored& stored);
 
   client::Client& client_;
   const Process& process_;
+  Notifier& notifier_;
+  ReadEvents& events_;
   const std::string cluster_id_;
   client::Cancellation stop_;
   absl::Mutex mu_;
-  AuditTargets audit_ ABSL_GUARDED_BY(mu_);
+  std::vector<std::string> audit_ ABSL_GUARDED_BY(mu_);         // the targets
   std::optional<std::string> restart_id_ ABSL_GUARDED_BY(mu_);  // the last one seen
   std::atomic<uint64_t> generation_ = 0;                        // that `audit_` is from
   std::atomic<bool> audits_ = false;                            // !audit_.empty()

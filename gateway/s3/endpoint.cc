@@ -110,12 +110,13 @@ struct Endpoint::State {
         migration(client),
         buckets(client),
         notifier(client, options.region),
-        read_events(client, notifier.brokers()),
+        read_events(client, notifier),
         router(options, client, buckets),
         lifecycle(client, buckets, options.lifecycle_interval) {
     router.AddObserver(traffic);
     if (options.process != nullptr) {
-      configuration = std::make_unique<config::Watcher>(client, *options.process);
+      configuration =
+          std::make_unique<config::Watcher>(client, *options.process, notifier, read_events);
       router.AddObserver(*configuration);
       ldap_settings = configuration->Subscribe(
           [this](const config::Settings& settings, const std::string& authorities) {

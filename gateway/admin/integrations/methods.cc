@@ -85,7 +85,7 @@ absl::Status CheckNothingIsLost(Call& call, const config::Settings& before,
   if (entry == config::kLdap) return was_in_use ? CheckNoDirectoryKeys(call) : absl::OkStatus();
   ASSIGN_OR_RETURN(const api::Webhook use, ReadTargetUse(call, entry));
   if (use.buckets().empty() && use.backlog_events() == 0) return absl::OkStatus();
-  const char* effect = "; --force overrides this, and can discard events";
+  const char* effect = "; --force overrides this";
   if (!use.buckets().empty() && s3::IsBrokerTarget(use.name())) {
     effect =
         after.settings.contains(entry)
@@ -200,8 +200,8 @@ absl::Status PlanRemoval(Call& call, const std::string& entry, bool force, confi
   return force ? absl::OkStatus() : CheckNothingIsLost(call, before, stored, entry);
 }
 
-// Removes the rules and events of a broker whose entry is gone. False if it had neither.
-absl::StatusOr<bool> RetireBroker(Call& call, const std::string& entry,
+// Removes the rules and events of a broker whose entry is gone, or such a webhook. False if it had neither.
+absl::StatusOr<bool> RetireTarget(Call& call, const std::string& entry,
                                   api::RemoveIntegrationResponse& response) {
   ASSIGN_OR_RETURN(const api::Webhook use, ReadTargetUse(call, entry));
   api::RemoveWebhookRequest request;
@@ -210,7 +210,7 @@ absl::StatusOr<bool> RetireBroker(Call& call, const std::string& entry,
   const auto removed = switchover::CallHere<api::RemoveWebhookResponse>(call, request);
   if (absl::IsNotFound(removed.status())) return false;
   RETURN_IF_ERROR(removed.status());
-  if (!use.buckets().empty())
+  if (!use.buckets().empty() && s3::IsBrokerTarget(request.name()))
     response.add_warnings("removed its rules from: " + absl::StrJoin(use.buckets(), ", "));
   if (removed->discarded_events() > 0)
     response.add_warnings(absl::StrCat(removed->discarded_events(), " event(s) discarded"));
@@ -220,18 +220,20 @@ absl::StatusOr<bool> RetireBroker(Call& call, const std::string& entry,
 absl::StatusOr<api::RemoveIntegrationResponse> RemoveIntegration(
     Call& call, const api::RemoveIntegrationRequest& request) {
   ASSIGN_OR_RETURN(const std::string entry, PermittedEntry(call, request.entry()));
-  // The events of a webhook are discarded with its record.
-  const bool retires = request.force() && s3::IsBrokerTarget(s3::EventTargetOfEntry(entry));
   const absl::Status erased = config::Change(
       call.client, config::IfUnreadable::kFail,
       [&](config::Stored& stored) { return PlanRemoval(call, entry, request.force(), stored); });
+  // Without an entry, a webhook of that name is one of 'ballast webhook add'.
+  const std::string target = s3::EventTargetOfEntry(entry);
+  const bool retires =
+      request.force() && (s3::IsBrokerTarget(target) || (!target.empty() && erased.ok()));
   if (!retires || !absl::IsNotFound(erased)) RETURN_IF_ERROR(erased);
   api::RemoveIntegrationResponse response;
   response.set_removed(entry);
   if (entry == config::kLdap)
     response.add_warnings("its users cannot log in or use their keys until it is added again");
   if (retires) {
-    const absl::StatusOr<bool> was_used = RetireBroker(call, entry, response);
+    const absl::StatusOr<bool> was_used = RetireTarget(call, entry, response);
     if (!was_used.ok()) {
       return absl::Status(was_used.status().code(),
                           absl::StrCat(entry, " is removed, but rules or events remain (",

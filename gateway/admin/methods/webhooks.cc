@@ -216,6 +216,12 @@ absl::StatusOr<api::ListWebhooksResponse> ListWebhooks(Call& call,
     *response.add_webhooks() = ListedTarget(name, uses[name], read->origin, read->aws_format);
   }
   ListBrokers(call, uses, response);
+  for (const auto& [name, use] : uses) {
+    if (!s3::IsAuditTarget(name)) continue;
+    api::Webhook& listed = *response.add_webhooks() = use.backlog;
+    listed.set_name(name);
+    listed.set_format("minio");
+  }
   return response;
 }
 
@@ -225,6 +231,7 @@ absl::StatusOr<api::RemoveWebhookResponse> RemoveWebhook(Call& call,
   ASSIGN_OR_RETURN(auto uses, FindWebhookUses(call));
   const bool is_broker = s3::IsBrokerTarget(name);
   if (is_broker) RETURN_IF_ERROR(CheckBrokerRemovable(call, name, uses.contains(name)));
+  const bool is_audit = s3::IsAuditTarget(name) && uses.contains(name);  // only its backlog
   const WebhookUse& use = uses[name];
   const uint64_t events = use.backlog.backlog_events();
   if (!request.force() && (!use.buckets.empty() || events > 0)) {
@@ -233,8 +240,9 @@ absl::StatusOr<api::RemoveWebhookResponse> RemoveWebhook(Call& call,
         use.buckets.empty() ? "no bucket" : absl::StrJoin(use.buckets, ", "), "; --force removes ",
         is_broker ? "its rules" : "it", " and discards its events"));
   }
-  const absl::Status removed =
-      is_broker ? UnsubscribeBroker(call, name, use) : s3::Webhooks(call.client).Remove(name);
+  const absl::Status removed = is_audit    ? absl::OkStatus()
+                               : is_broker ? UnsubscribeBroker(call, name, use)
+                                           : s3::Webhooks(call.client).Remove(name);
   // With its reason, the error would be printed as that of a missing object.
   if (absl::IsNotFound(removed)) return absl::NotFoundError(removed.message());
   // On a full metadata disk, rules may change only after the events have freed their space.

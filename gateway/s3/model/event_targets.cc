@@ -17,6 +17,7 @@ namespace {
 using KindAndId = std::pair<absl::string_view, absl::string_view>;
 
 constexpr absl::string_view kReadQueuePrefix = "reads:";
+constexpr absl::string_view kAuditTargetPrefix = "audit:";
 
 KindAndId SplitEventTarget(absl::string_view target) {
   if (!absl::StrContains(target, ':')) return {"webhook", target};
@@ -36,6 +37,14 @@ bool IsBrokerTarget(absl::string_view target) {
   return absl::StartsWith(target, "kafka:") || absl::StartsWith(target, "amqp:");
 }
 
+bool IsAuditTarget(absl::string_view target) {
+  return absl::StartsWith(target, kAuditTargetPrefix);
+}
+
+std::string AuditTargetOf(absl::string_view webhook) {
+  return absl::StrCat(kAuditTargetPrefix, webhook);
+}
+
 std::string DescribeEventTarget(absl::string_view target) {
   return absl::StrCat(IsBrokerTarget(target) ? "broker '" : "webhook '", target, "'");
 }
@@ -48,7 +57,9 @@ std::string EventTargetOfEntry(absl::string_view entry) {
 
 std::string EntryOfEventTarget(absl::string_view target) {
   const auto [kind, id] = SplitEventTarget(target);
-  return id == "_" ? absl::StrCat("notify_", kind) : absl::StrCat("notify_", kind, ":", id);
+  const std::string subsystem =
+      IsAuditTarget(target) ? "audit_webhook" : absl::StrCat("notify_", kind);
+  return id == "_" ? subsystem : absl::StrCat(subsystem, ":", id);
 }
 
 std::string EventTargetArn(absl::string_view target, absl::string_view region) {

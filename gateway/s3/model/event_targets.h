@@ -7,11 +7,14 @@
 #include "absl/strings/string_view.h"
 
 // The names of what receives events (docs/internals/formats/event_queue.md#names). A target is "NAME" for a webhook,
-// and "kafka:ID" or "amqp:ID" for a broker. Its changes wait in the queue of that name. Pure.
+// "kafka:ID" or "amqp:ID" for a broker, and "audit:NAME" for an audit webhook. Its changes or entries wait in the
+// queue of that name. Pure.
 
 namespace ballast::s3 {
 
 bool IsBrokerTarget(absl::string_view target);
+bool IsAuditTarget(absl::string_view target);
+std::string AuditTargetOf(absl::string_view webhook);
 // Such as "webhook 'a'" or "broker 'kafka:a'".
 std::string DescribeEventTarget(absl::string_view target);
 

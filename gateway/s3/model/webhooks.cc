@@ -25,6 +25,7 @@ absl::Status Webhooks::Add(const Webhook& webhook, bool replace) {
                        {"certificates", webhook.certificates}},
                       absl::StrCat(webhook.url, "\n", webhook.token)};
   if (webhook.configured) record.fields["source"] = "configuration";
+  if (webhook.paused) record.fields["state"] = "paused";
   return records_.Store(webhook.name, record, replace ? std::nullopt : std::optional<uint64_t>(0));
 }
 
@@ -37,7 +38,8 @@ absl::StatusOr<Webhook> Webhooks::Read(const std::string& name, bool with_secret
                  .certificates = record.fields["certificates"],
                  .url = lines.first,
                  .token = lines.second,
-                 .configured = record.fields.contains("source")};
+                 .configured = record.fields.contains("source"),
+                 .paused = record.fields.contains("state")};
 }
 
 }  // namespace ballast::s3

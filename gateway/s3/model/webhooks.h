@@ -23,6 +23,7 @@ struct Webhook {
   // It belongs to the stored configuration or to variables, and also trusts the system's authorities.
   bool configured = false;
   bool bare_token = false;  // is sent without "Bearer"; not stored
+  bool paused = false;      // it is no longer configured, and only keeps its undelivered events
 
   bool operator==(const Webhook&) const = default;
 };

@@ -22,6 +22,7 @@
 namespace ballast::s3 {
 namespace {
 
+constexpr auto kAuditEventType = static_cast<v1::EventType>(31);
 constexpr uint64_t kAboveUnixNanoseconds = uint64_t{1} << 62;
 
 // MinIO spells them as Go spells headers: "X-Amz-Meta-Camera".
@@ -123,8 +124,21 @@ std::string EventBody(const v1::Event& event, absl::string_view region, bool aws
 }
 
 std::string EventBodyFor(const Webhook& webhook, const v1::Event& event, absl::string_view region) {
+  if (event.type() == kAuditEventType && !event.metadata().empty())
+    return event.metadata(0).value();
   return FormatEvent(event, region, webhook.aws_format, /*with_metadata=*/!webhook.aws_format,
                      webhook.configured ? kAboveUnixNanoseconds : 0);
+}
+
+v1::Event AuditEvent(std::string entry, std::string request_id, absl::Time time) {
+  v1::Event event;
+  event.set_type(kAuditEventType);
+  event.set_key(std::move(request_id));
+  event.set_unix_ms(absl::ToUnixMillis(time));
+  v1::UserMetadata& content = *event.add_metadata();
+  content.set_name("x-amz-meta-entry");
+  content.set_value(std::move(entry));
+  return event;
 }
 
 std::string BrokerEventBody(const v1::Event& event, absl::string_view region) {

@@ -25,6 +25,10 @@ constexpr int kBusyPolls = 100;  // after each delivery
 // If more retries fail in one round, the receiver is taken to be down.
 constexpr size_t kIsolatedFailuresMax = 64;
 
+absl::Status PausedWebhookError() {
+  return absl::FailedPreconditionError("it is disabled or no longer configured");
+}
+
 }  // namespace
 
 Notifier::Notifier(client::Client& client, std::string region)
@@ -41,6 +45,21 @@ Notifier::~Notifier() {
   stop_.Cancel();
   job_.Stop();
   for (auto& [id, worker] : workers_) worker.thread.join();
+}
+
+void Notifier::SetAuditWebhooks(std::map<std::string, Webhook> webhooks) {
+  const absl::MutexLock lock(&mu_);
+  audit_webhooks_ = std::move(webhooks);
+}
+
+absl::StatusOr<Webhook> Notifier::OpenWebhook(const std::string& target) {
+  if (IsAuditTarget(target)) {
+    const absl::MutexLock lock(&mu_);
+    if (audit_webhooks_.contains(target)) return audit_webhooks_.at(target);
+  } else if (auto webhook = webhooks_.Open(target); !webhook.ok() || !webhook->paused) {
+    return webhook;
+  }
+  return PausedWebhookError();
 }
 
 JobResult Notifier::Poll() {
@@ -95,7 +114,8 @@ absl::Status Notifier::StartWorker(GroupId group, const std::string& queue, Lane
     worker.thread = std::thread([this, &worker, group, fetch] {
       const std::string target = TargetOfQueue(fetch.target());
       // A kind of a later release is left to its endpoints.
-      if (IsEventTargetName(target)) DeliverToWebhook(group, fetch);
+      if (IsEventTargetName(target) || (IsAuditTarget(target) && OpenWebhook(target).ok()))
+        DeliverToWebhook(group, fetch);
       if (IsBrokerTarget(target) && DeliverToBroker(client_, brokers_, group, fetch, stop_))
         delivered_ = true;
       worker.done = true;
@@ -119,8 +139,9 @@ void Notifier::DeliverToWebhook(GroupId group, const v1::FetchEventsRequest& fet
     DeliveryRound round({fetched->events().begin(), fetched->events().end()},
                         fetched->records_failures());
     if (retries) round.StartAt(MakeSeed());
-    const absl::StatusOr<Webhook> webhook = webhooks_.Open(target);
+    const absl::StatusOr<Webhook> webhook = OpenWebhook(target);
     absl::Status status = webhook.status();
+    if (status == PausedWebhookError()) return;
     std::vector<const v1::Event*> finished;
     if (webhook.ok()) {
       status = sender.Send(*webhook, region_, round, stop_);

@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
 #include "client/client_parts.h"
 #include "common/env/periodic_job.h"
 #include "gateway/s3/model/webhooks.h"
@@ -31,6 +33,13 @@ class Notifier {
   ~Notifier();
 
   BrokerPool& brokers() { return brokers_; }
+  const std::string& region() const { return region_; }
+
+  // Replaces those that this endpoint delivers to, by their targets.
+  void SetAuditWebhooks(std::map<std::string, Webhook> webhooks);
+  // The receiver of a target that is not a broker. OBJECT_NOT_FOUND if its events are to be discarded, and
+  // FAILED_PRECONDITION if they wait until it is configured.
+  absl::StatusOr<Webhook> OpenWebhook(const std::string& target);
 
  private:
   using Lane = v1::FetchEventsRequest::Lane;
@@ -52,6 +61,8 @@ class Notifier {
   const uint64_t caller_;
   Webhooks webhooks_;
   BrokerPool brokers_;
+  absl::Mutex mu_;
+  std::map<std::string, Webhook> audit_webhooks_ ABSL_GUARDED_BY(mu_);
   client::Cancellation stop_;
   std::atomic<bool> delivered_{false};  // since the last poll
   std::map<WorkerId, Worker> workers_;  // of the polling thread

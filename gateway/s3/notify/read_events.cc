@@ -67,7 +67,7 @@ absl::Status StoreReadEvents(client::Client& client, const std::string& target,
   for (const GroupId group : groups) {
     if (events.empty()) break;
     v1::AddEventsRequest request;
-    request.set_target(ReadQueueOf(target));
+    request.set_target(IsAuditTarget(target) ? target : ReadQueueOf(target));
     for (const v1::Event* event : NumberEvents(events)) *request.add_events() = *event;
     const auto response = client.metadata().Ask<v1::AddEventsResponse>(
         client::Target(group), request, EventCallControl(nullptr));
@@ -95,23 +95,23 @@ void ReadEvents::OnAccess(const Call& call, absl::string_view operation) {
     if (absl::StartsWith(call.name.key, rule.prefix()) &&
         absl::EndsWith(call.name.key, rule.suffix()) && notified.insert(rule.target()).second) {
       event.set_subscription_id(rule.id());
-      Push(rule.target(), event, call.options.region);
+      Push(rule.target(), event);
     }
   }
 }
 
-ReadQueue::Sink ReadEvents::DeliveryTo(const std::string& target, const std::string& region) {
+ReadQueue::Sink ReadEvents::DeliveryTo(const std::string& target) {
   if (IsBrokerTarget(target)) {
     return [this, target](std::vector<v1::Event>& events, client::Cancellation& stop) {
       BrokerRound round(NumberEvents(events));
-      pool_.Publish(target, round, RealClock().SteadyNow(), stop);
+      notifier_.brokers().Publish(target, round, RealClock().SteadyNow(), stop);
       EraseEvents(round.delivered(), events);
       return absl::Status(round.error());
     };
   }
-  return [this, target, region, sender = std::make_shared<WebhookSender>()](
+  return [this, target, sender = std::make_shared<WebhookSender>()](
              std::vector<v1::Event>& events, client::Cancellation& stop) -> absl::Status {
-    const absl::StatusOr<Webhook> webhook = webhooks_.Open(target);
+    const absl::StatusOr<Webhook> webhook = notifier_.OpenWebhook(target);
     if (absl::IsNotFound(webhook.status())) events.clear();
     RETURN_IF_ERROR(webhook.status());
     // Under different keys, the reads of one object are posted concurrently.
@@ -122,7 +122,7 @@ ReadQueue::Sink ReadEvents::DeliveryTo(const std::string& target, const std::str
     }
     DeliveryRound round(std::move(posts));
     const auto body_of = [&](const v1::Event& post) {
-      return EventBodyFor(*webhook, events[post.sequence()], region);
+      return EventBodyFor(*webhook, events[post.sequence()], notifier_.region());
     };
     absl::Status status = sender->SendBodies(*webhook, body_of, round, stop);
     EraseEvents(round.delivered(), events);
@@ -130,9 +130,8 @@ ReadQueue::Sink ReadEvents::DeliveryTo(const std::string& target, const std::str
   };
 }
 
-void ReadEvents::Push(const std::string& target, const v1::Event& event,
-                      const std::string& region) {
-  constexpr size_t kQueuesKept = 4 * Webhooks::kCountMax;  // more than there can be targets
+void ReadEvents::Push(const std::string& target, const v1::Event& event) {
+  constexpr size_t kQueuesKept = 5 * Webhooks::kCountMax;  // more than there can be targets
   std::shared_ptr<ReadQueue> queue;
   std::map<std::string, std::shared_ptr<ReadQueue>> retired;  // they end without the lock
   try {
@@ -144,7 +143,7 @@ void ReadEvents::Push(const std::string& target, const v1::Event& event,
       };
       queues_.emplace(target,
                       std::make_shared<ReadQueue>(target, ProcessMemoryBudget().queue_bytes / 4,
-                                                  DeliveryTo(target, region), store));
+                                                  DeliveryTo(target), store));
     }
     queue = queues_.at(target);
   } catch (const std::system_error&) {  // out of threads

@@ -18,7 +18,7 @@
 
 namespace ballast::s3 {
 
-// One endpoint's events of reads for one target. One job delivers them from memory. Another moves those that fail
+// One endpoint's events of reads, or audit entries, for one target. One job delivers them from memory. Another moves those that fail
 // or wait to the durable queue, so a target that hangs holds only one batch. Events are dropped, and that is logged,
 // only if the memory is full and the masters take none. Thread-safe.
 class ReadQueue {

@@ -11,6 +11,7 @@ namespace ballast::s3 {
 namespace {
 
 constexpr size_t kAuditTextBytesMax = 2048;
+constexpr size_t kAuditListBytesMax = size_t{64} << 10;  // an event has less than 128 KiB
 constexpr std::pair<absl::string_view, absl::string_view> kMinioOperationNames[] = {
     {"CreateBucket", "PutBucket"},
     {"CreateMultipartUpload", "NewMultipartUpload"},
@@ -31,6 +32,10 @@ void AddAuditText(nlohmann::json& object, const char* name, absl::string_view te
   if (!text.empty()) object[name] = std::string(text.substr(0, kAuditTextBytesMax));
 }
 
+std::string AuditText(const nlohmann::json& value) {
+  return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
 }  // namespace
 
 std::string MinioOperationName(absl::string_view operation) {
@@ -44,7 +49,8 @@ std::string HostOfPeer(absl::string_view peer) {
   return std::string(peer.substr(0, peer.rfind(':')));
 }
 
-std::string MinioAuditEntry(const RequestRecord& record, const std::string& deployment_id) {
+std::vector<std::string> MinioAuditEntries(const RequestRecord& record,
+                                           const std::string& deployment_id) {
   nlohmann::json entry = {
       {"version", "1"},
       {"deploymentid", deployment_id},
@@ -62,11 +68,6 @@ std::string MinioAuditEntry(const RequestRecord& record, const std::string& depl
           {"timeToResponseInNS", absl::StrCat(elapsed_ns)}};
   AddAuditText(call, "bucket", record.bucket);
   AddAuditText(call, "object", record.key);
-  for (const EntryOutcome& outcome : record.entries) {
-    nlohmann::json& object = call["objects"].emplace_back(nlohmann::json::object());
-    AddAuditText(object, "objectName", outcome.key);
-    AddAuditText(object, "versionId", outcome.version_id);
-  }
   AddAuditText(entry, "remotehost", HostOfPeer(record.peer));
   AddAuditText(entry, "requestID", record.id);
   AddAuditText(entry, "userAgent", record.user_agent);
@@ -79,7 +80,21 @@ std::string MinioAuditEntry(const RequestRecord& record, const std::string& depl
     AddAuditText(entry["requestQuery"], "versionId", record.version_id);
   if (!record.detail.empty()) AddAuditText(entry["tags"], "detail", record.detail);
   if (!record.admin_method.empty()) AddAuditText(entry["tags"], "adminMethod", record.admin_method);
-  return entry.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  std::vector<std::string> entries;
+  size_t listed_bytes = 0;
+  for (const EntryOutcome& outcome : record.entries) {
+    if (listed_bytes > kAuditListBytesMax) {
+      entries.push_back(AuditText(entry));
+      call.erase("objects");
+      listed_bytes = 0;
+    }
+    nlohmann::json& object = call["objects"].emplace_back(nlohmann::json::object());
+    AddAuditText(object, "objectName", outcome.key);
+    AddAuditText(object, "versionId", outcome.version_id);
+    listed_bytes += AuditText(object).size();
+  }
+  entries.push_back(AuditText(entry));
+  return entries;
 }
 
 }  // namespace ballast::s3

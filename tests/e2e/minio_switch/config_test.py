@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import time
 import unittest
+from pathlib import Path
 
 from admin_case import HttpCaller
 from cluster_case import CALL_SECONDS, poll_until
@@ -104,6 +105,30 @@ class ConfigTest(ConfigCase):
         self.run_ballastd(*self.command)
         self.assert_in_force()
 
+    def test_undelivered_entries_and_events_outlast_a_restart_and_a_disabled_webhook(self):
+        self.run_ballastd(*self.command)
+        self.audit.respond_with(503)
+        self.events.respond_with(503)
+        self.configure()
+        s3 = self.client()
+        requests = [s3.put_object(Bucket="files", Key=key) for key in "abcde"]
+        names = [f"{number}{'k' * 200}" for number in range(1000)]
+        requests.append(s3.delete_objects(Bucket="files", Delete={"Objects": [{"Key": name} for name in names]}))
+        self.admin("ChangeConfig", set_lines="notify_webhook:hook enable=off")
+        self.stop()
+        self.events.respond_with(200)
+        self.run_ballastd(*self.command)
+        self.assertEqual(self.webhooks(), ["hook", "audit:siem"])
+        self.audit.respond_with(200)
+        ids = {one["ResponseMetadata"]["RequestId"] for one in requests}
+        self.wait_until(lambda: self.webhooks() == ["hook"], "the delivery of the entries")
+        self.assertLessEqual(ids, {one.get("requestID") for one in self.audit.bodies})
+        self.assertEqual({entry["objectName"] for one in self.audit.bodies for entry in one["api"].get("objects", [])},
+                         set(names))
+        self.assertEqual(self.events.bodies, [])
+        self.admin("ChangeConfig", set_lines="notify_webhook:hook enable=on")
+        self.assertCountEqual([key for _, key in self.events.summary(5)], "abcde")
+
     def test_bad_input_and_missing_rights_change_nothing(self):
         self.run_ballastd(*self.command, MINIO_CONFIG_ENV_FILE="variables", MINIO_IDENTITY_OPENID_CLIENT_ID="web",
                           MINIO_IDENTITY_OPENID_CONFIG_URL=f"{self.url}/discovery")
@@ -165,6 +190,13 @@ class ConfigTest(ConfigCase):
         self.assertEqual((self.webhooks(), self.allows("https://other.test")), (["half"], False))
         self.admin("ChangeConfig", all_lines=self.lines[2])
         self.assertEqual(self.webhooks(), ["hook"])
+
+    def test_a_conversion_does_not_end_a_replication_unasked(self):
+        self.call("tar", "--no-same-owner", "-xf", Path(__file__).parent / "fixtures/replicated.tar.xz")
+        command = self.server("replicated")
+        self.assertIn("files: its replication", self.call(BALLASTD, *command, status=1))
+        self.run_ballastd(*command, "--skip-unconvertible")
+        self.assertEqual(self.client().get_object(Bucket="files", Key="plain")["Body"].read(), b"content\n")
 
     def test_a_conversion_that_is_given_up_keeps_the_settings(self):
         self.unpack("closed")
