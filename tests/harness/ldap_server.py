@@ -21,12 +21,13 @@ PEOPLE, GROUPS, MANAGER, LOOKUP = (f"{rdn},{SUFFIX}" for rdn in ("ou=people", "o
 PASSWORD = "password-of-a-user"
 LOOKUP_PASSWORD = "password-of-the-lookup-account"
 
-# Like Active Directory, it has userAccountControl, and accepts a DN with an empty password as anonymous.
+# Like Active Directory, it has userAccountControl and objectGUID, and accepts a DN with an empty password as anonymous.
 CONFIGURATION = """include {root}/etc/ldap/schema/core.schema
 include {root}/etc/ldap/schema/cosine.schema
 include {root}/etc/ldap/schema/inetorgperson.schema
 include {root}/etc/ldap/schema/nis.schema
 attributetype ( 1.2.840.113556.1.4.8 NAME 'userAccountControl' SYNTAX 1.3.6.1.4.1.1466.115.121.1.27 )
+attributetype ( 1.2.840.113556.1.4.2 NAME 'objectGUID' SYNTAX 1.3.6.1.4.1.1466.115.121.1.40 )
 allow bind_anon_dn
 modulepath {root}/usr/lib/ldap
 moduleload back_mdb.so

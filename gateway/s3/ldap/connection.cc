@@ -177,8 +177,8 @@ absl::StatusOr<std::vector<Entry>> Connection::Find(Search search) {
     Entry& entry = entries.emplace_back(Entry{TakeText(ldap_get_dn(handle, found))});
     for (const std::string& name : search.attributes) {
       berval** const values = ldap_get_values_len(handle, found, name.c_str());
-      if (values != nullptr && values[0] != nullptr)
-        entry.values[name].assign(values[0]->bv_val, values[0]->bv_len);
+      for (berval** value = values; value != nullptr && *value != nullptr; ++value)
+        entry.values.emplace(name, std::string((*value)->bv_val, (*value)->bv_len));
       ldap_value_free_len(values);
     }
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/ldap/entry.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
@@ -24,15 +25,17 @@ struct NameTerm {
   absl::string_view prefix, suffix;
 };
 
-NameTerm FirstNameTerm(absl::string_view filter) {
+std::vector<NameTerm> NameTermsOf(absl::string_view filter) {
+  std::vector<NameTerm> terms;
   for (const absl::string_view term : absl::StrSplit(filter, absl::ByAnyChar("()"))) {
     const size_t equals = term.find('=');
     const size_t name = term.find("%s");
     if (name == absl::string_view::npos || equals > name) continue;
-    return {absl::AsciiStrToLower(term.substr(0, term.find_first_of(":~<>="))),
-            term.substr(equals + 1, name - equals - 1), term.substr(name + 2)};
+    std::string attribute = absl::AsciiStrToLower(term.substr(0, term.find_first_of(":~<>=")));
+    if (attribute.empty()) continue;
+    terms.push_back({attribute, term.substr(equals + 1, name - equals - 1), term.substr(name + 2)});
   }
-  return {};
+  return terms;
 }
 
 std::string EscapeFilterValue(absl::string_view value) {
@@ -43,10 +46,21 @@ std::string EscapeFilterValue(absl::string_view value) {
                                      {absl::string_view("\0", 1), "\\00"}});
 }
 
-std::string AttributeOf(const Entry& entry, const std::string& name) {
-  const auto found = entry.values.find(name);
-  return found == entry.values.end() ? "" : found->second;
+std::vector<std::string> ValuesOf(const Entry& entry, const std::string& name) {
+  std::vector<std::string> values;
+  for (auto [next, end] = entry.values.equal_range(name); next != end; ++next)
+    values.push_back(next->second);
+  return values;
 }
+
+std::string AttributeOf(const Entry& entry, const std::string& name) {
+  const std::vector<std::string> values = ValuesOf(entry, name);
+  return values.empty() ? "" : values.front();
+}
+
+// Active Directory Lightweight Directory Services has these in place of userAccountControl.
+constexpr char kLdsDisabled[] = "msds-useraccountdisabled";
+constexpr char kLdsComputedState[] = "msds-user-account-control-computed";
 
 constexpr char kAnyEntry[] = "(objectClass=*)";
 
@@ -98,30 +112,36 @@ std::string FilterForAnyName(absl::string_view filter) {
   // Not every matching rule takes a wildcard, so a comparison with %s alone becomes a test for presence.
   std::vector<std::string> parts = absl::StrSplit(filter, '(');
   for (std::string& part : parts) {
-    const NameTerm term = FirstNameTerm(part);
-    if (term.attribute.empty()) continue;
-    if (term.prefix.empty() && term.suffix.empty())
-      part.replace(0, part.find(')'), term.attribute + "=*");
+    const std::vector<NameTerm> terms = NameTermsOf(part);
+    if (!terms.empty() && terms[0].prefix.empty() && terms[0].suffix.empty())
+      part.replace(0, part.find(')'), terms[0].attribute + "=*");
   }
   return absl::StrReplaceAll(absl::StrJoin(parts, "("),
                              {{"*%s*", "*"}, {"*%s", "*"}, {"%s*", "*"}, {"%s", "*"}});
 }
 
 std::vector<std::string> UserAttributes(absl::string_view filter) {
-  std::vector<std::string> names = {"objectguid",      "entryuuid",           "nsuniqueid",
-                                    "createtimestamp", "useraccountcontrol",  "accountexpires",
-                                    "nsaccountlock",   "pwdaccountlockedtime"};
-  if (const NameTerm term = FirstNameTerm(filter); !term.attribute.empty())
-    names.push_back(term.attribute);
+  std::vector<std::string> names = {
+      "objectguid",         "entryuuid",      "nsuniqueid",     "createtimestamp",
+      "useraccountcontrol", "accountexpires", "nsaccountlock",  "pwdaccountlockedtime",
+      "objectclass",        kLdsDisabled,     kLdsComputedState};
+  for (const NameTerm& term : NameTermsOf(filter)) {
+    if (!absl::c_linear_search(names, term.attribute)) names.push_back(term.attribute);
+  }
   return names;
 }
 
-std::string LoginNameOf(const Entry& entry, absl::string_view filter) {
-  const NameTerm term = FirstNameTerm(filter);
-  std::string name = AttributeOf(entry, term.attribute);
-  if (absl::StartsWithIgnoreCase(name, term.prefix)) name.erase(0, term.prefix.size());
-  if (absl::EndsWithIgnoreCase(name, term.suffix)) name.resize(name.size() - term.suffix.size());
-  return name;
+std::vector<std::string> LoginNamesOf(const Entry& entry, absl::string_view filter) {
+  std::vector<std::string> names;
+  for (const NameTerm& term : NameTermsOf(filter)) {
+    for (std::string& name : ValuesOf(entry, term.attribute)) {
+      if (absl::StartsWithIgnoreCase(name, term.prefix)) name.erase(0, term.prefix.size());
+      if (absl::EndsWithIgnoreCase(name, term.suffix))
+        name.resize(name.size() - term.suffix.size());
+      if (!name.empty() && !absl::c_linear_search(names, name)) names.push_back(name);
+    }
+  }
+  return names;
 }
 
 bool IsDisabled(const Entry& entry, absl::Time now) {
@@ -133,13 +153,26 @@ bool IsDisabled(const Entry& entry, absl::Time now) {
       number / kWindowsTicksPerSecond - kWindowsEpochSeconds < absl::ToUnixSeconds(now))
     return true;
   return absl::EqualsIgnoreCase(AttributeOf(entry, "nsaccountlock"), "true") ||
+         absl::EqualsIgnoreCase(AttributeOf(entry, kLdsDisabled), "true") ||
          absl::StartsWith(AttributeOf(entry, "pwdaccountlockedtime"), "00000101");
+}
+
+bool HidesAccountState(const Entry& entry) {
+  // Contacts and groups can match a filter too, and have no such attribute.
+  const std::vector<std::string> classes = ValuesOf(entry, "objectclass");
+  const bool is_user = classes.empty() || absl::c_any_of(classes, [](const std::string& name) {
+                         return absl::EqualsIgnoreCase(name, "user") ||
+                                absl::EqualsIgnoreCase(name, "inetOrgPerson");
+                       });
+  return is_user && entry.values.contains("objectguid") &&
+         !entry.values.contains("useraccountcontrol") && !entry.values.contains(kLdsDisabled) &&
+         !entry.values.contains(kLdsComputedState);
 }
 
 std::string IdOf(const Entry& entry) {
   // 389 Directory Server adds entryUUID to existing entries in an upgrade.
   for (const char* name : {"objectguid", "nsuniqueid", "entryuuid"}) {
-    if (entry.values.contains(name)) return absl::BytesToHexString(entry.values.at(name));
+    if (entry.values.contains(name)) return absl::BytesToHexString(AttributeOf(entry, name));
   }
   return "";
 }

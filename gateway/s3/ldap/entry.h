@@ -15,8 +15,7 @@ namespace ballast::s3::ldap {
 
 struct Entry {
   std::string dn;
-  std::map<std::string, std::string> values =
-      {};  // the first of each attribute, by lower-case name
+  std::multimap<std::string, std::string> values = {};  // by the lower-case name of the attribute
 };
 
 // Replaces %s and %d with escaped values.
@@ -29,11 +28,13 @@ std::string FilterIfDefined(absl::string_view filter);
 
 // Those that the following functions read, in lower case.
 std::vector<std::string> UserAttributes(absl::string_view filter);
-// From the first attribute that the filter compares with %s, so it does not depend on what the user
-// typed. Empty if that is unreadable.
-std::string LoginNameOf(const Entry& entry, absl::string_view filter);
+// The readable values of the attributes that the filter compares with %s, without the text around the %s,
+// in the filter's order. The filter need not accept them.
+std::vector<std::string> LoginNamesOf(const Entry& entry, absl::string_view filter);
 // A temporary lockout does not count, because anybody can cause one.
 bool IsDisabled(const Entry& entry, absl::Time now);
+// Whether it is a user of Active Directory, and lacks the attribute that would show it as disabled.
+bool HidesAccountState(const Entry& entry);
 // Empty or 0 if the entry does not tell.
 std::string IdOf(const Entry& entry);
 uint64_t CreatedUnixMs(const Entry& entry);

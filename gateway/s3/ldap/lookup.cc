@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -21,6 +22,9 @@ namespace {
 // The settings of each kind of search start with these.
 constexpr char kUserSearch[] = "user_dn_search";
 constexpr char kGroupSearch[] = "group_search";
+
+constexpr size_t kLoginNamesMax = 100;
+constexpr int kStateSampleUsers = 20;
 
 absl::Status SearchFailed(const absl::Status& status, const char* kind, const std::string& base) {
   const std::string text =
@@ -106,17 +110,41 @@ absl::StatusOr<std::vector<Entry>> Lookup::SearchUsers(const std::string& filter
                       .limit = limit});
 }
 
+absl::StatusOr<std::vector<std::string>> Lookup::NamesOf(const Entry& entry,
+                                                         const std::string& known) {
+  const std::vector<std::string> values = LoginNamesOf(entry, settings_.user_filter);
+  if (values.size() > kLoginNamesMax) {
+    return absl::ResourceExhaustedError(absl::StrCat("'", entry.dn, "' has over ", kLoginNamesMax,
+                                                     " login names; narrow user_dn_search_filter"));
+  }
+  std::vector<std::string> names;
+  for (const std::string& value : values) {
+    if (Fold(value) == known) {
+      names.insert(names.begin(), value);
+      continue;
+    }
+    // Users can often edit their own mail, and must not take another's name and groups with it.
+    ASSIGN_OR_RETURN(const auto holders, SearchUsers(FillFilter(settings_.user_filter, value), 2));
+    if (holders.size() == 1 && DnKey(holders[0].dn) == DnKey(entry.dn)) names.push_back(value);
+  }
+  return names;
+}
+
 absl::StatusOr<std::vector<std::string>> Lookup::GroupsOf(const Person& person) {
-  const Search search{.base = "",
-                      .filter = FillFilter(settings_.group_filter, person.username, person.dn)};
-  ASSIGN_OR_RETURN(const auto entries,
-                   SearchBases(*connection_, kGroupSearch, settings_.group_bases, search));
+  // A Deny must hold whichever name the user types.
+  std::set<std::string> filters = {FillFilter(settings_.group_filter, person.username, person.dn)};
+  for (const std::string& alias : person.aliases)
+    filters.insert(FillFilter(settings_.group_filter, alias, person.dn));
+  std::set<std::string> groups;
+  for (const std::string& filter : filters) {
+    ASSIGN_OR_RETURN(const auto entries,
+                     SearchBases(*connection_, kGroupSearch, settings_.group_bases,
+                                 {.base = "", .filter = filter}));
+    for (const Entry& entry : entries) groups.insert(entry.dn);
+  }
   // A misspelled attribute must not lift the Denies of groups.
-  if (entries.empty()) RETURN_IF_ERROR(CheckGroupFilterDefined());
-  std::vector<std::string> groups;
-  groups.reserve(entries.size());
-  for (const Entry& entry : entries) groups.push_back(entry.dn);
-  return groups;
+  if (groups.empty()) RETURN_IF_ERROR(CheckGroupFilterDefined());
+  return std::vector<std::string>(groups.begin(), groups.end());
 }
 
 absl::StatusOr<std::optional<std::string>> Lookup::FindDn(const std::string& name) {
@@ -146,9 +174,12 @@ absl::StatusOr<std::optional<Person>> Lookup::FindUserByDn(const std::string& dn
   if (!found.ok()) return SearchFailed(found.status(), kUserSearch, dn);
   if (found->empty() || IsDisabled(found->front(), RealClock().WallNow())) return std::nullopt;
   const Entry& entry = found->front();
-  Person person{entry.dn, LoginNameOf(entry, filter), {}, IdOf(entry), CreatedUnixMs(entry)};
+  if (HidesAccountState(entry)) dn_without_state_ = entry.dn;
+  const std::string known = Fold(absl::StripAsciiWhitespace(name));
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, NamesOf(entry, known));
+  Person person{entry.dn, names.empty() ? known : names[0], {}, IdOf(entry), CreatedUnixMs(entry)};
   person.inherits = settings_.accept_new_ids;
-  if (person.username.empty()) person.username = Fold(absl::StripAsciiWhitespace(name));
+  if (!names.empty()) person.aliases.assign(names.begin() + 1, names.end());
   ASSIGN_OR_RETURN(person.groups, GroupsOf(person));
   return person;
 }
@@ -225,6 +256,18 @@ absl::StatusOr<std::string> Lookup::CheckGroupFilter() {
   return absl::FailedPreconditionError(
       "group_search_filter matches no group for any user, although group_search_base_dn has groups "
       "with members");
+}
+
+absl::Status Lookup::CheckAccountStates() {
+  ASSIGN_OR_RETURN(const auto sample,
+                   SearchUsers(FilterForAnyName(settings_.user_filter), kStateSampleUsers));
+  const auto hidden = absl::c_find_if(sample, HidesAccountState);
+  if (hidden != sample.end()) dn_without_state_ = hidden->dn;
+  if (dn_without_state_.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "lookup_bind_dn cannot read userAccountControl of '", dn_without_state_,
+      "', so a disabled user would keep keys and sessions; let it read that attribute and "
+      "accountExpires"));
 }
 
 absl::Status Lookup::CheckAnyUser() {

@@ -19,7 +19,7 @@ struct Entry;
 // Searches the directory as the lookup account, over one connection. A user counts only if the entry
 // is below a base, matches the filter, and is not disabled. For one thread at a time.
 // Failure: UNAVAILABLE, or FAILED_PRECONDITION for what the server refuses. Both name the setting.
-// RESOURCE_EXHAUSTED for a user with more groups than the server lists.
+// RESOURCE_EXHAUSTED for a user with more groups than the server lists, or with over 100 login names.
 class Lookup {
  public:
   // `cancel` may be null, and outlives it.
@@ -29,7 +29,7 @@ class Lookup {
 
   // Nothing unless exactly one user has the login name.
   absl::StatusOr<std::optional<Person>> FindUser(const std::string& name);
-  // `name` is the last known login name, if any.
+  // `name` is the login name that was typed or last known, if any. It stays that while the entry has it.
   absl::StatusOr<std::optional<Person>> FindUserByDn(const std::string& dn,
                                                      const std::string& name = "");
   // The normalized DN of an entry below a base of groups.
@@ -44,6 +44,8 @@ class Lookup {
   absl::Status CheckBases();
   // That the filter matches somebody.
   absl::Status CheckAnyUser();
+  // That disabled users can be told from others, among a sample and all whom this object has found.
+  absl::Status CheckAccountStates();
   // Fails only if the filter for groups provably finds none for anybody. Returns what was verified.
   absl::StatusOr<std::string> CheckGroupFilter();
 
@@ -52,6 +54,8 @@ class Lookup {
 
   absl::Status BindLookupAccount();
   absl::StatusOr<std::vector<Entry>> SearchUsers(const std::string& filter, int limit);
+  // Those with which the user could log in. `known` comes first if the entry has it.
+  absl::StatusOr<std::vector<std::string>> NamesOf(const Entry& entry, const std::string& known);
   absl::StatusOr<std::vector<std::string>> GroupsOf(const Person& person);
   // Whether it matches anything below a base of groups. Nothing if the server refuses the search.
   absl::StatusOr<std::optional<bool>> MatchesInGroupBases(const std::string& filter);
@@ -60,6 +64,7 @@ class Lookup {
   const Settings settings_;
   const std::unique_ptr<Connection> connection_;
   bool group_filter_checked_ = false;
+  std::string dn_without_state_;  // of a user for whom HidesAccountState holds
 };
 
 }  // namespace ballast::s3::ldap

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -80,9 +81,13 @@ std::optional<client::User> PlanAccount(client::User user, const std::optional<P
   }
   Person person = *found;
   if (person.id.empty()) person.id = ClaimOf(user, "id");
-  // Objects may be stored under the spelling that another store knew.
+  // Objects may be stored under the name and the spelling that another store, or the first login, used.
   const std::string known = ClaimOf(user, "username");
-  if (person.username.empty() || Fold(known) == Fold(person.username)) person.username = known;
+  const auto is_known = [&known](const std::string& name) { return Fold(name) == Fold(known); };
+  if (person.username.empty() || is_known(person.username) ||
+      absl::c_any_of(person.aliases, is_known)) {
+    person.username = known;
+  }
   client::User current = UserOf(person);
   if (person.username != known) user.display_name = std::move(current.display_name);
   user.subject = std::move(current.subject);

@@ -21,12 +21,13 @@ inline constexpr char kProvider[] = "LDAP directory";
 inline constexpr absl::Duration kSuspensionMax = absl::Hours(30 * 24);
 
 struct Person {
-  std::string dn;                        // as the directory spells it
-  std::string username = "";             // the login name; empty: unknown
-  std::vector<std::string> groups = {};  // DNs
-  std::string id = "";                   // entryUUID or the like; empty: unknown
-  uint64_t created_unix_ms = 0;          // of the entry; 0: unknown. It is not stored.
-  bool inherits = false;                 // counts as whoever had the DN before. Not stored.
+  std::string dn;                         // as the directory spells it
+  std::string username = "";              // the login name; empty: unknown
+  std::vector<std::string> groups = {};   // DNs
+  std::string id = "";                    // entryUUID or the like; empty: unknown
+  uint64_t created_unix_ms = 0;           // of the entry; 0: unknown. It is not stored.
+  bool inherits = false;                  // counts as whoever had the DN before. Not stored.
+  std::vector<std::string> aliases = {};  // further login names. Not stored.
 };
 
 // "ldap$" and a hash, the same for all spellings.

@@ -11,6 +11,7 @@ absl::StatusOr<std::vector<std::string>> Probe(const Settings& settings,
   ASSIGN_OR_RETURN(const auto lookup, Lookup::Open(settings, cancel));
   RETURN_IF_ERROR(lookup->CheckBases());
   RETURN_IF_ERROR(lookup->CheckAnyUser());
+  RETURN_IF_ERROR(lookup->CheckAccountStates());
   std::vector<std::string> verified = {
       settings.transport == Settings::Transport::kPlain ? "connected without TLS"
       : settings.skip_verify ? "connected with TLS, without verifying the certificate"

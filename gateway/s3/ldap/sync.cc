@@ -87,6 +87,7 @@ SyncResult SyncAccounts(client::Client& client, const Settings& settings,
     if (result.directory.ok() || SuspendedSince(*user) == 0) follow(*user, std::nullopt);
   }
   if (result.directory.ok()) result.directory = lookup.CheckGroupFilter().status();
+  if (result.directory.ok()) result.directory = lookup.CheckAccountStates();
   return result;
 }
 

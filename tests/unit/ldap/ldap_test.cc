@@ -48,7 +48,18 @@ TEST(EntryTest, FiltersTakeValuesAsText) {
   EXPECT_EQ(FillFilter("(|(a=%s)(b=%d))", "*)(%d", "cn=\\,%s"),
             "(|(a=\\2a\\29\\28%d)(b=cn=\\5c,%s))");
   EXPECT_EQ(FilterForAnyName("(|(a:caseExactMatch:=%s)(b=%s@x)(c=%s*))"), "(|(a=*)(b=*@x)(c=*))");
-  EXPECT_EQ(LoginNameOf({"", {{"upn", "Al@X"}}}, "(&(c=d)(|(UPN=%s@x)(mail=%s)))"), "Al");
+  EXPECT_EQ(LoginNamesOf({"", {{"mail", "a@y"}, {"mail", "b@y"}, {"upn", "Al@X"}}},
+                         "(&(c=d)(|(UPN=%s@x)(mail=%s)))"),
+            (std::vector<std::string>{"Al", "a@y", "b@y"}));
+}
+
+TEST(EntryTest, OnlyAUserOfActiveDirectoryNeedsItsAccountState) {
+  EXPECT_TRUE(HidesAccountState({"", {{"objectguid", "1"}}}));
+  EXPECT_TRUE(HidesAccountState(
+      {"", {{"objectguid", "1"}, {"objectclass", "top"}, {"objectclass", "user"}}}));
+  EXPECT_FALSE(HidesAccountState({"", {{"objectguid", "1"}, {"objectclass", "contact"}}}));
+  EXPECT_FALSE(HidesAccountState({"", {{"objectguid", "1"}, {"useraccountcontrol", "512"}}}));
+  EXPECT_FALSE(HidesAccountState({"", {{"entryuuid", "1"}}}));
 }
 
 TEST(EntryTest, ALockoutDisablesNobody) {
