@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -15,6 +16,7 @@
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/auth/digest.h"
+#include "gateway/s3/http/forwarded.h"
 #include "gateway/s3/http/s3_error.h"
 
 namespace ballast::gateway_rpc {
@@ -103,7 +105,12 @@ absl::Status ObjectCall::SetSubject(const std::string& subject) {
 
 absl::Status ObjectCall::Serve(S3Equivalent equivalent,
                                std::function<absl::Status(s3::Call&)> handler) {
-  // Both are for the conditions of policies.
+  // These are for the conditions of policies.
+  for (const auto& [key, value] : rpc.context().client_metadata()) {
+    const s3::HeaderField header{{key.data(), key.size()}, {value.data(), value.size()}};
+    if (absl::c_linear_search(s3::kForwardingHeaders, header.name))
+      equivalent.headers.push_back(header);
+  }
   const std::string agent = rpc.Header("user-agent");
   equivalent.headers.push_back({"user-agent", agent});
   equivalent.headers.push_back({"authorization", "BALLAST1"});

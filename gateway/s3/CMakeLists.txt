@@ -23,7 +23,7 @@ ballast_library(s3_crypto
 ballast_library(s3_policy
   SOURCES policy/actions.cc policy/condition.cc policy/context.cc policy/evaluator.cc policy/grants.cc
           policy/account_ids.cc policy/pattern.cc policy/policy.cc policy/principal_names.cc policy/statement_defects.cc
-          policy/decision_text.cc policy/principal_keys.cc
+          policy/decision_text.cc policy/principal_keys.cc policy/clients.cc policy/work_budget.cc
   DEPS common_base)
 
 # The XML documents of S3. Pure.
@@ -72,7 +72,8 @@ if(BALLAST_GRPC)
             notify/delivery_round.cc notify/event_record.cc notify/acknowledge.cc notify/notifier.cc notify/webhook_sender.cc
             notify/listener.cc api/edited_state.cc
 
-            api/permissions.cc api/request_context.cc api/user_cache.cc api/sts.cc model/stored_access.cc
+            api/permissions.cc api/request_context.cc api/user_cache.cc api/sts.cc model/stored_access.cc api/minio_acls.cc
+            api/foreign_pages.cc
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc model/missing_keys.cc
             api/listed_metadata.cc api/veeam.cc model/key_files.cc model/named_keys.cc

@@ -34,6 +34,7 @@
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/notify/read_events.h"
 #include "gateway/s3/observe/request_lines.h"
+#include "gateway/s3/policy/work_budget.h"
 #include "gateway/s3/router_exchange.h"
 #include "gateway/s3/website_pages.h"
 
@@ -170,6 +171,7 @@ void Router::Observe(const RequestRecord& record) {
 void Router::Run(const Request& received, const Caller* console_caller, bool of_website,
                  Response& response) {
   const SteadyTime started = RealClock().SteadyNow();
+  const iam::RequestBudget budget;
   const std::string id = NextRequestId();
   response.AddHeader("Server", "Ballast");
   response.AddHeader("x-amz-request-id", id);

@@ -9,6 +9,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "gateway/s3/model/views.h"
+#include "gateway/s3/policy/work_budget.h"
 #include "gateway/s3/router_exchange.h"
 
 namespace ballast::s3 {
@@ -37,6 +38,7 @@ absl::Status Router::Delegate(const Delegated& delegated,
   CHECK(row != table.end()) << delegated.operation;
   Operation operation = *row;
   operation.handler = std::move(handler);
+  const iam::RequestBudget budget;
   UnsentResponse sink;
   Response response(sink, {});
   response.AddHeader("x-amz-request-id", delegated.request_id);

@@ -10,6 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/http/forwarded.h"
 #include "gateway/s3/http/uri_coding.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -64,6 +65,7 @@ class PageRequest {
     std::vector<HeaderField> headers;
     absl::c_copy_if(request_.headers, std::back_inserter(headers), [&](const HeaderField& one) {
       return absl::c_linear_search(kVisitorHeaders, one.name) ||
+             absl::c_linear_search(kForwardingHeaders, one.name) ||
              (selects && absl::c_linear_search(kSelectingHeaders, one.name));
     });
     Request inner = request_;

@@ -189,6 +189,8 @@ HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& re
                    ", SignedHeaders=", names, ", Signature=",
                    SignTextV4(DeriveKeyV4(options_.secret, credential), kSigningAlgorithm, time,
                               credential.Scope(), absl::BytesToHexString(hash)));
+  // Tells a Ballast that the ACLs are meant. It is not signed, because proxies may change it.
+  http.headers.emplace("user-agent", "ballast");
   return http;
 }
 

@@ -14,6 +14,7 @@
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/setting_table.h"
+#include "gateway/s3/policy/clients.h"
 #include "protos/admin_s3.pb.h"
 
 namespace ballast::admin {
@@ -40,6 +41,13 @@ absl::StatusOr<std::string> RunBucketOperation(Call& call, BucketOperation opera
        {std::pair("aws:referer", "referer"), std::pair("aws:useragent", "user-agent")}) {
     if (!grant.context.contains(key)) continue;
     operation.headers.push_back({name, ConditionValue(grant, key)});
+  }
+  if (const auto clients = grant.context.find(s3::iam::kClientAddressesKey);
+      clients != grant.context.end()) {
+    for (const std::string& address : clients->second)
+      operation.headers.push_back({"x-forwarded-for", address});
+    const bool secure = ConditionValue(grant, s3::iam::kClientsSecureKey) == "true";
+    operation.headers.push_back({"x-forwarded-proto", secure ? "https" : "http"});
   }
   const std::string peer = absl::StrCat("[", ConditionValue(grant, "aws:sourceip"), "]:0");
   s3::Request request;
@@ -133,12 +141,6 @@ absl::StatusOr<api::BucketSetting> SetBucketSetting(Call& call,
       return absl::InvalidArgumentError("either 'document' or 'remove' is required");
     }
     if (request.setting() == "encryption") RETURN_IF_ERROR(CheckMasterKeyIsKnown(call));
-    if (request.setting() == "policy") {
-      ASSIGN_OR_RETURN(const s3::Bucket stored,
-                       s3::Buckets(call.client).FindCurrent(request.bucket()));
-      // An edited policy keeps its scope. A new one binds signed requests even in a bucket from MinIO.
-      if (stored.policy.empty()) change.headers.push_back({s3::param::kPolicyScope.name, "all"});
-    }
   }
   RETURN_IF_ERROR(RunBucketChange(call, std::move(change)));
   api::BucketSetting response;

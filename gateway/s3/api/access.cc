@@ -7,6 +7,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/edited_state.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/minio_acls.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/setting_handlers.h"
@@ -100,6 +101,10 @@ absl::Status PutObjectAcl(Call& call) {
     ASSIGN_OR_RETURN(const iam::Grants grants, AcceptAcls(call, acls, bucket, owner));
     if (iam::GrantsToOthers(grants, owner, bucket.owner))
       RETURN_IF_ERROR(AuthorizeSharing(call, object));
+    iam::Grants present = AccessOf(bucket, object).grants;
+    for (const iam::Grant& grant : iam::DefaultGrants(bucket.owner, bucket.publishes_objects))
+      present.push_back(grant);
+    RETURN_IF_ERROR(CheckAclChange(call, owner, present, grants));
     client::MetadataUpdate update;
     update.metadata = GrantEntries(bucket, owner, grants);
     std::erase_if(update.metadata,
@@ -127,6 +132,7 @@ absl::Status PutBucketAcl(Call& call) {
   return ChangeAccess(call, 200, [&](Bucket& bucket) -> absl::Status {
     ASSIGN_OR_RETURN(const iam::Grants grants,
                      AcceptAcls(call, acls, *bucket.access, OwnerOf(bucket)));
+    RETURN_IF_ERROR(CheckAclChange(call, OwnerOf(bucket), bucket.access->grants, grants));
     SetGrants(bucket, grants);
     return absl::OkStatus();
   });
@@ -156,12 +162,15 @@ absl::Status PutBucketPolicy(Call& call) {
                      "anonymous requests");
   }
   return ChangeAccess(call, 204, [&](Bucket& bucket) {
+    RETURN_IF_ERROR(SetPolicy(bucket, text));
     if (!scope.empty()) bucket.policy_for_anonymous = scope == "anonymous";
-    return SetPolicy(bucket, text);
+    return absl::OkStatus();
   });
 }
 
-absl::Status DeleteBucketPolicy(Call& call) { return SetAccess(call, 204, &Bucket::policy, ""); }
+absl::Status DeleteBucketPolicy(Call& call) {
+  return ChangeAccess(call, 204, [](Bucket& bucket) { return SetPolicy(bucket, ""); });
+}
 
 absl::Status GetBucketPolicyStatus(Call& call) {
   const iam::BucketAccess& access = *call.bucket.access;

@@ -6,6 +6,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/edited_state.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/minio_acls.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/setting_handlers.h"
 #include "gateway/s3/model/acl.h"
@@ -70,7 +71,8 @@ absl::Status CreateBucket(Call& call) {
   Bucket fresh;
   fresh.name = call.name.bucket;
   SetOwner(fresh, account);
-  if (acl.has_value() && !call.principal.acts_as_in_minio()) {  // MinIO ignores it
+  ASSIGN_OR_RETURN(const bool ignored, acl.has_value() ? IgnoresInitialAcl(call, *acl) : true);
+  if (!ignored) {
     ASSIGN_OR_RETURN(const iam::Grants grants, call.rights.Resolve(*acl, account, account));
     SetGrants(fresh, grants);
   }
@@ -89,7 +91,7 @@ absl::Status CreateBucket(Call& call) {
   if (!fresh.ownership.empty() && bucket.ownership != fresh.ownership) {
     return MakeError(kBucketAlreadyOwned, "the bucket exists with another ownership setting");
   }
-  if ((acl.has_value() && (bucket.public_read != fresh.public_read || bucket.acl != fresh.acl)) ||
+  if ((!ignored && (bucket.public_read != fresh.public_read || bucket.acl != fresh.acl)) ||
       (!fresh.tagging.empty() && bucket.tagging != fresh.tagging)) {
     return MakeError(kBucketAlreadyOwned, "the bucket exists with another ACL or other tags");
   }

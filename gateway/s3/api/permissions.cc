@@ -12,7 +12,9 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "gateway/s3/admission/rate_limiter.h"
+#include "gateway/s3/api/foreign_pages.h"
 #include "gateway/s3/api/kept_ids.h"
+#include "gateway/s3/api/minio_acls.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/request_context.h"
@@ -79,7 +81,7 @@ iam::Decision Decide(const Call& call, const iam::Action& action, const ObjectTa
     object.noncurrent |= target.bucket.through != nullptr;  // no public ACL opens a view
     request.object = &object;
   }
-  return iam::Evaluate(std::move(request));
+  return EvaluateFor(call, std::move(request));
 }
 
 bool IsDenied(const iam::Decision& decision) {
@@ -95,14 +97,14 @@ absl::Status ThrottleBucket(const Call& call, const Bucket& bucket) {
 iam::Decision DecideListing(const Call& call, const ObjectTarget& target) {
   iam::AccessRequest list = Question(call, *iam::FindAction("s3:ListBucket"), target);
   list.context["s3:prefix"] = {std::string(target.key)};
-  return iam::Evaluate(std::move(list));
+  return EvaluateFor(call, std::move(list));
 }
 
 // For an error about an object on which the action has not been checked. Only those who may list a key
 // learn that it is missing, or under MinIO's rules those who may read it.
 absl::Status CheckMayLearn(const Call& call, const iam::Action& action, const ObjectTarget& target,
                            bool missing) {
-  const iam::Decision decision = iam::Evaluate(Question(call, action, target));
+  const iam::Decision decision = EvaluateFor(call, Question(call, action, target));
   if (decision.forbidden() || call.principal.acts_as_in_minio() || (decision.allowed && !missing))
     return DenialOf(call.principal, decision);
   const iam::Decision listing = DecideListing(call, target);
@@ -318,7 +320,8 @@ absl::Status AddObjectAccess(Call& call, client::MetadataPairs& metadata) {
                      absl::StrCat(kOwnerHeader, " needs an ACL and a key without a policy"));
   }
   if (acl.has_value()) {
-    if (!call.principal.acts_as_in_minio()) return AddRequestedAcl(call, *acl, metadata);
+    ASSIGN_OR_RETURN(const bool ignored, IgnoresInitialAcl(call, *acl));
+    if (!ignored) return AddRequestedAcl(call, *acl, metadata);
     AddAclWithoutGrants(call, *acl, metadata);
   }
   if (owner != bucket.owner) SetEntry(metadata, kObjectOwnerName, owner);
@@ -360,7 +363,7 @@ absl::Status AuthorizeSessionTags(const Call& call, const Tags& tags) {
     iam::AccessRequest request = Question(call, *iam::FindAction(action), {call.bucket, ""});
     iam::AddTagKeys(iam::kSessionTagPrefix, tags, request.context);
     for (const auto& [name, value] : tags) request.context["aws:tagkeys"].push_back(name);
-    RETURN_IF_ERROR(DenialOf(call.principal, iam::Evaluate(std::move(request))));
+    RETURN_IF_ERROR(DenialOf(call.principal, EvaluateFor(call, std::move(request))));
   }
   return absl::OkStatus();
 }
@@ -400,7 +403,7 @@ bool IsCallersBucket(const Call& call, const Bucket& bucket) {
       request.context["s3:prefix"] = {""};
       request.context["s3:delimiter"] = {"/"};
     }
-    const iam::Decision decision = iam::Evaluate(std::move(request));
+    const iam::Decision decision = EvaluateFor(call, std::move(request));
     const bool is_public =
         (decision.grant != nullptr && decision.grant->is_public()) ||
         (decision.basis == iam::Decision::Basis::kBucketPolicy && decision.statement->IsPublic());

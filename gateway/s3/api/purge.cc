@@ -16,6 +16,7 @@
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/snapshots.h"
+#include "gateway/s3/policy/work_budget.h"
 
 namespace ballast::s3 {
 namespace {
@@ -35,6 +36,7 @@ absl::Status ForEachPurgedPage(Call& call,
 }
 
 absl::Status AuthorizePurge(Call& call, const Bucket& bucket, const PurgedEntries& entries) {
+  const iam::RequestBudget of_page;
   for (const v1::ObjectInfo& entry : entries) {
     ObjectTarget target{bucket, absl::string_view(entry.key()).substr(bucket.name.size() + 1)};
     if (!bucket.versioning.empty()) target.version_id = RememberVersionId(call, VersionIdOf(entry));

@@ -4,14 +4,17 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/ip_network.h"
 #include "gateway/s3/api/versions.h"
+#include "gateway/s3/http/forwarded.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/model/xml.h"
+#include "gateway/s3/policy/clients.h"
 
 namespace ballast::s3 {
 namespace {
@@ -31,6 +34,16 @@ void AddSignatureKeys(const Call& call, iam::Context& context) {
                                                                        : "UNSIGNED-PAYLOAD"};
 }
 
+void AddClientKeys(const Request& request, iam::Context& context) {
+  ClaimedClients clients = ClaimedClientsOf(request, iam::kClientAddressesMax + 1);
+  if (clients.addresses.empty()) {
+    if (!clients.plain || !request.over_tls) return;
+    clients.addresses.emplace_back(SourceAddressOf(request));
+  }
+  context[iam::kClientAddressesKey] = std::move(clients.addresses);
+  context[iam::kClientsSecureKey] = {request.over_tls && !clients.plain ? "true" : "false"};
+}
+
 }  // namespace
 
 absl::string_view SourceAddressOf(const Request& request) { return AddressOfPeer(request.peer); }
@@ -44,6 +57,7 @@ void AddConnectionKeys(const Request& request, iam::Context& context) {
        {std::pair("aws:referer", "referer"), std::pair("aws:useragent", "user-agent")}) {
     if (const auto value = request.Find(header)) context[key] = {std::string(*value)};
   }
+  AddClientKeys(request, context);
 }
 
 iam::Context ContextOf(const Call& call) {

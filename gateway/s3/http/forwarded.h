@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/types/span.h"
 #include "common/base/ip_network.h"
@@ -22,5 +23,18 @@ struct ForwardedClient {
 // header, the connection's own value applies. Pure.
 std::optional<ForwardedClient> ForwardedClientOf(const Request& request,
                                                  absl::Span<const IpNetwork> proxies);
+
+// The headers in which proxies describe their client.
+inline constexpr absl::string_view kForwardingHeaders[] = {
+    "x-forwarded-for", "x-real-ip", "forwarded", "x-forwarded-proto", "x-forwarded-scheme"};
+
+// What those headers say beyond the request's `peer` and `over_tls`. Anybody can forge it.
+struct ClaimedClients {
+  std::vector<std::string> addresses;  // distinct; "unknown" stands for all that are invalid
+  bool plain = false;                  // some hop had no TLS
+};
+
+// Stops at `addresses_max`. Pure.
+ClaimedClients ClaimedClientsOf(const Request& request, size_t addresses_max);
 
 }  // namespace ballast::s3

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/stored_access.h"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/errors.h"
@@ -28,6 +31,36 @@ std::shared_ptr<const iam::Policy> PolicyOf(const Bucket& bucket) {
                                                           {"Anonymous"}, /*variables=*/false));
   }
   return policy;
+}
+
+// Whether it was written with signed requests in mind. An import adds statements of its own for a while.
+bool SinglesOutCallers(const iam::Statement& statement) {
+  if (absl::StartsWith(statement.sid, "BallastImport")) return false;
+  constexpr absl::string_view kOfSigners[] = {
+      "aws:principal", "aws:userid", "aws:username", "aws:groups",
+      "jwt:",          "ldap:",      "s3:authtype",  "s3:signature"};
+  return statement.not_principal || !absl::c_linear_search(statement.principals, "*") ||
+         absl::c_any_of(statement.conditions, [&](const iam::Condition& condition) {
+           return absl::c_any_of(kOfSigners, [&](absl::string_view prefix) {
+             return absl::StartsWith(condition.key(), prefix);
+           });
+         });
+}
+
+nlohmann::json StatementListOf(const std::string& policy) {
+  const auto json = nlohmann::json::parse(policy, nullptr, /*allow_exceptions=*/false);
+  const auto found = json.is_object() ? json.value("Statement", nlohmann::json()) : json;
+  return found.is_array() ? found : nlohmann::json::array({found});
+}
+
+// Statements that are kept from `before` had no effect on signed requests, and get none by an edit of others.
+bool AddsStatementForSigners(const std::string& before, const iam::Policy& after) {
+  const nlohmann::json kept = StatementListOf(before);
+  const nlohmann::json written = StatementListOf(after.text);
+  return absl::c_any_of(after.statements, [&](const iam::Statement& statement) {
+    return SinglesOutCallers(statement) &&
+           !absl::c_linear_search(kept, written[statement.number - 1]);
+  });
 }
 
 std::map<std::string, std::string> NamesakesOf(const Bucket& bucket) {
@@ -82,12 +115,15 @@ void SetOwner(Bucket& bucket, const std::string& account) {
 }
 
 absl::Status SetPolicy(Bucket& bucket, const std::string& text) {
+  bool ends_scope = text.empty() || bucket.policy.empty();
   if (!text.empty()) {
     const absl::StatusOr<iam::Policy> policy = iam::ParsePolicy(text, bucket.name);
     if (!policy.ok()) return MakeError(kMalformedPolicy, policy.status().message());
     if (policy->is_public && LoadPublicAccessBlock(bucket.public_access_block).block_policy)
       return MakeError(kAccessDenied, "access denied: BlockPublicPolicy forbids a public policy");
+    ends_scope |= bucket.policy_for_anonymous && AddsStatementForSigners(bucket.policy, *policy);
   }
+  if (ends_scope) bucket.policy_for_anonymous = false;
   if (text != bucket.policy) bucket.policy_strangers.clear();
   bucket.policy = text;
   return absl::OkStatus();

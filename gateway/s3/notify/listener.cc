@@ -20,6 +20,7 @@
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/notify/event_record.h"
+#include "gateway/s3/policy/work_budget.h"
 
 namespace ballast::s3 {
 namespace {
@@ -122,6 +123,7 @@ absl::StatusOr<std::string> EventLines(const Call& call, uint32_t types,
   if (!call.name.bucket.empty()) {
     ASSIGN_OR_RETURN(bucket, call.buckets.Find(call.name.bucket));
   }
+  const iam::RequestBudget of_batch;
   Call current = call.Renewed(principal, bucket, static_cast<uint64_t>(absl::ToUnixMillis(now)));
   RETURN_IF_ERROR(AuthorizeOperation(current, /*per_entry=*/false));
   std::string lines;

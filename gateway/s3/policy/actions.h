@@ -37,7 +37,7 @@ const Action* FindAction(absl::string_view name, bool names_version = false);
 // Whether a pattern such as "s3:Get*" matches an action of S3, implemented or not.
 bool MatchesSomeAction(absl::string_view pattern);
 
-// Whether a Resource limits this admin: action. It limits none of MinIO's, as in MinIO.
+// Whether this admin: action concerns one bucket. All others concern the whole store.
 bool IsAdminActionOnBucket(absl::string_view name);
 
 }  // namespace ballast::s3::iam

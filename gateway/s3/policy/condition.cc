@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/policy/principal_names.h"
+#include "gateway/s3/policy/work_budget.h"
 
 namespace ballast::s3::iam {
 
@@ -31,6 +32,8 @@ struct ConditionOperator {
 namespace {
 
 using Op = ConditionOperator;
+
+constexpr size_t kStepsPerParsedByte = 8;
 
 constexpr Op kOperators[] = {
     {"StringEquals", Op::kText},
@@ -81,10 +84,17 @@ bool IsPrivateNetwork(const Network& network) {
   return false;
 }
 
+bool IsEmptyInMinioIfMissing(absl::string_view key) {
+  return key == "aws:referer" || key == "aws:useragent" || key == "aws:username" ||
+         key == "s3:versionid";
+}
+
 // NAME and arn:aws:kms:NAME are one key. The ARN counts only for a pattern that needs one of its
 // colons, which no name has; otherwise "a*" would match every key.
 bool MatchesKmsKey(const Pattern& pattern, absl::string_view id, const Context& context) {
   constexpr absl::string_view kBeforeKeyName = "arn:aws:kms:";
+  if (!DecisionBudget::Spend(kStepsPerParsedByte * (kBeforeKeyName.size() + id.size())))
+    return false;
   const absl::string_view name = absl::StripPrefix(id, kBeforeKeyName);
   const std::string arn = absl::StrCat(kBeforeKeyName, name);
   return pattern.Matches(name, context) ||
@@ -167,6 +177,8 @@ absl::Status Condition::AddValue(const std::string& value, bool variables) {
 }
 
 bool Condition::MatchesOne(const std::string& given, const Context& context) const {
+  const size_t parse_steps = patterns_.empty() ? kStepsPerParsedByte * given.size() : 0;
+  if (!DecisionBudget::Spend(parse_steps + numbers_.size() + networks_.size())) return false;
   if (!numbers_.empty()) {
     const std::optional<double> number = ParseQuantity(operator_->type, given);
     return number.has_value() && absl::c_any_of(numbers_, [&](double bound) {
@@ -192,7 +204,16 @@ bool Condition::Holds(const Context& context) const { return HoldsFor(quantifier
 bool Condition::Holds(const Context& context, bool allows) const {
   const bool of_tag =
       quantifier_ == Quantifier::kNone && absl::StrContains(key_, '/') && context.contains(key_);
-  return HoldsFor(!of_tag ? quantifier_ : allows ? Quantifier::kAll : Quantifier::kAny, context);
+  const bool holds = HoldsFor(!of_tag  ? quantifier_
+                              : allows ? Quantifier::kAll
+                                       : Quantifier::kAny,
+                              context);
+  // An empty value that a policy names stands for the missing key, wherever that is the stricter reading.
+  const bool can_narrow = holds == allows && operator_->negated == allows;
+  if (!can_narrow || !IsEmptyInMinioIfMissing(key_) || context.contains(key_)) return holds;
+  const bool names_empty = absl::c_any_of(
+      patterns_, [&](const Pattern& one) { return one.Matches("", context) && one.IsFixed(); });
+  return names_empty ? !allows : holds;
 }
 
 bool Condition::HoldsFor(Quantifier quantifier, const Context& context) const {
@@ -202,10 +223,11 @@ bool Condition::HoldsFor(Quantifier quantifier, const Context& context) const {
   const bool needs_all =
       quantifier == Quantifier::kAll || (quantifier == Quantifier::kNone && operator_->negated);
   if (missing) return if_exists_ || needs_all;
-  const auto holds = [&](const std::string& given) {
-    return MatchesOne(given, context) != operator_->negated;
-  };
-  return needs_all ? absl::c_all_of(found->second, holds) : absl::c_any_of(found->second, holds);
+  for (const std::string& given : found->second) {
+    const bool holds = MatchesOne(given, context) != operator_->negated;
+    if (holds != needs_all || DecisionBudget::StepsLeft() < 0) return holds;
+  }
+  return needs_all;
 }
 
 bool Condition::RestrictsCaller() const {

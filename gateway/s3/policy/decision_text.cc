@@ -55,7 +55,8 @@ std::string Describe(const Decision& decision, bool details) {
   if ((decision.basis == Basis::kSessionPolicy || decision.basis == Basis::kKeyPolicy) &&
       statement == nullptr)
     return text + " does not allow it";
-  if (statement != nullptr && statement->number == 0) return text + " cannot be read";
+  if (statement != nullptr && statement->number == 0)
+    return absl::StrCat(text, " ", statement->sid.empty() ? "cannot be read" : statement->sid);
   if (statement != nullptr && decision.basis != Basis::kRestrictedPolicy)
     text += decision.allowed ? " allows it" : " denies it";
   if (details && statement != nullptr) {

@@ -7,8 +7,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "gateway/s3/policy/account_ids.h"
+#include "gateway/s3/policy/clients.h"
 #include "gateway/s3/policy/principal_keys.h"
 #include "gateway/s3/policy/principal_names.h"
+#include "gateway/s3/policy/work_budget.h"
 
 namespace ballast::s3::iam {
 namespace {
@@ -56,6 +58,11 @@ bool HoldsForTokenGroups(const Condition& condition, const AccessRequest& reques
   if (condition.key() != "aws:groups") return false;
   const auto groups = request.principal.claims.find("groups");
   if (groups == request.principal.claims.end()) return false;
+  size_t copied_bytes = 0;
+  for (const auto& [key, values] : request.context) {
+    for (const std::string& value : values) copied_bytes += key.size() + value.size();
+  }
+  if (!DecisionBudget::Spend(copied_bytes)) return false;
   Context context = request.context;
   std::vector<std::string>& all = context["aws:groups"];
   all.insert(all.end(), groups->second.begin(), groups->second.end());
@@ -81,10 +88,16 @@ bool CoversResource(const Statement& statement, const AccessRequest& request, st
   return matches != statement.not_resource;
 }
 
-// Only "*" matches the empty name, which stands for the whole store.
+// Only "*" matches the empty name, which stands for the whole store. MinIO ignores the resource of its own
+// actions, and the parser has judged that of a kms: action.
 bool CoversAdminBucket(const Statement& statement, const AccessRequest& request) {
-  if (request.action.scope != Action::Scope::kBucket || !statement.admin_buckets.has_value())
+  if (!statement.admin_buckets.has_value()) return true;
+  const absl::string_view action = request.action.name;
+  if (request.action.scope != Action::Scope::kBucket &&
+      (request.principal.minio_rules || IsAdminActionOnBucket(action) ||
+       absl::StartsWith(action, kKmsActionPrefix))) {
     return true;
+  }
   if (request.bucket.empty())
     return !statement.not_resource && MatchesAny(*statement.admin_buckets, "", {});
   return MatchesAny(*statement.admin_buckets, request.bucket, request.context) !=
@@ -130,6 +143,16 @@ struct Verdict {
   const Statement* allow = nullptr;
 };
 
+// Stands for a policy whose evaluation exceeds the budget.
+const Statement& ExcessOfWork() {
+  static const auto* const kDenial = [] {
+    auto* const denial = new Statement();
+    denial->sid = "takes too much work for a request with such long values or so many addresses";
+    return denial;
+  }();
+  return *kDenial;
+}
+
 Verdict Judge(const Policy* policy, const AccessRequest& request, bool as_minio) {
   Verdict verdict;
   if (policy == nullptr) return verdict;
@@ -137,6 +160,7 @@ Verdict Judge(const Policy* policy, const AccessRequest& request, bool as_minio)
   for (const Statement& statement : policy->statements) {
     const Statement*& first = statement.allows ? verdict.allow : verdict.deny;
     if (first == nullptr && Applies(statement, request, arn, as_minio)) first = &statement;
+    if (DecisionBudget::StepsLeft() < 0) return {.deny = &ExcessOfWork()};
   }
   return verdict;
 }
@@ -267,11 +291,13 @@ Decision JudgeAdmin(const Principal& principal, const Action& action, absl::stri
   AccessRequest request{principal, action, no_bucket, bucket};
   request.context = std::move(context);
   AddPrincipalKeys(principal, request.access, request.context);
-  const Decision identity = JudgeIdentity(request);
-  if (identity.forbidden()) return identity;
-  if (const auto denial = CheckNarrowingPolicies(request)) return *denial;
-  return principal.is_store() && principal.key_policy != nullptr ? Decision{true, Basis::kStore}
-                                                                 : identity;
+  return DecideForAllClients(request, [&] {
+    const Decision identity = JudgeIdentity(request);
+    if (identity.forbidden()) return identity;
+    if (const auto denial = CheckNarrowingPolicies(request)) return *denial;
+    return principal.is_store() && principal.key_policy != nullptr ? Decision{true, Basis::kStore}
+                                                                   : identity;
+  });
 }
 
 // Whether a caller under MinIO's rules may do this to the request's key.
@@ -385,8 +411,10 @@ Decision Evaluate(AccessRequest request) {
     if (request.object != nullptr)
       AddTagKeys(kExistingTagPrefix, request.object->tags, request.context);
   }
-  request.hidden_version = principal.acts_as_in_minio() && ReachesHiddenVersion(request);
-  Decision decision = JudgeRequest(request);
+  Decision decision = DecideForAllClients(request, [&] {
+    request.hidden_version = principal.acts_as_in_minio() && ReachesHiddenVersion(request);
+    return JudgeRequest(request);
+  });
   if (decision.action.empty()) decision.action = request.action.name;
   // See CoversAction.
   if (principal.acts_as_in_minio() && decision.action == "s3:DeleteObjectVersion" &&

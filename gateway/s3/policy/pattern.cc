@@ -8,12 +8,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/policy/work_budget.h"
 
 namespace ballast::s3::iam {
 namespace {
 
 constexpr char16_t kAnyText = 0x100;
 constexpr char16_t kAnyCharacter = 0x101;
+constexpr size_t kStepsPerMatch = 4;
+constexpr size_t kStepsPerCopiedByte = 4;
 
 char16_t SymbolOf(char c, bool ignores_case) {
   return static_cast<unsigned char>(ignores_case ? absl::ascii_tolower(c) : c);
@@ -73,6 +76,7 @@ void Pattern::Append(absl::string_view text, bool wildcards, std::u16string& sym
 }
 
 bool Pattern::Matches(absl::string_view text, const Context& context) const {
+  if (!DecisionBudget::Spend(kStepsPerMatch)) return false;
   if (variables_.empty()) return MatchSymbols(symbols_, text);
   std::u16string symbols;
   size_t copied = 0;
@@ -85,6 +89,7 @@ bool Pattern::Matches(absl::string_view text, const Context& context) const {
     // Bounds the memory that a pattern with many variables takes.
     value_bytes += value.size();
     if (value_bytes > text.size()) return false;
+    if (!DecisionBudget::Spend(kStepsPerCopiedByte * (value.size() + 1))) return false;
     symbols.append(symbols_, copied, variable.position - copied);
     copied = variable.position;
     Append(value, /*wildcards=*/false, symbols);
@@ -102,11 +107,14 @@ bool Pattern::MatchSymbols(const std::u16string& symbols, absl::string_view text
   size_t next = 0;
   size_t after_star = symbols.npos;
   size_t star_end = 0;
-  for (size_t at = 0; at < text.size();) {
+  const int64_t steps_max = DecisionBudget::StepsLeft();
+  int64_t steps = 0;
+  size_t at = 0;
+  for (; at < text.size() && steps <= steps_max; ++steps) {
     const bool more = next < symbols.size();
     if (more && symbols[next] == kAnyText) {
       after_star = ++next;
-      if (next == symbols.size()) return true;
+      if (next == symbols.size()) at = text.size();
       star_end = at;
     } else if (more && symbols[next] == kAnyCharacter) {
       ++next;
@@ -118,10 +126,11 @@ bool Pattern::MatchSymbols(const std::u16string& symbols, absl::string_view text
       next = after_star;
       at = star_end = NextCharacter(text, star_end);
     } else {
-      return false;
+      break;
     }
   }
-  return symbols.find_first_not_of(kAnyText, next) == symbols.npos;
+  return DecisionBudget::Spend(steps) && at == text.size() &&
+         symbols.find_first_not_of(kAnyText, next) == symbols.npos;
 }
 
 bool Pattern::IsFixed() const {

@@ -25,7 +25,7 @@ inline constexpr absl::string_view kKmsActionPrefix = "kms:";
 bool IsAdminAction(absl::string_view action);
 
 struct Statement {
-  size_t number = 0;  // from 1; 0 stands for a stored policy that cannot be read
+  size_t number = 0;  // from 1; 0 stands for a policy that cannot be read or evaluated
   std::string sid;
   bool allows = false;
   std::vector<std::string> principals;  // accounts, or "*"

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/policy/statement_defects.h"
 
+#include <algorithm>
+#include <map>
 #include <vector>
 
 #include "absl/algorithm/container.h"
@@ -38,31 +40,46 @@ std::vector<const Action*> ActionsReachedBy(const Statement& statement, absl::st
   return reached;
 }
 
+// How far an action gets: 0 if no resource fits it, and otherwise one more than the number of leading
+// conditions that it can satisfy.
+size_t ChecksPassedBy(const Action& action, const Statement& statement,
+                      absl::Span<const std::string> resources) {
+  if (!statement.not_resource && absl::c_none_of(resources, [&](const std::string& one) {
+        return CanNameResourceOf(action.scope, one);
+      })) {
+    return 0;
+  }
+  const auto failing = absl::c_find_if(statement.conditions, [&](const Condition& condition) {
+    return !condition.Holds({}) && !CanHaveKey(action, condition.key());
+  });
+  return 1 + (failing - statement.conditions.begin());
+}
+
 }  // namespace
 
 std::string FindDefect(const Statement& statement, absl::Span<const std::string> actions,
                        absl::Span<const std::string> resources) {
+  // Thousands of patterns can reach the same action.
+  std::map<const Action*, size_t> passed;
   for (const std::string& name : actions) {
-    std::vector<const Action*> reached = ActionsReachedBy(statement, name);
+    const std::vector<const Action*> reached = ActionsReachedBy(statement, name);
     if (reached.empty()) continue;
-    const Scope scope = reached.front()->scope;
-    std::erase_if(reached, [&](const Action* action) {
-      return !statement.not_resource && absl::c_none_of(resources, [&](const std::string& one) {
-        return CanNameResourceOf(action->scope, one);
-      });
-    });
-    if (reached.empty()) {
+    size_t most = 0;
+    for (const Action* action : reached) {
+      if (!passed.contains(action)) passed[action] = ChecksPassedBy(*action, statement, resources);
+      most = std::max(most, passed[action]);
+      if (most > statement.conditions.size()) break;
+    }
+    if (most == 0) {
+      const Scope scope = reached.front()->scope;
       return absl::StrCat(name, " applies to none of the resources; it needs one like ", kArnPrefix,
                           scope == Scope::kService  ? "*"
                           : scope == Scope::kBucket ? "BUCKET"
                                                     : "BUCKET/*");
     }
-    for (const Condition& condition : statement.conditions) {
-      if (condition.Holds({})) continue;
-      std::erase_if(reached,
-                    [&](const Action* action) { return !CanHaveKey(*action, condition.key()); });
-      if (reached.empty())
-        return absl::StrCat(name, " never has the condition key ", condition.key());
+    if (most <= statement.conditions.size()) {
+      return absl::StrCat(name, " never has the condition key ",
+                          statement.conditions[most - 1].key());
     }
   }
   return "";

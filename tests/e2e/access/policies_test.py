@@ -88,16 +88,17 @@ class PoliciesTest(AccessCase):
         self.root.delete_bucket_policy(Bucket=bucket)
         self.root.delete_object(Bucket=bucket, **named)
 
-    def test_headers_do_not_decide_the_address_or_the_transport(self):
+    def test_headers_give_no_right_of_an_address_or_a_transport(self):
         bucket = self.new_bucket("near", "far", "tls")
         conditions = {"near": {"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}},
                       "far": {"IpAddress": {"aws:SourceIp": "192.0.2.1"}},
                       "tls": {"Bool": {"aws:SecureTransport": "true"}}}
         self.publish(bucket, *[statement("Allow", "s3:GetObject", f"{bucket}/{key}", Condition=condition)
                                for key, condition in conditions.items()])
-        headers = {"X-Forwarded-For": "192.0.2.1", "X-Real-IP": "192.0.2.1", "X-Forwarded-Proto": "https"}
-        self.assertEqual([RawClient(self.url).send("GET", f"/{bucket}/{key}", headers=headers).status
-                          for key in conditions], [200, 403, 403])
+        claims = {"X-Forwarded-For": "192.0.2.1", "X-Real-IP": "192.0.2.1", "X-Forwarded-Proto": "https"}
+        for headers, statuses in (({}, [200, 403, 403]), (claims, [403, 403, 403])):
+            self.assertEqual([RawClient(self.url).send("GET", f"/{bucket}/{key}", headers=headers).status
+                              for key in conditions], statuses)
 
     def test_an_upload_needs_the_rights_for_its_acl_and_tags(self):
         bucket = self.new_bucket()

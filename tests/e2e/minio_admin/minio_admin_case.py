@@ -163,6 +163,7 @@ class Store(StoreCase):
         minio = subprocess.Popen([find("minio"), "server", "--address", address, "data"], cwd=self.scratch, text=True,
                                  env={**self.environment, "MINIO_BROWSER": "off"}, stdout=subprocess.PIPE,
                                  stderr=subprocess.STDOUT)
+        self.minio = minio
         self.addCleanup(minio.communicate)
         self.addCleanup(minio.kill)
         self.assertTrue(any(line.startswith("API:") for line in minio.stdout), "MinIO did not start")

@@ -203,9 +203,10 @@ TEST_F(RateLimitsTest, CopiesKeepToTheBandwidth) {
 }
 
 TEST_F(RateLimitsTest, OnlyTheirOwnAdminActionsChangeLimits) {
-  const auto expect = [&](const Json& actions, int for_user, int for_bucket) {
+  const auto expect = [&](const Json& actions, const std::string& bucket, int for_user,
+                          int for_bucket) {
     const Json statement = {
-        {"Effect", "Allow"}, {"Action", actions}, {"Resource", "arn:aws:s3:::" + name_}};
+        {"Effect", "Allow"}, {"Action", actions}, {"Resource", "arn:aws:s3:::" + bucket}};
     store_->Admin("SetPolicy",
                   {{"user", name_}, {"policy", Json{{"Statement", statement}}.dump()}});
     const Json none = Limits(0, 0);
@@ -214,9 +215,10 @@ TEST_F(RateLimitsTest, OnlyTheirOwnAdminActionsChangeLimits) {
               for_bucket);
     EXPECT_EQ(owner_.Admin("SetBucketLimits", {{"bucket", "other"}, {"limits", none}}).status, 403);
   };
-  expect("*", 403, 403);
-  expect("admin:SetUserLimits", 200, 403);
-  expect("admin:SetBucketLimits", 403, 200);
+  expect("*", name_, 403, 403);
+  expect("admin:SetUserLimits", name_, 403, 403);
+  expect("admin:SetUserLimits", "*", 200, 403);
+  expect("admin:SetBucketLimits", name_, 403, 200);
 }
 
 TEST_F(RateLimitsTest, AChangeKeepsTheOtherLimitAndABadOneKeepsBoth) {

@@ -20,6 +20,7 @@ if(BALLAST_GRPC)
 endif()
 ballast_test(s3_policy_test LABEL unit
   SOURCES s3/evaluator_test.cc s3/named_policy_test.cc s3/policy_test.cc s3/sessions_test.cc
+          s3/clients_test.cc s3/work_budget_test.cc
   DEPS s3_http s3_policy)
 ballast_test(s3_metrics_test LABEL unit SOURCES s3/request_metrics_test.cc DEPS s3_metrics)
 ballast_test(s3_rate_limiter_test LABEL unit SOURCES s3/rate_limiter_test.cc DEPS s3_rate_limiter)

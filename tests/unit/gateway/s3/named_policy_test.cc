@@ -126,7 +126,11 @@ TEST_F(NamedPolicyTest, AResourceLimitsAnAllowOfAnAdminActionOnBuckets) {
         allowed += bucket.empty() ? "." : bucket;
     }
     EXPECT_EQ(allowed, expected) << resource;
-    EXPECT_TRUE(EvaluateAdminOn(caller_, "admin:SetBucketQuota", "c", {}).allowed) << resource;
+    for (const bool minio_rules : {true, false}) {
+      caller_.minio_rules = minio_rules;
+      EXPECT_EQ(Administers("admin:AttachUserOrGroupPolicy"), minio_rules || allowed == "ab.")
+          << resource;
+    }
   }
 }
 

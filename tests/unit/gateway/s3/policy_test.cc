@@ -235,5 +235,14 @@ TEST(ConditionTest, TagsThatDifferInCaseCannotOutvoteEachOther) {
   }
 }
 
+TEST(ConditionTest, AnEmptyValueStandsForAMissingKeyOnlyWhereThatNarrows) {
+  for (const char* name : {"StringEquals", "StringNotEquals", "StringLike", "StringNotLike"}) {
+    const Condition condition = Condition::Parse(name, "aws:Referer", {"a", ""}, true).value();
+    EXPECT_FALSE(condition.Holds({}, /*allows=*/true)) << name;
+    EXPECT_TRUE(condition.Holds({}, /*allows=*/false)) << name;
+  }
+  EXPECT_FALSE(Condition::Parse("StringLike", "aws:Referer", {"*"}, true)->Holds({}, false));
+}
+
 }  // namespace
 }  // namespace ballast::s3::iam
