@@ -143,13 +143,15 @@ class IdentitiesTest(AdminCase):
         self.cli("key", "set", "app", "--name", "backup")
         self.assertIn(narrow, self.cli("key", "show", "app"))
         self.writes("AccessDenied", *app, bucket="other")
-        session = self.session("alice")
-        for noun, ended in (("user", (("alice",), app, session)), ("key", (("alice",), session))):
+        for noun, others in (("user", (app,)), ("key", ())):
+            session = self.session("alice")
+            self.writes("OK", *session)
             self.cli(noun, "disable", "alice")
-            for key in ended:
+            for key in (("alice",), session, *others):
                 self.writes("InvalidAccessKeyId", *key)
             self.cli(noun, "enable", "alice")
-            self.writes("OK", *session)
+            self.writes("OK", "alice")
+            self.writes("InvalidToken", *session)
         self.cli("key", "set", "app", "--policy", "none")
         self.writes("OK", *app, bucket="other")
 
