@@ -46,27 +46,35 @@ class DocumentReader {
     const Fields top(root, "the file",
                      {"buckets", "policies", "groups", "users", "keys", "integrations", "ldap"},
                      problems_);
-    for (const Node* const node : Section(top, "buckets")) ReadBucket(*node);
-    for (const Node* const node : Section(top, "policies")) ReadPolicy(*node);
-    for (const Node* const node : Section(top, "groups")) ReadGroup(*node);
-    for (const Node* const node : Section(top, "users")) ReadUser(*node);
-    for (const Node* const node : Section(top, "keys")) ReadKey(*node);
-    for (const Node* const node : Section(top, "integrations")) {
-      document_.integrations.push_back({ReadIntegrationEntry(*node, problems_), node->line});
-      Register("integration", document_.integrations.back().value.entry(), node->line);
-    }
-    for (const Node* const node : Section(top, "ldap")) {
-      const auto mapping = ReadLdapEntry(*node, problems_);
-      document_.ldap_mappings.push_back({mapping, node->line});
-      Register("DN", absl::AsciiStrToLower(mapping.user() + mapping.group()), node->line);
-    }
+    ReadSection(top, "buckets", &DocumentReader::ReadBucket);
+    ReadSection(top, "policies", &DocumentReader::ReadPolicy);
+    ReadSection(top, "groups", &DocumentReader::ReadGroup);
+    ReadSection(top, "users", &DocumentReader::ReadUser);
+    ReadSection(top, "keys", &DocumentReader::ReadKey);
+    ReadSection(top, "integrations", &DocumentReader::ReadIntegration);
+    ReadSection(top, "ldap", &DocumentReader::ReadLdapMapping);
   }
 
  private:
-  static std::vector<const Node*> Section(const Fields& top, absl::string_view name) {
-    const Node* const node = top.Find(name);
-    if (node == nullptr || node->kind == Node::Kind::kNull) return {};
-    return top.List(name).value_or(std::vector<const Node*>());
+  void ReadSection(const Fields& top, absl::string_view name,
+                   void (DocumentReader::*read)(const Node&)) {
+    const Node* const section = top.Find(name);
+    if (section == nullptr || section->kind == Node::Kind::kNull) return;
+    for (const Node* const node : top.List(name).value_or(std::vector<const Node*>())) {
+      if (problems_.AreTooMany()) return;
+      (this->*read)(*node);
+    }
+  }
+
+  void ReadIntegration(const Node& node) {
+    document_.integrations.push_back({ReadIntegrationEntry(node, problems_), node.line});
+    Register("integration", document_.integrations.back().value.entry(), node.line);
+  }
+
+  void ReadLdapMapping(const Node& node) {
+    const auto mapping = ReadLdapEntry(node, problems_);
+    document_.ldap_mappings.push_back({mapping, node.line});
+    Register("DN", absl::AsciiStrToLower(mapping.user() + mapping.group()), node.line);
   }
 
   void Warn(int line, absl::string_view text) {

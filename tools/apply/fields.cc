@@ -24,6 +24,7 @@ namespace ballast::apply {
 namespace {
 
 constexpr size_t kProblemsShownMax = 50;
+constexpr size_t kProblemsCountedMax = 1000;
 constexpr size_t kFieldNameBytesMax = 40;
 
 std::string Folded(absl::string_view name) {
@@ -103,14 +104,23 @@ bool Problems::Check(int line, absl::string_view subject, const absl::Status& st
   return status.ok();
 }
 
+void Problems::Add(int line, absl::string_view text) {
+  ++count_;
+  if (lines_.size() == kProblemsShownMax) {
+    if (line >= lines_.rbegin()->first) return;
+    lines_.erase(std::prev(lines_.end()));
+  }
+  lines_.emplace(line, Located(path_, line, text));
+}
+
+bool Problems::AreTooMany() const { return count_ >= kProblemsCountedMax; }
+
 absl::Status Problems::ToStatus() const {
   std::vector<std::string> shown;
-  for (const auto& [line, text] : lines_) {
-    if (shown.size() == kProblemsShownMax) {
-      shown.push_back(absl::StrCat("and ", lines_.size() - kProblemsShownMax, " more problems"));
-      break;
-    }
-    shown.push_back(text);
+  for (const auto& [line, text] : lines_) shown.push_back(text);
+  if (count_ > lines_.size()) {
+    shown.push_back(absl::StrCat("and ", AreTooMany() ? "at least " : "", count_ - lines_.size(),
+                                 " more problems"));
   }
   return shown.empty() ? absl::OkStatus() : absl::InvalidArgumentError(absl::StrJoin(shown, "\n"));
 }

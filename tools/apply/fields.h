@@ -25,8 +25,10 @@ class Problems {
   explicit Problems(std::string path) : path_(std::move(path)) {}
 
   const std::string& path() const { return path_; }
-  size_t count() const { return lines_.size(); }
-  void Add(int line, absl::string_view text) { lines_.emplace(line, Located(path_, line, text)); }
+  size_t count() const { return count_; }
+  void Add(int line, absl::string_view text);
+  // Whether there are so many that reading should end.
+  bool AreTooMany() const;
   // Adds the message of `status`, unless that is OK. Returns whether it is.
   bool Check(int line, absl::string_view subject, const absl::Status& status);
   // INVALID_ARGUMENT with the first problems, one in each line; OK if there are none.
@@ -34,7 +36,8 @@ class Problems {
 
  private:
   const std::string path_;
-  std::multimap<int, std::string> lines_;
+  std::multimap<int, std::string> lines_;  // those that are shown
+  size_t count_ = 0;
 };
 
 // The fields of a map. Their names match in any letter case, and with or without `_` and `-`.

@@ -30,6 +30,9 @@ constexpr size_t kNestingMax = 32;
 // Aliases can make a small text stand for a huge tree.
 constexpr size_t kExpandedBytesMax = MiB(64);
 constexpr size_t kNodeBytes = 32;
+// A value takes a hundred times the memory of a short one's text.
+constexpr size_t kValuesMax = 250'000;
+constexpr char kTooManyValues[] = "the file has more than 250000 values; split it";
 constexpr int kDocumentsMax = 8;  // of which only one may have content
 
 class TreeBuilder final : public YAML::EventHandler {
@@ -106,6 +109,7 @@ class TreeBuilder final : public YAML::EventHandler {
     if (tag.size() > 1 && tag != "tag:yaml.org,2002:str")
       Refuse(mark, "tags are not supported; put a value that starts with '!' in quotes");
     if (open_.size() >= kNestingMax) Refuse(mark, "values are nested too deeply");
+    if (++values_ > kValuesMax) Refuse(mark, kTooManyValues);
     Unfinished& opened = open_.emplace_back();
     opened.node.kind = kind;
     opened.node.line = last_line_ = mark.line + 1;
@@ -168,6 +172,7 @@ class TreeBuilder final : public YAML::EventHandler {
   std::vector<Unfinished> open_;
   std::map<YAML::anchor_t, Finished> anchors_;
   size_t bytes_ = 0;
+  size_t values_ = 0;
   int last_line_ = 1;
 };
 
@@ -218,7 +223,12 @@ absl::Status PreferJsonError(absl::string_view text, const absl::Status& yaml_er
 absl::StatusOr<std::shared_ptr<const Node>> ParseYaml(absl::string_view text) {
   const std::vector<absl::string_view> lines = absl::StrSplit(text, '\n');
   const int count = static_cast<int>(lines.size());
+  size_t separators = 0;
   for (int i = 0; i < count; ++i) {
+    // yaml-cpp reads all that is within brackets before it reports the first value.
+    separators += std::count_if(lines[i].begin(), lines[i].end(),
+                                [](char c) { return c == ',' || c == '[' || c == '{'; });
+    if (separators > kValuesMax) return SyntaxError(i + 1, kTooManyValues);
     if (!IsValidUtf8(lines[i]))
       return SyntaxError(i + 1, "this is not UTF-8; save the file as UTF-8");
     // yaml-cpp takes U+0004 for the end of the text.

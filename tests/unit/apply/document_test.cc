@@ -193,6 +193,14 @@ TEST_F(DocumentTest, FilesThatAreNotOneYamlDocumentGetAClearError) {
   EXPECT_THAT(Read("# nothing yet\n").warnings, ElementsAre(HasSubstr("empty")));
 }
 
+TEST_F(DocumentTest, ReadingEndsAtTooManyValuesOrProblems) {
+  EXPECT_THAT(ErrorOf("buckets: [" + std::string(1'000'000, ',') + "]"),
+              HasSubstr("more than 250000 values"));
+  const std::string problems = ErrorOf("buckets: [" + std::string(5000, ',') + "]");
+  EXPECT_THAT(problems, HasSubstr("\nand at least 95"));
+  EXPECT_EQ(std::count(problems.begin(), problems.end(), '\n'), 50);
+}
+
 TEST_F(DocumentTest, APolicyIsYamlOrJsonOrAFile) {
   const std::string json = R"({"Version":"2012-10-17","Statement":[{"Effect":"Allow"}]})";
   Write("policy.json", json + "\r\n");
