@@ -23,7 +23,9 @@ std::vector<std::pair<const char*, uint64_t>> MemoryBudget::Shares() const {
           {"rpc_buffers", rpc_buffer_bytes},
           {"metadata_cache", metadata_cache_bytes},
           {"consensus_log", log_bytes},
-          {"queues", queue_bytes}};
+          {"queues", queue_bytes},
+          {"documents", document_bytes},
+          {"connections", connection_bytes}};
 }
 
 MemoryBudget PlanMemoryBudget(uint64_t usable_bytes) {
@@ -38,7 +40,10 @@ MemoryBudget PlanMemoryBudget(uint64_t usable_bytes) {
           .rpc_buffer_bytes = std::min(8 * unit, GiB(4)),
           .metadata_cache_bytes = std::min(8 * unit, MiB(192)),
           .log_bytes = std::min(2 * unit, MiB(64)),
-          .queue_bytes = std::min(unit, MiB(32))};
+          .queue_bytes = std::min(unit, MiB(32)),
+          .document_bytes = std::min(8 * unit, GiB(4)),
+          .connection_bytes = std::min(3 * unit, GiB(1)),
+          .handler_threads_max = static_cast<int>(std::min<uint64_t>(unit / KiB(8), 4096))};
 }
 
 MemoryBudget ProcessMemoryBudget() {

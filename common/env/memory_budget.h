@@ -11,8 +11,8 @@ namespace ballast {
 inline constexpr uint64_t kMemoryBytesMin = uint64_t{256} << 20;
 
 // How a process divides its memory. Each share is a limit for the whole process, not a reservation.
-// The shares add up to at most 75 % of `usable_bytes`; the rest is for code, threads, and the tables
-// that grow with buckets and chunks. The figures in parentheses are for 256 MiB.
+// The shares add up to at most 59/64 of `usable_bytes`; the rest is for code, fixed threads, and the
+// tables that grow with buckets and chunks. The figures in parentheses are for 256 MiB.
 struct MemoryBudget {
   uint64_t usable_bytes = 0;
 
@@ -25,6 +25,11 @@ struct MemoryBudget {
   uint64_t metadata_cache_bytes = 0;      // block cache and memtables (32 MiB)
   uint64_t log_bytes = 0;                 // consensus log entries (8 MiB)
   uint64_t queue_bytes = 0;               // log lines, events and other queued items (4 MiB)
+  uint64_t document_bytes = 0;            // XML and JSON that is parsed, and listings (32 MiB)
+  uint64_t connection_bytes = 0;          // HTTP connections between requests, and heads (12 MiB)
+
+  // Of the S3 port: twice the requests that `waiting_connection_bytes` lets wait (512).
+  int handler_threads_max = 0;
 
   // Each share with its name in metrics.
   std::vector<std::pair<const char*, uint64_t>> Shares() const;

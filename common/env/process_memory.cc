@@ -2,6 +2,7 @@
 #include "common/env/process_memory.h"
 
 #include <malloc.h>
+#include <pthread.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -13,6 +14,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/env/memory_budget.h"
+#include "common/env/usable_memory.h"
 
 // Null in programs without jemalloc.
 // NOLINTNEXTLINE(readability-identifier-naming)
@@ -50,6 +52,17 @@ void LimitAllocator(uint64_t usable_bytes) {
   }
 }
 
+// Where a stack counts whether it is used or not, those of the S3 port's threads then take a quarter
+// of the limit. It applies to the threads of libraries too.
+void LimitStacks() {
+  constexpr size_t kStackBytes = KiB(512);
+  pthread_attr_t attributes;
+  if (MappedBytesMax() == UINT64_MAX || pthread_getattr_default_np(&attributes) != 0) return;
+  pthread_attr_setstacksize(&attributes, kStackBytes);
+  pthread_setattr_default_np(&attributes);
+  pthread_attr_destroy(&attributes);
+}
+
 void DiscardPages(absl::Span<char> range) {
   const auto page_bytes = static_cast<size_t>(sysconf(_SC_PAGESIZE));
   void* begin = range.data();
@@ -64,6 +77,7 @@ void AdoptMemoryBudget(uint64_t configured_bytes) {
   SetProcessMemoryBytes(configured_bytes);
   const uint64_t usable_bytes = ProcessMemoryBudget().usable_bytes;
   LimitAllocator(usable_bytes);
+  LimitStacks();
   // A huge page makes 2 MiB of a thread's stack or of a released buffer resident.
   if (usable_bytes < kAllocatorCachingBytesMin) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
   if (const std::string warning = MemoryWarning(usable_bytes); !warning.empty()) {

@@ -9,7 +9,7 @@
 namespace ballast {
 
 // For the beginning of a server's main, after TuneBulkMemory: SetProcessMemoryBytes, and limits on
-// the free memory that the allocator keeps. Logs MemoryWarning.
+// the free memory that the allocator keeps and on stacks. Logs MemoryWarning.
 void AdoptMemoryBudget(uint64_t configured_bytes);
 
 // Empty if `usable_bytes` is at least the minimum.

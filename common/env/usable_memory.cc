@@ -13,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "common/base/byte_units.h"
 
 namespace ballast {
 namespace {
@@ -54,14 +55,28 @@ int64_t CpuLimitIn(const std::string& directory) {
   return quota > 0 && period > 0 ? (quota - 1) / period + 1 : INT64_MAX;
 }
 
+// In a container with LXCFS, this file shows a limit that neither sysconf nor a visible group has.
+uint64_t MemoryTotalIn(const std::string& path) {
+  std::string name;
+  uint64_t kib = 0;
+  return std::ifstream(path) >> name >> kib && name == "MemTotal:" && kib > 0 ? KiB(kib)
+                                                                              : UINT64_MAX;
+}
+
 }  // namespace
 
-uint64_t UsableMemoryBytes(const std::string& root) {
-  auto bytes = static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE));
+uint64_t MappedBytesMax() {
+  uint64_t bytes = UINT64_MAX;
   for (const int resource : {RLIMIT_DATA, RLIMIT_AS}) {
     rlimit limit = {};
     if (getrlimit(resource, &limit) == 0) bytes = std::min<uint64_t>(bytes, limit.rlim_cur);
   }
+  return bytes;
+}
+
+uint64_t UsableMemoryBytes(const std::string& root) {
+  auto bytes = static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE));
+  bytes = std::min({bytes, MemoryTotalIn(root + "/proc/meminfo"), MappedBytesMax() / 4});
   for (const std::string& directory : ControlGroupDirectories(root, "memory")) {
     for (const char* file : {"/memory.max", "/memory.high", "/memory.limit_in_bytes"}) {
       bytes = std::min(bytes, MemoryLimitIn(directory + file));

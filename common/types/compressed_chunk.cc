@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <array>
 #include <memory>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -15,6 +14,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/env/memory_budget.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 
@@ -61,7 +61,13 @@ class ZstdPool {
   }
 
  private:
-  ZstdPool() : idle_(std::clamp(2 * std::thread::hardware_concurrency(), 4U, 64U)) {}
+  // A state takes about 1 MiB.
+  static size_t StatesMax() {
+    const uint64_t by_memory = ProcessMemoryBudget().usable_bytes / MiB(64);
+    return std::clamp<size_t>(
+        std::min<uint64_t>(2 * static_cast<uint64_t>(ProcessCpuCount()), by_memory), 4, 64);
+  }
+  ZstdPool() : idle_(StatesMax()) {}
 
   absl::Mutex mu_;
   absl::CondVar returned_;

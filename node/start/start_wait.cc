@@ -56,7 +56,7 @@ void ExplainThreadShortage() {
       if (error.code() == std::errc::resource_unavailable_try_again) {
         (void)std::fputs(
             "ballastd: cannot start a thread; raise 'ulimit -u', the service's TasksMax or the "
-            "container's limit of processes\n",
+            "container's limit of processes, or a low 'ulimit -d' or 'ulimit -v'\n",
             stderr);
         std::_Exit(1);
       }

@@ -63,6 +63,7 @@ ONLY_IN = [
 
 RULES = [
     (r"common/base/", [BASE]),
+    (r"common/types/compressed_chunk\.cc", [BASE, TYPES, MESSAGES, r"common/env/memory_budget\.h"]),
     (r"common/types/", [BASE, TYPES, MESSAGES]),
     (r"common/routing/", [BASE, TYPES, ROUTING, MESSAGES]),
     (r"common/env/", [BASE, ENV]),

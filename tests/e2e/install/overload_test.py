@@ -93,8 +93,7 @@ class OverloadTest(StoreCase):
         if hard < 4096:
             self.skipTest("needs 4096 file descriptors")
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-        # RLIMIT_DATA counts whole stacks, used or not.
-        self.start("prlimit", f"--data={MEMORY_CAP}", f"--stack={MIB}", BALLASTD, "disk")
+        self.start("prlimit", f"--data={MEMORY_CAP}", BALLASTD, "disk")
         self.controller = self.addresses["BALLAST_CLUSTER"]
         self.open = self.enterContext(contextlib.ExitStack())
 

@@ -12,11 +12,11 @@
 namespace ballast {
 namespace {
 
-TEST(MemoryBudgetTest, SharesLeaveAQuarterFree) {
+TEST(MemoryBudgetTest, SharesLeaveRoomForCodeAndFixedThreads) {
   for (uint64_t usable = kMemoryBytesMin / 2; usable < GiB(4096); usable += usable / 3) {
     uint64_t sum = 0;
     for (const auto& [name, bytes] : PlanMemoryBudget(usable).Shares()) sum += bytes;
-    EXPECT_LE(4 * sum, 3 * usable) << usable;
+    EXPECT_LE(64 * sum, 59 * usable) << usable;
   }
 }
 

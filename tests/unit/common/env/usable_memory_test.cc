@@ -18,7 +18,9 @@ TEST(UsableMemoryTest, IsTheLeastLimitOfTheControlGroupAndItsAncestors) {
     std::filesystem::create_directories(std::filesystem::path(root + path).parent_path());
     std::ofstream(root + path) << text;
   };
-  EXPECT_GT(UsableMemoryBytes(root), 3000U);
+  EXPECT_GT(UsableMemoryBytes(root), 4096U);
+  write("/proc/meminfo", "MemTotal:              4 kB\nMemFree:               1 kB\n");
+  EXPECT_EQ(UsableMemoryBytes(root), 4096U);
   write("/proc/self/cgroup", "1:name=systemd:/x\n0::/a/b\n");
   write("/sys/fs/cgroup/a/b/memory.max", "max\n");
   write("/sys/fs/cgroup/a/memory.max", "3000\n");
