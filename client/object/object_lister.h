@@ -43,6 +43,8 @@ class ObjectLister {
 
   // The next objects and folders, at most `limit` >= 1; fewer only at the end.
   absl::StatusOr<std::vector<v1::ObjectInfo>> Next(size_t limit);
+  // The same, but only what one call to each group brings, which bounds its memory. Empty only at the end.
+  absl::StatusOr<std::vector<v1::ObjectInfo>> NextPage(size_t limit);
   // False: what Next has given was all. Asks nobody.
   bool MayHaveMore() const;
 
@@ -54,6 +56,7 @@ class ObjectLister {
     std::deque<v1::ObjectInfo> objects;
     bool more = false;
   };
+  absl::StatusOr<std::vector<v1::ObjectInfo>> Take(size_t limit, bool fills);
   // Fetches pages until they are of all shards.
   absl::Status Complete(size_t limit);
   absl::Status Fetch(GroupId group, uint32_t shard_count, size_t limit);

@@ -29,6 +29,8 @@ namespace ballast::admin {
 using google::protobuf::Message;
 
 inline constexpr size_t kRequestBytesMax = MiB(1);
+// A value takes far more memory than a short one has bytes.
+inline constexpr size_t kRequestValuesMax = 100'000;
 inline constexpr size_t kQuotedNameBytesMax = 64;  // of an unknown name in an error
 // Of a method's URL on the S3 port. No bucket can have this name.
 inline constexpr absl::string_view kHttpPrefix = "/.ballast/admin/v1/";

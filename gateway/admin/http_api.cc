@@ -111,7 +111,7 @@ absl::Status ServeJsonCall(Service& service, const Method& method, const Request
                            absl::string_view body, s3::Response& response) {
   const auto read = [body](Message& request) -> absl::Status {
     if (body.empty()) return absl::OkStatus();
-    ASSIGN_OR_RETURN(const nlohmann::json json, ParseJson(body));
+    ASSIGN_OR_RETURN(const nlohmann::json json, ParseJson(body, kRequestValuesMax));
     return FromJson(json, UnknownFields::kReject, request);
   };
   const auto send_line = [&response](const char* name, Json value) {

@@ -229,40 +229,51 @@ absl::Status CheckOwnFields(const Message& message) {
                                       message.GetTypeName(), "; the server may need an upgrade"));
 }
 
-// The parser could check this with a callback, but then takes quadratic time.
-bool IsNestedTooDeeply(absl::string_view text) {
+struct JsonShape {
+  int depth_max = 0;
+  size_t values = 1;  // at least
+};
+
+// The parser could find this with a callback, but then takes quadratic time.
+JsonShape ShapeOfJson(absl::string_view text) {
+  JsonShape shape;
   int depth = 0;
   bool in_string = false;
-  for (size_t i = 0; i < text.size() && depth <= kJsonNestingMax; ++i) {
+  for (size_t i = 0; i < text.size() && shape.depth_max <= kJsonNestingMax; ++i) {
     const char c = text[i];
     if (c == '"') in_string = !in_string;
     if (in_string) {
       i += c == '\\' ? 1 : 0;
     } else if (c == '{' || c == '[') {
-      ++depth;
+      shape.depth_max = std::max(shape.depth_max, ++depth);
+      ++shape.values;
     } else if (c == '}' || c == ']') {
       --depth;
+    } else if (c == ',') {
+      ++shape.values;
     }
   }
-  return depth > kJsonNestingMax;
+  return shape;
 }
 
 Json Redacted(const Message& message) {
   const google::protobuf::Reflection& from = *message.GetReflection();
   std::vector<const Field*> fields;
   from.ListFields(message, &fields);
-  const Json all = ToJson(message);
+  // No log line has room for more.
+  constexpr int kListedMax = 1000;
   Json json = Json::object();
   for (const Field* const field : fields) {
     if (field->options().GetExtension(api::secret)) continue;
-    const std::string name(field->name());
-    if (field->cpp_type() != Field::CPPTYPE_MESSAGE) {
-      json[name] = all[name];
-    } else if (!field->is_repeated()) {
-      json[name] = Redacted(from.GetMessage(message, field));
-    } else {
-      for (int n = 0; n < from.FieldSize(message, field); ++n)
-        json[name].push_back(Redacted(from.GetRepeatedMessage(message, field, n)));
+    Json& value = json[std::string(field->name())];
+    const bool nested = field->cpp_type() == Field::CPPTYPE_MESSAGE;
+    if (!field->is_repeated()) {
+      value = nested ? Redacted(from.GetMessage(message, field)) : FieldToJson(message, *field, 0);
+      continue;
+    }
+    for (int n = 0; n < std::min(from.FieldSize(message, field), kListedMax); ++n) {
+      value.push_back(nested ? Redacted(from.GetRepeatedMessage(message, field, n))
+                             : FieldToJson(message, *field, n));
     }
   }
   return json;
@@ -293,7 +304,14 @@ std::string JsonText(const Json& json) {
 }
 
 absl::StatusOr<nlohmann::json> ParseJson(absl::string_view text) {
-  if (IsNestedTooDeeply(text)) return InvalidArgument("the JSON is nested too deeply");
+  return ParseJson(text, SIZE_MAX);
+}
+
+absl::StatusOr<nlohmann::json> ParseJson(absl::string_view text, size_t values_max) {
+  const JsonShape shape = ShapeOfJson(text);
+  if (shape.depth_max > kJsonNestingMax) return InvalidArgument("the JSON is nested too deeply");
+  if (shape.values > values_max)
+    return InvalidArgument(absl::StrCat("the JSON has more than ", values_max, " values"));
   auto json = nlohmann::json::parse(text.begin(), text.end(), nullptr, /*allow_exceptions=*/false);
   if (json.is_discarded()) return InvalidArgument(InvalidJsonText("the body", text));
   return absl::StatusOr<nlohmann::json>(absl::in_place, std::move(json));

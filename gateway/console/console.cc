@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/console/console.h"
 
+#include <algorithm>
+
+#include "absl/functional/bind_front.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -8,6 +11,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/console/options.h"
 #include "gateway/console/routes.h"
+#include "gateway/s3/router.h"
 
 namespace ballast::s3::console {
 namespace {
@@ -69,13 +73,15 @@ absl::StatusOr<std::unique_ptr<Console>> Console::Start(const ConsoleFlags& flag
                          .public_url = std::string(absl::StripSuffix(flags.public_url, "/")),
                          .metrics_token = flags.metrics_token};
   options.http.threads = kThreads;
-  options.http.threads_max = kThreadsMax;
+  options.http.threads_max = std::min(kThreadsMax, ThreadsMaxOf(options.http) / 4);
   options.http.connections_max = kConnectionsMax;
   std::unique_ptr<Console> console(new Console());
   console->routes_ = std::make_unique<Routes>(options, endpoint, client);
-  const auto handle = [routes = console->routes_.get()](const Request& request,
-                                                        Response& response) {
-    routes->Handle(request, response);
+  const auto handle = [routes = console->routes_.get(), &router = endpoint.router()](
+                          const Request& request, Response& response) {
+    // The router admits S3 requests by itself.
+    if (SplitTarget(request.target).path == "/api/s3") return routes->Handle(request, response);
+    router.HandleDocument(request, response, absl::bind_front(&Routes::Handle, routes));
   };
   ASSIGN_OR_RETURN(console->server_, Server::Start(options.http, handle));
   console->url_ = own.Url(console->server_->port());

@@ -3,6 +3,7 @@
 
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+#include <google/protobuf/wire_format_lite.h>
 #include <grpcpp/impl/codegen/proto_utils.h>
 #include <grpcpp/impl/codegen/server_callback_handlers.h>
 
@@ -41,6 +42,41 @@ grpc::Slice SliceOf(std::string bytes) {
           [](void* string) { delete static_cast<std::string*>(string); }, owner};
 }
 
+// Takes one from `left` for each field, also of embedded messages. False if there are more, or the
+// encoding is invalid.
+bool CountFields(google::protobuf::io::CodedInputStream& in,
+                 const google::protobuf::Descriptor& type, size_t& left) {
+  using Wire = google::protobuf::internal::WireFormatLite;
+  while (const uint32_t tag = in.ReadTag()) {
+    const Wire::WireType wire_type = Wire::GetTagWireType(tag);
+    if (left == 0 || wire_type == Wire::WIRETYPE_START_GROUP) return false;
+    --left;
+    const auto* const field = type.FindFieldByNumber(Wire::GetTagFieldNumber(tag));
+    if (field == nullptr || field->message_type() == nullptr ||
+        wire_type != Wire::WIRETYPE_LENGTH_DELIMITED) {
+      if (!Wire::SkipField(&in, tag)) return false;
+      continue;
+    }
+    int length = 0;
+    if (!in.ReadVarintSizeAsInt(&length)) return false;
+    const auto [limit, depth_left] = in.IncrementRecursionDepthAndPushLimit(length);
+    if (depth_left < 0 || !CountFields(in, *field->message_type(), left) ||
+        !in.DecrementRecursionDepthAndPopLimit(limit)) {
+      return false;
+    }
+  }
+  return true;
+}
+
+// Two bytes on the wire can become a message of hundreds.
+bool HasTooManyFields(Bytes& bytes, const google::protobuf::Descriptor& type) {
+  size_t left = admin::kRequestValuesMax;
+  if (bytes.Length() <= 2 * left) return false;
+  grpc::ProtoBufferReader reader(&bytes);
+  google::protobuf::io::CodedInputStream in(&reader);
+  return !CountFields(in, type, left);
+}
+
 }  // namespace
 
 absl::Status BlockingCall::ReadOnly(google::protobuf::Message& message, size_t bytes_max) {
@@ -76,6 +112,10 @@ class BlockingService::Reactor final : public grpc::ServerBidiReactor<Bytes, Byt
     if (read_started_) BeginRead();  // the next message arrives while this one is handled
     if (bytes.Length() > bytes_max)
       return InvalidArgument(absl::StrCat("the request is larger than ", FormatBytes(bytes_max)));
+    if (HasTooManyFields(bytes, *message.GetDescriptor())) {
+      return InvalidArgument(absl::StrCat("the request is not a valid ", message.GetTypeName(),
+                                          " of at most ", admin::kRequestValuesMax, " values"));
+    }
     if (!Traits::Deserialize(&bytes, &message).ok())
       return InvalidArgument(absl::StrCat("the request is not a valid ", message.GetTypeName()));
     RETURN_IF_ERROR(admin::CheckKnownFields(message));

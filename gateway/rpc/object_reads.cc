@@ -200,8 +200,9 @@ absl::StatusOr<wire::ListResponse> ReadPage(ObjectCall& call, const s3::Call& ad
   size_t bytes = 0;
   std::string last;
   do {
-    ASSIGN_OR_RETURN(const auto page, lister.Next(entries == 0 && !last.empty() ? kPageEntriesMax
-                                                                                : limit - entries));
+    ASSIGN_OR_RETURN(
+        const auto page,
+        lister.NextPage(entries == 0 && !last.empty() ? kPageEntriesMax : limit - entries));
     for (const v1::ObjectInfo& entry : page) {
       if (entries == limit || bytes > kReplyBytesTarget) {
         response.set_next_start_after(last);

@@ -11,7 +11,7 @@ ballast_library(s3_http
           http/body_reader.cc http/chunked_reader.cc http/client_stream.cc http/connection.cc
           http/connection_table.cc http/forwarded.cc http/message_body.cc http/request_head.cc http/response.cc
           http/s3_error.cc http/server.cc http/tls_context.cc http/transport.cc http/uri_coding.cc
-          http/drain.cc http/socket_budget.cc model/target.cc
+          http/connection_memory.cc http/drain.cc http/socket_budget.cc model/target.cc
   DEPS common_base common_env common_types s3_version_ids Boost::headers OpenSSL::SSL PkgConfig::XXHASH)
 
 # Keys and the stored form of encrypted objects. No cluster and no gRPC.
@@ -55,7 +55,7 @@ ballast_library(s3_request_log
 
 if(BALLAST_GRPC)
   ballast_library(s3_curl SOURCES http/curl_handles.cc DEPS common_env PkgConfig::CURL)
-  ballast_library(s3_admission SOURCES admission/admission.cc model/overload.cc
+  ballast_library(s3_admission SOURCES admission/admission.cc admission/document_work.cc model/overload.cc
     DEPS client common_metrics s3_admission_core s3_http)
   ballast_library(s3_endpoint
     SOURCES api/access.cc api/arguments.cc api/bucket.cc api/call.cc api/copy.cc api/delete.cc api/get.cc api/list.cc
@@ -76,8 +76,8 @@ if(BALLAST_GRPC)
             api/foreign_pages.cc
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc model/missing_keys.cc
-            api/listed_metadata.cc api/veeam.cc model/key_files.cc model/named_keys.cc
-            model/unreadable_records.cc
+            api/listed_entries.cc api/listed_metadata.cc api/veeam.cc model/key_files.cc model/named_keys.cc
+            model/large_buckets.cc model/unreadable_records.cc
             model/bucket_listing.cc model/bucket_record.cc model/deleted_buckets.cc model/undelete_planner.cc model/undo_window.cc
 
             local_operations.cc model/auto_encryption.cc model/snapshots.cc model/plain_attributes.cc model/plaintext_scan.cc model/view_name.cc model/views.cc

@@ -141,7 +141,7 @@ void Router::Handle(const Request& request, Response& response) {
   if ((of_metrics || IsAdminRequest(request)) && !of_website &&
       BucketOfHost(host, options_.domains).empty()) {
     const Handler* const admin = of_metrics ? metrics_ : admin_;
-    return admin != nullptr ? (*admin)(request, response)
+    return admin != nullptr ? HandleDocument(request, response, *admin)
                             : response.Send(kServiceUnavailable.http_status).IgnoreError();
   }
   Run(request, nullptr, of_website, response);
@@ -177,6 +177,7 @@ void Router::Run(const Request& received, const Caller* console_caller, bool of_
   response.AddHeader("x-amz-request-id", id);
   response.AddHeader("x-amz-id-2", id);
   AdmissionTicket ticket(admission_, [socket = received.socket] { return HasPeerClosed(socket); });
+  ticket.SetSocket(received.socket);
   Throttle throttle(rate_limiter_, [&ticket](absl::Duration delay) { return ticket.Delay(delay); });
   response.SetObserver(&ticket);
   CountingReader body(received.body, &ticket);

@@ -62,6 +62,9 @@ class Router {
   void ServeAdmin(const Handler& handler) { admin_ = &handler; }
   // The same for MinIO's metrics paths.
   void ServeMetrics(const Handler& handler) { metrics_ = &handler; }
+  // For a handler that parses its body, perhaps before it knows the caller. Runs it once the memory
+  // for that is free, or responds with 503. A small body does not wait.
+  void HandleDocument(const Request& request, Response& response, const Handler& handler);
 
   // `observer` sees every finished request. Call it before the first request.
   void AddObserver(RequestObserver& observer) { observers_.push_back(&observer); }
@@ -122,7 +125,7 @@ class Router {
   std::atomic<const Handler*> admin_ = nullptr;
   std::atomic<const Handler*> metrics_ = nullptr;
   std::atomic<uint64_t> next_request_id_;
-  Admission admission_{options_.admission, static_cast<size_t>(options_.http.threads_max)};
+  Admission admission_{options_.admission, static_cast<size_t>(ThreadsMaxOf(options_.http))};
   RateLimiter rate_limiter_{RateLimiterOptions(), *options_.rate_limit_clock};
 };
 

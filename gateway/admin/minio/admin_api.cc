@@ -51,7 +51,7 @@ absl::StatusOr<Admission> Admit(const s3::Request& request, absl::string_view pa
   exchange.requester.grant.action = std::string(route->action);
   ASSIGN_OR_RETURN(exchange.reach, ReachOf(method, exchange.requester.grant));
   ASSIGN_OR_RETURN(exchange.body, route->Has(kArchiveRequest)
-                                      ? s3::ReadAll(*request.body, kArchiveBytesMax)
+                                      ? s3::ReadAll(*request.body, UploadedArchiveBytesMax())
                                       : ReadRequestBody(request));
   s3::Router& router = exchange.service.router();
   RETURN_IF_ERROR(router.authenticator()

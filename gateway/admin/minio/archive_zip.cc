@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <zip.h>
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <memory>
@@ -11,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
+#include "common/env/memory_budget.h"
 #include "gateway/admin/minio/iam_archive.h"
 
 namespace ballast::admin::minio {
@@ -27,8 +29,8 @@ absl::Status DamagedArchive(absl::string_view why) {
   return absl::InvalidArgumentError(absl::StrCat("the archive cannot be read: ", why));
 }
 
-absl::Status ArchiveTooLarge() {
-  return DamagedArchive(absl::StrCat("it holds more than ", kArchiveBytesMax >> 20, " MiB"));
+absl::Status ArchiveTooLarge(size_t bytes_max) {
+  return DamagedArchive(absl::StrCat("it holds more than ", bytes_max >> 20, " MiB"));
 }
 
 // Null if it fails. The result has a reference of its own to `source`.
@@ -40,7 +42,8 @@ Zip OpenZip(const ZipSource& source, int flags) {
 }
 
 // Reads to the end, where the library verifies the checksum. The declared size is not trusted.
-absl::StatusOr<std::string> ReadZipEntry(zip_t* zip, zip_int64_t index, size_t bytes_max) {
+absl::StatusOr<std::string> ReadZipEntry(zip_t* zip, zip_int64_t index, size_t bytes_left,
+                                         size_t bytes_max) {
   const std::unique_ptr<zip_file_t, decltype(&zip_fclose)> file(zip_fopen_index(zip, index, 0),
                                                                 zip_fclose);
   if (file == nullptr) return DamagedArchive(zip_strerror(zip));
@@ -51,15 +54,14 @@ absl::StatusOr<std::string> ReadZipEntry(zip_t* zip, zip_int64_t index, size_t b
     if (count < 0) return DamagedArchive(zip_file_strerror(file.get()));
     if (count == 0) return content;
     content.append(buffer.data(), count);
-    if (content.size() > bytes_max) return ArchiveTooLarge();
+    if (content.size() > bytes_left) return ArchiveTooLarge(bytes_max);
   }
 }
 
-}  // namespace
-
-absl::StatusOr<ArchiveFiles> UnzipFiles(absl::string_view zip, absl::string_view prefix,
-                                        absl::string_view suffix, int64_t entries_max) {
-  if (zip.size() > kArchiveBytesMax) return ArchiveTooLarge();
+absl::StatusOr<ArchiveFiles> UnzipWithin(absl::string_view zip, absl::string_view prefix,
+                                         absl::string_view suffix, int64_t entries_max,
+                                         size_t bytes_max) {
+  if (zip.size() > bytes_max) return ArchiveTooLarge(bytes_max);
   const ZipSource source(zip_source_buffer_create(zip.data(), zip.size(), 0, nullptr),
                          zip_source_free);
   const Zip archive = OpenZip(source, ZIP_RDONLY | ZIP_CHECKCONS);
@@ -67,13 +69,14 @@ absl::StatusOr<ArchiveFiles> UnzipFiles(absl::string_view zip, absl::string_view
   const zip_int64_t count = zip_get_num_entries(archive.get(), 0);
   if (count > entries_max) return DamagedArchive("it has too many files");
   ArchiveFiles files;
-  size_t bytes_left = kArchiveBytesMax;
+  size_t bytes_left = bytes_max;
   for (zip_int64_t index = 0; index < count; ++index) {
     const char* const path = zip_get_name(archive.get(), index, 0);
     if (path == nullptr) return DamagedArchive(zip_strerror(archive.get()));
     absl::string_view name = path;
     if (!absl::ConsumePrefix(&name, prefix) || !absl::ConsumeSuffix(&name, suffix)) continue;
-    ASSIGN_OR_RETURN(std::string content, ReadZipEntry(archive.get(), index, bytes_left));
+    ASSIGN_OR_RETURN(std::string content,
+                     ReadZipEntry(archive.get(), index, bytes_left, bytes_max));
     bytes_left -= content.size();
     if (!files.emplace(name, std::move(content)).second)
       return DamagedArchive("it has two files of one name");
@@ -81,9 +84,40 @@ absl::StatusOr<ArchiveFiles> UnzipFiles(absl::string_view zip, absl::string_view
   return files;
 }
 
-absl::StatusOr<ArchiveFiles> UnzipArchive(absl::string_view zip) {
-  ASSIGN_OR_RETURN(ArchiveFiles files, UnzipFiles(zip, kAssetPrefix, kAssetSuffix, kZipEntriesMax));
+absl::StatusOr<ArchiveFiles> UnzipAssets(absl::string_view zip, size_t bytes_max) {
+  ASSIGN_OR_RETURN(ArchiveFiles files,
+                   UnzipWithin(zip, kAssetPrefix, kAssetSuffix, kZipEntriesMax, bytes_max));
   if (files.empty()) return DamagedArchive("it has no JSON file in iam-assets/");
+  return files;
+}
+
+}  // namespace
+
+absl::StatusOr<ArchiveFiles> UnzipFiles(absl::string_view zip, absl::string_view prefix,
+                                        absl::string_view suffix, int64_t entries_max) {
+  return UnzipWithin(zip, prefix, suffix, entries_max, kArchiveBytesMax);
+}
+
+absl::StatusOr<ArchiveFiles> UnzipArchive(absl::string_view zip) {
+  return UnzipAssets(zip, kArchiveBytesMax);
+}
+
+size_t UploadedArchiveBytesMax() {
+  return std::min<uint64_t>(kArchiveBytesMax, ProcessMemoryBudget().document_bytes / 8);
+}
+
+absl::StatusOr<ArchiveFiles> UnzipUploadedArchive(absl::string_view zip) {
+  const size_t bytes_max = UploadedArchiveBytesMax();
+  ASSIGN_OR_RETURN(ArchiveFiles files, UnzipAssets(zip, bytes_max));
+  // No export comes near this density.
+  const size_t values_max = bytes_max / 12;
+  size_t values = 0;
+  for (const auto& [name, text] : files) {
+    values += std::count_if(text.begin(), text.end(),
+                            [](char c) { return c == ',' || c == '[' || c == '{'; });
+  }
+  if (values > values_max)
+    return DamagedArchive(absl::StrCat("it holds more than ", values_max, " values"));
   return files;
 }
 

@@ -16,7 +16,7 @@ absl::StatusOr<bool> Exchange::DisabledParameter() const {
   return s3::MakeError(kInvalidParameter, "'status' must be enabled or disabled");
 }
 
-absl::StatusOr<Value> Exchange::JsonBody() const { return ParseJson(body); }
+absl::StatusOr<Value> Exchange::JsonBody() const { return ParseJson(body, kRequestValuesMax); }
 
 std::string Exchange::RootUser() const {
   return requester.grant.key == api::Access::KEY_UNSPECIFIED ? s3::iam::kStoreAccount

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -190,7 +191,10 @@ Body ExportArchive(Exchange& exchange) {
 }
 
 Body ImportArchive(Exchange& exchange) {
-  ASSIGN_OR_RETURN(const ArchiveFiles files, UnzipArchive(exchange.body));
+  // Admission knows only the compressed size.
+  static std::mutex one_at_a_time;
+  const std::lock_guard<std::mutex> lock(one_at_a_time);
+  ASSIGN_OR_RETURN(const ArchiveFiles files, UnzipUploadedArchive(exchange.body));
   ASSIGN_OR_RETURN(
       ArchiveIdentities read,
       IdentitiesOfArchive(files, exchange.reach == Reach::kStore ? exchange.RootUser() : ""));

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/admission/admission.h"
 
+#include <sys/socket.h>
+
 #include <algorithm>
 #include <array>
 #include <atomic>
@@ -9,6 +11,7 @@
 #include <mutex>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "client/object/transfer_memory.h"
 #include "common/env/clock.h"
 #include "common/env/congestion.h"
@@ -16,6 +19,7 @@
 #include "common/env/steady_condition.h"
 #include "common/metrics/samples.h"
 #include "gateway/s3/admission/core/lane.h"
+#include "gateway/s3/admission/document_work.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/overload.h"
 
@@ -25,6 +29,7 @@ namespace {
 constexpr uint64_t kSmallRequestBytesMax = KiB(256);
 // A thread's stack and the smallest socket buffer.
 constexpr uint64_t kPlaceBytes = KiB(160);
+constexpr absl::Duration kDocumentClientWaitMax = absl::Seconds(5);
 constexpr absl::Duration kClientPoll = absl::Seconds(1);
 // Far less than the time for which keys and buckets are cached.
 constexpr absl::Duration kChecksValidFor = absl::Milliseconds(100);
@@ -74,6 +79,14 @@ LaneOptions PlanLane(const AdmissionOptions& options, size_t threads_max,
   return lane;
 }
 
+LaneOptions PlanDocumentLane(const AdmissionOptions& options, size_t threads_max,
+                             const MemoryBudget& budget) {
+  LaneOptions lane = PlanLane(options, threads_max / 2, budget, /*bulk=*/false);
+  lane.memory_bytes = budget.document_bytes;
+  lane.client_wait_max = kDocumentClientWaitMax;
+  return lane;
+}
+
 client::TransferKind TransferKindOf(Work::Kind kind) {
   switch (kind) {
     case Work::Kind::kUpload:
@@ -94,8 +107,9 @@ double BulkWeightOf(uint64_t bytes) {
 }  // namespace
 
 struct MeteredLane : Lane {
-  using Lane::Lane;
+  MeteredLane(const char* name_in, const LaneOptions& options) : Lane(options), name(name_in) {}
 
+  const char* const name;
   uint64_t waits = 0;
   absl::Duration waited;
   std::array<uint64_t, kAdmissionRefusals.size()> refusals = {};
@@ -110,6 +124,7 @@ struct AdmissionTicket::State : LaneEntry {
   std::function<void(uint64_t)> pace;
   std::function<size_t()> piece_bytes_max;
   Work work;
+  int socket = -1;
   client::TransferMemory buffers;
   SteadyCondition woken;
   MeteredLane* lane = nullptr;  // from admission to departure
@@ -131,6 +146,9 @@ struct Admission::State {
   // It has the wall clock's origin, so that endpoints probe at the same time.
   SteadyTime Now() const { return RealClock().SteadyNow() + origin; }
   static void Wake(Lane& lane);
+  MeteredLane& LaneOf(const Work& work);
+  // Whether it has freed the ticket's memory.
+  bool Release(Ticket& ticket) const;
   void Tick(Lock& lock);
   bool AwaitStop(absl::Duration timeout) {
     Lock lock(mu);
@@ -149,8 +167,10 @@ struct Admission::State {
   std::atomic<size_t> listeners = 0;
 
   std::mutex mu;  // guards the rest, and the LaneEntry of every ticket that is in a lane
-  MeteredLane small{PlanLane(options, threads_max, budget, /*bulk=*/false)};
-  MeteredLane bulk{PlanLane(options, threads_max, budget, /*bulk=*/true)};
+  MeteredLane small{"small", PlanLane(options, threads_max, budget, /*bulk=*/false)};
+  MeteredLane bulk{"bulk", PlanLane(options, threads_max, budget, /*bulk=*/true)};
+  MeteredLane documents{"documents", PlanDocumentLane(options, threads_max, budget)};
+  const std::array<MeteredLane*, 3> lanes = {&small, &bulk, &documents};
   std::list<Ticket*> waiters;
   Ticket* timekeeper = nullptr;
   SteadyTime next_tick;
@@ -160,14 +180,26 @@ void Admission::State::Wake(Lane& lane) {
   for (LaneEntry* const entry : lane.TakeWoken()) static_cast<Ticket*>(entry)->woken.NotifyAll();
 }
 
+MeteredLane& Admission::State::LaneOf(const Work& work) {
+  const uint64_t bytes = work.bytes.value_or(UINT64_MAX);
+  if (work.document_memory_bytes > 0) return bytes > kSmallBodyBytesMax ? documents : small;
+  return bytes > kSmallRequestBytesMax ? bulk : small;
+}
+
+bool Admission::State::Release(Ticket& ticket) const {
+  if (ticket.lane != &documents) return ticket.buffers.Release();
+  if (ticket.socket >= 0) shutdown(ticket.socket, SHUT_RDWR);
+  return false;  // until its handler has ended
+}
+
 void Admission::State::Tick(Lock& lock) {
   const SteadyTime end = next_tick = Now() + kLaneTick;
-  for (Lane* const lane : {&small, &bulk}) {
+  for (Lane* const lane : lanes) {
     lane->OnTick(Now());
     Wake(*lane);
     while (LaneEntry* const entry = lane->BeginRelease(Now())) {
       lock.unlock();
-      const bool freed = static_cast<Ticket*>(entry)->buffers.Release();
+      const bool freed = Release(*static_cast<Ticket*>(entry));
       lock.lock();
       lane->OnReleased(*entry, freed, Now());
       Wake(*lane);
@@ -240,21 +272,24 @@ void Admission::AwaitStop(absl::Duration timeout) const { state_->AwaitStop(time
 
 Admission::Counts Admission::counts() const {
   const State::Lock lock(state_->mu);
-  const Lane& small = state_->small;
-  const Lane& bulk = state_->bulk;
-  return {small.running() + bulk.running(), small.paused() + bulk.paused(),
-          small.waiting() + bulk.waiting()};
+  Counts counts;
+  for (const Lane* const lane : state_->lanes) {
+    counts.in_flight += lane->running();
+    counts.paused += lane->paused();
+    counts.queued += lane->waiting();
+    counts.memory_bytes += lane->memory_bytes();
+  }
+  return counts;
 }
 
 void Admission::Collect(metrics::Samples& samples) const {
   const State::Lock lock(state_->mu);
-  const auto running_max =
-      static_cast<double>(LaneRunningMax(state_->options, state_->threads_max));
-  for (MeteredLane* const lane : {&state_->small, &state_->bulk}) {
+  for (MeteredLane* const lane : state_->lanes) {
+    const auto running_max = static_cast<double>(lane->options().running_max);
     // Without a waiter, nothing else notices that a client has paused.
     lane->OnTick(state_->Now());
     State::Wake(*lane);
-    const metrics::Labels labels = {{"lane", lane == &state_->bulk ? "bulk" : "small"}};
+    const metrics::Labels labels = {{"lane", lane->name}};
     samples.Gauge("ballast_s3_admission_limit", "The adaptive concurrency limit.",
                   std::min(lane->limit(), running_max), labels);
     samples.Gauge("ballast_s3_admission_in_flight", "Requests that hold a slot.", lane->running(),
@@ -279,6 +314,8 @@ AdmissionTicket::AdmissionTicket(Admission& admission, std::function<bool()> cli
 
 AdmissionTicket::~AdmissionTicket() { Finish(/*succeeded=*/false); }
 
+void AdmissionTicket::SetSocket(int socket) { state_->socket = socket; }
+
 void AdmissionTicket::Open(std::string share) {
   state_->share = std::move(share);
   state_->is_open = true;
@@ -297,8 +334,13 @@ size_t AdmissionTicket::PieceBytesMax() const {
 }
 
 absl::Status AdmissionTicket::Delay(absl::Duration delay) {
-  const bool admitted = state_->lane != nullptr;
+  const bool keeps_memory = state_->lane == &state_->admission.documents;
+  const bool admitted = state_->lane != nullptr && !keeps_memory;
   if (admitted) Finish(/*succeeded=*/false);
+  OnClientWait();
+  const absl::Cleanup resume = [&] {
+    if (keeps_memory) OnClientDone(0);
+  };
   for (absl::Duration left = delay; left > absl::ZeroDuration(); left -= kClientPoll) {
     if (state_->admission.AwaitStop(std::min(left, kClientPoll)))
       return MakeError(kSlowDown, kStopping.message);
@@ -306,16 +348,22 @@ absl::Status AdmissionTicket::Delay(absl::Duration delay) {
   }
   state_->waited += delay;
   if (admitted) return Repeat([this] { return Enter(state_->work); });
-  state_->outdated |= delay > kChecksValidFor;
+  state_->outdated |= !keeps_memory && delay > kChecksValidFor;
   return absl::OkStatus();
 }
 
 absl::Status AdmissionTicket::Enter(const Work& work) {
   State& ticket = *state_;
   Admission::State& admission = ticket.admission;
-  const uint64_t bytes = work.bytes.value_or(UINT64_MAX);
-  const bool bulk = bytes > kSmallRequestBytesMax;
-  if (ticket.lane == &admission.bulk || (ticket.lane != nullptr && !bulk)) return absl::OkStatus();
+  MeteredLane& lane = admission.LaneOf(work);
+  const bool bulk = &lane == &admission.bulk;
+  const bool is_document = work.document_memory_bytes > 0;
+  if (ticket.lane == &admission.bulk || (ticket.lane != nullptr && &lane == &admission.small) ||
+      (ticket.lane == &lane && ticket.memory_bytes >= work.document_memory_bytes)) {
+    return absl::OkStatus();
+  }
+  // A document takes no turns, as if it had no content.
+  const uint64_t bytes = is_document ? 0 : work.bytes.value_or(UINT64_MAX);
   Finish(/*succeeded=*/false);
   if (work.kind == Work::Kind::kListener) {
     ticket.listens = true;
@@ -329,19 +377,21 @@ absl::Status AdmissionTicket::Enter(const Work& work) {
   ticket.work = work;
   ticket.bytes = bytes;
   ticket.is_upload = work.kind == Work::Kind::kUpload || work.kind == Work::Kind::kUploadPart;
-  ticket.is_long_copy = work.kind == Work::Kind::kCopy && bytes > kTurnBytes;
+  ticket.pins_memory = (work.kind == Work::Kind::kCopy && bytes > kTurnBytes) ||
+                       (work.kind == Work::Kind::kParsing && &lane == &admission.documents);
   ticket.weight = bulk ? BulkWeightOf(bytes) : 1;
-  ticket.memory_bytes =
-      client::TransferCostBytes(admission.budget, TransferKindOf(work.kind), work.bytes);
-  MeteredLane& lane = bulk ? admission.bulk : admission.small;
+  ticket.memory_bytes = is_document ? work.document_memory_bytes
+                                    : client::TransferCostBytes(
+                                          admission.budget, TransferKindOf(work.kind), work.bytes);
   ticket.lane = &lane;
   const absl::Duration waited_before = ticket.waited;
 
   Admission::State::Lock lock(admission.mu);
-  // The other lane cannot take the last eighth.
+  // The other lanes cannot take the last eighth.
   const size_t all = admission.places_max;
-  const size_t taken = std::min((bulk ? admission.small : admission.bulk).places(), all * 7 / 8);
-  lane.OnArrival(ticket, all - taken, admission.Now());
+  size_t taken = 0;
+  for (const Lane* const other : admission.lanes) taken += other == &lane ? 0 : other->places();
+  lane.OnArrival(ticket, all - std::min(taken, all * 7 / 8), admission.Now());
   Admission::State::Wake(lane);
   const AdmissionRefusal* refusal = admission.Await(ticket, lock);
   if (ticket.phase == LaneEntry::Phase::kOutside) refusal = &kQueueFull;
@@ -368,6 +418,14 @@ absl::Status AdmissionTicket::Repeat(absl::FunctionRef<absl::Status()> attempt) 
     absl::Status status = attempt();
     if (!std::exchange(state_->restarts, false)) return status;
   }
+}
+
+void AdmissionTicket::Shrink(uint64_t memory_bytes) {
+  Admission::State& admission = state_->admission;
+  if (state_->lane != &admission.documents) return;
+  const Admission::State::Lock lock(admission.mu);
+  admission.documents.OnShrunk(*state_, memory_bytes, admission.Now());
+  Admission::State::Wake(admission.documents);
 }
 
 void AdmissionTicket::Finish(bool succeeded) {

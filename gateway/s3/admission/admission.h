@@ -21,9 +21,20 @@ namespace ballast::s3 {
 // The content that a request moves.
 struct Work {
   // A listener never ends, so it takes no slot; only their number is limited.
-  enum class Kind { kMetadata, kUpload, kUploadPart, kDownload, kCopy, kListener };
+  // The last two are made by document_work.h.
+  enum class Kind {
+    kMetadata,
+    kUpload,
+    kUploadPart,
+    kDownload,
+    kCopy,
+    kListener,
+    kParsing,
+    kListing
+  };
   Kind kind = Kind::kMetadata;
   std::optional<uint64_t> bytes = 0;  // absent: not known before its end
+  uint64_t document_memory_bytes = 0;
 };
 
 // Decides when the requests of an endpoint run (docs/operations/load.md). Thread-safe; outlives its
@@ -43,6 +54,7 @@ class Admission {
     uint64_t in_flight = 0;
     uint64_t paused = 0;
     uint64_t queued = 0;
+    uint64_t memory_bytes = 0;  // that admitted requests are charged with
   };
   Counts counts() const;
   void Collect(metrics::Samples& samples) const;
@@ -62,6 +74,8 @@ class AdmissionTicket final : public ClientObserver {
   AdmissionTicket(Admission& admission, std::function<bool()> client_gone);
   ~AdmissionTicket() override;
 
+  // The client's socket. It is shut down if the client holds up a document whose memory others need.
+  void SetSocket(int socket);
   // Names the fair share that the request counts against. Once, and not while it is admitted.
   void Open(std::string share);
   bool is_open() const;
@@ -71,8 +85,11 @@ class AdmissionTicket final : public ClientObserver {
   // anything is changed or sent. SlowDown if the request is refused, and also if it was admitted
   // after a wait that has outdated its checks, which Repeat takes as a restart.
   absl::Status Enter(const Work& work);
-  // Runs `attempt` until it ends without a restart. There is at most one for each lane.
+  // Runs `attempt` until it ends without a restart. There is at most one for each Enter that
+  // asks for more than those before.
   absl::Status Repeat(absl::FunctionRef<absl::Status()> attempt);
+  // A document is charged with at most this much from now on. No Enter may follow.
+  void Shrink(uint64_t memory_bytes);
   // Ends the request, as the destructor does. Only the latency of a success moves the limit.
   void Finish(bool succeeded);
 
@@ -80,8 +97,8 @@ class AdmissionTicket final : public ClientObserver {
   // block. That time counts as waiting for the client, so the request holds no slot meanwhile.
   void SetPacer(std::function<void(uint64_t bytes)> pace,
                 std::function<size_t()> piece_bytes_max = nullptr);
-  // Waits so long without a slot, as part of the deadline. An admitted request then waits for its
-  // turn again; any other is restarted by its next Enter. SlowDown if it is refused.
+  // Waits so long without a slot, as part of the deadline. A document keeps its memory; another
+  // admitted request then waits for its turn again; any other is restarted by its next Enter. SlowDown if it is refused.
   absl::Status Delay(absl::Duration delay);
 
   void OnClientWait() override;

@@ -150,9 +150,7 @@ absl::Status GetBucketPolicy(Call& call) {
 }
 
 absl::Status PutBucketPolicy(Call& call) {
-  RETURN_IF_ERROR(RequestedChecksum(call).status());
-  ASSIGN_OR_RETURN(const auto payload, Payload::Open(call.request, call.caller));
-  ASSIGN_OR_RETURN(const std::string text, ReadAll(*payload, kXmlBytesMax));
+  ASSIGN_OR_RETURN(const std::string text, ReadDocument(call, kXmlBytesMax));
   if (text.empty()) return MakeError(kMalformedPolicy, "the policy is empty");
   const absl::string_view scope = call.arguments.Text(param::kPolicyScope);
   // It outlasts this policy, and so could weaken one that somebody else sets later.

@@ -19,6 +19,33 @@
 #include "gateway/s3/policy/account_ids.h"
 
 namespace ballast::s3 {
+namespace {
+
+absl::Status DocumentTooLarge(size_t bytes_max) {
+  return MakeError(kEntityTooLarge,
+                   absl::StrCat("the document has more than ", bytes_max, " bytes"));
+}
+
+bool HasInvalidUtf8(pugi::xml_node node) {
+  for (const pugi::xml_attribute attribute : node.attributes()) {
+    if (!IsValidUtf8(attribute.name()) || !IsValidUtf8(attribute.value())) return true;
+  }
+  return !IsValidUtf8(node.name()) || !IsValidUtf8(node.value());
+}
+
+absl::Status CheckNodeCount(absl::string_view text) {
+  if (CountXmlNodes(text) <= kXmlNodesMax) return absl::OkStatus();
+  return MakeError(kMalformedXml, absl::StrCat("the document has more than ", kXmlNodesMax,
+                                               " elements, attributes and texts"));
+}
+
+absl::Status CheckDocumentUtf8(const pugi::xml_document& document) {
+  return document.find_node(HasInvalidUtf8).empty()
+             ? absl::OkStatus()
+             : MakeError(kMalformedXml, "the document is not valid UTF-8");
+}
+
+}  // namespace
 
 absl::StatusOr<std::optional<ChecksumKind>> RequestedChecksum(const Call& call) {
   absl::string_view algorithm = call.arguments.Text(param::kChecksumAlgorithm);
@@ -28,21 +55,37 @@ absl::StatusOr<std::optional<ChecksumKind>> RequestedChecksum(const Call& call) 
   return MakeError(kInvalidRequest, absl::StrCat("unknown checksum algorithm '", algorithm, "'"));
 }
 
-absl::StatusOr<std::string> ReadXml(Call& call, pugi::xml_document& document, const char* root,
-                                    bool optional) {
+absl::StatusOr<std::string> ReadDocument(Call& call, size_t bytes_max) {
   RETURN_IF_ERROR(RequestedChecksum(call).status());
   ASSIGN_OR_RETURN(const auto payload, Payload::Open(call.request, call.caller));
-  ASSIGN_OR_RETURN(const std::string text, ReadAll(*payload, kXmlBytesMax));
+  const uint64_t bytes = payload->length().value_or(0);
+  if (bytes > bytes_max) return DocumentTooLarge(bytes_max);
+  return ReadAll(*payload, bytes_max, bytes);
+}
+
+absl::StatusOr<std::string> ReadXml(Call& call, pugi::xml_document& document, const char* root,
+                                    bool optional) {
+  ASSIGN_OR_RETURN(const std::string text, ReadDocument(call, kXmlBytesMax));
   if (optional && absl::StripAsciiWhitespace(text).empty()) return "";
   return ParseXml(text, document, root);
 }
 
+absl::StatusOr<pugi::xml_node> ReadXmlList(Call& call, XmlList& list, const char* root) {
+  ASSIGN_OR_RETURN(list.text, ReadDocument(call, kXmlListBytesMax));
+  RETURN_IF_ERROR(CheckNodeCount(list.text));
+  RETURN_IF_ERROR(ParseRootInPlace(list.document, list.text, root).status());
+  RETURN_IF_ERROR(CheckDocumentUtf8(list.document));
+  return list.document.document_element();
+}
+
 absl::StatusOr<std::string> ParseXml(absl::string_view text, pugi::xml_document& document,
                                      const char* root) {
+  RETURN_IF_ERROR(CheckNodeCount(text));
   RETURN_IF_ERROR(ParseRoot(document, text, root).status());
-  std::string normal = ToText(document);
-  if (!IsValidUtf8(normal)) return MakeError(kMalformedXml, "the document is not valid UTF-8");
-  return normal;
+  RETURN_IF_ERROR(CheckDocumentUtf8(document));
+  // Escaping can make it several times as long.
+  if (TextBytesOf(document) > kXmlBytesMax) return DocumentTooLarge(kXmlBytesMax);
+  return ToText(document);
 }
 
 absl::Status SendXml(Call& call, const std::string& text, int status) {

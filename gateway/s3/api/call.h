@@ -90,11 +90,19 @@ struct Call {
 // The algorithm that the request names, if any. InvalidRequest.
 absl::StatusOr<std::optional<ChecksumKind>> RequestedChecksum(const Call& call);
 
+// Reads and verifies a body that is parsed. EntityTooLarge, if possible before it is read.
+absl::StatusOr<std::string> ReadDocument(Call& call, size_t bytes_max);
 // Reads and verifies a body that is an XML document with this root. Returns its text in normal form.
 // With `optional`, an empty body leaves `document` empty. MalformedXML.
 absl::StatusOr<std::string> ReadXml(Call& call, pugi::xml_document& document, const char* root,
                                     bool optional = false);
-// The same for text that has been read.
+// For a list of keys or parts, which may be longer and has no normal form.
+struct XmlList {
+  std::string text;  // the document points into it
+  pugi::xml_document document;
+};
+absl::StatusOr<pugi::xml_node> ReadXmlList(Call& call, XmlList& list, const char* root);
+// As ReadXml, for text that has been read.
 absl::StatusOr<std::string> ParseXml(absl::string_view text, pugi::xml_document& document,
                                      const char* root);
 absl::Status SendXml(Call& call, const std::string& text, int status = 200);

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <cstring>
 #include <optional>
 #include <string>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "gateway/s3/admission/rate_limiter.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/kept_ids.h"
+#include "gateway/s3/api/listed_entries.h"
 #include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
@@ -152,6 +154,31 @@ void DeleteAll(Call& call, std::vector<Deletion>& deletions) {
   for (size_t i = 0; i < batched.size(); ++i) batched[i]->result = IgnoreMissing(results[i]);
 }
 
+absl::StatusOr<std::vector<Deletion>> ReadDeletions(Call& call, bool& quiet) {
+  XmlList request;
+  ASSIGN_OR_RETURN(const pugi::xml_node root, ReadXmlList(call, request, "Delete"));
+  RETURN_IF_ERROR(CheckChildren(root, {"*Object/", "Quiet"}));
+  if (root.child("Quiet") && !absl::SimpleAtob(TextOf(root, "Quiet"), &quiet)) {
+    return MakeError(kMalformedXml, "Quiet must be true or false");
+  }
+  const auto objects = root.children("Object");
+  const auto count = static_cast<size_t>(std::distance(objects.begin(), objects.end()));
+  if (count == 0 || count > kDeletedMax) {
+    return MakeError(kMalformedXml, "a Delete must name 1 to 1000 objects");
+  }
+  std::vector<Deletion> deletions;
+  deletions.reserve(count);
+  size_t bytes = 0;
+  for (const pugi::xml_node object : objects) {
+    for (const pugi::xml_node field : object) bytes += std::strlen(field.child_value());
+    if (bytes > kXmlBytesMax) {
+      return MakeError(kEntityTooLarge, "the keys and conditions are longer than 2 MiB");
+    }
+    ASSIGN_OR_RETURN(deletions.emplace_back(), ParseDeletion(object));
+  }
+  return deletions;
+}
+
 }  // namespace
 
 absl::Status DeleteObject(Call& call) {
@@ -193,32 +220,18 @@ absl::Status DeleteObject(Call& call) {
 absl::Status DeleteObjects(Call& call) {
   if (call.arguments.Text(param::kForceDelete) == "true")
     return MakeError(kNotImplemented, "x-minio-force-delete applies only to DeleteObject");
-  pugi::xml_document request;
-  RETURN_IF_ERROR(ReadXml(call, request, "Delete").status());
-  const pugi::xml_node root = request.document_element();
-  RETURN_IF_ERROR(CheckChildren(root, {"*Object/", "Quiet"}));
   bool quiet = false;
-  if (root.child("Quiet") && !absl::SimpleAtob(TextOf(root, "Quiet"), &quiet)) {
-    return MakeError(kMalformedXml, "Quiet must be true or false");
-  }
-  std::vector<Deletion> deletions;
-  for (const pugi::xml_node object : root.children("Object")) {
-    ASSIGN_OR_RETURN(deletions.emplace_back(), ParseDeletion(object));
-  }
-  if (deletions.empty() || deletions.size() > kDeletedMax) {
-    return MakeError(kMalformedXml, "a Delete must name 1 to 1000 objects");
-  }
+  ASSIGN_OR_RETURN(std::vector<Deletion> deletions, ReadDeletions(call, quiet));
   DeleteAll(call, deletions);
   // Then no entry was authorized. Clients retry a request, but not its entries.
   if (call.throttle != nullptr) RETURN_IF_ERROR(call.throttle->status());
-  pugi::xml_document document;
-  pugi::xml_node result = AddRoot(document, "DeleteResult");
+  ListedEntries entries;
   for (const Deletion& deletion : deletions) {
     const absl::Status& status = deletion.result.status();
     const S3Error error = status.ok() ? S3Error{"", 200} : ErrorOf(ToS3(status));
     call.entries.push_back({deletion.key, deletion.version, error.http_status, error.name});
     if (status.ok() && quiet) continue;
-    const pugi::xml_node entry = result.append_child(status.ok() ? "Deleted" : "Error");
+    const pugi::xml_node entry = entries.Add(status.ok() ? "Deleted" : "Error");
     AddText(entry, "Key", deletion.key);
     if (!deletion.version.empty()) AddText(entry, "VersionId", deletion.version);
     if (status.ok() && deletion.result->delete_marker()) {
@@ -229,7 +242,8 @@ absl::Status DeleteObjects(Call& call) {
     AddText(entry, "Code", error.name);
     AddText(entry, "Message", PrintableText(status.message()));
   }
-  return SendXml(call, ToText(document));
+  pugi::xml_document document;
+  return entries.Send(call, document, AddRoot(document, "DeleteResult"));
 }
 
 }  // namespace ballast::s3

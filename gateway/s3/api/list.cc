@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/listed_entries.h"
 #include "gateway/s3/api/listed_metadata.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/replicas.h"
@@ -66,8 +68,9 @@ class Listing {
     if (encodes_) AddText(root, "EncodingType", "url");
     AddText(root, "IsTruncated", truncated ? "true" : "false");
   }
-  void AddCommonPrefix(pugi::xml_node root, absl::string_view key) const {
-    AddName(root.append_child("CommonPrefixes"), "Prefix", NameOf(key));
+  void AddCommonPrefix(ListedEntries& entries, absl::string_view key) const {
+    AddName(entries.Add("CommonPrefixes", ListedEntries::Section::kPrefixes), "Prefix",
+            NameOf(key));
   }
 
  private:
@@ -90,81 +93,104 @@ void AddChecksumKinds(pugi::xml_node node, const v1::ObjectInfo& object) {
 // One page of objects and its response.
 class ObjectListing : public Listing {
  public:
-  explicit ObjectListing(Call& call, bool versions = false)
-      : Listing(call, param::kMaxKeys), call_(call), versions_(versions) {}
+  ObjectListing(Call& call, bool owners, bool versions = false)
+      : Listing(call, param::kMaxKeys), call_(call), owners_(owners), versions_(versions) {}
 
   // Reads the page and returns the root of its document.
   absl::StatusOr<pugi::xml_node> Read(absl::string_view marker, const char* root_name) {
     if (call_.arguments.Text(param::kAllowUnordered) == "true" && !delimiter().empty()) {
       return MakeError(kInvalidArgument, "allow-unordered cannot be combined with a delimiter");
     }
-    if (!IsEmpty()) {
-      const client::ListOptions list{.prefix = prefix(),
-                                     .start_after = KeyOfMarker(marker),
-                                     .delimiter = std::string(delimiter()),
-                                     .limit = limit(),
-                                     .as_of = AsOfOf(call_.bucket)};
-      const auto after = ReadVersionId(call_.arguments.Text(param::kVersionMarker));
-      ASSIGN_OR_RETURN(page_, call_.bucket.name == kUnbucketed ? ListUnbucketed(call_.client, list)
-                              : lists_history() ? client::Versions(call_.client).List(list, after)
-                                                : call_.client.List(list));
-    }
+    if (!IsEmpty()) RETURN_IF_ERROR(entries_.Fill(call_, [&] { return ReadEntries(marker); }));
     const pugi::xml_node root = AddRoot(document_, root_name);
     AddText(root, "Name", call_.name.bucket);
-    AddSummary(root, "MaxKeys", page_.more);
+    AddSummary(root, "MaxKeys", more_);
     return root;
   }
 
-  size_t size() const { return page_.objects.size(); }
-  bool more() const { return page_.more; }
-  absl::string_view last() const { return NameOf(page_.objects.back().key()); }
+  size_t size() const { return size_; }
+  bool more() const { return more_; }
+  absl::string_view last() const { return NameOf(last_.key()); }
   // Unlike a kept id, a generation is still a position after the client has deleted that entry.
   std::string next_version_marker() const {
-    const v1::ObjectInfo& last = page_.objects.back();
-    return VersionIdText(IsKeptVersionId(last.version_id()) ? last.generation()
-                                                            : last.version_id());
+    return VersionIdText(IsKeptVersionId(last_.version_id()) ? last_.generation()
+                                                             : last_.version_id());
   }
 
-  absl::Status Send(bool owners) {
-    pugi::xml_node root = document_.document_element();
-    for (const v1::ObjectInfo& object : page_.objects) {
-      if (object.is_folder()) continue;
-      const pugi::xml_node one = root.append_child(!versions_                  ? "Contents"
-                                                   : object.is_delete_marker() ? "DeleteMarker"
-                                                                               : "Version");
-      AddName(one, "Key", NameOf(object.key()));
-      if (versions_) {
-        AddText(one, "VersionId", VersionIdOf(object));
-        AddText(one, "IsLatest",
-                !lists_history() || object.noncurrent_unix_ms() == 0 ? "true" : "false");
-      }
-      // Clients order versions by their dates, which whole seconds would not allow.
-      const bool exact = versions_ && !call_.bucket.versioning.empty();
-      AddText(one, "LastModified", (exact ? XmlDate : ListedDate)(object.modified_unix_ms()));
-      if (owners) AddOwner(call_, one, OwnerOf(*call_.bucket.access, object));
-      if (object.is_delete_marker()) continue;
-      AddText(one, "ETag", Quoted(EtagOf(object)));
-      AddChecksumKinds(one, object);
-      AddNumber(one, "Size", PlainSizeOf(object));
-      AddText(one, "StorageClass", StorageClassOf(object));
-      AddListedMetadata(call_, NameOf(object.key()), object, one);
-      if (const auto access = AccessForPeer(call_, NameOf(object.key()), object)) {
-        AddText(one, "BallastAccess", *access);
-      }
-    }
-    for (const v1::ObjectInfo& object : page_.objects) {
-      if (object.is_folder()) AddCommonPrefix(root, object.key());
-    }
-    return SendXml(call_, ToText(document_));
-  }
+  absl::Status Send() { return entries_.Send(call_, document_, document_.document_element()); }
 
  private:
   // A view has one version of each key.
   bool lists_history() const { return versions_ && call_.bucket.through == nullptr; }
 
+  // It holds one page of the masters at a time.
+  absl::Status ReadEntries(absl::string_view marker) {
+    client::ListOptions list{.prefix = prefix(),
+                             .start_after = KeyOfMarker(marker),
+                             .delimiter = std::string(delimiter()),
+                             .as_of = AsOfOf(call_.bucket)};
+    std::optional<uint64_t> after = ReadVersionId(call_.arguments.Text(param::kVersionMarker));
+    client::ObjectLister lister = call_.client.Lister(list);
+    for (size_ = 0, more_ = true; more_ && size_ < limit() && !entries_.EndsPage();) {
+      list.limit = limit() - size_;
+      client::ListResult page;
+      if (call_.bucket.name == kUnbucketed) {
+        ASSIGN_OR_RETURN(page, ListUnbucketed(call_.client, list));
+      } else if (lists_history()) {
+        ASSIGN_OR_RETURN(page, client::Versions(call_.client).List(list, after));
+      } else {
+        ASSIGN_OR_RETURN(page.objects, lister.NextPage(list.limit));
+        page.more = lister.MayHaveMore();
+      }
+      more_ = page.more && !page.objects.empty();
+      for (v1::ObjectInfo& object : page.objects) {
+        if (entries_.EndsPage()) {
+          more_ = true;
+          break;
+        }
+        AddEntry(object);
+        ++size_;
+        last_ = std::move(object);
+      }
+      list.start_after = last_.key();
+      after = last_.is_folder() ? std::nullopt : std::optional(last_.generation());
+    }
+    return absl::OkStatus();
+  }
+
+  void AddEntry(const v1::ObjectInfo& object) {
+    if (object.is_folder()) return AddCommonPrefix(entries_, object.key());
+    const pugi::xml_node one = entries_.Add(!versions_                  ? "Contents"
+                                            : object.is_delete_marker() ? "DeleteMarker"
+                                                                        : "Version");
+    AddName(one, "Key", NameOf(object.key()));
+    if (versions_) {
+      AddText(one, "VersionId", VersionIdOf(object));
+      AddText(one, "IsLatest",
+              !lists_history() || object.noncurrent_unix_ms() == 0 ? "true" : "false");
+    }
+    // Clients order versions by their dates, which whole seconds would not allow.
+    const bool exact = versions_ && !call_.bucket.versioning.empty();
+    AddText(one, "LastModified", (exact ? XmlDate : ListedDate)(object.modified_unix_ms()));
+    if (owners_) AddOwner(call_, one, OwnerOf(*call_.bucket.access, object));
+    if (object.is_delete_marker()) return;
+    AddText(one, "ETag", Quoted(EtagOf(object)));
+    AddChecksumKinds(one, object);
+    AddNumber(one, "Size", PlainSizeOf(object));
+    AddText(one, "StorageClass", StorageClassOf(object));
+    AddListedMetadata(call_, NameOf(object.key()), object, one);
+    if (const auto access = AccessForPeer(call_, NameOf(object.key()), object)) {
+      AddText(one, "BallastAccess", *access);
+    }
+  }
+
   Call& call_;
+  const bool owners_;
   const bool versions_;
-  client::ListResult page_;
+  ListedEntries entries_;
+  size_t size_ = 0;
+  bool more_ = false;
+  v1::ObjectInfo last_;
   pugi::xml_document document_;
 };
 
@@ -176,9 +202,11 @@ absl::StatusOr<std::string> DecodeToken(absl::string_view token) {
   return name;
 }
 
-// Up to one entry more than the listing's limit. A common prefix is an entry with upload_id 0.
-absl::StatusOr<std::vector<v1::UploadInfo>> ReadUploadEntries(Call& call, const Listing& listing) {
-  std::vector<v1::UploadInfo> entries;
+// Returns the last entry if more follow. A common prefix is an entry with upload_id 0.
+absl::StatusOr<std::optional<v1::UploadInfo>> ReadUploadEntries(Call& call, const Listing& listing,
+                                                                ListedEntries& entries) {
+  std::optional<v1::UploadInfo> last;
+  uint64_t count = 0;
   const std::string prefix = listing.prefix();
   const std::string marker = listing.KeyOfMarker(call.arguments.Text(param::kKeyMarker));
   std::string after = marker;
@@ -198,13 +226,22 @@ absl::StatusOr<std::vector<v1::UploadInfo>> ReadUploadEntries(Call& call, const 
       if (!listing.delimiter().empty() && found != after.npos) {
         upload.set_key(after.substr(0, found + listing.delimiter().size()));
         upload.set_upload_id(0);
-        if (upload.key() <= (entries.empty() ? marker : entries.back().key())) continue;
+        if (upload.key() <= (last.has_value() ? last->key() : marker)) continue;
       }
-      entries.push_back(std::move(upload));
-      if (entries.size() > listing.limit()) return entries;
+      if (++count > listing.limit() || entries.EndsPage()) return last;
+      if (upload.upload_id() == 0) {
+        listing.AddCommonPrefix(entries, upload.key());
+      } else {
+        const pugi::xml_node one = entries.Add("Upload");
+        listing.AddName(one, "Key", listing.NameOf(upload.key()));
+        AddText(one, "UploadId", UploadIdText(upload.upload_id()));
+        AddText(one, "Initiated", ListedDate(upload.begun_unix_ms()));
+        DescribeUpload(call, upload, one);
+      }
+      last = std::move(upload);
     }
   }
-  return entries;
+  return std::nullopt;
 }
 
 // The start of `text` that may be part of a bucket's name, and so of a key.
@@ -246,51 +283,54 @@ absl::Status ListBuckets(Call& call) {
   AddOwner(call, root, call.principal.id());
   if (!prefix.empty()) AddText(root, "Prefix", prefix);
   pugi::xml_node list = root.append_child("Buckets");
+  ListedEntries entries;
   uint64_t count = 0;
+  std::string last;
   const auto add = [&](Bucket&& bucket) {
     const std::string& name = RequestedNameOf(bucket);
     if (name <= after || !absl::StartsWith(name, prefix) || !IsVisibleBucket(call, bucket)) {
       return true;
     }
-    if (++count > limit) {
-      AddText(root, "ContinuationToken",
-              absl::WebSafeBase64Escape(list.last_child().child_value("Name")));
-      return false;
-    }
-    const pugi::xml_node one = list.append_child("Bucket");
+    if (++count > limit) return false;
+    last = name;
+    const pugi::xml_node one = entries.Add("Bucket");
     const View* const view = bucket.through.get();
     AddText(one, "Name", name);
     AddText(one, "CreationDate",
             XmlDate(view == nullptr ? bucket.created_unix_ms : view->created_unix_ms));
     AddText(one, "BucketRegion", call.options.region);
     if (view != nullptr) AddText(one, kViewOfElement, bucket.name);
-    return true;
+    return !entries.IsFull();
   };
   if (region.empty() || region == call.options.region) {
     client::ListOptions range;
     range.prefix = BucketNamePart(prefix);
     range.start_after = BucketNamePart(after);
     range.limit = std::min<uint64_t>(limit, kListPageMax) + 1;
-    RETURN_IF_ERROR(ScanReadable(call.buckets, range, add));
+    RETURN_IF_ERROR(entries.Fill(call, [&] {
+      count = 0;
+      return ScanReadable(call.buckets, range, add);
+    }));
   }
   if (count == 0) RETURN_IF_ERROR(AuthorizeEmptyBucketList(call));
-  return SendXml(call, ToText(document));
+  if (count > limit) AddText(root, "ContinuationToken", absl::WebSafeBase64Escape(last));
+  return entries.Send(call, document, list);
 }
 
 absl::Status ListObjects(Call& call) {
   const absl::string_view marker = call.arguments.Text(param::kMarker);
-  ObjectListing listing(call);
+  ObjectListing listing(call, /*owners=*/true);
   ASSIGN_OR_RETURN(const pugi::xml_node root, listing.Read(marker, "ListBucketResult"));
   listing.AddName(root, "Marker", marker);
   if (listing.more()) listing.AddName(root, "NextMarker", listing.last());
-  return listing.Send(/*owners=*/true);
+  return listing.Send();
 }
 
 absl::Status ListObjectsV2(Call& call) {
   const absl::string_view token = call.arguments.Text(param::kContinuationToken);
   const absl::string_view start_after = call.arguments.Text(param::kStartAfter);
   ASSIGN_OR_RETURN(const std::string last, DecodeToken(token));
-  ObjectListing listing(call);
+  ObjectListing listing(call, call.arguments.Text(param::kFetchOwner) == "true");
   ASSIGN_OR_RETURN(const pugi::xml_node root,
                    listing.Read(token.empty() ? start_after : last, "ListBucketResult"));
   AddNumber(root, "KeyCount", listing.size());
@@ -298,7 +338,7 @@ absl::Status ListObjectsV2(Call& call) {
   if (!start_after.empty()) listing.AddName(root, "StartAfter", start_after);
   if (listing.more())
     AddText(root, "NextContinuationToken", absl::WebSafeBase64Escape(listing.last()));
-  return listing.Send(call.arguments.Text(param::kFetchOwner) == "true");
+  return listing.Send();
 }
 
 absl::Status ListVersions(Call& call) {
@@ -306,7 +346,7 @@ absl::Status ListVersions(Call& call) {
   if (marker.empty() && call.arguments.Has(param::kVersionMarker)) {
     return MakeError(kInvalidArgument, "version-id-marker requires key-marker");
   }
-  ObjectListing listing(call, /*versions=*/true);
+  ObjectListing listing(call, /*owners=*/true, /*versions=*/true);
   ASSIGN_OR_RETURN(const pugi::xml_node root, listing.Read(marker, "ListVersionsResult"));
   listing.AddName(root, "KeyMarker", marker);
   AddText(root, "VersionIdMarker", call.arguments.Text(param::kVersionMarker));
@@ -314,14 +354,18 @@ absl::Status ListVersions(Call& call) {
     listing.AddName(root, "NextKeyMarker", listing.last());
     AddText(root, "NextVersionIdMarker", listing.next_version_marker());
   }
-  return listing.Send(/*owners=*/true);
+  return listing.Send();
 }
 
 absl::Status ListUploads(Call& call) {
   const Listing listing(call, param::kMaxUploads);
-  ASSIGN_OR_RETURN(std::vector<v1::UploadInfo> entries, ReadUploadEntries(call, listing));
-  const bool more = entries.size() > listing.limit();
-  if (more) entries.pop_back();
+  ListedEntries entries;
+  std::optional<v1::UploadInfo> last;
+  RETURN_IF_ERROR(entries.Fill(call, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(last, ReadUploadEntries(call, listing, entries));
+    return absl::OkStatus();
+  }));
+  const bool more = last.has_value();
   pugi::xml_document document;
   pugi::xml_node root = AddRoot(document, "ListMultipartUploadsResult");
   AddText(root, "Bucket", call.name.bucket);
@@ -329,22 +373,11 @@ absl::Status ListUploads(Call& call) {
   AddText(root, "UploadIdMarker", call.arguments.Text(param::kUploadMarker));
   listing.AddSummary(root, "MaxUploads", more);
   if (more) {
-    const uint64_t id = entries.back().upload_id();
-    listing.AddName(root, "NextKeyMarker", listing.NameOf(entries.back().key()));
+    const uint64_t id = last->upload_id();
+    listing.AddName(root, "NextKeyMarker", listing.NameOf(last->key()));
     AddText(root, "NextUploadIdMarker", id == 0 ? "" : UploadIdText(id));
   }
-  for (const v1::UploadInfo& upload : entries) {
-    if (upload.upload_id() == 0) continue;
-    const pugi::xml_node one = root.append_child("Upload");
-    listing.AddName(one, "Key", listing.NameOf(upload.key()));
-    AddText(one, "UploadId", UploadIdText(upload.upload_id()));
-    AddText(one, "Initiated", ListedDate(upload.begun_unix_ms()));
-    DescribeUpload(call, upload, one);
-  }
-  for (const v1::UploadInfo& upload : entries) {
-    if (upload.upload_id() == 0) listing.AddCommonPrefix(root, upload.key());
-  }
-  return SendXml(call, ToText(document));
+  return entries.Send(call, document, root);
 }
 
 }  // namespace ballast::s3

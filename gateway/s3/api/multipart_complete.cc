@@ -40,20 +40,6 @@ struct StoredUpload {
 };
 using ChosenParts = std::vector<const v1::PartInfo*>;
 
-absl::StatusOr<StoredUpload> LoadUpload(Call& call, uint64_t id) {
-  StoredUpload upload;
-  for (uint32_t after = 0;;) {
-    ASSIGN_OR_RETURN(const auto page,
-                     call.client.uploads().ListParts(call.key(), id, after, kListPageMax));
-    upload.info = page.upload();
-    for (const v1::PartInfo& part : page.parts()) {
-      after = part.part_number();
-      upload.parts[after] = part;
-    }
-    if (!page.more() || page.parts().empty()) return upload;
-  }
-}
-
 // Under SSE-C the key is needed only if there are checksums to verify or combine. Current SDKs give each part
 // one that nothing uses.
 absl::Status OpenChecksums(Call& call, bool used, StoredUpload& upload) {
@@ -105,11 +91,12 @@ absl::StatusOr<NamedPart> ParsePart(pugi::xml_node node) {
 }
 
 absl::StatusOr<std::vector<NamedPart>> ReadParts(Call& call) {
-  pugi::xml_document document;
-  RETURN_IF_ERROR(ReadXml(call, document, "CompleteMultipartUpload").status());
-  RETURN_IF_ERROR(CheckChildren(document.document_element(), {"*Part/"}));
+  XmlList request;
+  ASSIGN_OR_RETURN(const pugi::xml_node root,
+                   ReadXmlList(call, request, "CompleteMultipartUpload"));
+  RETURN_IF_ERROR(CheckChildren(root, {"*Part/"}));
   std::vector<NamedPart> parts;
-  for (const pugi::xml_node node : document.document_element().children("Part")) {
+  for (const pugi::xml_node node : root.children("Part")) {
     ASSIGN_OR_RETURN(NamedPart part, ParsePart(node));
     // A client that has uploaded a part again may list both uploads. The last must be the stored one.
     if (!parts.empty() && part.number == parts.back().number && !part.etag.empty() &&
@@ -119,10 +106,32 @@ absl::StatusOr<std::vector<NamedPart>> ReadParts(Call& call) {
     if (!parts.empty() && part.number <= parts.back().number) {
       return MakeError(kInvalidPartOrder, "parts must be listed once, in ascending order");
     }
+    if (parts.size() == kUploadPartsMax) return InvalidPart(part.number, "was not uploaded");
     parts.push_back(std::move(part));
   }
   if (parts.empty()) return MakeError(kMalformedXml, "the request lists no part");
   return parts;
+}
+
+// With only the parts that are named, since the request's memory follows from its length.
+absl::StatusOr<StoredUpload> LoadUpload(Call& call, uint64_t id,
+                                        const std::vector<NamedPart>& named) {
+  StoredUpload upload;
+  for (auto next = named.begin(); next != named.end();) {
+    const uint64_t after = std::clamp<uint64_t>(next->number, 1, kUploadPartsMax) - 1;
+    const size_t limit = std::min<size_t>(named.end() - next, kListPageMax);
+    ASSIGN_OR_RETURN(auto page, call.client.uploads().ListParts(
+                                    call.key(), id, static_cast<uint32_t>(after), limit));
+    upload.info = page.upload();
+    for (v1::PartInfo& part : *page.mutable_parts()) {
+      if (next == named.end() || part.part_number() < next->number) continue;
+      if (part.part_number() > next->number) return upload;  // one is missing
+      upload.parts[next->number] = std::move(part);
+      ++next;
+    }
+    if (!page.more() || page.parts().empty()) break;
+  }
+  return upload;
 }
 
 // Checks each named part against the part as it was received.
@@ -313,7 +322,7 @@ absl::Status SendCompleted(Call& call, const v1::ObjectInfo& object) {
 }
 
 absl::Status TryComplete(Call& call, uint64_t id, const std::vector<NamedPart>& named) {
-  ASSIGN_OR_RETURN(StoredUpload upload, LoadUpload(call, id));
+  ASSIGN_OR_RETURN(StoredUpload upload, LoadUpload(call, id, named));
   RETURN_IF_ERROR(CheckUploadEncryption(call, upload.info));
   const bool uses_checksums =
       UploadChecksum(upload.info).has_value() ||

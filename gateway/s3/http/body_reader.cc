@@ -12,7 +12,12 @@
 namespace ballast::s3 {
 
 absl::StatusOr<std::string> ReadAll(BodyReader& reader, size_t bytes_max) {
+  return ReadAll(reader, bytes_max, 0);
+}
+
+absl::StatusOr<std::string> ReadAll(BodyReader& reader, size_t bytes_max, size_t bytes_expected) {
   std::string all;
+  all.reserve(std::min(bytes_expected, bytes_max) + KiB(16));
   while (true) {
     // One more than allowed, to see that there is more.
     const size_t had = all.size();

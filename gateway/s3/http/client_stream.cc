@@ -76,14 +76,18 @@ absl::Status ClientStream::Write(absl::Span<const absl::string_view> pieces) {
   return absl::OkStatus();
 }
 
-void ClientStream::StartFill(absl::AnyInvocable<void(bool ok)> done) {
+void ClientStream::MakeRoom() {
   if (begin_ < end_) {
     buffer_.erase(0, begin_);
     end_ -= std::exchange(begin_, 0);
   } else {
     begin_ = end_ = 0;
+    if (buffer_.capacity() >= 2 * kBufferBytes) std::string().swap(buffer_);
   }
   buffer_.resize(std::max(kBufferBytes, end_ == buffer_.size() ? 2 * end_ : buffer_.size()));
+}
+
+void ClientStream::StartFill(absl::AnyInvocable<void(bool ok)> done) {
   transport_->StartRead(absl::MakeSpan(buffer_).subspan(end_),
                         [this, done = std::move(done)](size_t bytes) mutable {
                           end_ += bytes;

@@ -42,7 +42,10 @@ class ClientStream : public BufferedReader {
   absl::string_view buffered() const {
     return absl::string_view(buffer_).substr(begin_, end_ - begin_);
   }
-  // Reads more behind what is buffered, then calls `done`; false: the client is gone.
+  size_t buffer_bytes() const { return buffer_.capacity(); }
+  // Sizes the buffer for what it holds and more.
+  void MakeRoom();
+  // After MakeRoom, reads more behind what is buffered, then calls `done`; false: the client is gone.
   void StartFill(absl::AnyInvocable<void(bool ok)> done);
 
   Transport& transport() { return *transport_; }

@@ -5,6 +5,7 @@
 #include <boost/asio/socket_base.hpp>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
@@ -23,6 +24,21 @@ constexpr uint64_t kLargeBodyBytes = KiB(64);
 constexpr absl::Duration kRefusedBodyTimeout = absl::Minutes(10);
 // How long a drain waits for a request that is probably about to arrive.
 constexpr absl::Duration kExpectedRequestTimeout = absl::Seconds(1);
+// A connection's own state and that of its socket; and with TLS, the session and four buffers of a
+// record each.
+constexpr uint64_t kConnectionBytes = KiB(4);
+constexpr uint64_t kTlsConnectionBytes = KiB(88);
+
+// What serving a request takes beyond its place in the queue, which covers any usual head. Handlers
+// keep several decoded copies of a head.
+uint64_t ExcessBytesOf(const RequestHead& head) {
+  constexpr uint64_t kCoveredBytes = KiB(64);
+  uint64_t text_bytes = head.target().size();
+  for (const HeaderField& field : head.headers())
+    text_bytes += field.name.size() + field.value.size();
+  const uint64_t items = head.headers().size() + absl::c_count(head.target(), '&');
+  return std::max(6 * text_bytes + 192 * items, kCoveredBytes) - kCoveredBytes;
+}
 
 // An IPv4 client of an IPv6 socket has its IPv4 address.
 std::string PeerOf(Transport::Socket& socket) {
@@ -57,6 +73,7 @@ Connection::Connection(ConnectionContext& context, std::unique_ptr<Transport> tr
 Connection::~Connection() { context_.table.Remove(entry_); }
 
 void Connection::Start() {
+  if (!HoldMemory(ConnectionMemory::Wait::kOther)) return;
   entry_.Wait(RealClock().SteadyNow() + context_.options.head_timeout);
   stream_.transport().StartHandshake([self = shared_from_this()](bool ok) {
     if (ok) {
@@ -81,10 +98,15 @@ void Connection::Continue() {
     if (!head_->complete()) {
       break;
     }
+    if (!memory_.HoldWhileServing(ExcessBytesOf(*head_))) {
+      Refuse(503);
+      return;
+    }
     entry_.Work();
     if (!Serve()) {
       return;
     }
+    has_served_ = true;
     head_.emplace(context_.options.head_bytes_max);
     hurries_ = false;
   }
@@ -100,7 +122,11 @@ bool Connection::SkipUnread() {
 
 void Connection::WaitForMore() {
   const SteadyTime now = RealClock().SteadyNow();
-  if (unread_ == 0 && stream_.buffered().empty() && !head_->begun()) {
+  const bool idle = unread_ == 0 && stream_.buffered().empty() && !head_->begun();
+  stream_.MakeRoom();
+  using enum ConnectionMemory::Wait;
+  if (!HoldMemory(idle && has_served_ ? kForNextRequest : kOther)) return;
+  if (idle) {
     entry_.Wait(now + context_.options.idle_timeout, true);
   } else if (!std::exchange(hurries_, true)) {
     entry_.Wait(now + context_.options.head_timeout);
@@ -110,6 +136,12 @@ void Connection::WaitForMore() {
       self->Continue();
     }
   });
+}
+
+bool Connection::HoldMemory(ConnectionMemory::Wait wait) {
+  const uint64_t own = context_.options.tls.has_value() ? kTlsConnectionBytes : kConnectionBytes;
+  return memory_.HoldWhileWaiting(
+      own + stream_.buffer_bytes() + head_->memory_bytes() + discarded_.capacity(), wait);
 }
 
 bool Connection::Serve() {
@@ -178,6 +210,8 @@ void Connection::Refuse(int status) {
 }
 
 void Connection::Linger() {
+  discarded_.resize(KiB(16));
+  if (!HoldMemory(ConnectionMemory::Wait::kOther)) return;
   entry_.Wait(RealClock().SteadyNow() + context_.options.head_timeout, true);
   stream_.transport().StartGoodbye([self = shared_from_this()] {
     Error ignored;
@@ -188,7 +222,6 @@ void Connection::Linger() {
 
 void Connection::DiscardUntilGone() {
   // From the socket itself: TLS has ended.
-  discarded_.resize(KiB(16));
   if (const SteadyTime now = RealClock().SteadyNow(); now < discards_until_) {
     entry_.Wait(now + context_.options.head_timeout, true);
   }

@@ -10,6 +10,7 @@
 
 #include "common/env/memory_budget.h"
 #include "gateway/s3/http/client_stream.h"
+#include "gateway/s3/http/connection_memory.h"
 #include "gateway/s3/http/connection_table.h"
 #include "gateway/s3/http/message_body.h"
 #include "gateway/s3/http/request_head.h"
@@ -48,6 +49,8 @@ class Connection : public std::enable_shared_from_this<Connection>, private Resp
   // Throws away what is left of the last request's body. False if more of it must come.
   bool SkipUnread();
   void WaitForMore();
+  // False if the connection has been shut down for lack of memory.
+  bool HoldMemory(ConnectionMemory::Wait wait);
   // True if another request can follow.
   bool Serve();
   void Refuse(int status);
@@ -68,12 +71,14 @@ class Connection : public std::enable_shared_from_this<Connection>, private Resp
   ClientStream stream_;
   const std::string peer_;
   std::optional<RequestHead> head_;
+  bool has_served_ = false;
   bool hurries_ = false;         // has begun to send a request, and must end its head in time
   MessageBody* body_ = nullptr;  // while a request is handled
   uint64_t unread_ = 0;          // bytes of the last body that come before the next head
   std::string discarded_;
   SteadyTime discards_until_;  // as long as the client keeps sending
   SocketBudget::Member buffers_{context_.sockets, stream_.transport().socket().native_handle()};
+  ConnectionMemory memory_{stream_.transport().socket().native_handle()};
 };
 
 }  // namespace ballast::s3

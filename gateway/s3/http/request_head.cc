@@ -15,6 +15,9 @@ namespace http = boost::beast::http;
 using boost::beast::string_view;
 using Error = boost::beast::error_code;
 
+// Each takes far more memory than a short one has bytes.
+constexpr size_t kHeaderFieldsMax = 1000;
+
 absl::string_view View(string_view text) { return {text.data(), text.size()}; }
 
 }  // namespace
@@ -68,6 +71,11 @@ RequestHead::Range RequestHead::Keep(absl::string_view text) {
   return range;
 }
 
+size_t RequestHead::memory_bytes() const {
+  return text_.capacity() + fields_.capacity() * sizeof(fields_[0]) +
+         headers_.capacity() * sizeof(headers_[0]);
+}
+
 size_t RequestHead::Parse(absl::string_view bytes) {
   Error error;
   const size_t taken = parser_->put(boost::asio::const_buffer(bytes.data(), bytes.size()), error);
@@ -75,7 +83,8 @@ size_t RequestHead::Parse(absl::string_view bytes) {
   const bool done = !error && parser_->is_header_done();
   // Behind a complete head there may be a body.
   const size_t head_bytes = taken_ + (done ? 0 : bytes.size() - taken);
-  if (error == http::error::header_limit || head_bytes > bytes_max_) {
+  if (error == http::error::header_limit || head_bytes > bytes_max_ ||
+      fields_.size() > kHeaderFieldsMax) {
     refusal_ = 431;
   } else if (done) {
     Finish();

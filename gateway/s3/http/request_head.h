@@ -32,6 +32,8 @@ class RequestHead {
   // 0, or the HTTP status with which the request must be refused; then the connection has no
   // future.
   int refusal() const { return refusal_; }
+  // What it has allocated.
+  size_t memory_bytes() const;
 
   // --- of a complete head ---
   absl::string_view method() const { return Text(method_); }

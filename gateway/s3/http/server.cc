@@ -43,6 +43,10 @@ constexpr size_t kBurstBatch = 32;
 
 }  // namespace
 
+int ThreadsMaxOf(const ServerOptions& options) {
+  return std::min(options.threads_max, ProcessMemoryBudget().handler_threads_max);
+}
+
 struct Server::State final : Drainable {
   ConnectionContext context;
   std::unique_ptr<TlsContext> tls;  // null: plain
@@ -200,6 +204,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
                                                       Handler handler) {
   auto state = std::make_unique<State>();
   state->context.options = options;
+  state->context.options.threads_max = ThreadsMaxOf(options);
   state->context.handler = std::move(handler);
   state->context.add_thread = [raw = state.get()] { raw->AddThread(); };
   if (options.tls.has_value()) {

@@ -30,7 +30,7 @@ struct ServerOptions {
   int port = 0;  // 0: any that is free
   std::optional<TlsFiles> tls = std::nullopt;
   int threads = 8;                                      // to begin with
-  int threads_max = 4096;                               // and so many handlers at a time
+  int threads_max = 4096;                               // handlers at a time; see ThreadsMaxOf
   size_t connections_max = 10'000;                      // more are closed at once
   size_t head_bytes_max = KiB(32);                      // more are answered with 431
   size_t drained_bytes_max = KiB(64);                   // of a body that the handler did not read
@@ -42,7 +42,11 @@ struct ServerOptions {
   std::vector<IpNetwork> trusted_proxies = {};  // see forwarded.h
 };
 
+// `options.threads_max`, or fewer with little memory.
+int ThreadsMaxOf(const ServerOptions& options);
+
 // HTTP/1.1 for handlers that block. A connection costs a thread only while its request is handled.
+// Between requests it may be closed for lack of memory (connection_memory.h).
 //
 // A request whose head is complete and sound is given to the handler, on a thread of its own; any others
 // are answered here (400, 431, 501). When the last free thread takes a request, another one is

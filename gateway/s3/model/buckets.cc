@@ -24,6 +24,7 @@
 #include "gateway/s3/model/deleted_buckets.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/expiry_clock.h"
+#include "gateway/s3/model/large_buckets.h"
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
@@ -102,6 +103,7 @@ absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
     got.emplace().text = "{}";  // it always exists, and has a record only for its targets
   }
   RETURN_IF_ERROR(got.status());
+  NoteBucketRecordBytes(name, got->text.size());
   ASSIGN_OR_RETURN(Bucket bucket, DecodeBucket(name, got->text));
   bucket.generation = got->generation;
   bucket.write_epoch = epoch;
@@ -110,8 +112,11 @@ absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
 }
 
 void Buckets::ParseSettings(Bucket& bucket) {
-  bucket.rules = std::make_shared<std::vector<LifecycleRule>>(ParseLifecycle(bucket.lifecycle));
   const auto known = known_.Find(bucket.name, RealClock().SteadyNow());
+  bucket.rules =
+      known.has_value() && known->lifecycle == bucket.lifecycle
+          ? known->rules
+          : std::make_shared<std::vector<LifecycleRule>>(ParseLifecycle(bucket.lifecycle));
   bucket.access = known.has_value() && known->generation == bucket.generation
                       ? known->access
                       : std::make_shared<iam::BucketAccess>(ParseAccess(bucket));
@@ -130,6 +135,7 @@ absl::StatusOr<bool> Buckets::Store(Bucket& bucket) {
   if (absl::IsInvalidArgument(stored.status())) {
     return MakeError(kEntityTooLarge, stored.status().message());
   }
+  NoteBucketRecordBytes(bucket.name, text.size());
   known_.Forget(bucket.name);
   exists_.Forget(bucket.name);
   if (ReasonOf(stored.status()) == v1::REASON_GENERATION_MISMATCH) return false;
@@ -166,11 +172,15 @@ absl::StatusOr<bool> Buckets::HasRecord(const std::string& name) {
 }
 
 absl::StatusOr<Bucket> Buckets::FindRecord(const std::string& name, Freshness freshness) {
-  const SteadyTime now = RealClock().SteadyNow();
+  SteadyTime now = RealClock().SteadyNow();
   if (freshness == Freshness::kRecent) {
     if (auto known = known_.Find(name, now); known.has_value()) return *std::move(known);
   }
-  absl::StatusOr<Bucket> bucket = Load(name);
+  absl::StatusOr<Bucket> bucket;
+  RETURN_IF_ERROR(RunInTurnOfBucket(name, [&] {
+    now = RealClock().SteadyNow();  // so that the wait does not outdate the cached record
+    bucket = Load(name);
+  }));
   if (bucket.ok() && bucket->state == Bucket::State::kDeleted) bucket = NoSuchBucket(name);
   if (bucket.ok()) {
     known_.Keep(name, now, *bucket);

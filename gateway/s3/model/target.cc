@@ -48,6 +48,10 @@ absl::StatusOr<Query> ParseQuery(absl::string_view raw_query) {
   std::vector<QueryParameter> parameters;
   parameters.reserve(raw_query.empty() ? 0 : 8);  // of a presigned URL
   for (const absl::string_view part : absl::StrSplit(raw_query, '&', absl::SkipEmpty())) {
+    constexpr size_t kParametersMax = 1000;
+    if (parameters.size() == kParametersMax) {
+      return MakeError(kInvalidArgument, "a request has at most 1000 parameters");
+    }
     const std::pair<absl::string_view, absl::string_view> sides =
         absl::StrSplit(part, absl::MaxSplits('=', 1));
     ASSIGN_OR_RETURN(std::string name, UriDecode(sides.first, Plus::kIsSpace));

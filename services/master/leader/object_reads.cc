@@ -37,6 +37,16 @@ void AddChunks(const MasterMachine& machine, const std::vector<MasterMachine::Ch
   }
 }
 
+// A page of a listing ends when it takes this much memory, at the master and again at its caller.
+constexpr size_t kListedBytesTarget = MiB(1);
+
+// A short entry of metadata takes many times its encoded size.
+template <typename Info>
+size_t ListedBytesOf(const Info& info) {
+  constexpr size_t kMetadataEntryBytes = 144;
+  return info.ByteSizeLong() + kMetadataEntryBytes * static_cast<size_t>(info.metadata_size());
+}
+
 size_t PageLimit(uint32_t limit) { return limit == 0 ? kListPageMax : limit; }
 
 void FillInfo(const Draft& upload, v1::UploadInfo& info) {
@@ -71,7 +81,7 @@ void FillPage(const Request& request, Response& response, absl::string_view hidd
   response.set_more(page.more);
   size_t bytes = 0;
   for (const ListEntry& entry : page.entries) {
-    if (bytes > kReplyBytesTarget) {
+    if (bytes > kListedBytesTarget) {
       response.set_more(true);
       return;
     }
@@ -82,7 +92,7 @@ void FillPage(const Request& request, Response& response, absl::string_view hidd
       info.set_key(std::string(entry.key));
       info.set_is_folder(true);
     }
-    bytes += info.ByteSizeLong();
+    bytes += ListedBytesOf(info);
   }
 }
 
@@ -270,12 +280,12 @@ void ReadUploads(const MasterMachine& machine, const v1::ListUploadsRequest& req
   });
   size_t bytes = 0;
   for (const Draft* upload : found) {
-    if (static_cast<size_t>(response.uploads_size()) == limit || bytes > kReplyBytesTarget) {
+    if (static_cast<size_t>(response.uploads_size()) == limit || bytes > kListedBytesTarget) {
       response.set_more(true);
       return;
     }
     FillInfo(*upload, *response.add_uploads());
-    bytes += response.uploads().rbegin()->ByteSizeLong();
+    bytes += ListedBytesOf(*response.uploads().rbegin());
   }
 }
 

@@ -23,6 +23,8 @@ ballast_test(s3_rules_test LABEL integration TIMEOUT 1200
   DEPS apply_provision disk_conversion store_harness test_support)
 # A process of its own, because the finding OVERLOADED is the whole process's.
 ballast_test(s3_admission_test LABEL integration SOURCES admission_test.cc DEPS store_harness)
+# A process of its own, because it counts what the process allocates.
+ballast_test(s3_request_memory_test LABEL integration SOURCES request_memory_test.cc DEPS store_harness)
 ballast_test(s3_kept_ids_test LABEL integration SOURCES kept_ids_test.cc DEPS store_harness)
 ballast_test(s3_write_fence_test LABEL integration SOURCES write_fence_test.cc DEPS store_harness)
 ballast_test(s3_put_syncs_test LABEL integration SOURCES put_syncs_test.cc DEPS store_harness)

@@ -167,13 +167,13 @@ TEST(AdmissionTicketTest, MetricsShowTheConfiguredLimitAndAPauseWithoutWaiters) 
     }
     return values;
   };
-  EXPECT_THAT(by_lane("limit"), testing::ElementsAre(2.0, 2.0));
+  EXPECT_THAT(by_lane("limit"), testing::ElementsAre(2.0, 2.0, 2.0));
   s3::AdmissionTicket ticket(admission, nullptr);
   ASSERT_TRUE(ticket.Enter({}).ok());
-  EXPECT_THAT(by_lane("in_flight"), testing::ElementsAre(1.0, 0.0));
+  EXPECT_THAT(by_lane("in_flight"), testing::ElementsAre(1.0, 0.0, 0.0));
   ticket.OnClientWait();
   EXPECT_TRUE(Eventually([&] { return by_lane("in_flight").at(0) < 1; }));
-  EXPECT_THAT(by_lane("paused"), testing::ElementsAre(1.0, 0.0));
+  EXPECT_THAT(by_lane("paused"), testing::ElementsAre(1.0, 0.0, 0.0));
 }
 
 }  // namespace

@@ -37,11 +37,11 @@ bool Lane::MustWait(const LaneEntry& entry) {
 void Lane::OnArrival(LaneEntry& entry, size_t places_max, SteadyTime now) {
   limit_.OnTime(now);
   if (!MakePlace(entry, places_max)) return;
-  if (!entry.is_long_copy && waiting() == 0 && HasSlot(entry) && HasMemory(entry)) {
+  if (!entry.pins_memory && waiting() == 0 && HasSlot(entry) && HasMemory(entry)) {
     return Run(entry, now);
   }
   SetPhase(entry, Phase::kQueued);
-  (entry.is_long_copy ? copies_ : queue_).Push(entry);
+  (entry.pins_memory ? pinning_ : queue_).Push(entry);
   Dispatch(now);
 }
 
@@ -54,7 +54,7 @@ bool Lane::MakePlace(const LaneEntry& entry, size_t places_max) {
   }
   if (places() < places_max) return true;
   std::map<std::string, size_t> taken = queue_.Lengths();
-  for (const auto& [share, length] : copies_.Lengths()) taken[share] += length;
+  for (const auto& [share, length] : pinning_.Lengths()) taken[share] += length;
   for (const LaneEntry* const one : urgent_) ++taken[one->share];
   for (const LaneEntry* const one : begun_) {
     if (one->phase == Phase::kPaused) ++taken[one->share];
@@ -62,7 +62,7 @@ bool Lane::MakePlace(const LaneEntry& entry, size_t places_max) {
   }
   const size_t own = taken[entry.share];
   LaneEntry* excess = queue_.FindExcess(own + 1);
-  if (excess == nullptr) excess = copies_.FindExcess(own + 1);
+  if (excess == nullptr) excess = pinning_.FindExcess(own + 1);
   if (excess == nullptr) {
     // Places grow after arrival, when requests pause. Large shares cannot use up the reserve so.
     size_t of_large = 0;
@@ -121,6 +121,14 @@ void Lane::OnClientDone(LaneEntry& entry, uint64_t bytes, SteadyTime now) {
   Dispatch(now);
 }
 
+void Lane::OnShrunk(LaneEntry& entry, uint64_t memory_bytes, SteadyTime now) {
+  const uint64_t freed = entry.memory_bytes - std::min(entry.memory_bytes, memory_bytes);
+  if (CountsAsHeld(entry.memory)) memory_bytes_ -= freed;
+  if (entry.pins_memory) pinned_bytes_ -= freed;
+  entry.memory_bytes -= freed;
+  Dispatch(now);
+}
+
 void Lane::OnDeparture(LaneEntry& entry, bool succeeded, SteadyTime now) {
   if (succeeded) {
     entry.sample_service += now - entry.changed;
@@ -134,7 +142,7 @@ void Lane::OnDeparture(LaneEntry& entry, bool succeeded, SteadyTime now) {
 
 void Lane::Remove(LaneEntry& entry) {
   if (entry.phase == Phase::kOutside) return;
-  if (entry.is_long_copy && !copies_.Remove(entry)) copy_memory_bytes_ -= entry.memory_bytes;
+  if (entry.pins_memory && !pinning_.Remove(entry)) pinned_bytes_ -= entry.memory_bytes;
   if (MustWait(entry) && !queue_.Remove(entry)) std::erase(urgent_, &entry);
   std::erase(begun_, &entry);
   SetPhase(entry, Phase::kOutside);
@@ -156,19 +164,27 @@ void Lane::OnTick(SteadyTime now) {
   Dispatch(now);
 }
 
+bool Lane::MayRelease(const LaneEntry& entry, SteadyTime now) const {
+  const std::optional<absl::Duration> wait_min =
+      entry.release_spools ? std::optional(kSpoolWaitMin) : options_.client_wait_max;
+  if (wait_min.has_value() &&
+      (!entry.awaits_client || entry.step_wait + (now - entry.changed) < *wait_min)) {
+    return false;
+  }
+  const bool blocked =
+      entry.phase == Phase::kResuming || (entry.phase == Phase::kPaused && entry.awaits_client);
+  return blocked && entry.memory == Memory::kHeld && !entry.release_failed &&
+         now - entry.memory_taken >= kMemoryKeptMin;
+}
+
 LaneEntry* Lane::BeginRelease(SteadyTime now) {
   const LaneEntry* const next = Next();
-  if (next == nullptr || HasMemory(*next)) return nullptr;
+  const bool any_helps = next != nullptr && !HasMemory(*next);
+  if (!any_helps && pinning_.size() == 0) return nullptr;
   LaneEntry* idlest = nullptr;
   for (LaneEntry* const entry : begun_) {
-    if (entry->release_spools &&
-        (!entry->awaits_client || entry->step_wait + (now - entry->changed) < kSpoolWaitMin)) {
-      continue;
-    }
-    const bool blocked = entry->phase == Phase::kResuming ||
-                         (entry->phase == Phase::kPaused && entry->awaits_client);
-    if (blocked && entry->memory == Memory::kHeld && !entry->release_failed &&
-        now - entry->memory_taken >= kMemoryKeptMin &&
+    const bool helps = any_helps || (entry->pins_memory && options_.client_wait_max.has_value());
+    if (helps && MayRelease(*entry, now) &&
         (idlest == nullptr || entry->changed < idlest->changed)) {
       idlest = entry;
     }
@@ -246,14 +262,13 @@ LaneEntry* Lane::Next() const {
 void Lane::Dispatch(SteadyTime now) {
   if (waiting() == 0) return;
   limit_.OnTime(now);
-  while (LaneEntry* const copy = copies_.Front()) {
-    if (copy_memory_bytes_ > 0 &&
-        copy_memory_bytes_ + copy->memory_bytes > options_.memory_bytes / 2) {
+  while (LaneEntry* const next = pinning_.Front()) {
+    if (pinned_bytes_ > 0 && pinned_bytes_ + next->memory_bytes > options_.memory_bytes / 2) {
       break;
     }
-    copy_memory_bytes_ += copy->memory_bytes;
-    copies_.Pop();
-    queue_.Push(*copy);
+    pinned_bytes_ += next->memory_bytes;
+    pinning_.Pop();
+    queue_.Push(*next);
   }
   while (LaneEntry* next = Next()) {
     if (!HasMemory(*next)) {

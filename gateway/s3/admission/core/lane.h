@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -25,6 +26,9 @@ struct LaneOptions {
   size_t running_max = SIZE_MAX;
   uint64_t memory_bytes = UINT64_MAX;  // a single entry may exceed it
   size_t released_extra_places = 0;    // for the bytes that an entry keeps after a release
+  // If set, entries cannot free their memory, and a release ends one that has waited this long in
+  // all for its client.
+  std::optional<absl::Duration> client_wait_max = std::nullopt;
 };
 
 // Decides which requests of one class run. They need a slot, within the adaptive limit, and memory.
@@ -41,6 +45,8 @@ class Lane {
   void OnArrival(LaneEntry& entry, size_t places_max, SteadyTime now);
   void OnClientWait(LaneEntry& entry, SteadyTime now);
   void OnClientDone(LaneEntry& entry, uint64_t bytes, SteadyTime now);
+  // An admitted entry needs only this much of its memory from now on.
+  void OnShrunk(LaneEntry& entry, uint64_t memory_bytes, SteadyTime now);
   // In any phase, but not during a release.
   void OnDeparture(LaneEntry& entry, bool succeeded, SteadyTime now);
   void OnTick(SteadyTime now);
@@ -52,10 +58,11 @@ class Lane {
   // The entries whose wait may have ended since the last call.
   std::vector<LaneEntry*> TakeWoken() { return std::exchange(woken_, {}); }
 
+  const LaneOptions& options() const { return options_; }
   double limit() const { return limit_.value(); }
   size_t running() const { return running_; }
   size_t paused() const { return paused_; }
-  size_t waiting() const { return queue_.size() + urgent_.size() + copies_.size(); }
+  size_t waiting() const { return queue_.size() + urgent_.size() + pinning_.size(); }
   size_t places() const { return waiting() + paused_ + released_ * options_.released_extra_places; }
   uint64_t memory_bytes() const { return memory_bytes_; }
 
@@ -63,6 +70,7 @@ class Lane {
   bool MakePlace(const LaneEntry& entry, size_t places_max);
   bool HasSlot(const LaneEntry& entry) const;
   bool HasMemory(const LaneEntry& entry) const;
+  bool MayRelease(const LaneEntry& entry, SteadyTime now) const;
   void SetPhase(LaneEntry& entry, LaneEntry::Phase phase);
   void SetMemory(LaneEntry& entry, LaneEntry::Memory memory);
   void Run(LaneEntry& entry, SteadyTime now);
@@ -74,8 +82,8 @@ class Lane {
   const LaneOptions options_;
   AdaptiveLimit limit_;
   FairQueue queue_;
-  FairQueue copies_;                // long ones enter queue_ only within half of the memory
-  uint64_t copy_memory_bytes_ = 0;  // of those that have left copies_
+  FairQueue pinning_;          // they enter queue_ only within half of the memory
+  uint64_t pinned_bytes_ = 0;  // of those that have left pinning_
   bool last_was_urgent_ = false;
   std::deque<LaneEntry*> urgent_;  // resuming entries that go before queue_
   std::vector<LaneEntry*> begun_;  // running, paused or resuming

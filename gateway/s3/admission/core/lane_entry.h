@@ -15,8 +15,8 @@ struct LaneEntry {
   std::string share;   // empty: no access key is known
   uint64_t bytes = 0;  // UINT64_MAX: unknown
   bool is_upload = false;
-  bool is_long_copy = false;  // it can neither take turns nor release its memory
-  double weight = 1;          // against the limit; a multiple of 1/8, so that sums are exact
+  bool pins_memory = false;  // for long, without turns or a release: a long copy, a parsed body
+  double weight = 1;         // against the limit; a multiple of 1/8, so that sums are exact
   uint64_t memory_bytes = 0;
   bool release_spools = false;  // then its turn does not end yet
 

@@ -23,7 +23,7 @@ class LaneTest : public testing::Test {
     entry.bytes = bytes;
     entry.is_upload = true;
     entry.memory_bytes = 1;
-    entry.is_long_copy = copies_;
+    entry.pins_memory = pinning_;
     lane_->OnArrival(entry, places_max_, now_);
     return entry;
   }
@@ -40,7 +40,7 @@ class LaneTest : public testing::Test {
 
   std::optional<Lane> lane_{LaneOptions{.running_max = 1}};
   std::deque<LaneEntry> entries_;
-  bool copies_ = false;
+  bool pinning_ = false;
   size_t places_max_ = 1000;
   SteadyTime now_;
 };
@@ -52,6 +52,38 @@ TEST_F(LaneTest, EightTransfersStartAtOnceAndThoseThatHangAreReplaced) {
   EXPECT_EQ(ninth.phase, kQueued);
   Pass(5000);
   EXPECT_EQ(ninth.phase, kRunning);
+}
+
+TEST_F(LaneTest, ADocumentIsEndedOnlyIfItsClientIsSlowAndOthersNeedItsMemory) {
+  lane_.emplace(LaneOptions{.memory_bytes = 2, .client_wait_max = absl::Seconds(5)});
+  pinning_ = true;
+  LaneEntry& slow = Arrive("a", 0);
+  Pass(60'000);
+  lane_->OnClientWait(slow, now_);
+  const LaneEntry& second = Arrive("b", 0);
+  EXPECT_EQ(second.phase, kQueued) << "bodies get half of the memory";
+  pinning_ = false;
+  EXPECT_EQ(Arrive("c", 0).phase, kRunning);
+  Pass(4900);
+  EXPECT_EQ(lane_->BeginRelease(now_), nullptr);
+  Pass(100);
+  EXPECT_EQ(lane_->BeginRelease(now_), &slow);
+  lane_->OnReleased(slow, /*freed=*/false, now_);
+  EXPECT_EQ(second.phase, kQueued);
+  Depart(slow);
+  EXPECT_EQ(second.phase, kRunning);
+}
+
+TEST_F(LaneTest, MemoryThatAnEntryGivesUpAdmitsTheNext) {
+  lane_.emplace(LaneOptions{.memory_bytes = 1, .client_wait_max = absl::Seconds(5)});
+  LaneEntry& first = Arrive("a", 0);
+  const LaneEntry& second = Arrive("b", 0);
+  EXPECT_EQ(second.phase, kQueued);
+  lane_->OnShrunk(first, 0, now_);
+  EXPECT_EQ(second.phase, kRunning);
+  lane_->OnClientWait(first, now_);
+  Pass(60'000);
+  EXPECT_EQ(lane_->BeginRelease(now_), nullptr);
 }
 
 TEST_F(LaneTest, SharesGetEqualBytesWhateverTheirRequests) {
@@ -182,9 +214,9 @@ TEST_F(LaneTest, UnknownCallersGetHalfOfThePlaces) {
 
 TEST_F(LaneTest, LongCopiesGetHalfOfTheMemory) {
   lane_.emplace(LaneOptions{.memory_bytes = 4});
-  copies_ = true;
+  pinning_ = true;
   for (int i = 0; i < 5; ++i) Arrive();
-  copies_ = false;
+  pinning_ = false;
   EXPECT_EQ(Arrive().phase, kRunning);
   Depart(entries_[2]);
   EXPECT_EQ(entries_[3].phase, kQueued);

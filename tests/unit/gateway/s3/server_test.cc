@@ -7,13 +7,16 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <deque>
 #include <thread>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
+#include "gateway/s3/http/connection_memory.h"
 #include "gateway/s3/http/s3_error.h"
 #include "gateway/s3/http/socket_budget.h"
 #include "tests/unit/gateway/s3/wire_request.h"
@@ -275,6 +278,45 @@ TEST_F(ServerTest, RefusesHeadsThatAreTooLongOrNone) {
   other.Send("EHLO example.org\r\n\r\n");
   EXPECT_EQ(other.Answer(), "400 ");
   EXPECT_TRUE(other.ended());
+}
+
+TEST_F(ServerTest, RefusesMoreThanAThousandHeaders) {
+  Start();
+  std::string head = "GET /a HTTP/1.1\r\nHost: h\r\n";
+  for (int i = 1; i < 1000; ++i) head += "a:\r\n";
+  Client client = Connect();
+  client.Send(head + "\r\n");
+  EXPECT_EQ(client.Answer(), "200 /a");
+  client.Send(head + "a:\r\n\r\n");
+  EXPECT_EQ(client.Answer(), "431 ");
+}
+
+TEST_F(ServerTest, UnfinishedHeadsDisplaceEachOtherButNoIdleConnection) {
+  SetProcessMemoryBytes(kMemoryBytesMin / 2);
+  const absl::Cleanup restore = [] { SetProcessMemoryBytes(0); };
+  Start({.head_timeout = absl::Hours(1)});
+  Client idle = Connect();
+  idle.Send(Get("/first"));
+  EXPECT_EQ(idle.Answer(), "200 /first");
+  const std::string head = "GET /a HTTP/1.1\r\nHost: h\r\nx: " + std::string(KiB(31), 'x');
+  std::deque<Client> unfinished;
+  while (unfinished.size() * head.size() <= ProcessMemoryBudget().connection_bytes) {
+    unfinished.emplace_back(server_->port()).Send(head);
+  }
+  EXPECT_TRUE(unfinished.front().ended());
+  unfinished.back().Send("\r\n\r\n");
+  EXPECT_EQ(unfinished.back().Answer(), "200 /a");
+  idle.Send(Get("/second"));
+  EXPECT_EQ(idle.Answer(), "200 /second");
+}
+
+TEST(ConnectionMemoryTest, RequestsGetHalfOfTheShareAndUsualOnesAreNeverRefused) {
+  ConnectionMemory large(-1), second(-1), usual(-1);
+  EXPECT_TRUE(large.HoldWhileServing(ProcessMemoryBudget().connection_bytes / 2));
+  EXPECT_FALSE(second.HoldWhileServing(1));
+  EXPECT_TRUE(usual.HoldWhileServing(0));
+  EXPECT_TRUE(large.HoldWhileWaiting(1, ConnectionMemory::Wait::kForNextRequest));
+  EXPECT_TRUE(second.HoldWhileServing(1));
 }
 
 TEST_F(ServerTest, EndsConnectionsThatKeepItWaiting) {
