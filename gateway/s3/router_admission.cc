@@ -50,10 +50,10 @@ Work WorkOfHead(const Operation& operation, const Request& request) {
 }
 
 // Every request has a copy of its bucket, and these documents can have a MiB together. Only the
-// operations on them need their text.
+// operations on them need their text; the others can still tell whether the bucket has one.
 void DropOtherDocuments(const Operation& operation, Bucket& bucket) {
   const auto drop = [&operation](absl::string_view subresource, std::string& text) {
-    if (operation.subresource != subresource) std::string().swap(text);
+    if (operation.subresource != subresource && !text.empty()) std::string("<omitted/>").swap(text);
   };
   drop("cors", bucket.cors);
   drop("lifecycle", bucket.lifecycle);

@@ -61,10 +61,12 @@ size_t SkipTag(absl::string_view& text) {
   return attributes;
 }
 
-// Calls `visit` with each text between tags, undecoded. Returns what CountXmlNodes does.
-size_t ScanXml(absl::string_view text, absl::FunctionRef<void(absl::string_view)> visit) {
+// Calls `visit` with each text between tags, undecoded. Counts the nodes, and stops beyond
+// `nodes_max`.
+size_t ScanXml(absl::string_view text, size_t nodes_max,
+               absl::FunctionRef<void(absl::string_view)> visit) {
   size_t nodes = 0;
-  while (!text.empty()) {
+  while (!text.empty() && nodes <= nodes_max) {
     if (text.front() != '<') {
       ++nodes;
       visit(text.substr(0, text.find('<')));
@@ -92,7 +94,8 @@ bool HasInvalidCharacter(absl::string_view text) {
   if (absl::StrContains(text, '\0')) return true;
   if (!absl::StrContains(text, '&')) return false;
   bool invalid = false;
-  ScanXml(text, [&invalid](absl::string_view piece) { invalid |= HasInvalidReference(piece); });
+  ScanXml(text, SIZE_MAX,
+          [&invalid](absl::string_view piece) { invalid |= HasInvalidReference(piece); });
   return invalid;
 }
 
@@ -182,7 +185,7 @@ class TextWriter final : public pugi::xml_writer {
 }  // namespace
 
 size_t CountXmlNodes(absl::string_view text) {
-  return ScanXml(text, [](absl::string_view) {});
+  return ScanXml(text, kXmlNodesMax, [](absl::string_view) {});
 }
 
 pugi::xml_node AddRoot(pugi::xml_document& document, const char* name) {

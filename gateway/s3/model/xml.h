@@ -19,7 +19,8 @@ inline constexpr size_t kXmlBytesMax = 2 << 20;
 inline constexpr size_t kXmlListBytesMax = 7 << 20;
 inline constexpr size_t kXmlNodesMax = 200'000;
 
-// At least the number of elements, attributes and texts that parsing `text` creates. It allocates nothing.
+// At least the number of elements, attributes and texts that parsing `text` creates, or some number
+// above kXmlNodesMax. It allocates nothing.
 size_t CountXmlNodes(absl::string_view text);
 
 // A new document's root, in the name space of S3.

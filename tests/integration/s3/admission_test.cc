@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/metrics/samples.h"
+#include "gateway/s3/admission/document_work.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/router.h"
 #include "tests/integration/s3/store_harness.h"
@@ -139,7 +140,13 @@ TEST_F(AdmissionTest, DeadlineRefusesAndIsReportedWhileHealthAndAdminRespond) {
   const Reply refused = root_.Put("/load/new", large_);
   EXPECT_EQ(refused.code, "SlowDown");
   EXPECT_EQ(refused.Header("retry-after"), "1");
+  EXPECT_EQ(root_.Get("/load?location").code, "SlowDown");
+  EXPECT_EQ(root_.Get("/load").status, 200);
+  s3::AdmissionTicket listing(store_->router().admission(), nullptr);
+  ASSERT_TRUE(listing.Enter(s3::ListingWork()).ok());
   EXPECT_EQ(root_.Get("/load").code, "SlowDown");
+  const std::string padded = std::string(s3::kSmallBodyBytesMax, ' ') + "{}";
+  EXPECT_EQ(root_.Post("/.ballast/admin/v1/ListUsers", padded).status, 503);
   EXPECT_EQ(store_->Anonymous().Get("/minio/health/live").status, 200);
   EXPECT_TRUE(Eventually([&] {
     return root_.Admin("GetStatus").Must().body.find("OVERLOADED") != std::string::npos;
