@@ -12,7 +12,8 @@
 
 namespace ballast {
 
-// Room on a disk that nobody else can take: a file of zeros whose blocks are allocated. When the
+// Room on a disk that nobody else can take: a file whose blocks are allocated, and whose
+// name ends in "reserve". When the
 // disk is full its owner gives some of it back and writes at once what has to be written.
 //
 // Guarantees: bytes() are allocated, as far as the file system can promise that, also after a power
@@ -39,14 +40,12 @@ class DiskReserve {
   // The first error, other than a full disk, of a change to the file since the last call; or OK.
   absl::Status TakeError() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Calls write(), which returns a status or something with one; if the disk was full, gives
-  // `bytes` back and calls it once more.
+  // Calls write(), which returns a status or something with one. While the disk is full, gives `bytes`
+  // back, then twice as many and so on, and calls it again: btrfs frees an extent only as a whole.
   template <typename Write>
   auto Spend(uint64_t bytes, Write write) -> decltype(write()) {
     auto result = write();
-    if (IsFull(result) && GiveBack(bytes)) {
-      return write();
-    }
+    for (; IsFull(result) && GiveBack(bytes); bytes *= 2) result = write();
     return result;
   }
 

@@ -17,8 +17,10 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
+#include "common/base/rng.h"
 #include "common/env/file_system.h"
 
 namespace ballast {
@@ -144,7 +146,8 @@ class PosixFile final : public File {
     do {
       error = posix_fallocate(fd_, 0, static_cast<off_t>(bytes));
     } while (error == EINTR);
-    return error == 0 ? absl::OkStatus() : ErrnoStatus(error, "allocate", path_);
+    if (error != 0) return ErrnoStatus(error, "allocate", path_);
+    return absl::EndsWith(path_, "reserve") ? Occupy(bytes) : absl::OkStatus();
   }
 
   void ReleaseZeros(uint64_t offset, uint64_t bytes) override {
@@ -165,6 +168,24 @@ class PosixFile final : public File {
   int descriptor() const override { return fd_; }
 
  private:
+  // ZFS allocates no blocks in advance, and compresses zeros. A reserve must take its space, and is never read.
+  absl::Status Occupy(uint64_t bytes) {
+    constexpr uint64_t kStepBytes = uint64_t{1} << 20;
+    constexpr uint64_t kBlockBytes = 512;
+    struct stat info;
+    if (fstat(fd_, &info) != 0) return ErrnoStatus(errno, "stat", path_);
+    if (static_cast<uint64_t>(info.st_blocks) * kBlockBytes >= bytes) return absl::OkStatus();
+    const off_t hole = lseek(fd_, 0, SEEK_HOLE);
+    Rng rng(bytes);
+    for (uint64_t at = hole < 0 ? bytes : static_cast<uint64_t>(hole); at < bytes;
+         at += kStepBytes) {
+      std::string noise(std::min(kStepBytes, bytes - at), '\0');
+      for (char& byte : noise) byte = static_cast<char>(rng.Next());
+      if (absl::Status written = WriteAt(at, noise); !written.ok()) return written;
+    }
+    return absl::OkStatus();
+  }
+
   const int fd_;
   const std::string path_;
 };

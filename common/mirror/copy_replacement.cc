@@ -87,9 +87,8 @@ absl::Status KeepCopy(FileSystem& fs, const std::string& disk, uint64_t epoch) {
     return WriteFileAtomically(fs, KeptMarkerPath(disk), EncodeKeptEpoch(epoch));
   };
   absl::Status written = write();
-  const bool freed = absl::IsResourceExhausted(written) &&
-                     DiskReserve(fs, JoinPath(disk, "master/log/reserve")).GiveBack(KiB(256));
-  if (freed) written = write();
+  if (absl::IsResourceExhausted(written))
+    written = DiskReserve(fs, JoinPath(disk, "master/log/reserve")).Spend(KiB(256), write);
   if (!absl::IsResourceExhausted(written)) return written;
   RETURN_IF_ERROR(fs.Open(KeptMarkerPath(disk), OpenMode::kCreate).status());  // needs no block
   return fs.SyncDir(ParentPath(KeptMarkerPath(disk)));

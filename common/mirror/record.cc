@@ -142,10 +142,10 @@ absl::StatusOr<StoredRecord> ReadRecord(FileSystem& fs, const std::string& disk)
 }
 
 absl::Status WriteRecord(FileSystem& fs, const std::string& disk, const Record& record) {
-  const absl::Status written = WriteSlots(fs, disk, record);
-  const bool freed = absl::IsResourceExhausted(written) &&
-                     DiskReserve(fs, JoinPath(disk, "master/log/reserve")).GiveBack(8 * kSlotBytes);
-  return freed ? WriteSlots(fs, disk, record) : written;
+  const auto write = [&] { return WriteSlots(fs, disk, record); };
+  absl::Status written = write();
+  if (!absl::IsResourceExhausted(written)) return written;
+  return DiskReserve(fs, JoinPath(disk, "master/log/reserve")).Spend(8 * kSlotBytes, write);
 }
 
 std::string MountPointOf(FileSystem& fs, std::string path) {

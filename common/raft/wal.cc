@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "common/base/check.h"
+#include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -275,9 +276,9 @@ absl::Status Wal::StartSegment(size_t record_bytes) {
     bytes = std::max(bytes / 8, small);
     file = MakeSegment(fs_, folder_, number, bytes, content);
   }
-  if (absl::IsResourceExhausted(file.status()) && options_.reserve != nullptr &&
-      options_.reserve->GiveBack(2 * small)) {
-    file = MakeSegment(fs_, folder_, number, bytes, content);
+  if (absl::IsResourceExhausted(file.status()) && options_.reserve != nullptr) {
+    file = options_.reserve->Spend(
+        2 * small, [&] { return MakeSegment(fs_, folder_, number, bytes, content); });
   }
   if (absl::IsResourceExhausted(file.status()) && bytes > least) {
     bytes = least;
@@ -405,7 +406,10 @@ absl::Status Wal::Flush() {
     return absl::OkStatus();
   }
   // Where writing needs room although it was allocated, the same bytes are written there again.
-  RETURN_IF_ERROR(file_->WriteAt(offset_, buffer_));
+  const auto write = [this] { return file_->WriteAt(offset_, buffer_); };
+  RETURN_IF_ERROR(options_.reserve == nullptr
+                      ? write()
+                      : options_.reserve->Spend(buffer_.size() + KiB(64), write));
   ZeroAhead();
   if (const absl::Status synced = file_->Sync(); !synced.ok()) {
     return absl::IsResourceExhausted(synced) ? absl::DataLossError(synced.message()) : synced;

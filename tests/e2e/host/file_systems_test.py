@@ -30,6 +30,15 @@ int fsync(int fd) {
   return -1;
 }
 """
+# As on ZFS.
+NO_ALLOCATION = """
+#include <sys/stat.h>
+#include <unistd.h>
+int posix_fallocate(int fd, off_t offset, off_t length) {
+  struct stat info;
+  return fstat(fd, &info) == 0 && info.st_size < offset + length ? ftruncate(fd, offset + length) : 0;
+}
+"""
 
 
 @unittest.skipIf(NO_NAMESPACES, f"needs a mount namespace: {NO_NAMESPACES}")
@@ -70,10 +79,10 @@ class FileSystemsTest(DiskCase):
         self.create([self.disk])
         self.assert_reads_and_deletes_after_a_restart()
 
-    def make_image(self, kind):
+    def make_image(self, kind, size=1 << 30):
         image = self.below / "image"
         with open(image, "wb") as file:
-            file.truncate(1 << 30)
+            file.truncate(size)
         self.prepare(f"mkfs.{kind}", "-q", image)
         return image
 
@@ -124,6 +133,38 @@ class FileSystemsTest(DiskCase):
             filler.unlink()
         self.await_healthy()
         self.put("late", os.urandom(100_000))
+
+    def assert_deletes_on_a_disk_that_another_program_has_filled(self):
+        self.disk /= "store"
+        self.create([self.disk])
+        keys = [f"small{number}" for number in range(100)]
+        for key in keys:
+            self.client.put_object(Bucket="files", Key=key, Body=b"x")
+
+        def fill():
+            with open(self.disk.parent / "filler", "ab", buffering=0) as filler:
+                for size in (1 << 20, 4096):
+                    with contextlib.suppress(OSError):
+                        while filler.write(bytes(size)):
+                            pass
+                    os.sync()
+        fill()
+        for key in keys:
+            self.client.delete_object(Bucket="files", Key=key)
+        self.kill()
+        fill()
+        self.run_on(self.disk)
+        self.assert_reads_and_deletes_after_a_restart()
+
+    @FULL
+    def test_a_full_btrfs_which_needs_space_to_overwrite(self):
+        self.mount("mount", "-o", "loop", self.make_image("btrfs", 400 << 20))
+        self.assert_deletes_on_a_disk_that_another_program_has_filled()
+
+    def test_a_full_file_system_that_allocates_nothing_in_advance(self):
+        self.mount("mount", "-t", "tmpfs", "-o", "size=200m", "none")
+        self.environment.update(preloaded(self.below / "no_allocation.so", NO_ALLOCATION))
+        self.assert_deletes_on_a_disk_that_another_program_has_filled()
 
     def test_a_quota_that_the_free_space_does_not_show(self):
         self.mount("mount", "-o", "loop", self.make_image("btrfs"))
