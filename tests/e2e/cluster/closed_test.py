@@ -17,7 +17,7 @@ from google.protobuf import descriptor_pb2
 
 import machines_case
 import port_probe
-from cluster_case import TOP
+from cluster_case import TOP, full_only
 from machines import leave_open, publish, start_s3gateway, start_separate_programs
 from machines_case import FOUNDER, NOBODY, MachinesCase, can_change_user
 from object_caller import ObjectCaller
@@ -104,6 +104,20 @@ class ClosedTest(MachinesCase):
                         grpc.secure_channel(a.address, tls, port_probe.OPTIONS)):
             with channel:
                 ObjectCaller(channel, (ACCESS_KEY, SECRET_KEY)).ok("Stat", key=f"{BUCKET}/{SECRET}")
+
+    @full_only
+    def test_ballastd_with_peers(self):
+        a = self.machine("peer")
+        a.start("--peers", a.address, "--cluster-secret", "the secret of the peers", env=FOUNDER)
+        self.wait_for("it is a node", a.nodes)
+        self.assert_closed([a], a, {"rpc": 3, "http": 2, "unix": 1})
+
+    @full_only
+    def test_ballastd_with_the_command_line_of_minio(self):
+        a = self.machine("minio")
+        a.start("server", "--console-address", ":9001",
+                env={"MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY, "BALLASTD_BUCKETS": BUCKET})
+        self.assert_closed([a], a, {"rpc": 3, "http": 2, "unix": 1})
 
     def test_a_store_of_an_earlier_release_is_secured_when_it_leaves_loopback(self):
         a = self.machine("moved")
