@@ -352,11 +352,8 @@ class Assessment {
     }
     if (!new_objects.fatal.has_value()) return;
     if (fatal_.directories > 1 && new_objects.fatal->directories == 1) {
-      if (copies == settings.default_replicas()) {
-        details_.emplace_back("new objects get one copy");
-      } else if (copies == 0) {
-        details_.emplace_back("the next ones may get one copy");
-      }
+      if (copies == settings.default_replicas()) details_.emplace_back("new objects get one copy");
+      if (copies == 0) details_.emplace_back("the next ones may get one copy");
     }
     fatal_.LimitTo({new_objects.fatal->directories, new_objects.fatal->devices});
   }

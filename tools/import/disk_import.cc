@@ -40,7 +40,7 @@ absl::StatusOr<Selection> SelectBuckets(const Selection& given, const minio::Dep
   return given;
 }
 
-// Requires: the job consumes and admits.
+// Requires: the job admits.
 void ConsumeInBatches(RemovalQueue& queue, DiskStore& source, StoreJob& job) {
   source.set_before_listing(absl::bind_front(&RemovalQueue::BeginListing, &queue));
   job.consume = absl::bind_front(&RemovalQueue::Add, &queue);
@@ -71,12 +71,11 @@ absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destina
   ASSIGN_OR_RETURN(const Selection selection, SelectBuckets(import.selection, deployment, source));
   StoreJob job{import.options, source, destination, report, import.cancel, admin};
   job.import_bucket = import.import_bucket;
-  if (import.options.consume && !import.options.dry_run) job.consume = DiskStore::Consume;
   SpaceGate gate(admin, import.disks.paths);
-  if (job.consume != nullptr && admin != nullptr)
-    job.admit = absl::bind_front(&SpaceGate::Admit, &gate);
   RemovalQueue removals(deployment, report, import.await_safety);
-  if (job.admit != nullptr && import.await_safety != nullptr) {
+  if (import.options.consume && !import.options.dry_run) {
+    CHECK(admin != nullptr && import.await_safety != nullptr);
+    job.admit = absl::bind_front(&SpaceGate::Admit, &gate);
     RETURN_IF_ERROR(removals.SyncDisks());
     ConsumeInBatches(removals, source, job);
   }

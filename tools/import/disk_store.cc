@@ -207,9 +207,4 @@ absl::StatusOr<History> DiskStore::ListHistory(const std::string& bucket, const 
   return UnlessVaultFailed(HistoryOf(stored, master_keys_));
 }
 
-absl::Status DiskStore::Consume(const History& history) {
-  RETURN_IF_ERROR(minio::CheckNoStaleVersions(*history.front().stored->key));
-  return minio::RemoveKey(*history.front().stored->key);
-}
-
 }  // namespace ballast::s3::importer

@@ -38,9 +38,6 @@ class DiskStore final : public Store {
   absl::StatusOr<History> ListHistory(const std::string& bucket, const std::string& key,
                                       bool versions) override;
 
-  // Deletes the files of the key that has this history, which is not empty.
-  static absl::Status Consume(const History& history);
-
   // Of the keys listed so far.
   uint64_t largest_key_bytes() const { return largest_key_bytes_; }
   ErasureProfile shards() const { return shards_; }  // as in DiskSurvey
