@@ -17,6 +17,7 @@
 #include "common/rpc/controller_route.h"
 #include "common/rpc/known_controllers.h"
 #include "common/rpc/patience.h"
+#include "common/types/encryption_names.h"
 #include "common/types/error.h"
 
 namespace ballast::client {
@@ -121,6 +122,14 @@ absl::StatusOr<BatchResult> FromOutcome(const v1::BatchResponse::Outcome& outcom
   }
 }
 
+absl::Status RefuseCiphertext(const v1::ObjectInfo& object) {
+  const bool encrypted = absl::c_any_of(object.metadata(), [](const v1::UserMetadata& entry) {
+    return entry.name() == kEncryptionEntry && !entry.value().empty();
+  });
+  return encrypted ? MakeError(v1::REASON_OBJECT_ENCRYPTED, kObjectEncryptedText)
+                   : absl::OkStatus();
+}
+
 // What the registry would say of a server, as far as masters know it.
 v1::RegisteredServer Registered(const v1::ServerStatus& status) {
   v1::RegisteredServer server;
@@ -147,7 +156,14 @@ absl::StatusOr<PutResult> Client::Put(const std::string& key, Source& source,
 }
 
 absl::StatusOr<GetResult> Client::Get(const std::string& key, Sink& sink, const GetOptions& get) {
-  return state_->reader.Get(key, sink, get);
+  if (state_->options.decrypts) return state_->reader.Get(key, sink, get);
+  GetOptions plain = get;
+  plain.choose_range = [&get](const v1::ObjectInfo& object) -> absl::StatusOr<ByteRange> {
+    RETURN_IF_ERROR(RefuseCiphertext(object));
+    if (get.choose_range) return get.choose_range(object);
+    return ByteRange{get.offset_bytes, get.length_bytes};
+  };
+  return state_->reader.Get(key, sink, plain);
 }
 
 absl::StatusOr<CopyResult> Client::Copy(const std::string& source, const std::string& target,
@@ -158,6 +174,7 @@ absl::StatusOr<CopyResult> Client::Copy(const std::string& source, const std::st
 
 absl::StatusOr<std::unique_ptr<Source>> Client::OpenSource(const v1::ObjectInfo& object,
                                                            ByteRange range, Cancellation* cancel) {
+  if (!state_->options.decrypts) RETURN_IF_ERROR(RefuseCiphertext(object));
   return state_->reader.OpenSource(object, range, cancel);
 }
 

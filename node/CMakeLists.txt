@@ -22,7 +22,7 @@ if(BALLAST_GRPC)
     disks/disk_prefetch.cc disks/disk_service.cc disks/disk_survey.cc metadata/metadata_format.cc options.cc start/provisioning.cc start/start_settings.cc store.cc store_settling.cc
     disks/disk_keeper_metadata.cc membership/former_member.cc cluster/master_host.cc metadata/metadata_directories.cc metadata/metadata_repair.cc cluster/peer_monitor.cc
     disks/blocked_calls.cc disks/degraded_start.cc disks/disk_probe.cc process/forced_restart.cc process/host_memory.cc start/start_watchdog.cc process/stop_watchdog.cc
-    cluster/drain_service.cc start/key_wrapping.cc disks/key_erasure.cc start/stored_security.cc disks/removal_record.cc store_stopping.cc
+    cluster/drain_service.cc start/key_wrapping.cc start/master_key_file.cc disks/key_erasure.cc start/stored_security.cc disks/removal_record.cc store_stopping.cc
     process/health_metrics.cc minio/configuration.cc minio/defaults.cc process/node_metrics.cc disks/return_watch.cc disks/survivor_state.cc
     minio/activity.cc minio/conversion.cc minio/settings.cc minio/skipped.cc minio/root_access.cc minio/root_key.cc start/start_record.cc
     minio/file_service.cc minio/host_options.cc minio/machines.cc minio/remote_disks.cc minio/safety.cc minio/space.cc minio/verdicts.cc

@@ -53,6 +53,7 @@
 #include "node/start/earlier_state.h"
 #include "node/start/greeting.h"
 #include "node/start/key_wrapping.h"
+#include "node/start/master_key_file.h"
 #include "node/start/provisioning.h"
 #include "node/start/start_wait.h"
 #include "node/start/start_watchdog.h"
@@ -316,6 +317,9 @@ absl::StatusOr<int> Run(Options& options) {
   RETURN_IF_ERROR(metrics::StartExporter("ballastd", options.metrics_address));
   SetLogLevel(options.verbose ? LogLevel::kInfo : LogLevel::kWarning);
   ASSIGN_OR_RETURN(const s3::EndpointOptions s3, options.s3.ToOptions());
+  ASSIGN_OR_RETURN(const std::optional<NodeReport> key_on_disk,
+                   CheckMasterKeyFile(s3.encryption_key_file, probe.responding(),
+                                      absl::c_none_of(directories, IsExistingDisk)));
   RETURN_IF_ERROR(PrepareKeyWrapping(responding, s3, options));
   auto starting = std::make_unique<Starting>(options, s3);
   starting->stop_guard = std::move(stop_guard);
@@ -359,6 +363,11 @@ absl::StatusOr<int> Run(Options& options) {
   const auto sessions_job =
       EndEarlierSessions(*store, !copy.rolled_back.empty() || !copy.defect.empty(), options.notes);
   store->SetReporter("holds", [&holds](NodeStorage& storage) { holds.AddReports(storage); });
+  if (key_on_disk.has_value()) {
+    store->SetReporter("master_key", [report = *key_on_disk](NodeStorage& storage) {
+      storage.reports.push_back(report);
+    });
+  }
   holds.Start(store->cluster_id(), [&store] { return store->Directories(); });
   const absl::Cleanup stop_holds = [&holds] { holds.Stop(); };
   NoteCopy(copy, *store, options);

@@ -14,6 +14,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/optional_thread.h"
 #include "common/env/process_memory.h"
+#include "common/types/encryption_names.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 
@@ -92,6 +93,11 @@ absl::Status DraftWriter::Begin() {
   request.set_wanted_replicas(put_.replicas);
   request.set_upload_id(part_.upload_id);
   request.set_part_number(part_.number);
+  // With metadata_at_end, only the commit shows whether the object is encrypted.
+  request.set_plaintext(part_.upload_id == 0 && !put_.metadata_at_end &&
+                        absl::c_none_of(put_.metadata, [](const auto& entry) {
+                          return entry.first == kEncryptionEntry;
+                        }));
   {
     absl::MutexLock lock(&mu_);
     request.set_chunk_count(static_cast<uint32_t>(std::min(ChunksLeftAtMost(), ChunksAhead())));

@@ -146,6 +146,9 @@ struct ClientOptions {
   uint32_t extra_puts_in_flight = 0;
   // Makes the channels to controllers and masters. Null: with the credentials of the process.
   std::function<std::shared_ptr<grpc::Channel>(const std::string& address)> dial;
+  // The program decrypts encrypted objects itself. Otherwise Get and OpenSource fail with
+  // OBJECT_ENCRYPTED instead of returning ciphertext.
+  bool decrypts = false;
 };
 
 }  // namespace ballast::client

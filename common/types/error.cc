@@ -37,6 +37,8 @@ absl::StatusCode CodeOf(v1::Reason reason) {
     case v1::REASON_EVENT_QUEUE_FULL:
     case v1::REASON_WRITES_PAUSED:
     case v1::REASON_STORE_MOVED:
+    case v1::REASON_ENCRYPTION_REQUIRED:
+    case v1::REASON_OBJECT_ENCRYPTED:
     case v1::REASON_LAST_GROUP:
     case v1::REASON_UNSAFE_CHANGE:
     case v1::REASON_SHARD_ARRIVED:

@@ -195,6 +195,7 @@ absl::Status Service::Execute(const Method& method, const Requester& requester, 
     options.cluster = controllers_;
     options.cluster_id = client_.cluster().cluster_id();
     options.credentials_directory = "";
+    options.decrypts = true;
     options.retry.total = requester.timeout;
     options.connect_timeout = requester.controller_timeout.value_or(requester.timeout);
     if (method.access().role() >= api::Access::ROLE_ADMINISTRATOR)

@@ -17,6 +17,7 @@
 #include "gateway/replication/source_versions.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/parameters.h"
+#include "gateway/s3/model/ciphertext_entries.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/replica_entries.h"
 #include "gateway/s3/model/replicas.h"
@@ -161,7 +162,7 @@ absl::StatusOr<Upload> KeyRequests::PrepareUpload(const v1::ObjectInfo& version,
       !s3::ChecksumsOf(version).empty())
     omitted.insert(Limitation::kChecksums);
   if (!traits_.versioned && version.version_id() != 0) omitted.insert(Limitation::kVersions);
-  if (s3::IsEncrypted(version)) {
+  if (s3::IsEncrypted(version) && !s3::HasCustomerKey(version)) {
     const auto pairs = s3::EncryptionHeaders(s3::MetadataOf(version, s3::kEncryptionName));
     const Headers mode(pairs.begin(), pairs.end());
     RETURN_IF_ERROR(context_.link.AddEncryption(name_, mode, headers));
@@ -256,8 +257,8 @@ absl::StatusOr<RemoteEntry> KeyRequests::Put(const v1::ObjectInfo& version,
     RETURN_IF_ERROR(WriteError(UpdateAccess(version, uploaded->version_id)));
   }
   return RemoteEntry{.version_id = uploaded->version_id,
-                     .size_bytes = upload->size_bytes,
-                     .etag = uploaded->etag,
+                     .size_bytes = s3::PlainSizeOf(version),
+                     .etag = s3::HasCustomerKey(version) ? s3::EtagOf(version) : uploaded->etag,
                      .is_described = true,
                      .origin = origin,
                      .is_foreign = false};

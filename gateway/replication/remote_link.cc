@@ -142,6 +142,7 @@ absl::StatusOr<RemoteTraits> RemoteLink::ReadTraits() {
     traits.bucket_id = std::move(id);
     to_ballast_ = true;
     traits.takes_entries = reply->headers.contains(s3::kEntriesHeader);
+    traits.takes_ciphertext = reply->headers.contains(s3::kCiphertextHeader);
     traits.retains = reply->headers.contains(s3::kRetainsHeader);
   }
   return traits;
@@ -223,38 +224,36 @@ absl::StatusOr<std::vector<RemoteEntry>> RemoteLink::List(const RemoteTraits& tr
   return RemoteEntriesOf(history);
 }
 
-absl::StatusOr<bool> RemoteLink::Encrypts(const std::string& key) {
+absl::Status RemoteLink::AddEncryption(const std::string& key, const s3::importer::Headers& mode,
+                                       s3::importer::Headers& headers) {
   if (!over_tls_ && !allows_plaintext_) {
     return absl::FailedPreconditionError(
         "it is encrypted, and the destination uses plain HTTP; use https:// or "
         "--allow-plaintext");
   }
+  absl::Status kept = kms_.AddEncryption(store_, Request(key), mode, headers);
+  // A Ballast without a master key refuses the object itself, and says what it needs.
+  if (to_ballast_ ||
+      (kept.ok() ? headers[kEncryptionHeader] != "AES256" : !s3::importer::IsMissingKmsKey(kept))) {
+    return kept;
+  }
+  ASSIGN_OR_RETURN(const s3::importer::Headers preset, DefaultKmsHeaders(key));
+  for (const auto& [name, value] : preset) headers[name] = value;
+  if (!preset.empty()) return absl::OkStatus();
   if (encryption_ == Support::kUnknown) {
     ASSIGN_OR_RETURN(const bool encrypts, TestEncryption(key));
     encryption_ = encrypts ? Support::kYes : Support::kNo;
   }
-  if (encryption_ == Support::kYes || allows_plaintext_) return encryption_ == Support::kYes;
-  return absl::FailedPreconditionError(
-      "it is encrypted, and the destination cannot encrypt; see --allow-plaintext");
-}
-
-absl::Status RemoteLink::AddEncryption(const std::string& key, const s3::importer::Headers& mode,
-                                       s3::importer::Headers& headers) {
-  if (over_tls_ || allows_plaintext_) {
-    RETURN_IF_ERROR(kms_.AddEncryption(store_, Request(key), mode, headers).status());
-    if (headers[kEncryptionHeader] != "AES256") return absl::OkStatus();
-    ASSIGN_OR_RETURN(const s3::importer::Headers preset, DefaultKmsHeaders(key));
-    for (const auto& [name, value] : preset) headers[name] = value;
-    if (!preset.empty()) return absl::OkStatus();
-  }
-  ASSIGN_OR_RETURN(const bool encrypts, Encrypts(key));
-  if (!encrypts) headers.erase(kEncryptionHeader);
-  return absl::OkStatus();
+  if (encryption_ == Support::kYes) return kept;
+  headers.erase(kEncryptionHeader);
+  return allows_plaintext_
+             ? absl::OkStatus()
+             : absl::FailedPreconditionError(
+                   "it is encrypted, and the destination cannot encrypt; see --allow-plaintext");
 }
 
 // They are sent with each object, so that it is encrypted even if the default is removed meanwhile.
 absl::StatusOr<s3::importer::Headers> RemoteLink::DefaultKmsHeaders(const std::string& key) {
-  if (to_ballast_) return s3::importer::Headers();
   {
     const absl::MutexLock lock(&mu_);
     if (default_kms_.has_value()) return *default_kms_;

@@ -35,8 +35,9 @@ struct RemoteTraits {
   std::string bucket_id;  // empty unless it is a Ballast
   bool versioned = false;
   bool suspended = false;
-  bool takes_entries = false;  // owners and grants; a Ballast after 1.0
-  bool retains = false;        // deleted replicas; a Ballast at feature level 13
+  bool takes_entries = false;     // owners and grants; a Ballast after 1.0
+  bool retains = false;           // deleted replicas; a Ballast at feature level 13
+  bool takes_ciphertext = false;  // of SSE-C; a Ballast after 1.1
 
   bool is_ballast() const { return !bucket_id.empty(); }
 };
@@ -73,11 +74,9 @@ class RemoteLink {
   s3::importer::StoreRequest RetainRequest(const std::string& key, const RemoteEntry& entry,
                                            bool by_id) const;
 
-  // Whether a version that is encrypted in the source is to be sent with SSE-S3. FAILED_PRECONDITION if it would be
-  // exposed without the administrator's consent. The first call tests it with an upload to `key`, which it aborts.
-  absl::StatusOr<bool> Encrypts(const std::string& key);
-  // Adds the headers for a version with those of `mode`: its KMS key if the destination has it, or else the default
-  // KMS key of a bucket in another kind of store, or else as Encrypts.
+  // Adds the headers for an encrypted version with those of `mode`. It keeps its kind of encryption and its KMS key.
+  // Another kind of store may use its bucket's default KMS key instead, or, if it cannot encrypt at all, get plaintext
+  // with the administrator's consent. Otherwise FAILED_PRECONDITION. It asks with uploads to `key`, which it aborts.
   absl::Status AddEncryption(const std::string& key, const s3::importer::Headers& mode,
                              s3::importer::Headers& headers);
 

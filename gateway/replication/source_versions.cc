@@ -20,6 +20,7 @@
 #include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/crypto/envelope.h"
 #include "gateway/s3/http/body_reader.h"
+#include "gateway/s3/model/ciphertext_entries.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/replica_entries.h"
@@ -124,6 +125,14 @@ bool PlanParts(const v1::ObjectInfo& version, Upload& upload) {
   return false;
 }
 
+// The stored bytes of an SSE-C version. Its own digests are of the plaintext, so each request is
+// verified by its MD5.
+void PlanCiphertext(const v1::ObjectInfo& version, Upload& upload) {
+  upload.attributes[s3::kCiphertextHeader] = s3::EncodeCiphertextEntries(version);
+  upload.size_bytes = version.size_bytes();
+  if (upload.size_bytes > s3::importer::kUnsplitBytesMax) s3::importer::SplitUpload(upload);
+}
+
 class SourceRange final : public s3::importer::HttpResponse {
  public:
   SourceRange(std::unique_ptr<s3::BodyReader> reader, uint64_t piece_bytes)
@@ -146,7 +155,7 @@ class SourceRange final : public s3::importer::HttpResponse {
 absl::StatusOr<std::optional<s3::DataKey>> DataKeyOf(s3::KeyRingStore& ring,
                                                      const v1::ObjectInfo& version) {
   const absl::string_view text = s3::MetadataOf(version, s3::kEncryptionName);
-  if (text.empty()) return std::nullopt;
+  if (text.empty() || s3::HasCustomerKey(version)) return std::nullopt;
   ASSIGN_OR_RETURN(const s3::crypto::Envelope envelope, s3::crypto::Envelope::Parse(text));
   ASSIGN_OR_RETURN(const s3::crypto::Key key, ring.OpenEnvelope(envelope));
   return s3::DataKey{key, /*is_customer=*/false, std::string(text)};
@@ -172,7 +181,7 @@ KeyRules RulesOfKey(const std::string& key, const s3::ReplicationTarget& target,
   }
   const uint64_t same_etag_bytes_max =
       remote.is_ballast() ? kWholeBytesMax : UnsplitBytesMax(remote);
-  rules.describe = [&target, same_etag_bytes_max,
+  rules.describe = [&target, same_etag_bytes_max, takes_ciphertext = remote.takes_ciphertext,
                     name = std::move(name)](const v1::ObjectInfo& object) {
     SourceVersion version;
     version.selection = SelectionOf(
@@ -186,9 +195,9 @@ KeyRules RulesOfKey(const std::string& key, const s3::ReplicationTarget& target,
       version.access = s3::EncodeEntries(object, s3::ObjectPath::kVerify);
     }
     version.is_imported = !s3::MetadataOf(object, s3::importer::kOriginHeader).empty();
-    if (s3::IsEncrypted(object) &&
-        s3::crypto::Envelope::IsCustomer(s3::MetadataOf(object, s3::kEncryptionName))) {
-      version.obstacle = "it is encrypted with a customer's key (SSE-C), and cannot be read";
+    if (s3::HasCustomerKey(object) && !takes_ciphertext) {
+      version.obstacle =
+          "it is encrypted with a customer's key (SSE-C), which only a Ballast after 1.1 takes";
     }
     return version;
   };
@@ -238,6 +247,10 @@ Upload PlanUpload(const v1::ObjectInfo& version, const RemoteTraits& remote) {
   upload.to_ballast = to_ballast;
   // Other stores need Content-MD5 for a bucket with object lock.
   upload.hashing = Upload::Hashing::kBeforeSending;
+  if (s3::HasCustomerKey(version)) {
+    PlanCiphertext(version, upload);
+    return upload;
+  }
   const std::string etag = s3::EtagOf(version);
   bool keeps_parts = false;
   if (IsSinglePut(version)) {
@@ -284,7 +297,7 @@ absl::StatusOr<std::unique_ptr<s3::importer::HttpResponse>> OpenSourceRange(
   const absl::StatusOr<std::optional<s3::DataKey>> key = DataKeyOf(ring, version);
   // Not as it is, so that a missing key ring cannot pass for a deleted version.
   if (!key.ok()) return SourceError(absl::InternalError(key.status().message()));
-  const bool whole = size == s3::PlainSizeOf(version);
+  const bool whole = size == (key->has_value() ? s3::PlainSizeOf(version) : version.size_bytes());
   auto reader = s3::OpenPlaintext(client, version, *key,
                                   whole ? client::ByteRange{} : client::ByteRange{offset, size});
   RETURN_IF_ERROR(SourceError(reader.status()));

@@ -42,7 +42,7 @@ absl::Status SourceError(const absl::Status& status);
 // Whether such an error says that the source no longer has the version.
 bool IsGoneFromSource(const absl::Status& status);
 
-// A range of the plaintext, in pieces of at most `piece_bytes`. Its errors and those of its reads are SourceErrors.
+// A range of the plaintext, or under SSE-C of the stored bytes, in pieces of at most `piece_bytes`. Its errors and those of its reads are SourceErrors.
 absl::StatusOr<std::unique_ptr<s3::importer::HttpResponse>> OpenSourceRange(
     client::Client& client, s3::KeyRingStore& ring, const v1::ObjectInfo& version, uint64_t offset,
     uint64_t size, uint64_t piece_bytes);

@@ -75,7 +75,7 @@ if(BALLAST_GRPC)
             api/permissions.cc api/request_context.cc api/user_cache.cc api/sts.cc model/stored_access.cc api/minio_acls.cc
             api/foreign_pages.cc
 
-            api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc model/missing_keys.cc
+            api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc model/missing_keys.cc model/ciphertext_entries.cc
             api/listed_entries.cc api/listed_metadata.cc api/veeam.cc model/key_files.cc model/named_keys.cc
             model/large_buckets.cc model/unreadable_records.cc
             model/bucket_listing.cc model/bucket_record.cc model/deleted_buckets.cc model/undelete_planner.cc model/undo_window.cc

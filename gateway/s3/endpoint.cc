@@ -98,6 +98,7 @@ void PrepareClient(client::ClientOptions& options) {
   options.puts_in_flight = shape.chunks_in_flight;
   options.extra_puts_in_flight = static_cast<uint32_t>(4 - shape.chunks_in_flight);
   options.prefer_local_replicas = true;
+  options.decrypts = true;
   options.widen_pieces = true;
   options.bulk_transport = true;
   options.ordered_piece_bytes = shape.piece_bytes;

@@ -132,9 +132,7 @@ void EndpointFlags::AddTo(FlagSet& flags) {
               "on or off: whether the store's access keys can administer it on the S3 port "
               "(default: on, unless the console is off)")
       .String("--encryption-key-file", &encryption_key_file,
-              "File with the master keys of SSE-S3 and SSE-KMS, to keep off the data disks "
-              "(default: use the "
-              "cluster's sealing key)");
+              "File with the master keys of SSE-S3 and SSE-KMS, to keep off the data disks");
 }
 
 absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {

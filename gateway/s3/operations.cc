@@ -66,12 +66,12 @@ std::vector<Operation> BuiltOperations() {
       acl + StoredHeaders() + Parameters{&kStorageClass, &kChecksumAlgorithm, &kLockMode,
                                          &kLockUntil,    &kLegalHold,         &kImportedTime,
                                          &kSnowball};
-  const Parameters from_peer = {&kReplica, &kEntries, &kImportedOwner, &kImportedId};
+  const Parameters from_peer = {&kReplica, &kEntries, &kImportedOwner, &kImportedId, &kCiphertext};
   const Parameters version = {&kAnyVersionId};
   const Parameters conditions = {&kIfMatch, &kIfNoneMatch, &kIfModifiedSince, &kIfUnmodifiedSince};
   const Parameters read =
       version + conditions + Parameters{&kRange,           &kIfRange, &kPartNumber, &kChecksumMode,
-                                        &kResponseHeaders, &kExtract, &kPeer};
+                                        &kResponseHeaders, &kExtract, &kPeer,       &kCiphertext};
   const Parameters attributes =
       version + conditions + Parameters{&kAttributes, &kAttributesMaxParts, &kAttributesPartMarker};
   const Parameters source = {&kCopySource,     &kCopyIfMatch,      &kCopyIfNoneMatch,

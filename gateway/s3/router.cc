@@ -96,7 +96,14 @@ absl::Status RunHandler(const Operation& operation, Call& call) {
       HasBucketState(operation.subresource)) {
     AddState(call, call.bucket);
   }
-  return operation.handler(call);
+  absl::Status status = operation.handler(call);
+  if (ReasonOf(status) == v1::REASON_ENCRYPTION_REQUIRED) {
+    // The record and the masters disagree. Once they agree, the client's next attempt succeeds.
+    RETURN_IF_ERROR(call.buckets.ResendRules(call.bucket.name));
+    return MakeError(kServiceUnavailable,
+                     "the bucket's default encryption has just changed; send the request again");
+  }
+  return status;
 }
 
 // For reading the credentials in a body. All such requests have one share.

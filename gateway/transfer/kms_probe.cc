@@ -2,8 +2,11 @@
 #include "gateway/transfer/kms_probe.h"
 
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "gateway/s3/crypto/envelope.h"
+#include "gateway/s3/crypto/key_ring.h"
 #include "gateway/s3/model/encryption_setting.h"
 #include "gateway/transfer/remote_store.h"
 
@@ -13,6 +16,7 @@ namespace {
 constexpr char kSseModeHeader[] = "x-amz-server-side-encryption";
 constexpr char kSseKeyIdHeader[] = "x-amz-server-side-encryption-aws-kms-key-id";
 constexpr char kSseContextHeader[] = "x-amz-server-side-encryption-context";
+constexpr char kMissingKmsKeyCode[] = "MissingKmsKey";
 constexpr size_t kKnownKmsKeysMax = 10'000;
 
 absl::StatusOr<bool> TryKmsUpload(Store& store, const StoreRequest& object,
@@ -61,6 +65,10 @@ absl::StatusOr<Headers> TryEncryptedUpload(Store& store, const StoreRequest& obj
   return confirmed;
 }
 
+bool IsMissingKmsKey(const absl::Status& status) {
+  return ErrorCodeOf(status) == kMissingKmsKeyCode;
+}
+
 absl::StatusOr<bool> KmsProbe::HasKey(Store& store, const StoreRequest& object,
                                       const std::string& key_id) {
   {
@@ -77,17 +85,33 @@ absl::StatusOr<bool> KmsProbe::HasKey(Store& store, const StoreRequest& object,
   return has_key;
 }
 
-absl::StatusOr<bool> KmsProbe::AddEncryption(Store& store, const StoreRequest& object,
-                                             const Headers& described, Headers& headers) {
-  headers[kSseModeHeader] = kSseS3Algorithm;
-  if (HeaderOf(described, kSseModeHeader) == kSseS3Algorithm) return true;
-  ASSIGN_OR_RETURN(const bool has_key, HasKey(store, object, HeaderOf(described, kSseKeyIdHeader)));
-  if (!has_key) return false;
-  headers[kSseModeHeader] = kSseKmsAlgorithm;
-  for (const char* name : {kSseKeyIdHeader, kSseContextHeader}) {
-    if (described.contains(name)) headers[name] = HeaderOf(described, name);
+absl::Status KmsProbe::AddEncryption(Store& store, const StoreRequest& object,
+                                     const Headers& described, Headers& headers) {
+  if (HeaderOf(described, kSseModeHeader) == kSseS3Algorithm) {
+    headers[kSseModeHeader] = kSseS3Algorithm;
+    return absl::OkStatus();
   }
-  return true;
+  crypto::KmsChoice key{HeaderOf(described, kSseKeyIdHeader)};
+  // No key can be created under the name of one of Amazon's, so the default key takes its place.
+  if (!crypto::IsKeyName(key.name())) key.key_id.clear();
+  ASSIGN_OR_RETURN(const bool has_key, HasKey(store, object, key.key_id));
+  if (!has_key) {
+    const std::string need = key.key_id.empty()
+                                 ? "a default KMS key; add a line NAME:BASE64 to a Ballast's "
+                                   "--encryption-key-file"
+                                 : absl::StrCat("the KMS key '", key.name(),
+                                                "'; at a Ballast, run 'ballast encryption "
+                                                "create-key ",
+                                                key.name(), "'");
+    return WithErrorCode(
+        absl::FailedPreconditionError("it uses SSE-KMS, and the destination lacks " + need),
+        kMissingKmsKeyCode);
+  }
+  headers[kSseModeHeader] = kSseKmsAlgorithm;
+  if (!key.key_id.empty()) headers[kSseKeyIdHeader] = key.key_id;
+  if (described.contains(kSseContextHeader))
+    headers[kSseContextHeader] = HeaderOf(described, kSseContextHeader);
+  return absl::OkStatus();
 }
 
 }  // namespace ballast::s3::importer

@@ -17,18 +17,21 @@ namespace ballast::s3::importer {
 absl::StatusOr<Headers> TryEncryptedUpload(Store& store, const StoreRequest& object,
                                            const Headers& requested);
 
+bool IsMissingKmsKey(const absl::Status& status);
+
 // Which KMS keys one destination has. Thread-safe. Failure: the store's.
 class KmsProbe {
  public:
-  // An empty id is the default key. Once a minute for each id, it begins an upload to `object` and aborts it.
-  absl::StatusOr<bool> HasKey(Store& store, const StoreRequest& object, const std::string& key_id);
-
-  // Adds the encryption headers for a copy of an encrypted object that has those of `described`: the
-  // same, or SSE-S3 if the destination lacks the key. Returns false in that case.
-  absl::StatusOr<bool> AddEncryption(Store& store, const StoreRequest& object,
-                                     const Headers& described, Headers& headers);
+  // Adds the encryption headers for a copy of an encrypted object that has those of `described`: the same
+  // mode and, for SSE-KMS, the same key. Once a minute for each key, it begins an upload to `object` and
+  // aborts it. If the destination lacks the key, the error names it and IsMissingKmsKey holds.
+  absl::Status AddEncryption(Store& store, const StoreRequest& object, const Headers& described,
+                             Headers& headers);
 
  private:
+  // An empty id is the default key.
+  absl::StatusOr<bool> HasKey(Store& store, const StoreRequest& object, const std::string& key_id);
+
   struct Known {
     bool has_key = false;
     SteadyTime until;

@@ -10,7 +10,10 @@
 #include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
 #include "common/types/key.h"
+#include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/parameters.h"
+#include "gateway/s3/crypto/envelope.h"
+#include "gateway/s3/crypto/key_ring.h"
 #include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/xml.h"
@@ -63,18 +66,28 @@ absl::Status FitEncryption(const BucketJob& job, std::string& wanted, std::strin
     found.clear();
   }
   EncryptionSetting setting = EncryptionSetting::Load(wanted);
-  if (!setting.uses_kms) return absl::OkStatus();
-  setting.uses_kms = false;
-  bool has_key = found != setting.Document();  // a dry run cannot ask
-  if (!job.options.dry_run) {
-    ASSIGN_OR_RETURN(has_key,
-                     job.kms->HasKey(job.destination, job.Request("kms-probe"), setting.key_id));
+  if (setting.uses_kms && !setting.key_id.empty() &&
+      !crypto::IsKeyName(crypto::KmsChoice{setting.key_id}.name())) {
+    setting.key_id.clear();  // as for its objects
+    wanted = setting.Document();
   }
-  if (has_key) return absl::OkStatus();
-  job.report.AddNote(job.bucket, "default encryption",
-                     "aws:kms becomes AES256, because the destination lacks the key");
-  wanted = setting.Document();
-  return absl::OkStatus();
+  if (wanted.empty() || wanted == found || job.options.dry_run) return absl::OkStatus();
+  const StoreRequest probe = job.Request("encryption-probe");
+  const Headers mode = {
+      {std::string(param::kSse.name), setting.uses_kms ? kSseKmsAlgorithm : kSseS3Algorithm},
+      {std::string(param::kSseKmsKey.name), setting.key_id}};
+  Headers headers;
+  absl::Status usable = job.kms->AddEncryption(job.destination, probe, mode, headers);
+  if (usable.ok() && !setting.uses_kms) {
+    usable = TryEncryptedUpload(job.destination, probe, headers).status();
+    if (!absl::IsUnimplemented(usable)) return absl::OkStatus();  // setting it will show
+  }
+  // Without the default, the bucket would take plaintext after the switch.
+  if (IsMissingKmsKey(usable) || absl::IsUnimplemented(usable)) {
+    job.report.AddFailure(job.bucket, "", "",
+                          absl::StrCat("its default encryption: ", usable.message()));
+  }
+  return usable;
 }
 
 absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::string document,

@@ -19,8 +19,8 @@ absl::StatusOr<std::string> ReadSetting(const BucketJob& job, Store& store,
 absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::string document,
                           Headers headers = {});
 
-// Adapts the source's default encryption, `wanted`, to the keys of the destination. Clears `found`, the
-// destination's, if it only stems from automatic encryption.
+// Reports a failure if the destination has no key for the source's default encryption, `wanted`. Clears
+// `found`, the destination's, if it only stems from automatic encryption.
 absl::Status FitEncryption(const BucketJob& job, std::string& wanted, std::string& found);
 
 // MinIO applies a bucket's policy to anonymous requests only. Its Deny must not lock out applications here.

@@ -87,12 +87,7 @@ absl::StatusOr<NewAttributes> ReadAttributes(const BucketJob& job, const std::st
     job.report.AddNote(job.bucket, "storage classes", "imported objects are STANDARD");
   }
   if (!HeaderOf(described, "x-amz-server-side-encryption").empty() && !job.options.dry_run) {
-    ASSIGN_OR_RETURN(const bool kept,
-                     job.kms->AddEncryption(job.destination, job.Request(key), described, headers));
-    if (!kept) {
-      job.report.AddNote(job.bucket, "KMS keys",
-                         "objects whose key the destination lacks get SSE-S3");
-    }
+    RETURN_IF_ERROR(job.kms->AddEncryption(job.destination, job.Request(key), described, headers));
   }
   // Not every store counts the tags in its response to HEAD.
   if (from_head || described.contains("x-amz-tagging-count")) {

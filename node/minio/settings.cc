@@ -207,16 +207,6 @@ absl::Status ResolveMinioProtections(MinioVariables& variables, Options& options
                    s3::ReadKmsSecretKey(variables.Take("MINIO_KMS_SECRET_KEY"),
                                         variables.Take("MINIO_KMS_SECRET_KEY_FILE")));
   options.s3.kms_secret_key = flags.kms_secret_key;
-  const bool has_vault = absl::c_any_of(variables.values(), [](const auto& variable) {
-    return variable.first.starts_with("MINIO_KMS_VAULT_ENDPOINT");
-  });
-  if (flags.auto_encryption.value_or(false) && options.s3.encryption_key_file.empty() &&
-      flags.kms_secret_key.empty() && !has_vault) {
-    options.notes.emplace_back(
-        "unless the store has a kms_vault, "
-        "new objects are encrypted with SSE-S3 under this store's sealing key, not under MinIO's "
-        "key. The sealing key is on the disks; to protect stolen disks, use --encryption-key-file");
-  }
   return absl::OkStatus();
 }
 

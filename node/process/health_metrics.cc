@@ -89,6 +89,9 @@ JobResult HealthMetrics::Assess() {
     if (const auto finding = s3::FindMissingSealingKeys(client_, &cancel_)) {
       redundancy.findings.push_back(*finding);
     }
+    if (const auto finding = s3::FindMasterKeyOnDisks(client_, &cancel_)) {
+      redundancy.findings.push_back(*finding);
+    }
     for (v1::Finding& finding : s3::FindUnreadableRecords(client_, &cancel_)) {
       redundancy.findings.push_back(std::move(finding));
     }

@@ -11,6 +11,7 @@
 #include "services/master/leader/write_replies.h"
 #include "services/master/maintenance/request_weight.h"
 #include "services/master/master_service.h"
+#include "services/master/metadata/encryption_rules.h"
 
 // The ways a call of MasterService goes, for the files that hold its methods.
 
@@ -88,8 +89,11 @@ template <typename Fill>
 // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved on, which 14 does not see here
 void MasterService::Propose(mlog::Command command, UnaryAnswer answer, Fill fill) {
   // A shard that is served elsewhere is told without troubling the log; the machine checks again.
-  if (const auto shard = machine_.Serving(ShardId(command.shard())); !shard.ok()) {
-    answer.Finish(shard.status());
+  const auto shard = machine_.Serving(ShardId(command.shard()));
+  if (absl::Status allowed =
+          shard.ok() ? CheckEncryptsBeforeLogging(**shard, command) : shard.status();
+      !allowed.ok()) {
+    answer.Finish(allowed);
     return;
   }
   FollowBucket(view_.policy(), command);

@@ -25,6 +25,7 @@ import unittest
 from pathlib import Path
 
 import local_cluster
+import master_key
 from local_cluster import Cluster, ClusterError
 
 TOP = Path(__file__).resolve().parents[2]
@@ -40,6 +41,7 @@ os.environ.pop("STATE_DIRECTORY", None)
 os.environ["XDG_STATE_HOME"] = os.path.join(tempfile.gettempdir(), f"ballast-state-{os.urandom(8).hex()}")
 atexit.register(shutil.rmtree, os.environ["XDG_STATE_HOME"], ignore_errors=True)
 os.environ["BALLAST_IGNORE_CLOCK_SYNC"] = "1"  # no test may depend on this machine's time service
+os.environ.update(master_key.OF_BALLASTD)
 SANITIZED = bool(os.environ.get("BALLAST_SANITIZE"))  # the programs then need many times their usual memory
 
 full_only = unittest.skipUnless(FULL, "needs ./dev test --full")

@@ -13,6 +13,7 @@ import uuid
 from pathlib import Path
 from typing import Any
 
+import master_key
 from hosts import Network, run
 from local_cluster import ClusterError, poll_until
 
@@ -54,7 +55,8 @@ class Machine:
         self.address = f"{self.host}:7400"
         self.url = f"http://{self.host}:9000"
         # By default, `ballast` gives a controller only 5 s, which a busy machine can exceed.
-        self.environment = {"PATH": f"{binaries}:/usr/bin:/usr/sbin", "HOME": str(self.home), "BALLAST_TIMEOUT": "3m"}
+        self.environment = {"PATH": f"{binaries}:/usr/bin:/usr/sbin", "HOME": str(self.home), "BALLAST_TIMEOUT": "3m",
+                            **master_key.OF_BALLASTD, **master_key.OF_S3GATEWAY}
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self.server_prefix: list[Word] = []  # a command that runs each server, as that of a ControlGroup
         private = Path("/run/machines", self.host)

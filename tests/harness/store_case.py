@@ -14,6 +14,7 @@ from pathlib import Path
 import boto3
 from botocore.config import Config
 
+import master_key
 from cluster_case import BINARIES, CALL_SECONDS, TOP
 from local_cluster import free_ports
 
@@ -32,6 +33,7 @@ def http_status(url, path, method="GET", **headers):
 
 
 class StoreCase(unittest.TestCase):
+    HAS_MASTER_KEY = True
 
     def setUp(self):
         self.scratch = Path(tempfile.mkdtemp(prefix="ballast-e2e-", dir=os.environ.get("BALLAST_SCRATCH")))
@@ -41,7 +43,7 @@ class StoreCase(unittest.TestCase):
         self.addresses = {"BALLASTD_LISTEN": "127.0.0.1:0", "BALLASTD_CLUSTER_ADDRESS": cluster,
                           "BALLAST_CLUSTER": cluster}
         self.environment = {**self.addresses, "HOME": str(self.scratch), "PATH": f"{BINARIES}:/usr/bin:/usr/sbin",
-                            "BALLAST_IGNORE_CLOCK_SYNC": "1"}
+                            "BALLAST_IGNORE_CLOCK_SYNC": "1", **(master_key.OF_BALLASTD if self.HAS_MASTER_KEY else {})}
 
     def call(self, *command, status=0, **environment):
         """Standard output and error of a command that must exit with `status`."""

@@ -7,7 +7,6 @@
 #include <string>
 #include <utility>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/printable.h"
@@ -46,20 +45,30 @@ absl::Status PrintReport(const client::Command& command, const Report& report, b
   return client::PrintEither(command, json.dump(), text);
 }
 
-// Only the servers know whether they have a key file.
-absl::Status WarnOfNewKeyRing(client::Command& command, const Report& report) {
-  if (absl::c_none_of(report.changes, [](const Report::Change& change) {
-        return absl::c_linear_search(change.settings, "encryption");
-      }))
-    return absl::OkStatus();
-  ASSIGN_OR_RETURN(const auto ring, command.Call<api::KeyRing>(api::GetEncryptionRequest()));
-  if (ring.master_key().source() == "sealing_key") {
-    client::Note(
-        "the sealing key wraps the key ring; if the servers have --encryption-key-file, see "
-        "'ballast encryption rotate --help'");
+// For a shell without a master key: a server sets default encryption, because only it has one.
+class KeylessBuckets final : public BucketApi {
+ public:
+  explicit KeylessBuckets(client::Command& command)
+      : command_(command), local_(MakeLocalBuckets(*command.client, "")) {}
+
+  absl::StatusOr<std::string> Send(const std::string& method, const std::string& bucket,
+                                   const std::string& subresource,
+                                   const std::string& body) override {
+    if (method != "PUT" || subresource != "encryption") {
+      return local_->Send(method, bucket, subresource, body);
+    }
+    api::SetBucketSettingRequest request;
+    request.set_bucket(bucket);
+    request.set_setting(subresource);
+    request.set_document(body);
+    RETURN_IF_ERROR(command_.Call<api::BucketSetting>(request).status());
+    return "";
   }
-  return absl::OkStatus();
-}
+
+ private:
+  client::Command& command_;
+  const std::unique_ptr<BucketApi> local_;
+};
 
 // The servers may not have this shell's key, so it only opens a ring and never creates one.
 absl::StatusOr<std::string> SecretKeyOfRing(client::Command& command) {
@@ -73,18 +82,19 @@ absl::Status ApplyFile(client::Command& command, const ApplyFlags& flags) {
   ASSIGN_OR_RETURN(const auto document,
                    ReadDocument(flags.file == "-" ? "/dev/stdin" : flags.file));
   ASSIGN_OR_RETURN(const std::string secret_key, SecretKeyOfRing(command));
-  const std::unique_ptr<BucketApi> buckets =
-      command.endpoint != nullptr
-          ? MakeEndpointBuckets(command)
-          : MakeLocalBuckets(*command.client, flags.key_file.value_or(""), secret_key);
+  std::unique_ptr<BucketApi> buckets;
+  if (command.endpoint != nullptr) {
+    buckets = MakeEndpointBuckets(command);
+  } else if (flags.key_file.has_value() || !secret_key.empty()) {
+    buckets = MakeLocalBuckets(*command.client, flags.key_file.value_or(""), secret_key);
+  } else {
+    buckets = std::make_unique<KeylessBuckets>(command);
+  }
   const AdminCall admin = [&](const admin::Message& request, admin::Message& response) {
     return command.CallInto(request, response);
   };
   ASSIGN_OR_RETURN(const Report report, Apply(*document, *buckets, admin, flags.dry_run));
-  RETURN_IF_ERROR(PrintReport(command, report, flags.dry_run));
-  return command.endpoint == nullptr && !flags.key_file.has_value()
-             ? WarnOfNewKeyRing(command, report)
-             : absl::OkStatus();
+  return PrintReport(command, report, flags.dry_run);
 }
 
 absl::Status RunApply(client::Command& command, const ApplyFlags& flags) {
@@ -109,7 +119,7 @@ void AddApplyVerb(client::Verbs& verbs) {
       .Positional("FILE", &flags->file, "YAML or JSON; - is standard input")
       .Bool("--dry-run", &flags->dry_run, "Check the file and show the changes, but make none")
       .String("--encryption-key-file", &flags->key_file,
-              "The servers' key file, if they have one; not used with --endpoint")
+              "The servers' key file, in a cluster without ballastd; not used with --endpoint")
       .Footer(
           "It deletes nothing, and can be repeated.\n\nExample: ballast apply store.yaml "
           "--dry-run");

@@ -120,7 +120,7 @@ class BucketPlanner {
     }
     AddWrite("encryption", "encryption", document);
     absl::Status usable = stored.empty() ? api_.CheckEncryption() : absl::OkStatus();
-    if (!absl::IsFailedPrecondition(usable)) return usable;
+    if (!absl::IsFailedPrecondition(usable) && !absl::IsUnimplemented(usable)) return usable;
     problems_.Check(wanted_.encryption->line, "encryption", usable);
     return absl::OkStatus();
   }

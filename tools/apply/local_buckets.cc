@@ -31,8 +31,7 @@ class LocalBuckets final : public BucketApi {
     if (operations_.options().accepts_unavailable_keys) return absl::OkStatus();
     ASSIGN_OR_RETURN(const auto ring, operations_.encryption().ring().Describe());
     if (ring.has_value()) return operations_.encryption().ring().CheckOpens(*ring);
-    const std::string& key_file = operations_.options().encryption_key_file;
-    return key_file.empty() ? absl::OkStatus() : s3::ReadKeyFile(key_file).status();
+    return operations_.encryption().ring().CheckMayCreate();
   }
 
  private:

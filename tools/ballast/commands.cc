@@ -140,6 +140,7 @@ absl::Status Run(const CliParse& parse, CliOptions& options, Command& command) {
   }
   command.endpoint = nullptr;
   ClientOptions client = MakeClientOptions(options);
+  client.decrypts = true;  // through the object service
   if (RealClock().SteadyNow() - begin >= patience)
     client.connect_timeout = std::min(patience, absl::Seconds(1));
   ASSIGN_OR_RETURN(command.client, Client::Connect(client, &command.cancel));

@@ -54,7 +54,12 @@ export class Store {
     ];
     const child = spawn(join(programs, "ballastd"), [...disks, ...addresses, ...flags], {
       cwd: this.directory,
-      env: { HOME: this.directory, BALLASTD_ACCESS_KEY: rootKey.access_key, BALLASTD_SECRET_KEY: rootKey.secret_key },
+      env: {
+        HOME: this.directory,
+        BALLASTD_ACCESS_KEY: rootKey.access_key,
+        BALLASTD_SECRET_KEY: rootKey.secret_key,
+        BALLASTD_ENCRYPTION_KEY_FILE: fileURLToPath(new URL("../../../tests/harness/master_key.txt", import.meta.url)),
+      },
     });
     this.process = child;
     const greeting = await readGreeting(child);

@@ -116,18 +116,42 @@ s3::NamedKeys::Move MoveOf(const api::RotateEncryptionRequest& request) {
   return request.has_key_file() ? Move::kWithinFiles : Move::kWithinVault;
 }
 
-absl::StatusOr<api::KeyRing> RewrapAll(Call& call, const api::RotateEncryptionRequest& request) {
-  s3::KeyFiles files("", "");
+// Of the endpoint's keys, it takes only the present master key: other endpoints may lack the rest.
+absl::StatusOr<s3::KeyFiles> KeysOfRotation(Call& call,
+                                            const api::RotateEncryptionRequest& request) {
   if (request.has_key_file()) {
     ASSIGN_OR_RETURN(std::vector<s3::crypto::FileKey> keys, KeysIn(request.key_file()));
-    files = s3::KeyFiles::Given(KeyFileName(request.key_file()), std::move(keys));
+    return s3::KeyFiles::Given(KeyFileName(request.key_file()), std::move(keys));
   }
+  const s3::KeyFiles none("", "");
+  if (call.key_ring == nullptr || request.to_vault()) return none;
+  ASSIGN_OR_RETURN(const auto ring, call.key_ring->Describe());
+  if (!ring.has_value()) {
+    ASSIGN_OR_RETURN(const auto in_vault, call.key_ring->vault_keys()->Names());
+    return in_vault.empty() ? call.key_ring->files() : none;
+  }
+  if (!UsesKeyFile(*ring)) return none;
+  ASSIGN_OR_RETURN(const std::vector<s3::crypto::FileKey> own, call.key_ring->files().Keys());
+  for (const s3::crypto::FileKey& one : own) {
+    if (one.key.Fingerprint() == ring->master_fingerprint)
+      return s3::KeyFiles::Given("the server's key file", {one});
+  }
+  return none;
+}
+
+absl::StatusOr<api::KeyRing> RewrapAll(Call& call, const api::RotateEncryptionRequest& request) {
+  ASSIGN_OR_RETURN(s3::KeyFiles files, KeysOfRotation(call, request));
   s3::KeyRingStore store = RingStoreWith(call, std::move(files));
   ASSIGN_OR_RETURN(const auto before, store.Describe());
+  if (request.to_sealing_key() &&
+      (!before.has_value() || UsesKeyFile(*before) || UsesVault(*before))) {
+    return absl::FailedPreconditionError(
+        "the sealing key is on the store's disks, so it cannot become the master key; "
+        "--to-sealing-key only replaces an earlier sealing key");
+  }
   if (before.has_value()) RETURN_IF_ERROR(store.CheckOpens(*before));
   // Replacing a key of the file must not take the ring out of Vault.
-  const bool stays = before.has_value() && UsesVault(*before) && !request.from_vault() &&
-                     !request.to_sealing_key();
+  const bool stays = before.has_value() && UsesVault(*before) && !request.from_vault();
   ASSIGN_OR_RETURN(const auto warnings, store.named_keys().Rewrap(MoveOf(request)));
   ASSIGN_OR_RETURN(const s3::crypto::WrappedRing ring,
                    request.to_vault() || stays
@@ -141,6 +165,11 @@ absl::StatusOr<api::KeyRing> RewrapAll(Call& call, const api::RotateEncryptionRe
     message.add_warnings(
         "the master key is now the present security/sealing.key on the disks; back that file up, "
         "and do not replace it with an older copy");
+  } else if (before.has_value() && before->master_source != ring.master_source &&
+             before->master_source == s3::crypto::MasterKey::Source::kSealingKey) {
+    message.add_warnings(
+        "logs and backups on the disks still have the ring under the sealing key; replace that key "
+        "with 'ballast secure --rotate', and then move its file off the disks");
   }
   return message;
 }
@@ -154,6 +183,10 @@ absl::StatusOr<api::KeyRing> RotateEncryption(Call& call,
     return absl::InvalidArgumentError("--from-vault needs --encryption-key-file");
   }
   absl::StatusOr<api::KeyRing> ring = RewrapAll(call, request);
+  if (absl::IsUnimplemented(ring.status())) {
+    return absl::FailedPreconditionError(
+        "the store has no key ring yet; name its master key with --encryption-key-file");
+  }
   RETURN_IF_ERROR(s3::vault::AsKeyError(ring.status()));
   return ring;
 }

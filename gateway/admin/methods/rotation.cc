@@ -186,6 +186,9 @@ void AddSealingKeyStatus(Call& call, api::GetStatusResponse& status) {
   if (const auto finding = s3::FindMissingSealingKeys(call.client, &call.cancel)) {
     AddStatusWarning(*finding, status);
   }
+  if (const auto finding = s3::FindMasterKeyOnDisks(call.client, &call.cancel)) {
+    AddStatusWarning(*finding, status);
+  }
   if (const auto finding = client::FindUnwrappedSealingKey(call.client, &call.cancel)) {
     AddStatusWarning(*finding, status);
   }

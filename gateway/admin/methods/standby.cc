@@ -285,25 +285,25 @@ class Promotion {
     return absl::OkStatus();
   }
 
-  // A default with a key that this store lacks would make every write fail.
-  absl::Status ReplaceUnknownKmsKey(api::BucketSettings& settings) {
-    s3::EncryptionSetting setting = s3::EncryptionSetting::Load(settings.encryption());
+  // A default with a key that this store lacks makes every write fail.
+  absl::Status ProvideKmsKey(const api::BucketSettings& settings) {
+    const s3::EncryptionSetting setting = s3::EncryptionSetting::Load(settings.encryption());
     if (!setting.uses_kms) return absl::OkStatus();
     s3::KeyRingStore keyless(call_.client, "");
     s3::KeyRingStore& store = call_.key_ring == nullptr ? keyless : *call_.key_ring;
     ASSIGN_OR_RETURN(const auto keys, store.named_keys().List(&call_.cancel));
     const std::string name = s3::crypto::KmsChoice{setting.key_id}.name();
     if (name.empty() ? !keys.empty() : keys.contains(name)) return absl::OkStatus();
-    setting.uses_kms = false;
-    settings.set_encryption(setting.Document());
-    response.add_warnings(
-        absl::StrCat("bucket '", settings.name(),
-                     "' gets SSE-S3 by default, because this store lacks its KMS key"));
+    if (!keys.empty() && (dry_run_ || store.named_keys().Create(name).ok()))
+      return absl::OkStatus();
+    response.add_warnings(absl::StrCat(
+        "bucket '", settings.name(), "' refuses writes until this store has the KMS key '",
+        name.empty() ? "NAME" : name, "'; add it to the --encryption-key-file"));
     return absl::OkStatus();
   }
 
   absl::Status ApplyBucket(const EntryName& name, api::BucketSettings settings) {
-    RETURN_IF_ERROR(ReplaceUnknownKmsKey(settings));
+    RETURN_IF_ERROR(ProvideKmsKey(settings));
     ASSIGN_OR_RETURN(s3::Bucket bucket, buckets_.FindCurrent(name.name));
     if (!bucket.view.empty()) return absl::NotFoundError("it is a view");
     has_new_deny_ |= settings.policy() != bucket.policy && s3::MayDeny(settings.policy());

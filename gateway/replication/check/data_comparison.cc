@@ -9,7 +9,9 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/replication/source_versions.h"
+#include "gateway/s3/model/ciphertext_entries.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/replicas.h"
 #include "gateway/transfer/http_client.h"
 
 namespace ballast::replication {
@@ -45,9 +47,15 @@ bool MayBeLostData(const absl::Status& status) {
 }  // namespace
 
 absl::StatusOr<DataResult> CompareData(client::Client& client, s3::KeyRingStore& ring,
-                                       const v1::ObjectInfo& version, const DataRange& range,
+                                       const v1::ObjectInfo& version, const DataRange& planned,
                                        s3::importer::Store& remote,
                                        s3::importer::StoreRequest request, uint64_t& read_bytes) {
+  DataRange range = planned;
+  if (s3::HasCustomerKey(version)) {  // the stored bytes are compared, which are more
+    request.headers[s3::kCiphertextHeader] = "true";
+    if (range.offset + range.size == s3::PlainSizeOf(version))
+      range.size = version.size_bytes() - range.offset;
+  }
   request.headers["range"] =
       absl::StrCat("bytes=", range.offset, "-", range.offset + range.size - 1);
   const auto compare = [&]() -> absl::StatusOr<DataResult> {

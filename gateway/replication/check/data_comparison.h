@@ -22,7 +22,7 @@ enum class DataResult {
 // Compares a range of a version with the same range of the replica that the GET `request` names, and adds what the
 // destination sent to `read_bytes`. Fails if the destination is unreachable or throttles.
 absl::StatusOr<DataResult> CompareData(client::Client& client, s3::KeyRingStore& ring,
-                                       const v1::ObjectInfo& version, const DataRange& range,
+                                       const v1::ObjectInfo& version, const DataRange& planned,
                                        s3::importer::Store& remote,
                                        s3::importer::StoreRequest request, uint64_t& read_bytes);
 

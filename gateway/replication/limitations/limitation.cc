@@ -18,7 +18,7 @@ constexpr LimitationRow kLimitationRows[] = {
     {Limitation::kEncryption, "encryption", "SSE-S3",
      "encrypted objects are sent only with --allow-plaintext"},
     {Limitation::kNamedKeys, "named_keys", "KMS key names",
-     "an object whose key is missing or denied there is sent like one with SSE-S3"},
+     "objects get the remote bucket's default KMS key, and fail if it has none"},
     {Limitation::kLargeMetadata, "large_metadata", "large metadata",
      "the largest entries are left out until the rest fits, although applications may need them"},
     {Limitation::kRedirects, "redirects", "website redirects", "objects arrive without them"},

@@ -20,6 +20,7 @@
 #include "gateway/s3/api/replication.h"
 #include "gateway/s3/api/veeam.h"
 #include "gateway/s3/api/versions.h"
+#include "gateway/s3/model/ciphertext_entries.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/views.h"
@@ -90,6 +91,16 @@ class ObjectResponse {
     object_ = object;
     range_.reset();
     size_ = PlainSizeOf(object);
+    if (HasCustomerKey(object) && call_.arguments.Has(param::kCiphertext)) {
+      RETURN_IF_ERROR(AuthorizePeer(call_, kCiphertextHeader));
+      if (part_.has_value() || call_.arguments.Has(param::kSseCustomerKey)) {
+        return MakeError(kInvalidRequest, "stored bytes are read without a key or a partNumber");
+      }
+      size_ = object.size_bytes();
+      use = KeyUse::kIfGiven;
+    } else if (use == KeyUse::kMetadata && AccessForPeer(call_, call_.name.key, object)) {
+      use = KeyUse::kIfGiven;  // the source of a replica does not have its key
+    }
     ASSIGN_OR_RETURN(key_, AdmitRead(call_, object_, use));
     if (part_.has_value()) {
       ASSIGN_OR_RETURN(range_, PartRange(object, call_.arguments.Text(param::kPartNumber)));
@@ -148,6 +159,9 @@ class ObjectResponse {
     DescribeEncryption(call_, MetadataOf(object_, kEncryptionName));
     AddExpiration(call_, call_.name.key, object_);
     DescribeOrigin(call_, object_);
+    if (HasCustomerKey(object_) && call_.arguments.Has(param::kCiphertext)) {
+      response.AddHeader(kCiphertextHeader, EncodeCiphertextEntries(object_));
+    }
     if (part_.has_value()) DescribePart(checksums && range_.has_value());
     if (!range_.has_value()) return response.Begin(200, size_);
     const uint64_t length = *range_->length_bytes;
@@ -172,7 +186,7 @@ class ObjectResponse {
   Call& call_;
   const std::optional<uint64_t> part_;
   v1::ObjectInfo object_;
-  uint64_t size_ = 0;  // of the plaintext, as is range_
+  uint64_t size_ = 0;  // of what is sent, as is range_
   std::optional<client::ByteRange> range_;
   std::optional<DataKey> key_;
   std::unique_ptr<crypto::Decryptor> decryptor_;

@@ -13,6 +13,7 @@
 #include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/uploads.h"
 #include "gateway/s3/api/versions.h"
+#include "gateway/s3/model/ciphertext_entries.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/xml.h"
@@ -78,10 +79,15 @@ absl::Status CreateUpload(Call& call) {
   ASSIGN_OR_RETURN(const auto version, NewVersionOf(call, call.name.key));
   KeepNewVersion(version, upload.metadata);
   RETURN_IF_ERROR(AddFingerprint(call, upload.metadata));
-  ASSIGN_OR_RETURN(const std::optional<DataKey> key, NewDataKey(call));
+  ASSIGN_OR_RETURN(const client::MetadataPairs received, ReceivedCiphertextEntries(call));
+  for (const auto& [name, value] : received) SetEntry(upload.metadata, name, value);
+  std::optional<DataKey> key;
+  if (received.empty()) {
+    ASSIGN_OR_RETURN(key, NewDataKey(call));
+  }
   if (key.has_value()) upload.metadata.emplace_back(kEncryptionName, key->envelope);
   upload.replicas = call.options.replicas;
-  upload.guard = GuardOfContent(call, key.has_value());
+  upload.guard = GuardOfContent(call, key.has_value() || !received.empty());
   ASSIGN_OR_RETURN(const uint64_t id, call.client.uploads().Begin(call.key(), upload));
   for (const auto& [name, value] : settings) call.response.AddHeader(name, value);
   if (key.has_value()) DescribeEncryption(call, key->envelope);
@@ -93,10 +99,15 @@ absl::Status CreateUpload(Call& call) {
 
 absl::Status PutPart(Call& call) {
   ASSIGN_OR_RETURN(const PartTarget target, FindPartTarget(call));
-  ASSIGN_OR_RETURN(const std::optional<DataKey> key, OpenPartKey(call, target.upload));
+  std::optional<DataKey> key;
+  if (IsCiphertextUpload(target.upload)) {
+    RETURN_IF_ERROR(AuthorizePeer(call, kCiphertextHeader));
+  } else {
+    ASSIGN_OR_RETURN(key, OpenPartKey(call, target.upload));
+  }
   ASSIGN_OR_RETURN(Content content, Content::Open(call, {key, target.checksum, target.number}));
   client::PutOptions put;
-  put.may_compress = !key.has_value();
+  put.may_compress = !IsEncrypted(target.upload);
   put.metadata_at_end = [&content] { return content.Metadata(); };
   RETURN_IF_ERROR(call.client.uploads()
                       .PutPart(call.key(), target.upload_id, target.number, content.source(), put)

@@ -22,6 +22,7 @@
 #include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/uploads.h"
 #include "gateway/s3/api/versions.h"
+#include "gateway/s3/model/ciphertext_entries.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/tags.h"
@@ -143,7 +144,7 @@ absl::StatusOr<ChosenParts> ChooseParts(const std::vector<NamedPart>& named_part
     if (found == upload.parts.end()) return InvalidPart(named.number, "was not uploaded");
     const v1::PartInfo& part = found->second;
     // An endpoint of an older release, or a gRPC client, stores a part as it is.
-    if (IsEncrypted(part) != IsEncrypted(upload.info))
+    if (IsEncrypted(part) != (IsEncrypted(upload.info) && !IsCiphertextUpload(upload.info)))
       return InvalidPart(named.number, "is not encrypted like its upload");
     if (!named.etag.empty() && named.etag != EtagOf(part))
       return InvalidPart(named.number, "has another ETag");
@@ -293,6 +294,19 @@ absl::Status ApplyWholeDigests(Call& call, const v1::UploadInfo& upload,
   return absl::OkStatus();
 }
 
+// The same for any upload. That of an SSE-C replica has had its entries from the start.
+absl::StatusOr<client::MetadataPairs> CompletedMetadata(Call& call, const v1::UploadInfo& upload,
+                                                        const ChosenParts& parts) {
+  if (IsCiphertextUpload(upload)) {
+    RETURN_IF_ERROR(AuthorizePeer(call, kCiphertextHeader));
+    return client::MetadataPairs{{kEtagName, std::string(MetadataOf(upload, kEtagName))},
+                                 {kUploadName, UploadIdText(upload.upload_id())}};
+  }
+  ASSIGN_OR_RETURN(client::MetadataPairs metadata, MetadataOfParts(call, upload, parts));
+  RETURN_IF_ERROR(ApplyWholeDigests(call, upload, metadata));
+  return metadata;
+}
+
 // The stored form of those entries. An encrypted object may lack the room for the checksums of its parts.
 client::MetadataPairs StoredMetadata(const StoredUpload& upload, client::MetadataPairs entries) {
   client::MetadataPairs stored = entries;
@@ -332,8 +346,7 @@ absl::Status TryComplete(Call& call, uint64_t id, const std::vector<NamedPart>& 
   RETURN_IF_ERROR(OpenChecksums(call, uses_checksums, upload));
   ASSIGN_OR_RETURN(const ChosenParts parts, ChooseParts(named, upload));
   client::PutOptions put;
-  ASSIGN_OR_RETURN(client::MetadataPairs metadata, MetadataOfParts(call, upload.info, parts));
-  RETURN_IF_ERROR(ApplyWholeDigests(call, upload.info, metadata));
+  ASSIGN_OR_RETURN(client::MetadataPairs metadata, CompletedMetadata(call, upload.info, parts));
   put.metadata = StoredMetadata(upload, metadata);
   ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
   put.guard = GuardOfContent(call, IsEncrypted(upload.info));

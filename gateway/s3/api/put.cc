@@ -39,7 +39,9 @@ absl::StatusOr<std::string> StoreObject(Call& call, const ObjectName& name) {
   ASSIGN_OR_RETURN(Content content, Content::Open(call, {key}));
   ASSIGN_OR_RETURN(const Pin pin, PinOfPut(call));
   pin.ApplyTo(put);
-  put.metadata_at_end = [&content] { return content.Metadata(); };
+  if (!call.arguments.Has(param::kCiphertext)) {
+    put.metadata_at_end = [&content] { return content.Metadata(); };
+  }
   const auto stored = call.client.Put(KeyPrefixOf(name.bucket) + name.key, content.source(), put);
   RETURN_IF_ERROR(ExplainConflict(call, stored.status()));
   AddVersionId(call, stored->version_id);
@@ -88,10 +90,16 @@ absl::StatusOr<std::optional<DataKey>> PrepareNewObject(Call& call, absl::string
   ASSIGN_OR_RETURN(put.new_version, NewVersionOf(call, name));
   AddEventOrigin(call, put.new_version,
                  call.file != nullptr ? v1::EVENT_TYPE_POST : v1::EVENT_TYPE_UNSPECIFIED);
-  ASSIGN_OR_RETURN(std::optional<DataKey> key, NewDataKey(call));
+  ASSIGN_OR_RETURN(const client::MetadataPairs received, ReceivedCiphertextEntries(call));
+  put.metadata.insert(put.metadata.end(), received.begin(), received.end());
+  std::optional<DataKey> key;
+  if (received.empty()) {
+    ASSIGN_OR_RETURN(key, NewDataKey(call));
+  }
+  const bool encrypted = key.has_value() || !received.empty();
   put.replicas = call.options.replicas;
-  put.guard = GuardOfContent(call, key.has_value());
-  put.may_compress = !key.has_value();
+  put.guard = GuardOfContent(call, encrypted);
+  put.may_compress = !encrypted;
   return key;
 }
 

@@ -18,6 +18,8 @@
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/bucket_name.h"
+#include "gateway/s3/model/ciphertext_entries.h"
+#include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/replica_entries.h"
 #include "gateway/s3/model/standby_role.h"
@@ -61,6 +63,20 @@ absl::Status AddReplicaOrigin(Call& call, client::MetadataPairs& metadata) {
   SetEntry(metadata, kAclName, "");
   metadata.insert(metadata.end(), entries.begin(), entries.end());
   return absl::OkStatus();
+}
+
+absl::StatusOr<client::MetadataPairs> ReceivedCiphertextEntries(Call& call) {
+  if (!call.arguments.Has(param::kCiphertext)) return client::MetadataPairs();
+  RETURN_IF_ERROR(AuthorizePeer(call, kCiphertextHeader));
+  if (absl::c_any_of(EncryptionParameters("PutObject"),
+                     [&call](const Parameter* one) { return call.arguments.Has(*one); })) {
+    return MakeError(kInvalidArgument,
+                     absl::StrCat(kCiphertextHeader, " cannot be used with encryption headers"));
+  }
+  if (EncryptionSetting::Load(call.bucket.encryption).blocks_customer_keys) {
+    return MakeError(kAccessDenied, "access denied: the bucket blocks SSE-C");
+  }
+  return DecodeCiphertextEntries(call.arguments.Text(param::kCiphertext));
 }
 
 absl::StatusOr<Pin> CheckNewestEntry(Call& call) {
@@ -114,6 +130,7 @@ void DescribeOrigin(Call& call, const v1::ObjectInfo& object) {
 void AddBucketId(Call& call) {
   call.response.AddHeader(kBucketIdHeader, OwnBucketId(call));
   call.response.AddHeader(kEntriesHeader, "accepted");
+  call.response.AddHeader(kCiphertextHeader, "accepted");
 }
 
 std::optional<std::string> AccessForPeer(const Call& call, absl::string_view key,

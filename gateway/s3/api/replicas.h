@@ -18,6 +18,7 @@ inline constexpr Parameter kReplica{kReplicaHeader, kHeader};
 inline constexpr Parameter kIfNewest{kIfNewestHeader, kHeader};
 inline constexpr Parameter kPeer{kPeerHeader, kHeader};
 inline constexpr Parameter kEntries{kEntriesHeader, kHeader};
+inline constexpr Parameter kCiphertext{kCiphertextHeader, kHeader};
 inline constexpr Parameter kWhole{kWholeHeader, kHeader};
 inline constexpr Parameter kFingerprint{kFingerprintHeader, kHeader};
 inline constexpr Parameter kImportedOwner{kOwnerHeader, kHeader};
@@ -26,6 +27,10 @@ inline constexpr Parameter kImportedOwner{kOwnerHeader, kHeader};
 
 // Marks a new object as a replica if the request says so. AccessDenied without s3:ReplicateObject.
 absl::Status AddReplicaOrigin(Call& call, client::MetadataPairs& metadata);
+
+// The entries of an SSE-C replica whose stored bytes the request brings; empty for any other request.
+// AccessDenied as AuthorizePeer, or if the bucket blocks SSE-C.
+absl::StatusOr<client::MetadataPairs> ReceivedCiphertextEntries(Call& call);
 
 // Evaluates kIfNewest, the condition on the key's newest entry, which may be a delete marker. Without it the pin is
 // empty. PreconditionFailed; AccessDenied without s3:ReplicateObject or s3:ReplicateDelete.

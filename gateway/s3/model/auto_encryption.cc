@@ -6,6 +6,7 @@
 #include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "common/types/unbucketed.h"
 #include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/key_ring_store.h"
@@ -80,7 +81,9 @@ absl::StatusOr<bool> AddMissingDefaults(Buckets& buckets) {
 }  // namespace
 
 absl::Status ApplyAutoEncryption(client::Client& client, Bucket& bucket) {
-  if (!bucket.encryption.empty() || !bucket.view.empty()) return absl::OkStatus();
+  if (!bucket.encryption.empty() || !bucket.view.empty() || bucket.name == kUnbucketed) {
+    return absl::OkStatus();
+  }
   ASSIGN_OR_RETURN(const AutoMode mode, ReadAutoMode(client));
   if (mode == AutoMode::kS3) bucket.encryption = kAutoEncryptionDefault;
   if (mode == AutoMode::kKms) bucket.encryption = EncryptionSetting{.uses_kms = true}.Document();

@@ -13,7 +13,7 @@ inline bool HasHistoryRules(const Bucket& bucket) {
 // Whether the shards have rules for it.
 inline bool HasShardRules(const Bucket& bucket) {
   return !bucket.versioning.empty() || !bucket.notification.empty() || HasHistoryRules(bucket) ||
-         !bucket.compression.empty();
+         !bucket.compression.empty() || !bucket.encryption.empty();
 }
 
 }  // namespace ballast::s3

@@ -124,8 +124,7 @@ void Buckets::ParseSettings(Bucket& bucket) {
 }
 
 absl::StatusOr<bool> Buckets::Store(Bucket& bucket) {
-  RETURN_IF_ERROR(bucket.name == kUnbucketed ? CheckUnbucketed(client_, bucket)
-                                             : ApplyAutoEncryption(client_, bucket));
+  if (bucket.name == kUnbucketed) RETURN_IF_ERROR(CheckUnbucketed(client_, bucket));
   std::string text = EncodeBucket(bucket);
   if (bucket.generation == 0 && bucket.periods_unix_ms.size() > 1) {
     ASSIGN_OR_RETURN(text, DeletedBuckets(client_).EncodeRestored(bucket));
@@ -242,6 +241,7 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
     Bucket created = fresh;
     created.generation = 0;
     if (fresh.view.empty()) {
+      RETURN_IF_ERROR(ApplyAutoEncryption(client_, created));
       RETURN_IF_ERROR(AddStoreTargets(client_, created));
       RETURN_IF_ERROR(DeletedBuckets(client_).BeginPeriod(created));
     }
@@ -362,10 +362,14 @@ absl::Status Buckets::TryChange(const std::string& name,
                                 const std::function<absl::Status(Bucket&)>& change) {
   for (int i = 0; i < kTriesMax; ++i) {
     ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
+    const bool was_plain = bucket.encryption.empty();
     RETURN_IF_ERROR(change(bucket));
+    RETURN_IF_ERROR(ApplyAutoEncryption(client_, bucket));
+    const bool changes_rules = was_plain != bucket.encryption.empty();
+    bucket.rules_pending |= changes_rules;
     bucket.state = Bucket::State::kOpen;
     ASSIGN_OR_RETURN(const bool stored, Store(bucket));
-    if (stored) return absl::OkStatus();
+    if (stored) return changes_rules ? SettleRules(name).status() : absl::OkStatus();
   }
   return Contended();
 }
@@ -383,6 +387,7 @@ absl::Status Buckets::ChangeRules(const std::string& name,
     ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
     if (bucket.versioning.empty()) RETURN_IF_ERROR(CheckRulesSupported(name));
     RETURN_IF_ERROR(change(bucket));
+    RETURN_IF_ERROR(ApplyAutoEncryption(client_, bucket));
     if (bucket.versioning != kVersioningEnabled) {
       RETURN_IF_ERROR(CheckNoSnapshots(bucket, "versioning cannot be suspended"));
     }
@@ -395,41 +400,55 @@ absl::Status Buckets::ChangeRules(const std::string& name,
   return Contended();
 }
 
+absl::Status Buckets::SendRules(const Bucket& bucket) {
+  v1::SetBucketRulesRequest request;
+  request.set_bucket(bucket.name);
+  ASSIGN_OR_RETURN(*request.mutable_rules(), RulesOf(bucket.versioning, bucket.object_lock));
+  if (!bucket.notification.empty()) {
+    ASSIGN_OR_RETURN(*request.mutable_rules()->mutable_notifications(),
+                     LoadNotifications(bucket.notification, kChangeEventTypes));
+  }
+  if (!bucket.replication.empty()) {
+    ASSIGN_OR_RETURN(const Replication replication, ParseReplication(bucket.replication));
+    ASSIGN_OR_RETURN(*request.mutable_rules()->mutable_replication(), ShardTargetsOf(replication));
+  }
+  RETURN_IF_ERROR(AddSnapshotRules(bucket, *request.mutable_rules()));
+  if (!bucket.undo.empty()) {
+    ASSIGN_OR_RETURN(const UndoWindow window, UndoWindowOf(bucket));
+    v1::UndoWindow& undo = *request.mutable_rules()->mutable_undo();
+    if (window.has_value()) undo.set_window_ms(*window);
+  }
+  if (!bucket.compression.empty()) {
+    ASSIGN_OR_RETURN(const v1::Compression compression, ParseCompression(bucket.compression));
+    request.mutable_rules()->set_compression(compression);
+  }
+  if (bucket.name != kUnbucketed)
+    request.mutable_rules()->set_encrypted(!bucket.encryption.empty());
+  request.set_revision(bucket.generation);
+  request.set_write_epoch(bucket.write_epoch);
+  absl::Status status = client::Versions(client_).SetRules(request);
+  if (ReasonOf(status) == v1::REASON_STALE_WRITE_EPOCH) LearnEpoch(DetailOf(status)->write_epoch());
+  return status;
+}
+
+absl::Status Buckets::ResendRules(const std::string& name) {
+  for (int i = 0; i < kTriesMax; ++i) {
+    ASSIGN_OR_RETURN(const Bucket bucket, FindCurrent(name));
+    if (bucket.state != Bucket::State::kOpen) return absl::OkStatus();
+    absl::Status status = SendRules(bucket);
+    if (ReasonOf(status) != v1::REASON_STALE_WRITE_EPOCH) return status;
+  }
+  return Contended();
+}
+
 absl::StatusOr<Bucket> Buckets::SettleRules(const std::string& name) {
   for (int i = 0; i < kTriesMax; ++i) {
     ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
     if (!bucket.rules_pending) return bucket;
     // The epoch keeps the rules of an open bucket from arriving after its deletion.
     if (bucket.state == Bucket::State::kOpen) {
-      v1::SetBucketRulesRequest request;
-      request.set_bucket(name);
-      ASSIGN_OR_RETURN(*request.mutable_rules(), RulesOf(bucket.versioning, bucket.object_lock));
-      if (!bucket.notification.empty()) {
-        ASSIGN_OR_RETURN(*request.mutable_rules()->mutable_notifications(),
-                         LoadNotifications(bucket.notification, kChangeEventTypes));
-      }
-      if (!bucket.replication.empty()) {
-        ASSIGN_OR_RETURN(const Replication replication, ParseReplication(bucket.replication));
-        ASSIGN_OR_RETURN(*request.mutable_rules()->mutable_replication(),
-                         ShardTargetsOf(replication));
-      }
-      RETURN_IF_ERROR(AddSnapshotRules(bucket, *request.mutable_rules()));
-      if (!bucket.undo.empty()) {
-        ASSIGN_OR_RETURN(const UndoWindow window, UndoWindowOf(bucket));
-        v1::UndoWindow& undo = *request.mutable_rules()->mutable_undo();
-        if (window.has_value()) undo.set_window_ms(*window);
-      }
-      if (!bucket.compression.empty()) {
-        ASSIGN_OR_RETURN(const v1::Compression compression, ParseCompression(bucket.compression));
-        request.mutable_rules()->set_compression(compression);
-      }
-      request.set_revision(bucket.generation);
-      request.set_write_epoch(bucket.write_epoch);
-      const absl::Status status = client::Versions(client_).SetRules(request);
-      if (ReasonOf(status) == v1::REASON_STALE_WRITE_EPOCH) {
-        LearnEpoch(DetailOf(status)->write_epoch());
-        continue;
-      }
+      const absl::Status status = SendRules(bucket);
+      if (ReasonOf(status) == v1::REASON_STALE_WRITE_EPOCH) continue;
       RETURN_IF_ERROR(status);
       bucket.rules_pending = false;
     }

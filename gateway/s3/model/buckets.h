@@ -87,6 +87,10 @@ class Buckets {
   // Finishes a ChangeRules that is in progress or was interrupted, and returns the current bucket.
   absl::StatusOr<Bucket> SettleRules(const std::string& name);
 
+  // Gives the shards the rules of the current record again. An endpoint of an earlier release changes
+  // the default encryption only in the record.
+  absl::Status ResendRules(const std::string& name);
+
   // The client::WriteGuard of a request that began at `begun_unix_ms` and found the bucket as `seen`.
   // Cancels a deletion that is in progress. NoSuchBucket also if the bucket was deleted and created again
   // during the request.
@@ -108,6 +112,8 @@ class Buckets {
   absl::StatusOr<bool> Store(Bucket& bucket);
   // Fails if some group cannot store rules yet, before a record promises them.
   absl::Status CheckRulesSupported(const std::string& name);
+  // STALE_WRITE_EPOCH: read the record again.
+  absl::Status SendRules(const Bucket& bucket);
   absl::Status CheckEmpty(const std::string& name);
   // Aborts the uploads of a deleted bucket, then removes its record.
   absl::Status Purge(const Bucket& deleted);

@@ -9,7 +9,6 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/security/wrapping_key.h"
 #include "common/types/error.h"
 #include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/object_facts.h"
@@ -102,10 +101,7 @@ absl::Status KeyRingStore::CheckKeys(client::Cancellation* cancel) {
   if (ring->master_source == MasterKey::Source::kVault) {
     return vault_->CheckConfigured(ring->in_vault.transit_key);
   }
-  if (!files_.has_secret_key() || security::IsWrapping()) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      "the sealing key on the disks still opens SSE-S3; once every node has MINIO_KMS_SECRET_KEY, "
-      "put its value into a file and run 'ballast encryption rotate --encryption-key-file FILE'");
+  return absl::OkStatus();
 }
 
 absl::StatusOr<crypto::RingKey> KeyRingStore::CurrentKey() {
@@ -117,16 +113,7 @@ absl::StatusOr<crypto::RingKey> KeyRingStore::CurrentKey() {
   }
   for (int i = 0; i < kRingWritesMax; ++i) {
     ASSIGN_OR_RETURN(const Snapshot ring, Refresh());
-    if (ring != nullptr) {
-      if (!files_.empty() && ring->master_source == MasterKey::Source::kSealingKey &&
-          !warned_.exchange(true)) {
-        LogWarning(
-            "s3.key_file_unused",
-            {{"why",
-              "the sealing key still wraps the key ring; see 'ballast encryption rotate --help'"}});
-      }
-      return ring->keys.back();
-    }
+    if (ring != nullptr) return ring->keys.back();
     ASSIGN_OR_RETURN(const MasterKey::Source source, SourceOfNewRing());
     ASSIGN_OR_RETURN(const MasterKey master, MasterKeyForWrapping(source));
     ASSIGN_OR_RETURN(const bool created,
@@ -159,6 +146,11 @@ absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Describe(client::Cancel
   ASSIGN_OR_RETURN(const Record record, Load(cancel));
   if (record.generation == 0) return std::nullopt;
   return WrappedRing::Parse(record.text);
+}
+
+absl::Status KeyRingStore::CheckMayCreate() {
+  ASSIGN_OR_RETURN(const MasterKey::Source source, SourceOfNewRing());
+  return source == MasterKey::Source::kKeyFile ? files_.Keys().status() : absl::OkStatus();
 }
 
 absl::Status KeyRingStore::CheckOpens(const WrappedRing& ring) { return Open(ring).status(); }
@@ -269,7 +261,11 @@ absl::StatusOr<crypto::KeyRing> KeyRingStore::Open(const WrappedRing& ring) {
 absl::StatusOr<MasterKey::Source> KeyRingStore::SourceOfNewRing() {
   ASSIGN_OR_RETURN(const std::vector<std::string> in_vault, vault_->Names());
   if (!in_vault.empty()) return MasterKey::Source::kVault;
-  return files_.empty() ? MasterKey::Source::kSealingKey : MasterKey::Source::kKeyFile;
+  if (!files_.empty()) return MasterKey::Source::kKeyFile;
+  return absl::UnimplementedError(absl::StrCat(
+      "SSE-S3 needs a master key that is not on the store's disks. Start every server with one, "
+      "and keep a copy of it: ",
+      kCreateKeyFileCommand, " && ballastd --encryption-key-file FILE DISK..."));
 }
 
 absl::StatusOr<MasterKey> KeyRingStore::NewMasterKeyInVault() {
@@ -292,9 +288,7 @@ absl::StatusOr<MasterKey> KeyRingStore::MasterKeyForWrapping(MasterKey::Source s
   }
   ASSIGN_OR_RETURN(const std::vector<crypto::Key> keys, SealingKeys());
   if (!keys.empty()) return MasterKey{MasterKey::Source::kSealingKey, keys.front()};
-  return absl::UnimplementedError(
-      "SSE-S3 needs a master key, and this open cluster has no sealing key: run 'ballast secure', "
-      "or use --encryption-key-file");
+  return absl::FailedPreconditionError("this open cluster has no sealing key");
 }
 
 absl::StatusOr<std::vector<crypto::Key>> KeyRingStore::SealingKeys() {

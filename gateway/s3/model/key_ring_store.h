@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -22,11 +21,15 @@
 
 namespace ballast::s3 {
 
+// For messages. It appends, so that it cannot destroy a key.
+inline constexpr char kCreateKeyFileCommand[] = "(umask 077; openssl rand -hex 32 >> FILE)";
+
 // FAILED_PRECONDITION names the file and its problem.
 absl::StatusOr<std::vector<crypto::Key>> ReadKeyFile(const std::string& path);
 
 // The key ring of SSE-S3, one record that is only changed by compare-and-set, and the master keys that
-// open it: those of a key file or of Vault, and the cluster's sealing key.
+// open it: those of a key file or of Vault. The cluster's sealing key opens the rings of earlier releases,
+// but never wraps a new one, because it is on the disks.
 //
 // Guarantees: no key ever leaves the ring, and a ring that cannot be opened is never replaced. The key
 // file is read again whenever the record has changed. Concurrency: thread-safe.
@@ -45,13 +48,13 @@ class KeyRingStore {
 
   // Those of SSE-KMS, under the same master keys. Only an endpoint that opens the ring adds one.
   NamedKeys& named_keys() { return named_keys_; }
+  const KeyFiles& files() const { return files_; }
   const std::shared_ptr<vault::Keys>& vault_keys() const { return vault_; }
   // The named keys and the ring's master key, as far as Vault wraps them.
   absl::StatusOr<std::vector<vault::StoredKey>> KeysInVault(client::Cancellation* cancel);
   // The data key of an object under SSE-S3 or SSE-KMS.
   absl::StatusOr<crypto::Key> OpenEnvelope(const crypto::Envelope& envelope);
-  // Fails if a restart would leave this endpoint without a key that the store uses, or if
-  // MINIO_KMS_SECRET_KEY does not protect the ring. It changes nothing.
+  // Fails if a restart would leave this endpoint without a key that the store uses. It changes nothing.
   absl::Status CheckKeys(client::Cancellation* cancel);
 
   // The key for new objects, as of at most a second ago. Creates the ring if there is none.
@@ -61,12 +64,14 @@ class KeyRingStore {
   // The record, without opening it; absent before the first use of SSE-S3.
   absl::StatusOr<std::optional<crypto::WrappedRing>> Describe();
   absl::StatusOr<std::optional<crypto::WrappedRing>> Describe(client::Cancellation* cancel);
+  // Whether a master key for a new ring is at hand.
+  absl::Status CheckMayCreate();
   // Whether a master key that opens `ring` is at hand.
   absl::Status CheckOpens(const crypto::WrappedRing& ring);
 
   // Adds a key for new objects, unless the ring is full, and wraps the whole ring anew, in one write:
-  // with the first key of the key file, or with the sealing key if there is no key file or
-  // `to_sealing_key` is set. With neither, a ring stays in Vault.
+  // with the sealing key if `to_sealing_key` is set, or else with the first key of the key file. With
+  // neither, the master key stays where it is.
   absl::StatusOr<crypto::WrappedRing> Rotate(bool to_sealing_key);
   // The same with a master key from `source`.
   absl::StatusOr<crypto::WrappedRing> RotateTo(crypto::MasterKey::Source source);
@@ -104,7 +109,6 @@ class KeyRingStore {
   const KeyFiles files_;
   const std::shared_ptr<vault::Keys> vault_;
   NamedKeys named_keys_;
-  std::atomic<bool> warned_{false};  // that the key file does not protect the ring
   absl::Mutex mu_;
   Snapshot ring_ ABSL_GUARDED_BY(mu_);
   SteadyTime fresh_until_ ABSL_GUARDED_BY(mu_);

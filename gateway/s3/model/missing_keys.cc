@@ -7,9 +7,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/findings.h"
 #include "client/admin/key_findings.h"
 #include "client/admin/records.h"
 #include "client/admin/sealing_keys.h"
+#include "client/admin/wrapped_nodes.h"
 #include "client/records/kinds.h"
 #include "gateway/s3/model/key_ring_store.h"
 #include "gateway/s3/model/object_facts.h"
@@ -82,6 +84,24 @@ std::optional<v1::Finding> FindMissingSealingKeys(client::Client& client,
     return std::nullopt;
   }
   return AssessStoredSecrets(client, SecretSelection::kAll, cancel);
+}
+
+std::optional<v1::Finding> FindMasterKeyOnDisks(client::Client& client,
+                                                client::Cancellation* cancel) {
+  const auto ring = KeyRingStore(client, "").Describe(cancel);
+  if (!ring.ok() || !ring->has_value() ||
+      (*ring)->master_source != crypto::MasterKey::Source::kSealingKey) {
+    return std::nullopt;
+  }
+  const auto nodes = client::ReadWrappedNodes(client, cancel);
+  if (!nodes.ok() || (nodes->wanted && nodes->unwrapped.empty())) return std::nullopt;
+  return client::MakeFinding(
+      v1::Finding::CODE_MASTER_KEY_ON_DISKS, v1::Finding::SEVERITY_DEGRADED, {},
+      "the master key of SSE-S3 is on the store's disks, so a stolen disk reveals encrypted "
+      "objects",
+      {absl::StrCat("create a key file off the disks with ", kCreateKeyFileCommand,
+                    ", keep a copy, restart every server with --encryption-key-file FILE, and run"),
+       "ballast encryption rotate --encryption-key-file FILE"});
 }
 
 }  // namespace ballast::s3

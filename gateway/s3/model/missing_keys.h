@@ -13,4 +13,8 @@ namespace ballast::s3 {
 std::optional<v1::Finding> FindMissingSealingKeys(client::Client& client,
                                                   client::Cancellation* cancel);
 
+// The finding about a key ring under a sealing key that some disk has in clear. Absent also if a call fails.
+std::optional<v1::Finding> FindMasterKeyOnDisks(client::Client& client,
+                                                client::Cancellation* cancel);
+
 }  // namespace ballast::s3

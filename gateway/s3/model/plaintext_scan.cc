@@ -10,8 +10,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
+#include "client/records/storage.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/types/encryption_names.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "gateway/s3/model/buckets.h"
@@ -42,8 +44,10 @@ struct PlaintextScan {
   std::string after;
   PlaintextCount partial;
   std::map<std::string, PlaintextCount> counts;  // by bucket; none is 0
+  bool rules_sent = false;  // the masters have got every bucket's default at kEncryptedRuleLevel
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PlaintextScan, due_unix_ms, bucket, after, partial, counts)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PlaintextScan, due_unix_ms, bucket, after, partial, counts,
+                                   rules_sent)
 
 // A damaged record restarts the scan.
 PlaintextScan DecodePlaintextScan(const absl::StatusOr<client::Records::Record>& record) {
@@ -61,6 +65,28 @@ absl::StatusOr<bool> HasDefaultEncryption(Buckets& buckets, const std::string& n
       client::IsUnreadableRecord(bucket.status()))
     return false;
   return bucket.status();
+}
+
+absl::Status ResendEncryptedRule(Buckets& buckets, const std::string& name) {
+  absl::Status status = buckets.ResendRules(name);
+  return ErrorOf(status).name == kNoSuchBucket.name ? absl::OkStatus() : status;
+}
+
+// For defaults that were set before the masters could store them. False if they cannot yet.
+absl::StatusOr<bool> SendEncryptedRules(client::Client& client, Buckets& buckets,
+                                        client::Cancellation* cancel) {
+  const absl::Status level = client::CheckRecordLevel(client, kEncryptedRuleLevel, cancel);
+  if (ReasonOf(level) == v1::REASON_NOT_SUPPORTED_YET) return false;
+  RETURN_IF_ERROR(level);
+  std::vector<std::string> names;
+  RETURN_IF_ERROR(buckets
+                      .Select([&names](const Bucket& one) {
+                        if (one.view.empty() && !one.encryption.empty()) names.push_back(one.name);
+                        return false;
+                      })
+                      .status());
+  for (const std::string& name : names) RETURN_IF_ERROR(ResendEncryptedRule(buckets, name));
+  return true;
 }
 
 // Adds one page to `scan.partial`, and returns its size. `scan.after` is empty at the bucket's end.
@@ -97,6 +123,10 @@ absl::StatusOr<absl::Duration> AdvancePlaintextScan(client::Client& client, absl
   const absl::Duration wait = absl::FromUnixMillis(scan.due_unix_ms) - now;
   if (wait > absl::ZeroDuration() && wait <= 2 * kPauseBetweenScans) return wait;
   Buckets buckets(client, cancel);
+  bool rules_sent = scan.rules_sent;
+  if (!rules_sent) {
+    ASSIGN_OR_RETURN(rules_sent, SendEncryptedRules(client, buckets, cancel));
+  }
   ASSIGN_OR_RETURN(const std::vector<std::string> names, buckets.ListNames());
   std::erase_if(scan.counts, [&](const auto& entry) {
     return !std::binary_search(names.begin(), names.end(), entry.first);
@@ -112,6 +142,9 @@ absl::StatusOr<absl::Duration> AdvancePlaintextScan(client::Client& client, absl
           const int64_t keys,
           CountPlaintextPage(client, scan, std::min<size_t>(left, kListPageMax), cancel));
       left -= keys;
+      // An endpoint of an earlier release may have set the default.
+      if (rules_sent && scan.partial.objects > 0)
+        RETURN_IF_ERROR(ResendEncryptedRule(buckets, *name));
       any_encrypted = true;
       KeepPlaintextCount(scan);
     } else {
@@ -121,10 +154,11 @@ absl::StatusOr<absl::Duration> AdvancePlaintextScan(client::Client& client, absl
     if (!encrypted || scan.after.empty()) ++name;
   }
   const bool finished = name == names.end();
-  const absl::Duration pause = finished ? kPauseBetweenScans : kPlaintextScanInterval;
+  const absl::Duration pause = finished && rules_sent ? kPauseBetweenScans : kPlaintextScanInterval;
   if (finished && !any_encrypted && !record.ok()) return pause;
   if (finished) scan = {0, "", "", {}, scan.counts};
   scan.due_unix_ms = absl::ToUnixMillis(now + pause);
+  scan.rules_sent = rules_sent;
   const absl::Status stored = records
                                   .Store(kScanName, nlohmann::json(scan).dump(),
                                          record.ok() ? record->generation : 0, {}, cancel)
@@ -163,7 +197,7 @@ client::Findings FindPlaintextInEncryptedBuckets(client::Client& client,
         absl::StrCat("the encrypted bucket '", name, "' has ", is_exact ? "" : "at least ",
                      client::Quantity(count.objects, "unencrypted object", "unencrypted objects"),
                      ", such as ", PrintableKey(count.last_key),
-                     ", written before encryption was turned on or by a client that bypasses S3"),
+                     ", written before encryption was turned on"),
         {"encrypt the bucket's objects with", "ballast encryption apply " + name}));
   }
   return findings;

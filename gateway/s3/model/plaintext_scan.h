@@ -8,8 +8,8 @@
 #include "client/admin/findings.h"
 #include "client/client_parts.h"
 
-// Counts the unencrypted objects of buckets with default encryption. The masters cannot keep them out,
-// since clients of the direct protocol have no keys (docs/s3/encryption.md#unencrypted-objects).
+// Counts the objects that buckets had before they got default encryption
+// (docs/s3/encryption.md#unencrypted-objects). After an upgrade, it also gives the masters these defaults.
 
 namespace ballast::s3 {
 

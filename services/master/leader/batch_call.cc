@@ -15,6 +15,7 @@
 #include "services/master/leader/propose_all.h"
 #include "services/master/leader/replica_check.h"
 #include "services/master/leader/write_replies.h"
+#include "services/master/metadata/encryption_rules.h"
 #include "services/master/metadata/requests.h"
 
 namespace ballast::master {
@@ -176,9 +177,11 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
     std::vector<int> places;
     for (int i = begin_; i < end_; ++i) {
       if (IsRead(request_.operations(i))) continue;
-      if (const auto serving = tools_.machine->Serving(ShardId(commands_[i].shard()));
-          !serving.ok()) {
-        SetStatus(serving.status(), *response_.mutable_outcomes(i));
+      const auto shard = tools_.machine->Serving(ShardId(commands_[i].shard()));
+      if (absl::Status allowed =
+              shard.ok() ? CheckEncryptsBeforeLogging(**shard, commands_[i]) : shard.status();
+          !allowed.ok()) {
+        SetStatus(allowed, *response_.mutable_outcomes(i));
         continue;
       }
       if (request_.operations(i).has_begin_write() && (!Place(i) || BeginWithSpare(spares, i))) {

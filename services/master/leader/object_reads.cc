@@ -15,6 +15,7 @@
 #include "services/master/leader/chunk_locations.h"
 #include "services/master/metadata/as_of_reads.h"
 #include "services/master/metadata/commands.h"
+#include "services/master/metadata/encryption_rules.h"
 #include "services/master/metadata/replication_calls.h"
 #include "services/master/metadata/requests.h"
 #include "services/master/metadata/stored_listing.h"
@@ -157,6 +158,7 @@ absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
                         const v1::GetObjectRequest& request, v1::GetObjectResponse& response) {
   ASSIGN_OR_RETURN(const ObjectRecord* object, FindRequested(machine, request));
   if (object->value_lost()) return LostContentError();
+  if (!request.with_content()) RETURN_IF_ERROR(CheckIsPlaintext(*object));
   Describe(machine, *object, *response.mutable_object());
   response.set_inline_data(std::string(object->inline_data()));
   if (object->is_inline()) return absl::OkStatus();
@@ -170,6 +172,15 @@ absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
 
 absl::Status ReadChunks(const MasterMachine& machine, const PlacementView& view,
                         const v1::GetChunksRequest& request, v1::GetChunksResponse& response) {
+  if (!request.with_content()) {
+    ASSIGN_OR_RETURN(const Shard* shard, machine.Serving(machine.ShardOf(request.key())));
+    const Generation generation(request.generation());
+    const ObjectRecord* object = shard->objects().Find(request.key());
+    if (object == nullptr || object->generation() != generation) {
+      object = shard->versions().Find(request.key(), generation);
+    }
+    if (object != nullptr) RETURN_IF_ERROR(CheckIsPlaintext(*object));
+  }
   MasterMachine::ChunkPlace first{.position = request.first_position(),
                                   .length_bytes = request.length_bytes()};
   if (request.has_offset_bytes()) first.offset_bytes = request.offset_bytes();

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/leader/write_replies.h"
 
+#include "common/base/status_macros.h"
 #include "common/types/buckets.h"
 #include "common/types/reserved_keys.h"
 #include "services/master/fleet/write_replicas.h"
+#include "services/master/metadata/encryption_rules.h"
 
 namespace ballast::master {
 
@@ -25,7 +27,9 @@ absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& mac
   FollowBucket(view.policy(), command);
   v1::master_log::Command::BeginWrite& begin = *command.mutable_begin_write();
   ReplicaRule replicas{begin.replica_source(), begin.wanted_replicas()};
-  const DraftTable& drafts = machine.FindShard(ShardId(command.shard()))->drafts();
+  const Shard& shard = *machine.FindShard(ShardId(command.shard()));
+  if (request.plaintext()) RETURN_IF_ERROR(CheckTakesPlaintext(shard, request.key()));
+  const DraftTable& drafts = shard.drafts();
   // If the upload is not there, the log says so.
   if (const Draft* upload = drafts.Find(DraftId(request.upload_id()))) {
     begin.set_wanted_replicas(upload->wanted_replicas);

@@ -17,6 +17,7 @@ ballast_library(master_metadata
     deleted_entries.cc
     doomed_list.cc
     draft_table.cc
+    encryption_rules.cc
     event_backlog.cc
     event_calls.cc
     event_queues.cc

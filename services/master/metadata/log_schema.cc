@@ -17,6 +17,7 @@ std::vector<GatedField> GatedFields() {
       {"AcknowledgePending.Key.counts_repair", 13},
       {"AcknowledgePending.Key.damaged", 13},
       {"BucketRules.compression", 13},
+      {"BucketRules.encrypted", 14},
       {"BucketRules.fence", 13},
       {"BucketRules.notifications", 6},
       {"BucketRules.replication", 9},

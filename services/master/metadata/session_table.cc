@@ -92,6 +92,11 @@ SessionTable::Verdict SessionTable::Admit(const mlog::Request& request, uint64_t
   return Verdict{Admission::kExecute, {}};
 }
 
+bool SessionTable::HasReply(const mlog::Request& request) const {
+  const auto it = sessions_.find(SessionId(request.session_id()));
+  return it != sessions_.end() && it->second.replies.contains(request.sequence());
+}
+
 void SessionTable::Record(const mlog::Request& request, const mlog::Result& result) {
   const auto it = sessions_.find(SessionId(request.session_id()));
   CHECK(it != sessions_.end());

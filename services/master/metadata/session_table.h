@@ -61,6 +61,9 @@ class SessionTable {
   //   RESOURCE_EXHAUSTED / OVERLOADED  too many replies are kept already
   Verdict Admit(const mlog::Request& request, uint64_t now_ms);
 
+  // Whether the request was executed, and its reply is still kept.
+  bool HasReply(const mlog::Request& request) const;
+
   // Keeps the result of a request that Admit said to execute, in the same command.
   void Record(const mlog::Request& request, const mlog::Result& result);
 

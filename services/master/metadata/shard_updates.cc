@@ -5,9 +5,11 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "common/types/buckets.h"
+#include "common/types/error.h"
 #include "common/types/metadata_checksum.h"
 #include "common/types/write_fence.h"
 #include "services/master/metadata/commands.h"
+#include "services/master/metadata/encryption_rules.h"
 #include "services/master/metadata/entry_notes.h"
 #include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/lost_entries.h"
@@ -112,13 +114,16 @@ std::optional<mlog::Result> Shard::CheckCommandConditions(const mlog::Command& c
       failure = "the condition on the newest entry does not hold";
     }
   }
-  if (failure == nullptr) return std::nullopt;
+  const absl::Status status = failure != nullptr
+                                  ? MakeError(v1::REASON_GENERATION_MISMATCH, failure)
+                                  : CheckEncrypts(*this, command);
+  if (status.ok()) return std::nullopt;
   // As after a failed if_generation_match, a draft ends and an upload stays open.
   if (const Draft* const draft = drafts_.Find(DraftId(command.commit().draft_id()));
       draft != nullptr && !draft->is_upload() && !draft->is_part() && draft->key == key) {
     EndDraft(draft->id, /*keep_chunks=*/false);
   }
-  return Refusal(v1::REASON_GENERATION_MISMATCH, failure);
+  return Refusal(status);
 }
 
 mlog::Result Shard::UpdateMetadata(const mlog::Command& command) {

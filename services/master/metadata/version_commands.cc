@@ -2,6 +2,7 @@
 #include "services/master/metadata/version_commands.h"
 
 #include "absl/algorithm/container.h"
+#include "common/types/encryption_names.h"
 #include "common/types/events.h"
 #include "common/types/history.h"
 #include "common/types/metadata_checksum.h"
@@ -132,6 +133,7 @@ mlog::BucketRules ToRules(const v1::SetBucketRulesRequest& request) {
   if (request.rules().has_compression()) {
     rules.set_compression(static_cast<uint32_t>(request.rules().compression()));
   }
+  if (request.rules().has_encrypted()) rules.set_encrypted(request.rules().encrypted());
   if (!request.rules().has_notifications()) return rules;
   mlog::Notifications& notifications = *rules.mutable_notifications();
   for (const v1::Subscription& one : request.rules().notifications().subscriptions()) {
@@ -162,6 +164,10 @@ void FitVersionOptions(FeatureLevel level, mlog::Command& command) {
       command.mutable_delete_object()->clear_if_generation_match();
     if (command.update_metadata().if_generation_match() == id)
       command.mutable_update_metadata()->clear_if_generation_match();
+  }
+  if (level < kEncryptedRuleLevel) {  // the endpoints send it again at that level
+    if (command.has_set_group_rules()) command.mutable_set_group_rules()->clear_encrypted();
+    if (command.has_set_bucket_rules()) command.mutable_set_bucket_rules()->clear_encrypted();
   }
   if (level < kWriteFenceLevel && command.has_request()) command.mutable_request()->clear_writer();
   if (level < kMetadataConditionLevel && command.has_version())

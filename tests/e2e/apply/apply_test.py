@@ -131,14 +131,17 @@ class ClusterTest(ApplyCase, AdminCase):
     def variables(self):
         return {}
 
-    def test_encryption_needs_the_key_file_of_the_servers(self):
+    def test_encryption_uses_the_key_file_of_the_servers(self):
         (self.scratch / "master.key").write_text(os.urandom(32).hex())
         self.start_store("--encryption-key-file", "master.key")
         self.apply("buckets: [{name: one, encryption: true}]", "--encryption-key-file", "master.key")
         self.assertIn("from a key file", self.call("ballast", "encryption", "status"))
-        self.assertRegex(self.apply("buckets: [{name: two, encryption: true}]", status=1),
-                         "store.yaml:1: .*--encryption-key-file")
+        (self.scratch / "other.key").write_text(os.urandom(32).hex())
+        self.assertRegex(self.apply("buckets: [{name: two, encryption: true}]", "--encryption-key-file", "other.key",
+                                    status=1), "store.yaml:1: .*other.key")
         self.assertEqual([bucket["Name"] for bucket in self.s3().list_buckets()["Buckets"]], ["one"])
+        self.apply("buckets: [{name: two, encryption: true}]")
+        self.assertEqual(self.s3().put_object(Bucket="two", Key="k")["ServerSideEncryption"], "AES256")
 
 
 class EndpointTest(ApplyCase, AdminCase):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A bucket's default encryption, on two s3gateways of an open cluster, which has no sealing key."""
+"""A bucket's default encryption, on two s3gateways."""
 
 import contextlib
 import os

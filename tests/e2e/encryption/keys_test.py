@@ -5,11 +5,11 @@ import concurrent.futures
 import datetime
 import json
 import os
-import shutil
 import unittest
 
 from cluster_case import poll_until
 from encryption_case import BUCKET, DEFAULT, SSE_C, SSE_S3, EncryptionCase, content, refusal
+from store_case import BALLASTD
 
 OLD, NEW = os.urandom(32).hex(), os.urandom(32).hex()
 FLAG = ("--encryption-key-file", "master.key")
@@ -17,6 +17,7 @@ DATA = content(100_000)
 
 
 class KeysTest(EncryptionCase):
+    HAS_MASTER_KEY = False
 
     def write_keys(self, *lines):
         (self.scratch / "master.key").write_text("".join(line + "\n" for line in lines))
@@ -25,18 +26,32 @@ class KeysTest(EncryptionCase):
         self.put("probe", b"", **SSE_S3)
         return self.ballast("stat", f"{BUCKET}/probe")
 
-    def test_the_sealing_key_outlives_the_first_disk(self):
-        self.serve("a", "b", "c")
-        self.assertEqual(self.ring(), {"master_key": None, "ring_keys": []})
-        self.put("k", DATA, **SSE_S3)
-        self.assertEqual(self.ring()["master_key"]["source"], "sealing_key")
-        self.assertTrue(self.ring(FLAG[0], "b/security/sealing.key")["master_key"]["verified"])
-        self.write_keys(NEW)
-        self.assertIn("does not hold", self.ballast("encryption", "status", *FLAG, status=1))
+    def test_a_new_store_refuses_with_the_command_that_gives_it_a_key(self):
+        self.serve("disk")
+        status, message = refusal(self.put, "k", DATA, **SSE_S3)
+        self.assertEqual((status, self.ring()), (501, {"master_key": None, "ring_keys": []}))
         self.stop()
-        shutil.rmtree(self.scratch / "a")
-        self.serve("--degraded", "b", "c")
+        create, start = message.split(": ", 1)[1].replace("FILE", "master.key").split(" && ")
+        self.call("sh", "-c", create)
+        self.serve(*start.replace("DISK...", "disk").split()[1:])
+        self.put("k", DATA, **SSE_S3)
+        self.ballast("status", "--check")
+        self.stop()
+        self.serve("disk")
+        self.assertIn("--encryption-key-file", refusal(self.get, "k")[1])
+
+    def test_a_key_file_on_a_disk_stops_a_new_store_and_fails_the_check_of_another(self):
+        self.write_keys(NEW)
+        (self.scratch / "disk").mkdir()
+        self.assertIn("move it off", self.call(BALLASTD, FLAG[0], "disk/master.key", "disk", status=2))
+        self.serve(*FLAG, "disk")
+        self.put("k", DATA, **SSE_S3)
+        self.stop()
+        (self.scratch / "master.key").rename(self.scratch / "disk/master.key")
+        (self.scratch / "master.key").symlink_to("disk/master.key")
+        self.serve(*FLAG, "disk")
         self.assert_reads("k", DATA)
+        self.assertIn("move it off", self.ballast("status", "--check", status=1))
 
     def test_rotation_needs_no_restart_and_touches_no_version(self):
         self.write_keys(OLD)
@@ -96,19 +111,9 @@ class KeysTest(EncryptionCase):
         self.write_keys(OLD)
         self.assert_reads("k", DATA)
 
-    def test_the_ring_moves_between_the_sealing_key_and_a_file(self):
-        self.write_keys(NEW)
-        self.serve("disk")
-        self.put("k", DATA, **SSE_S3)
-        self.ballast("encryption", "rotate", *FLAG)
-        self.stop()
-        self.serve("disk")
-        self.assertIn("--encryption-key-file", refusal(self.get, "k")[1])
-        self.ballast("encryption", "rotate", *FLAG, "--to-sealing-key")
-        self.assert_reads("k", DATA)
-
-    def test_a_backup_holds_a_full_ring_but_needs_the_sealing_key(self):
-        self.serve("disk")
+    def test_a_backup_holds_a_full_ring_but_needs_the_key_file(self):
+        self.write_keys(OLD)
+        self.serve(*FLAG, "disk")
         self.put("k", DATA, **SSE_S3)
         for _ in range(63):
             self.ballast("encryption", "rotate")
@@ -116,23 +121,11 @@ class KeysTest(EncryptionCase):
         self.assertIn("full", self.ballast("encryption", "rotate"))
         self.assertEqual(len(self.ring()["ring_keys"]), 64)
         self.stop()
-        shutil.move(self.scratch / "disk/security/sealing.key", self.scratch / "master.key")
-        shutil.rmtree(self.scratch / "disk/security")
-        self.assertRegex(self.ballast("restore", "--force", "backup", "disk"),
-                         r"no disk has security/sealing.key. The backup needs the key \w+;")
-        self.serve("disk")  # with a new sealing key
-        self.assertIn("security/sealing.key", refusal(self.get, "k")[1])
-        self.assertRegex(self.ballast("status", "-v"), r"SSE-S3 objects cannot be read.* security/sealing-\w{16}\.key")
-        self.assertIn("back that file up", self.ballast("encryption", "rotate", *FLAG, "--to-sealing-key"))
-        self.assertNotIn("SSE-S3 objects cannot be read", self.ballast("status", "-v"))
-        self.assert_reads("k", DATA)
-
-        # The way back to the old sealing key, with the new one kept aside.
-        self.stop()
-        shutil.move(self.scratch / "disk/security/sealing.key", self.scratch / "new.key")
-        shutil.copy(self.scratch / "master.key", self.scratch / "disk/security/sealing.key")
+        self.ballast("restore", "--force", "backup", "disk")
         self.serve("disk")
-        self.ballast("encryption", "rotate", "--encryption-key-file", "new.key", "--to-sealing-key")
+        self.assertIn("--encryption-key-file", refusal(self.get, "k")[1])
+        self.stop()
+        self.serve(*FLAG, "disk")
         self.assert_reads("k", DATA)
 
 

@@ -3,7 +3,6 @@
 
 import json
 import os
-import re
 import subprocess
 import unittest
 
@@ -30,6 +29,7 @@ def kms(key_id):
 
 
 class KmsTest(EncryptionCase):
+    HAS_MASTER_KEY = False
 
     def mc(self, *arguments, url=None, status=0):
         return self.call(find("mc"), "--config-dir", "mc", *arguments, status=status, **OFFLINE,
@@ -116,19 +116,13 @@ class KmsTest(EncryptionCase):
         self.assertEqual(caller.get(f"{BUCKET}/k"), DATA)
         self.assertEqual(self.files_with(DATA[:32]), [])
 
-    def test_a_key_that_is_added_later_is_reported_and_unused_until_a_rotation(self):
-        self.serve("disk", MINIO_KMS_AUTO_ENCRYPTION="on")
+    def test_a_named_key_that_is_added_later_applies_to_new_buckets(self):
+        self.assertIn("--encryption-key-file", self.call(BALLASTD, "disk", status=1, MINIO_KMS_AUTO_ENCRYPTION="on"))
+        (self.scratch / "secret").write_text(SECRET.hex() + "\n")
+        self.serve("disk", "--encryption-key-file", "secret", MINIO_KMS_AUTO_ENCRYPTION="on")
         self.put("k", DATA)
-        self.stop()
-        variables = {"MINIO_KMS_AUTO_ENCRYPTION": "on", "MINIO_KMS_SECRET_KEY": KEY}
-        metrics = f"127.0.0.1:{free_ports(1)[0]}"
-        self.serve("disk", "--metrics-address", metrics, **variables)
         self.client.create_bucket(Bucket="before")
-        failed = re.compile(rb'ballast_job_failures_total{name="encryption_keys"} [1-9]')
-        with urllib3.PoolManager() as http:
-            poll_until(lambda: failed.search(http.request("GET", f"http://{metrics}/metrics").data), 70, "a failed job")
-        (self.scratch / "secret").write_text(KEY + "\n")
-        self.ballast("encryption", "rotate", "--encryption-key-file", "secret")
+        variables = {"MINIO_KMS_AUTO_ENCRYPTION": "on", "MINIO_KMS_SECRET_KEY": KEY}
         self.stop()
         self.serve("disk", **variables)
         self.client.create_bucket(Bucket="after")

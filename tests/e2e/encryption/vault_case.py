@@ -21,6 +21,7 @@ def kms(key_id):
 
 
 class VaultCase(EncryptionCase):
+    HAS_MASTER_KEY = False
 
     def start_vault(self, name="vault", **options):
         vault = VaultServer(self.scratch / name, **options)

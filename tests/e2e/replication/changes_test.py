@@ -73,13 +73,13 @@ class ChangesTest(Changes, ReplicationCase):
         last = self.copy.s3.get_object(**self.at("parts"), PartNumber=2)
         self.assertEqual((last["Body"].read(), last["ServerSideEncryption"]), (b"end", "AES256"))
 
-    def test_an_unreadable_object_holds_back_only_the_time(self):  # seaweedfs#5795
+    def test_a_refused_object_holds_back_only_the_time(self):  # seaweedfs#5795
         self.begin()
         self.wait()
-        version = self.put("sealed", SSECustomerAlgorithm="AES256", SSECustomerKey="k" * 32)
+        version = self.put("sealed", ServerSideEncryption="AES256")
         written = moment_between()
         self.put("other", b"data")
-        self.assertIn("SSE-C", self.failures()["sealed"])
+        self.assertIn("plain HTTP", self.failures()["sealed"])
         self.assertLess(self.progress()["complete_unix_ms"], written)
         self.assertEqual(self.copy.bodies(self.bucket), {"other": b"data"})
         self.delete("sealed", version)

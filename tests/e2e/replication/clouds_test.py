@@ -211,6 +211,17 @@ class CloudsTest(StoresCase):
         self.wait()
         self.assertEqual((self.omitted(), self.remote.keys["ours"][0].headers[SSE]), ({"named_keys"}, "aws:kms"))
 
+    def test_sse_kms_does_not_become_sse_s3_and_sse_c_is_not_sent(self):
+        self.create(Amazon)
+        self.put("ours", ServerSideEncryption="aws:kms", SSEKMSKeyId="ours")
+        self.put("sealed", SSECustomerAlgorithm="AES256", SSECustomerKey="k" * 32)
+        self.add("--allow-plaintext")
+        self.bind()
+        failures = self.failures(2)
+        self.assertIn("lacks the KMS key 'ours'", failures["ours"])
+        self.assertIn("SSE-C", failures["sealed"])
+        self.assertEqual(self.remote.keys, {})
+
     def test_errors_name_the_region_and_the_denied_request(self):
         self.create(Amazon)
         self.add()

@@ -15,6 +15,7 @@ from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 from botocore.handlers import add_expect_header
 
+import master_key
 from cluster_case import BINARIES, CALL_SECONDS, poll_until
 from conda_tools import OFFLINE, find
 from local_cluster import free_ports
@@ -141,7 +142,7 @@ class Ballast(Store):
         cluster = f"127.0.0.1:{self.ports[8]}"
         self.environment.update(BALLASTD_LISTEN=self.address, BALLASTD_CLUSTER_ADDRESS=cluster, BALLAST_CLUSTER=cluster,
                                 BALLASTD_ACCESS_KEY=self.keys[0], BALLASTD_SECRET_KEY=self.keys[1],
-                                BALLASTD_CONSOLE_ADDRESS="127.0.0.1:0", BALLAST_TIMEOUT="3m")
+                                BALLASTD_CONSOLE_ADDRESS="127.0.0.1:0", BALLAST_TIMEOUT="3m", **master_key.OF_BALLASTD)
 
     def start(self):
         self.spawn("ballastd", "disk", *self.flags)

@@ -46,6 +46,7 @@ class MinioImportTest(ImportCase):
         self.addCleanup(self.old.close)
         # After an empty upload with "Expect: 100-continue", boto3's next request to MinIO stalls.
         self.old.meta.events.unregister("before-call.s3", add_expect_header)
+        self.environment["MINIO_KMS_SECRET_KEY"] = "key:" + base64.b64encode(os.urandom(32)).decode()
         self.start_destination()
         self.environment["BALLAST_SOURCE_CA"] = str(certificate)
         self.old.create_bucket(Bucket="data")
@@ -86,13 +87,12 @@ class MinioImportTest(ImportCase):
         self.mc("tag", "set", "m/data", "team=a&cost=b")
         self.mc("encrypt", "set", "sse-kms", "key", "m/data")
         report = self.run_import()
-        self.assertEqual(set(self.notes(report)), {"exclusions from versioning", "default encryption"},
-                         report)
+        self.assertEqual(set(self.notes(report)), {"exclusions from versioning"}, report)
         self.assertEqual([http_status(self.url, f"/data/{key}") for key in ("public/page", "private")], [200, 403])
         self.assertEqual(self.new.get_bucket_lifecycle_configuration(Bucket="data")["Rules"],
                          self.old.get_bucket_lifecycle_configuration(Bucket="data")["Rules"])
         self.assertEqual(len(self.new.get_bucket_tagging(Bucket="data")["TagSet"]), 2)
-        self.assertEqual(self.new.head_object(Bucket="data", Key="private")["ServerSideEncryption"], "AES256")
+        self.assertEqual(self.new.head_object(Bucket="data", Key="private")["ServerSideEncryption"], "aws:kms")
         self.assertEqual(self.notes(self.assert_nothing_left()), self.notes(report))
 
     def test_copies_encrypted_objects_except_those_of_customer_keys(self):
@@ -113,7 +113,7 @@ class MinioImportTest(ImportCase):
                  for entry in entries(self.new, "data")}
         self.assertEqual(found.pop("customer")["Body"].read(), b"newer")
         self.assertEqual([(read["ServerSideEncryption"], read["Body"].read() == b"".join(parts))
-                          for read in found.values()], [("AES256", True)] * 4)
+                          for read in found.values()], [("AES256", True)] * 2 + [("aws:kms", True)] * 2)
 
     def test_copies_and_never_prunes_the_keys_that_the_listing_hides(self):
         old = self.old

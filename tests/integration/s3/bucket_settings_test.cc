@@ -491,7 +491,8 @@ class ApplySettingsTest : public ::testing::Test, public apply::BucketApi {
   TestStore& store_ = TestStore::Shared();
   const std::string name_ = UniqueName("applied");
   const std::string secret_ = "/" + name_ + "/secret";
-  const std::unique_ptr<apply::BucketApi> local_ = apply::MakeLocalBuckets(store_.client(), "");
+  const std::unique_ptr<apply::BucketApi> local_ =
+      apply::MakeLocalBuckets(store_.client(), store_.TempPath("master.key"));
   Actor outsider_ = store_.Anonymous();
 };
 

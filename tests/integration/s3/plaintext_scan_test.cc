@@ -19,15 +19,15 @@ TEST(PlaintextScanTest, CountsALargeBucketInBoundedSteps) {
   store.Root().Put("/open").Must();
   store.Root().Put("/open/a", "text").Must();
   store.Root().Put("/vault").Must();
-  ASSERT_TRUE(s3::Buckets(store.client())
-                  .Change("vault", [](s3::Bucket& bucket) { bucket.encryption = "<Set/>"; })
-                  .ok());
   std::vector<client::BatchOperation> puts(450);
   for (size_t i = 0; i < puts.size(); ++i) {
     puts[i].kind = client::BatchOperation::Kind::kPut;
     puts[i].key = "vault/" + std::to_string(1000 + i);
   }
   store.client().Batch(puts);
+  ASSERT_TRUE(s3::Buckets(store.client())
+                  .Change("vault", [](s3::Bucket& bucket) { bucket.encryption = "<Set/>"; })
+                  .ok());
   const auto finding = [&] {
     const client::Findings all = s3::FindPlaintextInEncryptedBuckets(store.client(), nullptr);
     return all.size() == 1 ? all[0].text() : "";

@@ -11,6 +11,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <stdexcept>
 
 #include "absl/strings/str_cat.h"
@@ -150,6 +151,10 @@ void TestStore::Start() {
       PosixFileSystem(), node, [](const absl::Status& failure) { ADD_FAILURE() << failure; }));
 
   s3::EndpointOptions options;
+  if (state.options.has_master_key) {
+    options.encryption_key_file = TempPath("master.key");
+    std::ofstream(options.encryption_key_file) << kTestMasterKey;
+  }
   options.http.address = "127.0.0.1";
   options.http.port = state.first_port;
   options.http.threads = 2;

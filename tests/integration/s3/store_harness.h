@@ -85,12 +85,16 @@ struct Actor {
   Actor At(TestStore& other) const;
 };
 
+inline constexpr char kTestMasterKey[] =
+    "404142434445464748494a4b4c4d4e4f505152535455565758595a5b5c5d5e5f";
+
 struct TestStoreOptions {
   std::string disk = "";  // empty: a new directory
   // Created unless it exists. An empty id is unique to the store.
   std::string root_key_id = "";
   std::string root_secret = "root-secret-of-the-tests";
   std::function<void(s3::EndpointOptions&)> configure = nullptr;
+  bool has_master_key = true;  // a key file with kTestMasterKey, beside the disk
 };
 
 // What ballastd runs on one disk, with its background jobs, listening on free loopback ports. A

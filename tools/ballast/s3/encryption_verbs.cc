@@ -110,7 +110,8 @@ absl::Status RunEncryptionRotate(client::Command& command, const EncryptionFlags
   }
   ASSIGN_OR_RETURN(const auto ring, command.Call<api::KeyRing>(request));
   RETURN_IF_ERROR(PrintKeyRing(command, ring));
-  if (ring.master_key().source() == "key_file" && command.notes_wanted())
+  if (flags.key_file.has_value() && ring.master_key().source() == "key_file" &&
+      command.notes_wanted())
     client::Note("every endpoint needs this master key in its --encryption-key-file");
   return absl::OkStatus();
 }
@@ -159,7 +160,7 @@ void AddEncryptionVerbs(client::Verbs& verbs) {
               "Key file whose first key wraps the ring from now on; it must also hold the present "
               "master key, unless that is the sealing key")
       .Bool("--to-sealing-key", &flags->to_sealing_key,
-            "Wrap the ring with the sealing key instead of the file's first key")
+            "Move a ring from an earlier sealing key, which the file holds, to the present one")
       .Environment("")
       .Bool("--to-vault", &flags->to_vault,
             "Wrap the ring and all named keys with Vault; a key file only opens them")

@@ -6,10 +6,13 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/numbers.h"
 #include "common/base/status_macros.h"
 #include "gateway/replication/core/source_entry.h"
 #include "gateway/replication/source_versions.h"
+#include "gateway/s3/model/ciphertext_entries.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/tags.h"
 #include "gateway/transfer/resumption.h"
 #include "gateway/transfer/tags_and_locks.h"
@@ -166,7 +169,16 @@ class StepFinder {
 
   absl::StatusOr<v1::ObjectInfo> EntryOfReplica(const RemoteEntry& remote) const {
     const s3::importer::StoreRequest request = pass_.link.Request(name_, IdOf(remote));
-    ASSIGN_OR_RETURN(auto head, pass_.link.store().Call(request.With("HEAD")));
+    s3::importer::StoreRequest describe = request.With("HEAD");
+    if (pass_.traits.takes_ciphertext) describe.headers[s3::kCiphertextHeader] = "true";
+    ASSIGN_OR_RETURN(auto head, pass_.link.store().Call(describe));
+    client::MetadataPairs of_ciphertext;
+    uint64_t size_bytes = remote.size_bytes;
+    if (head.headers.contains(s3::kCiphertextHeader) &&
+        absl::SimpleAtoi(s3::importer::HeaderOf(head.headers, "content-length"), &size_bytes)) {
+      ASSIGN_OR_RETURN(of_ciphertext,
+                       s3::DecodeCiphertextEntries(head.headers[s3::kCiphertextHeader]));
+    }
     std::erase_if(head.headers,
                   [](const auto& one) { return !s3::importer::IsCopiedHeader(one.first); });
     ASSIGN_OR_RETURN(const s3::Tags tags, s3::importer::ReadTags(pass_.link.store(), request));
@@ -175,9 +187,10 @@ class StepFinder {
         remote.size_bytes <= s3::importer::kUnsplitBytesMax) {
       head.headers[s3::kEtagName] = remote.etag;  // a larger one would need its CRC too
     }
+    for (const auto& [name, value] : of_ciphertext) head.headers[name] = value;
     v1::ObjectInfo entry;
     entry.set_key(key_.key);
-    entry.set_size_bytes(remote.size_bytes);
+    entry.set_size_bytes(size_bytes);
     entry.set_modified_unix_ms(remote.origin->unix_ms);
     for (const auto& [name, value] : head.headers) {
       v1::UserMetadata& added = *entry.add_metadata();

@@ -11,6 +11,7 @@
 #include "gateway/replication/source_versions.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/parameters.h"
+#include "gateway/s3/model/ciphertext_entries.h"
 #include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/object_attributes.h"
 #include "gateway/s3/model/replicas.h"
@@ -60,14 +61,12 @@ v1::ObjectInfo WithEffectiveAccess(const BucketPlan& bucket, const Step& step) {
 }
 
 absl::Status AddEncryption(const BucketPass& pass, const Step& step, Upload& upload) {
+  if (s3::HasCustomerKey(step.entry)) return absl::OkStatus();
   if (step.is_unlisted) upload.attributes[std::string(s3::param::kSse.name)] = s3::kSseS3Algorithm;
   if (!s3::IsEncrypted(step.entry)) return absl::OkStatus();
   const auto mode = s3::EncryptionHeaders(s3::MetadataOf(step.entry, s3::kEncryptionName));
-  ASSIGN_OR_RETURN(const bool kept,
-                   pass.kms.AddEncryption(pass.job.endpoint, upload.object,
-                                          Headers(mode.begin(), mode.end()), upload.attributes));
-  if (!kept) pass.tally.notes.Add("SSE-S3 replaces their KMS key", step.entry.key());
-  return absl::OkStatus();
+  return pass.kms.AddEncryption(pass.job.endpoint, upload.object, Headers(mode.begin(), mode.end()),
+                                upload.attributes);
 }
 
 // For bytes without a digest, the source's own checksum is verified instead.
@@ -108,7 +107,9 @@ absl::StatusOr<std::string> WriteStep(const BucketPass& pass, const Step& step,
     StoreRequest get =
         pass.link.Request(object.key, pass.traits.versioned ? step.replica.version_id : "");
     get.headers["if-match"] = s3::Quoted(step.replica.etag);
-    if (size != step.replica.size_bytes)
+    const bool is_ciphertext = s3::HasCustomerKey(step.entry);
+    if (is_ciphertext) get.headers[s3::kCiphertextHeader] = "true";
+    if (is_ciphertext || size != step.replica.size_bytes)
       get.headers["range"] = absl::StrCat("bytes=", offset, "-", offset + size - 1);
     return pass.link.store().Open(get);
   };

@@ -2,6 +2,7 @@
 #include <fstream>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "client/admin/records.h"
 #include "gateway/s3/api/options.h"
 #include "gateway/s3/model/auto_encryption.h"
@@ -167,12 +168,8 @@ TEST_F(KmsTest, PoliciesRestrictKeysAndTheirAdministration) {
 }
 
 TEST_F(KmsTest, AMissingOrDifferentKeyNeitherReadsNorWrites) {
-  Restart("");
-  root_.Put("/b/s3", "secret", sse_s3_).Must();  // under the sealing key
-  Restart(kMainKey);
+  root_.Put("/b/s3", "secret", sse_s3_).Must();
   root_.Put("/b/kms", "secret", Kms("main")).Must();
-  EXPECT_THAT(CheckKeys().ToString(), ::testing::HasSubstr("encryption rotate"));
-  root_.Admin("RotateEncryption", {{"key_file", {{"content", kMainKey}}}}).Must();
   root_.Put("/b/plain", "open").Must();
   for (const std::string& wrong : {std::string(), KeyLine("main", 'x'), KeyLine("new", 'x')}) {
     Restart(wrong);
@@ -212,7 +209,7 @@ TEST_F(KmsTest, ARotationReplacesTheValueOfANamedKey) {
   ExpectObject("/b/k", "secret", Kms("other"));
 }
 
-TEST_F(KmsTest, AReplicaKeepsTheKeysThatItsStoreHas) {
+TEST_F(KmsTest, AReplicaWaitsForItsKeyAndAPromotionCreatesThatOfADefault) {
   TestStore copy(TestStoreOptions{.configure = [](s3::EndpointOptions& options) {
     options.kms_secret_key = KeyLine("main", 'c');
   }});
@@ -221,7 +218,6 @@ TEST_F(KmsTest, AReplicaKeepsTheKeysThatItsStoreHas) {
   root_.Admin("CreateKmsKey", {{"name", "other"}}).Must();
   root_.Put("/b?encryption", s3::EncryptionSetting{true, "other"}.Document()).Must();
   root_.Put("/b/shared", "one", shared).Must();
-  root_.Put("/b/local", "two").Must();
   const Json settings = {{"url", copy.url()},
                          {"access_key_id", remote.key_id},
                          {"secret_access_key", remote.secret},
@@ -231,13 +227,18 @@ TEST_F(KmsTest, AReplicaKeepsTheKeysThatItsStoreHas) {
   ASSERT_TRUE(Eventually([&] {
     return store_.Admin("WaitForReplication", {{"wait_ms", 20000}}).at("complete").get<bool>();
   }));
-  EXPECT_EQ(remote.Get("/b/shared").body + remote.Get("/b/local").body, "onetwo");
+  root_.Put("/b/local", "two").Must();
+  ASSERT_TRUE(Eventually([&] {
+    return absl::StrContains(store_.Admin("GetReplication", {{"with_errors", true}}).dump(),
+                             "lacks the KMS key 'other'");
+  }));
+  EXPECT_EQ(remote.Get("/b/shared").body, "one");
   EXPECT_EQ(SseHeadersOf(remote.Head("/b/shared")), shared);
-  EXPECT_EQ(SseHeadersOf(remote.Head("/b/local")), sse_s3_);
+  EXPECT_EQ(remote.Head("/b/local").status, 404);
   EXPECT_EQ(remote.Get("/b?uploads").XmlAll("Upload"), Strings());
   store_.Stop();
-  EXPECT_THAT(copy.Admin("PromoteCopy").dump(), ::testing::HasSubstr("lacks its KMS key"));
-  EXPECT_EQ(SseHeadersOf(remote.Put("/b/new", "x")), sse_s3_);
+  remote.Admin("PromoteCopy").Must();
+  EXPECT_EQ(SseHeadersOf(remote.Put("/b/new", "x")), Kms("other"));
 }
 
 }  // namespace

@@ -7,9 +7,11 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "client/admin/sealing_keys.h"
 #include "gateway/admin/message_json.h"
+#include "gateway/s3/model/key_ring_store.h"
 #include "tests/integration/s3/same_answers/random_store.h"
 #include "tests/integration/s3/same_answers/raw_records.h"
 #include "tools/backup/restore.h"
@@ -187,6 +189,21 @@ std::string Import(TestStore& source, TestStore& destination) {
   return report.Text();
 }
 
+std::string ImportObjects(TestStore& source, TestStore& destination,
+                          const std::vector<std::string>& buckets) {
+  namespace importer = s3::importer;
+  const importer::ImportOptions options{.parallel = 4};
+  const client::Cancellation cancel;
+  importer::RemoteStore from(ImportOptionsOf(source, /*is_source=*/true), options.retries, cancel);
+  importer::RemoteStore to(ImportOptionsOf(destination, /*is_source=*/false), options.retries,
+                           cancel);
+  importer::Report report(/*dry_run=*/false);
+  importer::Selection selection;
+  for (const std::string& bucket : buckets) selection[bucket] = {""};
+  RequireSuccess(importer::ImportBuckets({options, from, to, report, cancel, nullptr}, selection));
+  return absl::StrJoin(report.FailureLines(), "\n");
+}
+
 void BackUpAndRestore(TestStore& store) {
   const std::string path = store.TempPath(UniqueName("backup"));
   std::ofstream out(path, std::ios::binary);
@@ -214,7 +231,13 @@ void BackUpAndRestore(TestStore& store) {
   Require(report->missing_objects.empty(), "lost: " + Json(report->missing_objects).dump());
 }
 
+void UseSealingKeyAsMasterKey(TestStore& store) {
+  s3::KeyRingStore ring(store.client(), store.TempPath("master.key"));
+  RequireSuccess(ring.Rotate(/*to_sealing_key=*/true).status());
+}
+
 void RotateKeys(TestStore& store) {
+  UseSealingKeyAsMasterKey(store);  // so that the ring depends on the key that is replaced
   store.Admin("RotateEncryption");
   Json state = store.Admin("RotateKeys");
   const bool finished = Eventually([&] {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "common/base/rng.h"
 #include "tests/integration/s3/store_harness.h"
@@ -24,9 +25,15 @@ void RestoreFromCopy(TestStore& source, TestStore& copy, TestStore& empty);
 
 // Returns the report.
 std::string Import(TestStore& source, TestStore& destination);
+// The same for other buckets, without the users. The report may have failures.
+std::string ImportObjects(TestStore& source, TestStore& destination,
+                          const std::vector<std::string>& buckets);
 
 // Between the two, it replaces every record, widens all users' rights, and frees space.
 void BackUpAndRestore(TestStore& store);
+
+// As in a store that used SSE-S3 without a key file in version 1.1.
+void UseSealingKeyAsMasterKey(TestStore& store);
 
 // The key of SSE-S3, the certificate authority and the sealing key. That secures the whole process, so
 // no other store may be running.

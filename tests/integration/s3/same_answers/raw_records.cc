@@ -103,7 +103,9 @@ void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
   const s3::KeyFiles masters = s3::KeyFiles::Given("keys", {{"main", s3::crypto::Key::Random()}});
   const s3::vault::Keys no_vault([] { return std::vector<s3::vault::Settings>(); });
   s3::NamedKeys named(store.client(), masters, no_vault, [] { return absl::OkStatus(); });
-  if (at_limits || rng.OneIn(4)) RequireOk(s3::EnableAutoEncryption(store.client(), ""));
+  if (at_limits || rng.OneIn(4)) {
+    RequireOk(s3::EnableAutoEncryption(store.client(), store.TempPath("master.key")));
+  }
   RequireOk(named.CurrentKey("").status());
   RequireOk(s3::AdvancePlaintextScan(store.client(), absl::Now(), s3::kPlaintextScanKeys, nullptr)
                 .status());
